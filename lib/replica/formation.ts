@@ -1,4 +1,5 @@
 import {
+  memberOf,
   randomHex,
   type ClusterId,
   type Logger,
@@ -15,6 +16,13 @@ const RETRY_MS = 100;
 /** Whoever was refused this often asks less often, by one `RETRY_MS` each time, down to once a second. */
 const PATIENT_AFTER = 5;
 const SLOWEST = 10;
+/**
+ * Attempts that a lone founder lets pass: its group may exist and have grown, and it has nobody to ask. Together they are
+ * longer than members wait between two dials (`rejectedRetryMs`).
+ */
+const LISTENING_ATTEMPTS = 25;
+/** Members that are remembered to have looked for this one; any of them takes a request to the leader. */
+const MAX_SEEKERS = 16;
 
 export interface FormationHost {
   readonly memberId: MemberId;
@@ -66,6 +74,9 @@ export class Formation {
   private writing = false;
   /** In a row, of requests to be let in. */
   private refusals = 0;
+  private listened = 0;
+  /** Members of a group that are no founders, and dialled this one as one of theirs. */
+  private readonly seekers = new Map<MemberId, { readonly clusterId: ClusterId; readonly address: string }>();
   /** What is missing, for people. */
   trouble = 'asking the founding members whether they are new';
 
@@ -87,6 +98,13 @@ export class Formation {
     this.timer?.cancel();
   }
 
+  /** Somebody said hello, whether or not this member speaks with it. */
+  noticed({ memberId, clusterId, doors, acknowledged: { node: meant } }: PeerHello): void {
+    if (meant === null || memberOf(meant) !== this.host.memberId) return;
+    if (clusterId === null || doors.peer === null || this.host.peers.has(memberId)) return;
+    if (this.seekers.size < MAX_SEEKERS) this.seekers.set(memberId, { clusterId, address: doors.peer });
+  }
+
   /** Another founder tells us the group's voters. */
   async told(request: FormRequest): Promise<FormReply> {
     if (this.host.formerCluster !== null || this.host.invitation !== null)
@@ -104,9 +122,10 @@ export class Formation {
     if (this.stopped) return;
     const { invitation, formerCluster, peers } = this.host;
     if (invitation !== null) await this.join(invitation.contacts, null, WITH_TOKEN);
-    else if (formerCluster !== null)
-      await this.join([...peers.values()], formerCluster, lostVotes(formerCluster));
-    else await this.foundOrJoin();
+    else if (formerCluster !== null) {
+      const addresses = peers.size > 0 ? [...peers.values()] : this.seekersOf(formerCluster);
+      await this.join(addresses, formerCluster, lostVotes(formerCluster));
+    } else await this.foundOrJoin();
     if (this.stopped) return;
     const pace = Math.min(SLOWEST, 1 + Math.floor(this.refusals / PATIENT_AFTER));
     this.timer = this.host.timers.after(pace * RETRY_MS, () => this.again());
@@ -183,8 +202,27 @@ export class Formation {
         'no other group is founded';
     } else if (silent.length > 0) {
       this.trouble = `forming the group: ${silent.join(', ')} did not answer yet`;
-    } else return { kind: 'new', hellos: answers.map(({ hello }) => hello!) };
+    } else return this.beyondFounders() ?? { kind: 'new', hellos: answers.map(({ hello }) => hello!) };
     return { kind: 'wait' };
+  }
+
+  /** All founders are new, but members that came later may hold the group. Null: nothing says so. */
+  private beyondFounders(): Asked | null {
+    const [seeker] = this.seekers;
+    if (seeker !== undefined) {
+      const [id, { clusterId }] = seeker;
+      const why = `this folder is new, ${id} of group ${clusterId} looks for this member, and it waits to be let in there`;
+      return { kind: 'group', addresses: this.seekersOf(clusterId), clusterId, why };
+    }
+    if (this.host.peers.size > 0 || this.listened++ >= LISTENING_ATTEMPTS) return null;
+    this.trouble = 'forming the group: listening first whether one exists that looks for this member';
+    return { kind: 'wait' };
+  }
+
+  private seekersOf(group: ClusterId): string[] {
+    return [...this.seekers.values()]
+      .filter(({ clusterId }) => clusterId === group)
+      .map(({ address }) => address);
   }
 }
 

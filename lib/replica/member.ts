@@ -351,7 +351,10 @@ export class Member implements Replica {
   private handlers(): TransportHandlers {
     return {
       hello: (to, node) => this.acquaintance.hello(to, node),
-      judge: (hello) => this.acquaintance.judge(hello),
+      judge: (hello) => {
+        if (this.phase.kind === 'forming') this.phase.formation.noticed(hello);
+        return this.acquaintance.judge(hello);
+      },
       peerUp: (hello) => this.peerUp(hello),
       peerDown: (member, down) => {
         if (down.kind === 'rejected') this.acquaintance.rejected(member, down);

@@ -8,6 +8,25 @@ function clusters(group: Group): (string | null)[] {
   return group.alive.map(({ member }) => member.status().clusterId);
 }
 
+/** Three voters, of which m1 was the only founder and knows of no other by its configuration. */
+async function grownFromOne(): Promise<Group> {
+  const group = await Group.serving({ size: 1 });
+  for (const id of [M2, M3]) {
+    await group.join(id, await group.token(M1), M1);
+    await untilVotes(group, id);
+  }
+  await group.create(M1, '/kept');
+  await group.untilLevel();
+  return group;
+}
+
+function untilVotes(group: Group, id: MemberId): Promise<void> {
+  return group.until(`${id} votes`, () => {
+    const now = group.leader?.configuration;
+    return now?.outgoing.length === 0 && now.voters.includes(group.at(id).disk.identity.nodeId);
+  });
+}
+
 describe('replica: formation', () => {
   it('forms one group when every founder is new', async () => {
     const group = await Group.serving();
@@ -103,6 +122,40 @@ describe('replica: formation', () => {
     );
     assert.match(group.at(M2).member.status().trouble!, /m1 was in group .*no other group is founded/);
     assert.deepEqual(group.ends, []);
+  });
+
+  for (const end of ['crash', 'losePower'] as const) {
+    it(`a lone founder that lost its folder comes back to the group that has grown (${end})`, async () => {
+      const group = await grownFromOne();
+      const before = clusters(group);
+      group.at(M1)[end]();
+      group.wipe(M1);
+      await group.start(M1);
+      await group.untilServing();
+      assert.deepEqual(clusters(group), before);
+      await untilVotes(group, M1);
+      assert(await group.sees(M1, '/kept'));
+    });
+  }
+
+  it('a lone founder that lost its votes asks those who look for it to let it in', async () => {
+    const group = await grownFromOne();
+    group.at(M1).crash();
+    group.disks.get(M1)!.files.delete('witness');
+    await group.start(M1);
+    await untilVotes(group, M1);
+    assert(await group.sees(M1, '/kept'));
+  });
+
+  it('a lone founder that is looked for founds nothing, even if nobody can let it in', async () => {
+    const group = await grownFromOne();
+    group.at(M1).crash();
+    group.at(M3).crash();
+    group.wipe(M1);
+    const { member } = await group.start(M1);
+    await group.pass(10_000);
+    assert.equal(member.status().clusterId, null);
+    assert.match(member.status().trouble!, /m2 of group \w+ looks for this member/);
   });
 
   it('a group of one forms, serves and restarts alone', async () => {
