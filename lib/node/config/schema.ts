@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { TlsFiles } from '../../wire/index.js';
+import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { timeoutProblem, zookeeperSchema, type ZooKeeperConfig } from './zookeeper.js';
 import { HEARTBEATS_PER_ELECTION, type Timing } from './timing.js';
 
@@ -125,7 +126,12 @@ const masterKeys = z.strictObject({
       by: z.enum(['leader', 'each']).default('leader'),
     })
     .optional(),
-  memoryBudgetMb: z.number().int().min(64).max(1_000_000).default(2048),
+  memoryBudgetMb: z
+    .number()
+    .int()
+    .min(LEAST_BUDGET_MB)
+    .max(1_000_000)
+    .default(() => defaultBudgetMb()),
   logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
 });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { NodeId } from '../../../lib/base/index.js';
+import { defaultBudgetMb } from '../../../lib/node/config/memory.js';
 import { agentSchema, masterSchema } from '../../../lib/node/config/schema.js';
 import { ticksOf } from '../../../lib/node/config/timing.js';
 import { checkConfig } from '../../../lib/raft/config.js';
@@ -33,7 +34,7 @@ describe("a master's configuration", () => {
         words: ['conf', 'envi', 'isro', 'mntr', 'ruok', 'srvr'],
         saslUsers: {},
       },
-      memoryBudgetMb: 2048,
+      memoryBudgetMb: defaultBudgetMb(),
       logLevel: 'info',
     });
   });
