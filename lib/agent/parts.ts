@@ -31,7 +31,8 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
   fs.mkdirSync(folder.meta, { recursive: true, mode: 0o700 });
   const lock = acquireLock(folder.agentLock, platform);
   try {
-    const checkpoint = new Checkpoint({ file: folder.checkpoint, onFatal });
+    const { timers, logger } = options;
+    const checkpoint = new Checkpoint({ file: folder.checkpoint, timers, logger, onFatal });
     const holder = options.holder ?? makeHolder(options, folder, platform);
     const outbox = makeOutbox(options);
     const table = makeTable(options, { folder, platform, checkpoint, holder, outbox });

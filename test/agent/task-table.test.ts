@@ -15,11 +15,13 @@ import { tempFolder } from '../support/temp-folder.js';
 import { VirtualTime } from '../support/virtual-time.js';
 
 const LIMIT_MS = 5000;
+const NO_SPACE = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
 
 describe('what an agent does before its disk has answered', () => {
   const task = shellTask('t', 'true');
   let folder: ReturnType<typeof tempFolder>;
-  let disk: 'works' | 'stalls' | 'fails';
+  let disk: 'works' | 'stalls' | 'fails' | 'full';
+  let time: VirtualTime;
   let stalled: (() => void)[];
   let checkpoint: Checkpoint;
   let holder: MemoryHolder;
@@ -33,8 +35,17 @@ describe('what an agent does before its disk has answered', () => {
     stalled = [];
     sent = [];
     fatal = [];
+    time = new VirtualTime();
     const io: FileIo = {
       ...diskIo,
+      write: (fd, bytes, at, done) => {
+        if (disk === 'full') setImmediate(done, NO_SPACE);
+        else diskIo.write(fd, bytes, at, done);
+      },
+      writeNow: (fd, bytes) => {
+        if (disk === 'full') throw NO_SPACE;
+        diskIo.writeNow(fd, bytes);
+      },
       sync: (fd, done) => {
         if (disk === 'fails') setImmediate(done, new Error('EIO'));
         else if (disk === 'stalls') stalled.push(() => diskIo.sync(fd, done));
@@ -44,10 +55,11 @@ describe('what an agent does before its disk has answered', () => {
     checkpoint = new Checkpoint({
       file: path.join(folder.path, 'log'),
       onFatal: (error) => fatal.push(error),
+      timers: time,
+      logger: quiet,
       io,
     });
     checkpoint.write({ op: 'identity', agentId: 'A1' as AgentId, clusterId: 'C' as ClusterId });
-    const time = new VirtualTime();
     const random = new SeededRandom(1);
     const retry = { firstMs: 100, maxMs: 1000, factor: 2 };
     const outbox = new Outbox({ window: 10, maxTasks: 10, retry, clock: time, timers: time, random });
@@ -140,6 +152,40 @@ describe('what an agent does before its disk has answered', () => {
     await eventually(() => fatal.length > 0, LIMIT_MS);
     assert.match(fatal[0]!.message, /EIO/);
     assert.deepEqual([holder.orders, sent], [[], []]);
+  });
+
+  /** Lets a second go by, and the disk answer what was asked of it by then. */
+  async function aSecondLater(): Promise<void> {
+    time.advance(1000);
+    await new Promise<void>((resolve) => checkpoint.flushed(resolve));
+  }
+
+  it('waits while the disk is full, which is not fatal, and is done once there is room', async () => {
+    disk = 'full';
+    table.launch(task, 1);
+    for (let i = 0; i < 3; i++) await aSecondLater();
+    assert.deepEqual([fatal, holder.orders], [[], []]);
+    disk = 'works';
+    await aSecondLater();
+    assert.equal(holder.orders.length, 1);
+  });
+
+  it('keeps its order when a later change is the first to find room on the disk', async () => {
+    const durable: number[] = [];
+    disk = 'full';
+    checkpoint.write({ op: 'known', revision: 1 }, () => durable.push(1));
+    await aSecondLater();
+    disk = 'works';
+    checkpoint.write({ op: 'known', revision: 2 }, () => durable.push(2));
+    await diskAnswers();
+    assert.deepEqual(durable, [1, 2]);
+  });
+
+  it('leaves no timer behind when the agent stops on a full disk', async () => {
+    disk = 'full';
+    table.launch(task, 1);
+    await checkpoint.close();
+    assert.equal(time.timerCount, 0);
   });
 
   it('takes the acknowledgement of an update for that of all before it', async () => {

@@ -1,31 +1,44 @@
-import type { TepuiError } from '../../base/index.js';
+import type { Logger, TepuiError, TimerHandle, Timers } from '../../base/index.js';
 import type { FileIo } from './file-io.js';
 import { applyChange, changesOf, emptyModel, type AgentModel, type Change } from './model.js';
 import { RecordLog } from './record-log.js';
 
 export interface CheckpointOptions {
   readonly file: string;
-  /** A change cannot be made durable. Nothing that depends on it may happen: the process ends. */
+  readonly timers: Timers;
+  readonly logger: Logger;
+  /** A change cannot be made durable, and not for want of room. Nothing that depends on it may happen: the process ends. */
   readonly onFatal: (error: TepuiError) => void;
   readonly io?: FileIo;
 }
 
 const FORMAT = 1;
+const RETRY_MS = 1000;
+
+/** The disk is full. */
+interface Shortage {
+  /** Of changes that it refused, in order: a few for each task at most. */
+  readonly waiting: (() => void)[];
+  readonly retry: TimerHandle;
+}
 
 /**
  * The agent's memory across its own death. Changes show in `model` at once and are durable when they are called
  * back: whatever leaves the process (an update, a start) waits for that. They become durable in the order made.
+ *
+ * A full disk is a slow one: any task can fill it, and an agent that ended for that would be lost with all the others.
  */
 export class Checkpoint {
   readonly model: AgentModel = emptyModel();
   /** Bytes of a last, half-written batch that were cut off on opening. */
   readonly tornBytes: number;
   private readonly log: RecordLog;
-  private readonly onFatal: (error: TepuiError) => void;
+  private readonly options: CheckpointOptions;
+  private shortage: Shortage | null = null;
 
   /** Errors: NEWER_FORMAT, DAMAGED, STORAGE. */
   constructor(options: CheckpointOptions) {
-    this.onFatal = options.onFatal;
+    this.options = options;
     const { log, records, tornBytes } = RecordLog.open({
       file: options.file,
       kind: 'agent',
@@ -38,11 +51,12 @@ export class Checkpoint {
     for (const change of records) applyChange(this.model, change as Change);
   }
 
-  write(change: Change, onDurable: () => void = () => {}): void {
+  write(change: Change, onDurable?: () => void): void {
     applyChange(this.model, change);
     this.log.append(change, (error) => {
-      if (error === null) onDurable();
-      else this.onFatal(error);
+      if (error === null) this.written(onDurable);
+      else if (isNoSpace(error)) this.refused(error, onDurable);
+      else this.options.onFatal(error);
     });
   }
 
@@ -52,6 +66,36 @@ export class Checkpoint {
   }
 
   close(): Promise<void> {
+    this.log.flushed(() => this.shortage?.retry.cancel());
     return this.log.close();
   }
+
+  /** After a failure the log writes the whole model, so what was refused before is durable too. */
+  private written(onDurable?: () => void): void {
+    const { shortage } = this;
+    if (shortage !== null) {
+      this.shortage = null;
+      shortage.retry.cancel();
+      this.options.logger.info({}, 'the disk has room again');
+      for (const callback of shortage.waiting) callback();
+    }
+    onDurable?.();
+  }
+
+  private refused(error: TepuiError, onDurable?: () => void): void {
+    const { timers, logger } = this.options;
+    if (this.shortage === null)
+      logger.warn({ error: error.message }, 'the disk is full: starts and updates wait for room');
+    this.shortage?.retry.cancel();
+    const waiting = this.shortage?.waiting ?? [];
+    if (onDurable !== undefined) waiting.push(onDurable);
+    // Any change will do for another attempt; this one changes nothing.
+    const retry = timers.after(RETRY_MS, () => this.write({ op: 'known', revision: 0 }));
+    this.shortage = { waiting, retry };
+  }
+}
+
+function isNoSpace({ cause }: TepuiError): boolean {
+  const code = (cause as NodeJS.ErrnoException | undefined)?.code;
+  return code === 'ENOSPC' || code === 'EDQUOT';
 }
