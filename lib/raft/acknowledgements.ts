@@ -2,6 +2,7 @@ import { advanceCommit } from './commit.js';
 import { peerOf, type Core, type Leader } from './core.js';
 import type { Progress } from './progress.js';
 import { confirmReads } from './reads.js';
+import { isBusy } from './sending.js';
 import { continueTransfer } from './transfer.js';
 import type { AppendReply, HeartbeatReply, LogIndex, Message } from './types.js';
 
@@ -51,7 +52,9 @@ function resumeReplication(core: Core, peer: Progress): void {
 export function handleHeartbeatReply(core: Core, leader: Leader, message: HeartbeatReply): void {
   const peer = heardFrom(core, leader, message);
   if (peer === undefined) return;
-  peer.resume(core.log.lastIndex);
+  // Heartbeats that waited behind a long probe are answered before that is durable: each would have it sent once more.
+  const underWay = peer.state.kind === 'probe' && isBusy(core, peer, core.config.electionTicks);
+  if (!underWay) peer.resume(core.log.lastIndex);
   leader.sendDue = true;
   if (message.round > peer.confirmedRound) {
     peer.confirmedRound = message.round;

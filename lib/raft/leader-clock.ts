@@ -2,13 +2,13 @@ import { observeCatchUp } from './acknowledgements.js';
 import { peerOf, type Core, type Leader } from './core.js';
 import { hasQuorum } from './quorum.js';
 import { becomeFollower } from './roles.js';
-import { beat, isActive } from './sending.js';
+import { beat, isActive, isBusy } from './sending.js';
 import { expireTransfer, handOver } from './transfer.js';
 
 /** One tick of a leader. */
 export function tickLeader(core: Core, leader: Leader): void {
   const { electionTicks, heartbeatTicks } = core.config;
-  if (!quorumActiveWithin(core, leader, electionTicks)) {
+  if (!quorumInTouch(core, leader, electionTicks)) {
     // CheckQuorum (thesis §6.2): cut off from a quorum, so another leader may exist.
     core.counters.quorumLosses++;
     becomeFollower(core, core.term, null);
@@ -35,6 +35,15 @@ export function quorumActiveWithin(core: Core, leader: Leader, ticks: number): b
     if (id === core.id) return true;
     const peer = peerOf(leader, id);
     return peer !== undefined && isActive(core, peer, ticks);
+  });
+}
+
+/** Heard, or held up by a long message: enough to stay in office, not to vouch for anything. */
+function quorumInTouch(core: Core, leader: Leader, ticks: number): boolean {
+  return hasQuorum(core.configuration, (id) => {
+    if (id === core.id) return true;
+    const peer = peerOf(leader, id);
+    return peer !== undefined && (isActive(core, peer, ticks) || isBusy(core, peer, ticks));
   });
 }
 

@@ -141,6 +141,18 @@ export class RaftNode {
     if (progress?.state.kind === 'replicate') progress.probe(progress.match + 1);
   }
 
+  /** A long message of `peer` keeps arriving here. Heartbeats, or their answers, wait behind it: it is not silent. */
+  arrivingFrom(peer: NodeId): void {
+    if (this.core.leader === peer) this.core.restartElectionTimer();
+    else this.arrivingAt(peer);
+  }
+
+  /** A long message of this node keeps arriving at `peer`: a leader does not step down for want of its answers. */
+  arrivingAt(peer: NodeId): void {
+    const progress = this.peer(peer);
+    if (progress !== undefined) progress.busyTick = this.core.now;
+  }
+
   /** Off while the host can not lead: its state is loading, or its log is being refilled. */
   setCampaignAllowed(allowed: boolean): void {
     this.core.mayCampaign = allowed;

@@ -27,6 +27,8 @@ export class Progress {
   next: LogIndex;
   /** Tick of the leader's clock at which the peer was last heard, in this term. */
   activeTick: number;
+  /** Tick at which a long message to or from the peer last got further. It says nothing about whom the peer follows. */
+  busyTick: number | null = null;
   /** Highest read round the peer has answered. */
   confirmedRound = 0;
   /** Highest commit index sent with entries the peer will then hold. */

@@ -80,6 +80,11 @@ export function isActive(core: Core, peer: Progress, ticks: number): boolean {
   return core.now - peer.activeTick <= ticks;
 }
 
+/** Whether a long message to or from the peer got further within that many ticks. */
+export function isBusy(core: Core, peer: Progress, ticks: number): boolean {
+  return peer.busyTick !== null && core.now - peer.busyTick <= ticks;
+}
+
 /** Proof of leadership to everyone; the commit index never exceeds what the receiver is known to hold. */
 export function sendHeartbeats(core: Core, leader: Leader): void {
   leader.lastHeartbeatTick = core.now;

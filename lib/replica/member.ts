@@ -368,6 +368,7 @@ export class Member implements Replica {
       frames: (from, frames) => {
         for (const frame of frames) this.peerFrames.take(from, frame);
       },
+      arriving: (from) => this.running()?.arriving(from),
       dropped: (peer, why) =>
         this.options.logger.warn({ peer, why }, 'a message was refused: the releases differ'),
       introduce: () => this.acquaintance.hello(null),

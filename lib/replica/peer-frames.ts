@@ -38,6 +38,7 @@ export class PeerFrames {
         return this.host.running()?.frame(from, frame);
       case 'lane':
       case 'laneReply':
+      case 'receiving':
         return this.host.running()?.frame(from, frame);
       case 'call':
         return this.host.calls.arrived(from.memberId, frame.body);

@@ -257,7 +257,15 @@ export class RunningMember {
       for (const message of decodeMessages(frame.body, from.nodeId, this.node) ?? []) this.raft.step(message);
     } else if (frame.kind === 'lane') this.traffic.arrived(from.nodeId, frame.body, isFormer(from));
     else if (frame.kind === 'laneReply') this.traffic.replied(frame.body, isFormer(from));
+    else if (frame.kind === 'receiving') this.raft.arrivingAt(from.nodeId);
     this.schedule();
+  }
+
+  /** A long message is coming in. Its sender is told: heartbeats that wait behind it cannot be answered. */
+  arriving(from: PeerHello): void {
+    if (!this.standing.open) return;
+    this.raft.arrivingFrom(from.nodeId);
+    if (!isFormer(from)) this.transport.send(from.memberId, 'receiving', new Uint8Array(0));
   }
 
   proposeConfiguration(next: Configuration): ProposeResult {

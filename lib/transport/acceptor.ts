@@ -11,6 +11,8 @@ interface Accepted {
   readonly stream: PeerStream;
   readonly hello: PeerHello;
   heardMs: number;
+  /** Of the stream, at the last pulse. */
+  partialBytes: number;
   /** Kinds of frames that were refused on this stream. */
   readonly refusedKinds: Set<number>;
 }
@@ -60,6 +62,7 @@ export class Acceptor {
   pulse(nowMs: number): void {
     for (const [stream, cameMs] of this.silent) if (nowMs - cameMs > this.env.timings.idleMs) stream.end();
     for (const accepted of this.accepted.values()) {
+      this.noteProgress(accepted, nowMs);
       const { stream, heardMs } = accepted;
       if (nowMs - heardMs > this.env.timings.idleMs) stream.end();
       else if (stream.queued < MAX_QUEUED) stream.write({ kind: 'alive', value: true });
@@ -75,6 +78,15 @@ export class Acceptor {
     for (const { stream } of this.accepted.values()) stream.end();
   }
 
+  /** On a slow link one message may take longer than any timeout: that it grows is a sign of life. */
+  private noteProgress(accepted: Accepted, nowMs: number): void {
+    const before = accepted.partialBytes;
+    accepted.partialBytes = accepted.stream.partialBytes ?? 0;
+    if (accepted.partialBytes === 0 || accepted.partialBytes === before) return;
+    accepted.heardMs = nowMs;
+    this.env.handlers.arriving(accepted.hello);
+  }
+
   private greet(stream: PeerStream, message: Outbound): Accepted | null {
     if (message.kind !== 'hello') throw new TepuiError('MALFORMED', 'a peer stream begins with a hello');
     const rejection = judge(this.env.handlers, message);
@@ -88,6 +100,7 @@ export class Acceptor {
       stream,
       hello,
       heardMs: this.env.clock.monotonicMs(),
+      partialBytes: 0,
       refusedKinds: new Set<number>(),
     };
     const older = this.accepted.get(hello.memberId);

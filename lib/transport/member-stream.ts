@@ -75,6 +75,7 @@ export class DialledStream implements OutgoingStream<Outbound, Inbound> {
 export class AcceptedStream implements IncomingStream<Outbound, Inbound> {
   private readonly socket: Socket;
   private listener: ServerStreamListener<Outbound> | null = null;
+  private splitter: FrameSplitter | null = null;
   private waiting = 0;
   private open = true;
 
@@ -92,13 +93,17 @@ export class AcceptedStream implements IncomingStream<Outbound, Inbound> {
     return this.waiting;
   }
 
+  get partialBytes(): number {
+    return this.splitter?.heldBytes ?? 0;
+  }
+
   listen(listener: ServerStreamListener<Outbound>): void {
     assert(this.listener === null, 'a stream has one listener');
     this.listener = listener;
     this.socket.on('end', () => {
       if (this.open) listener.ended?.();
     });
-    readMessages(
+    this.splitter = readMessages(
       this.socket,
       (body) => {
         if (this.open) listener.message(outboundMessage.decode(body));
@@ -149,7 +154,7 @@ function readMessages(
   socket: Socket,
   take: (body: Buffer) => void,
   broken: (error: TepuiError) => void,
-): void {
+): FrameSplitter {
   const splitter = new FrameSplitter(PEER_MESSAGE_LIMIT_BYTES);
   socket.on('data', (chunk: Buffer) => {
     try {
@@ -159,4 +164,5 @@ function readMessages(
       broken(malformed ? new TepuiError('MALFORMED', error.message, { cause: error }) : asTepuiError(error));
     }
   });
+  return splitter;
 }

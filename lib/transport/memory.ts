@@ -69,6 +69,9 @@ function whileAlive(handlers: TransportHandlers, life: { readonly alive: boolean
     dropped: (peer, why) => {
       if (life.alive) handlers.dropped(peer, why);
     },
+    arriving: (from) => {
+      if (life.alive) handlers.arriving(from);
+    },
     frames: (from, frames) => {
       if (life.alive) handlers.frames(from, frames);
     },

@@ -68,6 +68,8 @@ export const FRAME_KINDS = {
   livenessReply: 8,
   /** Where the sender last heard the members to be. */
   addresses: 9,
+  /** Empty: a long message of the addressee is coming in at the sender. */
+  receiving: 10,
 } as const;
 
 export type FrameKind = keyof typeof FRAME_KINDS;
@@ -135,6 +137,8 @@ export interface TransportHandlers {
    * keeping one keeps all of it. A TepuiError thrown here ends the stream with its code.
    */
   frames(from: PeerHello, frames: readonly Frame[]): void;
+  /** More of a message has come, and not yet its end: told once in a pulse at most. All else waits behind it. */
+  arriving(from: PeerHello): void;
   introduce(hello: PeerHello): PeerHello;
   form(request: FormRequest): Promise<FormReply>;
   /** Rejects with the code of the refusal. */

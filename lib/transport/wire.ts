@@ -25,7 +25,10 @@ export type OutgoingStream<Request, Response> = Pick<
 export type IncomingStream<Request, Response> = Pick<
   ServerStream<Request, Response>,
   'closed' | 'queued' | 'listen' | 'write' | 'end' | 'pause' | 'resume'
->;
+> & {
+  /** What has come of a message that is not complete; absent where messages are seen only whole. */
+  readonly partialBytes?: number;
+};
 
 /** What a peer door does for others. A TepuiError that is thrown reaches the caller. */
 export interface PeerDoor {

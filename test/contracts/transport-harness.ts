@@ -121,6 +121,8 @@ export class TestMember implements TransportHandlers {
     this.messages.push(frames.map(({ kind, body }) => `${kind}:${utf8Decode(body)}`));
   }
 
+  arriving(_from: PeerHello): void {}
+
   dropped(peer: MemberId, why: string): void {
     this.drops.push({ peer, why });
   }

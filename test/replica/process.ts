@@ -28,6 +28,7 @@ import {
 } from '../../lib/transport/index.js';
 import { quiet } from '../support/quiet.js';
 import type { VirtualTime } from '../support/virtual-time.js';
+import { SlowLink } from './slow-link.js';
 
 /** Where a process lives: what it shares with the others. */
 export interface Surroundings {
@@ -155,6 +156,8 @@ export class TestProcess {
   readonly revisions: number[] = [];
   readonly downs: { readonly peer: MemberId; readonly down: PeerDown }[] = [];
   resets = 0;
+  /** How fast frames of each other member come in; null: at once. */
+  linkBytesPerMs: number | null = null;
   /** Times that somebody began to send it the state. */
   offers = 0;
   /** At which chunk each of them began that this member took. */
@@ -314,6 +317,7 @@ export class TestProcess {
         this.die(error);
       }
     };
+    const links = new Map<string, SlowLink>();
     return {
       ...handlers,
       snapshotOffered: async (start) => {
@@ -327,7 +331,14 @@ export class TestProcess {
         this.downs.push({ peer, down });
         guarded(() => handlers.peerDown(peer, down));
       },
-      frames: (from, frames) => this.timers.whenGoing(() => guarded(() => handlers.frames(from, frames))),
+      frames: (from, frames) => {
+        const deliver = (): void => guarded(() => handlers.frames(from, frames));
+        if (this.linkBytesPerMs === null) return this.timers.whenGoing(deliver);
+        const link = links.get(from.start) ?? new SlowLink(this.timers, () => handlers.arriving(from));
+        links.set(from.start, link);
+        const bytes = frames.reduce((sum, { body }) => sum + body.length, 0);
+        link.carry(Math.floor(bytes / this.linkBytesPerMs), deliver);
+      },
     };
   }
 }

@@ -130,7 +130,7 @@ const ELECTION: readonly Mutant[] = [
     'leader-clock',
     'lonely-leader-stays',
     'a leader that hears no quorum goes on leading (CheckQuorum)',
-    'if (!quorumActiveWithin(core, leader, electionTicks))',
+    'if (!quorumInTouch(core, leader, electionTicks))',
     'if (false)',
   ),
   mutant(
