@@ -1,4 +1,5 @@
-import { assert } from './assert.js';
+import { MESSAGE_ARENA, type Arena } from './arena.js';
+import { InvariantError } from './assert.js';
 
 /** Thrown by `ByteReader` when input ends early or holds a value out of range. Doors turn it into MALFORMED. */
 export class MalformedError extends Error {
@@ -68,21 +69,31 @@ export function utf8Encode(text: string): Uint8Array {
 
 /** Decodes UTF-8; malformed sequences throw `MalformedError`. */
 export function utf8Decode(bytes: Uint8Array, from: number = 0, to: number = bytes.length): string {
+  return shortAscii(bytes, from, to) ?? anyUtf8(bytes, from, to);
+}
+
+/** For each length of a short text, room for its letters. */
+const LETTERS: readonly number[][] = Array.from({ length: 129 }, (_, length) =>
+  Array.from({ length }, () => 0),
+);
+
+/** Nearly all text is short, and ASCII. A string that is made at once need not be joined before it is compared or looked up. */
+function shortAscii(bytes: Uint8Array, from: number, to: number): string | null {
+  const letters = LETTERS[to - from];
+  if (letters === undefined) return null;
+  let bits = 0;
+  for (let i = from; i < to; i++) bits |= letters[i - from] = bytes[i]!;
+  return bits < 0x80 ? String.fromCharCode.apply(null, letters) : null;
+}
+
+function anyUtf8(bytes: Uint8Array, from: number, to: number): string {
+  const step = LETTERS.length - 1;
   let text = '';
   let i = from;
-  // Nearly all text is ASCII: eight letters at once make a fraction of the strings that one by one would.
-  while (i + 8 <= to && isAscii8(bytes, i)) {
-    text += String.fromCharCode(
-      bytes[i]!,
-      bytes[i + 1]!,
-      bytes[i + 2]!,
-      bytes[i + 3]!,
-      bytes[i + 4]!,
-      bytes[i + 5]!,
-      bytes[i + 6]!,
-      bytes[i + 7]!,
-    );
-    i += 8;
+  for (; i < to; i += step) {
+    const piece = shortAscii(bytes, i, Math.min(to, i + step));
+    if (piece === null) break;
+    text += piece;
   }
   while (i < to) {
     const b = bytes[i]!;
@@ -104,11 +115,6 @@ export function utf8Decode(bytes: Uint8Array, from: number = 0, to: number = byt
     i += extra + 1;
   }
   return text;
-}
-
-function isAscii8(b: Uint8Array, i: number): boolean {
-  const low = b[i]! | b[i + 1]! | b[i + 2]! | b[i + 3]!;
-  return (low | b[i + 4]! | b[i + 5]! | b[i + 6]! | b[i + 7]!) < 0x80;
 }
 
 /** Neither a surrogate, nor beyond Unicode, nor written in more bytes than it takes. */
@@ -144,10 +150,6 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 const NO_BYTES = new Uint8Array(0);
-const SHORT_BYTES = 8 << 10;
-const SHARED_BYTES = 128 << 10;
-let shared: Uint8Array = NO_BYTES;
-let sharedAt = 0;
 
 /**
  * Appends values to a growing buffer. Integers are little-endian varints (LEB128) unless a fixed width is
@@ -157,8 +159,8 @@ export class ByteWriter {
   private buffer: Uint8Array;
   private at = 0;
 
-  constructor(initialBytes: number = 256) {
-    this.buffer = new Uint8Array(initialBytes);
+  constructor(initialBytes: number = 256, arena: Arena = MESSAGE_ARENA) {
+    this.buffer = arena.take(initialBytes);
   }
 
   get length(): number {
@@ -174,23 +176,9 @@ export class ByteWriter {
     return this.buffer.slice(0, this.at);
   }
 
-  /**
-   * A copy as well, in a larger piece of memory with others: for many small results that are over soon and all at about
-   * the same time. An array buffer for each would cost more than all that is done with it.
-   */
+  /** A copy as well, in the arena of messages: for what is over soon. */
   finishShort(): Uint8Array {
-    const size = this.at;
-    if (size > SHORT_BYTES) return this.finish();
-    if (shared.length - sharedAt < size) {
-      shared = new Uint8Array(SHARED_BYTES);
-      sharedAt = 0;
-    }
-    const copy = shared.subarray(sharedAt, sharedAt + size);
-    // Letter by letter is quicker than a call up to about here.
-    if (size > 64) copy.set(this.buffer.subarray(0, size));
-    else for (let i = 0; i < size; i++) copy[i] = this.buffer[i]!;
-    sharedAt += size;
-    return copy;
+    return MESSAGE_ARENA.copy(this.view());
   }
 
   /** What was written, without a copy. The writer must not be used any more. */
@@ -236,7 +224,9 @@ export class ByteWriter {
 
   /** A varint of a safe integer ≥ 0. */
   uint(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, () => `not an unsigned safe integer: ${value}`);
+    // Not `assert`: for a closure that names `value`, each call would keep it on the heap.
+    if (!Number.isSafeInteger(value) || value < 0)
+      throw new InvariantError(`not an unsigned safe integer: ${value}`);
     this.reserve(8);
     const b = this.buffer;
     while (value >= 0x80) {
@@ -250,7 +240,8 @@ export class ByteWriter {
 
   /** A varint of any safe integer, small magnitudes short (zigzag). */
   int(value: number): this {
-    assert(Number.isSafeInteger(value) && Math.abs(value) < 2 ** 52, () => `integer out of range: ${value}`);
+    if (!Number.isSafeInteger(value) || Math.abs(value) >= 2 ** 52)
+      throw new InvariantError(`integer out of range: ${value}`);
     return this.uint(value < 0 ? -value * 2 - 1 : value * 2);
   }
 
@@ -269,6 +260,7 @@ export class ByteWriter {
 
   /** Length in bytes as varint, then UTF-8. */
   text(text: string): this {
+    if (text.length < 0x80 && this.shortAscii(text)) return this;
     const size = utf8Length(text);
     this.uint(size);
     this.reserve(size);
@@ -276,8 +268,26 @@ export class ByteWriter {
     return this;
   }
 
+  /** Ids and paths, in one pass. False, and nothing written, for a text with other letters. */
+  private shortAscii(text: string): boolean {
+    this.reserve(1 + text.length);
+    const b = this.buffer;
+    let at = this.at;
+    b[at++] = text.length;
+    for (let i = 0; i < text.length; i++) {
+      const c = text.charCodeAt(i);
+      if (c >= 0x80) return false;
+      b[at++] = c;
+    }
+    this.at = at;
+    return true;
+  }
+
   private reserve(bytes: number): void {
-    if (this.at + bytes <= this.buffer.length) return;
+    if (this.at + bytes > this.buffer.length) this.grow(bytes);
+  }
+
+  private grow(bytes: number): void {
     const larger = new Uint8Array(Math.max(this.buffer.length * 2, this.at + bytes));
     larger.set(this.buffer.subarray(0, this.at));
     this.buffer = larger;
@@ -329,14 +339,20 @@ export class ByteReader {
   }
 
   uint(): number {
-    let value = 0;
-    let scale = 1;
-    for (let i = 0; i < 8; i++) {
+    const first = this.u8();
+    return first < 0x80 ? first : this.longUint(first);
+  }
+
+  private longUint(first: number): number {
+    let value = first & 0x7f;
+    let scale = 128;
+    for (let i = 1; i < 8; i++) {
       const b = this.u8();
       value += (b & 0x7f) * scale;
       if (b < 0x80) {
         if (!Number.isSafeInteger(value)) break;
-        return value;
+        // What was computed as a float stays one for V8, and is boxed in every field that it comes to.
+        return value < 2 ** 31 ? value | 0 : value;
       }
       scale *= 128;
     }

@@ -30,8 +30,8 @@ export function hash64(
   let i = from;
   for (; i + 4 <= to; i += 4) {
     const word = bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
-    a = Math.imul(rotl(a ^ Math.imul(word, 0xcc9e2d51), 15), 5) + 0x6b64 + b;
-    b = Math.imul(rotl(b ^ Math.imul(word, 0x1b873593), 13), 5) + 0x3a17 + a;
+    a = (Math.imul(rotl(a ^ Math.imul(word, 0xcc9e2d51), 15), 5) + 0x6b64 + b) | 0;
+    b = (Math.imul(rotl(b ^ Math.imul(word, 0x1b873593), 13), 5) + 0x3a17 + a) | 0;
   }
   let tail = 0;
   for (let shift = 0; i < to; i++, shift += 8) tail |= bytes[i]! << shift;

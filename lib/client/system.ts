@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Clock, Random, Timers } from '../base/index.js';
 
 const POOL_BYTES = 4096;
+const RESOLVED = Promise.resolve();
 
 /** 24 days. Node takes a timer that is longer for one of 1 ms. */
 export const LONGEST_TIMER_MS: number = 2 ** 31 - 1;
@@ -31,7 +32,8 @@ export const SYSTEM: World = {
       setImmediate(callback);
     },
     promptly: (callback) => {
-      queueMicrotask(callback);
+      // Not `queueMicrotask`, which makes an async resource and a bound function for each call.
+      void RESOLVED.then(callback);
     },
   },
   random: kernelRandom(),

@@ -59,6 +59,12 @@ export class LaneIntake {
     this.host = host;
   }
 
+  /** Whether `flush` has something to repeat, or to take up again. */
+  get busy(): boolean {
+    for (const tail of this.tails.values()) if (tail.inviteDue || tail.invited) return true;
+    return this.parked;
+  }
+
   open(term: number, lanes: readonly NodeId[]): void {
     this.close();
     this.term = term;

@@ -45,7 +45,7 @@ export class LaneTraffic {
   readonly lane: Lane;
   private readonly intake: LaneIntake;
   private readonly host: LaneTrafficHost;
-  private readonly writer = new ByteWriter(64 << 10);
+  private readonly writer = new ByteWriter();
   private replies: LaneReply[] = [];
   /** Answers of leaders of release 0.1.0, each of which is news. */
   private formerReplies = 0;
@@ -71,6 +71,11 @@ export class LaneTraffic {
       pushBack,
       entryBytes: limits.entryBytes,
     });
+  }
+
+  /** Whether something may have to be sent again, which the next turn would try. */
+  get busy(): boolean {
+    return this.lane.depth > 0 || this.intake.busy;
   }
 
   /** A frame from another member's lane. `former`: the process that sent it is of release 0.1.0. */

@@ -208,6 +208,7 @@ export class Lane {
 
   /** Ends what has waited past its deadline. */
   expire(): void {
+    if (this.depth === 0) return;
     const now = this.host.nowMs();
     const message = `no answer within ${this.host.limits.proposalDeadlineMs} ms`;
     for (const batch of this.numbered) {

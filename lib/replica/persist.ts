@@ -2,6 +2,8 @@ import { assert, type NodeId } from '../base/index.js';
 import type { Persist } from '../raft/types.js';
 import type { InstalledState, LogPoint, RaftLog } from '../storage/types.js';
 
+const NOBODY: ReadonlyMap<NodeId, LogPoint> = new Map();
+
 export interface PersistHost {
   readonly log: RaftLog;
   /** The write is durable; runs in a fresh turn. `installed` is what came with it. */
@@ -27,8 +29,7 @@ export class Persister {
   write(batch: Persist, installed: InstalledState | null): void {
     assert(!this.busy, 'consensus handed out a write while one is in flight');
     this.busy = true;
-    const acknowledged = this.acknowledged;
-    this.acknowledged = new Map();
+    const acknowledged = this.takeAcknowledged();
     this.host.log.append(batch, acknowledged, installed).then(
       () => {
         this.busy = false;
@@ -36,5 +37,12 @@ export class Persister {
       },
       (error: unknown) => this.host.fatal(error),
     );
+  }
+
+  private takeAcknowledged(): ReadonlyMap<NodeId, LogPoint> {
+    const { acknowledged } = this;
+    if (acknowledged.size === 0) return NOBODY;
+    this.acknowledged = new Map();
+    return acknowledged;
   }
 }

@@ -63,6 +63,11 @@ export class Reads {
     return this.leased;
   }
 
+  /** Whether any wait. */
+  get busy(): boolean {
+    return this.waitingCount > 0;
+  }
+
   /** False when too many wait. `proof`: a quorum must be asked, even if a lease would do. */
   add(done: Done, proof: boolean = false): boolean {
     if (this.waitingCount >= this.host.limits.reads) return false;
@@ -114,6 +119,7 @@ export class Reads {
 
   /** Repeats lost requests and refuses what has waited too long. Called on each tick. */
   tick(): void {
+    if (!this.busy) return;
     const now = this.host.nowMs();
     let asksAgain = false;
     for (const [context, round] of this.rounds) {

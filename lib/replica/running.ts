@@ -229,7 +229,7 @@ export class RunningMember {
     this.raft.tick();
     this.standing.tick();
     this.state.tick();
-    this.schedule();
+    if (this.raft.hasReady() || this.traffic.busy || this.reads.busy || this.state.busy) this.schedule();
   }
 
   peerUp(hello: PeerHello, formerBoot: number | null): void {

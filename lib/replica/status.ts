@@ -46,7 +46,7 @@ export function describeMember(
   const status = running.raftStatus;
   const members = roster.statuses(self, status.configuration);
   return {
-    role: roleOf(running),
+    role: roleOf(running, status),
     term: status.term,
     leader: status.leader === null ? null : memberOf(status.leader),
     lastIndex: status.lastIndex,
@@ -80,10 +80,10 @@ function groupMembers({ configuration, committed }: PresentConfiguration): Group
   return { voters: [...voting].sort(), learners: [...learning].sort(), changing };
 }
 
-function roleOf(running: RunningMember): ReplicaStatus['role'] {
+function roleOf(running: RunningMember, status: RunningMember['raftStatus']): ReplicaStatus['role'] {
   if (running.isRecovering) return 'recovering';
-  const { role, configuration, id } = running.raftStatus;
+  const { role, configuration, id, leader } = status;
   if (configuration.learners.includes(id) || configuration.voters.length === 0) return 'learner';
   if (role === 'leader') return 'leader';
-  return role === 'follower' && running.raftStatus.leader !== null ? 'follower' : 'candidate';
+  return role === 'follower' && leader !== null ? 'follower' : 'candidate';
 }

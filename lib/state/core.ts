@@ -97,7 +97,7 @@ export class CoreTable implements Table {
     w.u8(RECORD_VERSION).uint(this.revision).uint(this.clockMs).uint(this.lastOrder);
     w.text(this.clusterId ?? '');
     writeLimits(w, this.limits);
-    return w.finish();
+    return w.give();
   }
 }
 

@@ -1,6 +1,7 @@
 import {
   ByteReader,
   ByteWriter,
+  ENTRY_ARENA,
   FRONT_BYTES,
   MalformedError,
   newerFormat,
@@ -68,7 +69,7 @@ export function peekSubBatch(bytes: Uint8Array): SubBatchHead {
 export function encodeEntry(timeMs: number, subBatches: readonly Uint8Array[]): Uint8Array {
   let size = 16;
   for (const batch of subBatches) size += batch.length + 5;
-  const w = new ByteWriter(FRONT_BYTES + size).skip(FRONT_BYTES);
+  const w = new ByteWriter(FRONT_BYTES + size, ENTRY_ARENA).skip(FRONT_BYTES);
   w.u8(ENTRY_CODEC).uint(timeMs).uint(subBatches.length);
   for (const batch of subBatches) w.bytes(batch);
   return withFront(w.give());

@@ -211,8 +211,10 @@ export class Machine implements StateMachine {
   }
 
   private advance(index: number, term: number): void {
-    const order = `entry ${index} of term ${term} after ${this.index} of term ${this.term}`;
-    assert(index > this.index && term >= this.term, order);
+    assert(
+      index > this.index && term >= this.term,
+      () => `entry ${index} of term ${term} after ${this.index} of term ${this.term}`,
+    );
     this.index = index;
     this.term = term;
   }

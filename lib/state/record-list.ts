@@ -1,4 +1,4 @@
-import { assert } from '../base/index.js';
+import { MESSAGE_ARENA, assert } from '../base/index.js';
 import type { StateRecord } from './cut.js';
 
 /** Chunks double up to the larger size: most cuts of a quiet group are small. */
@@ -94,7 +94,7 @@ export class RecordList implements Iterable<StateRecord> {
     if (last !== undefined && size <= last.bytes.length - last.used) return last;
     const next = Math.min(CHUNK_BYTES, Math.max(FIRST_CHUNK_BYTES, (last?.bytes.length ?? 0) * 2));
     const bytes =
-      next === CHUNK_BYTES && size <= next ? this.pool.take() : new Uint8Array(Math.max(next, size));
+      next === CHUNK_BYTES && size <= next ? this.pool.take() : MESSAGE_ARENA.take(Math.max(next, size));
     const chunk = { bytes, used: 0 };
     this.chunks.push(chunk);
     return chunk;

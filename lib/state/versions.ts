@@ -21,16 +21,18 @@ export function proposalFault(
       message: `${what} is unknown to this release (command level ${COMMAND_LEVEL})`,
     };
   }
-  const behind = [...new Set(nodes())].flatMap((node) => levelFault(cluster, node, level));
+  const behind = [...new Set(nodes())]
+    .map((node) => levelFault(cluster, node, level))
+    .filter((fault) => fault !== null);
   if (behind.length === 0) return null;
   return { code: 'UNSUPPORTED', message: `${what} needs command level ${level}, and ${behind.join('; ')}` };
 }
 
-function levelFault(cluster: ClusterView, node: NodeId, level: number): string[] {
+function levelFault(cluster: ClusterView, node: NodeId, level: number): string | null {
   const told = cluster.member(node);
-  if (told === null) return [`${memberOf(node)} has not told which one it knows`];
+  if (told === null) return `${memberOf(node)} has not told which one it knows`;
   const { member, release, commandLevel } = told;
   return commandLevel >= level
-    ? []
-    : [`${member} runs release ${release}, which knows level ${commandLevel}`];
+    ? null
+    : `${member} runs release ${release}, which knows level ${commandLevel}`;
 }

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { TepuiError, crc32c, equalBytes, takeFront } from '../base/index.js';
+import { ENTRY_ARENA, TepuiError, crc32c, equalBytes, takeFront } from '../base/index.js';
 import type { Entry, EntryKind, LogIndex } from '../raft/types.js';
 import { CHAIN_BYTES } from './log-records.js';
 
@@ -47,7 +47,7 @@ export function encodeEntry(entry: Entry, previous: Uint8Array): Uint8Array {
 }
 
 function copied(data: Uint8Array): Uint8Array {
-  const value = new Uint8Array(DATA_AT + data.length);
+  const value = ENTRY_ARENA.take(DATA_AT + data.length);
   value.set(data, DATA_AT);
   return value;
 }
@@ -86,7 +86,11 @@ export function decodeEntry(value: Uint8Array, index: LogIndex, previous: Uint8A
 }
 
 function chainOf(value: Uint8Array): Uint8Array {
-  return hash('sha256', value.subarray(PREVIOUS_AT), 'buffer').subarray(0, CHAIN_BYTES);
+  // As text, a letter for each byte: to make a buffer takes Node longer than to hash a small entry.
+  const digest = hash('sha256', value.subarray(PREVIOUS_AT), 'binary');
+  const chain = new Uint8Array(CHAIN_BYTES);
+  for (let i = 0; i < CHAIN_BYTES; i++) chain[i] = digest.charCodeAt(i);
+  return chain;
 }
 
 function damaged(index: LogIndex, why: string): TepuiError {

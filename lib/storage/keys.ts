@@ -1,6 +1,13 @@
-import { MalformedError, concatBytes, utf8Decode, utf8Encode, type NodeId } from '../base/index.js';
+import {
+  MESSAGE_ARENA,
+  MalformedError,
+  concatBytes,
+  utf8Decode,
+  utf8Encode,
+  type NodeId,
+} from '../base/index.js';
 import type { LogIndex } from '../raft/types.js';
-import type { Memory } from './slab.js';
+import type { Memory } from './scratch.js';
 import type { KvRange } from './types.js';
 
 /**
@@ -39,7 +46,7 @@ const ENTRY_KEY_BYTES = 9;
 export const RECORD_PREFIX_BYTES = 3;
 
 export function acknowledgedKey(peer: NodeId): Uint8Array {
-  return concatBytes([ACKNOWLEDGED, utf8Encode(peer)]);
+  return MESSAGE_ARENA.copy(concatBytes([ACKNOWLEDGED, utf8Encode(peer)]));
 }
 
 export function noteKey(name: string): Uint8Array {
@@ -62,7 +69,7 @@ export function textAfterPrefix(key: Uint8Array): string | null {
 
 /** The key of the entry at `index`: 'e', then the index in 8 bytes. */
 export function entryKey(index: LogIndex): Uint8Array {
-  const key = new Uint8Array(ENTRY_KEY_BYTES);
+  const key = MESSAGE_ARENA.take(ENTRY_KEY_BYTES);
   key[0] = ENTRY;
   const high = Math.floor(index / 0x1_0000_0000);
   for (let i = 0; i < 4; i++) {
@@ -82,8 +89,8 @@ export function indexOfKey(key: Uint8Array): LogIndex | null {
 
 export const ALL_ENTRIES: KvRange = { from: entryKey(0), to: Uint8Array.of(ENTRY + 1) };
 
-export function recordKey(table: number, key: Uint8Array, slab: Memory): Uint8Array {
-  const whole = slab.take(RECORD_PREFIX_BYTES + key.length);
+export function recordKey(table: number, key: Uint8Array, memory: Memory): Uint8Array {
+  const whole = memory.take(RECORD_PREFIX_BYTES + key.length);
   whole[0] = RECORD;
   whole[1] = table >>> 8;
   whole[2] = table;

@@ -7,8 +7,8 @@ import { ByteReader, ByteWriter, MalformedError, TepuiError, crc32c } from '../b
 export function seal(write: (writer: ByteWriter) => void): Uint8Array {
   const writer = new ByteWriter().u32(0);
   write(writer);
-  const bytes = writer.finish();
-  new DataView(bytes.buffer).setUint32(0, crc32c(bytes, 0, 4), true);
+  const bytes = writer.give();
+  new DataView(bytes.buffer, bytes.byteOffset).setUint32(0, crc32c(bytes, 0, 4), true);
   return bytes;
 }
 

@@ -1,6 +1,6 @@
 import { TepuiError, crc32c } from '../base/index.js';
 import { RECORD_PREFIX_BYTES, recordKey, splitRecordKey } from './keys.js';
-import type { Memory } from './slab.js';
+import type { Memory } from './scratch.js';
 import type { StateRecord } from './types.js';
 
 /**
@@ -9,10 +9,10 @@ import type { StateRecord } from './types.js';
  */
 export const CHECKSUM_BYTES = 4;
 
-/** The pair as it is stored, in memory taken from `slab`. */
-export function encodeRecord(record: StateRecord, slab: Memory): { key: Uint8Array; value: Uint8Array } {
-  const key = recordKey(record.table, record.key, slab);
-  const value = slab.take(CHECKSUM_BYTES + record.value.length);
+/** The pair as it is stored, in memory taken from `memory`. */
+export function encodeRecord(record: StateRecord, memory: Memory): { key: Uint8Array; value: Uint8Array } {
+  const key = recordKey(record.table, record.key, memory);
+  const value = memory.take(CHECKSUM_BYTES + record.value.length);
   value.set(record.value, CHECKSUM_BYTES);
   putU32(value, 0, crc32c(value, crc32c(key), CHECKSUM_BYTES));
   return { key, value };

@@ -1,7 +1,7 @@
 import { assert, type Random, randomHex } from '../base/index.js';
 import { ALL_RECORDS, EVERYTHING, STATE_META_KEY, after, recordKey } from './keys.js';
 import { decodeCutMeta, encodeCutMeta } from './log-records.js';
-import { Scratch } from './slab.js';
+import { Scratch } from './scratch.js';
 import { encodeRecord } from './state-codec.js';
 import { LoadedSlice, lastKey } from './state-slice.js';
 import { PinnedState } from './state-snapshot.js';

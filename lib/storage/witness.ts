@@ -147,10 +147,10 @@ export class Witness {
 
   /** The log ends at `point` and is synced. Written soon, never waited for. While recovering it only rises. */
   follow(point: LogPoint): void {
-    const { promised, recovering } = this.record;
+    const { instance, hard, promised, recovering } = this.record;
     const order = comparePoints(point, promised);
     if (order === 0 || (recovering && order < 0)) return;
-    this.record = { ...this.record, promised: point };
+    this.record = { instance, hard, promised: point, recovering };
     this.wanted++;
     this.followSoon();
   }

@@ -24,7 +24,7 @@ export class PeerTransport implements Transport {
   private readonly acceptor: Acceptor;
   private readonly dialers: Map<MemberId, Dialer> = new Map();
   private readonly transfers: Set<SnapshotTransfer> = new Set();
-  private readonly unflushed: Set<Dialer> = new Set();
+  private unflushed: Dialer[] = [];
   private flushSoon = false;
   private pulseTimer: TimerHandle | null = null;
   private running = false;
@@ -75,14 +75,14 @@ export class PeerTransport implements Transport {
       this.flushSoon = true;
       this.env.timers.soon(this.soon);
     }
-    this.unflushed.add(dialer);
+    if (!this.unflushed.includes(dialer)) this.unflushed.push(dialer);
     return true;
   }
 
   flush(): void {
-    if (this.unflushed.size === 0) return;
-    const dialers = [...this.unflushed];
-    this.unflushed.clear();
+    const dialers = this.unflushed;
+    if (dialers.length === 0) return;
+    this.unflushed = [];
     for (const dialer of dialers) dialer.flush();
   }
 

@@ -23,6 +23,17 @@ describe('bytes', () => {
     );
   });
 
+  it('reads back ASCII of every length, with and without another letter behind it', () => {
+    for (let length = 0; length < 400; length++) {
+      for (const end of ['', 'é', '𝄞 and more']) {
+        const text = 'abcdefg'.repeat(60).slice(0, length) + end;
+        const written = new ByteWriter(1).text(text).finish();
+        assert.deepEqual(written, new ByteWriter().bytes(Buffer.from(text)).finish());
+        assert.equal(new ByteReader(written).text(), text);
+      }
+    }
+  });
+
   it('refuses bytes that no encoder of UTF-8 writes', () => {
     const bad = ['80', 'c080', 'e08080', 'eda080', 'edbfbf', 'f0808080', 'f4908080', 'f5808080', 'e282'];
     for (const hex of bad) assert.throws(() => utf8Decode(Buffer.from(hex, 'hex')), MalformedError, hex);

@@ -22,7 +22,7 @@ describe('a stored log entry', () => {
   });
 
   it('is made in front of its data where there is room, with the same bytes as elsewhere', () => {
-    const plain = entry(3, 7, 'some data');
+    const plain = entry(3, 7, 'much data'.repeat(1000));
     const roomy = { ...plain, data: copyWithFront(plain.data) };
     const value = encodeEntry(roomy, GENESIS_CHAIN);
     assert.equal(value.buffer, roomy.data.buffer);
@@ -31,7 +31,8 @@ describe('a stored log entry', () => {
   });
 
   it('is not changed by a second record of the same data', () => {
-    const roomy = { ...entry(3, 7, 'some data'), data: copyWithFront(entry(3, 7, 'some data').data) };
+    const plain = entry(3, 7, 'much data'.repeat(1000));
+    const roomy = { ...plain, data: copyWithFront(plain.data) };
     const first = encodeEntry(roomy, GENESIS_CHAIN);
     const before = first.slice();
     const second = encodeEntry({ ...roomy, index: 8 }, first.subarray(4, 20));
@@ -51,7 +52,7 @@ describe('a stored log entry', () => {
   it('is refused when its data was changed and its checksum made to fit', () => {
     const value = encodeEntry(entry(3, 7, 'some data'), GENESIS_CHAIN);
     value[value.length - 1]! ^= 1;
-    new DataView(value.buffer).setUint32(0, crc32c(value, 0, 4), true);
+    new DataView(value.buffer, value.byteOffset).setUint32(0, crc32c(value, 0, 4), true);
     assert.throws(() => decodeEntry(value, 7, GENESIS_CHAIN), /wrong hash/);
   });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { compareBytes } from '../../lib/base/index.js';
+import { Arena, compareBytes } from '../../lib/base/index.js';
 import {
   acknowledgedKey,
   after,
@@ -10,7 +10,6 @@ import {
   splitRecordKey,
   textAfterPrefix,
 } from '../../lib/storage/keys.js';
-import { Slab } from '../../lib/storage/slab.js';
 import { N1 } from './helpers.js';
 
 describe('database keys', () => {
@@ -29,10 +28,10 @@ describe('database keys', () => {
       fc.property(table, fc.uint8Array(), table, fc.uint8Array(), (t1, k1, t2, k2) => {
         const expected = t1 === t2 ? compareBytes(k1, k2) : t1 - t2;
         assert.equal(
-          Math.sign(compareBytes(recordKey(t1, k1, new Slab()), recordKey(t2, k2, new Slab()))),
+          Math.sign(compareBytes(recordKey(t1, k1, new Arena()), recordKey(t2, k2, new Arena()))),
           Math.sign(expected),
         );
-        const split = splitRecordKey(recordKey(t1, k1, new Slab()));
+        const split = splitRecordKey(recordKey(t1, k1, new Arena()));
         assert.deepEqual([split.table, [...split.key]], [t1, [...k1]]);
       }),
     );

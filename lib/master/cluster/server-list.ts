@@ -55,6 +55,7 @@ export class ServerList implements LeaderLoop {
   private look(): void {
     const { replica, clock } = this.context;
     if (this.inFlight || clock.monotonicMs() < this.notBeforeMs) return;
+    if (replica.machine.cluster.members().every(({ doors }) => doors.zookeeper === '')) return;
     const { group } = replica.status();
     const command = group === null ? null : missing(replica.machine, group);
     if (command === null) return;

@@ -52,6 +52,7 @@ export class OfferEvents {
 
   applied(events: readonly StateEvent[]): void {
     dispatchEvents(events, this.handlers);
+    if (this.frameworks.size + this.agents.size + this.hopeful.size === 0) return;
     for (const frameworkId of this.frameworks) this.desk.inventory.refreshFramework(frameworkId);
     for (const agentId of this.agents) {
       this.desk.inventory.refreshAgent(agentId);

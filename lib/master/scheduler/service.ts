@@ -208,6 +208,7 @@ export class MemberScheduler implements SchedulerService {
 
   applied(events: readonly StateEvent[]): void {
     dispatchEvents(events, this.handlers);
+    if (this.touched.size === 0) return;
     for (const stream of this.touched) stream.flush();
     this.touched.clear();
   }

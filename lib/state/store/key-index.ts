@@ -4,7 +4,7 @@ export interface KeyOwner {
 }
 
 const SHARD_BITS = 8;
-const FIRST_SLOTS = 16;
+const FIRST_SLOTS = 8;
 /** Shared by all shards without a key: one slot, which stays empty. Most tables of a small group hold few keys. */
 const NO_KEYS: Int32Array = new Int32Array(2);
 /** Shared by all tables without a key. */

@@ -2,7 +2,7 @@ import { utf8Encode } from '../../base/index.js';
 
 /** Builds keys in one reused buffer: read `bytes[0, length)` before the next `start`. */
 export class KeyBuffer {
-  bytes: Uint8Array = new Uint8Array(8192);
+  bytes: Uint8Array = new Uint8Array(256);
   length = 0;
 
   start(): this {

@@ -57,7 +57,7 @@ export class ObjectTable<T extends object> implements Table {
   private changedByteCount = 0;
   private frozenSlots: Set<Slot<T>> = new Set();
   private sink: CutSink | null = null;
-  private readonly writer: ByteWriter = new ByteWriter(1024);
+  private readonly writer: ByteWriter = new ByteWriter();
   private readonly hash: { high: number; low: number } = { high: 0, low: 0 };
 
   constructor(options: ObjectTableOptions<T>) {
@@ -135,8 +135,9 @@ export class ObjectTable<T extends object> implements Table {
   freeze(sink: CutSink): void {
     assert(this.frozen === 0, () => `${this.name}: ${this.frozen} records of the cut before are not encoded`);
     this.sink = sink;
+    const none = this.frozenSlots;
     this.frozenSlots = this.changed;
-    this.changed = new Set();
+    this.changed = none;
     this.changedByteCount = 0;
   }
 

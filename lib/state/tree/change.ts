@@ -29,8 +29,8 @@ export function applySet(tree: Tree, at: OpTurn, op: Op<'set'>): OpOutcome {
   quotas.changed(op.path, growth);
   at.undo?.push(() => quotas.changed(op.path, { nodes: 0, bytes: -growth.bytes }));
   const acl = nodes.aclOf(row);
-  const change = { change: 'set', path: op.path, acl, parentAcl: null } as const;
-  turn.events.push({ kind: 'tree-changed', revision: turn.revision, ...change });
+  const { revision } = turn;
+  turn.events.push({ kind: 'tree-changed', revision, change: 'set', path: op.path, acl, parentAcl: null });
   return { ok: true, value: { kind: 'node', stat: nodes.stat(row) } };
 }
 

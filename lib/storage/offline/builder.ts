@@ -1,4 +1,4 @@
-import { assert, TepuiError, nodeId, type ClusterId, type MemberId } from '../../base/index.js';
+import { Arena, assert, TepuiError, nodeId, type ClusterId, type MemberId } from '../../base/index.js';
 import type { Term } from '../../raft/types.js';
 import type { Disk, DiskSource } from '../disk.js';
 import { FIRST_STATE_FOLDER, STATE_KV } from '../folders.js';
@@ -7,7 +7,6 @@ import { STATE_META_KEY, recordKey } from '../keys.js';
 import { encodeCutMeta } from '../log-records.js';
 import { WITNESS } from '../opening.js';
 import { writeFreshLog } from '../repair.js';
-import { Slab } from '../slab.js';
 import { encodeRecord } from '../state-codec.js';
 import type { CutMeta, Kv, KvOperation, StateDeletion, StateRecord } from '../types.js';
 import { Witness } from '../witness.js';
@@ -51,18 +50,18 @@ export class FolderBuilder {
 
   /** Adds records of the state; of two with the same key the later one counts. */
   async put(records: readonly StateRecord[]): Promise<void> {
-    const slab = new Slab();
+    const arena = new Arena();
     for (const record of records) {
-      const { key, value } = encodeRecord(record, slab);
+      const { key, value } = encodeRecord(record, arena);
       this.add({ type: 'put', key, value }, key.length + value.length);
     }
     if (this.pendingBytes >= BATCH_BYTES) await this.flush();
   }
 
   async remove(deletions: readonly StateDeletion[]): Promise<void> {
-    const slab = new Slab();
+    const arena = new Arena();
     for (const { table, key } of deletions) {
-      this.add({ type: 'delete', key: recordKey(table, key, slab) }, key.length);
+      this.add({ type: 'delete', key: recordKey(table, key, arena) }, key.length);
     }
     if (this.pendingBytes >= BATCH_BYTES) await this.flush();
   }
