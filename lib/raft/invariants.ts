@@ -1,4 +1,5 @@
 import { assert } from '../base/index.js';
+import type { PeerProgress } from './types.js';
 import type { NodeView } from './view.js';
 
 /**
@@ -13,13 +14,14 @@ export function checkNode(node: NodeView): void {
 /** S11: applied ≤ handed out ≤ commit ≤ last; stable ≤ last; terms never fall along the log or exceed ours. */
 function checkOrder(node: NodeView): void {
   const { id, applied, handedOut, commit, lastIndex, stableIndex } = node;
-  const numbers = (): string =>
-    `${id}: applied ${applied}, handed out ${handedOut}, commit ${commit}, stable ${stableIndex}, last ${lastIndex}`;
-  assert(applied <= handedOut && handedOut <= commit && commit <= lastIndex, () => `S11 order: ${numbers()}`);
-  assert(stableIndex <= lastIndex, () => `S11 stable beyond the end: ${numbers()}`);
+  assert(
+    applied <= handedOut && handedOut <= commit && commit <= lastIndex,
+    () => `S11 order: ${indexesOf(node)}`,
+  );
+  assert(stableIndex <= lastIndex, () => `S11 stable beyond the end: ${indexesOf(node)}`);
   assert(
     node.firstIndex <= applied + 1 || node.baseIndex() > applied,
-    () => `S11 log begins late: ${numbers()}`,
+    () => `S11 log begins late: ${indexesOf(node)}`,
   );
   const lastTerm = node.termAt(lastIndex) ?? 0;
   assert(lastTerm <= node.term, () => `S11 ${id}: last entry of term ${lastTerm}, own term ${node.term}`);
@@ -33,17 +35,14 @@ function checkLeader(node: NodeView): void {
   );
   assert(node.uncommittedBytes >= 0, () => `S16 ${id}: ${node.uncommittedBytes} uncommitted bytes`);
   for (const peer of node.peers()) {
-    const numbers = (): string =>
-      `${id}: ${peer.id} ${peer.state} match ${peer.match} next ${peer.next} last ${lastIndex}, ` +
-      `in flight ${peer.inflightMessages} messages, ${peer.inflightBytes} B`;
     assert(
       0 <= peer.match && peer.match < peer.next && peer.next <= lastIndex + 1,
-      () => `S16 progress: ${numbers()}`,
+      () => `S16 progress: ${progressOf(node, peer)}`,
     );
-    assert(peer.inflightMessages <= node.maxInflightMessages, () => `S16 window: ${numbers()}`);
+    assert(peer.inflightMessages <= node.maxInflightMessages, () => `S16 window: ${progressOf(node, peer)}`);
     assert(
       peer.state === 'replicate' || peer.inflightMessages === 0,
-      () => `S16 in flight while not streaming: ${numbers()}`,
+      () => `S16 in flight while not streaming: ${progressOf(node, peer)}`,
     );
   }
   // Changes inherited from earlier leaders may be committed without this one knowing it yet.
@@ -51,5 +50,16 @@ function checkLeader(node: NodeView): void {
   assert(
     !settled || node.uncommittedConfigurations <= 1,
     () => `S17 ${id}: ${node.uncommittedConfigurations} pending changes`,
+  );
+}
+
+function indexesOf({ id, applied, handedOut, commit, stableIndex, lastIndex }: NodeView): string {
+  return `${id}: applied ${applied}, handed out ${handedOut}, commit ${commit}, stable ${stableIndex}, last ${lastIndex}`;
+}
+
+function progressOf({ id, lastIndex }: NodeView, peer: PeerProgress): string {
+  return (
+    `${id}: ${peer.id} ${peer.state} match ${peer.match} next ${peer.next} last ${lastIndex}, ` +
+    `in flight ${peer.inflightMessages} messages, ${peer.inflightBytes} B`
   );
 }

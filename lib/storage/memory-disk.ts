@@ -1,4 +1,4 @@
-import { TepuiError, assert, must } from '../base/index.js';
+import { MESSAGE_ARENA, TepuiError, assert, must } from '../base/index.js';
 import { SLOT_BYTES, type Disk, type DiskSource, type KvOptions, type SlotFile } from './disk.js';
 import { FailureLatch, closedError } from './failure-latch.js';
 import { BatchJournal } from './memory-journal.js';
@@ -96,8 +96,8 @@ export class MemoryDisk implements DiskSource {
     return at < 0 ? null : (this.faults.splice(at, 1)[0] ?? null);
   }
 
-  async scheduled(action: DiskAction): Promise<void> {
-    await this.options.schedule?.(action);
+  scheduled(action: DiskAction): Promise<void> | undefined {
+    return this.options.schedule?.(action);
   }
 
   /** For damage: changes a database behind everyone's back. */
@@ -300,7 +300,8 @@ class MemoryKv implements Kv {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.check();
-    return this.contents.get(key)?.slice();
+    const value = this.contents.get(key);
+    return value === undefined ? undefined : MESSAGE_ARENA.copy(value);
   }
 
   async read(range: KvRange, limit: number, maxBytes: number): Promise<[Uint8Array, Uint8Array][]> {
@@ -317,7 +318,9 @@ class MemoryKv implements Kv {
     assert(!this.writing, () => `two batches in flight in ${this.name}`);
     this.writing = true;
     try {
-      await this.session.write(this.name, this.contents, Array.from(operations, copyOf));
+      const batch: KvOperation[] = [];
+      for (const operation of operations) batch.push(copyOf(operation));
+      await this.session.write(this.name, this.contents, batch);
     } finally {
       this.writing = false;
     }

@@ -11,11 +11,13 @@ const ALL = 1 << 30;
  */
 export class BatchJournal {
   private readonly limit: number;
-  private readonly before: SortedBytes;
+  private readonly oldest: SortedBytes;
+  /** Batches between `oldest` and `list`. Most databases are never damaged: these are applied when somebody asks. */
+  private readonly older: (readonly KvOperation[])[] = [];
   private readonly list: (readonly KvOperation[])[] = [];
 
   constructor(before: SortedBytes, limit: number) {
-    this.before = before;
+    this.oldest = before;
     this.limit = limit;
   }
 
@@ -26,7 +28,7 @@ export class BatchJournal {
   /** `operations` never change from here on. */
   record(operations: readonly KvOperation[]): void {
     this.list.push(operations);
-    if (this.list.length > this.limit) this.before.apply(this.list.shift()!);
+    if (this.list.length > this.limit) this.older.push(this.list.shift()!);
   }
 
   /** The database as if `count` batches, followed by `kept` later ones, had never been written. */
@@ -36,7 +38,7 @@ export class BatchJournal {
       from >= 0 && count >= 0 && kept >= 0,
       () => `${count} batches before the last ${kept}, ${this.list.length} are known`,
     );
-    const contents = this.before.copy();
+    const contents = this.before().copy();
     this.list.forEach((batch, at) => {
       if (at < from || at >= from + count) contents.apply(batch);
     });
@@ -51,9 +53,14 @@ export class BatchJournal {
       if (present === undefined || compareBytes(present, value) !== 0)
         former.push({ type: 'put', key, value });
     };
-    for (const [key, value] of this.before.read(EVERYTHING, ALL, ALL)) add(key, value);
+    for (const [key, value] of this.before().read(EVERYTHING, ALL, ALL)) add(key, value);
     for (const batch of this.list)
       for (const operation of batch) if (operation.type === 'put') add(operation.key, operation.value);
     return former;
+  }
+
+  private before(): SortedBytes {
+    for (const batch of this.older.splice(0)) this.oldest.apply(batch);
+    return this.oldest;
   }
 }

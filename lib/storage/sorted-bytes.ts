@@ -1,4 +1,4 @@
-import { compareBytes } from '../base/index.js';
+import { Arena, MESSAGE_ARENA, compareBytes } from '../base/index.js';
 import type { KvOperation, KvRange } from './types.js';
 
 /**
@@ -52,7 +52,7 @@ export class SortedBytes {
       if (found.length === limit || (bytes >= maxBytes && found.length > 0)) break;
       const key = this.keys[at]!;
       const value = this.values[at]!;
-      found.push([key.slice(), value.slice()]);
+      found.push([key.slice(), MESSAGE_ARENA.copy(value)]);
       bytes += key.length + value.length;
     }
     return found;
@@ -93,10 +93,12 @@ export class SortedBytes {
   }
 }
 
+const STORED = new Arena();
+
 /** An operation that nobody else can change. */
 export function copyOf(operation: KvOperation): KvOperation {
   const key = operation.key.slice();
   return operation.type === 'delete'
     ? { type: 'delete', key }
-    : { type: 'put', key, value: operation.value.slice() };
+    : { type: 'put', key, value: STORED.copy(operation.value) };
 }

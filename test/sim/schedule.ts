@@ -19,10 +19,14 @@ export class Schedule {
   now = 0;
   private readonly heap: Planned[] = [];
   private planned = 0;
+  /** Planned at this instant for this instant, as half of all are: their order needs no heap. */
+  private readonly instant: (() => void)[] = [];
 
   /** Runs `run` after `delayUs`; a delay of 0 runs after everything already planned for this instant. */
   after(delayUs: number, run: () => void): void {
-    const event: Planned = { at: this.now + Math.max(0, Math.round(delayUs)), order: this.planned++, run };
+    const at = this.now + Math.round(delayUs);
+    if (at <= this.now) return void this.instant.push(run);
+    const event: Planned = { at, order: this.planned++, run };
     const heap = this.heap;
     let i = heap.length;
     heap.push(event);
@@ -38,6 +42,10 @@ export class Schedule {
   /** Runs the next event; false when none is left. */
   step(): boolean {
     const next = this.heap[0];
+    if (this.instant.length > 0 && next?.at !== this.now) {
+      this.instant.shift()!();
+      return true;
+    }
     if (next === undefined) return false;
     this.removeTop();
     this.now = next.at;

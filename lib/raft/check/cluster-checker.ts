@@ -71,7 +71,11 @@ export class ClusterChecker {
   /** After every input, and after every `ready()`. */
   stepped(id: NodeId, cause: Cause): void {
     const witness = this.witness(id);
-    this.check(witness, must(witness.view, `${id} is down`), cause);
+    this.check(
+      witness,
+      must(witness.view, () => `${id} is down`),
+      cause,
+    );
   }
 
   /** Before any of `messages`, as taken from a `Ready`, is delivered; durable state is as of now. */
@@ -83,7 +87,7 @@ export class ClusterChecker {
   /** After the write was completed and reported by `persisted()`. */
   persisted(id: NodeId): void {
     const witness = this.witness(id);
-    const view = must(witness.view, `${id} is down`);
+    const view = must(witness.view, () => `${id} is down`);
     const { durable } = witness;
     assert(
       durable.hardState.term <= view.term,
@@ -215,7 +219,7 @@ export class ClusterChecker {
 
   /** S15: what the leader counts as held by a peer is there, unless a later leader has taken over since. */
   private checkMatch(witness: Witness, view: NodeView): void {
-    for (const peer of view.peers()) {
+    for (const peer of view.matches()) {
       if (peer.match <= (witness.match.get(peer.id) ?? 0)) continue;
       witness.match.set(peer.id, peer.match);
       const other = this.witnesses.get(peer.id);
