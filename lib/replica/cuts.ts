@@ -66,8 +66,6 @@ export class Cuts {
   checkpoint(): void {
     const machine = this.host.machine();
     if (machine === null) return;
-    // What changed since the last cut is soon encoded; a whole state, as after a restore, would hold the member up.
-    if (this.state.kind === 'encoding' && !this.state.cut.whole) this.finishEncoding(this.state.cut);
     // A cut that is still under way keeps this member from reporting at this checkpoint; the next will do.
     if (this.state.kind === 'idle' && this.afterCut === null) this.begin(machine);
   }
@@ -118,11 +116,6 @@ export class Cuts {
         return;
       }
     }
-    this.write();
-  }
-
-  private finishEncoding(cut: Cut): void {
-    while (!cut.encodeSlice(RECORDS_PER_STEP));
     this.write();
   }
 

@@ -55,12 +55,6 @@ class Case {
     this.machine.apply(number, 1, encodeEntry(0, [encodeSubBatch(NODE, 1, number, commands)]));
   }
 
-  /** As after a restore. */
-  nextCutIsWhole(): void {
-    const begin = this.machine.beginCut.bind(this.machine);
-    this.machine.beginCut = (...at) => Object.assign(begin(...at), { whole: true });
-  }
-
   /** Whether a cut was encoded and is being written. */
   get writing(): boolean {
     return this.pending.length > 0;
@@ -118,10 +112,9 @@ describe('replica: when cuts are made', () => {
     assert.equal(one.written[0]!.meta.revision, revision);
   });
 
-  it('a checkpoint does not hold the member up until a whole state is encoded', async () => {
+  it('a checkpoint does not hold the member up until the cut under way is encoded', async () => {
     const one = new Case();
     one.create('a', 5000);
-    one.nextCutIsWhole();
     one.cuts.poll();
     one.cuts.checkpoint();
     assert(!one.writing, 'the rest is encoded in slices, as before');
