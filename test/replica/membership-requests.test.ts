@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { SeededRandom, utf8Decode, utf8Encode, type ClusterId, type MemberId } from '../../lib/base/index.js';
-import type { CallReply } from '../../lib/replica/index.js';
+import type { CallReply, MemberChange } from '../../lib/replica/index.js';
 import { ChangeRequests, type ChangeReply } from '../../lib/replica/membership/requests.js';
 import { VirtualTime } from '../support/virtual-time.js';
 
@@ -15,7 +15,11 @@ interface Asked {
   readonly answer: (reply: CallReply) => void;
 }
 
-function removal(): { time: VirtualTime; asked: Asked[]; replies: ChangeReply[] } {
+function removal(wanted: MemberChange = { kind: 'remove', member: M2 }): {
+  time: VirtualTime;
+  asked: Asked[];
+  replies: ChangeReply[];
+} {
   const time = new VirtualTime();
   const asked: Asked[] = [];
   const replies: ChangeReply[] = [];
@@ -31,7 +35,7 @@ function removal(): { time: VirtualTime; asked: Asked[]; replies: ChangeReply[] 
       asked.push({ kind: change.kind, answer });
     },
   });
-  requests.make({ kind: 'remove', member: M2 }, (reply) => replies.push(reply));
+  requests.make(wanted, (reply) => replies.push(reply));
   return { time, asked, replies };
 }
 
@@ -47,6 +51,20 @@ describe('replica: changes of the membership asked of one leader after the other
       replies.map(({ ok }) => ok),
       [true],
     );
+  });
+
+  it('a replacement whose first answer was lost is done only if the one is gone and the other votes', () => {
+    const outcomeWith = (voters: string[], learners: string[]): string => {
+      const { time, asked, replies } = removal({ kind: 'replace', member: M2, by: 'm4' as MemberId });
+      asked[0]!.answer(LOST);
+      time.advance(100);
+      asked[1]!.answer(GONE);
+      asked[2]!.answer({ ok: true, revision: 0, body: utf8Encode(JSON.stringify({ voters, learners })) });
+      return replies[0]!.ok ? 'done' : replies[0]!.code;
+    };
+    assert.equal(outcomeWith(['m1', 'm4'], []), 'done');
+    assert.equal(outcomeWith(['m1'], ['m4']), 'OUTCOME_UNKNOWN', 'somebody else removed m2');
+    assert.equal(outcomeWith(['m1', 'm2'], []), 'OUTCOME_UNKNOWN', 'the unknown member was m4');
   });
 
   it('one that was called unknown is answered no second time, however late its last question comes back', () => {

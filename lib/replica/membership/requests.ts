@@ -29,6 +29,7 @@ export interface RequestsHost {
 }
 
 interface Open {
+  readonly wanted: MemberChange;
   call: ChangeCall;
   readonly token: string | null;
   readonly untilMs: number;
@@ -60,7 +61,7 @@ export class ChangeRequests {
     const tokenHash = token === null ? '' : hashOf(parseToken(token));
     const call = { change, tokenHash, ttlMs: TOKEN_TTL_MS };
     const untilMs = this.host.nowMs() + this.host.deadlineMs;
-    this.attempt({ call, token, untilMs, done, lost: false, over: false });
+    this.attempt({ wanted: change, call, token, untilMs, done, lost: false, over: false });
   }
 
   private attempt(open: Open): void {
@@ -69,7 +70,8 @@ export class ChangeRequests {
       if (open.over) return;
       if (reply.ok) {
         open.over = true;
-        open.done({ ok: true, answer: { ...decodeAnswer(reply.body), token: open.token } });
+        const answer = { ...decodeAnswer(reply.body), token: open.token };
+        open.done(open.call.change === open.wanted ? { ok: true, answer } : inferred(open.wanted, answer));
       } else this.failed(open, reply);
     });
   }
@@ -80,7 +82,7 @@ export class ChangeRequests {
     if (again && this.host.nowMs() + RETRY_MS < open.untilMs) {
       this.host.timers.after(RETRY_MS, () => this.attempt(open));
     } else if (open.lost && reply.code === 'UNKNOWN_MEMBER' && goes(open.call.change)) {
-      // The attempt that was lost took it out.
+      // The attempt that was lost may have taken it out: who is in the group now will tell.
       open.call = { ...open.call, change: { kind: 'upkeep', policy: null } };
       this.attempt(open);
     } else {
@@ -98,6 +100,15 @@ export class ChangeRequests {
       open.done({ ok: false, code: 'OUTCOME_UNKNOWN', message, unknown: true });
     });
   }
+}
+
+/** What became of a change that no leader has answered, by who is in the group afterwards. */
+function inferred(wanted: MemberChange, answer: MemberChangeAnswer): ChangeReply {
+  const { voters } = answer;
+  if (wanted.kind !== 'replace' || (voters.includes(wanted.by) && !voters.includes(wanted.member)))
+    return { ok: true, answer };
+  const message = `the leader was lost before it answered, and ${wanted.by} is not in the place of ${wanted.member}: ${voters.join(', ')} vote`;
+  return { ok: false, code: 'OUTCOME_UNKNOWN', message, unknown: true };
 }
 
 function goes({ kind }: MemberChange): boolean {
