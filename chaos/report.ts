@@ -20,6 +20,7 @@ export function describeRun(result: RunResult): string[] {
     ...Object.entries(result.resources).map(([id, usage]) => describeUsage(id, usage)),
     `machine stall: ${result.machineStallMs} ms; processes waited for a processor for ` +
       `${percent(result.starvedShare)} of ${Math.round(result.tookMs / 1000)} s, which limits do not count`,
+    `${violations.length} violations, ${failures.length} failures of the run`,
   ];
 }
 
