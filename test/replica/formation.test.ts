@@ -158,6 +158,17 @@ describe('replica: formation', () => {
     assert.match(member.status().trouble!, /m2 of group \w+ looks for this member/);
   });
 
+  it('no member speaks with a master that is no founder and has no token', async () => {
+    const group = await Group.serving();
+    const id = 'm4' as MemberId;
+    group.diskMs.set(id, 1);
+    group.wipe(id);
+    const { downs } = await group.start(id);
+    await group.pass(1000);
+    const refusing = downs.filter(({ down }) => down.kind === 'rejected' && down.code === 'FOREIGN_MEMBER');
+    assert.deepEqual(refusing.map(({ peer }) => peer).sort(), [M1, M2, M3]);
+  });
+
   it('a group of one forms, serves and restarts alone', async () => {
     const group = await Group.serving({ size: 1 });
     const { path } = await group.create(M1);

@@ -40,6 +40,8 @@ export interface LifeOptions {
   readonly member: (member: Member, formed: boolean) => void;
   /** Another member said who it is. */
   readonly met: (hello: PeerHello) => void;
+  /** And may speak with this one. */
+  readonly accepted: (hello: PeerHello) => void;
   /** The stream to a member is over, or none came about. */
   readonly lost: (peer: MemberId) => void;
   /** Its consensus runs, and has not been given anything. */
@@ -119,7 +121,9 @@ export class Life {
   private observed(handlers: TransportHandlers): TransportHandlers {
     const judge = (hello: PeerHello): ReturnType<TransportHandlers['judge']> => {
       this.life.met(hello);
-      return handlers.judge(hello);
+      const refusal = handlers.judge(hello);
+      if (refusal === null) this.life.accepted(hello);
+      return refusal;
     };
     const peerDown: TransportHandlers['peerDown'] = (peer, down) => {
       this.life.lost(peer);

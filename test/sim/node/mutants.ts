@@ -250,11 +250,16 @@ const MEMBERS: readonly Mutant[] = [
     'appendConfiguration(core, leader, leaveJoint(configuration));',
     'appendConfiguration(core, leader, { ...leaveJoint(configuration), voters: [...new Set([...configuration.voters, ...configuration.outgoing])], learners: configuration.learners });',
   ]),
-  mutant('removed-member-speaks', 'whoever was removed is listened to as before', [
-    'replica/membership/peers',
-    'return this.members.has(member) || this.leaving.has(member) || this.vouched.has(member);',
-    'return true;',
-  ]),
+  mutant(
+    'removed-member-speaks',
+    'whoever was removed is listened to as before',
+    [
+      'replica/membership/peers',
+      'return this.members.has(member) || this.leaving.has(member) || this.vouched.has(member);',
+      'return true;',
+    ],
+    ['replica/acquaintance', 'return this.host.membership.retirementOf(nodeId);', 'return null;'],
+  ),
   mutant('demoted-is-promoted', 'a learner that an operator wants held gets its vote back by itself', [
     'replica/membership/plan',
     'if (isHeld(learner) || ',

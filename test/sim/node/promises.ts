@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../lib/base/index.js';
-import { majority, type Message, type NodeView } from '../../../lib/raft/index.js';
+import { isMember, majority, type Message, type NodeView } from '../../../lib/raft/index.js';
 import { MS, type Schedule } from '../schedule.js';
 import type { PeerHello } from '../../../lib/transport/types.js';
 import { check } from '../violation.js';
@@ -44,6 +44,15 @@ export class Promises {
 
   metBy(node: SimNode, hello: PeerHello): void {
     this.lives.get(node)?.asks.meets(hello);
+  }
+
+  /** It lets another one speak: never a folder of which it has applied that it left. */
+  accepts(node: SimNode, { nodeId }: PeerHello): void {
+    const member = node.life?.member ?? null;
+    const view = member === null ? undefined : consensusOf(member)?.raft.view;
+    if (member === null || view === undefined || isMember(view.configuration, nodeId)) return;
+    const left = member.machine.membership.retired(nodeId);
+    check(left === null, 'retired', () => `${node.id} listens to ${nodeId}, which left at ${left?.index}`);
   }
 
   /** It drives consensus from here on. `damaged`: it found its log not to be what it should be. */

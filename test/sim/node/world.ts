@@ -274,6 +274,7 @@ export class World {
         });
       },
       met: (hello) => this.promises.metBy(node, hello),
+      accepted: (hello) => this.guard(() => this.promises.accepts(node, hello)),
       lost: (peer) => {
         const isMember = [node.id, peer].every((id) => this.council.isMember(id));
         if (isMember && this.nodeOf(peer).life !== null) this.lostStreams++;
