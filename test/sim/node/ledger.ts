@@ -1,5 +1,11 @@
 import { must, type AgentId } from '../../../lib/base/index.js';
-import { isTerminal, type Machine, type StateEvent, type TaskState } from '../../../lib/state/index.js';
+import {
+  isTerminal,
+  type Machine,
+  type Resources,
+  type StateEvent,
+  type TaskState,
+} from '../../../lib/state/index.js';
 import { check } from '../violation.js';
 
 /** What became of one task, as the history of the group has it. */
@@ -17,6 +23,8 @@ export class Ledger {
   ends = 0;
   private readonly launched = new Map<string, Launched>();
   private readonly started = new Set<string>();
+  /** What each agent had before the entry at hand. */
+  private readonly had = new Map<AgentId, Resources>();
 
   /** Events of one entry of the history, with the machine after it. */
   applied(events: readonly StateEvent[], machine: Machine): void {
@@ -25,6 +33,8 @@ export class Ledger {
       else if (event.kind === 'task-updated') this.updated(event);
       else if (event.kind === 'restored') this.wentBack();
     }
+    if (!events.some(({ kind }) => kind === 'agent-registered' || kind === 'restored')) return;
+    for (const { agentId, resources } of machine.agents.list()) this.had.set(agentId, resources);
   }
 
   /** An agent starts a task. */
@@ -56,7 +66,7 @@ export class Ledger {
     check(!this.launched.has(name), 'S29', () => `${name} is launched twice`);
     this.launched.set(name, { agentId, ended: null });
     this.launches++;
-    const { cpuMilli, memoryBytes } = must(machine.agents.get(agentId), `no agent ${agentId}`).resources;
+    const { cpuMilli, memoryBytes } = this.resourcesAt(event.revision, agentId, machine);
     let [cpus, memory] = [0, 0];
     for (const task of machine.tasks.ofAgent(agentId)) {
       if (isTerminal(task.state)) continue;
@@ -68,6 +78,13 @@ export class Ledger {
       'S29',
       () => `${agentId} has ${cpuMilli} mCPU and ${memoryBytes} bytes, its tasks take ${cpus} and ${memory}`,
     );
+  }
+
+  /** An agent may come back with less behind a launch, in the same entry: that was judged by what it had before. */
+  private resourcesAt(revision: number, agentId: AgentId, machine: Machine): Resources {
+    const agent = must(machine.agents.get(agentId), `no agent ${agentId}`);
+    const before = this.had.get(agentId) ?? agent.resources;
+    return agent.revision > revision && before.cpuMilli > agent.resources.cpuMilli ? before : agent.resources;
   }
 
   private updated({ frameworkId, taskId, state }: Extract<StateEvent, { kind: 'task-updated' }>): void {
