@@ -4,15 +4,18 @@ import type { Cut, Machine } from '../state/index.js';
 import type { CutMeta, StateStore } from '../storage/types.js';
 import type { ReplicaLimits } from './limits.js';
 
+/** A cut whose set of changed keys is frozen, with what the log said of its index. */
+interface Frozen {
+  readonly cut: Cut;
+  readonly configuration: Configuration;
+  readonly chain: Uint8Array;
+}
+
 type CutState =
   | { readonly kind: 'idle' }
-  | {
-      readonly kind: 'encoding';
-      readonly cut: Cut;
-      readonly configuration: Configuration;
-      readonly chain: Uint8Array;
-    }
-  | { readonly kind: 'writing'; readonly meta: CutMeta }
+  | { readonly kind: 'encoding'; readonly frozen: Frozen }
+  /** `next`: of a checkpoint that came meanwhile. */
+  | { readonly kind: 'writing'; readonly next: Frozen | null }
   /** The folder is being replaced, or the member has stopped: no cut may begin. */
   | { readonly kind: 'suspended' };
 
@@ -62,12 +65,17 @@ export class Cuts {
       this.begin(machine);
   }
 
-  /** A checkpoint was applied: the cut must be at exactly this index, so it begins within the apply. */
+  /**
+   * A checkpoint was applied: the cut must be at exactly this index, so it is frozen within the apply. A busy member with
+   * a slow disk is always writing one, and would never be compared with the others if that kept it from reporting. One
+   * that is frozen and not yet encoded does, since the machine has room for one: the next checkpoint will do.
+   */
   checkpoint(): void {
     const machine = this.host.machine();
-    if (machine === null) return;
-    // A cut that is still under way keeps this member from reporting at this checkpoint; the next will do.
-    if (this.state.kind === 'idle' && this.afterCut === null) this.begin(machine);
+    if (machine === null || this.afterCut !== null) return;
+    if (this.state.kind === 'idle') this.begin(machine);
+    else if (this.state.kind === 'writing' && this.state.next === null)
+      this.state = { kind: 'writing', next: this.freeze(machine) };
   }
 
   /**
@@ -96,35 +104,37 @@ export class Cuts {
   }
 
   private begin(machine: Machine): void {
+    this.state = { kind: 'encoding', frozen: this.freeze(machine) };
+    this.slice();
+  }
+
+  private freeze(machine: Machine): Frozen {
     const { index, term } = this.host.applied();
     const cut = machine.beginCut(index, term);
     const chain = this.host.chainAt(cut.index);
     assert(chain !== null, () => `no chain hash at ${cut.index}: the log was compacted above the last cut`);
     this.host.begins(cut.index);
-    this.state = { kind: 'encoding', cut, configuration: this.host.configurationAt(cut.index), chain };
-    this.slice();
+    return { cut, configuration: this.host.configurationAt(cut.index), chain };
   }
 
   private slice(): void {
     if (this.state.kind !== 'encoding') return;
-    const { cut } = this.state;
+    const { frozen } = this.state;
     const { clock, limits, timers } = this.host;
     const until = clock.monotonicMs() + limits.cutSliceMs;
-    while (!cut.encodeSlice(RECORDS_PER_STEP)) {
+    while (!frozen.cut.encodeSlice(RECORDS_PER_STEP)) {
       if (clock.monotonicMs() >= until) {
         timers.soon(() => this.slice());
         return;
       }
     }
-    this.write();
+    this.write(frozen);
   }
 
-  private write(): void {
-    assert(this.state.kind === 'encoding', `cut written while ${this.state.kind}`);
-    const { cut, configuration, chain } = this.state;
+  private write({ cut, configuration, chain }: Frozen): void {
     const { index, term, revision, digest } = cut;
     const meta: CutMeta = { index, term, revision, digest, configuration, chain };
-    this.state = { kind: 'writing', meta };
+    this.state = { kind: 'writing', next: null };
     this.lastMs = this.host.clock.monotonicMs();
     this.host
       .store()
@@ -140,6 +150,12 @@ export class Cuts {
 
   private finish(meta: CutMeta): void {
     if (this.stopped) return;
+    assert(this.state.kind === 'writing', `a cut was written while ${this.state.kind}`);
+    if (this.state.next !== null) {
+      this.state = { kind: 'encoding', frozen: this.state.next };
+      this.host.written(meta);
+      return this.slice();
+    }
     const then = this.afterCut;
     this.afterCut = null;
     this.state = then === null ? { kind: 'idle' } : { kind: 'suspended' };

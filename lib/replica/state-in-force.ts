@@ -192,7 +192,7 @@ export class StateInForce {
 
   private applied(events: readonly StateEvent[]): void {
     if (events[0]?.kind === 'restored') this.restored();
-    for (const event of events) if (event.kind === 'checkpoint') this.cuts.checkpoint();
+    if (events.some(({ kind }) => kind === 'checkpoint')) this.cuts.checkpoint();
     this.host.events(events, this.machineNow.revision);
   }
 

@@ -124,6 +124,35 @@ describe('replica: when cuts are made', () => {
     assert.equal(one.written.length, 1);
   });
 
+  it('a checkpoint has its cut although a slow disk is still writing the one before', async () => {
+    const [quick, slow] = [new Case(), new Case()];
+    for (const one of [quick, slow]) {
+      one.create('a', 10);
+      one.cuts.poll();
+      if (one === quick) await one.finishWrites();
+      one.create('b', 10);
+      one.cuts.checkpoint();
+      one.create('c', 10);
+      await one.finishWrites();
+    }
+    assert.equal(slow.written.length, 1, 'one write at a time');
+    await slow.finishWrites();
+    assert.deepEqual(slow.written, quick.written);
+  });
+
+  it('a cut that waits for the one before is written before the folder is replaced', async () => {
+    const one = new Case();
+    one.create('a', 10);
+    one.cuts.poll();
+    one.create('b', 10);
+    one.cuts.checkpoint();
+    let writtenBefore = 0;
+    one.cuts.suspend(() => (writtenBefore = one.written.length));
+    await one.finishWrites();
+    await one.finishWrites();
+    assert.equal(writtenBefore, 2);
+  });
+
   it('a member that stops writes no cut any more', async () => {
     const one = new Case();
     one.create('a', 500);
