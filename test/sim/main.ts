@@ -1,12 +1,11 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { Batch } from './batch.js';
 import { NodeBatch } from './node/batch.js';
 import { runNodeSeed, type NodeReport } from './node/run.js';
 import { PARTS, flagsOf, type Part, type Reduction } from './node/reduction.js';
 import { shrink } from './node/shrink.js';
-import { runSeeds } from './pool.js';
+import { JOBS, runSeeds } from './pool.js';
 import type { Level } from './repeat.js';
 import type { Report, RunReport } from './report.js';
 import { runSeed } from './run.js';
@@ -59,7 +58,7 @@ function command(): Command {
     )
     .option('--fault-seconds <n>', 'nodes, with --seed: faults strike for so long', count(0, 1000))
     .option('--clients <n>', 'nodes, with --seed: at most so many clients', count(1, 100))
-    .option('--jobs <n>', 'worker processes', count(1, 64), Math.min(2, availableParallelism()))
+    .option('--jobs <n>', 'worker processes', count(1, 64), JOBS)
     .option('--keep-going', 'do not stop at the first failure')
     .option('--twice', 'run every seed twice and compare the traces')
     .option('--outcomes-only', 'cores: judge only states, answers to clients and progress')
@@ -136,8 +135,7 @@ async function batch<R>(sum: Tally<R>, flags: Flags): Promise<boolean> {
   const wanted = listenForEnd();
   let toldAt = begun;
   await runSeeds({
-    from,
-    seeds,
+    seeds: Array.from({ length: seeds }, (_, n) => from + n),
     jobs: flags.jobs,
     settings: { level, outcomesOnly: flags.outcomesOnly === true, twice: flags.twice === true },
     onResult: ({ report, repeated }) => {

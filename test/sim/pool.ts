@@ -1,27 +1,29 @@
 import { fork, type ChildProcess } from 'node:child_process';
+import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { runInBatch, type SeedResult, type SeedSettings } from './repeat.js';
+
+/** Worker processes, unless somebody asks for another number. */
+export const JOBS: number = Math.min(2, availableParallelism());
 
 /** Seeds handed to a worker process at a time. */
 const CHUNK = { core: 20, node: 4 } as const;
 
-/** A piece of work for a worker process: seeds from `from`, `count` of them. */
+/** A piece of work for a worker process. */
 export interface Chunk {
-  readonly from: number;
-  readonly count: number;
+  readonly seeds: readonly number[];
   readonly settings: SeedSettings;
 }
 
 export interface PoolSettings {
-  readonly from: number;
-  readonly seeds: number;
+  readonly seeds: readonly number[];
   readonly jobs: number;
   readonly settings: SeedSettings;
   /** Takes results in whatever order they come; false: no new work is begun. */
   readonly onResult: (result: SeedResult) => boolean;
 }
 
-/** Runs a range of seeds, in this process for one job, else in worker processes of their own. */
+/** Runs seeds, in this process for one job, else in worker processes of their own. */
 export async function runSeeds(settings: PoolSettings): Promise<void> {
   if (settings.jobs === 1) return runHere(settings);
   const chunks = chunksOf(settings);
@@ -33,17 +35,17 @@ export async function runSeeds(settings: PoolSettings): Promise<void> {
   await Promise.all(Array.from({ length: settings.jobs }, () => runWorker(next, take)));
 }
 
-async function runHere({ from, seeds, settings, onResult }: PoolSettings): Promise<void> {
-  for (let seed = from; seed < from + seeds; seed++) {
+async function runHere({ seeds, settings, onResult }: PoolSettings): Promise<void> {
+  for (const seed of seeds) {
     if (!onResult(await runInBatch(seed, settings))) return;
   }
 }
 
-function chunksOf({ from, seeds, settings }: PoolSettings): Chunk[] {
+function chunksOf({ seeds, settings }: PoolSettings): Chunk[] {
   const chunks: Chunk[] = [];
   const size = CHUNK[settings.level];
-  for (let at = from; at < from + seeds; at += size) {
-    chunks.push({ from: at, count: Math.min(size, from + seeds - at), settings });
+  for (let at = 0; at < seeds.length; at += size) {
+    chunks.push({ seeds: seeds.slice(at, at + size), settings });
   }
   return chunks;
 }
@@ -55,7 +57,7 @@ function runWorker(next: () => Chunk | undefined, take: (result: SeedResult) => 
     const give = (): void => {
       const chunk = next();
       if (chunk === undefined) return stop(worker);
-      open = chunk.count;
+      open = chunk.seeds.length;
       worker.send(chunk);
     };
     worker.on('message', (result: SeedResult) => {

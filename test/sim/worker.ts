@@ -9,6 +9,6 @@ process.on('message', (chunk: Chunk) => {
   void work(chunk);
 });
 
-async function work({ from, count, settings }: Chunk): Promise<void> {
-  for (let seed = from; seed < from + count; seed++) process.send!(await runInBatch(seed, settings));
+async function work({ seeds, settings }: Chunk): Promise<void> {
+  for (const seed of seeds) process.send!(await runInBatch(seed, settings));
 }

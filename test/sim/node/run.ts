@@ -52,6 +52,11 @@ export async function runNodeSeed(settings: NodeRunSettings): Promise<NodeReport
   return run.report(violation, (user + system) / SECOND);
 }
 
+/** Masters that the group of a seed begins with, without running it. */
+export function membersOf(seed: number): number {
+  return drawNodeOptions(new SeededRandom(seed).split()).members;
+}
+
 function described(error: unknown): NonNullable<NodeReport['violation']> {
   if (error instanceof Violation) return { rule: error.rule, message: error.message };
   if (error instanceof Error) return { rule: error.name, message: `${error.message}\n${error.stack ?? ''}` };
