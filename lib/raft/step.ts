@@ -75,10 +75,17 @@ function dispatch(core: Core, message: Message): void {
     case 'read-reply':
       return handleReadReply(core, message);
     case 'timeout-now':
-      // Who sent it has given up to wait, and leads on.
-      if (state.role !== 'leader' && !core.justResumed) campaign(core, 'transfer');
+      if (state.role !== 'leader' && !mayBeLate(core)) campaign(core, 'transfer');
       return;
   }
+}
+
+/**
+ * This member stood still, or heard nothing until it asked for votes: what it reads now may have waited all that time.
+ * A leader that told it to take over has given that up by then, and leads on.
+ */
+function mayBeLate(core: Core): boolean {
+  return core.justResumed || core.state.role === 'pre-candidate';
 }
 
 /** The leader of this term speaks: whoever campaigned follows it (§5.2). */

@@ -124,6 +124,17 @@ describe('transfer of leadership (thesis §3.10)', () => {
     assert.equal(only(solo.acknowledge('m2', 3), 'timeout-now').length, 1);
   });
 
+  it('a member that is told only after an election timeout of silence deposes nobody: the leader has gone on', () => {
+    const solo = new Solo({ term: 1 });
+    solo.heartbeat('m2');
+    solo.timeOut();
+    solo.campaign();
+    assert.deepEqual([solo.view.role, solo.view.term], ['pre-candidate', 1]);
+    solo.heartbeat('m2');
+    solo.campaign();
+    assert.deepEqual([solo.view.role, solo.view.term], ['candidate', 2], 'what is said later counts');
+  });
+
   it('a member that stood still when it was told deposes nobody at its return: the leader has gone on', () => {
     const solo = new Solo({ term: 1 });
     solo.heartbeat('m2');
