@@ -177,6 +177,10 @@ export class RunningMember {
     return { configuration, committed: configurationIndex <= commit };
   }
 
+  get committedConfiguration(): Configuration {
+    return this.raft.configurationAt(this.raft.view.commit);
+  }
+
   get leaseStatus(): LeaseStatus {
     const { leaseMs, held } = this.lease;
     return { leaseMs, held, reads: this.reads.underLease };

@@ -295,6 +295,23 @@ describe('replica: changes of members', () => {
     );
   });
 
+  it('that are not committed are shown to nobody who asks who is in the group', async () => {
+    const group = await Group.serving();
+    await leads(group, M1);
+    await group.announceAll();
+    for (const id of [M2, M3]) group.hangDisk(id);
+    const { member } = group.at(M1);
+    member.changeMembers({ kind: 'remove', member: M3 }, () => {});
+    await group.until('it is under way', () => !voters(group).includes(M3));
+    const replies: ChangeReply[] = [];
+    member.changeMembers({ kind: 'upkeep', policy: null }, (reply) => replies.push(reply));
+    await group.until('it is answered', () => replies.length === 1);
+    assert.deepEqual(
+      replies.map((reply) => reply.ok && reply.answer.voters),
+      [[M1, M2, M3]],
+    );
+  });
+
   it('are answered with the members of then, not with a change that has just begun and may be lost', async () => {
     for (let ms = 0; ms < 200; ms += 20) {
       const group = await Group.serving({ size: 4, linkMs: 10 });

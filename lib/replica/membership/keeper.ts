@@ -35,6 +35,8 @@ export interface KeeperHost {
   readonly leading: () => boolean;
   readonly status: () => RaftStatus;
   readonly present: () => PresentConfiguration;
+  /** The last configuration that no later leader can take back. */
+  readonly committed: () => Configuration;
   readonly propose: (next: Configuration) => ProposeResult;
   /** The folder with which a member's process answers; null: it is not reached. */
   readonly answering: (member: MemberId) => NodeId | null;
@@ -273,7 +275,7 @@ export class Keeper {
   private done(
     reply: Reply,
     tokenExpiresMs: number = 0,
-    { voters, learners }: Configuration = this.host.present().configuration,
+    { voters, learners }: Configuration = this.host.committed(),
   ): void {
     const { revision, membership } = this.host.machine();
     const answer: MemberChangeAnswer = {

@@ -285,6 +285,7 @@ export class Membership {
       leading,
       status: () => leader().raftStatus,
       present: () => leader().present,
+      committed: () => leader().committedConfiguration,
       propose: (next) => leader().proposeConfiguration(next),
       answering: (member) => roster.answering(member),
       addresses: () => this.everyAddress(),
