@@ -1,5 +1,7 @@
 import { MESSAGE_ARENA, type Arena } from './arena.js';
 import { InvariantError } from './assert.js';
+import type { RecordPlace } from './record-place.js';
+import { copyWords, wordsOf } from './words.js';
 
 /** Thrown by `ByteReader` when input ends early or holds a value out of range. Doors turn it into MALFORMED. */
 export class MalformedError extends Error {
@@ -157,6 +159,8 @@ const NO_BYTES = new Uint8Array(0);
  */
 export class ByteWriter {
   private buffer: Uint8Array;
+  /** Of `buffer`, once somebody needed them. */
+  private words: DataView | null = null;
   private at = 0;
 
   constructor(initialBytes: number = 256, arena: Arena = MESSAGE_ARENA) {
@@ -194,6 +198,12 @@ export class ByteWriter {
     return this.buffer.subarray(0, this.at);
   }
 
+  /** The same as a record of `table`, whose value begins at `valueAt` and follows its key. */
+  asRecord(table: number, valueAt: number): RecordPlace {
+    const words = (this.words ??= wordsOf(this.buffer));
+    return { table, bytes: this.buffer, words, keyAt: 0, valueAt, end: this.at };
+  }
+
   /** Leaves `bytes` bytes as they are: they may hold anything. */
   skip(bytes: number): this {
     this.reserve(bytes);
@@ -229,12 +239,14 @@ export class ByteWriter {
       throw new InvariantError(`not an unsigned safe integer: ${value}`);
     this.reserve(8);
     const b = this.buffer;
+    let { at } = this;
     while (value >= 0x80) {
       // Not `value % 128`: of a number above 2^31, a time for one, that is a call.
-      b[this.at++] = (value & 0x7f) | 0x80;
+      b[at++] = (value & 0x7f) | 0x80;
       value = value < POW32 ? value >>> 7 : Math.floor(value / 128);
     }
-    b[this.at++] = value;
+    b[at] = value;
+    this.at = at + 1;
     return this;
   }
 
@@ -250,6 +262,14 @@ export class ByteWriter {
     this.reserve(bytes.length);
     this.buffer.set(bytes, this.at);
     this.at += bytes.length;
+    return this;
+  }
+
+  /** The same of `source[from, to)`, for a writer that is used again and again. */
+  rawWords(source: DataView, from: number, to: number): this {
+    this.reserve(to - from);
+    copyWords(source, from, to, (this.words ??= wordsOf(this.buffer)), this.at);
+    this.at += to - from;
     return this;
   }
 
@@ -291,6 +311,7 @@ export class ByteWriter {
     const larger = new Uint8Array(Math.max(this.buffer.length * 2, this.at + bytes));
     larger.set(this.buffer.subarray(0, this.at));
     this.buffer = larger;
+    this.words = null;
   }
 }
 
@@ -346,16 +367,20 @@ export class ByteReader {
   private longUint(first: number): number {
     let value = first & 0x7f;
     let scale = 128;
-    for (let i = 1; i < 8; i++) {
-      const b = this.u8();
+    const { source, at } = this;
+    const most = Math.min(7, this.end - at);
+    for (let i = 0; i < most; i++) {
+      const b = source[at + i]!;
       value += (b & 0x7f) * scale;
       if (b < 0x80) {
         if (!Number.isSafeInteger(value)) break;
+        this.at = at + i + 1;
         // What was computed as a float stays one for V8, and is boxed in every field that it comes to.
         return value < 2 ** 31 ? value | 0 : value;
       }
       scale *= 128;
     }
+    if (most < 7) this.need(most + 1);
     throw new MalformedError('varint above 2^53');
   }
 

@@ -3,8 +3,12 @@
  * Approach to Building High Performance Software-based CRC Generators, ISCC 2005).
  */
 
+import { wordsOf } from './words.js';
+
 const POLYNOMIAL = 0x82f63b78;
 const STEP = 16;
+/** From here on a view that reads four bytes at once is worth making. */
+const LONG_BYTES = 256;
 /** Table k, at 256 × k, has what a byte contributes when k more bytes follow it. */
 const TABLES: Int32Array = buildTables();
 
@@ -29,30 +33,39 @@ export function crc32c(
   from: number = 0,
   to: number = bytes.length,
 ): number {
-  // One flat table and no loop within a step: the compiler then keeps everything in registers.
-  const t = TABLES;
   let c = ~seed;
   let i = from;
-  for (; i + STEP <= to; i += STEP) {
-    c ^= bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
-    c =
-      t[0xf00 + (c & 0xff)]! ^
-      t[0xe00 + ((c >>> 8) & 0xff)]! ^
-      t[0xd00 + ((c >>> 16) & 0xff)]! ^
-      t[0xc00 + (c >>> 24)]! ^
-      t[0xb00 + bytes[i + 4]!]! ^
-      t[0xa00 + bytes[i + 5]!]! ^
-      t[0x900 + bytes[i + 6]!]! ^
-      t[0x800 + bytes[i + 7]!]! ^
-      t[0x700 + bytes[i + 8]!]! ^
-      t[0x600 + bytes[i + 9]!]! ^
-      t[0x500 + bytes[i + 10]!]! ^
-      t[0x400 + bytes[i + 11]!]! ^
-      t[0x300 + bytes[i + 12]!]! ^
-      t[0x200 + bytes[i + 13]!]! ^
-      t[0x100 + bytes[i + 14]!]! ^
-      t[bytes[i + 15]!]!;
+  if (to - from >= LONG_BYTES) {
+    i = to - ((to - from) % STEP);
+    c = overWords(c, wordsOf(bytes), from, i);
   }
-  for (; i < to; i++) c = t[(c ^ bytes[i]!) & 0xff]! ^ (c >>> 8);
+  for (; i + 8 <= to; i += 8) c = share(c ^ wordAt(bytes, i), 4) ^ share(wordAt(bytes, i + 4), 0);
+  for (; i < to; i++) c = TABLES[(c ^ bytes[i]!) & 0xff]! ^ (c >>> 8);
   return ~c >>> 0;
+}
+
+function overWords(c: number, words: DataView, from: number, to: number): number {
+  for (let i = from; i < to; i += STEP) {
+    c =
+      share(words.getInt32(i + 12, true), 0) ^
+      share(words.getInt32(i + 8, true), 4) ^
+      share(words.getInt32(i + 4, true), 8) ^
+      share(words.getInt32(i, true) ^ c, 12);
+  }
+  return c;
+}
+
+/** What four bytes contribute when so many more follow them. */
+function share(word: number, following: number): number {
+  const at = following << 8;
+  return (
+    TABLES[at + 0x300 + (word & 0xff)]! ^
+    TABLES[at + 0x200 + ((word >>> 8) & 0xff)]! ^
+    TABLES[at + 0x100 + ((word >>> 16) & 0xff)]! ^
+    TABLES[at + (word >>> 24)]!
+  );
+}
+
+function wordAt(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }

@@ -17,24 +17,24 @@ function finalMix(h: number): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-/** Hashes `bytes[from, to)` into `out`; `seed` keeps equal bytes in different roles apart. */
+/** Hashes `words[from, to)` into `out`; `seed` keeps equal bytes in different roles apart. */
 export function hash64(
   out: Hash64,
-  bytes: Uint8Array,
+  words: DataView,
   seed: number = 0,
   from: number = 0,
-  to: number = bytes.length,
+  to: number = words.byteLength,
 ): void {
   let a = seed ^ 0x9e3779b9;
   let b = ~seed ^ 0x7f4a7c15;
   let i = from;
   for (; i + 4 <= to; i += 4) {
-    const word = bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
+    const word = words.getInt32(i, true);
     a = (Math.imul(rotl(a ^ Math.imul(word, 0xcc9e2d51), 15), 5) + 0x6b64 + b) | 0;
     b = (Math.imul(rotl(b ^ Math.imul(word, 0x1b873593), 13), 5) + 0x3a17 + a) | 0;
   }
   let tail = 0;
-  for (let shift = 0; i < to; i++, shift += 8) tail |= bytes[i]! << shift;
+  for (let shift = 0; i < to; i++, shift += 8) tail |= words.getUint8(i) << shift;
   a ^= Math.imul(tail, 0xcc9e2d51) ^ (to - from);
   b ^= Math.imul(rotl(tail, 16), 0x1b873593) ^ (to - from);
   out.high = finalMix(a + rotl(b, 7));

@@ -36,3 +36,5 @@ export { SeededRandom, below, between, chance, pick, randomHex } from './random.
 export { repeat } from './repeat.js';
 export { SlidingList } from './sliding-list.js';
 export type { SnapshotChunk } from './snapshot-chunk.js';
+export { placeOf, type RecordPlace } from './record-place.js';
+export { bytesOf, compareWords, copyWords, wordsOf } from './words.js';

@@ -18,6 +18,8 @@ export interface ApplierHost {
   readonly passed: () => void;
 }
 
+const YIELDING_TURNS = 4;
+
 /**
  * Applies committed entries in order, some in each turn of the loop: clients are read and peers answered between them.
  * While the machine is being loaded (at start, or after a snapshot was installed) entries wait here; past a halted index
@@ -130,9 +132,14 @@ export class Applier {
     this.drain();
   }
 
-  /** A turn begins: goes on with what the last one left. True if anything was. */
-  turn(): boolean {
-    this.room = this.host.turnBytes;
+  /**
+   * A turn begins: goes on with what the last one left. True if anything was. `yielding`: it takes several turns to earn
+   * the room of one. Turns with nothing to do cost next to nothing, so that slows apply only by what others do in them.
+   */
+  turn(yielding: boolean): boolean {
+    const { turnBytes } = this.host;
+    const earned = Math.max(this.room, -turnBytes) + turnBytes / YIELDING_TURNS;
+    this.room = yielding ? Math.min(turnBytes, earned) : turnBytes;
     if (!this.busy) return false;
     this.drain();
     return true;

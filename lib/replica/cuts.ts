@@ -48,18 +48,29 @@ export class Cuts {
   private lastMs: number;
   private afterCut: (() => void) | null = null;
   private stopped = false;
+  /** Since the last freeze, as of the last poll. */
+  private changedBytes = 0;
 
   constructor(host: CutsHost) {
     this.host = host;
     this.lastMs = host.clock.monotonicMs();
   }
 
+  /**
+   * Whether the cut under way needs more of the loop. It gets one slice in each turn, in which a busy member changes more
+   * records than a slice takes: each cut would be larger than the one before, and so would the log to replay.
+   */
+  get lagging(): boolean {
+    return this.state.kind !== 'idle' && this.changedBytes >= this.host.limits.cutLagBytes;
+  }
+
   /** Begins a cut when one is due. Called on each tick and after large applies. */
   poll(): void {
     const machine = this.host.machine();
-    if (this.state.kind !== 'idle' || machine === null) return;
+    if (machine === null) return;
     const { changedBytes, changedRecords } = machine.changes();
-    if (changedRecords === 0) return;
+    this.changedBytes = changedBytes;
+    if (this.state.kind !== 'idle' || changedRecords === 0) return;
     const elapsed = this.host.clock.monotonicMs() - this.lastMs;
     if (elapsed >= this.host.limits.cutIntervalMs || changedBytes >= this.host.limits.cutBytes)
       this.begin(machine);
@@ -111,6 +122,7 @@ export class Cuts {
   private freeze(machine: Machine): Frozen {
     const { index, term } = this.host.applied();
     const cut = machine.beginCut(index, term);
+    this.changedBytes = 0;
     const chain = this.host.chainAt(cut.index);
     assert(chain !== null, () => `no chain hash at ${cut.index}: the log was compacted above the last cut`);
     this.host.begins(cut.index);

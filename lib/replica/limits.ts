@@ -29,6 +29,8 @@ export interface ReplicaLimits {
   /** A cut of the state is written after this long, or this much changed, whichever comes first. */
   readonly cutIntervalMs: number;
   readonly cutBytes: number;
+  /** Changes that may gather while a cut is under way; beyond it apply leaves most turns of the loop to that cut. */
+  readonly cutLagBytes: number;
   /** Time one slice of a cut may hold the loop. */
   readonly cutSliceMs: number;
   /** Log entries kept below the last cut, for members that lag a little. */
@@ -67,6 +69,7 @@ export const REPLICA_LIMITS: ReplicaLimits = {
   calls: 10_000,
   cutIntervalMs: 500,
   cutBytes: 64 << 20,
+  cutLagBytes: 8 << 20,
   cutSliceMs: 2,
   logTailEntries: 5_000,
   logTailBytes: 128 << 20,

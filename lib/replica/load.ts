@@ -1,4 +1,4 @@
-import { TepuiError } from '../base/index.js';
+import { TepuiError, type RecordPlace } from '../base/index.js';
 import { Machine, type MachineLimits } from '../state/index.js';
 import type { StateStore } from '../storage/types.js';
 
@@ -19,11 +19,13 @@ export async function loadMachine(
   const machine = new Machine(limits);
   const { meta } = store;
   if (meta === null) return machine;
-  const take = machine.loadFrom.bind(machine);
   let loaded = 0;
+  const take = (record: RecordPlace): void => {
+    machine.loadFrom(record);
+    loaded++;
+  };
   for await (const records of store.load(sliceBytes)) {
     records.visit(take);
-    loaded += records.length;
     await pace(records.sizeBytes);
     if (!wanted()) return null;
   }

@@ -164,7 +164,7 @@ export class StateInForce {
 
   /** A turn begins: true if it went on with what the last one had left. */
   turn(): boolean {
-    return this.applier.turn();
+    return this.applier.turn(this.cuts.lagging);
   }
 
   /** Whether committed entries are left for the next turn. */

@@ -2,10 +2,12 @@ import {
   ByteReader,
   ByteWriter,
   MalformedError,
+  placeOf,
   newerFormat,
   utf8Encode,
   type ClusterId,
   type Hash64,
+  type RecordPlace,
 } from '../base/index.js';
 import { DEFAULT_LIMITS, FIRST_LIMITS, LIMIT_NAMES, type MachineLimits } from './limits.js';
 import { hashRecord, type Digest } from './store/digest.js';
@@ -66,9 +68,9 @@ export class CoreTable implements Table {
 
   freeze(sink: CutSink): void {
     if (this.hash !== null) this.digest.subtract(this.hash.high, this.hash.low);
-    const value = this.encode();
-    this.count(value);
-    sink.record(this.number, KEY, 0, KEY.length, value);
+    const record = placeOf(this.number, KEY, this.encode());
+    this.count(record);
+    sink.record(record);
   }
 
   encodeFrozen(): number {
@@ -79,16 +81,16 @@ export class CoreTable implements Table {
     return false;
   }
 
-  load(_key: Uint8Array, value: Uint8Array): void {
+  load(record: RecordPlace): void {
     if (this.hash !== null) throw new MalformedError('core: the record comes twice');
-    Object.assign(this, readCore(value));
-    this.count(value);
+    Object.assign(this, readCore(record.bytes.subarray(record.valueAt, record.end)));
+    this.count(record);
   }
 
-  private count(value: Uint8Array): void {
+  private count(record: RecordPlace): void {
     this.hash = { high: 0, low: 0 };
     this.encoded = { revision: this.revision, clockMs: this.clockMs };
-    hashRecord(this.hash, this.number, KEY, value);
+    hashRecord(this.hash, record);
     this.digest.add(this.hash.high, this.hash.low);
   }
 

@@ -1,4 +1,11 @@
-import { assert, MalformedError, type ClusterId, type NodeId } from '../base/index.js';
+import {
+  assert,
+  MalformedError,
+  placeOf,
+  type ClusterId,
+  type NodeId,
+  type RecordPlace,
+} from '../base/index.js';
 import { growthBudgetBytes } from './admission.js';
 import type { AgentsView } from './agents/types.js';
 import { AgentStateView } from './agents/view.js';
@@ -147,13 +154,13 @@ export class Machine implements StateMachine {
   }
 
   load({ table, key, value }: StateRecord): void {
-    this.loadFrom(table, key, 0, key.length, value, 0);
+    this.loadFrom(placeOf(table, key, value));
   }
 
-  /** The same for a record where it lies: its key is `keys[from, to)`, its value `value` from `at` on. */
-  loadFrom(table: number, keys: Uint8Array, from: number, to: number, value: Uint8Array, at: number): void {
+  /** The same for a record where it lies. */
+  loadFrom(record: RecordPlace): void {
     if (this.phase.kind !== 'loading') this.beginLoad();
-    this.state.loadFrom(table, keys, from, to, value, at);
+    this.state.loadFrom(record);
   }
 
   finishLoad(meta: LoadMeta): void {

@@ -1,4 +1,4 @@
-import { MESSAGE_ARENA, assert } from '../base/index.js';
+import { MESSAGE_ARENA, assert, copyWords, wordsOf, type RecordPlace } from '../base/index.js';
 import type { StateRecord } from './cut.js';
 
 /** Chunks double up to the larger size: most cuts of a quiet group are small. */
@@ -25,6 +25,7 @@ export class ChunkPool {
 
 interface Chunk {
   readonly bytes: Uint8Array;
+  readonly words: DataView;
   used: number;
 }
 
@@ -47,36 +48,33 @@ export class RecordList implements Iterable<StateRecord> {
     return this.count;
   }
 
-  /** Copies `key[from, to)` and `value` in. */
-  add(table: number, key: Uint8Array, from: number, to: number, value: Uint8Array): void {
-    const chunk = this.chunkWithRoom(HEADER_BYTES + to - from + value.length);
-    const { bytes } = chunk;
-    let at = chunk.used;
-    bytes[at++] = table;
-    bytes[at++] = table >>> 8;
-    at = putU32(bytes, at, to - from);
-    at = putU32(bytes, at, value.length);
-    // Paths are short: a loop is quicker than a view and a call.
-    for (let i = from; i < to; i++) bytes[at++] = key[i]!;
-    bytes.set(value, at);
-    chunk.used = at + value.length;
+  /** Copies it in. */
+  add(record: RecordPlace): void {
+    const { keyAt, valueAt, end } = record;
+    const chunk = this.chunkWithRoom(HEADER_BYTES + end - keyAt);
+    const { words, used: at } = chunk;
+    words.setUint16(at, record.table);
+    words.setInt32(at + 2, valueAt - keyAt);
+    words.setInt32(at + 6, end - valueAt);
+    copyWords(record.words, keyAt, end, words, at + HEADER_BYTES);
+    chunk.used += HEADER_BYTES + end - keyAt;
     this.count++;
   }
 
   *[Symbol.iterator](): Generator<StateRecord, void> {
     const { cleared } = this;
-    for (const { bytes, used } of this.chunks) {
+    for (const { words, used } of this.chunks) {
+      const { buffer, byteOffset } = words;
       for (let at = 0; at < used;) {
-        const keyAt = at + HEADER_BYTES;
-        const valueAt = keyAt + getU32(bytes, at + 2);
-        const end = valueAt + getU32(bytes, at + 6);
-        const table = bytes[at]! | (bytes[at + 1]! << 8);
-        yield { table, key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, end) };
+        const keyAt = byteOffset + at + HEADER_BYTES;
+        const key = new Uint8Array(buffer, keyAt, words.getInt32(at + 2));
+        const value = new Uint8Array(buffer, keyAt + key.length, words.getInt32(at + 6));
+        yield { table: words.getUint16(at), key, value };
         assert(
           cleared === this.cleared,
           () => `records were cleared while somebody read them, ${this.cleared} times in all`,
         );
-        at = end;
+        at += HEADER_BYTES + key.length + value.length;
       }
     }
   }
@@ -95,20 +93,8 @@ export class RecordList implements Iterable<StateRecord> {
     const next = Math.min(CHUNK_BYTES, Math.max(FIRST_CHUNK_BYTES, (last?.bytes.length ?? 0) * 2));
     const bytes =
       next === CHUNK_BYTES && size <= next ? this.pool.take() : MESSAGE_ARENA.take(Math.max(next, size));
-    const chunk = { bytes, used: 0 };
+    const chunk = { bytes, words: wordsOf(bytes), used: 0 };
     this.chunks.push(chunk);
     return chunk;
   }
-}
-
-function putU32(bytes: Uint8Array, at: number, value: number): number {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
-  return at + 4;
-}
-
-function getU32(bytes: Uint8Array, at: number): number {
-  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
 }

@@ -1,4 +1,4 @@
-import { assert } from '../base/index.js';
+import { assert, type RecordPlace } from '../base/index.js';
 import type { Cut, StateDeletion } from './cut.js';
 import { RecordList, type ChunkPool } from './record-list.js';
 import type { State } from './state.js';
@@ -29,9 +29,9 @@ export class RunningCut implements Cut, CutSink {
     for (const table of state.tables) table.freeze(this);
   }
 
-  record(table: number, key: Uint8Array, from: number, to: number, value: Uint8Array): void {
-    this.records.add(table, key, from, to, value);
-    this.encodedBytes += to - from + value.length;
+  record(record: RecordPlace): void {
+    this.records.add(record);
+    this.encodedBytes += record.end - record.keyAt;
   }
 
   deletion(deletion: StateDeletion): void {

@@ -1,4 +1,4 @@
-import { MalformedError, TepuiError, must, newerFormat } from '../base/index.js';
+import { MalformedError, TepuiError, must, newerFormat, placeOf, type RecordPlace } from '../base/index.js';
 import { AgentTable } from './agents/table.js';
 import { ClusterTable } from './cluster/table.js';
 import { CoordinationTable } from './zookeeper/table.js';
@@ -69,17 +69,7 @@ function expectKnown(table: number, version: number): void {
   if (version > known.version) throw newerFormat(`a record of table ${known.name}`, version, known.version);
 }
 
-/** Takes a record where it lies: its key is `keys[from, to)`, its value `value` from `at` on. */
-type Loader = (keys: Uint8Array, from: number, to: number, value: Uint8Array, at: number) => void;
-
-/** For tables of few records, as views. Not `subarray`: a buffer of Node gives others, whose `slice` does not copy. */
-function fromViews(load: (key: Uint8Array, value: Uint8Array) => void): Loader {
-  return (keys, from, to, value, at) =>
-    load(
-      new Uint8Array(keys.buffer, keys.byteOffset + from, to - from),
-      new Uint8Array(value.buffer, value.byteOffset + at, value.length - at),
-    );
-}
+type Loader = (record: RecordPlace) => void;
 
 /** All tables of the machine. What survives a restart is in them, as records; everything else is derived. */
 export class State {
@@ -145,27 +135,14 @@ export class State {
       this.acls.table,
       this.coordination.table,
     ];
-    const loaders = new Map<number, Loader>(
-      this.tables.map((table) => [table.number, fromViews((key, value) => table.load(key, value))]),
-    );
-    loaders.set(
-      TABLE.sessions,
-      fromViews((key, value) => this.sessions.loadSession(key, value)),
-    );
-    loaders.set(
-      TABLE.results,
-      fromViews((key, value) => this.sessions.loadResult(key, value)),
-    );
-    loaders.set(TABLE.tree, (keys, from, to, value, at) => this.tree.load(keys, from, to, value, at));
-    loaders.set(
-      TABLE.tasks,
-      fromViews((key, value) => this.tasks.load(key, value)),
-    );
-    loaders.set(
-      TABLE.updates,
-      fromViews((key, value) => this.tasks.updates.load(key, value)),
-    );
-    this.loaders = loaders;
+    this.loaders = new Map<number, Loader>([
+      ...this.tables.map((table): [number, Loader] => [table.number, (record) => table.load(record)]),
+      [TABLE.sessions, (record) => this.sessions.loadSession(record)],
+      [TABLE.results, (record) => this.sessions.loadResult(record)],
+      [TABLE.tree, (record) => this.tree.load(record)],
+      [TABLE.tasks, (record) => this.tasks.load(record)],
+      [TABLE.updates, (record) => this.tasks.updates.load(record)],
+    ]);
   }
 
   bytes(): number {
@@ -181,15 +158,15 @@ export class State {
   }
 
   load({ table, key, value }: StateRecord): void {
-    this.loadFrom(table, key, 0, key.length, value, 0);
+    this.loadFrom(placeOf(table, key, value));
   }
 
-  /** Takes a record where it lies: its key is `keys[from, to)`, its value `value` from `at` on. */
-  loadFrom(table: number, keys: Uint8Array, from: number, to: number, value: Uint8Array, at: number): void {
-    expectKnown(table, value[at] ?? 0);
+  loadFrom(record: RecordPlace): void {
+    const { table, bytes, valueAt, end } = record;
+    expectKnown(table, valueAt < end ? bytes[valueAt]! : 0);
     const loader = must(this.loaders.get(table), () => `table ${table} has no loader`);
     try {
-      loader(keys, from, to, value, at);
+      loader(record);
     } catch (cause) {
       if (!(cause instanceof MalformedError)) throw cause;
       throw new TepuiError('DAMAGED', `a record of table ${table}: ${cause.message}`, { cause });

@@ -16,6 +16,7 @@ import { EVERYTHING } from './keys.js';
 import { scanLog } from './log-scan.js';
 import { WITNESS, openFolder, type OpenedFolder } from './opening.js';
 import { DurableLog } from './raft-log.js';
+import { PACK_BYTES } from './records/index.js';
 import { writeFreshLog } from './repair.js';
 import { SPACE_DEFAULTS, Space, type SpaceLimits } from './reserve.js';
 import { StateReceiver } from './snapshot-receiver.js';
@@ -35,6 +36,8 @@ export interface DataFolderOptions {
   readonly space?: SpaceLimits;
   /** Entry data of the log's end kept in memory. Default 16 MiB. */
   readonly tailBytes?: number;
+  /** Of the values that hold the state's records. Default 128 KiB. */
+  readonly packBytes?: number;
   /** Waits `delayMs`; used to hold writes of cuts back while the log's disk is slow. Default: a real timer. */
   readonly wait?: (delayMs: number) => Promise<void>;
 }
@@ -121,7 +124,8 @@ export class DataFolder {
     const name = await nextStateFolder(this.disk);
     const kv = await this.disk.openKv(name, STATE_KV);
     const isNamed = (): boolean => this.durableLog?.stateFolder === name;
-    this.receiver = new StateReceiver(this.disk, name, kv, id, meta, isNamed, check);
+    const empty = { folder: name, kv, layout: this.opened.stateOptions.layout(kv) };
+    this.receiver = new StateReceiver(this.disk, empty, id, meta, isNamed, check);
     return this.receiver;
   }
 
@@ -130,8 +134,7 @@ export class DataFolder {
     const former = this.durableState;
     assert(folder !== former.folder, () => `${folder} is in force already`);
     await former.close();
-    const { random, logger } = this.options;
-    this.durableState = await openState(this.disk, folder, { ...this.opened.pacing, random }, logger);
+    this.durableState = await openState(this.disk, folder, this.opened.stateOptions, this.options.logger);
     await this.disk.removeKv(former.folder);
     this.receiver = null;
     return this.durableState;
@@ -256,6 +259,7 @@ async function attempt(options: DataFolderOptions, limits: SpaceLimits): Promise
     random: options.random,
     logger: options.logger,
     tailBytes: options.tailBytes ?? TAIL_BYTES,
+    packBytes: options.packBytes ?? PACK_BYTES,
     wait: options.wait ?? ((delayMs) => new Promise((resolve) => setTimeout(resolve, delayMs))),
   });
   onFailure = options.onFailure;

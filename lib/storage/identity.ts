@@ -16,10 +16,11 @@ import type { Identity } from './types.js';
  * Version of everything in a data folder. Raised when an older release could misread what a newer one writes;
  * a release reads its own version and says so when it finds a newer one.
  */
-export const FORMAT_VERSION = 2;
+export const FORMAT_VERSION = 3;
 
-/** A folder of the first generation is as the first release wrote it. */
-const FIRST_FORMAT = 1;
+/** The formats that brought these. A folder keeps the lowest that holds what it has, so that its release can be taken back. */
+const GENERATIONS_FORMAT = 2;
+export const PACKED_FORMAT = 3;
 
 const FILE = 'identity.json';
 
@@ -42,10 +43,12 @@ export async function readIdentity(disk: Disk, memberId: MemberId): Promise<Iden
 }
 
 export async function writeIdentity(disk: Disk, identity: Identity): Promise<void> {
-  const { clusterId, memberId, instance, boot, formerCluster, generation } = identity;
+  const { format, clusterId, memberId, instance, boot, formerCluster, generation } = identity;
   const known = { clusterId, memberId, instance, boot, formerCluster };
   const fields =
-    generation === 0 ? { format: FIRST_FORMAT, ...known } : { format: FORMAT_VERSION, ...known, generation };
+    generation === 0
+      ? { format, ...known }
+      : { format: Math.max(format, GENERATIONS_FORMAT), ...known, generation };
   const text = JSON.stringify({ ...fields, checksum: checksumOf(fields) }, null, 2);
   await disk.replaceFile(FILE, utf8Encode(`${text}\n`));
 }

@@ -16,7 +16,8 @@ import type { KvRange } from './types.js';
  *
  *   raft/   'b' base   'c' configuration   'h' hard state   'i' owner   's' state folder in force
  *           'a' + node id: acknowledged point   'n' + name: note   'e' + index (8 bytes): entry
- *   state/  'm' meta   'r' + table (2 bytes) + key: record
+ *   state/  'm' meta   'p' + first name of a segment + '.' + number: pack
+ *           'r' + table (2 bytes) + key: loose record
  */
 const letter = (text: string): Uint8Array => utf8Encode(text);
 
@@ -102,15 +103,26 @@ export function recordKey(table: number, key: Uint8Array, memory: Memory): Uint8
 export function splitRecordKey(whole: Uint8Array): { table: number; key: Uint8Array } {
   const size = whole.length - RECORD_PREFIX_BYTES;
   const key = new Uint8Array(whole.buffer, whole.byteOffset + RECORD_PREFIX_BYTES, size);
-  return { table: tableOf(whole, 0), key };
-}
-
-/** The table of the record whose database key begins at `at`. */
-export function tableOf(keys: Uint8Array, at: number): number {
-  return keys[at + 1]! * 256 + keys[at + 2]!;
+  return { table: whole[1]! * 256 + whole[2]!, key };
 }
 
 export const ALL_RECORDS: KvRange = { from: Uint8Array.of(RECORD), to: Uint8Array.of(RECORD + 1) };
+
+export const ALL_PACKS: KvRange = { from: letter('p'), to: letter('q') };
+
+/** Both in hexadecimal digits, which sort after the dot: so the packs of a name come before those of a longer one. */
+export function packKey(first: Uint8Array, number: number): Uint8Array {
+  return Buffer.from(
+    `p${Buffer.from(first).toString('hex')}.${number.toString(16).padStart(8, '0')}`,
+    'latin1',
+  );
+}
+
+/** Of a key that `packKey` made. */
+export function splitPackKey(key: Uint8Array): { first: Uint8Array; number: number } {
+  const [first = '', number = ''] = utf8Decode(key, 1).split('.');
+  return { first: new Uint8Array(Buffer.from(first, 'hex')), number: Number.parseInt(number, 16) };
+}
 
 /** The smallest key above `key`: where the next slice of a range begins. */
 export function after(key: Uint8Array): Uint8Array {

@@ -4,34 +4,17 @@ import type { KvOptions } from './disk.js';
 import { closedError, messageOf, storageError, type FailureLatch } from './failure-latch.js';
 import { codeOf, isCorruption } from './level-errors.js';
 import { beginAttempt, endAttempts, noteAttempts, noteDamage, type Attempts } from './level-marks.js';
-import { TEXT_KEYS, looksLikeText, packBytes, packTexts, type PackedEntries } from './packed-entries.js';
 import type { Kv, KvOperation, KvRange, KvSnapshot } from './types.js';
 
-/** Operations handed to the native batch before the loop is given a turn: about 1 ms. */
-const SLICE_OPERATIONS = 500;
+/** Handed to the native batch before the loop is given a turn: about 1 ms. An operation costs as much as so many bytes. */
+const SLICE_BYTES = 2 << 20;
+const OPERATION_BYTES = 4 << 10;
 
 /** Of blocks that were read. What is read here is read once, from one end to the other: a cache is of no use. */
 const CACHE_BYTES = 256 << 10;
 
 type Database = Level<Uint8Array, Uint8Array>;
 type Snapshot = ReturnType<Database['snapshot']>;
-
-interface Reading<K> {
-  nextv(limit: number): Promise<[K, Uint8Array][]>;
-  close(): Promise<void>;
-}
-
-function boundsOf(range: KvRange, limit: number, maxBytes: number, snapshot: Snapshot | undefined) {
-  return {
-    gte: range.from,
-    lt: range.to,
-    reverse: range.reverse === true,
-    limit,
-    snapshot,
-    // One native call returns entries until this much was read.
-    highWaterMarkBytes: maxBytes,
-  };
-}
 
 function openError(folder: string, error: unknown): TepuiError {
   if (codeOf(error) === 'LEVEL_LOCKED') {
@@ -90,18 +73,6 @@ class LevelKv implements Kv {
     return this.readFrom(range, limit, maxBytes, undefined);
   }
 
-  async readPacked(range: KvRange, limit: number, maxBytes: number): Promise<PackedEntries> {
-    if (looksLikeText(range.from)) {
-      this.check();
-      const asText = { ...boundsOf(range, limit, maxBytes, undefined), keyEncoding: TEXT_KEYS };
-      // Its type has one kind of keys for the bounds and for what is read.
-      const iterator = this.database.iterator<Uint8Array | string, Uint8Array>(asText) as Reading<string>;
-      const found = packTexts(await this.take(iterator, limit));
-      if (found !== null) return found;
-    }
-    return packBytes(await this.read(range, limit, maxBytes));
-  }
-
   async write(operations: Iterable<KvOperation>): Promise<void> {
     this.check();
     assert(!this.writing, () => `two batches in flight in ${this.folder}`);
@@ -109,12 +80,13 @@ class LevelKv implements Kv {
     const startedMs = performance.now();
     try {
       const batch = this.database.batch();
-      let slice = 0;
+      let sliceBytes = 0;
       for (const operation of operations) {
         if (operation.type === 'put') batch.put(operation.key, operation.value);
         else batch.del(operation.key);
-        if (++slice < SLICE_OPERATIONS) continue;
-        slice = 0;
+        sliceBytes += OPERATION_BYTES + (operation.type === 'put' ? operation.value.length : 0);
+        if (sliceBytes < SLICE_BYTES) continue;
+        sliceBytes = 0;
         await new Promise(setImmediate);
       }
       // The declared options of `level` leave out those of classic-level, which it passes through.
@@ -183,10 +155,15 @@ class LevelKv implements Kv {
     snapshot: Snapshot | undefined,
   ): Promise<[Uint8Array, Uint8Array][]> {
     this.check();
-    return this.take(this.database.iterator(boundsOf(range, limit, maxBytes, snapshot)), limit);
-  }
-
-  private async take<K>(iterator: Reading<K>, limit: number): Promise<[K, Uint8Array][]> {
+    const iterator = this.database.iterator({
+      gte: range.from,
+      lt: range.to,
+      reverse: range.reverse === true,
+      limit,
+      snapshot,
+      // One native call returns entries until this much was read.
+      highWaterMarkBytes: maxBytes,
+    });
     try {
       return await iterator.nextv(limit);
     } catch (error) {

@@ -2,7 +2,6 @@ import { MESSAGE_ARENA, TepuiError, assert, must } from '../base/index.js';
 import { SLOT_BYTES, type Disk, type DiskSource, type KvOptions, type SlotFile } from './disk.js';
 import { FailureLatch, closedError } from './failure-latch.js';
 import { BatchJournal } from './memory-journal.js';
-import { packBytes, type PackedEntries } from './packed-entries.js';
 import { SortedBytes, copyOf } from './sorted-bytes.js';
 import type { Kv, KvOperation, KvRange, KvSnapshot } from './types.js';
 
@@ -307,10 +306,6 @@ class MemoryKv implements Kv {
   async read(range: KvRange, limit: number, maxBytes: number): Promise<[Uint8Array, Uint8Array][]> {
     this.check();
     return this.contents.read(range, limit, maxBytes);
-  }
-
-  async readPacked(range: KvRange, limit: number, maxBytes: number): Promise<PackedEntries> {
-    return packBytes(await this.read(range, limit, maxBytes));
   }
 
   async write(operations: Iterable<KvOperation>): Promise<void> {

@@ -19,6 +19,7 @@ import { entryKey } from './keys.js';
 import type { LogContents } from './log-scan.js';
 import { Pace } from './pace.js';
 import type { DurableLog } from './raft-log.js';
+import { layoutOf } from './records/index.js';
 import { fitOf, type Fit } from './repair.js';
 import type { DurableState, StateStoreOptions } from './state-store.js';
 import type { CutMeta, Identity, Kv } from './types.js';
@@ -39,6 +40,7 @@ export interface OpeningOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly tailBytes: number;
+  readonly packBytes: number;
   readonly wait: (delayMs: number) => Promise<void>;
 }
 
@@ -49,7 +51,7 @@ export interface OpenedFolder {
   readonly log: DurableLog | null;
   readonly state: DurableState;
   readonly renewed: string | null;
-  readonly pacing: Omit<StateStoreOptions, 'random'>;
+  readonly stateOptions: StateStoreOptions;
 }
 
 /** Everything opened so far, newest last: closed again when a later step fails, so that locks are given back. */
@@ -73,23 +75,16 @@ class Opening {
   private readonly closers: Closers;
   private readonly pace: Pace;
   private readonly raftOptions: KvOptions;
-  private readonly pacing: Omit<StateStoreOptions, 'random'>;
 
   constructor(disk: Disk, options: OpeningOptions, closers: Closers) {
     this.disk = disk;
     this.options = options;
     this.closers = closers;
-    const pace = new Pace(options.wait);
-    this.pace = pace;
+    this.pace = new Pace(options.wait);
     this.raftOptions = {
       writeBufferBytes: RAFT_WRITE_BUFFER_BYTES,
       onWriteMs: (durationMs) => this.pace.record(durationMs),
       onProbe: () => tellProbe(options.logger, 'raft'),
-    };
-    this.pacing = {
-      pause: () => disk.pause(),
-      clear: () => pace.clear(),
-      logSyncs: () => pace.logSyncs,
     };
   }
 
@@ -202,8 +197,8 @@ class Opening {
     });
     this.closers.push(() => witness.close());
     await retireStateFolders(this.disk);
-    const state = await this.openState(FIRST_STATE_FOLDER);
-    return { identity, raft, witness, log: null, state, renewed, pacing: this.pacing };
+    const state = await this.openState(identity, FIRST_STATE_FOLDER);
+    return { identity, raft, witness, log: null, state, renewed, stateOptions: this.stateOptions(identity) };
   }
 
   private async openMember(
@@ -216,14 +211,14 @@ class Opening {
     const { memberId, instance } = identity;
     const stateFolder =
       found.contents?.stateFolder ?? (await newestStateFolder(this.disk)) ?? FIRST_STATE_FOLDER;
-    let state = await this.openState(stateFolder);
+    let state = await this.openState(identity, stateFolder);
     const fit = judgeFit(found, state.meta);
     if (fit.kind === 'state-behind') {
       if (isAlone(found, witness, identity)) throw unrefillable(this.disk.where, fit.detail);
       await state.close();
       if (state.meta === null) await this.disk.removeKv(stateFolder);
       else await setStateAside(this.disk, stateFolder);
-      state = await this.openState(stateFolder);
+      state = await this.openState(identity, stateFolder);
     }
     const unknown = unknownOf(found, state.meta, hard);
     if (unknown !== null) {
@@ -242,7 +237,15 @@ class Opening {
     });
     await removeStateFolders(this.disk, stateFolder);
     if (log.health.kind !== 'intact') this.options.logger.error(log.health, 'log damaged: recovering');
-    return { identity, raft: found.kv, witness, log, state, renewed: null, pacing: this.pacing };
+    return {
+      identity,
+      raft: found.kv,
+      witness,
+      log,
+      state,
+      renewed: null,
+      stateOptions: this.stateOptions(identity),
+    };
   }
 
   /**
@@ -264,9 +267,18 @@ class Opening {
     return this.openEmpty(next, kv, detail);
   }
 
-  private async openState(name: string): Promise<DurableState> {
-    const { random, logger } = this.options;
-    const state = await openState(this.disk, name, { ...this.pacing, random }, logger);
+  private stateOptions({ format }: Identity): StateStoreOptions {
+    const { random, packBytes } = this.options;
+    return {
+      random,
+      layout: (kv) => layoutOf(format, kv, { packBytes, pause: () => this.disk.pause() }),
+      clear: () => this.pace.clear(),
+      logSyncs: () => this.pace.logSyncs,
+    };
+  }
+
+  private async openState(identity: Identity, name: string): Promise<DurableState> {
+    const state = await openState(this.disk, name, this.stateOptions(identity), this.options.logger);
     this.closers.push(() => state.close());
     return state;
   }

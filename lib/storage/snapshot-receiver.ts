@@ -3,9 +3,10 @@ import { TepuiError, assert, concatBytes, crc32c, equalBytes, type SnapshotChunk
 import type { Disk } from './disk.js';
 import { STATE_META_KEY } from './keys.js';
 import { encodeCutMeta } from './log-records.js';
+import type { Layout } from './records/index.js';
 import { FRAME_HEADER_BYTES, decodeRecord, frameLengths } from './state-codec.js';
 import { CHUNK_BYTES } from './state-snapshot.js';
-import type { CutMeta, InstalledState, Kv, KvOperation, SnapshotReceiver, StateRecord } from './types.js';
+import type { CutMeta, InstalledState, Kv, SnapshotReceiver, StateRecord } from './types.js';
 
 /**
  * Records are written once this much has arrived. Where members share a disk, what one syncs holds up the syncs of the
@@ -20,6 +21,12 @@ const FRAME_LIMIT_BYTES = 64 << 20;
  * folder is closed and may be named by the log. `given up`: it is deleted, or will be at the next start.
  */
 type Phase = 'receiving' | 'complete' | 'spoiled' | 'finished' | 'given up';
+
+interface EmptyState {
+  readonly folder: string;
+  readonly kv: Kv;
+  readonly layout: Layout;
+}
 
 /**
  * Builds a state folder from the chunks of a transfer. Nothing refers to the folder until the log's batch names
@@ -36,6 +43,7 @@ export class StateReceiver implements SnapshotReceiver {
   /** Throws for a record that this release could not load. */
   private readonly checkRecord: (record: StateRecord) => void;
   private readonly kv: Kv;
+  private readonly layout: Layout;
   private readonly storedMeta: Uint8Array;
   private readonly digest = createHash('sha256');
   private wanted = 0;
@@ -44,13 +52,12 @@ export class StateReceiver implements SnapshotReceiver {
   /** The beginning of a frame whose end has not arrived. */
   private rest: Uint8Array = new Uint8Array(0);
   private frames = 0;
-  private pending: KvOperation[] = [];
+  private pending: StateRecord[] = [];
   private pendingBytes = 0;
 
   constructor(
     disk: Disk,
-    folder: string,
-    kv: Kv,
+    { folder, kv, layout }: EmptyState,
     id: string,
     meta: CutMeta,
     isNamed: () => boolean,
@@ -61,6 +68,7 @@ export class StateReceiver implements SnapshotReceiver {
     this.disk = disk;
     this.folder = folder;
     this.kv = kv;
+    this.layout = layout;
     this.id = id;
     this.meta = meta;
     this.storedMeta = encodeCutMeta(meta);
@@ -167,8 +175,9 @@ export class StateReceiver implements SnapshotReceiver {
         throw malformed(`the snapshot is not the one announced at index ${this.meta.index}`);
       }
     } else {
-      this.checkRecord(decodeRecord(key, value));
-      this.pending.push({ type: 'put', key, value });
+      const record = decodeRecord(key, value);
+      this.checkRecord(record);
+      this.pending.push(record);
       this.pendingBytes += key.length + value.length;
     }
     this.frames++;
@@ -176,10 +185,10 @@ export class StateReceiver implements SnapshotReceiver {
 
   private async flush(): Promise<void> {
     if (this.pending.length === 0) return;
-    const operations = this.pending;
+    const records = this.pending;
     this.pending = [];
     this.pendingBytes = 0;
-    await this.kv.write(operations);
+    await this.layout.write(records, [], false);
   }
 
   private complete(last: { readonly digest: string; readonly records: number }): void {

@@ -1,13 +1,13 @@
-import { TepuiError, crc32c } from '../base/index.js';
+import { TepuiError, crc32c, type ByteWriter } from '../base/index.js';
 import { RECORD_PREFIX_BYTES, recordKey, splitRecordKey } from './keys.js';
 import type { Memory } from './scratch.js';
 import type { StateRecord } from './types.js';
 
 /**
- * The database value of a record: [CRC-32C, 4 bytes little-endian][the machine's bytes]. The checksum covers
+ * The value of a loose record, in a database or a snapshot stream: [CRC-32C, 4 bytes little-endian][the machine's bytes]. The checksum covers
  * the database key too, so that a value under another's key is recognised.
  */
-export const CHECKSUM_BYTES = 4;
+const CHECKSUM_BYTES = 4;
 
 /** The pair as it is stored, in memory taken from `memory`. */
 export function encodeRecord(record: StateRecord, memory: Memory): { key: Uint8Array; value: Uint8Array } {
@@ -18,18 +18,18 @@ export function encodeRecord(record: StateRecord, memory: Memory): { key: Uint8A
   return { key, value };
 }
 
-/** Throws DAMAGED unless `value` is what was written under the database key `keys[from, to)`. */
-export function checkRecord(keys: Uint8Array, from: number, to: number, value: Uint8Array): void {
-  const actual = crc32c(value, crc32c(keys, 0, from, to), CHECKSUM_BYTES);
+/** Throws DAMAGED unless `value` is what was written under the database key `key`. */
+function checkRecord(key: Uint8Array, value: Uint8Array): void {
+  const actual = crc32c(value, crc32c(key), CHECKSUM_BYTES);
   const stored = value.length < CHECKSUM_BYTES ? -1 : getU32(value, 0);
-  if (to - from >= RECORD_PREFIX_BYTES && actual === stored) return;
-  const name = Buffer.from(keys.slice(from, to)).toString('hex');
+  if (key.length >= RECORD_PREFIX_BYTES && actual === stored) return;
+  const name = Buffer.from(key).toString('hex');
   throw new TepuiError('DAMAGED', `state record ${name}: wrong checksum (${value.length} bytes)`);
 }
 
 /** Views into `key` and `value`. Throws DAMAGED. */
 export function decodeRecord(key: Uint8Array, value: Uint8Array): StateRecord {
-  checkRecord(key, 0, key.length, value);
+  checkRecord(key, value);
   // Not `subarray`: the database gives buffers of Node, whose views cost several times as much.
   const size = value.length - CHECKSUM_BYTES;
   const { table, key: own } = splitRecordKey(key);
@@ -39,13 +39,8 @@ export function decodeRecord(key: Uint8Array, value: Uint8Array): StateRecord {
 /** A piece of a snapshot stream: the database pair with both lengths in front (4 bytes little-endian each). */
 export const FRAME_HEADER_BYTES = 8;
 
-/** The frame in two parts: the lengths with the key, and `value` itself. */
-export function frameOf(key: Uint8Array, value: Uint8Array): [Uint8Array, Uint8Array] {
-  const head = new Uint8Array(FRAME_HEADER_BYTES + key.length);
-  putU32(head, 0, key.length);
-  putU32(head, 4, value.length);
-  head.set(key, FRAME_HEADER_BYTES);
-  return [head, value];
+export function writeFrame(w: ByteWriter, key: Uint8Array, value: Uint8Array): void {
+  w.u32(key.length).u32(value.length).raw(key).raw(value);
 }
 
 /** The lengths of key and value in the frame that begins at `at`. */

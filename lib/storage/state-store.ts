@@ -1,15 +1,11 @@
 import { assert, type Random, randomHex } from '../base/index.js';
-import { ALL_RECORDS, EVERYTHING, STATE_META_KEY, after, recordKey } from './keys.js';
+import { EVERYTHING, STATE_META_KEY } from './keys.js';
 import { decodeCutMeta, encodeCutMeta } from './log-records.js';
-import { Scratch } from './scratch.js';
-import { encodeRecord } from './state-codec.js';
-import { LoadedSlice, lastKey } from './state-slice.js';
+import { changesOf, type Layout } from './records/index.js';
 import { PinnedState } from './state-snapshot.js';
-import type { PackedEntries } from './packed-entries.js';
 import type {
   CutMeta,
   Kv,
-  KvOperation,
   LogSyncs,
   StateDeletion,
   StateRecord,
@@ -18,16 +14,9 @@ import type {
   StateStore,
 } from './types.js';
 
-/** Entries asked for in one read, whatever their size. */
-const LOAD_ENTRIES = 4096;
-/** Entries, and bytes of them, read at once where only their keys matter. */
-const LIST_ENTRIES = 512;
-const LIST_BYTES = 1 << 20;
-
 export interface StateStoreOptions {
   readonly random: Random;
-  /** Gives way between slices. */
-  readonly pause: () => Promise<void>;
+  readonly layout: (kv: Kv) => Layout;
   /** Resolves when the log's disk is quick enough for a large write beside it. */
   readonly clear: () => Promise<void>;
   readonly logSyncs: () => LogSyncs;
@@ -37,6 +26,7 @@ export interface StateStoreOptions {
 export class DurableState implements StateStore {
   readonly folder: string;
   private readonly kv: Kv;
+  private readonly layout: Layout;
   private readonly options: StateStoreOptions;
   private current: CutMeta | null;
   private cutting: Promise<void> | null = null;
@@ -46,6 +36,7 @@ export class DurableState implements StateStore {
   constructor(folder: string, kv: Kv, options: StateStoreOptions) {
     this.folder = folder;
     this.kv = kv;
+    this.layout = options.layout(kv);
     this.options = options;
     const stored = kv.get(STATE_META_KEY);
     this.current = stored === undefined ? null : decodeCutMeta(stored);
@@ -60,26 +51,8 @@ export class DurableState implements StateStore {
   }
 
   async *load(maxBytes: number): AsyncGenerator<StateSlice> {
-    let reading = this.readAhead(ALL_RECORDS.from, maxBytes);
-    try {
-      for (;;) {
-        const slice = await reading;
-        const last = lastKey(slice);
-        // The database reads the next slice while this one is taken in.
-        if (last !== null) reading = this.readAhead(after(last), maxBytes);
-        yield new LoadedSlice(slice);
-        if (last === null) return await this.kv.trust();
-      }
-    } finally {
-      await reading.catch(() => undefined);
-    }
-  }
-
-  private readAhead(from: Uint8Array, maxBytes: number): Promise<PackedEntries> {
-    const reading = this.kv.readPacked({ from, to: ALL_RECORDS.to }, LOAD_ENTRIES, maxBytes);
-    // Whoever loads meets a failure at its turn, or has given up.
-    reading.catch(() => undefined);
-    return reading;
+    yield* this.layout.load(maxBytes);
+    await this.kv.trust();
   }
 
   async writeCut(
@@ -103,7 +76,8 @@ export class DurableState implements StateStore {
     const view = this.kv.snapshot();
     const stored = view.get(STATE_META_KEY);
     assert(stored !== undefined, `snapshot of ${this.folder}, which holds no cut yet`);
-    const pinned: PinnedState = new PinnedState(randomHex(this.options.random, 8), stored, view, () => {
+    const id = randomHex(this.options.random, 8);
+    const pinned: PinnedState = new PinnedState(id, stored, view, this.layout, () => {
       this.pinned.delete(pinned);
     });
     this.pinned.add(pinned);
@@ -128,54 +102,9 @@ export class DurableState implements StateStore {
     deletions: readonly StateDeletion[],
     whole: boolean,
   ): Promise<void> {
-    const others = whole ? await this.othersThan(records) : [];
     await this.options.clear();
-    await this.kv.write(operationsOf(meta, records, deletions, others));
+    const stamp = { type: 'put', key: STATE_META_KEY, value: encodeCutMeta(meta) } as const;
+    await this.layout.write(changesOf(records, deletions), [stamp], whole);
     this.current = meta;
   }
-
-  /** The keys of all records in the folder that are not among `records`. */
-  private async othersThan(records: Iterable<StateRecord>): Promise<Uint8Array[]> {
-    const scratch = new Scratch();
-    const written = new Set<string>();
-    for (const { table, key } of records) {
-      scratch.reset();
-      written.add(nameOf(recordKey(table, key, scratch)));
-    }
-    const others: Uint8Array[] = [];
-    for (let from = ALL_RECORDS.from; ;) {
-      const slice = await this.kv.read({ from, to: ALL_RECORDS.to }, LIST_ENTRIES, LIST_BYTES);
-      for (const [key] of slice) if (!written.has(nameOf(key))) others.push(key);
-      const last = slice.at(-1);
-      if (last === undefined) return others;
-      from = after(last[0]);
-      await this.options.pause();
-    }
-  }
-}
-
-/** Of one cut, each made in the same memory when the database asks for it. */
-function* operationsOf(
-  meta: CutMeta,
-  records: Iterable<StateRecord>,
-  deletions: readonly StateDeletion[],
-  others: readonly Uint8Array[],
-): Generator<KvOperation, void> {
-  const scratch = new Scratch();
-  for (const { table, key } of deletions) {
-    scratch.reset();
-    yield { type: 'delete', key: recordKey(table, key, scratch) };
-  }
-  for (const record of records) {
-    scratch.reset();
-    const { key, value } = encodeRecord(record, scratch);
-    yield { type: 'put', key, value };
-  }
-  for (const key of others) yield { type: 'delete', key };
-  yield { type: 'put', key: STATE_META_KEY, value: encodeCutMeta(meta) };
-}
-
-/** A key as a text that is equal for equal keys only. */
-function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }

@@ -1,4 +1,4 @@
-import type { ClusterId, MemberId, NodeId, SnapshotChunk } from '../base/index.js';
+import type { ClusterId, MemberId, NodeId, RecordPlace, SnapshotChunk } from '../base/index.js';
 import type {
   Configuration,
   HardState,
@@ -8,7 +8,6 @@ import type {
   SnapshotMeta,
   Term,
 } from '../raft/types.js';
-import type { PackedEntries } from './packed-entries.js';
 
 // ---------------------------------------------------------------------------------------------------------
 // The narrow key-value port. Real: classic-level (`level.ts`). Twin: `memory.ts`. One contract suite runs both.
@@ -38,8 +37,6 @@ export interface Kv {
   get(key: Uint8Array): Uint8Array | undefined;
   /** Entries of the range in key order, in slices. */
   read(range: KvRange, limit: number, maxBytes: number): Promise<[Uint8Array, Uint8Array][]>;
-  /** The same for whoever reads millions of them: without an object for each key. */
-  readPacked(range: KvRange, limit: number, maxBytes: number): Promise<PackedEntries>;
   /**
    * Takes the operations in slices, each when it is ready for it; what one holds is copied before the next is asked
    * for. Atomic and synced: once it resolves the operations survive power loss. One batch in flight (asserted).
@@ -174,22 +171,11 @@ export interface StateRecord {
   readonly value: Uint8Array;
 }
 
-/** Takes a record where it lies: its key is `keys[from, to)`, its value `value` from `at` on. */
-export type RecordVisitor = (
-  table: number,
-  keys: Uint8Array,
-  from: number,
-  to: number,
-  value: Uint8Array,
-  at: number,
-) => void;
-
 /** Some records of a state. `visit` makes no object for any of them. */
 export interface StateSlice extends Iterable<StateRecord> {
-  readonly length: number;
-  /** Of keys and values. */
+  /** Of what was read for them. */
   readonly sizeBytes: number;
-  visit(visitor: RecordVisitor): void;
+  visit(visitor: (record: RecordPlace) => void): void;
 }
 
 export interface StateDeletion {
@@ -209,11 +195,11 @@ export interface StateStore {
   readonly meta: CutMeta | null;
   /** What the log beside it feels of the disk. */
   readonly logSyncs: LogSyncs;
-  /** All records in key order, in slices; ends with an empty slice. Every record's checksum is verified when it is visited. */
+  /** All records in key order, in slices, `maxBytes` read at a time. Rejects with DAMAGED. */
   load(maxBytes: number): AsyncIterable<StateSlice>;
   /**
    * One synced batch: afterwards the folder holds exactly the state at `meta.index`. One cut at a time. `whole`: the
-   * records are all there are, and whatever else the folder holds goes.
+   * records are all there are, and whatever else the folder holds goes. Rejects with DAMAGED when what it builds on is.
    */
   writeCut(
     meta: CutMeta,

@@ -78,7 +78,7 @@ describe('bytes', () => {
 
   it('has the checksum of a whole from its bytes one by one, wherever they lie', () => {
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(20), (bytes, from) => {
+      fc.property(fc.uint8Array({ maxLength: 600, size: 'max' }), fc.nat(20), (bytes, from) => {
         let byByte = 0;
         for (let i = from; i < bytes.length; i++) byByte = crc32c(bytes, byByte, i, i + 1);
         assert.equal(crc32c(bytes, 0, from), byByte);

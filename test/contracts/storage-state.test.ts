@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { TepuiError, crc32c, utf8Encode, type SnapshotChunk } from '../../lib/base/index.js';
 import {
   CHUNK_BYTES,
+  MemoryDisk,
   type CutMeta,
   type DataFolder,
   type SnapshotReceiver,
@@ -12,15 +13,18 @@ import {
   type StateStore,
 } from '../../lib/storage/index.js';
 import {
+  LOOSE_FORMAT,
   NOBODY,
   appendTerm,
   entry,
   group,
   logOf,
+  ofFormat,
   open,
   openFormed,
   persist,
   twins,
+  type Twin,
 } from '../storage/helpers.js';
 
 function record(table: number, key: string, value: string | Uint8Array): StateRecord {
@@ -41,14 +45,10 @@ function metaAt(folder: DataFolder, index: number): CutMeta {
 
 async function allOf(state: StateStore, maxBytes = 1 << 20): Promise<string[]> {
   const found: string[] = [];
-  let ended = false;
   for await (const slice of state.load(maxBytes)) {
-    assert.ok(!ended, 'nothing follows the empty slice');
-    ended = slice.length === 0;
     for (const r of slice)
       found.push(`${r.table}/${Buffer.from(r.key).toString()}=${Buffer.from(r.value).toString('latin1')}`);
   }
-  assert.ok(ended, 'loading ends with an empty slice');
   return found;
 }
 
@@ -70,7 +70,25 @@ const hasCode =
   (e: unknown): boolean =>
     e instanceof TepuiError && e.code === code;
 
-for (const twin of twins) {
+const looseTwins = twins.map((twin): Twin => ({
+  name: `${twin.name}, with loose records`,
+  with: (work) =>
+    twin.with(async (source, breakDisk) => work(await ofFormat(LOOSE_FORMAT, source), breakDisk)),
+}));
+
+describe('a snapshot', () => {
+  it('is the same stream whether its records lie packed or loose', async () => {
+    const streams = [new MemoryDisk(), await ofFormat(LOOSE_FORMAT, new MemoryDisk())].map(async (disk) => {
+      const folder = await openFormed(disk);
+      await folder.state.writeCut(metaAt(folder, 0), large, []);
+      await folder.state.writeCut(metaAt(folder, 0), [record(1, '0007', 'new')], large.slice(100, 103));
+      return chunksOf(folder.state.openSnapshot());
+    });
+    assert.deepEqual(await streams[0], await streams[1]);
+  });
+});
+
+for (const twin of [...twins, ...looseTwins]) {
   describe(`durable state on ${twin.name}`, () => {
     const withCut = (
       records: readonly StateRecord[],
@@ -123,6 +141,17 @@ for (const twin of twins) {
           assert.deepEqual(await allOf(f.state, 1), expected);
         },
       ));
+
+    it('holds nothing from before a cut that is whole', () =>
+      withCut(large, async (folder) => {
+        await folder.state.writeCut(
+          metaAt(folder, 11),
+          [record(1, '0001', 'x'), record(4, 'a', 'y')],
+          [],
+          true,
+        );
+        assert.deepEqual(await allOf(folder.state), ['1/0001=x', '4/a=y']);
+      }));
 
     it('writes one cut at a time and never an older one', () =>
       withCut([], async (folder) => {

@@ -36,18 +36,27 @@ describe('replica: committed entries', () => {
     const one = applier();
     one.take(entries(60, 60, 60, 60, 60));
     assert.deepEqual([one.appliedIndex, one.busy], [2, true]);
-    assert(one.turn());
+    assert(one.turn(false));
     assert.deepEqual([one.appliedIndex, one.busy], [4, true]);
-    assert(one.turn());
+    assert(one.turn(false));
     assert.deepEqual([one.appliedIndex, one.busy], [5, false]);
-    assert(!one.turn());
+    assert(!one.turn(false));
+  });
+
+  it('leave three turns of four to a cut that lags, and none once it has caught up', () => {
+    const one = applier();
+    one.take(entries(100, 100, 100, 100, 100));
+    const reached = [true, true, true, true, true, false, false].map(
+      (yielding) => one.turn(yielding) && one.appliedIndex,
+    );
+    assert.deepEqual(reached, [2, 2, 2, 2, 3, 4, 5]);
   });
 
   it('are applied however large one of them is', () => {
     const one = applier();
     one.take(entries(1000, 1000));
     assert.deepEqual([one.appliedIndex, one.busy], [1, true]);
-    one.turn();
+    one.turn(false);
     assert.deepEqual([one.appliedIndex, one.busy], [2, false]);
   });
 

@@ -32,7 +32,7 @@ class Case {
       },
     } as unknown as StateStore;
     this.cuts = new Cuts({
-      limits: { ...REPLICA_LIMITS, cutIntervalMs: 0, cutSliceMs: 0 },
+      limits: { ...REPLICA_LIMITS, cutIntervalMs: 0, cutSliceMs: 0, cutLagBytes: 10_000 },
       clock: this.time,
       timers: this.time,
       machine: () => this.machine,
@@ -87,6 +87,19 @@ describe('replica: when cuts are made', () => {
     one.time.advance(1);
     await one.finishWrites();
     assert.equal(one.written[1]!.meta.index, 2);
+  });
+
+  it('a cut lags from when much has changed behind it until it is written', async () => {
+    const one = new Case();
+    const lagsAfter = (prefix: string, count: number): boolean => {
+      one.create(prefix, count);
+      one.cuts.poll();
+      return one.cuts.lagging;
+    };
+    assert.deepEqual([lagsAfter('a', 500), lagsAfter('b', 10), lagsAfter('c', 500)], [false, false, true]);
+    one.time.advance(1);
+    await one.finishWrites();
+    assert(!one.cuts.lagging);
   });
 
   it('no cut begins while the folder is being replaced, not even at a checkpoint', async () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { TepuiError } from '../../lib/base/index.js';
+import { ALL_PACKS } from '../../lib/storage/keys.js';
 import { Group } from './group.js';
 
 describe('replica: failures', () => {
@@ -31,11 +32,10 @@ describe('replica: failures', () => {
     await group.pass(200);
     const victim = group.followers[0]!.id;
     group.at(victim).crash();
-    const records = { from: Uint8Array.of(0x72), to: Uint8Array.of(0x73) };
     const [[key, value]] = group.disks
       .get(victim)!
       .databases.get('state')!
-      .read(records, 1, 1 << 20) as [[Uint8Array, Uint8Array]];
+      .read(ALL_PACKS, 1, 1 << 20) as [[Uint8Array, Uint8Array]];
     const bad = value.slice();
     bad[bad.length - 1]! ^= 1;
     group.disks.get(victim)!.tamper('state', [{ type: 'put', key, value: bad }]);
@@ -59,9 +59,8 @@ describe('replica: failures', () => {
     const leader = group.leader!;
     for (let n = 0; n < 20; n++) await group.create(leader.id);
     await group.pass(200);
-    const records = { from: Uint8Array.of(0x72), to: Uint8Array.of(0x73) };
     const disk = group.disks.get(leader.id)!;
-    const [[key, value]] = disk.databases.get('state')!.read(records, 1, 1 << 20) as [
+    const [[key, value]] = disk.databases.get('state')!.read(ALL_PACKS, 1, 1 << 20) as [
       [Uint8Array, Uint8Array],
     ];
     const bad = value.slice();

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { placeOf } from '../../lib/base/index.js';
 import { loadMachine } from '../../lib/replica/load.js';
 import { Loading } from '../../lib/replica/loading.js';
 import type { ReplicaOptions } from '../../lib/replica/index.js';
@@ -16,10 +17,9 @@ function settled(): Promise<void> {
 
 function sliceOf(records: readonly StateRecord[]): StateSlice {
   return {
-    length: records.length,
     sizeBytes: records.reduce((sum, { key, value }) => sum + key.length + value.length, 0),
     visit: (visitor) => {
-      for (const { table, key, value } of records) visitor(table, key, 0, key.length, value, 0);
+      for (const { table, key, value } of records) visitor(placeOf(table, key, value));
     },
     [Symbol.iterator]: () => records.values(),
   };

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import { Arena, TepuiError, memberOf, type MemberId, type NodeId } from '../../lib/base/index.js';
+import { TepuiError, memberOf, type MemberId, type NodeId } from '../../lib/base/index.js';
 import { SnapshotIntake } from '../../lib/replica/snapshot-receiver.js';
 import type { Outcome, ReplicaLimits } from '../../lib/replica/index.js';
 import { COMMAND_LEVEL, encodeCommand, type Command, type PlainCommand } from '../../lib/state/index.js';
-import { recordKey } from '../../lib/storage/keys.js';
-import { encodeRecord } from '../../lib/storage/state-codec.js';
 import { MemoryTransport, type TransportHandlers } from '../../lib/transport/index.js';
 import { quiet } from '../support/quiet.js';
 import { Group } from './group.js';
@@ -173,10 +171,9 @@ describe('replica: what a newer release wrote', () => {
     group.at(laggard).crash();
     for (let n = 0; n < 30; n++) await group.create(group.leader!.id);
     await group.pass(100);
-    const key = Uint8Array.of(1);
-    const forged = encodeRecord({ table: 77, key, value: Uint8Array.of(1) }, new Arena());
-    const others = group.alive.map(({ id }) => id);
-    for (const id of others) group.disks.get(id)!.tamper('state', [{ type: 'put', ...forged }]);
+    const forged = { table: 77, key: Uint8Array.of(1), value: Uint8Array.of(1) };
+    const states = group.alive.map(({ disk }) => disk.state);
+    for (const state of states) await settled(group.time, state.writeCut(state.meta!, [forged], []));
     const process = await group.start(laggard);
     await group.pass(3000);
     const { revision, appliedIndex } = process.member.status();
@@ -185,8 +182,7 @@ describe('replica: what a newer release wrote', () => {
     assert.deepEqual(group.ends, [], 'nobody ends for it');
     await group.pass(60_000);
     assert(process.offers < 60, `sent ${process.offers} times within about a minute`);
-    const gone = { type: 'delete', key: recordKey(77, key, new Arena()) } as const;
-    for (const id of others) group.disks.get(id)!.tamper('state', [gone]);
+    for (const state of states) await settled(group.time, state.writeCut(state.meta!, [], [forged]));
     await group.untilLevel();
     assert.equal(process.resets, 1);
     group.check();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
+import { placeOf } from '../../lib/base/index.js';
 import { ChunkPool, RecordList } from '../../lib/state/record-list.js';
 
 describe('A list of records', () => {
@@ -11,7 +12,7 @@ describe('A list of records', () => {
     );
     const check = (records: readonly { table: number; key: Uint8Array; value: Uint8Array }[]) => {
       const list = new RecordList(new ChunkPool());
-      for (const { table, key, value } of records) list.add(table, key, 0, key.length, value);
+      for (const { table, key, value } of records) list.add(placeOf(table, key, value));
       assert.equal(list.length, records.length);
       for (let time = 0; time < 2; time++) {
         const found = Array.from(list, ({ table, key, value }) => ({ table, key, value }));
@@ -24,18 +25,16 @@ describe('A list of records', () => {
 
   it('holds copies: what a record came from may change', () => {
     const list = new RecordList(new ChunkPool());
-    const key = Uint8Array.of(1, 2, 3, 4);
-    const value = Uint8Array.of(5);
-    list.add(6, key, 1, 3, value);
-    key.fill(0);
-    value.fill(0);
+    const place = placeOf(6, Uint8Array.of(1, 2, 3), Uint8Array.of(5));
+    list.add({ ...place, keyAt: 1 });
+    place.bytes.fill(0);
     const [record] = list;
     assert.deepEqual([...record!.key, ...record!.value], [2, 3, 5]);
   });
 
   it('gives everything up when it is cleared', () => {
     const list = new RecordList(new ChunkPool());
-    list.add(6, Uint8Array.of(1), 0, 1, Uint8Array.of(2));
+    list.add(placeOf(6, Uint8Array.of(1), Uint8Array.of(2)));
     list.clear();
     assert.deepEqual([list.length, ...list], [0]);
   });
@@ -44,7 +43,7 @@ describe('A list of records', () => {
     const pool = new ChunkPool();
     const fill = (value: number): RecordList => {
       const list = new RecordList(pool);
-      for (let i = 0; i < 300; i++) list.add(6, Uint8Array.of(i), 0, 1, new Uint8Array(1000).fill(value));
+      for (let i = 0; i < 300; i++) list.add(placeOf(6, Uint8Array.of(i), new Uint8Array(1000).fill(value)));
       return list;
     };
     const values = (list: RecordList): Set<number> => new Set([...list].flatMap(({ value }) => [...value]));
@@ -63,7 +62,7 @@ describe('A list of records', () => {
 
   it('says so when it is cleared under somebody who reads it', () => {
     const list = new RecordList(new ChunkPool());
-    for (let i = 0; i < 2; i++) list.add(6, Uint8Array.of(i), 0, 1, Uint8Array.of(2));
+    for (let i = 0; i < 2; i++) list.add(placeOf(6, Uint8Array.of(i), Uint8Array.of(2)));
     const records = list[Symbol.iterator]();
     records.next();
     list.clear();

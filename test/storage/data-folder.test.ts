@@ -7,6 +7,7 @@ import { RAFT_KEYS } from '../../lib/storage/keys.js';
 import { encodeHardState } from '../../lib/storage/log-records.js';
 import {
   C1,
+  LOOSE_FORMAT,
   M1,
   N1,
   N2,
@@ -14,6 +15,7 @@ import {
   appendTerm,
   group,
   logOf,
+  ofFormat,
   open,
   openFormed,
   persist,
@@ -103,7 +105,7 @@ describe('a data folder', () => {
         { ...identity, instance: '', checksum: '' },
         {
           checksum: '',
-          format: 1,
+          format: 3,
           clusterId: C1,
           memberId: M1,
           instance: '',
@@ -138,11 +140,33 @@ describe('a data folder', () => {
     assert.equal(imageOf(disk), before);
   });
 
+  it('of release 0.1.0 keeps its format and its loose records, also those that it receives', async () => {
+    const from = await openFormed(new MemoryDisk());
+    const meta = {
+      index: 0,
+      term: 0,
+      revision: 0,
+      configuration: group,
+      digest: '00',
+      chain: logOf(from).chainAt(0)!,
+    };
+    const records = [{ table: 1, key: utf8Encode('a'), value: utf8Encode('b') }];
+    await from.state.writeCut(meta, records, []);
+    const disk = await ofFormat(LOOSE_FORMAT, new MemoryDisk());
+    const folder = await openFormed(disk);
+    await folder.state.writeCut(meta, records, []);
+    const receiver = await folder.receive('id', meta);
+    for await (const chunk of from.state.openSnapshot().chunks(0)) await receiver.add(chunk);
+    for (const name of ['state', (await receiver.finish()).folder])
+      assert(disk.databases.get(name)!.get(utf8Encode('r\0\x01a')) !== undefined, name);
+    assert.equal(identityOf(disk)['format'], LOOSE_FORMAT);
+  });
+
   it('of a newer format is refused, naming both, and not changed', async () => {
     const disk = await member();
     rewriteIdentity(disk, { format: FORMAT_VERSION + 1 });
     const before = imageOf(disk);
-    await assert.rejects(open(disk), refused('NEWER_FORMAT', '3', '2'));
+    await assert.rejects(open(disk), refused('NEWER_FORMAT', '4', '3'));
     assert.equal(imageOf(disk), before);
   });
 

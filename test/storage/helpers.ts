@@ -20,6 +20,7 @@ import {
   type LogPoint,
   type RaftLog,
 } from '../../lib/storage/index.js';
+import { writeIdentity } from '../../lib/storage/identity.js';
 
 export const M1 = 'm1' as MemberId;
 export const C1 = 'c1' as ClusterId;
@@ -100,6 +101,17 @@ export async function openFormed(
   const folder = await open(source, options);
   if (folder.log === null) await folder.form(C1, group);
   return folder;
+}
+
+/** The format of release 0.1.0, whose records are loose. */
+export const LOOSE_FORMAT = 1;
+
+/** Makes an empty folder one that a release of this format began. */
+export async function ofFormat<S extends DiskSource>(format: number, source: S): Promise<S> {
+  const folder = await open(source);
+  await folder.close();
+  await writeIdentity(source.attach(nothing), { ...folder.identity, format });
+  return source;
 }
 
 export function logOf(folder: DataFolder): RaftLog {

@@ -3,7 +3,6 @@ import { writeFile } from 'node:fs/promises';
 import { Level } from 'level';
 import { utf8Encode } from '../../lib/base/index.js';
 import { FolderSource } from '../../lib/storage/index.js';
-import type { PackedEntries } from '../../lib/storage/packed-entries.js';
 import type { Kv } from '../../lib/storage/types.js';
 import { withFolder } from './helpers.js';
 
@@ -51,39 +50,7 @@ describe('LevelDB behind the port', () => {
       await (await open()).close();
       assert.equal(probes, 1);
     }));
-
-  it('reads the same entries packed, whether or not their keys are text', () =>
-    withFolder(async (path) => {
-      const kv = await new FolderSource(path)
-        .attach(() => undefined)
-        .openKv('db', { writeBufferBytes: 1 << 20 });
-      const texts = ['/a', '/a/b', '/\0', '/\uFEFFé', '/€', '/\u{1F600}'].map((text) => utf8Encode(text));
-      const others = [
-        [0x2f, 0x80],
-        [0x2f, 0xed, 0xa0, 0x80],
-        [0x2f, 0xef, 0xbf, 0xbd],
-        [0x2f, 0xff, 0],
-      ].map((bytes) => Uint8Array.from(bytes));
-      for (const keys of [texts, [...texts, ...others]]) {
-        await kv.write(keys.map((key) => ({ type: 'put', key, value: key.slice(1) })));
-        for (const limit of [1, 3, 100]) {
-          const range = { from: Uint8Array.of(0x2f), to: Uint8Array.of(0x30) };
-          const plain = await kv.read(range, limit, 1 << 20);
-          assert.equal(plain.length, Math.min(keys.length, limit));
-          assert.deepEqual(unpacked(await kv.readPacked(range, limit, 1 << 20)), bytesOf(plain));
-        }
-      }
-      await kv.close();
-    }));
 });
-
-function bytesOf(entries: readonly [Uint8Array, Uint8Array][]): number[][][] {
-  return entries.map((entry) => entry.map((bytes) => [...bytes]));
-}
-
-function unpacked({ keys, ends, values }: PackedEntries): number[][][] {
-  return values.map((value, i) => [[...keys.subarray(i === 0 ? 0 : ends[i - 1], ends[i])], [...value]]);
-}
 
 /** The object in the prototype chain that has `write` itself. */
 function batchPrototype(batch: object): Batch {

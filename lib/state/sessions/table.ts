@@ -1,4 +1,4 @@
-import { ByteWriter, TepuiError, utf8Decode, type SessionId } from '../../base/index.js';
+import { ByteWriter, TepuiError, utf8Decode, type SessionId, type RecordPlace } from '../../base/index.js';
 import { decodeResult, writeResult } from '../result-codec.js';
 import type { CommandResult } from '../results.js';
 import type { BytesColumn } from '../store/bytes-column.js';
@@ -125,12 +125,12 @@ export class SessionTable {
     this.kept.set(row, this.kept.get(row) - dropped);
   }
 
-  loadSession(key: Uint8Array, value: Uint8Array): void {
-    this.clear(this.sessions.load(key, value));
+  loadSession(record: RecordPlace): void {
+    this.clear(this.sessions.load(record));
   }
 
-  loadResult(key: Uint8Array, value: Uint8Array): void {
-    this.unlinked.push(this.results.load(key, value));
+  loadResult(record: RecordPlace): void {
+    this.unlinked.push(this.results.load(record));
   }
 
   finishLoad(): void {

@@ -52,8 +52,8 @@ export class BytesColumn {
   }
 
   /** For a record that is being loaded, whose field is empty: it is not a change, and its table counts. */
-  load(row: number, source: Uint8Array, from: number, to: number): void {
-    this.refs.set(row, this.owner.slab.store(source, from, to));
+  load(row: number, source: DataView, from: number, to: number): void {
+    this.refs.set(row, this.owner.slab.storeWords(source, from, to));
     this.lengths.set(row, to - from);
   }
 
@@ -67,6 +67,7 @@ export class BytesColumn {
   }
 
   write(row: number, w: ByteWriter): void {
-    w.bytes(this.view(row));
+    const length = this.lengths.get(row);
+    this.owner.slab.write(this.refs.get(row), length, w.uint(length));
   }
 }

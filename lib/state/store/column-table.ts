@@ -1,9 +1,18 @@
-import { assert, ByteReader, ByteWriter, MalformedError, must, type Hash64 } from '../../base/index.js';
+import {
+  assert,
+  ByteReader,
+  ByteWriter,
+  MalformedError,
+  must,
+  type Hash64,
+  type RecordPlace,
+} from '../../base/index.js';
 import { BytesColumn, type BytesOwner } from './bytes-column.js';
 import { DerivedColumn, U32Column, UintColumn } from './columns.js';
 import { hashRecord, type Digest } from './digest.js';
 import { hashKey, KeyIndex, type KeyOwner } from './key-index.js';
 import { ROWS_PER_PAGE, RowPages, type RowField } from './row-pages.js';
+import { RowSet } from './row-set.js';
 import { Slab } from './slab.js';
 import type { CutSink, Table } from './table.js';
 
@@ -23,10 +32,6 @@ type StoredColumn =
   | { readonly type: 'bytes'; readonly since: number; readonly column: BytesColumn };
 
 const FIRST_VERSION = 1;
-
-/** In place of the row of the last record loaded: there is none, or others are in the table whose keys are not below. */
-const NONE_YET = -1;
-const OUT_OF_ORDER = -2;
 
 /** Where a field lies: on its own, for what few records have; or beside the others of its row. */
 export type Place = 'apart' | 'in-row';
@@ -81,13 +86,10 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   private recordCount = 0;
   private byteCount = 0;
 
-  private lastLoaded = NONE_YET;
-
   private mark = MARK_A;
-  private changed: number[] = [];
+  private changed: RowSet = new RowSet();
   private changedByteCount = 0;
-  private frozenRows: number[] = [];
-  private frozenNext = 0;
+  private frozenRows: RowSet = new RowSet();
   private sink: CutSink | null = null;
   private readonly writer: ByteWriter = new ByteWriter(1024);
   private readonly hash: Hash64 = { high: 0, low: 0 };
@@ -140,7 +142,7 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   }
 
   get changedRecords(): number {
-    return this.changed.length;
+    return this.changed.size;
   }
 
   /** Bytes held from the system, but for the index and lists of rows. */
@@ -224,31 +226,24 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   // Cuts.
 
   get frozen(): number {
-    return this.frozenRows.length - this.frozenNext;
+    return this.frozenRows.size;
   }
 
   freeze(sink: CutSink): void {
     assert(this.frozen === 0, () => `${this.name}: ${this.frozen} records of the cut before are not encoded`);
     this.sink = sink;
-    this.frozenRows = this.changed;
-    this.frozenNext = 0;
-    this.changed = [];
+    [this.frozenRows, this.changed] = [this.changed, this.frozenRows];
     this.changedByteCount = 0;
     this.mark ^= MARK_A | MARK_B;
   }
 
   encodeFrozen(budget: number): number {
-    const stop = Math.min(this.frozenRows.length, this.frozenNext + budget);
-    const visited = stop - this.frozenNext;
-    for (; this.frozenNext < stop; this.frozenNext++) {
-      const row = this.frozenRows[this.frozenNext]!;
+    const visited = Math.min(budget, this.frozen);
+    for (let i = 0; i < visited; i++) {
+      const row = this.frozenRows.takeLowest();
       if ((this.flags.get(row) & this.frozenMark) === 0) continue;
       this.encodeRow(row);
       if ((this.flags.get(row) & TOMBSTONE) !== 0) this.releaseRow(row);
-    }
-    if (this.frozen === 0) {
-      this.frozenRows = [];
-      this.frozenNext = 0;
     }
     return visited;
   }
@@ -260,33 +255,25 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   }
 
   /** Takes a record as it was encoded; throws MalformedError. Returns its row. */
-  load(key: Uint8Array, value: Uint8Array): number {
-    return this.loadFrom(key, 0, key.length, value, 0);
-  }
-
-  /** The same for a record where it lies: its key is `keys[from, to)`, its value `value` from `at` on. */
-  loadFrom(keys: Uint8Array, from: number, to: number, value: Uint8Array, at: number): number {
-    const r = new ByteReader(value, at);
+  load(record: RecordPlace): number {
+    const { bytes, words, keyAt, valueAt } = record;
+    const r = new ByteReader(bytes, valueAt, record.end);
     const version = r.u8();
     if (version < FIRST_VERSION || version > this.version) {
       throw new MalformedError(`${this.name}: record version ${version}`);
     }
-    const hash = hashKey(keys, from, to);
-    // Stores give records in the order of their keys: then none can be there already.
-    const last = this.comesLast(keys, from, to);
-    if (!last && this.index.find(hash, keys, from, to) >= 0) {
+    const hash = hashKey(bytes, keyAt, valueAt);
+    if (this.index.find(hash, bytes, keyAt, valueAt) >= 0)
       throw new MalformedError(`${this.name}: a key comes twice`);
-    }
-    const row = this.occupyRow(hash, keys, from, to);
+    const row = this.occupyRow(hash, this.slab.storeWords(words, keyAt, valueAt), valueAt - keyAt);
     this.recordCount++;
-    this.byteCount += to - from + this.fixedBytes + this.decodeRow(row, r, version, value);
-    r.expectEnd(`${this.name} record`);
-    hashRecord(this.hash, this.number, keys, value, from, to, at);
+    this.byteCount += valueAt - keyAt + this.fixedBytes + this.decodeRow(row, r, version, words);
+    r.expectEnd(this.name);
+    hashRecord(this.hash, record);
     this.digest.add(this.hash.high, this.hash.low);
     this.hashHighs.set(row, this.hash.high);
     this.hashLows.set(row, this.hash.low);
     this.flags.set(row, USED | PERSISTED);
-    this.lastLoaded = last ? row : OUT_OF_ORDER;
     return row;
   }
 
@@ -308,41 +295,18 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
     return column;
   }
 
-  /** Whether `keys[from, to)` sorts after all keys of the table, which is known as long as they were loaded in their order. */
-  private comesLast(keys: Uint8Array, from: number, to: number): boolean {
-    if (this.lastLoaded === NONE_YET) return true;
-    return this.lastLoaded !== OUT_OF_ORDER && this.compareKey(this.lastLoaded, keys, from, to) < 0;
-  }
-
-  /** Below 0: the row's key sorts before `keys[from, to)`. */
-  private compareKey(row: number, keys: Uint8Array, from: number, to: number): number {
-    const ref = this.keyRefs.get(row);
-    const bytes = this.slab.bytesAt(ref);
-    const at = this.slab.offsetOf(ref);
-    const length = this.keyLengths.get(row);
-    const shared = Math.min(length, to - from);
-    for (let i = 0; i < shared; i++) {
-      const difference = bytes[at + i]! - keys[from + i]!;
-      if (difference !== 0) return difference;
-    }
-    return length - (to - from);
-  }
-
   private claimRow(hash: number, key: Uint8Array, from: number, to: number): number {
-    const row = this.occupyRow(hash, key, from, to);
-    this.lastLoaded = OUT_OF_ORDER;
+    const row = this.occupyRow(hash, this.slab.store(key, from, to), to - from);
     this.clearFields(row);
     return row;
   }
 
   /** A row under this key; its fields may hold what a record before it left. */
-  private occupyRow(hash: number, key: Uint8Array, from: number, to: number): number {
+  private occupyRow(hash: number, keyRef: number, keyLength: number): number {
     const row = this.freeRows.pop() ?? this.nextRow();
-    this.keyRefs.set(row, this.slab.store(key, from, to));
-    this.keyLengths.set(row, to - from);
+    this.keyRefs.set(row, keyRef);
+    this.keyLengths.set(row, keyLength);
     this.flags.set(row, USED);
-    this.hashHighs.set(row, 0);
-    this.hashLows.set(row, 0);
     this.index.add(hash, row);
     return row;
   }
@@ -372,7 +336,6 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   private releaseRow(row: number): void {
     this.viewKey(row, (bytes, from, to) => this.index.remove(hashKey(bytes, from, to), row));
     this.slab.release(this.keyRefs.get(row));
-    this.lastLoaded = OUT_OF_ORDER;
     this.flags.set(row, 0);
     this.freeRows.push(row);
   }
@@ -385,7 +348,7 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   private markChanged(row: number): void {
     if ((this.flags.get(row) & this.frozenMark) !== 0) this.encodeRow(row);
     this.flags.set(row, this.flags.get(row) | this.mark);
-    this.changed.push(row);
+    this.changed.add(row);
     let size = this.keyLengths.get(row) + this.fixedBytes;
     for (const column of this.byteColumns) size += column.length(row);
     this.changedByteCount += size;
@@ -396,28 +359,26 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
     const sink = must(this.sink, () => `${this.name}: row ${row} is frozen outside a cut`);
     const flags = this.flags.get(row) & ~this.frozenMark;
     if ((flags & PERSISTED) !== 0) this.digest.subtract(this.hashHighs.get(row), this.hashLows.get(row));
-    const ref = this.keyRefs.get(row);
-    const at = this.slab.offsetOf(ref);
-    const end = at + this.keyLengths.get(row);
-    const page = this.slab.bytesAt(ref);
     if ((flags & TOMBSTONE) !== 0) {
-      sink.deletion({ table: this.number, key: page.slice(at, end) });
+      sink.deletion({ table: this.number, key: this.key(row) });
       this.flags.set(row, flags & ~PERSISTED);
       return;
     }
-    const value = this.encodeFields(row);
-    hashRecord(this.hash, this.number, page, value, at, end);
+    const record = this.encodeFields(row);
+    hashRecord(this.hash, record);
     this.digest.add(this.hash.high, this.hash.low);
     this.hashHighs.set(row, this.hash.high);
     this.hashLows.set(row, this.hash.low);
     this.flags.set(row, flags | PERSISTED);
-    sink.record(this.number, page, at, end, value);
+    sink.record(record);
   }
 
   /** A view: valid until the next record is encoded. */
-  private encodeFields(row: number): Uint8Array {
+  private encodeFields(row: number): RecordPlace {
     const w = this.writer;
     w.reset();
+    const keyLength = this.keyLengths.get(row);
+    this.slab.write(this.keyRefs.get(row), keyLength, w);
     const version = this.versionOf(row);
     w.u8(version);
     for (const field of this.stored) {
@@ -425,7 +386,7 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
       if (field.type === 'bytes') field.column.write(row, w);
       else w.uint(field.column.get(row));
     }
-    return w.view();
+    return w.asRecord(this.number, keyLength);
   }
 
   /** The lowest version that holds what the row has: fields that are 0 or empty need none. */
@@ -439,7 +400,7 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   }
 
   /** Returns the bytes of its byte fields. */
-  private decodeRow(row: number, r: ByteReader, version: number, value: Uint8Array): number {
+  private decodeRow(row: number, r: ByteReader, version: number, words: DataView): number {
     let bytes = 0;
     for (const field of this.stored) {
       const here = field.since <= version;
@@ -447,7 +408,7 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
         const size = here ? r.uint() : 0;
         const from = r.offset;
         r.skip(size);
-        field.column.load(row, value, from, from + size);
+        field.column.load(row, words, from, from + size);
         bytes += size;
       } else field.column.load(row, here ? r.uint() : 0);
     }

@@ -1,4 +1,4 @@
-import { hash64, type Hash64 } from '../../base/index.js';
+import { hash64, type Hash64, type RecordPlace } from '../../base/index.js';
 
 const POW32 = 0x1_0000_0000;
 
@@ -30,19 +30,11 @@ export class Digest {
 
 const KEY_SEED = 0x7465_7075;
 
-/** The hash of one record: table, key (`key[from, to)`) and value (from `at` on) all count. `out` is overwritten. */
-export function hashRecord(
-  out: Hash64,
-  table: number,
-  key: Uint8Array,
-  value: Uint8Array,
-  from: number = 0,
-  to: number = key.length,
-  at: number = 0,
-): void {
-  hash64(out, key, (KEY_SEED ^ table) >>> 0, from, to);
+/** The hash of one record: table, key and value all count. `out` is overwritten. */
+export function hashRecord(out: Hash64, { table, words, keyAt, valueAt, end }: RecordPlace): void {
+  hash64(out, words, KEY_SEED ^ table, keyAt, valueAt);
   const { high, low } = out;
-  hash64(out, value, low, at);
+  hash64(out, words, low | 0, valueAt, end);
   out.high = (out.high ^ Math.imul(high, 0x9e3779b1)) >>> 0;
   out.low = (out.low + Math.imul(high, 0x85ebca77)) >>> 0;
 }

@@ -18,13 +18,13 @@ const EMPTY: Int32Array[] = Array.from({ length: 1 << SHARD_BITS }, () => NO_KEY
 // oxlint-disable-next-line no-restricted-properties -- nothing that anybody sees follows from it
 const WORDS: Int32Array = Int32Array.from({ length: 256 }, () => Math.random() * 2 ** 32);
 
-/** A 32-bit hash of a key; only this process sees it, and no order ever follows from it. */
+/** A signed 32-bit hash of a key; only this process sees it, and no order ever follows from it. */
 export function hashKey(key: Uint8Array, from: number, to: number): number {
   let h = 0x811c9dc5;
   for (let i = from; i < to; i++) h = Math.imul(h ^ WORDS[key[i]!]!, 0x01000193);
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
-  return (h ^ (h >>> 16)) >>> 0;
+  return h ^ (h >>> 16);
 }
 
 /**
@@ -45,11 +45,10 @@ export class KeyIndex {
   find(hash: number, key: Uint8Array, from: number, to: number): number {
     const shard = this.shards[hash >>> (32 - SHARD_BITS)]!;
     const last = shard.length - 2;
-    const wanted = hash | 0;
     for (let at = (hash << 1) & last; ; at = (at + 2) & last) {
       const row = shard[at + 1]! - 1;
       if (row < 0) return -1;
-      if (shard[at] === wanted && this.owner.keyEquals(row, key, from, to)) return row;
+      if (shard[at] === hash && this.owner.keyEquals(row, key, from, to)) return row;
     }
   }
 
@@ -59,7 +58,7 @@ export class KeyIndex {
     const number = hash >>> (32 - SHARD_BITS);
     this.counts[number]!++;
     if (this.counts[number]! * 8 > this.shards[number]!.length * 3) this.growShard(number);
-    place(this.shards[number]!, hash | 0, row + 1);
+    place(this.shards[number]!, hash, row + 1);
   }
 
   remove(hash: number, row: number): void {

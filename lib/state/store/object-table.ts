@@ -6,6 +6,7 @@ import {
   must,
   utf8Decode,
   utf8Encode,
+  type RecordPlace,
 } from '../../base/index.js';
 import { hashRecord, type Digest } from './digest.js';
 import type { CutSink, Table } from './table.js';
@@ -106,7 +107,7 @@ export class ObjectTable<T extends object> implements Table {
   put(id: string, value: T): void {
     const slot = this.slots.get(id) ?? this.addSlot(id);
     this.touch(slot);
-    const size = this.encode(value).length;
+    const size = this.encode(slot.key, value).end - slot.key.length;
     if (slot.value === null) {
       this.sorted.splice(this.position(id), 0, id);
       this.recordCount++;
@@ -167,16 +168,18 @@ export class ObjectTable<T extends object> implements Table {
       );
   }
 
-  load(key: Uint8Array, value: Uint8Array): void {
-    const r = new ByteReader(value);
+  load(record: RecordPlace): void {
+    const { bytes, keyAt, valueAt, end } = record;
+    // A copy: views that the codec keeps would hold all the memory that the record lies in.
+    const r = new ByteReader(bytes.slice(valueAt, end));
     const version = r.u8();
     if (version !== this.version) throw new MalformedError(`${this.name}: record version ${version}`);
-    const id = utf8Decode(key);
+    const id = utf8Decode(bytes, keyAt, valueAt);
     if (this.slots.has(id)) throw new MalformedError(`${this.name}: a key comes twice`);
     this.put(id, this.codec.read(r));
     r.expectEnd(`${this.name} record`);
     const slot = must(this.slots.get(id), () => `${this.name}: ${id} was just loaded`);
-    this.setHash(slot, key, value);
+    this.setHash(slot, record);
     this.changed.delete(slot);
     this.changedByteCount = 0;
   }
@@ -204,11 +207,11 @@ export class ObjectTable<T extends object> implements Table {
     this.changed.add(slot);
   }
 
-  private encode(value: T): Uint8Array {
+  private encode(key: Uint8Array, value: T): RecordPlace {
     this.writer.reset();
-    this.writer.u8(this.version);
+    this.writer.raw(key).u8(this.version);
     this.codec.write(this.writer, value);
-    return this.writer.view();
+    return this.writer.asRecord(this.number, key.length);
   }
 
   private encodeSlot(slot: Slot<T>): void {
@@ -220,13 +223,13 @@ export class ObjectTable<T extends object> implements Table {
       sink.deletion({ table: this.number, key: slot.key });
       return;
     }
-    const value = this.encode(slot.value);
-    this.setHash(slot, slot.key, value);
-    sink.record(this.number, slot.key, 0, slot.key.length, value);
+    const record = this.encode(slot.key, slot.value);
+    this.setHash(slot, record);
+    sink.record(record);
   }
 
-  private setHash(slot: Slot<T>, key: Uint8Array, value: Uint8Array): void {
-    hashRecord(this.hash, this.number, key, value);
+  private setHash(slot: Slot<T>, record: RecordPlace): void {
+    hashRecord(this.hash, record);
     this.digest.add(this.hash.high, this.hash.low);
     slot.high = this.hash.high;
     slot.low = this.hash.low;

@@ -1,4 +1,4 @@
-import { assert } from '../../base/index.js';
+import { assert, copyWords, wordsOf, type ByteWriter } from '../../base/index.js';
 import { pageOfBytes } from './pages.js';
 
 /**
@@ -46,6 +46,7 @@ function classTable(): Uint8Array {
 
 interface Page {
   readonly bytes: Uint8Array;
+  readonly words: DataView;
   readonly number: number;
   sizeClass: number;
   /** 0 ≤ used ≤ blocks that fit. */
@@ -77,14 +78,16 @@ export class Slab {
 
   /** Copies `source[from, to)` in; 0 when it is empty. */
   store(source: Uint8Array, from: number, to: number): number {
-    const size = to - from;
-    if (size === 0) return 0;
-    if (size > LARGEST_UNITS * UNIT_BYTES) return this.storeLarge(source, from, to);
-    const page = this.pageWithRoom(CLASS_OF[(size + UNIT_BYTES - 1) >>> UNIT_SHIFT]!);
-    const unit = takeBlock(page);
-    if (page.free === NONE && page.fresh + CLASS_UNITS[page.sizeClass]! > PAGE_UNITS) this.unlist(page);
-    copy(source, from, to, page.bytes, unit << UNIT_SHIFT);
-    return page.number * PAGE_UNITS + unit + 1;
+    const ref = this.take(to - from);
+    if (ref !== 0) copy(source, from, to, this.bytesAt(ref), this.offsetOf(ref));
+    return ref;
+  }
+
+  /** The same, and quicker, from memory that many records lie in. */
+  storeWords(source: DataView, from: number, to: number): number {
+    const ref = this.take(to - from);
+    if (ref !== 0) copyWords(source, from, to, this.wordsAt(ref), this.offsetOf(ref));
+    return ref;
   }
 
   /** Replaces the `length` bytes of `ref`, in place when the size class stays. Returns the new reference. */
@@ -134,9 +137,18 @@ export class Slab {
     return ref >= LARGE ? bytes : bytes.slice(at, at + length);
   }
 
+  /** Appends the `length` bytes of `ref`. */
+  write(ref: number, length: number, w: ByteWriter): void {
+    if (ref !== 0) w.rawWords(this.wordsAt(ref), this.offsetOf(ref), this.offsetOf(ref) + length);
+  }
+
   /** The array that holds the bytes of `ref`, which must not be 0. */
   bytesAt(ref: number): Uint8Array {
     return ref >= LARGE ? this.large[ref - LARGE]! : this.pages[(ref - 1) >>> PAGE_UNIT_SHIFT]!.bytes;
+  }
+
+  private wordsAt(ref: number): DataView {
+    return ref >= LARGE ? wordsOf(this.bytesAt(ref)) : this.pages[(ref - 1) >>> PAGE_UNIT_SHIFT]!.words;
   }
 
   /** Where in that array they begin. */
@@ -144,11 +156,19 @@ export class Slab {
     return ref >= LARGE ? 0 : ((ref - 1) & (PAGE_UNITS - 1)) << UNIT_SHIFT;
   }
 
-  private storeLarge(source: Uint8Array, from: number, to: number): number {
-    const bytes = new Uint8Array(to - from);
-    copy(source, from, to, bytes, 0);
+  /** Room for `size` bytes. */
+  private take(size: number): number {
+    if (size === 0) return 0;
+    if (size > LARGEST_UNITS * UNIT_BYTES) return this.takeLarge(size);
+    const page = this.pageWithRoom(CLASS_OF[(size + UNIT_BYTES - 1) >>> UNIT_SHIFT]!);
+    const unit = takeBlock(page);
+    if (page.free === NONE && page.fresh + CLASS_UNITS[page.sizeClass]! > PAGE_UNITS) this.unlist(page);
+    return page.number * PAGE_UNITS + unit + 1;
+  }
+
+  private takeLarge(size: number): number {
     const index = this.largeFree.pop() ?? this.large.length;
-    this.large[index] = bytes;
+    this.large[index] = new Uint8Array(size);
     return LARGE + index;
   }
 
@@ -168,7 +188,16 @@ export class Slab {
     assert(number < LARGE / PAGE_UNITS, () => `slab is full: ${number} pages of ${PAGE_BYTES} bytes`);
     const bytes = pageOfBytes(PAGE_BYTES);
     const links = { next: null, previous: null, listed: false };
-    const page: Page = { bytes, number, sizeClass: 0, used: 0, fresh: 0, free: NONE, ...links };
+    const page: Page = {
+      bytes,
+      words: wordsOf(bytes),
+      number,
+      sizeClass: 0,
+      used: 0,
+      fresh: 0,
+      free: NONE,
+      ...links,
+    };
     this.pages.push(page);
     return page;
   }

@@ -1,9 +1,10 @@
+import type { RecordPlace } from '../../base/index.js';
 import type { StateDeletion } from '../cut.js';
 
 /** Where a cut collects what it encodes. */
 export interface CutSink {
-  /** Copies `key[from, to)` and the value. */
-  record(table: number, key: Uint8Array, from: number, to: number, value: Uint8Array): void;
+  /** Copies it. */
+  record(record: RecordPlace): void;
   deletion(deletion: StateDeletion): void;
 }
 
@@ -31,5 +32,5 @@ export interface Table {
    */
   touchRows(from: number, to: number): boolean;
   /** Takes a record as it was encoded; throws MalformedError. */
-  load(key: Uint8Array, value: Uint8Array): void;
+  load(record: RecordPlace): void;
 }

@@ -1,4 +1,4 @@
-import { hash64, type AgentId, type FrameworkId, type Hash64 } from '../../base/index.js';
+import { hash64, wordsOf, type AgentId, type FrameworkId, type Hash64 } from '../../base/index.js';
 import { uuidFault } from '../checks.js';
 import { completeFramework } from '../frameworks/apply.js';
 import type { CommandResult } from '../results.js';
@@ -120,9 +120,9 @@ function reasonOf(sweep: AgentSweep, left: boolean): number {
 /** The seed's first half keeps sweeps apart, the hash of seed and key keeps tasks apart; version 4 by its bits. */
 function uuidFrom(seed: Uint8Array, key: Uint8Array): Uint8Array {
   const hash: Hash64 = { high: 0, low: 0 };
-  hash64(hash, seed);
+  hash64(hash, wordsOf(seed));
   const { high, low } = hash;
-  hash64(hash, key, low ^ high);
+  hash64(hash, wordsOf(key), low ^ high);
   const uuid = seed.slice();
   for (let i = 0; i < 4; i++) {
     uuid[8 + i] = seed[8 + i]! ^ (hash.high >>> (8 * i));

@@ -8,6 +8,7 @@ import {
   type AgentId,
   type FrameworkId,
   type TaskId,
+  type RecordPlace,
 } from '../../base/index.js';
 import { readResources, writeResources } from '../codec.js';
 import type { Resources } from '../resources.js';
@@ -331,8 +332,8 @@ export class TaskTable {
     };
   }
 
-  load(key: Uint8Array, value: Uint8Array): void {
-    const row = this.table.load(key, value);
+  load(record: RecordPlace): void {
+    const row = this.table.load(record);
     this.clearQueue(row);
     this.loaded.push(row);
   }

@@ -1,4 +1,4 @@
-import { TepuiError, utf8Decode, utf8Encode } from '../../base/index.js';
+import { TepuiError, utf8Decode, utf8Encode, type RecordPlace } from '../../base/index.js';
 import type { BytesColumn } from '../store/bytes-column.js';
 import { ColumnTable } from '../store/column-table.js';
 import type { DerivedColumn, U32Column, UintColumn } from '../store/columns.js';
@@ -103,9 +103,10 @@ export class UpdateTable {
     };
   }
 
-  load(key: Uint8Array, value: Uint8Array): void {
-    if (key.length < ORDER_BYTES) throw new TepuiError('DAMAGED', `an update key of ${key.length} bytes`);
-    this.loaded.push(this.table.load(key, value));
+  load(record: RecordPlace): void {
+    const keyBytes = record.valueAt - record.keyAt;
+    if (keyBytes < ORDER_BYTES) throw new TepuiError('DAMAGED', `an update key of ${keyBytes} bytes`);
+    this.loaded.push(this.table.load(record));
   }
 
   /** Hands out what was loaded, in order, with the key of the task of each. */

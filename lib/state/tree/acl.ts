@@ -83,10 +83,6 @@ export class AclTable {
     this.table.delete(keyOf(number));
   }
 
-  load(key: Uint8Array, value: Uint8Array): void {
-    this.table.load(key, value);
-  }
-
   /** Call before the nodes are counted. */
   finishLoad(): void {
     for (const interned of this.table.list()) this.know(interned);

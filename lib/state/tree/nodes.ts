@@ -1,4 +1,4 @@
-import { compareBytes, TepuiError, utf8Decode, type SessionId } from '../../base/index.js';
+import { compareBytes, TepuiError, utf8Decode, type RecordPlace, type SessionId } from '../../base/index.js';
 import type { BytesColumn } from '../store/bytes-column.js';
 import { ColumnTable } from '../store/column-table.js';
 import type { DerivedColumn, U32Column, UintColumn } from '../store/columns.js';
@@ -259,13 +259,12 @@ export class NodeTable {
     };
   }
 
-  /** Takes one record of a cut. Parents may come later. */
-  load(keys: Uint8Array, from: number, to: number, value: Uint8Array, at: number): void {
+  /** Takes one record of a cut, into a row that was never used and so has no links. Parents may come later. */
+  load(record: RecordPlace): void {
     this.foundPath = null;
-    const row = this.table.loadFrom(keys, from, to, value, at);
-    this.clearLinks(row);
+    const row = this.table.load(record);
     if ((this.ownerHigh.get(row) | this.ownerLow.get(row)) !== 0) this.owned.add(row, this.owner(row));
-    if (!this.linkLoaded(row, keys, from, to)) this.orphans.push(row);
+    if (!this.linkLoaded(row, record.bytes, record.keyAt, record.valueAt)) this.orphans.push(row);
   }
 
   /** Links what came before its parent; every node but the root must have one. */

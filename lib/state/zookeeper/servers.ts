@@ -1,4 +1,4 @@
-import { hash64, utf8Encode, type MemberId } from '../../base/index.js';
+import { hash64, utf8Encode, wordsOf, type MemberId } from '../../base/index.js';
 import type { DoorAddresses } from '../cluster/types.js';
 import { textOf } from '../tree/stats-track.js';
 import { SYSTEM } from '../tree/system.js';
@@ -25,7 +25,7 @@ export function serverNumber(member: MemberId): number {
   const [, digits] = NUMBERED.exec(member) ?? [];
   if (digits !== undefined) return Number(digits);
   const hash = { high: 0, low: 0 };
-  hash64(hash, utf8Encode(member));
+  hash64(hash, wordsOf(utf8Encode(member)));
   return OTHERS_FROM + hash.low;
 }
 

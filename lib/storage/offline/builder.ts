@@ -1,13 +1,13 @@
-import { Arena, assert, TepuiError, nodeId, type ClusterId, type MemberId } from '../../base/index.js';
+import { assert, TepuiError, nodeId, type ClusterId, type MemberId } from '../../base/index.js';
 import type { Term } from '../../raft/types.js';
 import type { Disk, DiskSource } from '../disk.js';
 import { FIRST_STATE_FOLDER, STATE_KV } from '../folders.js';
 import { FORMAT_VERSION, writeIdentity } from '../identity.js';
-import { STATE_META_KEY, recordKey } from '../keys.js';
+import { STATE_META_KEY } from '../keys.js';
 import { encodeCutMeta } from '../log-records.js';
 import { WITNESS } from '../opening.js';
+import { changesOf, layoutOf, type Change, type Layout } from '../records/index.js';
 import { writeFreshLog } from '../repair.js';
-import { encodeRecord } from '../state-codec.js';
 import type { CutMeta, Kv, KvOperation, StateDeletion, StateRecord } from '../types.js';
 import { Witness } from '../witness.js';
 
@@ -29,12 +29,14 @@ export interface NewOwner {
 export class FolderBuilder {
   private readonly disk: Disk;
   private readonly state: Kv;
-  private pending: KvOperation[] = [];
+  private readonly layout: Layout;
+  private pending: Change[] = [];
   private pendingBytes = 0;
 
   private constructor(disk: Disk, state: Kv) {
     this.disk = disk;
     this.state = state;
+    this.layout = layoutOf(FORMAT_VERSION, state);
   }
 
   /** Rejects with FOLDER_OCCUPIED unless the folder is absent or holds no data. */
@@ -48,30 +50,20 @@ export class FolderBuilder {
     return new FolderBuilder(disk, await disk.openKv(FIRST_STATE_FOLDER, STATE_KV));
   }
 
-  /** Adds records of the state; of two with the same key the later one counts. */
-  async put(records: readonly StateRecord[]): Promise<void> {
-    const arena = new Arena();
-    for (const record of records) {
-      const { key, value } = encodeRecord(record, arena);
-      this.add({ type: 'put', key, value }, key.length + value.length);
-    }
-    if (this.pendingBytes >= BATCH_BYTES) await this.flush();
+  /** Adds records of the state, which must stay as they are; of two with the same key the later one counts. */
+  put(records: readonly StateRecord[]): Promise<void> {
+    return this.add(records);
   }
 
-  async remove(deletions: readonly StateDeletion[]): Promise<void> {
-    const arena = new Arena();
-    for (const { table, key } of deletions) {
-      this.add({ type: 'delete', key: recordKey(table, key, arena) }, key.length);
-    }
-    if (this.pendingBytes >= BATCH_BYTES) await this.flush();
+  remove(deletions: readonly StateDeletion[]): Promise<void> {
+    return this.add(changesOf([], deletions));
   }
 
   /** What was put is exactly the state at `meta.index`; the log begins above it, in `term` at least. */
   async finish(owner: NewOwner, meta: CutMeta, term: Term): Promise<void> {
     assert(term >= meta.term, () => `term ${term} below that of the state, ${meta.term}`);
     const { clusterId, memberId, instance } = owner;
-    this.add({ type: 'put', key: STATE_META_KEY, value: encodeCutMeta(meta) }, 0);
-    await this.flush();
+    await this.flush([{ type: 'put', key: STATE_META_KEY, value: encodeCutMeta(meta) }]);
     await this.state.close();
     const hard = { term, vote: null };
     const raft = await this.disk.openKv('raft', RAFT_KV);
@@ -102,15 +94,16 @@ export class FolderBuilder {
     await this.state.close();
   }
 
-  private add(operation: KvOperation, bytes: number): void {
-    this.pending.push(operation);
-    this.pendingBytes += bytes;
+  private async add(changes: Iterable<Change>): Promise<void> {
+    for (const change of changes) {
+      this.pending.push(change);
+      this.pendingBytes += change.key.length + (change.value?.length ?? 0);
+      if (this.pendingBytes >= BATCH_BYTES) await this.flush([]);
+    }
   }
 
-  private async flush(): Promise<void> {
-    const operations = this.pending;
-    this.pending = [];
+  private async flush(beside: readonly KvOperation[]): Promise<void> {
     this.pendingBytes = 0;
-    if (operations.length > 0) await this.state.write(operations);
+    await this.layout.write(this.pending.splice(0), beside, false);
   }
 }

@@ -9,12 +9,12 @@ import { FailureLatch } from '../failure-latch.js';
 import { FolderSource } from '../folder-disk.js';
 import { isDamaged, stateFolders } from '../folders.js';
 import { parseIdentity } from '../identity.js';
-import { ALL_RECORDS, STATE_META_KEY, after, entryKey } from '../keys.js';
+import { STATE_META_KEY, entryKey } from '../keys.js';
 import { openLevel } from '../level.js';
 import { judgeHardState } from '../log-opening.js';
 import { comparePoints, decodeCutMeta } from '../log-records.js';
 import { scanLog, type LogContents } from '../log-scan.js';
-import { decodeRecord } from '../state-codec.js';
+import { layoutOf } from '../records/index.js';
 import { fitOf } from '../repair.js';
 import type { CutMeta, Identity, LogPoint, StateRecord } from '../types.js';
 import { Witness } from '../witness.js';
@@ -155,13 +155,8 @@ class OpenReading implements FolderReading {
 
   async *records(): AsyncGenerator<readonly StateRecord[]> {
     if (this.stateKv === null) return;
-    for (let from = ALL_RECORDS.from; ;) {
-      const slice = await this.stateKv.read({ from, to: ALL_RECORDS.to }, SLICE_ENTRIES, SLICE_BYTES);
-      const last = slice.at(-1);
-      if (last === undefined) return;
-      yield slice.map(([key, value]) => decodeRecord(key, value));
-      from = after(last[0]);
-    }
+    for await (const slice of layoutOf(this.identity.format, this.stateKv).load(SLICE_BYTES))
+      yield [...slice];
   }
 
   async close(): Promise<void> {

@@ -85,6 +85,7 @@ export class Life {
       random,
       logger,
       onFailure: fatal,
+      packBytes: options.packBytes,
       wait: (delayMs) => new Promise((resolve) => host.after(delayMs, resolve)),
     });
     await folder.space.check();

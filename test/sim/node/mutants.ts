@@ -50,7 +50,7 @@ const CUTS: readonly Mutant[] = [
     '',
   ]),
   mutant('deletions-not-in-cut', 'deleted records come back with a restart', [
-    'storage/state-store',
+    'storage/records/layout',
     'of deletions)',
     'of [])',
   ]),

@@ -1,5 +1,6 @@
 import { between, chance, pick, type Random } from '../../../lib/base/index.js';
 import { REPLICA_LIMITS, type ReplicaLimits } from '../../../lib/replica/index.js';
+import { PACK_BYTES } from '../../../lib/storage/records/index.js';
 import { DAMAGES, type Damage } from './damage.js';
 import type { DiskTimes } from './disk.js';
 import { ACTS, type Act } from './last-act.js';
@@ -20,6 +21,8 @@ export interface NodeOptions {
   readonly drift: number;
   readonly wires: WireOptions;
   readonly disk: DiskTimes;
+  /** Of the state's values: small ones split and join segments within a run. */
+  readonly packBytes: number;
   readonly clients: ClientOptions;
   readonly cluster: ClusterOptions;
   readonly sessions: SessionOptions;
@@ -239,11 +242,14 @@ export function drawNodeOptions(random: Random): NodeOptions {
   const limited = tightened(random, options.limits);
   const hasty = chance(random, 0.5);
   const agentMs = sometimes(random, 1500, 8000);
+  const act = pick(random, ACTS);
+  const cutLagBytes = pick(random, [1, limited.cutLagBytes]);
   return {
     ...options,
-    limits: limited,
+    limits: { ...limited, cutLagBytes },
     cluster: { ...options.cluster, hasty },
     faults: { ...options.faults, agentMs },
-    act: pick(random, ACTS),
+    act,
+    packBytes: pick(random, [100, 1000, PACK_BYTES, PACK_BYTES]),
   };
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
+import { placeOf, type RecordPlace } from '../../../lib/base/index.js';
 import type { StateDeletion, StateRecord } from '../../../lib/state/index.js';
 import type { BytesColumn } from '../../../lib/state/store/bytes-column.js';
 import { ColumnTable } from '../../../lib/state/store/column-table.js';
@@ -47,8 +48,8 @@ class Sample {
 class Sink implements CutSink {
   readonly records: StateRecord[] = [];
   readonly deletions: StateDeletion[] = [];
-  record(table: number, key: Uint8Array, from: number, to: number, value: Uint8Array): void {
-    this.records.push({ table, key: key.slice(from, to), value: value.slice() });
+  record({ table, bytes, keyAt, valueAt, end }: RecordPlace): void {
+    this.records.push({ table, key: bytes.slice(keyAt, valueAt), value: bytes.slice(valueAt, end) });
   }
   deletion(deletion: StateDeletion): void {
     this.deletions.push(deletion);
@@ -66,7 +67,7 @@ function fold(store: Map<string, Uint8Array>, sink: Sink): void {
 
 function reload(store: Map<string, Uint8Array>): Sample {
   const sample = new Sample();
-  for (const [key, value] of store) sample.table.load(bytes(key), value);
+  for (const [key, value] of store) sample.table.load(placeOf(1, bytes(key), value));
   return sample;
 }
 
@@ -161,8 +162,8 @@ describe('A column table', () => {
     it(`refuses to load a key that comes twice: ${title}`, () => {
       const record = stored({ x: 7 }).get('x')!;
       const { table } = new Sample();
-      for (const key of keys.slice(0, -1)) table.load(bytes(key), record);
-      assert.throws(() => table.load(bytes(keys.at(-1)!), record), /sample: a key comes twice/);
+      for (const key of keys.slice(0, -1)) table.load(placeOf(1, bytes(key), record));
+      assert.throws(() => table.load(placeOf(1, bytes(keys.at(-1)!), record)), /sample: a key comes twice/);
     });
   }
 

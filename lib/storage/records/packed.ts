@@ -1,0 +1,78 @@
+import { packKey } from '../keys.js';
+import type { Kv, KvOperation } from '../types.js';
+import type { Change, Layout, Source } from './layout.js';
+import { Packer, type Packing } from './packer.js';
+import { NO_NAME, scanSegments } from './segment-reading.js';
+import { Segment } from './segment.js';
+import { Slice } from './slice.js';
+
+const SURVEY_BYTES = 256 << 10;
+
+/**
+ * Many records in each value: to put or get one takes LevelDB and its binding longer than the machine takes for the command
+ * that changed it (docs/decisions/022-packed-records.md).
+ *
+ *                segment ""     segment "/b/17"    segment "/k"        by the first name
+ *     pack 0     ██████████     ████████████       █████████           base: records
+ *     pack 1     ▪              ▪▪                                     what one batch changed
+ *     pack 2                    ▪
+ *
+ * Invariant: each name belongs to the last segment that does not begin after it, and the highest pack there that has the
+ * name says what is true of it.
+ */
+export class PackedLayout implements Layout {
+  private readonly kv: Kv;
+  private readonly packer: Packer;
+  /** In order. Null until the database was read once. */
+  private segments: readonly Segment[] | null = null;
+
+  constructor(kv: Kv, packing: Packing) {
+    this.kv = kv;
+    this.packer = new Packer(kv, packing);
+  }
+
+  async *load(readBytes: number): AsyncGenerator<Slice, void> {
+    const found: Segment[] = [];
+    for await (const { first, packs } of scanSegments(this.kv, null, readBytes)) {
+      found.push(Segment.found(first, packs));
+      yield new Slice(packKey(first, 0), packs);
+    }
+    this.segments ??= found;
+  }
+
+  async *slices(source: Source, position: Uint8Array | null, readBytes: number): AsyncGenerator<Slice, void> {
+    for await (const { first, packs } of scanSegments(source, position, readBytes))
+      yield new Slice(packKey(first, 0), packs);
+  }
+
+  async write(changes: Iterable<Change>, beside: readonly KvOperation[], whole: boolean): Promise<void> {
+    const before = this.segments ?? (await this.survey());
+    const after = await this.packer.change(
+      whole || before.length === 0 ? [new Segment(NO_NAME)] : before,
+      changes,
+    );
+    await this.kv.write(operationsOf(before, after, beside));
+    this.segments = after;
+  }
+
+  /** For whoever writes without having loaded. */
+  private async survey(): Promise<readonly Segment[]> {
+    const loading = this.load(SURVEY_BYTES);
+    while (this.segments === null) await loading.next();
+    return this.segments;
+  }
+}
+
+function* operationsOf(
+  before: readonly Segment[],
+  after: readonly Segment[],
+  beside: readonly KvOperation[],
+): Generator<KvOperation, void> {
+  if (after !== before) {
+    // First: a new segment may have the keys of one that goes.
+    const kept = new Set(after);
+    for (const segment of before) if (!kept.has(segment)) yield* segment.removal();
+  }
+  for (const segment of after) if (segment.fresh.length > 0) yield* segment.store();
+  yield* beside;
+}
