@@ -72,8 +72,8 @@ export class Loading {
     return (bytes) => throttle.turn(bytes);
   }
 
-  /** A state that is not what was written must not be found by the next start: it then recovers from others. */
-  private async fail(error: unknown): Promise<void> {
+  /** Ends the process. A state that is not what was written must not be found by the next start: it then recovers from others. */
+  async fail(error: unknown): Promise<void> {
     const { options, fatal } = this.host;
     this.damaged = error instanceof TepuiError && error.code === 'DAMAGED';
     if (this.damaged) await options.disk.discardState().catch((failure: unknown) => fatal(failure));

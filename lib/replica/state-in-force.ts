@@ -239,7 +239,7 @@ export class StateInForce {
   }
 
   private makeCuts(): Cuts {
-    const { options, raft, log, fatal } = this.host;
+    const { options, raft, log } = this.host;
     const { limits, clock, timers, disk } = options;
     return new Cuts({
       limits,
@@ -252,7 +252,7 @@ export class StateInForce {
       chainAt: (index) => log.chainAt(index),
       begins: (index) => this.compaction.cutBegins(index),
       written: (meta) => this.cutWritten(meta),
-      fatal,
+      fatal: (error) => void this.loading.fail(error),
     });
   }
 }

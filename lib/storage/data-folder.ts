@@ -11,7 +11,7 @@ import type { Configuration } from '../raft/types.js';
 import type { Disk, DiskSource } from './disk.js';
 import { STATE_KV, nextStateFolder, openState, setStateAside } from './folders.js';
 import { GENESIS_CHAIN, NO_CONFIGURATION } from './log-records.js';
-import { expectCluster, newIdentity, writeIdentity } from './identity.js';
+import { expectCluster, successorOf, writeIdentity } from './identity.js';
 import { EVERYTHING } from './keys.js';
 import { scanLog } from './log-scan.js';
 import { WITNESS, openFolder, type OpenedFolder } from './opening.js';
@@ -160,11 +160,7 @@ export class DataFolder {
    */
   async retire(): Promise<void> {
     if (this.durableLog !== null) return this.disk.removeFile(WITNESS);
-    const { memberId, formerCluster, boot, generation } = this.owner;
-    await writeIdentity(
-      this.disk,
-      newIdentity(memberId, this.options.random, formerCluster, boot, generation),
-    );
+    await writeIdentity(this.disk, successorOf(this.owner, this.options.random));
   }
 
   /** Asks both databases to give deleted ranges back, if there is the little room that takes. */

@@ -69,7 +69,6 @@ export function newIdentity(
   random: Random,
   formerCluster: ClusterId | null = null,
   boot: number = 0,
-  generation: number = 0,
 ): Identity {
   const instance = randomHex(random, 8);
   const node = nodeId(memberId, instance);
@@ -81,8 +80,14 @@ export function newIdentity(
     nodeId: node,
     boot,
     formerCluster,
-    generation,
+    generation: 0,
   };
+}
+
+/** A new instance in the same folder, which can only join the cluster that the former one knew, if any. */
+export function successorOf(former: Identity, random: Random): Identity {
+  const { format, memberId, clusterId, formerCluster, boot, generation } = former;
+  return { ...newIdentity(memberId, random, clusterId ?? formerCluster, boot), format, generation };
 }
 
 /** Throws FOREIGN_CLUSTER when the folder is (or was) of another cluster. */

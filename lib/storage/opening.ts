@@ -11,7 +11,7 @@ import {
   setStateAside,
   tellProbe,
 } from './folders.js';
-import { expectCluster, newIdentity, readIdentity, writeIdentity } from './identity.js';
+import { expectCluster, newIdentity, readIdentity, successorOf, writeIdentity } from './identity.js';
 import { checkOwner, findLog, judgeHardState, openFoundLog, type FoundLog } from './log-opening.js';
 import { decodeEntry } from './entry-codec.js';
 import { comparePoints } from './log-records.js';
@@ -254,14 +254,14 @@ class Opening {
    * gets before a crash, the next start comes here again.
    */
   private async renew(identity: Identity, found: FoundLog, detail: string): Promise<OpenedFolder> {
-    const { memberId, clusterId, boot, instance, generation } = identity;
+    const { memberId, instance } = identity;
     this.options.logger.error({ memberId, instance, detail }, 'votes lost: a new instance takes over');
     await this.disk.removeFile(WITNESS);
     await found.kv.close();
     if (found.contents !== null) await this.disk.setAsideKv('raft');
     else await this.disk.removeKv('raft');
     await retireStateFolders(this.disk);
-    const next = newIdentity(memberId, this.options.random, clusterId, boot, generation);
+    const next = successorOf(identity, this.options.random);
     await writeIdentity(this.disk, next);
     const { kv } = await this.findLog(next);
     return this.openEmpty(next, kv, detail);

@@ -52,6 +52,26 @@ describe('replica: failures', () => {
     assert.equal(group.ends.length, 1);
   });
 
+  it('a cut that meets damage ends the process once: the next one recovers from the others', async () => {
+    const group = await Group.serving({ limits: { cutIntervalMs: 30, logTailEntries: 4, logCacheBytes: 0 } });
+    for (let n = 0; n < 20; n++) await group.create('m1');
+    await group.pass(200);
+    const victim = group.followers[0]!;
+    const disk = group.disks.get(victim.id)!;
+    const [key] = disk.databases.get('state')!.read(ALL_PACKS, 1, 1)[0]!;
+    disk.tamper('state', [{ type: 'put', key, value: new Uint8Array(100) }]);
+    await group.create(group.leader!.id);
+    await group.until('it ends', () => !victim.alive);
+    await group.start(victim.id);
+    await group.untilServing();
+    await group.untilLevel();
+    group.check();
+    assert.deepEqual(
+      group.ends.map(({ error }) => (error as TepuiError).code),
+      ['DAMAGED'],
+    );
+  });
+
   it('a leader that cannot read its state to send it lets another one lead, which sends its own', async () => {
     const group = await Group.serving({ limits: { cutIntervalMs: 30, logTailEntries: 4, logCacheBytes: 0 } });
     const behind = group.followers[0]!.id;

@@ -162,6 +162,18 @@ describe('a data folder', () => {
     assert.equal(identityOf(disk)['format'], LOOSE_FORMAT);
   });
 
+  it('of release 0.1.0 keeps its format when a new instance takes over', async () => {
+    for (const opening of [open, openFormed]) {
+      const disk = await ofFormat(LOOSE_FORMAT, new MemoryDisk());
+      const former = await opening(disk);
+      await former.retire();
+      await former.close();
+      const { instance, format } = (await open(disk)).identity;
+      assert.notEqual(instance, former.identity.instance);
+      assert.equal(format, LOOSE_FORMAT);
+    }
+  });
+
   it('of a newer format is refused, naming both, and not changed', async () => {
     const disk = await member();
     rewriteIdentity(disk, { format: FORMAT_VERSION + 1 });

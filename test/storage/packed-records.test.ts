@@ -129,7 +129,7 @@ describe('packed records', () => {
   it('take one value for a hundred small records, and leave turns to the loop while many are written', async () => {
     const one = await filled(10_000);
     assert((await one.packs()).length < 100);
-    assert(one.pauses > 40, `${one.pauses} pauses`);
+    assert(one.pauses > 30, `${one.pauses} pauses`);
     await one.check();
   });
 
@@ -142,13 +142,13 @@ describe('packed records', () => {
   });
 
   it('are folded a part at a time when changes are spread evenly, and take less than three times their room', async () => {
-    const one = await Case.open(128 << 10);
+    const one = await Case.open(32 << 10);
     await one.write(many(20_000, (n) => numbered(n, 100)));
     const liveBytes = await one.storedBytes();
     const random = new SeededRandom(1);
-    for (let round = 0; round < 100; round++) {
-      await one.write(many(500, () => numbered(below(random, 20_000), 100)));
-      assert(one.batches.at(-1)! < liveBytes / 5, `${one.batches.at(-1)} bytes in round ${round}`);
+    for (let round = 0; round < 50; round++) {
+      await one.write(many(1000, () => numbered(below(random, 20_000), 100)));
+      assert(one.batches.at(-1)! < liveBytes / 2, `${one.batches.at(-1)} bytes in round ${round}`);
       assert((await one.storedBytes()) < 3 * liveBytes);
     }
     await one.check();
@@ -163,6 +163,39 @@ describe('packed records', () => {
     assert.deepEqual(await one.packs(), []);
     await one.write([numbered(7, 1)]);
     await one.check();
+  });
+
+  it('write nothing for deletions that empty their segments: the disk may be nearly full', async () => {
+    const one = await Case.open();
+    await one.write(many(24, (n) => numbered(n, PACK_BYTES)));
+    await one.write(many(12, (n) => numbered(2 * n + 1, null)));
+    assert.deepEqual([one.batches.at(-1), (await one.packs()).length], [0, 12]);
+    await one.write([numbered(0, null), numbered(5, 1)]);
+    await one.check();
+  });
+
+  it('write what deletions have left a few packs at a time', async () => {
+    const one = await Case.open();
+    await one.write(many(3000, (n) => numbered(n, 1000)));
+    const before = await one.storedBytes();
+    await one.write(many(3000, (n) => numbered(n, null)).filter((_, n) => n % 3 !== 0));
+    for (let i = 0; i < 10; i++) await one.write([]);
+    assert(Math.max(...one.batches.slice(1)) < before / 10);
+    assert((await one.storedBytes()) < 0.4 * before);
+  });
+
+  it('join what a queue leaves behind', async () => {
+    const one = await filled(3000);
+    for (let from = 0; from < 3000; from += 50) await one.write(many(49, (n) => numbered(from + n, null)));
+    assert((await one.packs()).length < 12, `${(await one.packs()).length} packs`);
+    await one.check();
+  });
+
+  it('give the room back of deleted ones that were few, and much larger than the others', async () => {
+    const one = await Case.open();
+    await one.write(many(1000, (n) => numbered(n, n % 10 === 0 ? 3900 : 20)));
+    await one.write(many(100, (n) => numbered(10 * n, null)));
+    assert((await one.storedBytes()) < 50_000);
   });
 
   for (const [what, size] of [

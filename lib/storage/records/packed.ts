@@ -2,7 +2,7 @@ import { packKey } from '../keys.js';
 import type { Kv, KvOperation } from '../types.js';
 import type { Change, Layout, Source } from './layout.js';
 import { Packer, type Packing } from './packer.js';
-import { NO_NAME, scanSegments } from './segment-reading.js';
+import { scanSegments } from './segment-reading.js';
 import { Segment } from './segment.js';
 import { Slice } from './slice.js';
 
@@ -47,10 +47,8 @@ export class PackedLayout implements Layout {
 
   async write(changes: Iterable<Change>, beside: readonly KvOperation[], whole: boolean): Promise<void> {
     const before = this.segments ?? (await this.survey());
-    const after = await this.packer.change(
-      whole || before.length === 0 ? [new Segment(NO_NAME)] : before,
-      changes,
-    );
+    const anew = whole || before.length === 0;
+    const after = await (anew ? this.packer.begin(changes) : this.packer.change(before, changes));
     await this.kv.write(operationsOf(before, after, beside));
     this.segments = after;
   }

@@ -1,8 +1,9 @@
+import { chooseFolds, isLittle } from './fold-choice.js';
 import type { Change, Source } from './layout.js';
 import { Merge } from './merge.js';
 import { HEAD_BYTES, PackWriter, nameEnd, type Pack } from './pack.js';
 import { ahead } from './scan.js';
-import { readPacks } from './segment-reading.js';
+import { NO_NAME, readPacks } from './segment-reading.js';
 import { Segment } from './segment.js';
 
 export interface Packing {
@@ -18,11 +19,6 @@ export const PACK_BYTES: number = 128 << 10;
 const TURN_BYTES = 256 << 10;
 /** Segments that the database reads while one is folded. */
 const READ_AHEAD = 2;
-/**
- * Bytes of bases that a batch folds for each byte of debt that it brings. One would just keep up. Without a limit, changes
- * that are spread evenly would make all segments due together, and one batch of the whole state.
- */
-const FOLD_FACTOR = 1.5;
 
 /** Works changes into segments, a few milliseconds at a time. It reads the database, and writes nothing. */
 export class Packer {
@@ -37,15 +33,19 @@ export class Packer {
     this.packing = packing;
   }
 
+  /** The segments of a state that has nothing but these. */
+  async begin(changes: Iterable<Change>): Promise<readonly Segment[]> {
+    return this.segmentsOf(NO_NAME, await this.rewrite(await this.sort(changes)));
+  }
+
   /** The segments as they are with these changes, in their fresh packs. The same list if none was folded. */
   async change(segments: readonly Segment[], changes: Iterable<Change>): Promise<readonly Segment[]> {
-    const debtBefore = debtOf(segments);
-    await this.deal(new Merge(await this.sort(changes)), segments);
-    const due = mostUrgent(segments, FOLD_FACTOR * (debtOf(segments) - debtBefore));
+    const changedBytes = await this.deal(await this.sort(changes), segments);
+    const due = chooseFolds(segments, changedBytes, this.packing.packBytes);
     return due.size === 0 ? segments : this.fold(segments, due);
   }
 
-  private async sort(changes: Iterable<Change>): Promise<Pack[]> {
+  private async sort(changes: Iterable<Change>): Promise<Merge> {
     const { writer, packing } = this;
     const runs: Pack[] = [];
     for (const change of changes) {
@@ -54,13 +54,14 @@ export class Packer {
       runs.push(writer.takeSorted());
       await packing.pause();
     }
-    return writer.sizeBytes === 0 ? runs : [...runs, writer.takeSorted()];
+    return new Merge(writer.sizeBytes === 0 ? runs : [...runs, writer.takeSorted()]);
   }
 
-  /** Gives each segment the changes of its names. */
-  private async deal(changes: Merge, segments: readonly Segment[]): Promise<void> {
+  /** Gives each segment the changes of its names. Returns the bytes of all. */
+  private async deal(changes: Merge, segments: readonly Segment[]): Promise<number> {
     const { writer, packing } = this;
     let at = 0;
+    let dealtBytes = 0;
     for (let more = changes.next(); more;) {
       while (!isBefore(changes, segments[at + 1])) at++;
       do {
@@ -69,13 +70,15 @@ export class Packer {
       } while (more && writer.sizeBytes < packing.packBytes && isBefore(changes, segments[at + 1]));
       const { sizeBytes } = writer;
       segments[at]!.add(writer.take());
+      dealtBytes += sizeBytes;
       if (this.turnIsOver(sizeBytes)) await packing.pause();
     }
+    return dealtBytes;
   }
 
-  /** New segments in place of those that are due. One that is left with too little takes in the next, due or not. */
+  /** New segments in place of those that are due. The names of one that is left empty go to the one before. */
   private async fold(segments: readonly Segment[], due: ReadonlySet<Segment>): Promise<Segment[]> {
-    const packsOf = this.reader(segments.filter((segment) => due.has(segment)));
+    const itemsOf = this.reader(segments.filter((segment) => due.has(segment)));
     const folded: Segment[] = [];
     for (let at = 0; at < segments.length;) {
       const segment = segments[at++]!;
@@ -83,31 +86,34 @@ export class Packer {
         folded.push(segment);
         continue;
       }
-      let bases = await this.rewrite(await packsOf(segment));
-      while (bases.length === 0 && this.hasLittle && at < segments.length)
-        bases = await this.rewrite(await packsOf(segments[at++]!));
+      let bases = await this.rewrite(await itemsOf(segment));
+      while (bases.length === 0 && this.hasLittle && at < segments.length) {
+        // Too little takes in the next, if that is due; or if no segment would be left for the lowest names.
+        if (!due.has(segments[at]!) && (folded.length > 0 || this.writer.sizeBytes > 0)) break;
+        bases = await this.rewrite(await itemsOf(segments[at++]!));
+      }
       for (const one of this.segmentsOf(segment.first, bases)) folded.push(one);
     }
     return folded;
   }
 
-  /** Tells all packs of a segment, which is of no use afterwards. Those of `expected` are read ahead, in that order. */
-  private reader(expected: Segment[]): (segment: Segment) => Promise<Pack[]> {
+  /** Tells all items of a segment, which is of no use afterwards. Those of `expected` are read ahead, in that order. */
+  private reader(expected: Segment[]): (segment: Segment) => Promise<Merge> {
     const readings = new Map<Segment, Promise<Pack[]>>();
     return async (segment) => {
       for (const next of expected.splice(0, READ_AHEAD + 1 - readings.size))
         readings.set(next, ahead(readPacks(this.source, next)));
       const stored = await (readings.get(segment) ?? readPacks(this.source, segment));
       readings.delete(segment);
-      return [...stored, ...segment.fresh.splice(0)];
+      return new Merge([...stored, ...segment.fresh.splice(0)]);
     };
   }
 
-  /** The records that these packs come to, in full packs. The rest stays in the writer. */
-  private async rewrite(packs: readonly Pack[]): Promise<Pack[]> {
+  /** The records among these items, in full packs. The rest stays in the writer. */
+  private async rewrite(merge: Merge): Promise<Pack[]> {
     const { writer, packing } = this;
     const full: Pack[] = [];
-    for (const merge = new Merge(packs); merge.next();) {
+    while (merge.next()) {
       if (!merge.deleted) writer.copy(merge.words, merge.start, merge.end);
       if (writer.sizeBytes >= packing.packBytes) full.push(writer.take());
       if (this.turnIsOver(merge.end - merge.start)) await packing.pause();
@@ -124,9 +130,8 @@ export class Packer {
     return segments;
   }
 
-  /** Whether the writer holds too little for a segment. */
   private get hasLittle(): boolean {
-    return this.writer.sizeBytes < this.packing.packBytes / 4;
+    return isLittle(this.writer.sizeBytes, this.packing.packBytes);
   }
 
   private turnIsOver(doneBytes: number): boolean {
@@ -135,23 +140,6 @@ export class Packer {
     this.turnBytes = 0;
     return true;
   }
-}
-
-function debtOf(segments: readonly Segment[]): number {
-  return segments.reduce((sum, { debtBytes }) => sum + debtBytes, 0);
-}
-
-/** Of those that are due, as many as have bases of about `budgetBytes`. */
-function mostUrgent(segments: readonly Segment[], budgetBytes: number): Set<Segment> {
-  const chosen = new Set<Segment>();
-  for (const segment of segments
-    .filter(({ urgency }) => urgency >= 1)
-    .sort((a, b) => b.urgency - a.urgency)) {
-    chosen.add(segment);
-    budgetBytes -= segment.baseBytes;
-    if (budgetBytes <= 0) break;
-  }
-  return chosen;
 }
 
 function isBefore(item: Merge, segment: Segment | undefined): boolean {

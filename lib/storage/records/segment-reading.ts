@@ -55,7 +55,6 @@ function reaches({ bytes, words, starts }: Pack, name: Uint8Array): boolean {
 
 /** The stored packs of one segment, the base first. Rejects with DAMAGED. */
 export async function readPacks(source: Source, { first, stored }: Segment): Promise<Pack[]> {
-  if (stored === 0) return [];
   const from = packKey(first, 0);
   const entries = await source.read({ from, to: packKey(first, stored) }, stored, ALL_BYTES);
   if (entries.length !== stored)

@@ -5,7 +5,8 @@ import { HEAD_BYTES, itemEnd, nameEnd, sealPack, type Pack } from './pack.js';
 
 /** What it costs to have a pack at all, in bytes that take as long to load. */
 const PACK_COST_BYTES = 2 << 10;
-/** From here on the size of an item is remembered: one of them may be most of its segment. */
+/** The size of an item is remembered from so many times the mean on, or so many bytes: a few such may be most of their segment. */
+const LARGE_FACTOR = 2;
 const LARGE_BYTES = 4 << 10;
 
 /**
@@ -19,24 +20,26 @@ export class Segment {
   /** Packs in the database, numbered from 0. */
   stored = 0;
   /** Packs of the batch that is being made. */
-  fresh: Pack[] = [];
+  readonly fresh: Pack[] = [];
   baseBytes = 0;
-  /** Bytes of the packs after the base, and twice those of the base that they took away, about. */
-  debtBytes = 0;
+  /** Of the packs after the base, with the cost of each. */
+  private addedBytes = 0;
+  /** Of the base, that those packs deleted or shrank; about. */
+  private goneBytes = 0;
   /** Mean size of the base's items that are not large. */
   private usualBytes = 0;
   /** Sizes of the others, by the checksum of their names. */
   private readonly large: Map<number, number> = new Map();
 
-  constructor(first: Uint8Array) {
+  private constructor(first: Uint8Array, base: Pack) {
     this.first = first;
     this.firstWords = wordsOf(first);
+    this.noteBase(base);
   }
 
   /** One that is in the database. */
   static found(first: Uint8Array, packs: readonly Pack[]): Segment {
-    const segment = new Segment(first);
-    segment.noteBase(packs[0]!);
+    const segment = new Segment(first, packs[0]!);
     for (const pack of packs.slice(1)) segment.noteChanges(pack);
     segment.stored = packs.length;
     return segment;
@@ -44,15 +47,19 @@ export class Segment {
 
   /** One that the batch being made brings. */
   static begun(first: Uint8Array, base: Pack): Segment {
-    const segment = new Segment(first);
-    segment.noteBase(base);
+    const segment = new Segment(first, base);
     segment.fresh.push(base);
     return segment;
   }
 
   /** From 1 on it is due to be folded: it has doubled, or half of it is gone. */
   get urgency(): number {
-    return this.debtBytes / Math.max(1, this.baseBytes);
+    return (this.addedBytes + 2 * this.goneBytes) / this.baseBytes;
+  }
+
+  /** Of the base, that a fold would write again; about. */
+  get keptBytes(): number {
+    return Math.max(0, this.baseBytes - this.goneBytes);
   }
 
   add(changes: Pack): void {
@@ -77,10 +84,11 @@ export class Segment {
   }
 
   private noteBase(pack: Pack): void {
+    const largeBytes = Math.min(LARGE_BYTES, (LARGE_FACTOR * pack.bytes.length) / pack.starts.length);
     let smallBytes = 0;
     for (const start of pack.starts) {
       const size = itemEnd(pack.words, start) - start;
-      if (size < LARGE_BYTES) smallBytes += size;
+      if (size < largeBytes) smallBytes += size;
       else this.large.set(nameChecksum(pack, start), size);
     }
     this.baseBytes = pack.bytes.length;
@@ -88,15 +96,15 @@ export class Segment {
   }
 
   private noteChanges(pack: Pack): void {
-    this.debtBytes += PACK_COST_BYTES + pack.bytes.length;
+    this.addedBytes += PACK_COST_BYTES + pack.bytes.length;
     for (const start of pack.starts) {
       const known = this.large.size === 0 ? undefined : this.large.get(nameChecksum(pack, start));
       const size = itemEnd(pack.words, start) - start;
-      this.debtBytes += 2 * Math.max(0, (known ?? this.usualBytes) - size);
+      this.goneBytes += Math.max(0, (known ?? this.usualBytes) - size);
     }
   }
 }
 
 function nameChecksum({ bytes, words }: Pack, start: number): number {
-  return crc32c(bytes, 0, start + HEAD_BYTES, nameEnd(words, start));
+  return crc32c(bytes, 0, start + HEAD_BYTES, nameEnd(words, start)) | 0;
 }
