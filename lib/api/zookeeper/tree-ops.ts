@@ -74,9 +74,8 @@ function createOp({ op, path, data, acl, flags, ttlMs }: CreateRequest, flagsAlo
   const timed = mode === 'ttl' || mode === 'ttl-sequential';
   const fits =
     flagsAlone || (op === OP.createTtl ? timed : op !== OP.createContainer || mode === 'container');
-  const head = { op: 'create', path, data, acl: boundedAcl(acl) } as const;
-  if (mode === undefined || !fits) return { ...head, ...IMPOSSIBLE };
   // A time below 0 is as wrong as one of 0, and none that is rounded is right; only createTTL has one.
-  const sentMs = Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, ttlMs));
-  return { ...head, mode, ttlMs: timed && op === OP.createTtl ? sentMs : 0 };
+  const sentMs = timed && op === OP.createTtl ? Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, ttlMs)) : 0;
+  const life = mode === undefined || !fits ? IMPOSSIBLE : { mode, ttlMs: sentMs };
+  return { op: 'create', path, data, acl: boundedAcl(acl), mode: life.mode, ttlMs: life.ttlMs };
 }

@@ -31,11 +31,12 @@ export function applyOp(tree: Tree, at: OpTurn, op: TreeOp): OpOutcome {
  */
 export function applyAll(tree: Tree, at: Omit<OpTurn, 'undo'>, ops: readonly TreeOp[]): OpOutcome[] {
   const undo: (() => void)[] = [];
+  const undoable: OpTurn = { turn: at.turn, session: at.session, identities: at.identities, undo };
   const { events } = at.turn;
   const eventsBefore = events.length;
   const outcomes: OpOutcome[] = [];
   for (const op of ops) {
-    const outcome = applyOp(tree, { ...at, undo }, op);
+    const outcome = applyOp(tree, undoable, op);
     outcomes.push(outcome);
     if (outcome.ok) continue;
     while (undo.length > 0) must(undo.pop(), 'something to take back')();

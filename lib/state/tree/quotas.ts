@@ -107,9 +107,11 @@ function nodeOf(quota: string, name: string): string {
   return quota === '/' ? `${SYSTEM.quota}/${name}` : `${SYSTEM.quota}${quota}/${name}`;
 }
 
+const BELOW_QUOTA = `${SYSTEM.quota}/`;
+
 /** The path that the node limits (or counts), or null when it is another node. */
 function quotaOf(path: string, name: string): string | null {
-  if (!path.startsWith(`${SYSTEM.quota}/`) || !path.endsWith(`/${name}`)) return null;
+  if (!path.startsWith(BELOW_QUOTA) || !path.endsWith(`/${name}`)) return null;
   return path.slice(SYSTEM.quota.length, -(name.length + 1)) || '/';
 }
 

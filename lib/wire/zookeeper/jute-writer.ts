@@ -52,6 +52,8 @@ export class JuteWriter {
 
   /** A 64-bit id of 16 hexadecimal digits. */
   hexLong(value: string): this {
+    // As in the stat of every node that no session owns.
+    if (value === '0000000000000000') return this.long(0);
     this.reserve(8);
     this.at = this.bytes.writeUInt32BE(parseInt(value.slice(0, 8), 16), this.at);
     this.at = this.bytes.writeUInt32BE(parseInt(value.slice(8), 16), this.at);

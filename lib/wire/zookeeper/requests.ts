@@ -197,10 +197,15 @@ function readMultiWrite(r: JuteReader, type: MultiWrite['op']): MultiWrite {
       return { op: type, path: path(r), version: r.int() };
     case OP.setData:
       return { op: type, path: path(r), data: r.buffer(), version: r.int() };
-    default: {
-      const head = { op: type, path: path(r), data: r.buffer(), acl: readAcls(r), flags: r.int() };
-      return { ...head, ttlMs: type === OP.createTtl ? r.long() : -1 };
-    }
+    default:
+      return {
+        op: type,
+        path: path(r),
+        data: r.buffer(),
+        acl: readAcls(r),
+        flags: r.int(),
+        ttlMs: type === OP.createTtl ? r.long() : -1,
+      };
   }
 }
 
