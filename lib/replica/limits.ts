@@ -69,7 +69,7 @@ export const REPLICA_LIMITS: ReplicaLimits = {
   calls: 10_000,
   cutIntervalMs: 500,
   cutBytes: 64 << 20,
-  cutLagBytes: 8 << 20,
+  cutLagBytes: 4 << 20,
   cutSliceMs: 2,
   logTailEntries: 5_000,
   logTailBytes: 128 << 20,

@@ -2,8 +2,11 @@ import type { LogSyncs } from './types.js';
 
 /** A sync of raft/ above this is slow: the disk is busy, and large writes to state/ make it worse. */
 const SLOW_MS = 5;
-/** A writer waits this long at most, in steps: a disk that is always slow must not stop cuts for ever. */
-const PATIENCE_STEPS = 40;
+/**
+ * A writer waits this long at most, in steps. On a busy member syncs always seem slow, and what gathers meanwhile makes the next
+ * batch larger: LevelDB copies one whenever it has doubled, which holds the loop for a tenth of a second at 32 MiB.
+ */
+const PATIENCE_STEPS = 8;
 const STEP_MS = 25;
 
 /** Holds large writes to state/ back while raft/ feels the disk. */
