@@ -36,7 +36,7 @@ export interface DataFolderOptions {
   readonly space?: SpaceLimits;
   /** Entry data of the log's end kept in memory. Default 16 MiB. */
   readonly tailBytes?: number;
-  /** Of the values that hold the state's records. Default 128 KiB. */
+  /** Of the values that hold the state's records. Default 256 KiB. */
   readonly packBytes?: number;
   /** Waits `delayMs`; used to hold writes of cuts back while the log's disk is slow. Default: a real timer. */
   readonly wait?: (delayMs: number) => Promise<void>;

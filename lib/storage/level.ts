@@ -2,13 +2,10 @@ import { Level } from 'level';
 import { TepuiError, assert } from '../base/index.js';
 import type { KvOptions } from './disk.js';
 import { closedError, messageOf, storageError, type FailureLatch } from './failure-latch.js';
+import { writeBatch } from './level-batch.js';
 import { codeOf, isCorruption } from './level-errors.js';
 import { beginAttempt, endAttempts, noteAttempts, noteDamage, type Attempts } from './level-marks.js';
 import type { Kv, KvOperation, KvRange, KvSnapshot } from './types.js';
-
-/** Handed to the native batch before the loop is given a turn: about 1 ms. An operation costs as much as so many bytes. */
-const SLICE_BYTES = 2 << 20;
-const OPERATION_BYTES = 4 << 10;
 
 /** Of blocks that were read. What is read here is read once, from one end to the other: a cache is of no use. */
 const CACHE_BYTES = 256 << 10;
@@ -41,7 +38,7 @@ export async function openLevel(folder: string, options: KvOptions, latch: Failu
   return new LevelKv(folder, database, options, latch, attempts);
 }
 
-/** The only module that knows the LevelDB library. */
+/** With `level-batch.ts`, all that knows the LevelDB library. */
 class LevelKv implements Kv {
   private readonly folder: string;
   private readonly database: Database;
@@ -79,19 +76,7 @@ class LevelKv implements Kv {
     this.writing = true;
     const startedMs = performance.now();
     try {
-      const batch = this.database.batch();
-      let sliceBytes = 0;
-      for (const operation of operations) {
-        if (operation.type === 'put') batch.put(operation.key, operation.value);
-        else batch.del(operation.key);
-        sliceBytes += OPERATION_BYTES + (operation.type === 'put' ? operation.value.length : 0);
-        if (sliceBytes < SLICE_BYTES) continue;
-        sliceBytes = 0;
-        await new Promise(setImmediate);
-      }
-      // The declared options of `level` leave out those of classic-level, which it passes through.
-      const synced: object = { sync: true };
-      await batch.write(synced);
+      await writeBatch(this.database, operations);
     } catch (error) {
       throw this.fail(`write to ${this.folder}`, error);
     } finally {
@@ -159,13 +144,16 @@ class LevelKv implements Kv {
       gte: range.from,
       lt: range.to,
       reverse: range.reverse === true,
-      limit,
       snapshot,
       // One native call returns entries until this much was read.
       highWaterMarkBytes: maxBytes,
     });
     try {
-      return await iterator.nextv(limit);
+      const entries = await iterator.nextv(limit);
+      // The binding keeps a copy of what it gave last until a full collection, closed or not. Who knows how many there are
+      // reads a segment, as a busy member does all the time: the copy is then that of nothing.
+      if (entries.length === limit) await iterator.nextv(1);
+      return entries;
     } catch (error) {
       throw this.readError(error);
     } finally {

@@ -1,39 +1,45 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
+import { mock } from 'node:test';
 import { Level } from 'level';
 import { utf8Encode } from '../../lib/base/index.js';
 import { FolderSource } from '../../lib/storage/index.js';
+import { writeBatch } from '../../lib/storage/level-batch.js';
 import type { Kv } from '../../lib/storage/types.js';
 import { withFolder } from './helpers.js';
 
-interface Batch {
-  write(options: object): Promise<void>;
+interface Binding {
+  _batch(operations: unknown, options: { sync?: boolean }): Promise<void>;
+  _write(options: { sync?: boolean }): Promise<void>;
 }
 
 describe('LevelDB behind the port', () => {
   it('is told to sync every batch: unsynced ones would be lost with a full log file (LevelDB 1.20)', () =>
     withFolder(async (path) => {
-      const probe = new Level(`${path}/probe`);
-      await probe.open();
-      const prototype = batchPrototype(probe.batch());
-      const original: unknown = Reflect.get(prototype, 'write');
-      const seen: object[] = [];
-      prototype.write = function (this: Batch, options: object): Promise<void> {
-        seen.push(options);
-        return Reflect.apply(original as (o: object) => Promise<void>, this, [options]);
-      };
+      const database = new Level<Uint8Array, Uint8Array>(path, {
+        keyEncoding: 'view',
+        valueEncoding: 'view',
+      });
+      await database.open();
+      // Where each kind of batch is handed to the binding.
+      const atOnce = mock.method(database as unknown as Binding, '_batch');
+      const inSlices = mock.method(Object.getPrototypeOf(database.batch()) as Binding, '_write');
       try {
-        const kv = await new FolderSource(path)
-          .attach(() => undefined)
-          .openKv('db', { writeBufferBytes: 1 << 20 });
-        await kv.write([{ type: 'put', key: utf8Encode('a'), value: utf8Encode('b') }]);
-        await kv.write([{ type: 'delete', key: utf8Encode('a') }]);
-        await kv.close();
+        const put = { type: 'put', key: utf8Encode('a'), value: utf8Encode('b') } as const;
+        await writeBatch(database, [put, { type: 'delete', key: put.key }]);
+        await writeBatch(
+          database,
+          Array.from({ length: 10_000 }, () => put),
+        );
+        const options = [atOnce.mock.calls[0]?.arguments[1], inSlices.mock.calls[0]?.arguments[0]];
+        assert.deepEqual(
+          options.map((one) => one?.sync),
+          [true, true],
+        );
       } finally {
-        prototype.write = original as Batch['write'];
-        await probe.close();
+        mock.reset();
+        await database.close();
       }
-      assert.deepEqual(seen, [{ sync: true }, { sync: true }]);
     }));
 
   it('tells before another process reads a folder whose last processes ended soon', () =>
@@ -51,11 +57,3 @@ describe('LevelDB behind the port', () => {
       assert.equal(probes, 1);
     }));
 });
-
-/** The object in the prototype chain that has `write` itself. */
-function batchPrototype(batch: object): Batch {
-  let at: object | null = batch;
-  while (at !== null && !Object.hasOwn(at, 'write')) at = Object.getPrototypeOf(at) as object | null;
-  assert.ok(at !== null, 'a batch can be written');
-  return at as Batch;
-}

@@ -138,7 +138,7 @@ describe('packed records', () => {
     const before = (await one.packs()).length;
     for (let i = 0; i < 100; i++) await one.write([numbered(500, 100)]);
     assert(one.batches[1]! < 200);
-    assert((await one.packs()).length <= before + 8);
+    assert((await one.packs()).length <= before + 16);
   });
 
   it('are folded a part at a time when changes are spread evenly, and take less than three times their room', async () => {

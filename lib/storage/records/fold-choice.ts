@@ -4,8 +4,8 @@ import type { Segment } from './segment.js';
 const FOLD_FACTOR = 1.5;
 /** And so many packs in any case, by which later batches catch up with deletions. */
 const FOLD_PACKS = 8;
-/** Beyond it a segment does not wait, so that it can always be read at once. */
-const MOST_PACKS = 128;
+/** From this urgency on a segment does not wait, so that it can always be read at once. */
+const OVERDUE = 4;
 
 /** Whether so much is better part of another segment. */
 export function isLittle(sizeBytes: number, packBytes: number): boolean {
@@ -26,7 +26,7 @@ export function chooseFolds(
   for (const segment of segments
     .filter(({ urgency }) => urgency >= 1)
     .sort((a, b) => b.urgency - a.urgency)) {
-    if (budgetBytes <= 0 && segment.stored < MOST_PACKS) continue;
+    if (budgetBytes <= 0 && segment.urgency < OVERDUE) continue;
     chosen.add(segment);
     budgetBytes -= segment.keptBytes;
   }

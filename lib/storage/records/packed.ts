@@ -49,7 +49,7 @@ export class PackedLayout implements Layout {
     const before = this.segments ?? (await this.survey());
     const anew = whole || before.length === 0;
     const after = await (anew ? this.packer.begin(changes) : this.packer.change(before, changes));
-    await this.kv.write(operationsOf(before, after, beside));
+    await this.kv.write([...(await this.packer.operations(before, after)), ...beside]);
     this.segments = after;
   }
 
@@ -59,18 +59,4 @@ export class PackedLayout implements Layout {
     while (this.segments === null) await loading.next();
     return this.segments;
   }
-}
-
-function* operationsOf(
-  before: readonly Segment[],
-  after: readonly Segment[],
-  beside: readonly KvOperation[],
-): Generator<KvOperation, void> {
-  if (after !== before) {
-    // First: a new segment may have the keys of one that goes.
-    const kept = new Set(after);
-    for (const segment of before) if (!kept.has(segment)) yield* segment.removal();
-  }
-  for (const segment of after) if (segment.fresh.length > 0) yield* segment.store();
-  yield* beside;
 }

@@ -1,3 +1,4 @@
+import type { KvOperation } from '../types.js';
 import { chooseFolds, isLittle } from './fold-choice.js';
 import type { Change, Source } from './layout.js';
 import { Merge } from './merge.js';
@@ -13,12 +14,12 @@ export interface Packing {
   readonly pause: () => Promise<void>;
 }
 
-export const PACK_BYTES: number = 128 << 10;
+export const PACK_BYTES: number = 256 << 10;
 
 /** Of items that are sorted or merged before the loop is given a turn: about 2 ms. */
 const TURN_BYTES = 256 << 10;
 /** Segments that the database reads while one is folded. */
-const READ_AHEAD = 2;
+const READ_AHEAD = 4;
 
 /** Works changes into segments, a few milliseconds at a time. It reads the database, and writes nothing. */
 export class Packer {
@@ -38,11 +39,27 @@ export class Packer {
     return this.segmentsOf(NO_NAME, await this.rewrite(await this.sort(changes)));
   }
 
-  /** The segments as they are with these changes, in their fresh packs. The same list if none was folded. */
+  /** The segments as they are with these changes, in their fresh packs. */
   async change(segments: readonly Segment[], changes: Iterable<Change>): Promise<readonly Segment[]> {
     const changedBytes = await this.deal(await this.sort(changes), segments);
     const due = chooseFolds(segments, changedBytes, this.packing.packBytes);
     return due.size === 0 ? segments : this.fold(segments, due);
+  }
+
+  /** What makes a database that holds the segments `before` hold those `after`. */
+  async operations(before: readonly Segment[], after: readonly Segment[]): Promise<KvOperation[]> {
+    const kept = new Set(after);
+    // First: a new segment may have the keys of one that goes.
+    const gone = before.filter((segment) => !kept.has(segment)).flatMap((segment) => segment.keys());
+    const operations = gone.map((key): KvOperation => ({ type: 'delete', key }));
+    for (const segment of after) {
+      for (const pack of segment.fresh.splice(0)) {
+        operations.push(segment.store(pack));
+        // A checksum is quick beside a merge.
+        if (this.turnIsOver(pack.bytes.length / 8)) await this.packing.pause();
+      }
+    }
+    return operations;
   }
 
   private async sort(changes: Iterable<Change>): Promise<Merge> {
@@ -50,7 +67,7 @@ export class Packer {
     const runs: Pack[] = [];
     for (const change of changes) {
       writer.add(change);
-      if (writer.sizeBytes < 2 * packing.packBytes) continue;
+      if (writer.sizeBytes < packing.packBytes) continue;
       runs.push(writer.takeSorted());
       await packing.pause();
     }

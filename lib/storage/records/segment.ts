@@ -4,7 +4,7 @@ import type { KvOperation } from '../types.js';
 import { HEAD_BYTES, itemEnd, nameEnd, sealPack, type Pack } from './pack.js';
 
 /** What it costs to have a pack at all, in bytes that take as long to load. */
-const PACK_COST_BYTES = 2 << 10;
+const PACK_COST_BYTES = 1 << 10;
 /** The size of an item is remembered from so many times the mean on, or so many bytes: a few such may be most of their segment. */
 const LARGE_FACTOR = 2;
 const LARGE_BYTES = 4 << 10;
@@ -67,20 +67,15 @@ export class Segment {
     this.fresh.push(changes);
   }
 
-  /** What stores its fresh packs, which count as stored from now on. */
-  store(): KvOperation[] {
-    return this.fresh.splice(0).map((pack) => {
-      const key = packKey(this.first, this.stored++);
-      return { type: 'put', key, value: sealPack(key, pack) };
-    });
+  /** What stores its next pack, which counts as stored from now on. */
+  store(pack: Pack): KvOperation {
+    const key = packKey(this.first, this.stored++);
+    return { type: 'put', key, value: sealPack(key, pack) };
   }
 
-  /** What takes it out of the database. */
-  removal(): KvOperation[] {
-    return Array.from({ length: this.stored }, (_, number) => ({
-      type: 'delete',
-      key: packKey(this.first, number),
-    }));
+  /** Of its stored packs. */
+  keys(): Uint8Array[] {
+    return Array.from({ length: this.stored }, (_, number) => packKey(this.first, number));
   }
 
   private noteBase(pack: Pack): void {
