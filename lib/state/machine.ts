@@ -12,6 +12,7 @@ import { AgentStateView } from './agents/view.js';
 import type { ClusterView } from './cluster/types.js';
 import type { Command } from './command.js';
 import type { CoordinationView } from './zookeeper/types.js';
+import { prefetchNodes } from './zookeeper/prefetch.js';
 import { CoordinationTableView } from './zookeeper/view.js';
 import type { Cut, LoadMeta, StateRecord } from './cut.js';
 import { decodeEntry, type SubBatch } from './entry.js';
@@ -41,6 +42,7 @@ import { RunningCut } from './running-cut.js';
 import type { SessionsView } from './sessions/types.js';
 import { SessionTableView } from './sessions/view.js';
 import { State } from './state.js';
+import { PREFETCH_GROUP } from './store/prefetch.js';
 import type { SweepView, TasksView } from './tasks/types.js';
 import { TaskTableView } from './tasks/view.js';
 import type { TreeView } from './tree/types.js';
@@ -238,6 +240,7 @@ export class Machine implements StateMachine {
     observer: ApplyObserver | undefined,
   ): CommandResult[] {
     return batch.commands.map((command, position) => {
+      if (position % PREFETCH_GROUP === 0) prefetchNodes(this.state.tree.table, batch.commands, position);
       const { restoredAt } = this;
       const before = events.length;
       const result = this.run(command, events);

@@ -209,7 +209,8 @@ function innerAt(bytes: Uint8Array): number {
   return afterUint(bytes, afterUint(bytes, 3 + (bytes[2] ?? 0)));
 }
 
-function afterUint(bytes: Uint8Array, from: number): number {
+/** Where the varint that begins at `from` ends. */
+export function afterUint(bytes: Uint8Array, from: number): number {
   let at = from;
   while ((bytes[at] ?? 0) >= 0x80) at++;
   return at + 1;

@@ -1,5 +1,6 @@
 import type { ByteWriter } from '../../base/index.js';
 import type { DerivedColumn, Toucher } from './columns.js';
+import type { Prefetcher } from './prefetch.js';
 import type { Slab } from './slab.js';
 
 /** The table of a byte column, as the column sees it. */
@@ -64,6 +65,10 @@ export class BytesColumn {
     this.refs.set(row, 0);
     this.lengths.set(row, 0);
     this.owner.resized(row, before, 0);
+  }
+
+  prefetch(row: number, soon: Prefetcher): void {
+    this.owner.slab.prefetch(this.refs.get(row), this.lengths.get(row), soon);
   }
 
   write(row: number, w: ByteWriter): void {

@@ -11,6 +11,7 @@ import { BytesColumn, type BytesOwner } from './bytes-column.js';
 import { DerivedColumn, U32Column, UintColumn } from './columns.js';
 import { hashRecord, type Digest } from './digest.js';
 import { hashKey, KeyIndex, type KeyOwner } from './key-index.js';
+import { PREFETCH_GROUP, Prefetcher } from './prefetch.js';
 import { ROWS_PER_PAGE, RowPages, type RowField } from './row-pages.js';
 import { RowSet } from './row-set.js';
 import { Slab } from './slab.js';
@@ -32,6 +33,10 @@ type StoredColumn =
   | { readonly type: 'bytes'; readonly since: number; readonly column: BytesColumn };
 
 const FIRST_VERSION = 1;
+
+/** Rows that are prefetched together, of one table after the other. */
+const GROUP = new Int32Array(PREFETCH_GROUP);
+const SOON = new Prefetcher();
 
 /** Where a field lies: on its own, for what few records have; or beside the others of its row. */
 export type Place = 'apart' | 'in-row';
@@ -168,6 +173,18 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
     return row < 0 || (this.flags.get(row) & TOMBSTONE) !== 0 ? -1 : row;
   }
 
+  /** Brings near what a change of the records with these `count` hashes of keys looks at: `PREFETCH_GROUP` at most. */
+  prefetch(hashes: Int32Array, count: number): void {
+    for (let i = 0; i < count; i++) this.index.prefetch(hashes[i]!, SOON);
+    SOON.fetch();
+    let found = 0;
+    for (let i = 0; i < count; i++) {
+      const row = this.index.guess(hashes[i]!);
+      if (row >= 0) GROUP[found++] = row;
+    }
+    this.prefetchGroup(found);
+  }
+
   /** Adds a record whose key is absent: every stored field 0 or empty. Returns its row. */
   insert(key: Uint8Array, from: number, to: number): number {
     const hash = hashKey(key, from, to);
@@ -239,12 +256,8 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
 
   encodeFrozen(budget: number): number {
     const visited = Math.min(budget, this.frozen);
-    for (let i = 0; i < visited; i++) {
-      const row = this.frozenRows.takeLowest();
-      if ((this.flags.get(row) & this.frozenMark) === 0) continue;
-      this.encodeRow(row);
-      if ((this.flags.get(row) & TOMBSTONE) !== 0) this.releaseRow(row);
-    }
+    for (let left = visited; left > 0; left -= PREFETCH_GROUP)
+      this.encodeGroup(Math.min(left, PREFETCH_GROUP));
     return visited;
   }
 
@@ -352,6 +365,30 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
     let size = this.keyLengths.get(row) + this.fixedBytes;
     for (const column of this.byteColumns) size += column.length(row);
     this.changedByteCount += size;
+  }
+
+  /** Of the first `count` rows in `GROUP`. */
+  private prefetchGroup(count: number): void {
+    for (let i = 0; i < count; i++) this.rows.prefetch(GROUP[i]!, SOON);
+    SOON.fetch();
+    for (let i = 0; i < count; i++) {
+      const row = GROUP[i]!;
+      this.slab.prefetch(this.keyRefs.get(row), this.keyLengths.get(row), SOON);
+      for (const column of this.byteColumns) column.prefetch(row, SOON);
+    }
+    SOON.fetch();
+  }
+
+  /** The lowest `count` frozen rows. */
+  private encodeGroup(count: number): void {
+    for (let i = 0; i < count; i++) GROUP[i] = this.frozenRows.takeLowest();
+    this.prefetchGroup(count);
+    for (let i = 0; i < count; i++) {
+      const row = GROUP[i]!;
+      if ((this.flags.get(row) & this.frozenMark) === 0) continue;
+      this.encodeRow(row);
+      if ((this.flags.get(row) & TOMBSTONE) !== 0) this.releaseRow(row);
+    }
   }
 
   /** Puts the row as it is into the cut and takes it out of the frozen set. */

@@ -1,3 +1,5 @@
+import type { Prefetcher } from './prefetch.js';
+
 /** Where the keys themselves are: the index keeps hashes and row numbers only. */
 export interface KeyOwner {
   keyEquals(row: number, key: Uint8Array, from: number, to: number): boolean;
@@ -50,6 +52,21 @@ export class KeyIndex {
       if (row < 0) return -1;
       if (shard[at] === hash && this.owner.keyEquals(row, key, from, to)) return row;
     }
+  }
+
+  /** The slot at which a search begins. */
+  prefetch(hash: number, soon: Prefetcher): void {
+    const shard = this.shards[hash >>> (32 - SHARD_BITS)]!;
+    soon.add(shard, (hash << 1) & (shard.length - 2));
+  }
+
+  /** The first row with this hash, whatever its key is; or -1. */
+  guess(hash: number): number {
+    const shard = this.shards[hash >>> (32 - SHARD_BITS)]!;
+    const last = shard.length - 2;
+    let at = (hash << 1) & last;
+    while (shard[at + 1] !== 0 && shard[at] !== hash) at = (at + 2) & last;
+    return shard[at + 1]! - 1;
   }
 
   /** Adds a row whose key is not in the index. */

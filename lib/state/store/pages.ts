@@ -7,12 +7,18 @@
 const BLOCK_BYTES = 32 << 20;
 
 let block: ArrayBuffer = new ArrayBuffer(0);
+let blockBytes: Uint8Array = new Uint8Array(block);
+let blockWords: DataView = new DataView(block);
+let blockInts: Int32Array = new Int32Array(block);
 let used = 0;
 
 /** Zeroes. `size` is a multiple of 8. */
 function take(size: number): number {
   if (block.byteLength - used < size) {
     block = new ArrayBuffer(Math.max(BLOCK_BYTES, size));
+    blockBytes = new Uint8Array(block);
+    blockWords = new DataView(block);
+    blockInts = new Int32Array(block);
     used = 0;
   }
   const at = used;
@@ -20,9 +26,15 @@ function take(size: number): number {
   return at;
 }
 
-export function pageOfBytes(count: number): Uint8Array {
+/** `count` bytes from `at` on, in views that many pages share: a view for each would be one more wait for memory. */
+export function pageOfBytes(count: number): {
+  bytes: Uint8Array;
+  words: DataView;
+  ints: Int32Array;
+  at: number;
+} {
   const at = take(count);
-  return new Uint8Array(block, at, count);
+  return { bytes: blockBytes, words: blockWords, ints: blockInts, at };
 }
 
 export function pageOfWords(count: number): Uint32Array {
@@ -36,7 +48,11 @@ export function pageOfFloats(count: number): Float64Array {
 }
 
 /** One piece of memory, as both. `size` in bytes: a multiple of 8. */
-export function pageOfRows(size: number): { words: Uint32Array; floats: Float64Array } {
+export function pageOfRows(size: number): { words: Uint32Array; ints: Int32Array; floats: Float64Array } {
   const at = take(size);
-  return { words: new Uint32Array(block, at, size / 4), floats: new Float64Array(block, at, size / 8) };
+  return {
+    words: new Uint32Array(block, at, size / 4),
+    ints: new Int32Array(block, at, size / 4),
+    floats: new Float64Array(block, at, size / 8),
+  };
 }

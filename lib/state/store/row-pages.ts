@@ -1,5 +1,6 @@
 import { assert } from '../../base/index.js';
 import { pageOfRows } from './pages.js';
+import type { Prefetcher } from './prefetch.js';
 
 export const PAGE_SHIFT = 12;
 export const ROWS_PER_PAGE: number = 1 << PAGE_SHIFT;
@@ -24,6 +25,7 @@ export class RowPages {
   /** The same memory, for fields of either size. */
   readonly words: Uint32Array[] = [];
   readonly floats: Float64Array[] = [];
+  private readonly ints: Int32Array[] = [];
   private readonly fields: RowField[] = [];
   /** Bytes of a row; 0 before the first one. */
   private rowBytes = 0;
@@ -42,10 +44,20 @@ export class RowPages {
     this.fields.push(field);
   }
 
+  /** Both ends of the row. */
+  prefetch(row: number, soon: Prefetcher): void {
+    const page = this.ints[row >>> PAGE_SHIFT]!;
+    const width = this.rowBytes >>> 2;
+    const at = (row & PAGE_MASK) * width;
+    soon.add(page, at);
+    soon.add(page, at + width - 1);
+  }
+
   grow(): void {
     if (this.rowBytes === 0) this.layOut();
-    const { words, floats } = pageOfRows(ROWS_PER_PAGE * this.rowBytes);
+    const { words, ints, floats } = pageOfRows(ROWS_PER_PAGE * this.rowBytes);
     this.words.push(words);
+    this.ints.push(ints);
     this.floats.push(floats);
   }
 

@@ -1,5 +1,6 @@
 import { assert, copyWords, wordsOf, type ByteWriter } from '../../base/index.js';
 import { pageOfBytes } from './pages.js';
+import type { Prefetcher } from './prefetch.js';
 
 /**
  * Bytes of many small records without a heap object for each.
@@ -45,8 +46,6 @@ function classTable(): Uint8Array {
 }
 
 interface Page {
-  readonly bytes: Uint8Array;
-  readonly words: DataView;
   readonly number: number;
   sizeClass: number;
   /** 0 ≤ used ≤ blocks that fit. */
@@ -63,6 +62,11 @@ interface Page {
 
 export class Slab {
   private readonly pages: Page[] = [];
+  /** Where each page lies: apart from the rest of it, which nobody needs to read or replace a block. */
+  private readonly pageBytes: Uint8Array[] = [];
+  private readonly pageWords: DataView[] = [];
+  private readonly pageInts: Int32Array[] = [];
+  private readonly pageStarts: number[] = [];
   private readonly pool: Page[] = [];
   /** Per class, the first page with room. */
   private readonly roomy: (Page | null)[] = CLASS_UNITS.map(() => null);
@@ -116,11 +120,8 @@ export class Slab {
       return;
     }
     const page = this.pages[(ref - 1) >>> PAGE_UNIT_SHIFT]!;
-    const unit = (ref - 1) & (PAGE_UNITS - 1);
-    const at = unit << UNIT_SHIFT;
-    page.bytes[at] = (page.free + 1) & 0xff;
-    page.bytes[at + 1] = (page.free + 1) >>> 8;
-    page.free = unit;
+    this.wordsAt(ref).setInt16(this.offsetOf(ref), page.free);
+    page.free = (ref - 1) & (PAGE_UNITS - 1);
     page.used--;
     assert(page.used >= 0, () => `slab page ${page.number}: released more blocks than it gave out`);
     if (page.used === 0) this.retire(page);
@@ -144,16 +145,27 @@ export class Slab {
 
   /** The array that holds the bytes of `ref`, which must not be 0. */
   bytesAt(ref: number): Uint8Array {
-    return ref >= LARGE ? this.large[ref - LARGE]! : this.pages[(ref - 1) >>> PAGE_UNIT_SHIFT]!.bytes;
+    return ref >= LARGE ? this.large[ref - LARGE]! : this.pageBytes[(ref - 1) >>> PAGE_UNIT_SHIFT]!;
   }
 
   private wordsAt(ref: number): DataView {
-    return ref >= LARGE ? wordsOf(this.bytesAt(ref)) : this.pages[(ref - 1) >>> PAGE_UNIT_SHIFT]!.words;
+    return ref >= LARGE ? wordsOf(this.bytesAt(ref)) : this.pageWords[(ref - 1) >>> PAGE_UNIT_SHIFT]!;
   }
 
   /** Where in that array they begin. */
   offsetOf(ref: number): number {
-    return ref >= LARGE ? 0 : ((ref - 1) & (PAGE_UNITS - 1)) << UNIT_SHIFT;
+    if (ref >= LARGE) return 0;
+    return this.pageStarts[(ref - 1) >>> PAGE_UNIT_SHIFT]! + (((ref - 1) & (PAGE_UNITS - 1)) << UNIT_SHIFT);
+  }
+
+  /** The first, middle and last byte: all of a short block. */
+  prefetch(ref: number, length: number, soon: Prefetcher): void {
+    if (ref === 0 || ref >= LARGE) return;
+    const ints = this.pageInts[(ref - 1) >>> PAGE_UNIT_SHIFT]!;
+    const at = this.offsetOf(ref);
+    soon.add(ints, at >>> 2);
+    if (length > 64) soon.add(ints, (at + (length >>> 1)) >>> 2);
+    soon.add(ints, (at + length - 1) >>> 2);
   }
 
   /** Room for `size` bytes. */
@@ -161,9 +173,20 @@ export class Slab {
     if (size === 0) return 0;
     if (size > LARGEST_UNITS * UNIT_BYTES) return this.takeLarge(size);
     const page = this.pageWithRoom(CLASS_OF[(size + UNIT_BYTES - 1) >>> UNIT_SHIFT]!);
-    const unit = takeBlock(page);
+    const unit = this.takeBlock(page);
     if (page.free === NONE && page.fresh + CLASS_UNITS[page.sizeClass]! > PAGE_UNITS) this.unlist(page);
     return page.number * PAGE_UNITS + unit + 1;
+  }
+
+  private takeBlock(page: Page): number {
+    page.used++;
+    const { free, fresh, number } = page;
+    if (free === NONE) {
+      page.fresh += CLASS_UNITS[page.sizeClass]!;
+      return fresh;
+    }
+    page.free = this.pageWords[number]!.getInt16(this.pageStarts[number]! + (free << UNIT_SHIFT));
+    return free;
   }
 
   private takeLarge(size: number): number {
@@ -186,17 +209,20 @@ export class Slab {
   private addPage(): Page {
     const number = this.pages.length;
     assert(number < LARGE / PAGE_UNITS, () => `slab is full: ${number} pages of ${PAGE_BYTES} bytes`);
-    const bytes = pageOfBytes(PAGE_BYTES);
-    const links = { next: null, previous: null, listed: false };
+    const { bytes, words, ints, at } = pageOfBytes(PAGE_BYTES);
+    this.pageBytes.push(bytes);
+    this.pageWords.push(words);
+    this.pageInts.push(ints);
+    this.pageStarts.push(at);
     const page: Page = {
-      bytes,
-      words: wordsOf(bytes),
       number,
       sizeClass: 0,
       used: 0,
       fresh: 0,
       free: NONE,
-      ...links,
+      next: null,
+      previous: null,
+      listed: false,
     };
     this.pages.push(page);
     return page;
@@ -224,19 +250,6 @@ export class Slab {
     page.previous = null;
     page.listed = false;
   }
-}
-
-function takeBlock(page: Page): number {
-  page.used++;
-  const unit = page.free;
-  if (unit === NONE) {
-    const fresh = page.fresh;
-    page.fresh += CLASS_UNITS[page.sizeClass]!;
-    return fresh;
-  }
-  const at = unit << UNIT_SHIFT;
-  page.free = (page.bytes[at]! | (page.bytes[at + 1]! << 8)) - 1;
-  return unit;
 }
 
 /**
