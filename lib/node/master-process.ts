@@ -28,9 +28,9 @@ import { saslUsersOf, wordsOf } from './config/zookeeper.js';
 import { ticksOf } from './config/timing.js';
 import { keepDescriptors } from './descriptors.js';
 import { DivergenceGuard } from './divergence.js';
+import { tuneEngine } from './engine.js';
 import { die, dieOnUncaught } from './fatal.js';
 import { FolderSize } from './folder-size.js';
-import { roomierHeap } from './heap.js';
 import { fileLogger } from './logging.js';
 import { checkPortsFree } from './ports.js';
 import { completeExchange } from './offline/place.js';
@@ -76,7 +76,7 @@ export async function runMaster(config: MasterConfig): Promise<void> {
     process.stderr.write(`tepui: warning: ${warning}\n`);
     logger.warn({}, warning);
   }
-  roomierHeap();
+  tuneEngine();
   keepDescriptors({ peerPort: parseAddress(listen.peer).port, clock: SYSTEM.clock, logger });
   const process_ = new MasterProcess(config, listen, { tls, saslUsers }, logger);
   // What is up by then would go on without the rest, and even lead.
