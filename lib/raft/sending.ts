@@ -1,6 +1,7 @@
 import type { Core, Leader } from './core.js';
 import type { Progress } from './progress.js';
 import { confirmReads, readRoundDue } from './reads.js';
+import { byUrgency, isSpare } from './thrift.js';
 import type { Entry, LogIndex, NewsHeld, NewsHold, Term } from './types.js';
 
 const NO_ENTRIES: readonly Entry[] = [];
@@ -11,8 +12,8 @@ export function sendAll(core: Core, leader: Leader, hold: NewsHold): void {
   if (!leader.sendDue) return;
   leader.sendDue = false;
   leader.newsHeld = 'none';
-  for (const peer of leader.peers) {
-    const held = sendTo(core, peer, hold);
+  for (const peer of byUrgency(core, leader)) {
+    const held = hold !== 'none' && isSpare(core, leader, peer) ? 'idle' : sendTo(core, peer, hold);
     if (leader.newsHeld !== 'awaited') leader.newsHeld = held === 'none' ? leader.newsHeld : held;
   }
 }

@@ -2,6 +2,7 @@ import type { Timers } from '../base/index.js';
 import type { NewsHold, RaftNode, Ready } from '../raft/index.js';
 import type { InstalledState } from '../storage/types.js';
 import type { CommandLevels } from './command-levels.js';
+import { HeldNews } from './held-news.js';
 import type { LaneTraffic } from './lane-traffic.js';
 import type { LeadershipTracker } from './leadership.js';
 import type { LoopGaps } from './loop-gaps.js';
@@ -12,9 +13,6 @@ import type { Reads } from './reads.js';
 import { Rounds } from './rounds.js';
 import type { Standing } from './standing.js';
 import type { StateInForce } from './state-in-force.js';
-
-/** Watches of clients elsewhere are told of a write by so much later. */
-const NEWS_DELAY_MS = 1;
 
 export interface TurnParts {
   readonly timers: Timers;
@@ -41,18 +39,16 @@ export interface TurnParts {
 export class Turn {
   private readonly parts: TurnParts;
   private readonly rounds: Rounds;
+  private readonly heldNews: HeldNews;
   /** The write of a leader, which begins when its messages have left: the others have longer to go. */
   private ownWrite: (() => void) | null = null;
   private ended = false;
   private termEnds = false;
-  /** The timer of the news that are kept back runs. */
-  private newsTimed = false;
-  /** Since it was started, there were none for a moment. */
-  private newsCarried = false;
 
   constructor(parts: TurnParts) {
     this.parts = parts;
     this.rounds = new Rounds(parts.timers, () => this.run());
+    this.heldNews = new HeldNews(parts.timers, parts.raft, () => this.newsDue());
   }
 
   /** Nothing runs any more. */
@@ -62,6 +58,7 @@ export class Turn {
 
   stop(): void {
     this.ended = true;
+    this.heldNews.stop();
   }
 
   /** Runs a turn soon: after the events of this poll phase, or after this one if it seems to be the only one. */
@@ -115,7 +112,7 @@ export class Turn {
     this.drain();
     if (before === 'awaited') this.tellNews('idle');
     else if (raft.newsHeld === 'awaited') this.schedule();
-    this.watchNews();
+    this.heldNews.watch();
     this.leave();
     if (state.busy) this.schedule();
   }
@@ -144,23 +141,10 @@ export class Turn {
     while (!this.ended && raft.hasReady()) this.handle(raft.ready(hold));
   }
 
-  /** News that are kept back leave after `NEWS_DELAY_MS` to twice that, unless an entry takes them along. */
-  private watchNews(): void {
-    if (this.parts.raft.newsHeld === 'none') this.newsCarried = true;
-    else if (!this.newsTimed) {
-      this.newsTimed = true;
-      this.newsCarried = false;
-      this.parts.timers.after(NEWS_DELAY_MS, this.newsDue);
-    }
-  }
-
-  private readonly newsDue = (): void => {
-    this.newsTimed = false;
-    if (this.ended) return;
-    if (!this.newsCarried) this.tellNews('none');
-    this.watchNews();
+  private newsDue(): void {
+    this.tellNews('none');
     this.leave();
-  };
+  }
 
   private handle(ready: Ready): void {
     const { tracker, outgoing, state } = this.parts;
@@ -169,6 +153,8 @@ export class Turn {
     if (ready.persist !== null) this.persist(ready.persist);
     for (const peer of ready.snapshotsWanted) state.send(peer);
     if (ready.committed.length > 0) {
+      // Who waits for this commit elsewhere need not wait for its apply here.
+      if (ready.messages.length > 0 && tracker.view.kind === 'leading') outgoing.flush();
       state.take(ready.committed);
       this.applied();
     }

@@ -193,7 +193,8 @@ describe('flow control', () => {
       appends.map(({ commit, entries }) => [commit, entries.length]),
       [[2, 1]],
     );
-    assert.ok(node.newsHeld === 'none');
+    node.releaseNews();
+    assert.deepEqual(ranges(node.ready().messages), [], 'nothing is left for that peer');
   });
 
   it('idle news are kept back from a peer at which nobody waits for them, and from no other', () => {
