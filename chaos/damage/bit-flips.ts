@@ -1,6 +1,7 @@
-import { closeSync, fsyncSync, openSync, readSync, statSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, readSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import { below, pick, type Random } from '../../lib/base/index.js';
+import { writtenBytes } from './data-folder.js';
 
 /** One bit of a file. */
 export interface BitFlip {
@@ -17,7 +18,7 @@ export interface Range {
 }
 
 export function wholeFile(file: string): Range {
-  return { file, from: 0, to: statSync(file).size };
+  return { file, from: 0, to: writtenBytes(file) };
 }
 
 /** Draws `count` different bits: a range first, so that small files are hit as often as large ones. */

@@ -71,3 +71,9 @@ function sizeOf(item: string): number {
   if (!stat.isDirectory()) return stat.size;
   return readdirSync(item).reduce((sum, name) => sum + sizeOf(path.join(item, name)), 0);
 }
+
+/** The size of a file; of LevelDB's log file without the zeros at its end, which are room ahead that nobody reads. */
+export function writtenBytes(file: string): number {
+  if (!/^\d+\.log$/.test(path.basename(file))) return statSync(file).size;
+  return readFileSync(file).findLastIndex((byte) => byte !== 0) + 1;
+}

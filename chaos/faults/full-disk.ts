@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import { EXIT } from '../../lib/cli/index.js';
 import type { Cluster } from '../cluster/cluster.js';
-import { filesOf } from '../damage/data-folder.js';
+import { filesOf, writtenBytes } from '../damage/data-folder.js';
 import { RESTART_LIMIT_MS, type Fault } from './fault.js';
 
 /** How much more the log may still grow: the write that does not fit ends in the middle of a record. */
@@ -37,7 +37,7 @@ export class FullDisk implements Fault {
     const { cluster, victim } = this;
     const pid = cluster.pid(victim)!;
     const folder = cluster.folder(victim);
-    const sizes = filesOf(folder, 'raft').map((file) => statSync(file).size);
+    const sizes = filesOf(folder, 'raft').map(writtenBytes);
     const words = statSync(path.join(folder, 'log.jsonl')).size;
     this.limit = Math.max(words + WORDS_BYTES, Math.max(...sizes) + ROOM_BYTES);
     cluster.expectEnd(victim, EXIT.storage);

@@ -5,6 +5,7 @@ import { closedError, messageOf, storageError, type FailureLatch } from './failu
 import { writeBatch } from './level-batch.js';
 import { codeOf, isCorruption } from './level-errors.js';
 import { beginAttempt, endAttempts, noteAttempts, noteDamage, type Attempts } from './level-marks.js';
+import { makeRoomAhead, ROOM_EVERY_BATCHES } from './level-room.js';
 import type { Kv, KvOperation, KvRange, KvSnapshot } from './types.js';
 
 /** Of blocks that were read. What is read here is read once, from one end to the other: a cache is of no use. */
@@ -38,7 +39,7 @@ export async function openLevel(folder: string, options: KvOptions, latch: Failu
   return new LevelKv(folder, database, options, latch, attempts);
 }
 
-/** With `level-batch.ts`, all that knows the LevelDB library. */
+/** With `level-batch.ts` and `level-room.ts`, all that knows the LevelDB library. */
 class LevelKv implements Kv {
   private readonly folder: string;
   private readonly database: Database;
@@ -46,6 +47,8 @@ class LevelKv implements Kv {
   private readonly latch: FailureLatch;
   private readonly attempts: Attempts;
   private writing = false;
+  private batches = 0;
+  private makingRoom: Promise<void> = Promise.resolve();
   private open = true;
 
   constructor(
@@ -77,6 +80,7 @@ class LevelKv implements Kv {
     const startedMs = performance.now();
     try {
       await writeBatch(this.database, operations);
+      if (++this.batches % ROOM_EVERY_BATCHES === 0) await this.makeRoom();
     } catch (error) {
       throw this.fail(`write to ${this.folder}`, error);
     } finally {
@@ -114,8 +118,16 @@ class LevelKv implements Kv {
 
   async close(): Promise<void> {
     this.open = false;
+    // While the lock is held: afterwards the newest log file may be another's.
+    await this.makingRoom;
     await this.database.close();
     await endAttempts(this.folder);
+  }
+
+  /** The log is as safe without: a process that has no descriptor left, say, goes on with slower syncs. */
+  private makeRoom(): Promise<void> {
+    if (this.open) this.makingRoom = makeRoomAhead(this.folder).catch(() => undefined);
+    return this.makingRoom;
   }
 
   private check(): void {

@@ -16,6 +16,10 @@ describe('bit flips', () => {
     return file;
   }
 
+  it('spare the room ahead in a log file of LevelDB', () => {
+    assert.equal(wholeFile(fileOf('000003.log', Uint8Array.of(1, 0, 2, 0, 0, 0))).to, 3);
+  });
+
   it('change exactly the bits that were drawn', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 64 }), fc.integer(), (bytes, seed) => {

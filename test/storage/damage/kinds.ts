@@ -33,7 +33,7 @@ export async function everyDamage(truth: Prepared): Promise<Damage[]> {
   for (const database of ['raft', state!]) {
     for (const name of await filesOf(join(truth.folder, database))) {
       const bytes = await readFile(join(truth.folder, database, name));
-      all.push(...damageOfFile(database, name, bytes));
+      all.push(...damageOfFile(database, name, typeOf(name) === 'log' ? withoutRoom(bytes) : bytes));
     }
     all.push(...(await damageOfKeys(truth, database)));
   }
@@ -58,6 +58,11 @@ function typeOf(name: string): string {
   return name.startsWith('MANIFEST') ? 'manifest' : 'CURRENT';
 }
 
+function withoutRoom(log: Buffer): Buffer {
+  const last = recordsOf(log).at(-1);
+  return log.subarray(0, last === undefined ? 0 : last.at + last.size);
+}
+
 function damageOfFile(database: string, name: string, bytes: Buffer): Damage[] {
   const file = join(database, name);
   const what = `${kindOf(database)} ${typeOf(name)}`;
@@ -70,6 +75,7 @@ function damageOfFile(database: string, name: string, bytes: Buffer): Damage[] {
     ...zeros(`${what}: sector zeroed`, file, bytes, 512),
   ];
   if (typeOf(name) === 'log' || typeOf(name) === 'manifest') all.push(...recordDamage(what, file, bytes));
+  if (typeOf(name) === 'log') all.push(...tears(what, file, bytes));
   return all;
 }
 
@@ -95,6 +101,18 @@ function cuts(what: string, file: string, bytes: Buffer): Damage[] {
   const { length } = bytes;
   return placesIn(bytes).map((at) =>
     change(`${what}: cut`, file, `at ${at} of ${length}`, (bytes) => bytes.subarray(0, at)),
+  );
+}
+
+/** More than a block of LevelDB's. */
+const ROOM_BYTES = 40_000;
+
+/** What a cut is in a file that has room ahead. */
+function tears(what: string, file: string, bytes: Buffer): Damage[] {
+  return placesIn(bytes).map((at) =>
+    change(`${what}: cut, zeros behind`, file, `at ${at} of ${bytes.length}`, (bytes) =>
+      Buffer.concat([bytes.subarray(0, at), Buffer.alloc(ROOM_BYTES)]),
+    ),
   );
 }
 

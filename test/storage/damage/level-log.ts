@@ -1,5 +1,7 @@
 const BLOCK = 32 << 10;
 const HEADER = 7;
+/** The type of what lies in room that was made ahead. */
+const UNUSED = 0;
 
 /**
  * Where the physical records of a LevelDB log file (or MANIFEST) lie: in blocks of 32 KiB, each record with
@@ -14,7 +16,7 @@ export function recordsOf(bytes: Buffer): { readonly at: number; readonly size: 
       continue;
     }
     const size = HEADER + bytes.readUInt16LE(at + 4);
-    if (at + size > bytes.length) break;
+    if (at + size > bytes.length || bytes[at + HEADER - 1] === UNUSED) break;
     records.push({ at, size });
     at += size;
   }
