@@ -2,7 +2,7 @@ import { TepuiError, type Logger, type MemberId } from '../base/index.js';
 import { GrpcDoor, HttpDoor, ZooKeeperDoor } from '../api/index.js';
 import { agentHandlers } from '../api/grpc/agent.js';
 import { schedulerHandlers } from '../api/grpc/scheduler.js';
-import { lifelineFd, watchLifeline } from '../agent/index.js';
+import { lifelineFd, watchLifeline } from '../agent/lifeline.js';
 import { SYSTEM } from '../client/internal.js';
 import { CoordinationService, type SaslUsers } from '../coordination/index.js';
 import { AGENT_SERVICE_LIMITS, AgentService } from '../master/agents/index.js';
