@@ -26,6 +26,8 @@ export interface Timers {
   soon(callback: () => void): void;
   /** Calls `callback` as soon as the present event has been handled, before others. Without it there is only `soon`. */
   promptly?(callback: () => void): void;
+  /** Names the present burst of I/O events: another number in each. Who has `promptly` has this. */
+  round?(): number;
 }
 
 /** Structured logging: fields, not sentences. */

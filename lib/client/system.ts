@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import type { PerformanceNodeTiming } from 'node:perf_hooks';
 import type { Clock, Random, Timers } from '../base/index.js';
 
 const POOL_BYTES = 4096;
@@ -35,6 +36,8 @@ export const SYSTEM: World = {
       // Not `queueMicrotask`, which makes an async resource and a bound function for each call.
       void RESOLVED.then(callback);
     },
+    // Node 21 and 22 before 22.8 do not tell: to them all is one round, which costs time only.
+    round: () => (performance.nodeTiming as Partial<PerformanceNodeTiming>).uvMetricsInfo?.loopCount ?? 0,
   },
   random: kernelRandom(),
 };

@@ -19,7 +19,7 @@ export class Rounds {
   private scheduled = false;
   private turning = false;
   /** A turn began at once in this round: others wait for its end. */
-  private begun = false;
+  private earlyRound: number | undefined;
   private calls = 0;
   private busy = 0;
 
@@ -34,25 +34,20 @@ export class Rounds {
     if (this.scheduled) return;
     this.scheduled = true;
     const { timers } = this;
-    const early = !this.turning && !this.begun && this.busy <= BUSY_ENOUGH;
+    const early = !this.turning && this.busy <= BUSY_ENOUGH && timers.round?.() !== this.earlyRound;
     if (early && timers.promptly !== undefined) timers.promptly(this.early);
     else timers.soon(this.late);
   }
 
   private readonly early = (): void => {
-    this.begun = true;
-    this.timers.soon(this.ended);
+    this.earlyRound = this.timers.round?.();
+    this.busy = Math.max(0, this.busy - 1);
     this.run();
   };
 
   private readonly late = (): void => {
     this.judge();
     this.run();
-  };
-
-  private readonly ended = (): void => {
-    this.begun = false;
-    this.judge();
   };
 
   private run(): void {

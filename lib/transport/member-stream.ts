@@ -5,9 +5,11 @@ import {
   FrameSplitter,
   framesWithLength,
   inboundMessage,
+  onData,
   outboundMessage,
   PEER_MESSAGE_LIMIT_BYTES,
   withLength,
+  writeData,
   type ClientStreamListener,
   type Inbound,
   type Outbound,
@@ -54,7 +56,7 @@ export class DialledStream implements OutgoingStream<Outbound, Inbound> {
   }
 
   writeThen(message: Outbound, gone: () => void): void {
-    this.socket.write(encode(message), gone);
+    writeData(this.socket, encode(message), gone);
   }
 
   private read(): void {
@@ -156,7 +158,7 @@ function readMessages(
   broken: (error: TepuiError) => void,
 ): FrameSplitter {
   const splitter = new FrameSplitter(PEER_MESSAGE_LIMIT_BYTES);
-  socket.on('data', (chunk: Buffer) => {
+  onData(socket, (chunk) => {
     try {
       splitter.push(chunk, take);
     } catch (error) {

@@ -73,7 +73,9 @@ export class PeerTransport implements Transport {
     if (dialer === undefined || !dialer.send(FRAME_KINDS[kind], body)) return false;
     if (!this.flushSoon) {
       this.flushSoon = true;
-      this.env.timers.soon(this.soon);
+      const { timers } = this.env;
+      if (timers.promptly === undefined) timers.soon(this.soon);
+      else timers.promptly(this.afterSender);
     }
     if (!this.unflushed.includes(dialer)) this.unflushed.push(dialer);
     return true;
@@ -158,6 +160,12 @@ export class PeerTransport implements Transport {
       channel.close();
     }
   }
+
+  /** Most senders have called `flush` by now; waiting for the end of the round would cost each small write for nothing. */
+  private readonly afterSender = (): void => {
+    if (this.unflushed.length > 0) this.env.timers.soon(this.soon);
+    else this.flushSoon = false;
+  };
 
   private readonly soon = (): void => {
     this.flushSoon = false;

@@ -29,6 +29,7 @@ export {
   type WriteReply,
   type WriteRequest,
 } from './coordination.js';
+export { onData, writeData } from './direct-socket.js';
 export { FrameSplitter } from './frame-splitter.js';
 export { FrameBatch, decodeFrames, type NumberedFrame } from './frames.js';
 export { framesWithLength, withLength } from './frames-message.js';

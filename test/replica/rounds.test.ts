@@ -11,6 +11,7 @@ class Loop implements Timers {
     this.within?.();
   });
   within: (() => void) | null = null;
+  private count = 0;
   private prompt: (() => void)[] = [];
   private end: (() => void)[] = [];
 
@@ -26,8 +27,13 @@ class Loop implements Timers {
     this.prompt.push(callback);
   }
 
+  round(): number {
+    return this.count;
+  }
+
   /** One round with so many events; returns the turns of it. */
-  round(events: number): string[] {
+  pass(events: number): string[] {
+    this.count++;
     this.turns.length = 0;
     for (let n = 0; n < events; n++) {
       this.rounds.schedule();
@@ -42,27 +48,33 @@ class Loop implements Timers {
 
 describe('rounds of the loop', () => {
   it('a single event has its turn at once', () => {
-    assert.deepEqual(new Loop().round(1), ['early']);
+    assert.deepEqual(new Loop().pass(1), ['early']);
+  });
+
+  it('a quiet round has nothing to do at its end', () => {
+    const loop = new Loop();
+    loop.soon = () => assert.fail('a call at the end of the round');
+    for (let n = 0; n < 3; n++) assert.deepEqual(loop.pass(1), ['early']);
   });
 
   it('what else happens in that round has one turn, at its end', () => {
-    assert.deepEqual(new Loop().round(5), ['early', 'late']);
+    assert.deepEqual(new Loop().pass(5), ['early', 'late']);
   });
 
   it('a busy round among quiet ones changes nothing: two things may happen at once', () => {
     const loop = new Loop();
     for (let n = 0; n < 10; n++) {
-      loop.round(5);
-      for (let quiet = 0; quiet < 100; quiet++) assert.deepEqual(loop.round(1), ['early']);
+      loop.pass(5);
+      for (let quiet = 0; quiet < 100; quiet++) assert.deepEqual(loop.pass(1), ['early']);
     }
   });
 
   it('after several busy rounds turns are at the end of theirs, until many have been quiet', () => {
     const loop = new Loop();
-    for (let n = 0; n < 10; n++) loop.round(5);
-    assert.deepEqual(loop.round(1), ['late']);
+    for (let n = 0; n < 10; n++) loop.pass(5);
+    assert.deepEqual(loop.pass(1), ['late']);
     let quiet = 1;
-    while (quiet < 1000 && loop.round(1)[0] === 'late') quiet++;
+    while (quiet < 1000 && loop.pass(1)[0] === 'late') quiet++;
     assert.ok(quiet > 50 && quiet < 1000, `${quiet}`);
   });
 
@@ -72,12 +84,12 @@ describe('rounds of the loop', () => {
       loop.within = null;
       loop.rounds.schedule();
     };
-    assert.deepEqual(loop.round(1), ['early', 'late']);
+    assert.deepEqual(loop.pass(1), ['early', 'late']);
   });
 
   it('without `promptly` all turns are at the end', () => {
     const loop = new Loop();
     Object.defineProperty(loop, 'promptly', { value: undefined });
-    assert.deepEqual(loop.round(1), ['late']);
+    assert.deepEqual(loop.pass(1), ['late']);
   });
 });

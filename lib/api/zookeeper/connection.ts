@@ -11,6 +11,7 @@ import {
   type WatchEvent,
 } from '../../coordination/index.js';
 import type { Identity, Machine } from '../../state/index.js';
+import { onData, writeData } from '../../wire/index.js';
 import {
   FrameSplitter,
   JuteReader,
@@ -128,7 +129,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     this.remote = `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`;
     this.openedAtMs = host.clock.wallMs();
     this.phase = { kind: 'fresh', sinceMs: host.clock.monotonicMs(), head: NOTHING };
-    socket.on('data', (chunk: Buffer) => this.receive(chunk));
+    onData(socket, (chunk) => this.receive(chunk));
     socket.on('drain', () => this.resume());
     socket.on('error', () => this.gone());
     socket.on('close', () => this.gone());
@@ -314,7 +315,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     if (this.out.length === 0) return;
     const bytes = this.out.take();
     this.traffic.leaves(bytes, this.host.clock.monotonicMs());
-    this.socket.write(bytes);
+    writeData(this.socket, bytes);
   }
 
   private frame(frame: Buffer): void {
