@@ -1,5 +1,5 @@
 export type { AgentStatus, StopMode } from './agent.js';
-export { lifelineFd, watchLifeline, type Lifeline } from './lifeline.js';
+export { lifelineFd, type Lifeline } from './lifeline.js';
 export type { MasterConnector } from './link.js';
 export type { AgentLimits, AgentOptions, AgentTiming } from './options.js';
 export { runAgentProcess } from './run-process.js';

@@ -79,8 +79,11 @@ const LETTERS: readonly number[][] = Array.from({ length: 129 }, (_, length) =>
   Array.from({ length }, () => 0),
 );
 
-/** Nearly all text is short, and ASCII. A string that is made at once need not be joined before it is compared or looked up. */
-function shortAscii(bytes: Uint8Array, from: number, to: number): string | null {
+/**
+ * Nearly all text is short, and ASCII; null for any other. A string that is made at once need not be joined before it is compared
+ * or looked up.
+ */
+export function shortAscii(bytes: Uint8Array, from: number, to: number): string | null {
   const letters = LETTERS[to - from];
   if (letters === undefined) return null;
   let bits = 0;

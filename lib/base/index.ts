@@ -7,6 +7,7 @@ export {
   compareBytes,
   concatBytes,
   equalBytes,
+  shortAscii,
   utf8Decode,
   utf8Encode,
   utf8Length,

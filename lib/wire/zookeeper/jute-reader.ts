@@ -1,4 +1,4 @@
-import { MalformedError } from '../../base/index.js';
+import { MalformedError, shortAscii } from '../../base/index.js';
 
 const POW32 = 0x1_0000_0000;
 const HEX_DIGITS = 16;
@@ -23,7 +23,8 @@ export class JuteReader {
 
   int(): number {
     const at = this.skip(4);
-    return this.bytes.readInt32BE(at);
+    const { bytes } = this;
+    return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
   }
 
   /** Exact below 2^53, which holds for revisions and times; what a client makes up may come out rounded. */
@@ -63,7 +64,7 @@ export class JuteReader {
     const length = this.int();
     if (length === -1) return null;
     const at = this.skip(this.checked(length));
-    return this.bytes.toString('utf8', at, at + length);
+    return shortAscii(this.bytes, at, at + length) ?? this.bytes.toString('utf8', at, at + length);
   }
 
   /** A text that must not be null. */

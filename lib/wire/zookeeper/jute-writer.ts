@@ -1,3 +1,5 @@
+import { wordsOf } from '../../base/index.js';
+
 const POW32 = 0x1_0000_0000;
 /** Room that is worth keeping for what is written next. */
 const ROOM_BYTES = 4096;
@@ -8,10 +10,13 @@ const ROOM_BYTES = 4096;
  */
 export class JuteWriter {
   private bytes: Buffer;
+  /** The same memory: a buffer's own methods for numbers take several times as long. */
+  private words: DataView;
   private at = 0;
 
   constructor(initialBytes: number = 4096) {
     this.bytes = Buffer.allocUnsafe(initialBytes);
+    this.words = wordsOf(this.bytes);
   }
 
   get length(): number {
@@ -32,21 +37,22 @@ export class JuteWriter {
   }
 
   end(start: number): void {
-    this.bytes.writeInt32BE(this.at - start - 4, start);
+    this.words.setInt32(start, this.at - start - 4);
   }
 
   int(value: number): this {
     this.reserve(4);
-    this.at = this.bytes.writeInt32BE(value | 0, this.at);
+    this.words.setInt32(this.at, value);
+    this.at += 4;
     return this;
   }
 
   /** `value` is an integer of at most 53 bits; negative ones as two's complement. */
   long(value: number): this {
     this.reserve(8);
-    const high = Math.floor(value / POW32);
-    this.at = this.bytes.writeInt32BE(high | 0, this.at);
-    this.at = this.bytes.writeUInt32BE(value - high * POW32, this.at);
+    this.words.setInt32(this.at, Math.floor(value / POW32));
+    this.words.setInt32(this.at + 4, value);
+    this.at += 8;
     return this;
   }
 
@@ -54,10 +60,7 @@ export class JuteWriter {
   hexLong(value: string): this {
     // As in the stat of every node that no session owns.
     if (value === '0000000000000000') return this.long(0);
-    this.reserve(8);
-    this.at = this.bytes.writeUInt32BE(parseInt(value.slice(0, 8), 16), this.at);
-    this.at = this.bytes.writeUInt32BE(parseInt(value.slice(8), 16), this.at);
-    return this;
+    return this.int(parseInt(value.slice(0, 8), 16)).int(parseInt(value.slice(8), 16));
   }
 
   boolean(value: boolean): this {
@@ -77,14 +80,9 @@ export class JuteWriter {
 
   /** `value[from, to)` as a text or a buffer; for short ones. */
   part(value: Uint8Array, from: number, to: number): this {
-    const length = to - from;
-    this.reserve(4 + length);
+    this.int(to - from).reserve(to - from);
     const { bytes } = this;
     let { at } = this;
-    bytes[at++] = length >>> 24;
-    bytes[at++] = length >>> 16;
-    bytes[at++] = length >>> 8;
-    bytes[at++] = length;
     for (let i = from; i < to; i++) bytes[at++] = value[i]!;
     this.at = at;
     return this;
@@ -93,7 +91,7 @@ export class JuteWriter {
   text(value: string): this {
     this.reserve(4 + value.length * 3);
     const length = this.bytes.write(value, this.at + 4, 'utf8');
-    this.bytes.writeInt32BE(length, this.at);
+    this.words.setInt32(this.at, length);
     this.at += 4 + length;
     return this;
   }
@@ -113,14 +111,18 @@ export class JuteWriter {
 
   /** Gives the room of something long back, unless there is something in it: most connections are at rest. */
   rest(): void {
-    if (this.at === 0 && this.bytes.length > ROOM_BYTES) this.bytes = Buffer.allocUnsafe(ROOM_BYTES);
+    if (this.at === 0 && this.bytes.length > ROOM_BYTES) this.moveTo(ROOM_BYTES);
   }
 
   private reserve(count: number): void {
     const needed = this.at + count;
-    if (needed <= this.bytes.length) return;
-    const larger = Buffer.allocUnsafe(Math.max(this.bytes.length * 2, needed));
-    this.bytes.copy(larger, 0, 0, this.at);
-    this.bytes = larger;
+    if (needed > this.bytes.length) this.moveTo(Math.max(this.bytes.length * 2, needed));
+  }
+
+  private moveTo(roomBytes: number): void {
+    const room = Buffer.allocUnsafe(roomBytes);
+    this.bytes.copy(room, 0, 0, this.at);
+    this.bytes = room;
+    this.words = wordsOf(room);
   }
 }
