@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { memberOf, SeededRandom, type MemberId, type NodeId } from '../../lib/base/index.js';
-import { simpleConfiguration, type Configuration } from '../../lib/raft/index.js';
+import { membersOf, simpleConfiguration, type Configuration } from '../../lib/raft/index.js';
 import { AddressBook } from '../../lib/replica/membership/addresses.js';
 import { judgeChange } from '../../lib/replica/membership/changes.js';
 import { quorumFault } from '../../lib/replica/membership/arithmetic.js';
@@ -50,6 +50,30 @@ describe('a change that an operator wants', () => {
     const swap = judgeChange(renewed, { kind: 'replace', member: memberOf(B), by: memberOf(B) });
     assert.deepEqual(swap.kind === 'configure' && swap.next.voters, [A, B2, C]);
   });
+
+  it('takes a member that is replaced out with both its folders', () => {
+    const renewed = situation(simpleConfiguration([A, B, C], [B2, D]), { isActive: (one) => one !== B });
+    const verdict = judgeChange(renewed, { kind: 'replace', member: memberOf(B), by: memberOf(D) });
+    assert.deepEqual(verdict.kind === 'configure' && membersOf(verdict.next), [A, C, D]);
+  });
+
+  it('holds both folders of a member that is demoted: the new one would be promoted by itself', () => {
+    const renewed = situation(simpleConfiguration([A, B, C, D], [B2]), { isActive: (one) => one !== B });
+    const from = { voters: [A, B, C, D].map(memberOf), learners: [] };
+    const to = { voters: [A, C, D].map(memberOf), learners: [memberOf(B)] };
+    for (const change of [
+      { kind: 'demote', member: memberOf(B) },
+      { kind: 'reconfigure', from, ...to },
+    ] as const) {
+      const verdict = judgeChange(renewed, change);
+      const marks = verdict.kind === 'configure' ? verdict.marks : [];
+      assert.deepEqual(
+        marks.filter((mark) => mark.held).map((mark) => mark.node),
+        [B, B2],
+        change.kind,
+      );
+    }
+  });
 });
 
 describe('what upkeep does next', () => {
@@ -98,6 +122,16 @@ describe('what upkeep does next', () => {
     const configuration = simpleConfiguration([A, B, C], [D]);
     const step = planStep(situation(configuration, { replaces: () => 'm1' as MemberId }));
     assert.equal(step?.kind, 'hand-over');
+  });
+
+  it('takes a member that gives way to another one out with both its folders', () => {
+    const step = planStep(
+      situation(simpleConfiguration([A, B, C], [B2, D]), {
+        keptUpMs: (one) => (one === D ? 60_000 : null),
+        replaces: (one) => (one === D ? memberOf(B) : null),
+      }),
+    );
+    assert.deepEqual(step?.kind === 'configure' && membersOf(step.next), [A, C, D]);
   });
 
   it('demotes an unstable voter and holds it, never below three voters', () => {

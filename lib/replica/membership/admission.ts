@@ -2,7 +2,7 @@ import { memberOf, type ErrorCode } from '../../base/index.js';
 import type { Configuration } from '../../raft/index.js';
 import type { MarkView } from '../../state/index.js';
 import type { Applicant } from './methods.js';
-import { edited, type Situation } from './plan.js';
+import { edited, nodesOf, type Situation } from './plan.js';
 
 export type Verdict =
   | { readonly kind: 'refused'; readonly code: ErrorCode; readonly message: string }
@@ -28,7 +28,7 @@ export function judgeApplicant(situation: Situation, applicant: Applicant): Verd
     // Founders are told by those who know of the group already, with the configuration that they voted for.
     return { kind: 'refused', code: 'NO_LEADER', message: `${node} is a founder: it is about to be told` };
   }
-  const others = [...voters, ...learners].filter((one) => memberOf(one) === member);
+  const others = nodesOf(configuration, member);
   const alive = others.find(isActive);
   if (alive !== undefined) {
     const message = `${member} is in the group with the folder ${alive}, which is alive: ${node} cannot be ${member} too`;

@@ -10,7 +10,7 @@ import {
 import { membersOf, type Configuration } from '../../raft/index.js';
 import type { MarkView, UpkeepPolicy } from '../../state/index.js';
 import { quorumFault } from './arithmetic.js';
-import { edited, predecessorOf, type Situation } from './plan.js';
+import { edited, nodesOf, predecessorOf, succeeded, type Situation } from './plan.js';
 
 /** What an operator wants changed about who is in the group. */
 export type MemberChange =
@@ -110,7 +110,7 @@ function demotion(situation: Situation, member: MemberId): ChangeVerdict {
   const voter = configuration.voters.find((node) => memberOf(node) === member);
   if (voter === undefined) return { kind: 'nothing' };
   const next = edited(configuration, { learner: voter });
-  return settle(situation, next, `demotion of ${member}`, [{ node: voter, held: true, replaces: '' }]);
+  return settle(situation, next, `demotion of ${member}`, holds(configuration, voter));
 }
 
 function replacement(situation: Situation, member: MemberId, by: MemberId): ChangeVerdict {
@@ -126,7 +126,7 @@ function replacement(situation: Situation, member: MemberId, by: MemberId): Chan
   }
   if (learner === undefined) return unknownMember(situation, by);
   if (keptUpMs(learner) === null) return notReady(by, behind(learner));
-  const next = edited(configuration, { without: old, voter: learner });
+  const next = succeeded(configuration, old, learner);
   return settle(situation, next, `replacement of ${member} by ${by}`, []);
 }
 
@@ -158,7 +158,7 @@ function reconfiguration(
   for (const learner of demoted) next = edited(next, { learner });
   const marks = [
     ...promoted.map((node) => ({ node, held: false, replaces: '' as const })),
-    ...demoted.map((node) => ({ node, held: true, replaces: '' as const })),
+    ...demoted.flatMap((node) => holds(configuration, node)),
   ];
   return settle(situation, next, 'reconfiguration', marks);
 }
@@ -201,8 +201,9 @@ function refusal(code: ErrorCode, message: string): ChangeVerdict {
   return { kind: 'refused', code, message };
 }
 
-function nodesOf({ voters, learners }: Configuration, member: MemberId): NodeId[] {
-  return [...voters, ...learners].filter((node) => memberOf(node) === member);
+/** What keeps the member of a demoted voter a learner, whichever of its folders remains. */
+function holds(configuration: Configuration, voter: NodeId): MarkView[] {
+  return nodesOf(configuration, memberOf(voter)).map((node) => ({ node, held: true, replaces: '' }));
 }
 
 export function encodeJson(value: ChangeCall | MemberChangeAnswer): Uint8Array {

@@ -87,7 +87,12 @@ function succession(situation: Situation): Step | null {
     if (old === null || keptUpMs(learner) === null || !isActive(learner)) continue;
     if (memberOf(old) === memberOf(learner) && isActive(old)) continue;
     const why = `${learner} takes the place of ${old}`;
-    const next = step(configuration, { without: old, voter: learner }, why);
+    const next: Configure = {
+      kind: 'configure',
+      next: succeeded(configuration, old, learner),
+      why,
+      hold: null,
+    };
     if (isSafe(situation, next)) return old === situation.self ? { kind: 'hand-over', why } : next;
   }
   return null;
@@ -156,6 +161,18 @@ export function edited(configuration: Configuration, { without, voter, learner }
     leaseMs,
   );
   return { ...next, autoLeave: true };
+}
+
+/** The folders with which a member is in the group: two while a new one waits for the vote of the former one. */
+export function nodesOf({ voters, learners }: Configuration, member: MemberId): NodeId[] {
+  return [...voters, ...learners].filter((node) => memberOf(node) === member);
+}
+
+/** `learner` has the vote of `old`, whose member keeps no other folder: that one would stay, and be promoted. */
+export function succeeded(configuration: Configuration, old: NodeId, learner: NodeId): Configuration {
+  const folders = nodesOf(configuration, memberOf(old));
+  const vacated = folders.reduce((sum, without) => edited(sum, { without }), configuration);
+  return edited(vacated, { voter: learner });
 }
 
 function step(configuration: Configuration, edit: Edit, why: string, hold: NodeId | null = null): Configure {
