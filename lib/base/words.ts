@@ -4,7 +4,7 @@
  */
 
 /** From here on the system's own copy is worth two views. */
-const LONG_BYTES = 512;
+const LONG_BYTES = 256;
 
 /** The same memory, with the same offsets. */
 export function wordsOf(bytes: Uint8Array): DataView {
@@ -19,6 +19,17 @@ export function bytesOf(words: DataView, from: number, to: number): Uint8Array {
 /** Copies `source[from, to)` to `target` at `at`. The two must not overlap. */
 export function copyWords(source: DataView, from: number, to: number, target: DataView, at: number): void {
   if (to - from >= LONG_BYTES) return bytesOf(target, at, at + to - from).set(bytesOf(source, from, to));
+  // In each round of a loop V8 asks both views anew where their memory is.
+  for (; from + 16 <= to; from += 16, at += 16) {
+    const a = source.getInt32(from, true);
+    const b = source.getInt32(from + 4, true);
+    const c = source.getInt32(from + 8, true);
+    const d = source.getInt32(from + 12, true);
+    target.setInt32(at, a, true);
+    target.setInt32(at + 4, b, true);
+    target.setInt32(at + 8, c, true);
+    target.setInt32(at + 12, d, true);
+  }
   for (; from + 4 <= to; from += 4, at += 4) target.setInt32(at, source.getInt32(from, true), true);
   while (from < to) target.setUint8(at++, source.getUint8(from++));
 }

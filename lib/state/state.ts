@@ -164,7 +164,7 @@ export class State {
   loadFrom(record: RecordPlace): void {
     const { table, bytes, valueAt, end } = record;
     expectKnown(table, valueAt < end ? bytes[valueAt]! : 0);
-    const loader = must(this.loaders.get(table), () => `table ${table} has no loader`);
+    const loader = must(this.loaders.get(table), 'a known table has a loader');
     try {
       loader(record);
     } catch (cause) {

@@ -29,7 +29,8 @@ const MARK_B = 16;
 
 /** `since`: the version of the record encoding that has the field. */
 type StoredColumn =
-  | { readonly type: 'number'; readonly since: number; readonly column: U32Column | UintColumn }
+  | { readonly type: 'u32'; readonly since: number; readonly column: U32Column }
+  | { readonly type: 'uint'; readonly since: number; readonly column: UintColumn }
   | { readonly type: 'bytes'; readonly since: number; readonly column: BytesColumn };
 
 const FIRST_VERSION = 1;
@@ -91,6 +92,9 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   private recordCount = 0;
   private byteCount = 0;
 
+  /** Rows up to this one were loaded with ascending keys. */
+  private loadedInOrder = 0;
+
   private mark = MARK_A;
   private changed: RowSet = new RowSet();
   private changedByteCount = 0;
@@ -111,13 +115,13 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
 
   u32(place: Place = 'apart', since: number = FIRST_VERSION): U32Column {
     const column = new U32Column(this, this.derived(place));
-    this.declare({ type: 'number', since, column });
+    this.declare({ type: 'u32', since, column });
     return column;
   }
 
   uint(place: Place = 'apart', since: number = FIRST_VERSION): UintColumn {
     const column = this.placed(new UintColumn(this), place);
-    this.declare({ type: 'number', since, column });
+    this.declare({ type: 'uint', since, column });
     return column;
   }
 
@@ -276,9 +280,10 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
       throw new MalformedError(`${this.name}: record version ${version}`);
     }
     const hash = hashKey(bytes, keyAt, valueAt);
-    if (this.index.find(hash, bytes, keyAt, valueAt) >= 0)
+    if (!this.isHighestLoaded(record) && this.index.find(hash, bytes, keyAt, valueAt) >= 0)
       throw new MalformedError(`${this.name}: a key comes twice`);
-    const row = this.occupyRow(hash, this.slab.storeWords(words, keyAt, valueAt), valueAt - keyAt);
+    const row = this.nextRow();
+    this.occupyRow(row, hash, this.slab.storeWords(words, keyAt, valueAt), valueAt - keyAt);
     this.recordCount++;
     this.byteCount += valueAt - keyAt + this.fixedBytes + this.decodeRow(row, r, version, words);
     r.expectEnd(this.name);
@@ -309,19 +314,28 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   }
 
   private claimRow(hash: number, key: Uint8Array, from: number, to: number): number {
-    const row = this.occupyRow(hash, this.slab.store(key, from, to), to - from);
+    const row = this.freeRows.pop() ?? this.nextRow();
+    this.occupyRow(row, hash, this.slab.store(key, from, to), to - from);
     this.clearFields(row);
     return row;
   }
 
-  /** A row under this key; its fields may hold what a record before it left. */
-  private occupyRow(hash: number, keyRef: number, keyLength: number): number {
-    const row = this.freeRows.pop() ?? this.nextRow();
+  private occupyRow(row: number, hash: number, keyRef: number, keyLength: number): void {
     this.keyRefs.set(row, keyRef);
     this.keyLengths.set(row, keyLength);
     this.flags.set(row, USED);
     this.index.add(hash, row);
-    return row;
+  }
+
+  /** Of the record that gets the next row. A folder gives records in the order of their keys: none needs a search then. */
+  private isHighestLoaded({ words, keyAt, valueAt }: RecordPlace): boolean {
+    const last = this.rowCount - 1;
+    if (last < 0) return true;
+    if (this.loadedInOrder !== last || !this.isLive(last)) return false;
+    if (this.slab.compare(this.keyRefs.get(last), this.keyLengths.get(last), words, keyAt, valueAt) >= 0)
+      return false;
+    this.loadedInOrder++;
+    return true;
   }
 
   private nextRow(): number {
@@ -436,18 +450,22 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
     return FIRST_VERSION;
   }
 
-  /** Returns the bytes of its byte fields. */
+  /** Into a row that was never used: all of it is 0. Returns the bytes of its byte fields. */
   private decodeRow(row: number, r: ByteReader, version: number, words: DataView): number {
     let bytes = 0;
     for (const field of this.stored) {
-      const here = field.since <= version;
-      if (field.type === 'bytes') {
-        const size = here ? r.uint() : 0;
+      if (field.since > version) break;
+      const value = r.uint();
+      if (value === 0) continue;
+      // A call for each kind: the compiler then knows what it calls.
+      if (field.type === 'uint') field.column.load(row, value);
+      else if (field.type === 'u32') field.column.load(row, value);
+      else {
         const from = r.offset;
-        r.skip(size);
-        field.column.load(row, words, from, from + size);
-        bytes += size;
-      } else field.column.load(row, here ? r.uint() : 0);
+        r.skip(value);
+        field.column.load(row, words, from, from + value);
+        bytes += value;
+      }
     }
     return bytes;
   }

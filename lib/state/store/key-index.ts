@@ -1,4 +1,4 @@
-import type { Prefetcher } from './prefetch.js';
+import { PREFETCH_GROUP, Prefetcher } from './prefetch.js';
 
 /** Where the keys themselves are: the index keeps hashes and row numbers only. */
 export interface KeyOwner {
@@ -11,6 +11,8 @@ const FIRST_SLOTS = 8;
 const NO_KEYS: Int32Array = new Int32Array(2);
 /** Shared by all tables without a key. */
 const EMPTY: Int32Array[] = Array.from({ length: 1 << SHARD_BITS }, () => NO_KEYS);
+
+const SOON = new Prefetcher();
 
 /**
  * What each byte of a key counts as, drawn anew by every process. Clients name nodes and tasks: whoever knew the hash could
@@ -38,6 +40,9 @@ export class KeyIndex {
   private readonly owner: KeyOwner;
   private shards: Int32Array[] = EMPTY;
   private readonly counts: Int32Array = new Int32Array(1 << SHARD_BITS);
+  /** Pairs of hash and row that were added and have no slot yet. */
+  private readonly waiting: Int32Array = new Int32Array(2 * PREFETCH_GROUP);
+  private waitingEnd = 0;
 
   constructor(owner: KeyOwner) {
     this.owner = owner;
@@ -45,6 +50,7 @@ export class KeyIndex {
 
   /** The row of the key, or -1. */
   find(hash: number, key: Uint8Array, from: number, to: number): number {
+    if (this.waitingEnd > 0) this.settle();
     const shard = this.shards[hash >>> (32 - SHARD_BITS)]!;
     const last = shard.length - 2;
     for (let at = (hash << 1) & last; ; at = (at + 2) & last) {
@@ -60,7 +66,7 @@ export class KeyIndex {
     soon.add(shard, (hash << 1) & (shard.length - 2));
   }
 
-  /** The first row with this hash, whatever its key is; or -1. */
+  /** The first row with this hash that has a slot, whatever its key is; or -1. */
   guess(hash: number): number {
     const shard = this.shards[hash >>> (32 - SHARD_BITS)]!;
     const last = shard.length - 2;
@@ -69,16 +75,15 @@ export class KeyIndex {
     return shard[at + 1]! - 1;
   }
 
-  /** Adds a row whose key is not in the index. */
+  /** Adds a row whose key is not in the index. Rows that are added with no search between them get their slots in groups. */
   add(hash: number, row: number): void {
-    if (this.shards === EMPTY) this.shards = EMPTY.slice();
-    const number = hash >>> (32 - SHARD_BITS);
-    this.counts[number]!++;
-    if (this.counts[number]! * 8 > this.shards[number]!.length * 3) this.growShard(number);
-    place(this.shards[number]!, hash, row + 1);
+    this.waiting[this.waitingEnd++] = hash;
+    this.waiting[this.waitingEnd++] = row;
+    if (this.waitingEnd === this.waiting.length) this.settle();
   }
 
   remove(hash: number, row: number): void {
+    if (this.waitingEnd > 0) this.settle();
     const number = hash >>> (32 - SHARD_BITS);
     const shard = this.shards[number]!;
     const last = shard.length - 2;
@@ -86,6 +91,21 @@ export class KeyIndex {
     while (shard[hole + 1] !== row + 1) hole = (hole + 2) & last;
     this.counts[number]!--;
     closeHole(shard, hole);
+  }
+
+  private settle(): void {
+    const { waiting, waitingEnd } = this;
+    this.waitingEnd = 0;
+    if (this.shards === EMPTY) this.shards = EMPTY.slice();
+    for (let at = 0; at < waitingEnd; at += 2) this.prefetch(waiting[at]!, SOON);
+    SOON.fetch();
+    for (let at = 0; at < waitingEnd; at += 2) {
+      const hash = waiting[at]!;
+      const number = hash >>> (32 - SHARD_BITS);
+      this.counts[number]!++;
+      if (this.counts[number]! * 8 > this.shards[number]!.length * 3) this.growShard(number);
+      place(this.shards[number]!, hash, waiting[at + 1]! + 1);
+    }
   }
 
   private growShard(number: number): void {

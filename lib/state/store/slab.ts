@@ -1,4 +1,4 @@
-import { assert, copyWords, wordsOf, type ByteWriter } from '../../base/index.js';
+import { assert, compareWords, copyWords, wordsOf, type ByteWriter } from '../../base/index.js';
 import { pageOfBytes } from './pages.js';
 import type { Prefetcher } from './prefetch.js';
 
@@ -136,6 +136,13 @@ export class Slab {
     const bytes = this.bytesAt(ref);
     const at = this.offsetOf(ref);
     return ref >= LARGE ? bytes : bytes.slice(at, at + length);
+  }
+
+  /** As `compareBytes`, of the `length` bytes of `ref` and `words[from, to)`. */
+  compare(ref: number, length: number, words: DataView, from: number, to: number): number {
+    if (ref === 0) return from - to;
+    const at = this.offsetOf(ref);
+    return compareWords(this.wordsAt(ref), at, at + length, words, from, to);
   }
 
   /** Appends the `length` bytes of `ref`. */

@@ -10,8 +10,11 @@ interface Cursor {
   item: number;
   from: number;
   to: number;
+  /** The four bytes of that name behind those that all names share: most comparisons need no more. */
+  telling: number;
 }
 
+const SIGN = 1 << 31;
 const NO_BYTES = new Uint8Array(0);
 const NO_WORDS = wordsOf(NO_BYTES);
 
@@ -25,10 +28,14 @@ export class Merge implements RecordPlace {
   end = 0;
   /** A binary heap by `compare`, of the packs that have items left. */
   private readonly heap: Cursor[];
+  /** Bytes with which all names begin. */
+  private readonly shared: number;
 
   /** `packs`: the oldest first, none of them empty. */
   constructor(packs: readonly Pack[]) {
-    this.heap = packs.map((pack, rank) => aim({ pack, rank, item: 0, from: 0, to: 0 })).sort(compare);
+    this.shared = sharedBytes(packs);
+    this.heap = packs.map((pack, rank) => this.aim({ pack, rank, item: 0, from: 0, to: 0, telling: 0 }));
+    this.heap.sort(compare);
   }
 
   get table(): number {
@@ -47,14 +54,14 @@ export class Merge implements RecordPlace {
   next(): boolean {
     const { heap } = this;
     if (heap.length === 0) return false;
-    const { pack, from, to } = heap[0]!;
+    const { pack, from, to, telling } = heap[0]!;
     this.bytes = pack.bytes;
     this.words = pack.words;
     this.start = from - HEAD_BYTES;
     this.valueAt = to;
     this.end = itemEnd(pack.words, this.start);
     do this.advance();
-    while (heap.length > 0 && this.compareName(heap[0]!.pack.words, heap[0]!.from, heap[0]!.to) === 0);
+    while (heap.length > 0 && heap[0]!.telling === telling && this.isAt(heap[0]!));
     return true;
   }
 
@@ -63,10 +70,23 @@ export class Merge implements RecordPlace {
     return compareWords(this.words, this.start + HEAD_BYTES, this.valueAt, words, from, to);
   }
 
+  private isAt({ pack, from, to }: Cursor): boolean {
+    return this.compareName(pack.words, from, to) === 0;
+  }
+
+  private aim(cursor: Cursor): Cursor {
+    const { words, starts } = cursor.pack;
+    const start = starts[cursor.item]!;
+    cursor.from = start + HEAD_BYTES;
+    cursor.to = nameEnd(words, start);
+    cursor.telling = fourBytes(words, cursor.from + this.shared, cursor.to);
+    return cursor;
+  }
+
   private advance(): void {
     const { heap } = this;
     const top = heap[0]!;
-    const sinking = ++top.item < top.pack.starts.length ? aim(top) : heap.pop()!;
+    const sinking = ++top.item < top.pack.starts.length ? this.aim(top) : heap.pop()!;
     if (heap.length === 0) return;
     let at = 0;
     for (let child = 1; child < heap.length; child = 2 * at + 1) {
@@ -79,13 +99,32 @@ export class Merge implements RecordPlace {
   }
 }
 
-function aim(cursor: Cursor): Cursor {
-  const start = cursor.pack.starts[cursor.item]!;
-  cursor.from = start + HEAD_BYTES;
-  cursor.to = nameEnd(cursor.pack.words, start);
-  return cursor;
+function compare(a: Cursor, b: Cursor): number {
+  if (a.telling !== b.telling) return a.telling < b.telling ? -1 : 1;
+  return compareWords(a.pack.words, a.from, a.to, b.pack.words, b.from, b.to) || b.rank - a.rank;
 }
 
-function compare(a: Cursor, b: Cursor): number {
-  return compareWords(a.pack.words, a.from, a.to, b.pack.words, b.from, b.to) || b.rank - a.rank;
+/** The beginning of `words[from, to)`, filled up with zeros, as a signed number that sorts as they do. */
+function fourBytes(words: DataView, from: number, to: number): number {
+  if (to - from >= 4) return words.getInt32(from) ^ SIGN;
+  let word = 0;
+  for (let at = from; at < to; at++) word |= words.getUint8(at) << (24 - 8 * (at - from));
+  return word ^ SIGN;
+}
+
+/** What the first and the last names of all packs begin with, so do those between. */
+function sharedBytes(packs: readonly Pack[]): number {
+  if (packs.length === 0) return 0;
+  const { words: model, starts } = packs[0]!;
+  const from = starts[0]! + HEAD_BYTES;
+  let shared = nameEnd(model, starts[0]!) - from;
+  for (const { words, starts } of packs) {
+    for (const start of [starts[0]!, starts.at(-1)!]) {
+      const name = start + HEAD_BYTES;
+      const most = Math.min(shared, nameEnd(words, start) - name);
+      shared = 0;
+      while (shared < most && words.getUint8(name + shared) === model.getUint8(from + shared)) shared++;
+    }
+  }
+  return shared;
 }
