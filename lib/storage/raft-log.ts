@@ -11,6 +11,7 @@ import type {
 import { decodeEntry, type StoredEntry } from './entry-codec.js';
 import { RAFT_KEYS, entryKey, noteKey } from './keys.js';
 import { planBatch, type LogBatch } from './log-batch.js';
+import { LogGarbage } from './log-garbage.js';
 import type { LogIndexTable } from './log-index.js';
 import { comparePoints, encodeBase, type BaseRecord } from './log-records.js';
 import type { LogContents } from './log-scan.js';
@@ -20,8 +21,11 @@ import type { InstalledState, Kv, KvOperation, LogHealth, LogPoint, RaftLog } fr
 import type { Witness } from './witness.js';
 import { WriteTurns } from './write-turns.js';
 
-/** Deletions in one batch of a compaction: a few hundred microseconds between two appends. */
+/** Deletions in one batch of a compaction: up to 10 ms between two appends, at all members at about the same time. */
 const COMPACTION_SLICE = 1024;
+
+/** Deletions that an append takes along: a fifth of a millisecond. */
+const RIDING_DELETIONS = 32;
 
 /** Entries that one call reads from the disk: a few milliseconds in which this process does nothing else. */
 const READ_SLICE = 128;
@@ -44,8 +48,7 @@ export class DurableLog implements RaftLog {
   private namedFolder: string;
   private appending = false;
   private closed = false;
-  /** Entries below the base that are still on disk, oldest first: work for the next compaction. */
-  private garbage: { next: LogIndex; readonly to: LogIndex }[] = [];
+  private readonly garbage = new LogGarbage();
 
   constructor(kv: Kv, witness: Witness, contents: LogContents, hard: HardState, health: LogHealth) {
     this.kv = kv;
@@ -156,7 +159,7 @@ export class DurableLog implements RaftLog {
 
   async compact(point: SnapshotMeta): Promise<void> {
     await this.turns.run('background', () => this.raiseBase(point));
-    while (this.garbage.length > 0 && !this.closed) {
+    while (this.garbage.isMuch && !this.closed) {
       await this.turns.run('background', () => this.deleteSlice());
     }
   }
@@ -210,7 +213,8 @@ export class DurableLog implements RaftLog {
     const { last } = batch;
     assert(last.term <= term, () => `the log would end in term ${last.term}, the term is ${term}`);
     if (comparePoints(last, this.table.lastPoint) < 0) await this.witness.lower(last);
-    const written = this.kv.write(batch.operations);
+    const operations = [...this.garbage.take(RIDING_DELETIONS), ...batch.operations];
+    const written = this.kv.write(operations);
     // Side by side: after a crash in between, the higher of the two copies holds, and nothing was sent yet.
     if (batch.hardState === null) await written;
     else await Promise.all([written, this.witness.secure(batch.hardState)]);
@@ -235,7 +239,7 @@ export class DurableLog implements RaftLog {
       this.table.truncate(batch.keepTo + 1);
       this.tail.truncate(batch.keepTo + 1);
     } else {
-      this.garbage.push({ next: this.table.first, to: Math.min(this.table.last, batch.base.index) });
+      this.garbage.add(this.table.first, Math.min(this.table.last, batch.base.index), this.table.bytes);
       this.basePoint = batch.base;
       this.table.reset(batch.base);
       this.tail.clear();
@@ -260,26 +264,16 @@ export class DurableLog implements RaftLog {
     assert(chain !== null, () => `no chain at ${index}`);
     const base: BaseRecord = { index, term, configuration, chain: chain.slice() };
     await this.kv.write([{ type: 'put', key: RAFT_KEYS.base, value: encodeBase(base) }]);
-    this.garbage.push({ next: this.table.first, to: index });
+    const { first, bytes } = this.table;
     this.basePoint = base;
     this.table.compact(base);
+    this.garbage.add(first, index, bytes - this.table.bytes);
     this.tail.compact(index);
   }
 
   private async deleteSlice(): Promise<void> {
-    const operations = this.nextDeletions();
+    const operations = this.garbage.take(COMPACTION_SLICE);
     if (operations.length > 0 && !this.closed) await this.kv.write(operations);
-  }
-
-  private nextDeletions(): KvOperation[] {
-    const operations: KvOperation[] = [];
-    while (operations.length < COMPACTION_SLICE) {
-      const range = this.garbage[0];
-      if (range === undefined) break;
-      if (range.next > range.to) this.garbage.shift();
-      else operations.push({ type: 'delete', key: entryKey(range.next++) });
-    }
-    return operations;
   }
 
   private fetch(index: LogIndex, previous: Uint8Array | null): StoredEntry {

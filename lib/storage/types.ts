@@ -121,7 +121,10 @@ export interface RaftLog extends LogReader {
   ): Promise<void>;
   /** Chain hash of the entry at `index`: equal on two members only if their logs up to there are equal. */
   chainAt(index: LogIndex): Uint8Array | null;
-  /** Drops entries up to and including `point.index`, in slices; the base becomes `point`. Ends early at `close`. */
+  /**
+   * Drops entries up to and including `point.index`; the base becomes `point`. They are deleted in slices, but for a little that
+   * goes with later appends. Ends early at `close`.
+   */
   compact(point: SnapshotMeta): Promise<void>;
   /** Bytes of entry data kept. */
   sizeBytes(): number;

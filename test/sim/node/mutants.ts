@@ -14,8 +14,8 @@ function mutant(
 const DURABILITY: readonly Mutant[] = [
   mutant('log-not-awaited', 'entries and votes count as durable while they are being written', [
     'storage/raft-log',
-    'const written = this.kv.write(batch.operations);',
-    'void this.kv.write(batch.operations).catch(() => {}); const written = Promise.resolve();',
+    'const written = this.kv.write(operations);',
+    'void this.kv.write(operations).catch(() => {}); const written = Promise.resolve();',
   ]),
   mutant(
     'goes-on-after-failed-write',
@@ -27,8 +27,8 @@ const DURABILITY: readonly Mutant[] = [
     ],
     [
       'storage/raft-log',
-      'const written = this.kv.write(batch.operations);',
-      'const written = this.kv.write(batch.operations).catch(() => {});',
+      'const written = this.kv.write(operations);',
+      'const written = this.kv.write(operations).catch(() => {});',
     ],
   ),
   mutant('log-compacted-above-cut', 'entries that no cut covers are dropped', [
