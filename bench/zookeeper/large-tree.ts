@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
+import type { Member } from '../failover/group.js';
 import { pause } from '../failover/support/time.js';
 import type { LoadGenerator, LoadOptions } from './load-process.js';
 import { TREE_NODES, TREE_SETS_PER_SECOND, type TreeFigures } from './rows.js';
@@ -40,22 +41,32 @@ export async function measureTree(
   const memoryMib = Math.max(...half) / MIB;
   tell(`${mib(empty)} MiB empty, ${mib(half)} MiB with ${TREE_NODES.first} nodes`);
   if (!wishes.all) {
-    return { memoryMib, znodeBytes: null, setsPerSecond: null, stallMs: null, restartMs: null };
+    return {
+      memoryMib,
+      znodeBytes: null,
+      setsPerSecond: null,
+      stallMs: null,
+      restartMs: null,
+      restartOneMs: null,
+    };
   }
   await fill(load, side, TREE_NODES.first, TREE_NODES.all);
   const full = memoryOf(side);
   tell(`${mib(full)} MiB with ${TREE_NODES.all} nodes`);
   const znodeBytes = Math.max(...full.map((bytes, i) => bytes - empty[i]!)) / TREE_NODES.all;
   const sets = wishes.sets ? await setsOver(load, side, seconds, tell) : null;
-  const restartMs = wishes.restart ? await restart(load, side) : null;
+  const restartMs = wishes.restart ? await restart(load, side, side.servers()) : null;
+  const restartOneMs = wishes.restart ? await restart(load, side, [await level(side)]) : null;
   await expectAll(load, side);
-  if (restartMs !== null) tell(`served ${restartMs} ms after it was started again`);
+  if (restartMs !== null)
+    tell(`all served ${restartMs} ms after a new start, the leader alone ${restartOneMs} ms`);
   return {
     memoryMib,
     znodeBytes,
     setsPerSecond: sets?.perSecond ?? null,
     stallMs: sets?.stallMs ?? null,
     restartMs,
+    restartOneMs,
   };
 }
 
@@ -90,9 +101,9 @@ async function expectAll(load: LoadGenerator, side: Side): Promise<void> {
   if (errors > 0 || done === 0) throw new Error(`${side.name}: ${errors} of ${done} nodes are not there`);
 }
 
-/** From the start of the processes, all of which were killed, until each of them answers writes and reads. */
-async function restart(load: LoadGenerator, side: Side): Promise<number> {
-  const ids = side.servers().map(({ id }) => id);
+/** From the new start of these servers, which were killed, until each of the group answers writes and reads. */
+async function restart(load: LoadGenerator, side: Side, killed: readonly Member[]): Promise<number> {
+  const ids = killed.map(({ id }) => id);
   const pids = ids.map((id) => side.group.pid(id));
   for (const id of ids) side.group.kill(id);
   while (pids.some(isThere)) await pause(GONE_MS);

@@ -62,6 +62,7 @@ export interface TreeFigures {
   readonly setsPerSecond: number | null;
   readonly stallMs: number | null;
   readonly restartMs: number | null;
+  readonly restartOneMs: number | null;
 }
 
 /** What happened to clients of the survivors when leaders were killed. */
@@ -105,10 +106,17 @@ export const TREE_ROWS: readonly (Row & { readonly figure: (of: TreeFigures) => 
   },
   {
     name: 'tree-restart',
-    title: 'restart with them, to serving',
+    title: 'restart of all three, to serving',
     unit: 'ms',
     target: { kind: 'at-most', value: 6000 },
     figure: ({ restartMs }) => restartMs,
+  },
+  {
+    name: 'tree-restart-one',
+    title: 'restart of the leader, to serving',
+    unit: 'ms',
+    target: { kind: 'at-most', value: 6000 },
+    figure: ({ restartOneMs }) => restartOneMs,
   },
 ];
 

@@ -77,7 +77,7 @@ export class Run {
     const wishes = {
       all: rows.some(({ name }) => name !== 'tree-memory'),
       sets: wished('tree-sets', 'tree-stall'),
-      restart: wished('tree-restart'),
+      restart: wished('tree-restart', 'tree-restart-one'),
     };
     const found = new Map<string, TreeFigures>();
     for (const name of this.wishes.sides) {
