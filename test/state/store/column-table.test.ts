@@ -167,6 +167,15 @@ describe('A column table', () => {
     });
   }
 
+  it('forgets a record that is removed before anybody searched for it', () => {
+    const { table } = new Sample();
+    const key = bytes('a');
+    table.remove(table.insert(key, 0, key.length));
+    assert.equal(table.find(key, 0, key.length), -1);
+    const row = table.insert(key, 0, key.length);
+    assert.equal(table.find(key, 0, key.length), row);
+  });
+
   it('takes no memory for a field that no record has, and gives back 0', () => {
     const sample = new Sample();
     for (let i = 0; i < 4096; i++) sample.put(`n${i}`, 0);
