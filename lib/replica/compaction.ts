@@ -10,6 +10,8 @@ export interface CompactionHost {
   readonly appliedBytes: () => number;
   /** Entries above this index are needed by somebody who is being sent the state; null: by nobody. */
   readonly pinned: () => number | null;
+  /** Every member has the entries up to this index, as far as is known. */
+  readonly heldByAll: () => number;
   readonly configurationAt: (index: number) => Configuration;
   readonly fatal: (error: unknown) => void;
 }
@@ -20,7 +22,10 @@ interface Mark {
   readonly bytes: number;
 }
 
-/** Drops log entries that a cut covers, but for a tail; says when the log has grown too far beyond the last cut. */
+/**
+ * Drops log entries that a cut covers, but for a tail, which is long only while somebody lacks it; says when the log has grown
+ * too far beyond the last cut.
+ */
 export class Compaction {
   private readonly host: CompactionHost;
   /** Cuts that began and are not known to be durable, oldest first. */
@@ -59,7 +64,7 @@ export class Compaction {
     this.coveredBytes = mark.bytes;
     if (this.busy) return;
     const { limits, log, fatal } = this.host;
-    const base = log.baseOfTail(mark.index, limits.logTailEntries, limits.logTailBytes);
+    const base = this.baseBelow(mark.index);
     const index = Math.min(base, this.host.pinned() ?? Infinity);
     if (index <= log.base().index || index < log.firstIndex()) return;
     if (index - log.firstIndex() < limits.logTailEntries / 4 && !this.tooLarge()) return;
@@ -69,11 +74,20 @@ export class Compaction {
     log.compact({ index, term, configuration }).then(this.ended, fatal);
   }
 
+  /** Where the tail below a cut at `index` begins. */
+  private baseBelow(index: number): number {
+    const { limits, log, heldByAll } = this.host;
+    const long = log.baseOfTail(index, limits.logTailEntries, limits.logTailBytes);
+    const short = log.baseOfTail(index, limits.logTailEntries, limits.logShortTailBytes);
+    return short > long ? Math.max(long, Math.min(short, heldByAll())) : long;
+  }
+
   private readonly ended = (): void => {
     this.busy = false;
   };
 
   private tooLarge(): boolean {
-    return this.host.log.sizeBytes() > this.host.limits.logTailBytes;
+    const { log, limits } = this.host;
+    return log.sizeBytes() > Math.min(limits.logTailBytes, limits.logShortTailBytes);
   }
 }

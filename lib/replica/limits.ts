@@ -37,6 +37,8 @@ export interface ReplicaLimits {
   readonly logTailEntries: number;
   /** Entry bytes kept below the last cut: the tail ends where either limit is reached. */
   readonly logTailBytes: number;
+  /** The same of entries that every member has: nobody is likely to ask for them, and each start has to verify them. */
+  readonly logShortTailBytes: number;
   /** Entry bytes kept in memory for peers that are just behind, compacted or not. */
   readonly logCacheBytes: number;
   /** A member that was sent the state keeps the log from being compacted for this long, while it catches up. */
@@ -73,6 +75,7 @@ export const REPLICA_LIMITS: ReplicaLimits = {
   cutSliceMs: 2,
   logTailEntries: 5_000,
   logTailBytes: 128 << 20,
+  logShortTailBytes: 8 << 20,
   logCacheBytes: 8 << 20,
   catchUpMs: 30_000,
   replayBytes: 512 << 20,

@@ -39,6 +39,7 @@ export class PeerFrames {
       case 'lane':
       case 'laneReply':
       case 'receiving':
+      case 'heldByAll':
         return this.host.running()?.frame(from, frame);
       case 'call':
         return this.host.calls.arrived(from.memberId, frame.body);

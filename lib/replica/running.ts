@@ -262,6 +262,7 @@ export class RunningMember {
     } else if (frame.kind === 'lane') this.traffic.arrived(from.nodeId, frame.body, isFormer(from));
     else if (frame.kind === 'laneReply') this.traffic.replied(frame.body, isFormer(from));
     else if (frame.kind === 'receiving') this.raft.arrivingAt(from.nodeId);
+    else if (frame.kind === 'heldByAll') this.state.heldByAll.told(frame.body);
     this.schedule();
   }
 

@@ -7,6 +7,7 @@ import { Applier } from './applier.js';
 import { Compaction } from './compaction.js';
 import { Cuts } from './cuts.js';
 import { Halting } from './halting.js';
+import { HeldByAll } from './held-by-all.js';
 import type { Lane } from './lane.js';
 import { Loading } from './loading.js';
 import type { ReplicaOptions } from './ports.js';
@@ -52,6 +53,7 @@ export class StateInForce {
   private readonly loading: Loading;
   private readonly snapshots: Snapshots;
   private machineNow: Machine;
+  readonly heldByAll: HeldByAll;
 
   constructor(host: StateInForceHost) {
     const { options, log, transport, roster, raft, stopped, rightsChanged, schedule, fatal } = host;
@@ -61,11 +63,13 @@ export class StateInForce {
     this.halting = new Halting({ log, release, logger, stop: () => host.halt(), fatal });
     this.applier = this.makeApplier();
     this.cuts = this.makeCuts();
+    this.heldByAll = new HeldByAll(raft, transport);
     this.compaction = new Compaction({
       limits,
       log,
       appliedBytes: () => this.applier.appliedBytes,
       pinned: () => this.snapshots.pinnedIndex(),
+      heldByAll: () => this.heldByAll.share(),
       configurationAt: (index) => raft.configurationAt(index),
       fatal,
     });

@@ -70,6 +70,8 @@ export const FRAME_KINDS = {
   addresses: 9,
   /** Empty: a long message of the addressee is coming in at the sender. */
   receiving: 10,
+  /** The index up to which the leader knows every member to have the log. */
+  heldByAll: 11,
 } as const;
 
 export type FrameKind = keyof typeof FRAME_KINDS;

@@ -14,6 +14,7 @@ describe('the log below the cuts', () => {
       log,
       appliedBytes: () => 0,
       pinned: () => null,
+      heldByAll: () => 0,
       configurationAt: () => group,
       fatal: (error) => faults.push(error),
     });

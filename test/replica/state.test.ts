@@ -284,6 +284,39 @@ describe('replica: limits of the log', () => {
     group.check();
   });
 
+  describe('with a short tail for entries that every member has', () => {
+    const limits = { cutIntervalMs: 20, logShortTailBytes: 3000 };
+    const kept = (group: Group) => group.alive.map(({ disk }) => disk.log!.sizeBytes());
+    const write = async (group: Group, count: number): Promise<void> => {
+      for (let n = 0; n < count; n++) {
+        await group.create(group.leader!.id, undefined, 'x'.repeat(1000));
+        await group.pass(50);
+      }
+    };
+
+    it('followers keep no more than the leader', async () => {
+      const group = await Group.serving({ limits });
+      await write(group, 30);
+      for (const bytes of kept(group)) assert(bytes < 8000, `${bytes} bytes are kept`);
+      group.check();
+    });
+
+    it('all keep what a member that is down lacks, and drop it once that has caught up', async () => {
+      const group = await Group.serving({ limits });
+      await write(group, 10);
+      const away = group.followers[0]!;
+      const held = away.disk.log!.lastIndex();
+      away.crash();
+      await write(group, 30);
+      for (const { id, disk } of group.alive) assert(disk.log!.firstIndex() <= held + 1, id);
+      await group.start(away.id);
+      await group.untilLevel();
+      await write(group, 3);
+      for (const bytes of kept(group)) assert(bytes < 8000, `${bytes} bytes are kept`);
+      group.check();
+    });
+  });
+
   it('proposals are refused while cuts lag behind, and taken again once one is durable', async () => {
     const limits = { cutIntervalMs: 20, cutBytes: 1000, logTailBytes: 3000, replayBytes: 5000 };
     const group = await Group.serving({ limits });

@@ -106,7 +106,7 @@ export function logarithmic(random: Random, low: number, high: number): number {
 
 function limits(random: Random, heartbeatTicks: number): ReplicaLimits {
   const electionTicks = Math.max(3 * heartbeatTicks, between(random, 10, 25));
-  return {
+  const drawn = {
     ...REPLICA_LIMITS,
     electionTicks,
     subBatchCommands: logarithmic(random, 1, 64),
@@ -124,6 +124,7 @@ function limits(random: Random, heartbeatTicks: number): ReplicaLimits {
     catchUpMs: between(random, 500, 5000),
     loadSliceBytes: pick(random, [256, 4096, 256 << 10]),
   };
+  return { ...drawn, logShortTailBytes: drawn.logCacheBytes };
 }
 
 function wires(random: Random): WireOptions {
