@@ -3,8 +3,7 @@
 const { existsSync } = require('node:fs');
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
-
-const root = path.join(__dirname, '..');
+const { isCurrent, root } = require('./bundle/manifest.js');
 
 /** The compiler's entry script, or null when development dependencies are not installed. */
 function compiler() {
@@ -16,13 +15,23 @@ function compiler() {
   }
 }
 
-/** Runs the build; returns the compiler's exit status. Output goes to stderr: stdout belongs to commands. */
+/** Output goes to stderr: stdout belongs to commands. */
+function run(...args) {
+  return spawnSync(process.execPath, args, { cwd: root, stdio: ['ignore', 2, 2] }).status ?? 1;
+}
+
+/** Compiles what has changed, and bundles it; returns the compiler's exit status. */
 function build() {
-  const result = spawnSync(process.execPath, [compiler(), '-b', path.join(root, 'tsconfig.json')], {
-    cwd: root,
-    stdio: ['ignore', 2, 2],
-  });
-  return result.status ?? 1;
+  const status = run(compiler(), '-b', path.join(root, 'tsconfig.json'));
+  if (status === 0 && !isCurrent()) run(path.join(__dirname, 'bundle', 'make.js'));
+  return status;
+}
+
+/** Exits with code 2 when development dependencies are not installed. */
+function needCompiler() {
+  if (compiler() !== null) return;
+  console.error('tepui: this needs the development dependencies: run `npm install` without --omit=dev.');
+  process.exit(2);
 }
 
 /** Exits with code 2 and one clear message when there is no build and none can be made. */
@@ -42,4 +51,4 @@ function ensureBuilt() {
   }
 }
 
-module.exports = { build, compiler, ensureBuilt, root };
+module.exports = { build, compiler, ensureBuilt, needCompiler, root };

@@ -2,12 +2,9 @@
 // Runs a development tool on a fresh build: `node bin/run.js mocha --grep x`.
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
-const { build, compiler, root } = require('./ensure-built.js');
+const { build, needCompiler, root } = require('./ensure-built.js');
 
-if (compiler() === null) {
-  console.error('tepui: this needs the development dependencies: run `npm install` without --omit=dev.');
-  process.exit(2);
-}
+needCompiler();
 if (build() !== 0) process.exit(1);
 const [tool, ...args] = process.argv.slice(2);
 const script = tool.endsWith('.js')

@@ -1,0 +1,6 @@
+'use strict';
+// `npm run build`.
+const { build, needCompiler } = require('./ensure-built.js');
+
+needCompiler();
+process.exitCode = build();

@@ -1,0 +1,51 @@
+'use strict';
+// Puts the thousand files of a master into one, with V8's compiled code beside it. The build runs this in a process of its own.
+const { readFileSync, rmSync, writeFileSync } = require('node:fs');
+const path = require('node:path');
+const { pathToFileURL } = require('node:url');
+const { loadBundle } = require('./load.js');
+const { codeFile, compiledFile, folder, root, stampOf, writeManifest } = require('./manifest.js');
+
+/** Code finds schemas and programs beside itself: it is told where it came from. */
+function placed(code, file) {
+  return code
+    .replaceAll('import.meta.url', () => JSON.stringify(pathToFileURL(file).href))
+    .replaceAll(/\b__dirname\b/g, () => JSON.stringify(path.dirname(file)));
+}
+
+async function make() {
+  const { build } = await import('rolldown');
+  const sources = [];
+  const note = (file) => sources.push([file, stampOf(file)]);
+  const load = (file) => {
+    if (!path.isAbsolute(file)) return null;
+    note(file);
+    return file.endsWith('js') ? placed(readFileSync(file, 'utf8'), file) : null;
+  };
+  rmSync(folder, { recursive: true, force: true });
+  await build({
+    input: path.join(root, 'dist', 'lib', 'node', 'master-main.js'),
+    platform: 'node',
+    // It has native code.
+    external: ['level'],
+    preserveEntrySignatures: 'allow-extension',
+    plugins: [{ name: 'sources', load }],
+    checks: { eval: false, ineffectiveDynamicImport: false, pluginTimings: false },
+    output: {
+      dir: folder,
+      format: 'cjs',
+      strict: true,
+      comments: false,
+      entryFileNames: path.basename(codeFile),
+      chunkFileNames: '[name].cjs',
+    },
+  });
+  // After it has run: V8 compiles a function when it is first called.
+  writeFileSync(compiledFile, loadBundle(undefined).script.createCachedData());
+  for (const file of [__filename, codeFile, compiledFile]) note(file);
+  writeManifest(sources);
+}
+
+make().catch((error) => {
+  console.error(`tepui: masters will start without a bundle, which takes them longer: ${error.message}`);
+});
