@@ -368,22 +368,21 @@ export class ByteReader {
   }
 
   private longUint(first: number): number {
-    let value = first & 0x7f;
-    let scale = 128;
-    const { source, at } = this;
-    const most = Math.min(7, this.end - at);
-    for (let i = 0; i < most; i++) {
-      const b = source[at + i]!;
-      value += (b & 0x7f) * scale;
-      if (b < 0x80) {
-        if (!Number.isSafeInteger(value)) break;
-        this.at = at + i + 1;
-        // What was computed as a float stays one for V8, and is boxed in every field that it comes to.
-        return value < 2 ** 31 ? value | 0 : value;
-      }
-      scale *= 128;
+    const { source, end } = this;
+    let { at } = this;
+    // In two halves of 28 bits, which are whole numbers for V8 too: a float is boxed in every field that it comes to.
+    let low = first & 0x7f;
+    let high = 0;
+    for (let shift = 7; shift < 56 && at < end; shift += 7) {
+      const b = source[at++]!;
+      if (shift < 28) low |= (b & 0x7f) << shift;
+      else high |= (b & 0x7f) << (shift - 28);
+      if (b >= 0x80) continue;
+      if (high >= 2 ** 25) break;
+      this.at = at;
+      return high < 8 ? low | (high << 28) : high * 2 ** 28 + low;
     }
-    if (most < 7) this.need(most + 1);
+    if (at - this.at < 7) this.need(at - this.at + 1);
     throw new MalformedError('varint above 2^53');
   }
 

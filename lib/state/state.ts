@@ -107,6 +107,8 @@ export class State {
   /** In the order in which cuts encode them. */
   readonly tables: readonly Table[];
   private readonly loaders: ReadonlyMap<number, Loader>;
+  /** What was found out for the record before: they come table by table. */
+  private loading: { readonly table: number; readonly version: number; readonly load: Loader } | null = null;
 
   constructor(limits: MachineLimits) {
     this.core = new CoreTable(TABLE.core, this.digest, limits);
@@ -163,10 +165,13 @@ export class State {
 
   loadFrom(record: RecordPlace): void {
     const { table, bytes, valueAt, end } = record;
-    expectKnown(table, valueAt < end ? bytes[valueAt]! : 0);
-    const loader = must(this.loaders.get(table), 'a known table has a loader');
+    const version = valueAt < end ? bytes[valueAt]! : 0;
+    if (table !== this.loading?.table || version > this.loading.version) {
+      expectKnown(table, version);
+      this.loading = { table, version, load: must(this.loaders.get(table), 'a known table has a loader') };
+    }
     try {
-      loader(record);
+      this.loading.load(record);
     } catch (cause) {
       if (!(cause instanceof MalformedError)) throw cause;
       throw new TepuiError('DAMAGED', `a record of table ${table}: ${cause.message}`, { cause });

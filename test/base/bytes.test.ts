@@ -10,6 +10,18 @@ import {
 } from '../../lib/base/index.js';
 
 describe('bytes', () => {
+  it('reads numbers on either side of each power of two, and none from 2^53 on', () => {
+    for (let bits = 1; bits <= 53; bits++) {
+      for (const n of [2 ** (bits - 1), 2 ** bits - 1]) {
+        assert.equal(new ByteReader(new ByteWriter(1).uint(n).finish()).uint(), n);
+      }
+    }
+    const more = Array.from({ length: 7 }, () => 0x80);
+    for (const end of [[0x10], [0x80, 0]]) {
+      assert.throws(() => new ByteReader(Uint8Array.from([...more, ...end])).uint(), /above 2\^53/);
+    }
+  });
+
   it('reads back every integer, text and byte string that was written', () => {
     fc.assert(
       fc.property(fc.maxSafeNat(), fc.string({ unit: 'grapheme' }), fc.uint8Array(), (n, text, bytes) => {

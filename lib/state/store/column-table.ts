@@ -92,7 +92,7 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   private recordCount = 0;
   private byteCount = 0;
 
-  /** Rows up to this one were loaded with ascending keys. */
+  /** So many rows, from the first on, were loaded with ascending keys. */
   private loadedInOrder = 0;
 
   private mark = MARK_A;
@@ -237,6 +237,11 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
     return true;
   }
 
+  /** As `compareBytes`, of the row's key and `words[from, to)`. */
+  compareKey(row: number, words: DataView, from: number, to: number): number {
+    return this.slab.compare(this.keyRefs.get(row), this.keyLengths.get(row), words, from, to);
+  }
+
   /** Called by byte columns: keeps the counts that admission and cut triggers go by. */
   resized(row: number, before: number, after: number): void {
     this.byteCount += after - before;
@@ -280,10 +285,13 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
       throw new MalformedError(`${this.name}: record version ${version}`);
     }
     const hash = hashKey(bytes, keyAt, valueAt);
-    if (!this.isHighestLoaded(record) && this.index.find(hash, bytes, keyAt, valueAt) >= 0)
+    // A folder gives records in the order of their keys: none needs a search then.
+    if (this.continuesInOrder(record)) this.loadedInOrder++;
+    else if (this.index.find(hash, bytes, keyAt, valueAt) >= 0)
       throw new MalformedError(`${this.name}: a key comes twice`);
     const row = this.nextRow();
-    this.occupyRow(row, hash, this.slab.storeWords(words, keyAt, valueAt), valueAt - keyAt);
+    this.occupyRow(row, this.slab.storeWords(words, keyAt, valueAt), valueAt - keyAt);
+    this.index.load(hash, row);
     this.recordCount++;
     this.byteCount += valueAt - keyAt + this.fixedBytes + this.decodeRow(row, r, version, words);
     r.expectEnd(this.name);
@@ -315,27 +323,23 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
 
   private claimRow(hash: number, key: Uint8Array, from: number, to: number): number {
     const row = this.freeRows.pop() ?? this.nextRow();
-    this.occupyRow(row, hash, this.slab.store(key, from, to), to - from);
+    this.occupyRow(row, this.slab.store(key, from, to), to - from);
+    this.index.add(hash, row);
     this.clearFields(row);
     return row;
   }
 
-  private occupyRow(row: number, hash: number, keyRef: number, keyLength: number): void {
+  private occupyRow(row: number, keyRef: number, keyLength: number): void {
     this.keyRefs.set(row, keyRef);
     this.keyLengths.set(row, keyLength);
     this.flags.set(row, USED);
-    this.index.add(hash, row);
   }
 
-  /** Of the record that gets the next row. A folder gives records in the order of their keys: none needs a search then. */
-  private isHighestLoaded({ words, keyAt, valueAt }: RecordPlace): boolean {
+  /** Whether all rows were loaded in order, and the key of this record sorts after theirs. */
+  private continuesInOrder({ words, keyAt, valueAt }: RecordPlace): boolean {
+    if (this.loadedInOrder !== this.rowCount) return false;
     const last = this.rowCount - 1;
-    if (last < 0) return true;
-    if (this.loadedInOrder !== last || !this.isLive(last)) return false;
-    if (this.slab.compare(this.keyRefs.get(last), this.keyLengths.get(last), words, keyAt, valueAt) >= 0)
-      return false;
-    this.loadedInOrder++;
-    return true;
+    return last < 0 || (this.isLive(last) && this.compareKey(last, words, keyAt, valueAt) < 0);
   }
 
   private nextRow(): number {

@@ -1,4 +1,4 @@
-import { PREFETCH_GROUP, Prefetcher } from './prefetch.js';
+import type { Prefetcher } from './prefetch.js';
 
 /** Where the keys themselves are: the index keeps hashes and row numbers only. */
 export interface KeyOwner {
@@ -7,12 +7,11 @@ export interface KeyOwner {
 
 const SHARD_BITS = 8;
 const FIRST_SLOTS = 8;
+const WAITING_ROWS = 512;
 /** Shared by all shards without a key: one slot, which stays empty. Most tables of a small group hold few keys. */
 const NO_KEYS: Int32Array = new Int32Array(2);
 /** Shared by all tables without a key. */
 const EMPTY: Int32Array[] = Array.from({ length: 1 << SHARD_BITS }, () => NO_KEYS);
-
-const SOON = new Prefetcher();
 
 /**
  * What each byte of a key counts as, drawn anew by every process. Clients name nodes and tasks: whoever knew the hash could
@@ -40,9 +39,9 @@ export class KeyIndex {
   private readonly owner: KeyOwner;
   private shards: Int32Array[] = EMPTY;
   private readonly counts: Int32Array = new Int32Array(1 << SHARD_BITS);
-  /** Pairs of hash and row that were added and have no slot yet. */
-  private readonly waiting: Int32Array = new Int32Array(2 * PREFETCH_GROUP);
-  private waitingEnd = 0;
+  /** Of each large shard, pairs of hash and row + 1 that were loaded and have no slot yet, up to its end. */
+  private readonly waiting: Int32Array[] = [];
+  private readonly waitingEnds: Uint16Array = new Uint16Array(1 << SHARD_BITS);
 
   constructor(owner: KeyOwner) {
     this.owner = owner;
@@ -50,8 +49,7 @@ export class KeyIndex {
 
   /** The row of the key, or -1. */
   find(hash: number, key: Uint8Array, from: number, to: number): number {
-    if (this.waitingEnd > 0) this.settle();
-    const shard = this.shards[hash >>> (32 - SHARD_BITS)]!;
+    const shard = this.settled(hash >>> (32 - SHARD_BITS));
     const last = shard.length - 2;
     for (let at = (hash << 1) & last; ; at = (at + 2) & last) {
       const row = shard[at + 1]! - 1;
@@ -75,17 +73,31 @@ export class KeyIndex {
     return shard[at + 1]! - 1;
   }
 
-  /** Adds a row whose key is not in the index. Rows that are added with no search between them get their slots in groups. */
+  /** Adds a row whose key is not in the index. */
   add(hash: number, row: number): void {
-    this.waiting[this.waitingEnd++] = hash;
-    this.waiting[this.waitingEnd++] = row;
-    if (this.waitingEnd === this.waiting.length) this.settle();
+    const number = hash >>> (32 - SHARD_BITS);
+    place(this.withRoom(number, 1), hash, row + 1);
+  }
+
+  /**
+   * As `add`, for one of many. Those of a large shard get their slots together: one by one, each would wait for another page of
+   * memory.
+   */
+  load(hash: number, row: number): void {
+    const number = hash >>> (32 - SHARD_BITS);
+    if (this.counts[number]! < WAITING_ROWS) return this.add(hash, row);
+    while (this.waiting.length <= number) this.waiting.push(new Int32Array(2 * WAITING_ROWS));
+    const waiting = this.waiting[number]!;
+    const at = this.waitingEnds[number]!;
+    waiting[at] = hash;
+    waiting[at + 1] = row + 1;
+    this.waitingEnds[number] = at + 2;
+    if (at + 2 === waiting.length) this.settle(number);
   }
 
   remove(hash: number, row: number): void {
-    if (this.waitingEnd > 0) this.settle();
     const number = hash >>> (32 - SHARD_BITS);
-    const shard = this.shards[number]!;
+    const shard = this.settled(number);
     const last = shard.length - 2;
     let hole = (hash << 1) & last;
     while (shard[hole + 1] !== row + 1) hole = (hole + 2) & last;
@@ -93,19 +105,26 @@ export class KeyIndex {
     closeHole(shard, hole);
   }
 
-  private settle(): void {
-    const { waiting, waitingEnd } = this;
-    this.waitingEnd = 0;
+  /** The shard, with a slot for each of its rows. */
+  private settled(number: number): Int32Array {
+    if (this.waitingEnds[number] !== 0) this.settle(number);
+    return this.shards[number]!;
+  }
+
+  private settle(number: number): void {
+    const end = this.waitingEnds[number]!;
+    this.waitingEnds[number] = 0;
+    const waiting = this.waiting[number]!;
+    const shard = this.withRoom(number, end >>> 1);
+    for (let at = 0; at < end; at += 2) place(shard, waiting[at]!, waiting[at + 1]!);
+  }
+
+  /** The shard, which counts so many more rows from now on. */
+  private withRoom(number: number, more: number): Int32Array {
     if (this.shards === EMPTY) this.shards = EMPTY.slice();
-    for (let at = 0; at < waitingEnd; at += 2) this.prefetch(waiting[at]!, SOON);
-    SOON.fetch();
-    for (let at = 0; at < waitingEnd; at += 2) {
-      const hash = waiting[at]!;
-      const number = hash >>> (32 - SHARD_BITS);
-      this.counts[number]!++;
-      if (this.counts[number]! * 8 > this.shards[number]!.length * 3) this.growShard(number);
-      place(this.shards[number]!, hash, waiting[at + 1]! + 1);
-    }
+    const count = (this.counts[number]! += more);
+    while (count * 8 > this.shards[number]!.length * 3) this.growShard(number);
+    return this.shards[number]!;
   }
 
   private growShard(number: number): void {

@@ -264,7 +264,10 @@ export class NodeTable {
     this.foundPath = null;
     const row = this.table.load(record);
     if ((this.ownerHigh.get(row) | this.ownerLow.get(row)) !== 0) this.owned.add(row, this.owner(row));
-    if (!this.linkLoaded(row, record.bytes, record.keyAt, record.valueAt)) this.orphans.push(row);
+    if (record.valueAt - record.keyAt === 1) return;
+    const parent = this.loadedParent(record);
+    if (parent === NONE) this.orphans.push(row);
+    else this.link(row, parent);
   }
 
   /** Links what came before its parent; every node but the root must have one. */
@@ -276,25 +279,19 @@ export class NodeTable {
     }
     for (const row of this.orphans) {
       const key = this.table.key(row);
-      if (this.linkLoaded(row, key, 0, key.length)) continue;
-      throw new TepuiError('DAMAGED', `node ${utf8Decode(this.table.key(row))} has no parent`);
+      const parent = this.table.find(key, 0, parentEnd(key, 0, key.length));
+      if (parent === NONE) throw new TepuiError('DAMAGED', `node ${this.path(row)} has no parent`);
+      this.link(row, parent);
     }
     this.orphans.length = 0;
     this.lastParent = NONE;
   }
 
-  private linkLoaded(row: number, keys: Uint8Array, from: number, to: number): boolean {
-    if (to - from === 1) return true;
-    const parent = this.findLoaded(keys, from, parentEnd(keys, from, to));
-    if (parent < 0) return false;
-    this.link(row, parent);
-    return true;
-  }
-
-  /** The row of `keys[from, end)`, or -1. Nodes come in the order of their paths: many of one parent after each other. */
-  private findLoaded(keys: Uint8Array, from: number, end: number): number {
-    if (this.lastParent === NONE || !this.table.keyEquals(this.lastParent, keys, from, end)) {
-      this.lastParent = this.table.find(keys, from, end);
+  /** Its row, or -1. Nodes come in the order of their paths: many of one parent after each other. */
+  private loadedParent({ bytes, words, keyAt, valueAt }: RecordPlace): number {
+    const end = parentEnd(bytes, keyAt, valueAt);
+    if (this.lastParent === NONE || this.table.compareKey(this.lastParent, words, keyAt, end) !== 0) {
+      this.lastParent = this.table.find(bytes, keyAt, end);
     }
     return this.lastParent;
   }

@@ -7,6 +7,8 @@ import { Segment } from './segment.js';
 import { Slice } from './slice.js';
 
 const SURVEY_BYTES = 256 << 10;
+/** Read at once by a load: for each read LevelDB unpacks a block of each level, which is a whole pack, to find its beginning. */
+const LOAD_SLICES = 8;
 
 /**
  * Many records in each value: to put or get one takes LevelDB and its binding longer than the machine takes for the command
@@ -33,7 +35,7 @@ export class PackedLayout implements Layout {
 
   async *load(readBytes: number): AsyncGenerator<Slice, void> {
     const found: Segment[] = [];
-    for await (const { first, packs } of scanSegments(this.kv, null, readBytes)) {
+    for await (const { first, packs } of scanSegments(this.kv, null, LOAD_SLICES * readBytes)) {
       found.push(Segment.found(first, packs));
       yield new Slice(packKey(first, 0), packs);
     }
