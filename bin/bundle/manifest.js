@@ -12,7 +12,7 @@ const SURROUNDINGS = [process.version, process.platform, process.arch, root].joi
 
 function stampOf(file) {
   const stats = statSync(file, { throwIfNoEntry: false });
-  return stats === undefined ? 'gone' : `${stats.size} ${stats.ctimeMs}`;
+  return stats === undefined ? 'gone' : `${stats.size} ${stats.mtimeMs}`;
 }
 
 /** The last step of making a bundle. `sources`: pairs of a file and its stamp from before it was read. */
