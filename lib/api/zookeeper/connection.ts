@@ -36,6 +36,11 @@ export interface ConnectionLimits {
   readonly maxTimeoutMs: number;
   /** Requests of a connection that are not answered: nothing more is read from it meanwhile. */
   readonly outstanding: number;
+  /**
+   * The same while this member has many writes under way. More would not be done sooner, and what waits as objects instead of
+   * bytes is copied by each collection meanwhile: a tenth of the processor of a master that is asked too much.
+   */
+  readonly outstandingWhileBusy: number;
   /** Answers and events that its client does not take: nothing more is read from it meanwhile. */
   readonly unsentBytes: number;
   /** The same, where the connection is closed: its client is too slow, or gone. */
@@ -50,6 +55,7 @@ export const CONNECTION_LIMITS: ConnectionLimits = {
   minTimeoutMs: 4_000,
   maxTimeoutMs: 40_000,
   outstanding: 1_000,
+  outstandingWhileBusy: 128,
   unsentBytes: 1 << 20,
   unsentBytesMax: 64 << 20,
   unsentBytesTotal: 256 << 20,
@@ -98,6 +104,8 @@ type Phase =
 
 /** Requests are taken while the member's lane is no fuller than this: writes that were taken before need the rest. */
 const LANE_SHARE = 0.5;
+/** With a lane that is fuller than this, it has many writes under way: 2,000 small ones. */
+const BUSY_LANE_SHARE = 0.02;
 const WORD_BYTES = 4;
 const NOTHING: Buffer = Buffer.alloc(0);
 /** Stands among the requests for the first frame. */
@@ -454,9 +462,11 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   private crowded(share: number): boolean {
     if (this.phase.kind === 'arriving' || this.phase.kind === 'undecided') return true;
     const session = this.phase.kind === 'attached' ? this.phase.session : null;
-    const depth = session?.depth ?? 0;
-    if (depth > this.host.limits.outstanding * share || session?.waitsForRoom === true) return true;
-    return this.host.laneLoad() > LANE_SHARE * share || this.owes(share);
+    const { outstanding, outstandingWhileBusy } = this.host.limits;
+    const laneLoad = this.host.laneLoad();
+    const most = laneLoad > BUSY_LANE_SHARE ? Math.min(outstanding, outstandingWhileBusy) : outstanding;
+    if ((session?.depth ?? 0) > most * share || session?.waitsForRoom === true) return true;
+    return laneLoad > LANE_SHARE * share || this.owes(share);
   }
 
   /** Whether its client has more to take than that share of what it may. */

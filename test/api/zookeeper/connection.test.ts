@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { must, type SessionId } from '../../../lib/base/index.js';
 import { encodeReport } from '../../../lib/master/index.js';
 import type { Outcome } from '../../../lib/replica/index.js';
+import { REPLICA_LIMITS } from '../../../lib/replica/index.js';
 import {
   CREATE_FLAGS,
   JuteReader,
@@ -335,6 +336,25 @@ describe('A client that asks and does not read', () => {
       for (const { depth } of world.door.hub.sessions()) most = Math.max(most, depth);
     }
     assert.ok(most <= 11, `${most} at once`);
+  });
+
+  it('has fewer under way while its member has thousands, and in the end all of them are done', async () => {
+    world = await DoorWorld.open({ limits: { outstanding: 10_000, outstandingWhileBusy: 10 } });
+    const client = await world.session();
+    const { member } = world.process;
+    const propose = member.propose.bind(member);
+    const held: Parameters<typeof propose>[] = [];
+    // None of them is done, and the lane is as full as they would make it.
+    member.propose = (...proposal) => void held.push(proposal);
+    Object.defineProperty(member, 'laneLoad', { get: () => held.length / REPLICA_LIMITS.laneCommands });
+    const asked = 2500;
+    for (let i = 0; i < asked; i++) client.send({ op: OP.setData, path: '/', data: null, version: -1 });
+    const [connection] = Array.from(world.door.connected());
+    while (connection!.reading && held.length < asked) await new Promise(setImmediate);
+    assert.equal(held.length, 2001);
+    member.propose = propose;
+    for (const proposal of held.splice(0)) propose(...proposal);
+    for (let i = 0; i < asked; i++) await client.next();
   });
 });
 
