@@ -11,6 +11,8 @@ const MIB = 2 ** 20;
 const SETTLE_MS = 5000;
 const RESTART_LIMIT_SECONDS = 120;
 const GONE_MS = 20;
+/** Sets of one connection after each other: what is due whenever the generator wakes up. */
+const TOGETHER = 10;
 /** What a tree of many nodes is made of; one folder holds them all. */
 const NODES = { connections: 30, bytes: 100, root: '/bench-tree' } as const;
 /**
@@ -87,7 +89,7 @@ async function setsOver(load: LoadGenerator, side: Side, seconds: number, tell: 
   const hosts = addresses(side);
   const rate = TREE_SETS_PER_SECOND;
   const [sets, gets] = await Promise.all([
-    load.run(hosts, { op: 'set', ...NODES, ...nodes, rate, ramp: 1, seconds }),
+    load.run(hosts, { op: 'set', ...NODES, ...nodes, rate, together: TOGETHER, ramp: 1, seconds }),
     load.run(hosts, { ...PROBE, ...nodes, seconds }),
   ]);
   tell(`${sets.ops_s} sets/s, longest get ${gets.max_us / 1000} ms, p99 ${gets.p99_us / 1000} ms`);

@@ -19,6 +19,7 @@ export interface LoadOptions {
   readonly first?: number;
   readonly readPercent?: number;
   readonly rate?: number;
+  readonly together?: number;
   readonly ramp?: number;
   readonly root?: string;
   readonly seconds?: number;

@@ -5,6 +5,11 @@ import type { Line } from './table.js';
 
 /** Before each measurement, so that what the last one left to do is done. */
 const RAMP_SECONDS = 1;
+/**
+ * With one connection the sides differ by less than the machine does from one second to the next. So their turns are cut into
+ * this many; those for p99, which needs its thousands of answers, stay as long and are this many times more.
+ */
+const LONE = { parts: 10, tailTimes: 3 } as const;
 /** A side that answers less of an open loop's rate than this is told of. */
 const KEEPING_UP = 0.97;
 
@@ -48,7 +53,8 @@ export class Steady {
 
   /** A row of STEADY_ROWS: every connection asks again as soon as it is answered. */
   async closed(row: LoadRow): Promise<Line> {
-    const results = await this.byTurns(row, row.load, this.sides, this.pace.rounds);
+    const parts = row.at === null ? 1 : LONE.parts;
+    const results = await this.byTurns(row, row.load, this.sides, parts * this.pace.rounds, parts);
     const zookeeper = results.get('zookeeper');
     if (zookeeper !== undefined)
       this.reached.set(
@@ -62,7 +68,8 @@ export class Steady {
   async tail(row: LoadRow): Promise<Line | null> {
     const rate = Math.round(this.pace.rate ?? (await this.rateOf(row)));
     if (rate === 0) return null;
-    const results = await this.byTurns(row, { ...row.load, rate }, this.sides, this.pace.rounds);
+    const rounds = this.pace.rounds * (row.at === null ? 1 : LONE.tailTimes);
+    const results = await this.byTurns(row, { ...row.load, rate }, this.sides, rounds);
     const slow = [...results].map(([side, all]) => [side, mean(all, ({ ops_s }) => ops_s)] as const);
     const notes = slow
       .filter(([, ops]) => ops < rate * KEEPING_UP)
@@ -94,11 +101,12 @@ export class Steady {
     load: LoadOptions,
     sides: readonly Side[],
     rounds: number,
+    parts: number = 1,
   ): Promise<Results> {
     const results = new Map(sides.map((side) => [side.name, [] as LoadResult[]]));
     for (let round = 1; round <= rounds; round++) {
       for (const side of sides) {
-        const options = { ...load, seconds: this.pace.seconds, ramp: RAMP_SECONDS };
+        const options = { ...load, seconds: this.pace.seconds / parts, ramp: RAMP_SECONDS / parts };
         const result = await this.load.run(await hostsFor(row, side), options);
         results.get(side.name)!.push(result);
         this.progress(`${row.name} ${round}/${rounds} ${side.name}: ${told(result)}`);

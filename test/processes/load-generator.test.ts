@@ -64,6 +64,14 @@ describe('the load generator beside ZooKeeper', function () {
     );
   });
 
+  it('gives one connection as many requests after each other as are to go together', async () => {
+    await run({ ...QUICK, rate: 500, together: 400, seconds: 1 });
+    assert.deepEqual(
+      servers.map(({ asked }) => asked),
+      [400, 100],
+    );
+  });
+
   it('tells the longest gap of the connections of each host', async () => {
     servers[1]!.stallAfter(50, 400);
     const { hosts } = await run({ ...QUICK, seconds: 1 });

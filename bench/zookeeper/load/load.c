@@ -11,6 +11,8 @@
  *                        latency of a request counts from when it was due, so that a stalled server cannot hide that
  *                        others would have asked meanwhile. Without it: closed loop, --window requests on the way
  *                        per connection.
+ *   --together N         with --rate: so many requests after each other are of one connection, as of a client that
+ *                        pipelines. A write of its own for each of 50,000 a second takes a quarter of a processor.
  *   --ramp SECONDS       at the beginning, not measured
  *
  * "measuring" on standard error says that the ramp is over. One line of JSON on standard output is the result.
@@ -47,12 +49,12 @@ static const char *const OP_NAMES[OPS] = {"set", "get", "mixed", "create", "fill
 
 static struct {
   enum op op;
-  int connections, window, read_percent;
+  int connections, window, together, read_percent;
   size_t bytes;
   uint64_t first, keys;
   double seconds, ramp, rate;
   const char *root;
-} options = {SET, 1, 1, 0, 100, 0, 1000, 5, 0, 0, "/bench"};
+} options = {SET, 1, 1, 1, 0, 100, 0, 1000, 5, 0, 0, "/bench"};
 
 struct host {
   const char *name;
@@ -354,7 +356,7 @@ static uint64_t send_due(uint64_t start_us) {
     if (tried == options.connections) return now + SHORTEST_SLEEP_US;
     next = (next + tried) % options.connections;
     send_request(&connections[next], due);
-    next = (next + 1) % options.connections;
+    if (run.sent % (uint64_t)options.together == 0) next = (next + 1) % options.connections;
   }
 }
 
@@ -493,7 +495,7 @@ static void read_options(int count, char **words) {
   static const struct option known[] = {
       {"hosts", 1, 0, 'h'}, {"op", 1, 0, 'o'},   {"connections", 1, 0, 'c'},  {"window", 1, 0, 'w'}, {"bytes", 1, 0, 'b'},
       {"keys", 1, 0, 'k'},  {"first", 1, 0, 'f'}, {"read-percent", 1, 0, 'p'}, {"rate", 1, 0, 'r'},  {"ramp", 1, 0, 'a'},
-      {"root", 1, 0, 't'},  {"seconds", 1, 0, 's'}, {0}};
+      {"root", 1, 0, 't'},  {"seconds", 1, 0, 's'}, {"together", 1, 0, 'g'}, {0}};
   for (int key; (key = getopt_long(count, words, "", known, NULL)) != -1;) switch (key) {
       case 'h': add_hosts(optarg); break;
       case 'o': options.op = op_named(optarg); break;
@@ -504,14 +506,15 @@ static void read_options(int count, char **words) {
       case 'f': options.first = (uint64_t)atoll(optarg); break;
       case 'p': options.read_percent = atoi(optarg); break;
       case 'r': options.rate = atof(optarg); break;
+      case 'g': options.together = atoi(optarg); break;
       case 'a': options.ramp = atof(optarg); break;
       case 't': options.root = optarg; break;
       case 's': options.seconds = atof(optarg); break;
       default: exit(2);
     }
   if (host_count == 0) fail("--hosts is needed", NULL);
-  if (options.connections < 1 || options.window < 1 || options.keys < 1 || options.first >= options.keys)
-    fail("--connections, --window and --keys must be at least 1, and --first below --keys", NULL);
+  if (options.connections < 1 || options.window < 1 || options.together < 1 || options.first >= options.keys)
+    fail("--connections, --window and --together must be at least 1, and --first below --keys", NULL);
   if (strlen(options.root) > PATH_BYTES - 64) fail("--root is too long", options.root);
   if (options.rate > 0) options.window = OPEN_LOOP_WINDOW;
 }
