@@ -11,6 +11,8 @@ const MIB = 2 ** 20;
 const SETTLE_MS = 5000;
 const RESTART_LIMIT_SECONDS = 120;
 const GONE_MS = 20;
+/** A master that was killed twice within a minute of its start has its folder probed first (`lib/storage/level-marks.ts`). */
+const NO_CRASH_LOOP_MS = 60_000;
 /** Sets of one connection after each other: what is due whenever the generator wakes up. */
 const TOGETHER = 10;
 /** What a tree of many nodes is made of; one folder holds them all. */
@@ -58,6 +60,7 @@ export async function measureTree(
   const znodeBytes = Math.max(...full.map((bytes, i) => bytes - empty[i]!)) / TREE_NODES.all;
   const sets = wishes.sets ? await setsOver(load, side, seconds, tell) : null;
   const restartMs = wishes.restart ? await restart(load, side, side.servers()) : null;
+  if (wishes.restart && side.name === 'tepui') await pause(NO_CRASH_LOOP_MS);
   const restartOneMs = wishes.restart ? await restart(load, side, [await level(side)]) : null;
   await expectAll(load, side);
   if (restartMs !== null)
