@@ -10,7 +10,7 @@ export interface CompactionHost {
   readonly appliedBytes: () => number;
   /** Entries above this index are needed by somebody who is being sent the state; null: by nobody. */
   readonly pinned: () => number | null;
-  /** Every member has the entries up to this index, as far as is known. */
+  /** Every member has the entries up to this index, as far as is known. A leader that is asked tells the others too. */
   readonly heldByAll: () => number;
   readonly configurationAt: (index: number) => Configuration;
   readonly fatal: (error: unknown) => void;

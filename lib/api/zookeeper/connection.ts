@@ -37,8 +37,8 @@ export interface ConnectionLimits {
   /** Requests of a connection that are not answered: nothing more is read from it meanwhile. */
   readonly outstanding: number;
   /**
-   * The same while this member has many writes under way. More would not be done sooner, and what waits as objects instead of
-   * bytes is copied by each collection meanwhile: a tenth of the processor of a master that is asked too much.
+   * The same while this member has many writes under way. Where processors are the limit more would not be done sooner, and
+   * what waits as objects instead of bytes is copied by each collection meanwhile. Where commits are slow it bounds the rate.
    */
   readonly outstandingWhileBusy: number;
   /** Answers and events that its client does not take: nothing more is read from it meanwhile. */

@@ -264,6 +264,7 @@ export class NodeTable {
     this.foundPath = null;
     const row = this.table.load(record);
     if ((this.ownerHigh.get(row) | this.ownerLow.get(row)) !== 0) this.owned.add(row, this.owner(row));
+    // The root, `/`.
     if (record.valueAt - record.keyAt === 1) return;
     const parent = this.loadedParent(record);
     if (parent === NONE) this.orphans.push(row);
