@@ -112,6 +112,7 @@ export class RunningMember {
     const outgoing = new Outgoing(transport);
     this.turn = new Turn({
       timers,
+      clock,
       raft,
       gaps,
       tracker,

@@ -1,4 +1,4 @@
-import type { Timers } from '../base/index.js';
+import type { Clock, Timers } from '../base/index.js';
 import type { NewsHold, RaftNode, Ready } from '../raft/index.js';
 import type { InstalledState } from '../storage/types.js';
 import type { CommandLevels } from './command-levels.js';
@@ -16,6 +16,7 @@ import type { StateInForce } from './state-in-force.js';
 
 export interface TurnParts {
   readonly timers: Timers;
+  readonly clock: Clock;
   readonly raft: RaftNode;
   readonly gaps: LoopGaps;
   readonly tracker: LeadershipTracker;
@@ -48,7 +49,7 @@ export class Turn {
   constructor(parts: TurnParts) {
     this.parts = parts;
     this.rounds = new Rounds(parts.timers, () => this.run());
-    this.heldNews = new HeldNews(parts.timers, parts.raft, () => this.newsDue());
+    this.heldNews = new HeldNews(parts.timers, parts.clock, parts.raft, () => this.newsDue());
   }
 
   /** Nothing runs any more. */

@@ -188,7 +188,7 @@ class FolderDisk implements Disk {
 }
 
 /** A write of some bytes costs as much processor time as all else that a small batch of the log does. */
-const REST_MS = 5;
+const REST_MS = 20;
 
 class FileSlots implements SlotFile {
   readonly found: readonly [Uint8Array, Uint8Array] | null;

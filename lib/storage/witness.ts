@@ -30,7 +30,7 @@ export interface WitnessRecord {
 const MAGIC = 0x31575054; // "TPW1"
 const HEADER_BYTES = 10;
 /** Every that many points one is synced. */
-const POINTS_PER_SYNC = 12;
+const POINTS_PER_SYNC = 4;
 
 /** [magic 4][CRC-32C of the rest 4][size of the rest 2][sequence, instance, hard state, point, recovering] */
 function encodeSlot(writer: ByteWriter, sequence: number, record: WitnessRecord): Uint8Array {

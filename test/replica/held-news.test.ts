@@ -1,61 +1,71 @@
 import assert from 'node:assert/strict';
-import { NEWS_DELAY_MS, NEWS_PAUSE_MS } from '../../lib/replica/held-news.js';
+import { DELAY_PATIENCES, MOST_PATIENCE_MS, NEWS_PAUSE_MS } from '../../lib/replica/held-news.js';
 import { Group } from './group.js';
 
-/** Writes at the leader, one in each millisecond. */
-async function trickle(
-  group: Group,
-  count: number,
-  each: (paths: readonly string[]) => void = () => undefined,
-): Promise<void> {
-  const paths: string[] = [];
-  while (paths.length < count) {
-    const path = `/trickle-${paths.length}`;
-    const proposal = group.propose(group.leader!.id, path);
-    await group.pass(1);
-    assert.equal(proposal.outcome?.kind, 'applied');
-    paths.push(path);
-    each(paths);
-  }
+interface Disks {
+  readonly name: string;
+  readonly writeMs: number;
+  /** From one write of a trickle to the next. */
+  readonly everyMs: number;
+  readonly patienceMs: number;
 }
 
-async function quickGroup(): Promise<Group> {
+const DISKS: readonly Disks[] = [
+  { name: 'quick', writeMs: 0, everyMs: 1, patienceMs: NEWS_PAUSE_MS },
+  { name: 'slow', writeMs: 3, everyMs: 4, patienceMs: MOST_PATIENCE_MS },
+];
+
+/** Enough for the leader to know how long commits take. */
+const WRITES = 60;
+
+/** Writes at the leader, one after the other; `each` is told of all so far. */
+async function trickle(
+  { writeMs, everyMs }: Disks,
+  each: (group: Group, paths: readonly string[]) => void = () => undefined,
+): Promise<Group> {
   const group = await Group.serving();
-  for (const id of group.ids) group.diskMs.set(id, 0);
   await group.untilLevel();
+  for (const id of group.ids) group.diskMs.set(id, writeMs);
+  const paths: string[] = [];
+  while (paths.length < WRITES) {
+    const path = `/trickle-${paths.length}`;
+    group.propose(group.leader!.id, path);
+    await group.pass(everyMs);
+    paths.push(path);
+    each(group, paths);
+  }
   return group;
 }
 
-describe('replica: what a leader keeps back', () => {
-  it('reaches the spare member within a bound, however long small writes follow each other', async () => {
-    const group = await quickGroup();
-    let mostBehind = 0;
-    await trickle(group, 90, (paths) => {
-      for (const { id } of group.followers) {
-        mostBehind = Math.max(mostBehind, paths.filter((path) => !group.has(id, path)).length);
-      }
-    });
-    assert.ok(
-      mostBehind > NEWS_PAUSE_MS + 1 && mostBehind <= NEWS_DELAY_MS + 1,
-      `${mostBehind} writes behind`,
-    );
-  });
+for (const disks of DISKS) {
+  const { name, writeMs, everyMs, patienceMs } = disks;
 
-  it('reaches everybody soon after the last write', async () => {
-    const group = await quickGroup();
-    await trickle(group, 3);
-    await group.pass(2 * NEWS_PAUSE_MS);
-    for (const { id } of group.followers) assert.ok(group.has(id, '/trickle-2'));
-  });
-
-  for (const which of [0, 1]) {
-    it(`holds up a commit for a moment only when the disk of follower ${which + 1} hangs`, async () => {
-      const group = await quickGroup();
-      await trickle(group, 3);
-      group.hangDisk(group.followers[which]!.id);
-      const proposal = group.propose(group.leader!.id);
-      await group.pass(2 * NEWS_PAUSE_MS);
-      assert.equal(proposal.outcome?.kind, 'applied');
+  describe(`replica: what a leader keeps back, on ${name} disks`, () => {
+    it('reaches the spare member several at a time and within a bound, however long small writes follow each other', async () => {
+      let mostBehind = 0;
+      await trickle(disks, (group, paths) => {
+        for (const { id } of group.followers) {
+          mostBehind = Math.max(mostBehind, paths.filter((path) => !group.has(id, path)).length);
+        }
+      });
+      const bound = (DELAY_PATIENCES * patienceMs) / everyMs + 2;
+      assert.ok(mostBehind > 4 && mostBehind <= bound, `${mostBehind} writes behind`);
     });
-  }
-});
+
+    it('reaches everybody soon after the last write', async () => {
+      const group = await trickle(disks);
+      await group.pass(2 * NEWS_PAUSE_MS + writeMs);
+      for (const { id } of group.followers) assert.ok(group.has(id, `/trickle-${WRITES - 1}`));
+    });
+
+    for (const which of [0, 1]) {
+      it(`holds up a commit for a moment only when the disk of follower ${which + 1} hangs`, async () => {
+        const group = await trickle(disks);
+        group.hangDisk(group.followers[which]!.id);
+        const proposal = group.propose(group.leader!.id);
+        await group.pass(patienceMs + NEWS_PAUSE_MS + writeMs);
+        assert.equal(proposal.outcome?.kind, 'applied');
+      });
+    }
+  });
+}

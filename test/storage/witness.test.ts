@@ -55,7 +55,7 @@ describe('witness', () => {
     const witness = await create(disk);
     await witness.secure({ term: 4, vote: N2 });
     const synced = disk.files.get('witness')!.slice();
-    for (let index = 1; index <= 10; index++) {
+    for (let index = 1; index <= 4; index++) {
       witness.follow({ term: 4, index });
       await settle();
     }
@@ -80,14 +80,14 @@ describe('witness', () => {
   it('loses a few points at most in a power cut, and none when the process is killed', async () => {
     const disk = new MemoryDisk();
     const witness = await create(disk);
-    for (let index = 1; index <= 1000; index++) {
+    for (let index = 1; index <= 999; index++) {
       witness.follow({ term: 1, index });
       await settle();
     }
-    assert.equal((await reopen(disk.image()))?.promised.index, 1000);
+    assert.equal((await reopen(disk.image()))?.promised.index, 999);
     disk.powerCut();
     const { index } = (await reopen(disk))!.promised;
-    assert.ok(index >= 1000 - 13 && index < 1000, `${index} of 1000`);
+    assert.ok(index >= 999 - 4 && index < 999, `${index} of 999`);
   });
 
   it('is synced when it is closed', async () => {
