@@ -30,7 +30,7 @@ export interface BackupOptions {
 
 /** Backups at once: each reads the whole state from the disk. */
 const MOST = 2;
-/** Cuts are written every half second; a slow disk takes its time. */
+/** Cuts are written every half second, or every five in a trickle of writes; a slow disk takes its time. */
 const CUT_LIMIT_MS = 30_000;
 
 /** Backups of a running member: read from its newest cut as the ones for lagging members are, beside its loop. */

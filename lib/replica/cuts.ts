@@ -26,6 +26,8 @@ export interface CutsHost {
   readonly machine: () => Machine | null;
   /** The last entry applied. */
   readonly applied: () => { readonly index: number; readonly term: number };
+  /** Bytes of the entries applied since the start. */
+  readonly appliedBytes: () => number;
   readonly store: () => StateStore;
   /** The configuration in force at an applied index. */
   readonly configurationAt: (index: number) => Configuration;
@@ -39,6 +41,13 @@ export interface CutsHost {
 const RECORDS_PER_STEP = 64;
 
 /**
+ * A cut holds up the writes that meet it, which in a trickle are enough to be its p99, and saves a start next to nothing. So while
+ * less than this has changed or is to be replayed, it waits for a tick without writes, but for no more than so many intervals.
+ */
+export const TRICKLE_BYTES: number = 1 << 20;
+export const TRICKLE_INTERVALS = 10;
+
+/**
  * Writes the state in cuts: at index i the set of changed keys is frozen, encoded in slices of a few
  * milliseconds, and written in one synced batch that holds exactly the state at i.
  */
@@ -50,6 +59,9 @@ export class Cuts {
   private stopped = false;
   /** Since the last freeze, as of the last poll. */
   private changedBytes = 0;
+  /** `appliedBytes` at the last freeze, and at the last poll. */
+  private frozenAt = 0;
+  private polledAt = 0;
 
   constructor(host: CutsHost) {
     this.host = host;
@@ -64,15 +76,19 @@ export class Cuts {
     return this.state.kind !== 'idle' && this.changedBytes >= this.host.limits.cutLagBytes;
   }
 
-  /** Begins a cut when one is due. Called on each tick and after large applies. */
+  /** Begins a cut when one is due. Called on each tick. */
   poll(): void {
     const machine = this.host.machine();
     if (machine === null) return;
     const { changedBytes, changedRecords } = machine.changes();
+    const { limits, clock, appliedBytes } = this.host;
+    const flowing = appliedBytes() > this.polledAt;
     this.changedBytes = changedBytes;
+    this.polledAt = appliedBytes();
     if (this.state.kind !== 'idle' || changedRecords === 0) return;
-    const elapsed = this.host.clock.monotonicMs() - this.lastMs;
-    if (elapsed >= this.host.limits.cutIntervalMs || changedBytes >= this.host.limits.cutBytes)
+    const trickles = flowing && Math.max(changedBytes, this.polledAt - this.frozenAt) < TRICKLE_BYTES;
+    const intervalMs = limits.cutIntervalMs * (trickles ? TRICKLE_INTERVALS : 1);
+    if (clock.monotonicMs() - this.lastMs >= intervalMs || changedBytes >= limits.cutBytes)
       this.begin(machine);
   }
 
@@ -123,6 +139,7 @@ export class Cuts {
     const { index, term } = this.host.applied();
     const cut = machine.beginCut(index, term);
     this.changedBytes = 0;
+    this.frozenAt = this.host.appliedBytes();
     const chain = this.host.chainAt(cut.index);
     assert(chain !== null, () => `no chain hash at ${cut.index}: the log was compacted above the last cut`);
     this.host.begins(cut.index);

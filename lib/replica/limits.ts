@@ -26,7 +26,7 @@ export interface ReplicaLimits {
   readonly readRetryMs: number;
   readonly callDeadlineMs: number;
   readonly calls: number;
-  /** A cut of the state is written after this long, or this much changed, whichever comes first. */
+  /** A cut of the state is written after this long, or this much changed, whichever comes first; later in a trickle (`cuts.ts`). */
   readonly cutIntervalMs: number;
   readonly cutBytes: number;
   /** Changes that may gather while a cut is under way; beyond it apply leaves most turns of the loop to that cut. */

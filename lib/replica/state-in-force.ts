@@ -251,6 +251,7 @@ export class StateInForce {
       timers,
       machine: () => (this.applier.ready ? this.machineNow : null),
       applied: () => ({ index: this.applier.appliedIndex, term: this.applier.appliedTerm }),
+      appliedBytes: () => this.applier.appliedBytes,
       store: () => disk.state,
       configurationAt: (index) => raft.configurationAt(index),
       chainAt: (index) => log.chainAt(index),

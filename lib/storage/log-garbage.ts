@@ -3,7 +3,7 @@ import { entryKey } from './keys.js';
 import type { KvOperation } from './types.js';
 
 /** So much may wait for appends to take it along: what gathers between two compactions under a trickle of small writes. */
-const LITTLE_ENTRIES = 2048;
+const LITTLE_ENTRIES = 8192;
 const LITTLE_BYTES = 1 << 20;
 
 interface Range {

@@ -24,8 +24,8 @@ import { WriteTurns } from './write-turns.js';
 /** Deletions in one batch of a compaction: up to 10 ms between two appends, at all members at about the same time. */
 const COMPACTION_SLICE = 1024;
 
-/** Deletions that an append takes along: a fifth of a millisecond. */
-const RIDING_DELETIONS = 32;
+/** Deletions that an append takes along: a twentieth of a millisecond. */
+const RIDING_DELETIONS = 8;
 
 /** Entries that one call reads from the disk: a few milliseconds in which this process does nothing else. */
 const READ_SLICE = 128;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { nodeId, type MemberId } from '../../lib/base/index.js';
 import { simpleConfiguration } from '../../lib/raft/index.js';
-import { Cuts } from '../../lib/replica/cuts.js';
-import { REPLICA_LIMITS } from '../../lib/replica/index.js';
+import { Cuts, TRICKLE_BYTES, TRICKLE_INTERVALS } from '../../lib/replica/cuts.js';
+import { REPLICA_LIMITS, type ReplicaLimits } from '../../lib/replica/index.js';
 import {
   DEFAULT_LIMITS,
   Machine,
@@ -21,10 +21,11 @@ class Case {
   readonly machine = new Machine(DEFAULT_LIMITS);
   readonly written: { readonly meta: CutMeta; readonly keys: number }[] = [];
   readonly cuts: Cuts;
+  appliedBytes = 0;
   private index = 0;
   private pending: (() => void)[] = [];
 
-  constructor() {
+  constructor(limits: Partial<ReplicaLimits> = {}) {
     const store = {
       writeCut: async (meta: CutMeta, records: Cut['records'], deletions: readonly unknown[]) => {
         await new Promise<void>((resolve) => this.pending.push(resolve));
@@ -32,11 +33,12 @@ class Case {
       },
     } as unknown as StateStore;
     this.cuts = new Cuts({
-      limits: { ...REPLICA_LIMITS, cutIntervalMs: 0, cutSliceMs: 0, cutLagBytes: 10_000 },
+      limits: { ...REPLICA_LIMITS, cutIntervalMs: 0, cutSliceMs: 0, cutLagBytes: 10_000, ...limits },
       clock: this.time,
       timers: this.time,
       machine: () => this.machine,
       applied: () => ({ index: this.index, term: 1 }),
+      appliedBytes: () => this.appliedBytes,
       store: () => store,
       configurationAt: () => simpleConfiguration([NODE]),
       chainAt: () => new Uint8Array(0),
@@ -52,7 +54,9 @@ class Case {
       encodeCommand({ kind: 'tree-create', path: `/${prefix}${n}`, data: new Uint8Array(0) }),
     );
     const number = ++this.index;
-    this.machine.apply(number, 1, encodeEntry(0, [encodeSubBatch(NODE, 1, number, commands)]));
+    const entry = encodeEntry(0, [encodeSubBatch(NODE, 1, number, commands)]);
+    this.appliedBytes += entry.length;
+    this.machine.apply(number, 1, entry);
   }
 
   /** Whether a cut was encoded and is being written. */
@@ -174,5 +178,42 @@ describe('replica: when cuts are made', () => {
     one.time.advance(1);
     await one.finishWrites();
     assert.deepEqual(one.written, []);
+  });
+});
+
+describe('replica: cuts while writes go on', () => {
+  const { cutIntervalMs, tickMs } = REPLICA_LIMITS;
+
+  /** From now to the next cut, which is then written; `each` runs before every tick. */
+  async function msToCut(one: Case, each: (tick: number) => void): Promise<number> {
+    let ticks = 0;
+    while (!one.writing && ticks < 1000) {
+      each(ticks++);
+      let passed = false;
+      one.time.after(tickMs, () => (passed = true));
+      await one.time.until('a tick', () => passed, 2 * tickMs);
+      one.cuts.poll();
+    }
+    await one.finishWrites();
+    return ticks * tickMs;
+  }
+
+  const fresh = () => new Case({ cutIntervalMs, cutSliceMs: 1 });
+
+  it('in a trickle a cut is put off, but not for ever', async () => {
+    const one = fresh();
+    assert.equal(await msToCut(one, (n) => one.create(`a${n}-`, 1)), TRICKLE_INTERVALS * cutIntervalMs);
+  });
+
+  it('one that was put off is made in the first pause', async () => {
+    const one = fresh();
+    assert.equal(await msToCut(one, (n) => n === 40 || one.create(`a${n}-`, 1)), 41 * tickMs);
+  });
+
+  it('none is put off when there is much to replay, however little it changed; the next one is again', async () => {
+    const one = fresh();
+    one.appliedBytes = TRICKLE_BYTES;
+    assert.equal(await msToCut(one, (n) => one.create(`a${n}-`, 1)), cutIntervalMs);
+    assert.equal(await msToCut(one, (n) => one.create(`b${n}-`, 1)), TRICKLE_INTERVALS * cutIntervalMs);
   });
 });

@@ -17,13 +17,13 @@ async function compacted(count: number, bytes: number): Promise<{ log: RaftLog; 
 
 describe('Entries below the base of the log', () => {
   it('go with the next appends, a few with each, when they are few and small', async () => {
-    const { log, onDisk } = await compacted(71, 100);
+    const { log, onDisk } = await compacted(21, 100);
     const left = [onDisk()];
     for (let i = 0; i < 4; i++) {
       await appendTerm(log, 1, 1);
       left.push(onDisk());
     }
-    assert.deepEqual(left, [70, 38, 6, 0, 0]);
+    assert.deepEqual(left, [20, 12, 4, 0, 0]);
   });
 
   it('go at once when they take room', async () => {
@@ -31,6 +31,6 @@ describe('Entries below the base of the log', () => {
   });
 
   it('wait for no append when they are many, but for a rest', async () => {
-    assert.equal((await compacted(5001, 1)).onDisk(), 5000 - 3 * 1024);
+    assert.equal((await compacted(11_001, 1)).onDisk(), 11_000 - 3 * 1024);
   });
 });
