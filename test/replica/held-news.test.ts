@@ -54,8 +54,11 @@ for (const disks of DISKS) {
 
     it('reaches everybody soon after the last write', async () => {
       const group = await trickle(disks);
-      await group.pass(2 * NEWS_PAUSE_MS + writeMs);
-      for (const { id } of group.followers) assert.ok(group.has(id, `/trickle-${WRITES - 1}`));
+      const told = () => group.followers.filter(({ id }) => group.has(id, `/trickle-${WRITES - 1}`)).length;
+      await group.pass(2 * NEWS_PAUSE_MS);
+      assert.ok(told() >= 1, 'the one that held it');
+      await group.pass(writeMs);
+      assert.equal(told(), 2);
     });
 
     for (const which of [0, 1]) {
