@@ -15,8 +15,8 @@ const DISKS: readonly Disks[] = [
   { name: 'slow', writeMs: 3, everyMs: 4, patienceMs: MOST_PATIENCE_MS },
 ];
 
-/** Enough for the leader to know how long commits take. */
-const WRITES = 60;
+/** Enough for the leader to know how long commits take, and ending well before the longest delay does. */
+const WRITES = 62;
 
 /** Writes at the leader, one after the other; `each` is told of all so far. */
 async function trickle(
