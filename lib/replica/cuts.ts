@@ -42,9 +42,8 @@ const RECORDS_PER_STEP = 64;
 
 /**
  * A cut holds up the writes that meet it, which in a trickle are enough to be its p99, and saves a start next to nothing. So while
- * less than this has changed or is to be replayed, it waits for a tick without writes, but for no more than so many intervals.
+ * less than `cutTrickleBytes` has changed or is to be replayed, it waits for a tick without writes, but so many intervals at most.
  */
-export const TRICKLE_BYTES: number = 1 << 20;
 export const TRICKLE_INTERVALS = 10;
 
 /**
@@ -86,7 +85,8 @@ export class Cuts {
     this.changedBytes = changedBytes;
     this.polledAt = appliedBytes();
     if (this.state.kind !== 'idle' || changedRecords === 0) return;
-    const trickles = flowing && Math.max(changedBytes, this.polledAt - this.frozenAt) < TRICKLE_BYTES;
+    const trickles =
+      flowing && Math.max(changedBytes, this.polledAt - this.frozenAt) < limits.cutTrickleBytes;
     const intervalMs = limits.cutIntervalMs * (trickles ? TRICKLE_INTERVALS : 1);
     if (clock.monotonicMs() - this.lastMs >= intervalMs || changedBytes >= limits.cutBytes)
       this.begin(machine);

@@ -26,9 +26,11 @@ export interface ReplicaLimits {
   readonly readRetryMs: number;
   readonly callDeadlineMs: number;
   readonly calls: number;
-  /** A cut of the state is written after this long, or this much changed, whichever comes first; later in a trickle (`cuts.ts`). */
+  /** A cut of the state is written after this long, or this much changed, whichever comes first. */
   readonly cutIntervalMs: number;
   readonly cutBytes: number;
+  /** A cut that would cover less is put off while writes go on (`cuts.ts`). */
+  readonly cutTrickleBytes: number;
   /** Changes that may gather while a cut is under way; beyond it apply leaves most turns of the loop to that cut. */
   readonly cutLagBytes: number;
   /** Time one slice of a cut may hold the loop. */
@@ -71,6 +73,7 @@ export const REPLICA_LIMITS: ReplicaLimits = {
   calls: 10_000,
   cutIntervalMs: 500,
   cutBytes: 64 << 20,
+  cutTrickleBytes: 1 << 20,
   cutLagBytes: 4 << 20,
   cutSliceMs: 2,
   logTailEntries: 5_000,

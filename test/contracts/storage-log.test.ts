@@ -199,16 +199,16 @@ for (const twin of twins) {
       twin.with(async (source) => {
         const folder = await openFormed(source);
         const log = logOf(folder);
-        for (let i = 0; i < 10; i++) await appendTerm(log, 1, 400);
+        for (let i = 0; i < 10; i++) await appendTerm(log, 1, 1200);
         const order: string[] = [];
         const compaction = log
-          .compact({ index: 3900, term: 1, configuration: group })
+          .compact({ index: 11_900, term: 1, configuration: group })
           .then(() => order.push('compacted'));
         await appendTerm(log, 1, 1);
         order.push('appended');
         await compaction;
         assert.deepEqual(order, ['appended', 'compacted']);
-        assert.deepEqual([log.firstIndex(), log.lastIndex()], [3901, 4001]);
+        assert.deepEqual([log.firstIndex(), log.lastIndex()], [11_901, 12_001]);
         await folder.close();
       }));
 
@@ -216,16 +216,16 @@ for (const twin of twins) {
       twin.with(async (source) => {
         const first = await openFormed(source);
         const log = logOf(first);
-        for (let i = 0; i < 10; i++) await appendTerm(log, 1, 400);
-        const point = { index: 3900, term: 1, configuration: group };
-        const chain = log.chainAt(3900)!;
+        for (let i = 0; i < 10; i++) await appendTerm(log, 1, 1200);
+        const point = { index: 11_900, term: 1, configuration: group };
+        const chain = log.chainAt(11_900)!;
         await first.state.writeCut({ ...point, revision: 1, digest: '00', chain }, [], []);
         const compaction = log.compact(point);
         await first.close();
         await compaction;
         const folder = await open(source);
         assert.deepEqual(logOf(folder).health, { kind: 'intact' });
-        assert.equal(logOf(folder).lastIndex(), 4000);
+        assert.equal(logOf(folder).lastIndex(), 12_000);
         await folder.close();
       }));
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { nodeId, type MemberId } from '../../lib/base/index.js';
 import { simpleConfiguration } from '../../lib/raft/index.js';
-import { Cuts, TRICKLE_BYTES, TRICKLE_INTERVALS } from '../../lib/replica/cuts.js';
+import { Cuts, TRICKLE_INTERVALS } from '../../lib/replica/cuts.js';
 import { REPLICA_LIMITS, type ReplicaLimits } from '../../lib/replica/index.js';
 import {
   DEFAULT_LIMITS,
@@ -212,7 +212,7 @@ describe('replica: cuts while writes go on', () => {
 
   it('none is put off when there is much to replay, however little it changed; the next one is again', async () => {
     const one = fresh();
-    one.appliedBytes = TRICKLE_BYTES;
+    one.appliedBytes = REPLICA_LIMITS.cutTrickleBytes;
     assert.equal(await msToCut(one, (n) => one.create(`a${n}-`, 1)), cutIntervalMs);
     assert.equal(await msToCut(one, (n) => one.create(`b${n}-`, 1)), TRICKLE_INTERVALS * cutIntervalMs);
   });

@@ -66,7 +66,9 @@ export class Group {
     this.random = new SeededRandom(seed);
     this.ids = Array.from({ length: size }, (_, i) => `m${i + 1}` as MemberId);
     this.addresses = new Map(this.ids.map((id) => [id, `${id}:1`]));
-    this.limits = { ...REPLICA_LIMITS, ...limits };
+    // Who names an interval wants cuts among his writes, however small those are.
+    const punctual = limits.cutIntervalMs === undefined ? {} : { cutTrickleBytes: 0 };
+    this.limits = { ...REPLICA_LIMITS, ...punctual, ...limits };
     for (const id of this.ids) {
       this.diskMs.set(id, 1);
       this.disks.set(id, this.newDisk(id));
