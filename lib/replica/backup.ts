@@ -2,11 +2,11 @@ import { TepuiError, type Clock, type SnapshotChunk, type Timers } from '../base
 import type { Identity, StateSnapshot, StateStore } from '../storage/index.js';
 import { archiveBytes, archiveHeader, type ArchiveHeader } from '../storage/archive/index.js';
 import type { ReplicaLimits } from './limits.js';
+import type { Member } from './member.js';
 import { paced } from './paced.js';
-import type { Replica } from './types.js';
 
 export interface BackupHost {
-  readonly replica: Pick<Replica, 'read' | 'listen' | 'status' | 'machine'>;
+  readonly replica: Pick<Member, 'read' | 'listen' | 'status' | 'machine' | 'wantCut'>;
   readonly identity: () => Identity;
   readonly store: () => StateStore;
   readonly release: string;
@@ -30,7 +30,7 @@ export interface BackupOptions {
 
 /** Backups at once: each reads the whole state from the disk. */
 const MOST = 2;
-/** Cuts are written every half second, or every five in a trickle of writes; a slow disk takes its time. */
+/** Cuts are written every half second; a slow disk takes its time. */
 const CUT_LIMIT_MS = 30_000;
 
 /** Backups of a running member: read from its newest cut as the ones for lagging members are, beside its loop. */
@@ -75,6 +75,7 @@ export class BackupSource {
   private cutWith(revision: number): Promise<void> {
     const { meta } = this.host.store();
     if (meta !== null && meta.revision >= revision) return Promise.resolve();
+    this.host.replica.wantCut();
     return new Promise((resolve, reject) => {
       const limit = this.host.timers.after(CUT_LIMIT_MS, () => {
         remove();

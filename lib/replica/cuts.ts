@@ -61,6 +61,8 @@ export class Cuts {
   /** `appliedBytes` at the last freeze, and at the last poll. */
   private frozenAt = 0;
   private polledAt = 0;
+  /** Somebody waits for the next cut. */
+  private wanted = false;
 
   constructor(host: CutsHost) {
     this.host = host;
@@ -87,9 +89,14 @@ export class Cuts {
     if (this.state.kind !== 'idle' || changedRecords === 0) return;
     const trickles =
       flowing && Math.max(changedBytes, this.polledAt - this.frozenAt) < limits.cutTrickleBytes;
-    const intervalMs = limits.cutIntervalMs * (trickles ? TRICKLE_INTERVALS : 1);
+    const intervalMs = limits.cutIntervalMs * (trickles && !this.wanted ? TRICKLE_INTERVALS : 1);
     if (clock.monotonicMs() - this.lastMs >= intervalMs || changedBytes >= limits.cutBytes)
       this.begin(machine);
+  }
+
+  /** The next cut is not put off. */
+  want(): void {
+    this.wanted = true;
   }
 
   /**
@@ -139,6 +146,7 @@ export class Cuts {
     const { index, term } = this.host.applied();
     const cut = machine.beginCut(index, term);
     this.changedBytes = 0;
+    this.wanted = false;
     this.frozenAt = this.host.appliedBytes();
     const chain = this.host.chainAt(cut.index);
     assert(chain !== null, () => `no chain hash at ${cut.index}: the log was compacted above the last cut`);

@@ -187,6 +187,11 @@ export class Member implements Replica {
     return () => this.listeners.delete(listeners);
   }
 
+  /** Somebody waits for a cut of what is applied now: writes that go on do not put it off. */
+  wantCut(): void {
+    if (this.phase.kind === 'running') this.phase.running.wantCut();
+  }
+
   leadership(): LeadershipView {
     if (this.phase.kind === 'running') return this.phase.running.view;
     return { kind: 'none', term: 0, since: this.startedMs };

@@ -200,6 +200,10 @@ export class RunningMember {
     return this.condition.trouble();
   }
 
+  wantCut(): void {
+    this.state.wantCut();
+  }
+
   /** Loads the state; consensus already takes part meanwhile, but does not campaign. */
   start(founded: boolean): void {
     this.settleRights();

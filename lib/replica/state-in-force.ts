@@ -162,6 +162,10 @@ export class StateInForce {
     this.cuts.poll();
   }
 
+  wantCut(): void {
+    this.cuts.want();
+  }
+
   take(committed: readonly Entry[]): void {
     this.applier.take(committed);
   }

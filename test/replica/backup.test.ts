@@ -73,6 +73,23 @@ describe('replica: backups', () => {
     assert(group.time.monotonicMs() - beganMs < 1000);
   });
 
+  it('does not wait for a pause in a trickle of writes', async () => {
+    const group = await Group.serving();
+    await group.pass(2000);
+    const { cutIntervalMs, tickMs } = group.limits;
+    const beganMs = group.time.monotonicMs();
+    const { path: node } = await group.create(M1);
+    const backup = sourceOf(group, M1).begin({ linearizable: true });
+    const wait = { over: false };
+    void backup.finally(() => (wait.over = true));
+    while (!wait.over) {
+      await group.create(M1);
+      await group.pass(tickMs / 4);
+    }
+    assert(group.time.monotonicMs() - beganMs < 2 * cutIntervalMs);
+    assert.notEqual((await load(await backup)).machine.tree.get(node), null);
+  });
+
   it('is of one moment, however much is written while it is read', async () => {
     const group = await Group.serving();
     await group.create(M1);

@@ -210,6 +210,13 @@ describe('replica: cuts while writes go on', () => {
     assert.equal(await msToCut(one, (n) => n === 40 || one.create(`a${n}-`, 1)), 41 * tickMs);
   });
 
+  it('one that somebody waits for is not put off; the next one is again', async () => {
+    const one = fresh();
+    one.cuts.want();
+    assert.equal(await msToCut(one, (n) => one.create(`a${n}-`, 1)), cutIntervalMs);
+    assert.equal(await msToCut(one, (n) => one.create(`b${n}-`, 1)), TRICKLE_INTERVALS * cutIntervalMs);
+  });
+
   it('none is put off when there is much to replay, however little it changed; the next one is again', async () => {
     const one = fresh();
     one.appliedBytes = REPLICA_LIMITS.cutTrickleBytes;
