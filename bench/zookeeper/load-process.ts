@@ -40,6 +40,8 @@ export interface LoadResult {
   readonly p99_us: number;
   readonly p999_us: number;
   readonly max_us: number;
+  /** How many answers took so long (or up to 1.6 % longer), the quickest first. */
+  readonly latencies: readonly (readonly [us: number, count: number])[];
   readonly gap_ms: number;
   readonly errors: number;
   /** As ZooKeeper numbers them; 0: none. */

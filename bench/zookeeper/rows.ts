@@ -1,5 +1,6 @@
-import type { LoadOptions, LoadResult } from './load-process.js';
+import type { LoadOptions } from './load-process.js';
 import type { Figures, Target } from './table.js';
+import { latencyMs, meanRate, type Turns } from './turns.js';
 
 /** A row of the table, but for its figures. */
 export interface Row {
@@ -14,7 +15,7 @@ export interface LoadRow extends Row {
   readonly load: LoadOptions;
   /** Where its connections go; without it to all servers, evenly. */
   readonly at: 'leader' | 'follower' | null;
-  readonly figure: (result: LoadResult) => number;
+  readonly figure: (turns: Turns) => number;
 }
 
 /** Thirty clients with a hundred requests on the way each: three times what ZooKeeper lets wait at one server. */
@@ -52,7 +53,7 @@ export const TAIL_ROWS: readonly LoadRow[] = STEADY_ROWS.map((row) => ({
   title: `${row.title.replace(', p50', '')}: p99`,
   unit: 'ms',
   target: { kind: 'ratio-at-most', ratio: 1 },
-  figure: ({ p99_us }) => p99_us / 1000,
+  figure: (turns) => latencyMs(turns, 99),
 }));
 
 /** What one side's servers showed with a large tree; null: was not asked for. */
@@ -165,10 +166,10 @@ export function figuresFrom<T>(of: ReadonlyMap<string, T>, figure: (one: T) => n
 
 function perSecond(name: string, title: string, ratio: number, load: LoadOptions): LoadRow {
   const target: Target = { kind: 'ratio-at-least', ratio };
-  return { name, title, unit: '/s', target, load, at: null, figure: ({ ops_s }) => ops_s };
+  return { name, title, unit: '/s', target, load, at: null, figure: meanRate };
 }
 
 function median(name: string, title: string, at: 'leader' | 'follower', load: LoadOptions): LoadRow {
   const target: Target = { kind: 'ratio-at-most', ratio: 1 };
-  return { name, title, unit: 'ms', target, load, at, figure: ({ p50_us }) => p50_us / 1000 };
+  return { name, title, unit: 'ms', target, load, at, figure: (turns) => latencyMs(turns, 50) };
 }

@@ -2,6 +2,7 @@ import type { LoadGenerator, LoadOptions, LoadResult } from './load-process.js';
 import { FILLS, STEADY_ROWS, figuresFrom, type LoadRow } from './rows.js';
 import { addresses, level, type Side, type SideName } from './side.js';
 import type { Line } from './table.js';
+import { meanRate, type Turns } from './turns.js';
 
 /** Before each measurement, so that what the last one left to do is done. */
 const RAMP_SECONDS = 1;
@@ -21,7 +22,7 @@ export interface Pace {
   readonly rate: number | null;
 }
 
-type Results = ReadonlyMap<SideName, readonly LoadResult[]>;
+type Results = ReadonlyMap<SideName, Turns>;
 
 /** Sides that run side by side and are measured by turns, so that a slow minute of the machine meets both. */
 export class Steady {
@@ -56,11 +57,7 @@ export class Steady {
     const parts = row.at === null ? 1 : LONE.parts;
     const results = await this.byTurns(row, row.load, this.sides, parts * this.pace.rounds, parts);
     const zookeeper = results.get('zookeeper');
-    if (zookeeper !== undefined)
-      this.reached.set(
-        row.name,
-        mean(zookeeper, ({ ops_s }) => ops_s),
-      );
+    if (zookeeper !== undefined) this.reached.set(row.name, meanRate(zookeeper));
     return this.line(row, results, []);
   }
 
@@ -70,7 +67,7 @@ export class Steady {
     if (rate === 0) return null;
     const rounds = this.pace.rounds * (row.at === null ? 1 : LONE.tailTimes);
     const results = await this.byTurns(row, { ...row.load, rate }, this.sides, rounds);
-    const slow = [...results].map(([side, all]) => [side, mean(all, ({ ops_s }) => ops_s)] as const);
+    const slow = [...results].map(([side, all]) => [side, meanRate(all)] as const);
     const notes = slow
       .filter(([, ops]) => ops < rate * KEEPING_UP)
       .map(([side, ops]) => `${side}: answered only ${Math.round(ops)} of ${rate} /s`);
@@ -83,16 +80,13 @@ export class Steady {
     const zookeeper = this.sides.filter(({ name }) => name === 'zookeeper');
     if (!this.reached.has(closed.name) && zookeeper.length > 0) {
       const results = await this.byTurns(closed, closed.load, zookeeper, 1);
-      this.reached.set(
-        closed.name,
-        mean(results.get('zookeeper')!, ({ ops_s }) => ops_s),
-      );
+      this.reached.set(closed.name, meanRate(results.get('zookeeper')!));
     }
     return this.reached.get(closed.name) ?? 0;
   }
 
   private line({ name, title, unit, target, figure }: LoadRow, results: Results, notes: string[]): Line {
-    const figures = figuresFrom(results, (all) => mean(all, figure));
+    const figures = figuresFrom(results, figure);
     return { name, title, unit, figures, target, notes: [...notes, ...doubts(results)] };
   }
 
@@ -105,7 +99,8 @@ export class Steady {
   ): Promise<Results> {
     const results = new Map(sides.map((side) => [side.name, [] as LoadResult[]]));
     for (let round = 1; round <= rounds; round++) {
-      for (const side of sides) {
+      // Neither is always the one that meets what the row before left behind.
+      for (const side of round % 2 === 1 ? sides : sides.toReversed()) {
         const options = { ...load, seconds: this.pace.seconds / parts, ramp: RAMP_SECONDS / parts };
         const result = await this.load.run(await hostsFor(row, side), options);
         results.get(side.name)!.push(result);
@@ -126,10 +121,6 @@ async function hostsFor({ at }: LoadRow, side: Side): Promise<string[]> {
 
 function told({ ops_s, p50_us, p99_us }: LoadResult): string {
   return `${ops_s} /s, p50 ${p50_us / 1000} ms, p99 ${p99_us / 1000} ms`;
-}
-
-function mean(all: readonly LoadResult[], figure: (result: LoadResult) => number): number {
-  return all.reduce((sum, one) => sum + figure(one), 0) / all.length;
 }
 
 /** What nobody should overlook who reads the figures. */

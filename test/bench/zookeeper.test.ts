@@ -5,6 +5,7 @@ import { ROW_NAMES, figuresFrom, rowsMeant } from '../../bench/zookeeper/rows.js
 import { doubts } from '../../bench/zookeeper/steady.js';
 import { judge, tableOf, type Line, type Target } from '../../bench/zookeeper/table.js';
 import { roundOf, summary } from '../../bench/zookeeper/takeover.js';
+import { latencyMs } from '../../bench/zookeeper/turns.js';
 
 function line(target: Target, figures: Line['figures']): Line {
   return { name: 'x', title: 'title', unit: 'ms', figures, target, notes: [] };
@@ -80,6 +81,28 @@ describe('the table beside ZooKeeper', () => {
       'tepui: 3 connections closed',
       'tepui: 1 sessions lost',
     ]);
+  });
+});
+
+describe('the latency of several turns', () => {
+  const turn = (quick: number, slow: number): Pick<LoadResult, 'latencies'> => ({
+    latencies: [
+      [500, quick],
+      [80_000, slow],
+    ],
+  });
+
+  it('is not that of a stall which met less than a hundredth of all answers', () => {
+    assert.equal(latencyMs([turn(981, 19)], 99), 80);
+    assert.equal(latencyMs([turn(981, 19), turn(1000, 0)], 99), 0.5);
+  });
+
+  it('is that of stalls which met a hundredth, though all were in one turn', () => {
+    assert.equal(latencyMs([turn(1000, 0), turn(970, 30), turn(1000, 0)], 99), 80);
+  });
+
+  it('is not made up where nothing was answered', () => {
+    assert.equal(latencyMs([{ latencies: [] }], 99), Number.NaN);
   });
 });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { LoadGenerator, type LoadOptions } from '../../bench/zookeeper/load-process.js';
+import { latencyMs } from '../../bench/zookeeper/turns.js';
 import { FakeZooKeeper } from '../support/fake-zookeeper.js';
 
 const QUICK: LoadOptions = { op: 'set', connections: 2, window: 5, keys: 10, seconds: 0.3 };
@@ -54,6 +55,16 @@ describe('the load generator beside ZooKeeper', function () {
     assert.ok(p99_us > 300_000, `p99 ${p99_us} µs`);
     assert.ok(max_us >= 380_000, `longest ${max_us} µs`);
     assert.ok(servers[0]!.mostWaiting > QUICK.window!, `${servers[0]!.mostWaiting} at once`);
+  });
+
+  it('tells all its latencies, from which its own percentiles follow', async () => {
+    const result = await run({ ...QUICK, rate: 1000, seconds: 0.5 });
+    assert.equal(
+      result.latencies.reduce((sum, [, count]) => sum + count, 0),
+      500,
+    );
+    assert.equal(latencyMs([result], 50), result.p50_us / 1000);
+    assert.equal(latencyMs([result], 99), result.p99_us / 1000);
   });
 
   it('asks exactly as often as its rate says, however fast it is answered', async () => {

@@ -27,15 +27,18 @@ static inline void note_latency(struct latencies *all, uint64_t us) {
   if (us > all->longest_us) all->longest_us = us;
 }
 
+static inline uint64_t bucket_floor_us(int bucket) {
+  if (bucket < STEPS) return (uint64_t)bucket;
+  int top = bucket / STEPS + STEP_BITS - 1;
+  return (1ull << top) + ((uint64_t)(bucket % STEPS) << (top - STEP_BITS));
+}
+
 /* The smallest value of its bucket. */
 static inline uint64_t latency_percentile(const struct latencies *all, double percent) {
   uint64_t wanted = (uint64_t)((double)all->total * percent / 100), seen = 0;
   for (int bucket = 0; bucket < BUCKETS; bucket++) {
     seen += all->counts[bucket];
-    if (seen <= wanted) continue;
-    if (bucket < STEPS) return (uint64_t)bucket;
-    int top = bucket / STEPS + STEP_BITS - 1;
-    return (1ull << top) + ((uint64_t)(bucket % STEPS) << (top - STEP_BITS));
+    if (seen > wanted) return bucket_floor_us(bucket);
   }
   return all->longest_us;
 }

@@ -407,6 +407,17 @@ static void print_hosts(void) {
   }
 }
 
+/* The buckets that are not empty: percentiles of several runs follow from those, not from the percentiles of each. */
+static void print_latencies(void) {
+  const char *comma = "";
+  for (int bucket = 0; bucket < BUCKETS; bucket++) {
+    unsigned long long count = run.latencies.counts[bucket];
+    if (count == 0) continue;
+    printf("%s[%llu,%llu]", comma, (unsigned long long)bucket_floor_us(bucket), count);
+    comma = ",";
+  }
+}
+
 static void print_result(void) {
   double seconds = (double)(run.end_us - run.begin_us) / (double)SECOND_US;
   const struct latencies *l = &run.latencies;
@@ -421,7 +432,9 @@ static void print_result(void) {
   printf("\"gap_ms\":%.1f,\"errors\":%llu,\"first_error\":%d,\"dropped\":%llu,\"unanswered\":%llu,\"lost_sessions\":%d,",
          (double)run.gap_us / 1e3, (unsigned long long)run.errors, run.first_error, (unsigned long long)run.dropped,
          (unsigned long long)(run.waiting + run.unsent), lost);
-  fputs("\"hosts\":[", stdout);
+  fputs("\"latencies\":[", stdout);
+  print_latencies();
+  fputs("],\"hosts\":[", stdout);
   print_hosts();
   puts("]}");
 }
