@@ -1,5 +1,6 @@
-import { readdir, stat, truncate } from 'node:fs/promises';
+import { stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
+import { logFiles } from './level-logs.js';
 
 /** Batches between two looks at the file. */
 export const ROOM_EVERY_BATCHES = 256;
@@ -16,8 +17,7 @@ const SECTOR_BYTES = 512;
  * No batch may be in flight: one that grew the file between the look at its size and the change would be cut off.
  */
 export async function makeRoomAhead(folder: string): Promise<void> {
-  const logs = (await readdir(folder)).filter((name) => /^\d+\.log$/.test(name));
-  const newest = logs.sort((a, b) => parseInt(a, 10) - parseInt(b, 10)).at(-1);
+  const newest = (await logFiles(folder)).at(-1);
   if (newest === undefined) return;
   const file = join(folder, newest);
   const { size, blocks } = await stat(file);

@@ -4,6 +4,7 @@ import type { KvOptions } from './disk.js';
 import { closedError, messageOf, storageError, type FailureLatch } from './failure-latch.js';
 import { writeBatch } from './level-batch.js';
 import { codeOf, isCorruption } from './level-errors.js';
+import { HeldLogs } from './level-logs.js';
 import { beginAttempt, endAttempts, noteAttempts, noteDamage, type Attempts } from './level-marks.js';
 import { makeRoomAhead, ROOM_EVERY_BATCHES } from './level-room.js';
 import type { Kv, KvOperation, KvRange, KvSnapshot } from './types.js';
@@ -39,13 +40,14 @@ export async function openLevel(folder: string, options: KvOptions, latch: Failu
   return new LevelKv(folder, database, options, latch, attempts);
 }
 
-/** With `level-batch.ts` and `level-room.ts`, all that knows the LevelDB library. */
+/** With `level-batch.ts`, `level-logs.ts` and `level-room.ts`, all that knows the LevelDB library. */
 class LevelKv implements Kv {
   private readonly folder: string;
   private readonly database: Database;
   private readonly options: KvOptions;
   private readonly latch: FailureLatch;
   private readonly attempts: Attempts;
+  private readonly logs: HeldLogs;
   private writing = false;
   private batches = 0;
   private makingRoom: Promise<void> = Promise.resolve();
@@ -63,6 +65,7 @@ class LevelKv implements Kv {
     this.database = database;
     this.options = options;
     this.latch = latch;
+    this.logs = new HeldLogs(folder);
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -80,6 +83,7 @@ class LevelKv implements Kv {
     const startedMs = performance.now();
     try {
       await writeBatch(this.database, operations);
+      if (this.open) this.logs.written();
       if (++this.batches % ROOM_EVERY_BATCHES === 0) await this.makeRoom();
     } catch (error) {
       throw this.fail(`write to ${this.folder}`, error);
@@ -105,7 +109,10 @@ class LevelKv implements Kv {
       compactRange(from: Uint8Array, to: Uint8Array): Promise<void>;
     };
     try {
+      // Whoever asks for this is short of space.
+      await this.logs.letGo();
       await database.compactRange(range.from, range.to);
+      await this.logs.letGo();
     } catch (error) {
       throw this.fail(`compaction of ${this.folder}`, error);
     }
@@ -120,6 +127,7 @@ class LevelKv implements Kv {
     this.open = false;
     // While the lock is held: afterwards the newest log file may be another's.
     await this.makingRoom;
+    await this.logs.letGo();
     await this.database.close();
     await endAttempts(this.folder);
   }
