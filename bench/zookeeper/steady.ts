@@ -1,10 +1,11 @@
 import type { LoadGenerator, LoadOptions, LoadResult } from './load-process.js';
+import { untilAtRest } from './rest.js';
 import { FILLS, STEADY_ROWS, figuresFrom, type LoadRow } from './rows.js';
 import { addresses, level, type Side, type SideName } from './side.js';
 import type { Line } from './table.js';
 import { meanRate, type Turns } from './turns.js';
 
-/** Before each measurement, so that what the last one left to do is done. */
+/** Of load before each measurement, which does not count. */
 const RAMP_SECONDS = 1;
 /**
  * With one connection the sides differ by less than the machine does from one second to the next. So their turns are cut into
@@ -102,7 +103,9 @@ export class Steady {
       // Neither is always the one that meets what the row before left behind.
       for (const side of round % 2 === 1 ? sides : sides.toReversed()) {
         const options = { ...load, seconds: this.pace.seconds / parts, ramp: RAMP_SECONDS / parts };
-        const result = await this.load.run(await hostsFor(row, side), options);
+        const hosts = await hostsFor(row, side);
+        await untilAtRest(this.sides);
+        const result = await this.load.run(hosts, options);
         results.get(side.name)!.push(result);
         this.progress(`${row.name} ${round}/${rounds} ${side.name}: ${told(result)}`);
       }

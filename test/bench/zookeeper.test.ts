@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { residentBytes } from '../../bench/zookeeper/large-tree.js';
 import { loadArguments, type LoadResult } from '../../bench/zookeeper/load-process.js';
+import { processorMs } from '../../bench/zookeeper/rest.js';
 import { ROW_NAMES, figuresFrom, rowsMeant } from '../../bench/zookeeper/rows.js';
 import { doubts } from '../../bench/zookeeper/steady.js';
 import { judge, tableOf, type Line, type Target } from '../../bench/zookeeper/table.js';
@@ -135,6 +136,10 @@ describe('what the bench reads and writes beside ZooKeeper', () => {
       '--read-percent',
       '90',
     ]);
+  });
+
+  it('takes the processor time of a process from its line, whatever its name is', () => {
+    assert.equal(processorMs('7 (a) 1 (b) S 1 7 7 0 -1 4194560 900 0 3 0 120 35 8 9 20 0 11 0'), 1550);
   });
 
   it('takes the resident memory of a process from its status', () => {
