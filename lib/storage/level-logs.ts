@@ -2,7 +2,7 @@ import { open, readdir, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
-/** Between two looks at the folder, while there are writes or a file is about to go. A log file lasts a second at least. */
+/** Between two looks at the folder, while there are writes or a file is about to go. A file that lasts less is not held. */
 const LOOK_MS = 250;
 /** Freed at once, and the pause after it: 64 MiB take a third of a second. */
 const SLICE_BYTES = 4 << 20;
@@ -16,7 +16,7 @@ export async function logFiles(folder: string): Promise<string[]> {
 
 /**
  * Holds LevelDB's log files open, so that it costs LevelDB nothing to delete one. It does that under the lock that every write
- * needs (`DBImpl::DeleteObsoleteFiles`, up to release 1.22), at all members at the same time, and to free 64 MiB takes a file system
+ * needs (`DBImpl::DeleteObsoleteFiles`, release 1.20), at all members at the same time, and to free 64 MiB takes a file system
  * up to a tenth of a second. Here they are freed afterwards, in slices, as RocksDB's `DeleteScheduler` does.
  *
  * Only a file that has no name left is ever changed. Nothing depends on any of this: what fails is left to LevelDB.
