@@ -48,13 +48,13 @@ function build<M>(
   const methods: Record<string, unknown> = {};
   for (const [key, method] of Object.entries(outline as unknown as Record<string, Outline>)) {
     const written = key.charAt(0).toUpperCase() + key.slice(1);
-    const schema = must(definition[written], `${name} has no method ${written}`);
+    const schema = must(definition.methods[written], `${name} has no method ${written}`);
     const streams = { unary: '', 'server-stream': 's', 'client-stream': 'c', bidi: 'cs' }[method.shape];
     assert(
-      streams === `${schema.requestStream ? 'c' : ''}${schema.responseStream ? 's' : ''}`,
+      streams === `${schema.requestStream === true ? 'c' : ''}${schema.responseStream === true ? 's' : ''}`,
       `${name}.${written} is not ${method.shape}`,
     );
-    methods[key] = { ...method, path: schema.path };
+    methods[key] = { ...method, path: `/${name}/${written}` };
   }
   return { name, methods: methods as M };
 }

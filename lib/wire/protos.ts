@@ -1,68 +1,68 @@
 import { fileURLToPath } from 'node:url';
-import {
-  loadSync,
-  type MessageTypeDefinition,
-  type Options,
-  type PackageDefinition,
-  type ServiceDefinition,
-} from '@grpc/proto-loader';
-import { must } from '../base/index.js';
+import { loadSync, type MessageTypeDefinition, type PackageDefinition } from '@grpc/proto-loader';
+import protobuf, { type IConversionOptions, type Root, type Service } from 'protobufjs';
 
 /** The folder of schemas: at the package's root, in a checkout and in an installed package alike. */
 const PROTOS = fileURLToPath(new URL('../../../protos/', import.meta.url));
 
 /**
- * The two ways to read a schema. `numbers` is for our own messages: their 64-bit fields are counters below
- * 2^53, checked by the codecs. `mesos` is for everything that carries Mesos messages, whose nanosecond times
+ * The two ways to read a message. `NUMBERS` is for our own messages: their 64-bit fields are counters below
+ * 2^53, checked by the codecs. `MESOS` is for everything that carries Mesos messages, whose nanosecond times
  * do not fit a number: they arrive as decimal strings. Neither fills in defaults: presence survives, which
  * proto2 needs, and the codecs of our own messages fill in what proto3 means.
  */
-export type Loader = 'numbers' | 'mesos';
-
-const OPTIONS: Readonly<Record<Loader, Options>> = {
-  numbers: { longs: Number, enums: String, oneofs: true, keepCase: true, includeDirs: [PROTOS] },
-  mesos: { longs: String, enums: String, oneofs: true, keepCase: true, includeDirs: [PROTOS] },
-};
+const NUMBERS: IConversionOptions = { longs: Number, enums: String, oneofs: true };
+const MESOS: IConversionOptions = { ...NUMBERS, longs: String };
 
 export type SchemaFile = 'coordination' | 'operator' | 'peer' | 'scheduler' | 'agent' | 'mesos';
 
-interface Bundle {
-  readonly loader: Loader;
-  readonly paths: string[];
-}
-
-/** Files that share most of what they import are read together: reading Mesos' takes 30 ms. */
-const WITH_MESOS: Bundle = { loader: 'mesos', paths: ['tepui/v1/scheduler.proto', 'tepui/v1/agent.proto'] };
-
-const BUNDLES: Readonly<Record<SchemaFile, Bundle>> = {
-  coordination: { loader: 'numbers', paths: ['tepui/v1/coordination.proto'] },
-  operator: { loader: 'numbers', paths: ['tepui/v1/operator.proto'] },
-  peer: { loader: 'numbers', paths: ['tepui/peer/v1/peer.proto'] },
-  scheduler: WITH_MESOS,
-  agent: WITH_MESOS,
-  mesos: WITH_MESOS,
+const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly reading: IConversionOptions }>> = {
+  coordination: { path: 'tepui/v1/coordination.proto', reading: NUMBERS },
+  operator: { path: 'tepui/v1/operator.proto', reading: NUMBERS },
+  peer: { path: 'tepui/peer/v1/peer.proto', reading: NUMBERS },
+  scheduler: { path: 'tepui/v1/scheduler.proto', reading: MESOS },
+  agent: { path: 'tepui/v1/agent.proto', reading: MESOS },
+  mesos: { path: 'mesos/v1/scheduler/scheduler.proto', reading: MESOS },
 };
 
-const loaded = new Map<Bundle, PackageDefinition>();
+const root = new protobuf.Root();
+root.resolvePath = (_importer, path) => PROTOS + path;
 
-/** The definitions of one schema file and what it imports; read at the first use and kept. */
-export function schema(file: SchemaFile): PackageDefinition {
-  const bundle = BUNDLES[file];
-  let definition = loaded.get(bundle);
-  if (definition === undefined) {
-    definition = loadSync(bundle.paths, OPTIONS[bundle.loader]);
-    loaded.set(bundle, definition);
-  }
-  return definition;
+/** Knows this file and what it imports, each of which is read once. */
+function rootWith(file: SchemaFile): Root {
+  const { path } = FILES[file];
+  return root.files.includes(PROTOS + path) ? root : root.loadSync(path, { keepCase: true });
+}
+
+/** A message as a plain object, to and from its bytes. */
+export interface MessageType {
+  serialize(message: object): Buffer;
+  deserialize(bytes: Buffer): object;
+}
+
+/** A message of a schema file, by its full name. */
+export function messageType(file: SchemaFile, name: string): MessageType {
+  const type = rootWith(file).lookupType(name);
+  const { reading } = FILES[file];
+  return {
+    serialize: (message) => type.encode(type.fromObject(message)).finish() as Buffer,
+    deserialize: (bytes) => type.toObject(type.decode(bytes), reading),
+  };
+}
+
+export function serviceType(file: SchemaFile, name: string): Service {
+  return rootWith(file).lookupService(name);
+}
+
+/** With descriptors of all that is in them, which take as long to make as the files take to read: no start waits for that. */
+export function describedSchemas(files: readonly SchemaFile[]): PackageDefinition {
+  const paths = files.map((file) => FILES[file].path);
+  return loadSync(paths, { ...MESOS, keepCase: true, includeDirs: [PROTOS] });
 }
 
 /** All schema files that hold services for clients, for the reflection service. */
 export function clientSchemas(): PackageDefinition {
-  const bundles = [WITH_MESOS, BUNDLES.coordination, BUNDLES.operator];
-  const schemas = loadSync(
-    bundles.flatMap(({ paths }) => paths),
-    OPTIONS.mesos,
-  );
+  const schemas = describedSchemas(['scheduler', 'agent', 'coordination', 'operator']);
   // All definitions share one list of files.
   linkFiles((schemas['tepui.v1.Refusal'] as MessageTypeDefinition<object, object>).fileDescriptorProtos);
   return schemas;
@@ -98,14 +98,4 @@ function linkFiles(files: Buffer[]): void {
     const syntax = file.package.startsWith('mesos.') ? 'proto2' : file.syntax;
     files[i] = type.serialize({ ...file, dependency, syntax });
   }
-}
-
-/** A top-level message of a schema file, by its full name. */
-export function messageType(file: SchemaFile, name: string): MessageTypeDefinition<object, object> {
-  const definition = must(schema(file)[name], `the schema of ${file} has no ${name}`);
-  return definition as MessageTypeDefinition<object, object>;
-}
-
-export function serviceType(file: SchemaFile, name: string): ServiceDefinition {
-  return must(schema(file)[name], `the schema of ${file} has no ${name}`) as ServiceDefinition;
 }

@@ -1,6 +1,6 @@
 import { MalformedError, TepuiError, assert } from '../base/index.js';
 
-/** A message as proto-loader hands it over: snake_case names, absent when unset. */
+/** A message as protobufjs hands it over: snake_case names, absent when unset. */
 export type WireObject = Record<string, unknown>;
 
 /** Translates a message between its wire object and our type. */

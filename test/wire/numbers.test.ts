@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { AnyDefinition } from '@grpc/proto-loader';
-import { schema, type SchemaFile } from '../../lib/wire/protos.js';
+import { describedSchemas, type SchemaFile } from '../../lib/wire/protos.js';
 
 interface FieldShape {
   readonly name: string;
@@ -57,7 +57,7 @@ function lines(name: string, definition: AnyDefinition): string[] {
 function numbersOnTheWire(): string[] {
   const all = new Set<string>();
   for (const file of FILES) {
-    for (const [name, definition] of Object.entries(schema(file))) {
+    for (const [name, definition] of Object.entries(describedSchemas([file]))) {
       if (name.startsWith('google.')) continue;
       for (const line of lines(name, definition)) all.add(line);
     }
