@@ -5,6 +5,9 @@ const NOTHING: Buffer = Buffer.alloc(0);
 /** Pieces below it are put together: each costs some hundred bytes, however little is in it. */
 const SMALL_BYTES = 4096;
 
+/** Is shown a frame: `bytes[from, to)`, behind its length. Nothing changes those bytes, so they may be kept. */
+export type FrameVisitor = (bytes: Buffer, from: number, to: number) => void;
+
 /**
  * Cuts a stream of bytes into frames: a length in four bytes, then that many. Frames are views into the chunks as they
  * came from the socket, or into one copy where a frame came in several. Throws `MalformedError` for a length below 0
@@ -27,6 +30,11 @@ export class FrameSplitter {
 
   /** Calls `frame` for each one that is complete. */
   push(chunk: Buffer, frame: (body: Buffer) => void): void {
+    this.pushInPlace(chunk, (bytes, from, to) => frame(bytes.subarray(from, to)));
+  }
+
+  /** The same without a view of each, which takes longer to make than a short frame takes to read. */
+  pushInPlace(chunk: Buffer, frame: FrameVisitor): void {
     let bytes = chunk;
     if (this.held > 0) {
       this.held += chunk.length;
@@ -62,12 +70,12 @@ export class FrameSplitter {
     return LENGTH_BYTES;
   }
 
-  private split(bytes: Buffer, frame: (body: Buffer) => void): Buffer {
+  private split(bytes: Buffer, frame: FrameVisitor): Buffer {
     let at = 0;
     while (bytes.length - at >= LENGTH_BYTES) {
       const end = at + LENGTH_BYTES + this.checked(bytes.readInt32BE(at));
       if (end > bytes.length) break;
-      frame(bytes.subarray(at + LENGTH_BYTES, end));
+      frame(bytes, at + LENGTH_BYTES, end);
       at = end;
     }
     return at === bytes.length ? NOTHING : bytes.subarray(at);

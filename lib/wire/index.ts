@@ -30,7 +30,7 @@ export {
   type WriteRequest,
 } from './coordination.js';
 export { onData, writeData } from './direct-socket.js';
-export { FrameSplitter } from './frame-splitter.js';
+export { FrameSplitter, type FrameVisitor } from './frame-splitter.js';
 export { FrameBatch, decodeFrames, type NumberedFrame } from './frames.js';
 export { framesWithLength, withLength } from './frames-message.js';
 export {

@@ -202,9 +202,9 @@ export class Connection implements ClientLink, Answering, ConnectionView {
 
   private split(chunk: Buffer): void {
     try {
-      this.splitter.push(chunk, (frame) => {
-        if (this.held.length > 0 || this.crowded(1)) this.held.add(frame);
-        else this.frame(frame);
+      this.splitter.pushInPlace(chunk, (bytes, from, to) => {
+        if (this.held.length > 0 || this.crowded(1)) this.held.add(bytes, from, to);
+        else this.frame(bytes, from, to);
       });
       this.traffic.arrived(this.host.clock.monotonicMs());
     } catch (error) {
@@ -307,7 +307,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   private gone(): void {
     const { phase } = this;
     if (phase.kind === 'attached') {
-      for (const frame of this.held.lastWishes()) this.frame(frame);
+      for (const frame of this.held.lastWishes()) this.frame(frame, 0, frame.length);
       phase.session.abandon();
     }
     this.drop();
@@ -326,13 +326,13 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     writeData(this.socket, bytes);
   }
 
-  private frame(frame: Buffer): void {
+  private frame(bytes: Buffer, from: number, to: number): void {
     const { phase } = this;
     switch (phase.kind) {
       case 'greeting':
-        return this.greet(readConnectRequest(frame), phase.sinceMs);
+        return this.greet(readConnectRequest(bytes.subarray(from, to)), phase.sinceMs);
       case 'attached':
-        if (!this.finishing) this.request(phase.handler, frame);
+        if (!this.finishing) this.request(phase.handler, new JuteReader(bytes, from, to));
         return;
       case 'fresh':
       case 'undecided':
@@ -408,8 +408,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     this.resume();
   }
 
-  private request(handler: RequestHandler, frame: Buffer): void {
-    const r = new JuteReader(frame);
+  private request(handler: RequestHandler, r: JuteReader): void {
     const { xid, type } = readRequestHeader(r);
     this.traffic.request(type);
     let request;
@@ -446,7 +445,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     try {
       taken = this.held.handOn(
         () => !this.crowded(1),
-        (frame) => this.frame(frame),
+        (bytes, from, to) => this.frame(bytes, from, to),
       );
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;

@@ -1,3 +1,4 @@
+import type { FrameVisitor } from '../../wire/index.js';
 import { OP } from '../../wire/zookeeper/index.js';
 import { needsGroup } from './read-only.js';
 
@@ -5,13 +6,25 @@ const WORD_BYTES = 4;
 /** A few are taken in all the same: a client that takes a long answer goes on sending pings. */
 const ENOUGH_BYTES = 4096;
 
-/** Requests of one connection that wait: its client has asked for enough, or is not there yet. */
+/** Whole frames as they came, each behind its length. */
+interface Stretch {
+  readonly bytes: Buffer;
+  from: number;
+  to: number;
+}
+
+/**
+ * Requests of one connection that wait: its client has asked for enough, or is not there yet. They stay in what was read from
+ * the socket. One read brings hundreds to a busy member, and each collection would copy an object for each.
+ */
 export class HeldRequests {
-  private readonly frames: Buffer[] = [];
+  private readonly stretches: Stretch[] = [];
+  private count = 0;
+  /** With their lengths: empty frames take memory, too. */
   private bytes = 0;
 
   get length(): number {
-    return this.frames.length;
+    return this.count;
   }
 
   /** No more are to be read from the socket. */
@@ -19,27 +32,43 @@ export class HeldRequests {
     return this.bytes >= ENOUGH_BYTES;
   }
 
-  /** Copies it: frames are views of a chunk that is about to be read over. */
-  add(frame: Buffer): void {
-    this.frames.push(Buffer.from(frame));
-    this.bytes += sizeOf(frame);
+  /** A frame as a `FrameSplitter` shows it. */
+  add(bytes: Buffer, from: number, to: number): void {
+    const last = this.stretches.at(-1);
+    if (last?.bytes === bytes && last.to === from - WORD_BYTES) last.to = to;
+    else this.stretches.push({ bytes, from: from - WORD_BYTES, to });
+    this.count++;
+    this.bytes += WORD_BYTES + to - from;
   }
 
-  /** Hands them on in their order as long as they `may` go; returns how many did. What comes meanwhile is added behind. */
-  handOn(may: () => boolean, take: (frame: Buffer) => void): number {
+  /** Hands them on in their order as long as they `may` go; returns how many did. */
+  handOn(may: () => boolean, take: FrameVisitor): number {
     let taken = 0;
-    try {
-      while (taken < this.frames.length && may()) take(this.frames[taken++]!);
-    } finally {
-      for (const frame of this.frames.splice(0, taken)) this.bytes -= sizeOf(frame);
+    for (; this.count > 0 && may(); taken++) {
+      const first = this.stretches[0]!;
+      const from = first.from + WORD_BYTES;
+      const to = from + first.bytes.readInt32BE(first.from);
+      first.from = to;
+      if (to === first.to) this.stretches.shift();
+      this.count--;
+      this.bytes -= WORD_BYTES + to - from;
+      take(first.bytes, from, to);
     }
     return taken;
   }
 
-  /** Those that are worth doing for a client that went away: if the last one ends its session, that and the writes before it. */
+  /**
+   * Gives all up, and returns those that are worth doing for a client that went away: if the last one ends its session, that and
+   * the writes before it.
+   */
   lastWishes(): readonly Buffer[] {
-    if (opOf(this.frames.at(-1)) !== OP.closeSession) return [];
-    return this.frames.filter((frame) => isLastWish(opOf(frame)));
+    const frames: Buffer[] = [];
+    this.handOn(
+      () => true,
+      (bytes, from, to) => void frames.push(bytes.subarray(from, to)),
+    );
+    if (opOf(frames.at(-1)) !== OP.closeSession) return [];
+    return frames.filter((frame) => isLastWish(opOf(frame)));
   }
 }
 
@@ -51,9 +80,4 @@ function opOf(frame: Buffer | undefined): number {
 /** What only reads is not. */
 function isLastWish(op: number): boolean {
   return op === OP.closeSession || op === OP.auth || needsGroup(op);
-}
-
-/** With its length, as it came: empty frames take memory, too. */
-function sizeOf(frame: Buffer): number {
-  return WORD_BYTES + frame.length;
 }

@@ -11,14 +11,16 @@ const HEX_DIGITS = 16;
 export class JuteReader {
   private readonly bytes: Buffer;
   private at: number;
+  private readonly end: number;
 
-  constructor(bytes: Buffer, at: number = 0) {
+  constructor(bytes: Buffer, at: number = 0, end: number = bytes.length) {
     this.bytes = bytes;
     this.at = at;
+    this.end = end;
   }
 
   get remaining(): number {
-    return this.bytes.length - this.at;
+    return this.end - this.at;
   }
 
   int(): number {
@@ -94,8 +96,8 @@ export class JuteReader {
   /** Moves past `count` bytes; returns where they begin. */
   private skip(count: number): number {
     const { at } = this;
-    if (count > this.bytes.length - at) {
-      throw new MalformedError(`${count} bytes at ${at} of ${this.bytes.length}`);
+    if (count > this.end - at) {
+      throw new MalformedError(`${count} bytes at ${at} of ${this.end}`);
     }
     this.at = at + count;
     return at;

@@ -78,6 +78,13 @@ describe('jute, the encoding of ZooKeeper', () => {
     }
   });
 
+  it('reads nothing of what lies behind its frame', () => {
+    const r = new JuteReader(Buffer.from('ff0000000102000000030405', 'hex'), 1, 10);
+    assert.deepEqual([...r.buffer()!, r.remaining], [2, 4]);
+    assert.throws(() => r.buffer(), MalformedError);
+    assert.throws(() => r.boolean(), MalformedError);
+  });
+
   it('refuses input that ends early', () => {
     assert.throws(() => reader('000000').int(), MalformedError);
     assert.throws(() => reader('00000000000000').long(), MalformedError);
