@@ -73,6 +73,26 @@ describe('Log files of LevelDB that are held open', () => {
       await untilHeld(logs, []);
     }));
 
+  for (const ending of ['a compaction', 'closing'] as const) {
+    it(`none of a database is held after ${ending}`, () =>
+      withFolder(async (path) => {
+        const kv = await new FolderSource(path)
+          .attach(() => undefined)
+          .openKv('raft', { writeBufferBytes: MIB });
+        const { logs } = kv as unknown as { readonly logs: HeldLogs };
+        try {
+          await kv.write([{ type: 'put', key: utf8Encode('k'), value: utf8Encode('v') }]);
+          await untilHeld(logs, await logFiles(`${path}/raft`));
+          await (ending === 'closing'
+            ? kv.close()
+            : kv.compact({ from: utf8Encode('a'), to: utf8Encode('z') }));
+          assert.deepEqual(logs.names, []);
+        } finally {
+          await kv.close();
+        }
+      }));
+  }
+
   it('are those of a database that is written to', () =>
     withFolder(async (path) => {
       const kv = await new FolderSource(path)

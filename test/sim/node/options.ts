@@ -124,7 +124,7 @@ function limits(random: Random, heartbeatTicks: number): ReplicaLimits {
     catchUpMs: between(random, 500, 5000),
     loadSliceBytes: pick(random, [256, 4096, 256 << 10]),
   };
-  return { ...drawn, logShortTailBytes: drawn.logCacheBytes };
+  return { ...drawn, logShortTailBytes: drawn.logCacheBytes, cutTrickleBytes: drawn.logTailEntries * 64 };
 }
 
 function wires(random: Random): WireOptions {
