@@ -38,4 +38,15 @@ export { repeat } from './repeat.js';
 export { SlidingList } from './sliding-list.js';
 export type { SnapshotChunk } from './snapshot-chunk.js';
 export { placeOf, type RecordPlace } from './record-place.js';
+export {
+  DELETED,
+  KEY_AT,
+  NAME_AT,
+  beginItem,
+  isDeletion,
+  itemEnd,
+  nameEnd,
+  recordAt,
+  type RecordRun,
+} from './record-run.js';
 export { bytesOf, compareWords, copyWords, wordsOf } from './words.js';

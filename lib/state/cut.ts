@@ -1,3 +1,5 @@
+import type { RecordRun } from '../base/index.js';
+
 /** One record of the machine: a table number and a key within it. */
 export interface StateRecord {
   readonly table: number;
@@ -38,7 +40,7 @@ export interface Cut {
   /** Of the whole state at `index`, 16 hexadecimal digits. Only when complete. */
   readonly digest: string;
   /** Grow as slices are encoded; a key is in one of the two at most, and once. */
-  readonly records: Iterable<StateRecord> & { readonly length: number };
+  readonly records: Iterable<StateRecord> & { readonly length: number; readonly runs: readonly RecordRun[] };
   readonly deletions: readonly StateDeletion[];
   /** Bytes of keys and values encoded so far. */
   readonly encodedBytes: number;

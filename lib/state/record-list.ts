@@ -1,11 +1,19 @@
-import { MESSAGE_ARENA, assert, copyWords, wordsOf, type RecordPlace } from '../base/index.js';
+import {
+  KEY_AT,
+  MESSAGE_ARENA,
+  assert,
+  beginItem,
+  copyWords,
+  recordAt,
+  wordsOf,
+  type RecordPlace,
+  type RecordRun,
+} from '../base/index.js';
 import type { StateRecord } from './cut.js';
 
 /** Chunks double up to the larger size: most cuts of a quiet group are small. */
 const FIRST_CHUNK_BYTES = 1024;
 const CHUNK_BYTES = 64 * 1024;
-/** Table in 2 bytes, lengths of key and value in 4 each. */
-const HEADER_BYTES = 10;
 
 /** Chunks of cuts that are over: the next one is as large, as a rule. What is more goes back to the system. */
 const SPARE_CHUNKS = 128;
@@ -23,9 +31,8 @@ export class ChunkPool {
   }
 }
 
-interface Chunk {
-  readonly bytes: Uint8Array;
-  readonly words: DataView;
+interface Chunk extends RecordRun {
+  readonly starts: number[];
   used: number;
 }
 
@@ -48,33 +55,33 @@ export class RecordList implements Iterable<StateRecord> {
     return this.count;
   }
 
+  /** The same records where they lie, until it is cleared. */
+  get runs(): readonly RecordRun[] {
+    return this.chunks;
+  }
+
   /** Copies it in. */
   add(record: RecordPlace): void {
     const { keyAt, valueAt, end } = record;
-    const chunk = this.chunkWithRoom(HEADER_BYTES + end - keyAt);
-    const { words, used: at } = chunk;
-    words.setUint16(at, record.table);
-    words.setInt32(at + 2, valueAt - keyAt);
-    words.setInt32(at + 6, end - valueAt);
-    copyWords(record.words, keyAt, end, words, at + HEADER_BYTES);
-    chunk.used += HEADER_BYTES + end - keyAt;
+    const size = KEY_AT + end - keyAt;
+    const chunk = this.chunkWithRoom(size);
+    const { words, used: start } = chunk;
+    beginItem(words, start, record.table, valueAt - keyAt, end - valueAt);
+    copyWords(record.words, keyAt, end, words, start + KEY_AT);
+    chunk.starts.push(start);
+    chunk.used += size;
     this.count++;
   }
 
   *[Symbol.iterator](): Generator<StateRecord, void> {
     const { cleared } = this;
-    for (const { words, used } of this.chunks) {
-      const { buffer, byteOffset } = words;
-      for (let at = 0; at < used;) {
-        const keyAt = byteOffset + at + HEADER_BYTES;
-        const key = new Uint8Array(buffer, keyAt, words.getInt32(at + 2));
-        const value = new Uint8Array(buffer, keyAt + key.length, words.getInt32(at + 6));
-        yield { table: words.getUint16(at), key, value };
+    for (const { words, starts } of this.chunks) {
+      for (const start of starts) {
+        yield recordAt(words, start);
         assert(
           cleared === this.cleared,
           () => `records were cleared while somebody read them, ${this.cleared} times in all`,
         );
-        at += HEADER_BYTES + key.length + value.length;
       }
     }
   }
@@ -93,7 +100,7 @@ export class RecordList implements Iterable<StateRecord> {
     const next = Math.min(CHUNK_BYTES, Math.max(FIRST_CHUNK_BYTES, (last?.bytes.length ?? 0) * 2));
     const bytes =
       next === CHUNK_BYTES && size <= next ? this.pool.take() : MESSAGE_ARENA.take(Math.max(next, size));
-    const chunk = { bytes, words: wordsOf(bytes), used: 0 };
+    const chunk = { bytes, words: wordsOf(bytes), starts: [], used: 0 };
     this.chunks.push(chunk);
     return chunk;
   }

@@ -11,6 +11,7 @@ export type {
   Identity,
   InstalledState,
   Kv,
+  KvEntries,
   KvOperation,
   KvRange,
   KvSnapshot,

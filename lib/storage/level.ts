@@ -7,10 +7,14 @@ import { codeOf, isCorruption } from './level-errors.js';
 import { HeldLogs } from './level-logs.js';
 import { beginAttempt, endAttempts, noteAttempts, noteDamage, type Attempts } from './level-marks.js';
 import { makeRoomAhead, ROOM_EVERY_BATCHES } from './level-room.js';
-import type { Kv, KvOperation, KvRange, KvSnapshot } from './types.js';
+import { ahead } from './scan.js';
+import type { Kv, KvEntries, KvOperation, KvRange, KvSnapshot } from './types.js';
 
 /** Of blocks that were read. What is read here is read once, from one end to the other: a cache is of no use. */
 const CACHE_BYTES = 256 << 10;
+
+/** Asked for in one step of a scan, whatever their size. */
+const SCAN_ENTRIES = 4096;
 
 type Database = Level<Uint8Array, Uint8Array>;
 type Snapshot = ReturnType<Database['snapshot']>;
@@ -74,6 +78,25 @@ class LevelKv implements Kv {
 
   async read(range: KvRange, limit: number, maxBytes: number): Promise<[Uint8Array, Uint8Array][]> {
     return this.readFrom(range, limit, maxBytes, undefined);
+  }
+
+  /** With one iterator. Each new one unpacks a block of each level to find its beginning, and keeps memory as `readFrom` says. */
+  async *scan({ from, to }: KvRange, maxBytes: number): AsyncGenerator<KvEntries, void> {
+    this.check();
+    const iterator = this.database.iterator({ gte: from, lt: to, highWaterMarkBytes: maxBytes });
+    const next = async (): Promise<KvEntries> => {
+      this.check();
+      return iterator.nextv(SCAN_ENTRIES).catch((error: unknown) => Promise.reject(this.readError(error)));
+    };
+    try {
+      for (let entries = await next(); entries.length > 0;) {
+        const reading = ahead(next());
+        yield entries;
+        entries = await reading;
+      }
+    } finally {
+      await iterator.close();
+    }
   }
 
   async write(operations: Iterable<KvOperation>): Promise<void> {

@@ -2,8 +2,9 @@ import { MESSAGE_ARENA, TepuiError, assert, must } from '../base/index.js';
 import { SLOT_BYTES, type Disk, type DiskSource, type KvOptions, type SlotFile } from './disk.js';
 import { FailureLatch, closedError } from './failure-latch.js';
 import { BatchJournal } from './memory-journal.js';
+import { scan } from './scan.js';
 import { SortedBytes, copyOf } from './sorted-bytes.js';
-import type { Kv, KvOperation, KvRange, KvSnapshot } from './types.js';
+import type { Kv, KvEntries, KvOperation, KvRange, KvSnapshot } from './types.js';
 
 /** What a write is about, for schedules and fault plans: `kv raft`, `slots witness`, `file identity.json`. */
 export type DiskAction = `${'kv' | 'slots' | 'file'} ${string}`;
@@ -306,6 +307,10 @@ class MemoryKv implements Kv {
   async read(range: KvRange, limit: number, maxBytes: number): Promise<[Uint8Array, Uint8Array][]> {
     this.check();
     return this.contents.read(range, limit, maxBytes);
+  }
+
+  async *scan(range: KvRange, maxBytes: number): AsyncGenerator<KvEntries, void> {
+    yield* scan(this.snapshot(), range, maxBytes);
   }
 
   async write(operations: Iterable<KvOperation>): Promise<void> {

@@ -5,10 +5,10 @@ import { changesOf, type Layout } from './records/index.js';
 import { PinnedState } from './state-snapshot.js';
 import type {
   CutMeta,
+  CutRecords,
   Kv,
   LogSyncs,
   StateDeletion,
-  StateRecord,
   StateSlice,
   StateSnapshot,
   StateStore,
@@ -57,7 +57,7 @@ export class DurableState implements StateStore {
 
   async writeCut(
     meta: CutMeta,
-    records: Iterable<StateRecord>,
+    records: CutRecords,
     deletions: readonly StateDeletion[],
     whole = false,
   ): Promise<void> {
@@ -98,7 +98,7 @@ export class DurableState implements StateStore {
 
   private async cut(
     meta: CutMeta,
-    records: Iterable<StateRecord>,
+    records: CutRecords,
     deletions: readonly StateDeletion[],
     whole: boolean,
   ): Promise<void> {

@@ -1,4 +1,4 @@
-import type { ClusterId, MemberId, NodeId, RecordPlace, SnapshotChunk } from '../base/index.js';
+import type { ClusterId, MemberId, NodeId, RecordPlace, RecordRun, SnapshotChunk } from '../base/index.js';
 import type {
   Configuration,
   HardState,
@@ -24,6 +24,8 @@ export interface KvRange {
   readonly reverse?: boolean;
 }
 
+export type KvEntries = readonly (readonly [key: Uint8Array, value: Uint8Array])[];
+
 export interface KvSnapshot {
   get(key: Uint8Array): Uint8Array | undefined;
   /** Up to `limit` entries of the range, in order; call again from the last key for more. */
@@ -37,6 +39,11 @@ export interface Kv {
   get(key: Uint8Array): Uint8Array | undefined;
   /** Entries of the range in key order, in slices. */
   read(range: KvRange, limit: number, maxBytes: number): Promise<[Uint8Array, Uint8Array][]>;
+  /**
+   * All entries of the range in key order, as they were at the first step: about `maxBytes` at a time, and one at least. The
+   * database reads the next ones while these are taken in.
+   */
+  scan(range: Omit<KvRange, 'reverse'>, maxBytes: number): AsyncIterable<KvEntries>;
   /**
    * Takes the operations in slices, each when it is ready for it; what one holds is copied before the next is asked
    * for. Atomic and synced: once it resolves the operations survive power loss. One batch in flight (asserted).
@@ -192,6 +199,9 @@ export interface LogSyncs {
   readonly lastMs: number;
 }
 
+/** Where they lie in `runs` already, they are taken from there. */
+export type CutRecords = Iterable<StateRecord> & { readonly runs?: readonly RecordRun[] };
+
 /** `lib/storage/state-store.ts`: the durable records of the machine at one index, in the folder in force. */
 export interface StateStore {
   /** Null when the folder is empty: the machine starts from nothing. */
@@ -206,7 +216,7 @@ export interface StateStore {
    */
   writeCut(
     meta: CutMeta,
-    records: Iterable<StateRecord>,
+    records: CutRecords,
     deletions: readonly StateDeletion[],
     whole?: boolean,
   ): Promise<void>;

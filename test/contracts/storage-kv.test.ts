@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { TepuiError, utf8Decode, utf8Encode } from '../../lib/base/index.js';
-import type { Disk, Kv, KvOperation } from '../../lib/storage/index.js';
+import type { Disk, Kv, KvEntries, KvOperation } from '../../lib/storage/index.js';
 import { twins } from '../storage/helpers.js';
 
 const put = (key: string, value: string): KvOperation => ({
@@ -14,7 +14,7 @@ const range = (from: string, to: string, reverse = false) => ({
   to: utf8Encode(to),
   reverse,
 });
-const text = (pairs: readonly [Uint8Array, Uint8Array][]): string[] =>
+const text = (pairs: KvEntries): string[] =>
   pairs.map(([key, value]) => `${utf8Decode(key)}=${utf8Decode(value)}`);
 const options = { writeBufferBytes: 1 << 20 };
 
@@ -71,6 +71,34 @@ for (const twin of twins) {
         await kv.write([put('a', '')]);
         assert.equal(kv.get(utf8Encode('a'))?.length, 0);
         assert.equal(kv.get(utf8Encode('b')), undefined);
+      }));
+
+    it('scans a range as it was at the first step, a little at a time', () =>
+      withKv(async (kv) => {
+        const keys = Array.from({ length: 50 }, (_, i) => `k${100 + i}`);
+        await kv.write(['a', ...keys, 'l'].map((key) => put(key, '123456')));
+        const steps: string[][] = [];
+        for await (const entries of kv.scan(range('k100', 'l'), 35)) {
+          if (steps.push(text(entries)) === 1) await kv.write([remove('k149'), put('k148', 'later')]);
+        }
+        assert.deepEqual(
+          steps.flat(),
+          keys.map((key) => `${key}=123456`),
+        );
+        assert.deepEqual(
+          steps.map(({ length }) => length),
+          [...Array.from({ length: 12 }, () => 4), 2],
+        );
+      }));
+
+    it('ends a scan that it is closed under, and takes that for no failure of the disk', () =>
+      withKv(async (kv, disk) => {
+        await kv.write(['a', 'b', 'c', 'd'].map((key) => put(key, key)));
+        const closeUnder = async (): Promise<void> => {
+          for await (const _ of kv.scan(range('a', 'z'), 1)) await kv.close();
+        };
+        await assert.rejects(closeUnder, { code: 'SHUTTING_DOWN' });
+        await (await disk.openKv('db', options)).close();
       }));
 
     it('reads a range in byte order, first key included, last excluded', () =>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { Merge } from '../../lib/storage/records/merge.js';
-import { PackWriter, type Pack } from '../../lib/storage/records/pack.js';
+import { PackWriter, sorted, type Pack } from '../../lib/storage/records/pack.js';
 
 /** Bytes at which a comparison by words goes wrong: what a short name is filled up with, and both sides of the sign. */
 const TAIL = fc.array(fc.constantFrom(0, 0x7f, 0x80, 0xff), { maxLength: 6 });
@@ -9,7 +9,7 @@ const TAIL = fc.array(fc.constantFrom(0, 0x7f, 0x80, 0xff), { maxLength: 6 });
 function packOf(keys: readonly Buffer[], number: number): Pack {
   const writer = new PackWriter();
   for (const key of keys) writer.add({ table: 1, key, value: Uint8Array.of(number) });
-  return writer.takeSorted();
+  return sorted(writer.take());
 }
 
 describe('A merge of packs', () => {

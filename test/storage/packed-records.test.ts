@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { SeededRandom, below, utf8Encode } from '../../lib/base/index.js';
+import { SeededRandom, below, placeOf, utf8Encode, type RecordRun } from '../../lib/base/index.js';
+import { ChunkPool, RecordList } from '../../lib/state/record-list.js';
 import { MemoryDisk, type Kv, type KvOperation } from '../../lib/storage/index.js';
 import { ALL_PACKS, splitPackKey } from '../../lib/storage/keys.js';
-import type { Change } from '../../lib/storage/records/index.js';
+import type { Change, Changes } from '../../lib/storage/records/index.js';
 import { PackedLayout } from '../../lib/storage/records/packed.js';
 
 const PACK_BYTES = 16 << 10;
@@ -44,13 +45,14 @@ class Case {
     this.layout = new PackedLayout(this.kv, { packBytes: this.packBytes, pause });
   }
 
-  async write(changes: readonly Change[], whole = false): Promise<void> {
+  /** `inRuns`: records that follow each other are given where a cut has them. */
+  async write(changes: readonly Change[], whole = false, inRuns = false): Promise<void> {
     if (whole) this.model.clear();
     for (const change of changes) {
       if (change.value === null) this.model.delete(nameOf(change));
       else this.model.set(nameOf(change), hex(change.value));
     }
-    await this.layout.write(changes, [], whole);
+    await this.layout.write(inRuns ? withRuns(changes) : changes, [], whole);
   }
 
   async check(readBytes = 4096): Promise<void> {
@@ -67,6 +69,19 @@ class Case {
   async storedBytes(): Promise<number> {
     return sum((await this.packs()).map(([, value]) => value.length));
   }
+}
+
+function withRuns(changes: readonly Change[]): Changes {
+  const parts: (Change | RecordList)[] = [];
+  for (const [i, change] of changes.entries()) {
+    const { table, key, value } = change;
+    if (value === null || i % 7 === 6) parts.push(change);
+    else {
+      if (!(parts.at(-1) instanceof RecordList)) parts.push(new RecordList(new ChunkPool()));
+      (parts.at(-1) as RecordList).add(placeOf(table, key, value));
+    }
+  }
+  return parts.flatMap<Change | RecordRun>((part) => (part instanceof RecordList ? part.runs : part));
 }
 
 /** With a value of so many bytes, or its deletion. */
@@ -105,6 +120,7 @@ const anyBatch = fc.record({
     fc.array(anyChange, { maxLength: 3 }),
     fc.array(anyChange, { maxLength: 60, size: 'max' }),
   ),
+  inRuns: fc.boolean(),
   how: fc.constantFrom('plain', 'plain', 'plain', 'plain', 'plain', 'restarted', 'restarted', 'whole'),
 });
 
@@ -117,9 +133,9 @@ describe('packed records', () => {
         fc.array(anyBatch, { maxLength: 30, size: 'max' }),
         async (packBytes, readBytes, batches) => {
           const one = await Case.open(packBytes);
-          for (const { changes, how } of batches) {
+          for (const { changes, how, inRuns } of batches) {
             if (how === 'restarted') one.restart();
-            await one.write(changes, how === 'whole');
+            await one.write(changes, how === 'whole', inRuns);
             await one.check(readBytes);
           }
         },

@@ -6,7 +6,7 @@ import { FORMAT_VERSION, writeIdentity } from '../identity.js';
 import { STATE_META_KEY } from '../keys.js';
 import { encodeCutMeta } from '../log-records.js';
 import { WITNESS } from '../opening.js';
-import { changesOf, layoutOf, type Change, type Layout } from '../records/index.js';
+import { layoutOf, type Change, type Layout } from '../records/index.js';
 import { writeFreshLog } from '../repair.js';
 import type { CutMeta, Kv, KvOperation, StateDeletion, StateRecord } from '../types.js';
 import { Witness } from '../witness.js';
@@ -56,7 +56,7 @@ export class FolderBuilder {
   }
 
   remove(deletions: readonly StateDeletion[]): Promise<void> {
-    return this.add(changesOf([], deletions));
+    return this.add(deletions.map(({ table, key }) => ({ table, key, value: null })));
   }
 
   /** What was put is exactly the state at `meta.index`; the log begins above it, in `term` at least. */

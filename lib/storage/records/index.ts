@@ -5,7 +5,7 @@ import { LooseLayout } from './loose.js';
 import { PackedLayout } from './packed.js';
 import { PACK_BYTES, type Packing } from './packer.js';
 
-export { changesOf, type Change, type Layout, type Source } from './layout.js';
+export { changesOf, type Change, type Changes, type Layout, type Source } from './layout.js';
 export { PACK_BYTES } from './packer.js';
 export type { Slice } from './slice.js';
 

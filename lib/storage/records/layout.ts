@@ -1,4 +1,5 @@
-import type { Kv, KvOperation, StateDeletion, StateRecord } from '../types.js';
+import type { RecordRun } from '../../base/index.js';
+import type { CutRecords, Kv, KvOperation, StateDeletion } from '../types.js';
 import type { Slice } from './slice.js';
 
 /** A record as it is to be; null: it is to be no more. */
@@ -7,6 +8,9 @@ export interface Change {
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
 }
+
+/** One at a time, or many records at once: runs that are not empty, and hold no deletion. */
+export type Changes = Iterable<Change | RecordRun>;
 
 /** A database, or a snapshot of it. */
 export type Source = Pick<Kv, 'read'>;
@@ -21,13 +25,13 @@ export interface Layout {
    * One synced batch, with `beside` in it; one call at a time, and none after one that failed. Of two changes with one key
    * the later counts. `whole`: all records from before go.
    */
-  write(changes: Iterable<Change>, beside: readonly KvOperation[], whole: boolean): Promise<void>;
+  write(changes: Changes, beside: readonly KvOperation[], whole: boolean): Promise<void>;
 }
 
 export function* changesOf(
-  records: Iterable<StateRecord>,
+  records: CutRecords,
   deletions: readonly StateDeletion[],
-): Generator<Change, void> {
+): Generator<Change | RecordRun, void> {
   for (const { table, key } of deletions) yield { table, key, value: null };
-  yield* records;
+  yield* records.runs ?? records;
 }

@@ -1,10 +1,11 @@
+import { recordAt } from '../../base/index.js';
 import { ALL_RECORDS, recordKey } from '../keys.js';
 import { Scratch } from '../scratch.js';
 import { decodeRecord, encodeRecord } from '../state-codec.js';
 import type { Kv, KvOperation } from '../types.js';
-import type { Change, Layout, Source } from './layout.js';
+import type { Change, Changes, Layout, Source } from './layout.js';
 import { PackWriter } from './pack.js';
-import { scan } from './scan.js';
+import { scan } from '../scan.js';
 import { Slice } from './slice.js';
 
 const LIST_BYTES = 256 << 10;
@@ -33,7 +34,7 @@ export class LooseLayout implements Layout {
     }
   }
 
-  async write(changes: Iterable<Change>, beside: readonly KvOperation[], whole: boolean): Promise<void> {
+  async write(changes: Changes, beside: readonly KvOperation[], whole: boolean): Promise<void> {
     await this.kv.write(operationsOf(whole ? await this.keys() : [], changes, beside));
   }
 
@@ -48,15 +49,22 @@ export class LooseLayout implements Layout {
 /** Each is made in the same memory, when the database asks for it. */
 function* operationsOf(
   former: readonly Uint8Array[],
-  changes: Iterable<Change>,
+  changes: Changes,
   beside: readonly KvOperation[],
 ): Generator<KvOperation, void> {
   for (const key of former) yield { type: 'delete', key };
   const scratch = new Scratch();
-  for (const { table, key, value } of changes) {
+  for (const { table, key, value } of oneByOne(changes)) {
     scratch.reset();
     if (value === null) yield { type: 'delete', key: recordKey(table, key, scratch) };
     else yield { type: 'put', ...encodeRecord({ table, key, value }, scratch) };
   }
   yield* beside;
+}
+
+function* oneByOne(changes: Changes): Generator<Change, void> {
+  for (const change of changes) {
+    if ('starts' in change) for (const start of change.starts) yield recordAt(change.words, start);
+    else yield change;
+  }
 }

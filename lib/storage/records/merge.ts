@@ -1,5 +1,14 @@
-import { compareWords, wordsOf, type RecordPlace } from '../../base/index.js';
-import { HEAD_BYTES, TABLE_BYTES, isDeletion, itemEnd, nameEnd, type Pack } from './pack.js';
+import {
+  KEY_AT,
+  NAME_AT,
+  compareWords,
+  isDeletion,
+  itemEnd,
+  nameEnd,
+  wordsOf,
+  type RecordPlace,
+} from '../../base/index.js';
+import type { Pack } from './pack.js';
 
 /** How far a pack was read. */
 interface Cursor {
@@ -39,11 +48,11 @@ export class Merge implements RecordPlace {
   }
 
   get table(): number {
-    return this.words.getUint16(this.start + HEAD_BYTES);
+    return this.words.getUint16(this.start + NAME_AT);
   }
 
   get keyAt(): number {
-    return this.start + HEAD_BYTES + TABLE_BYTES;
+    return this.start + KEY_AT;
   }
 
   get deleted(): boolean {
@@ -57,7 +66,7 @@ export class Merge implements RecordPlace {
     const { pack, from, to, telling } = heap[0]!;
     this.bytes = pack.bytes;
     this.words = pack.words;
-    this.start = from - HEAD_BYTES;
+    this.start = from - NAME_AT;
     this.valueAt = to;
     this.end = itemEnd(pack.words, this.start);
     do this.advance();
@@ -67,7 +76,7 @@ export class Merge implements RecordPlace {
 
   /** Below 0: the name of the present item sorts before `words[from, to)`. */
   compareName(words: DataView, from: number, to: number): number {
-    return compareWords(this.words, this.start + HEAD_BYTES, this.valueAt, words, from, to);
+    return compareWords(this.words, this.start + NAME_AT, this.valueAt, words, from, to);
   }
 
   private isAt({ pack, from, to }: Cursor): boolean {
@@ -77,7 +86,7 @@ export class Merge implements RecordPlace {
   private aim(cursor: Cursor): Cursor {
     const { words, starts } = cursor.pack;
     const start = starts[cursor.item]!;
-    cursor.from = start + HEAD_BYTES;
+    cursor.from = start + NAME_AT;
     cursor.to = nameEnd(words, start);
     cursor.telling = fourBytes(words, cursor.from + this.shared, cursor.to);
     return cursor;
@@ -116,11 +125,11 @@ function fourBytes(words: DataView, from: number, to: number): number {
 function sharedBytes(packs: readonly Pack[]): number {
   if (packs.length === 0) return 0;
   const { words: model, starts } = packs[0]!;
-  const from = starts[0]! + HEAD_BYTES;
+  const from = starts[0]! + NAME_AT;
   let shared = nameEnd(model, starts[0]!) - from;
   for (const { words, starts } of packs) {
     for (const start of [starts[0]!, starts.at(-1)!]) {
-      const name = start + HEAD_BYTES;
+      const name = start + NAME_AT;
       const most = Math.min(shared, nameEnd(words, start) - name);
       shared = 0;
       while (shared < most && words.getUint8(name + shared) === model.getUint8(from + shared)) shared++;

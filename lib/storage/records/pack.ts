@@ -1,36 +1,33 @@
-import { MESSAGE_ARENA, TepuiError, compareWords, copyWords, crc32c, wordsOf } from '../../base/index.js';
+import {
+  DELETED,
+  KEY_AT,
+  MESSAGE_ARENA,
+  NAME_AT,
+  TepuiError,
+  beginItem,
+  compareWords,
+  copyWords,
+  crc32c,
+  itemEnd,
+  nameEnd,
+  wordsOf,
+  type RecordRun,
+} from '../../base/index.js';
 import type { Change } from './layout.js';
 
 /**
- * A pack: records and deletions in one piece of memory, and so in one value of the database.
- *
- *   pack    CRC-32C 4 │ item │ item …
- *   item    size of the name 4 │ size of the value 4, or -1: deleted │ name │ value          little-endian
- *   name    table 2, big-endian │ key
+ * A pack: a run whose `starts` are in the order of their names, of equal ones the newest first. As a value of the database it has
+ * a checksum of 4 bytes in front, little-endian, and its items lie in that order.
  */
-export interface Pack {
-  readonly bytes: Uint8Array;
-  readonly words: DataView;
-  /** Where its items begin, in the order of their names; of equal ones the newest first. */
-  readonly starts: readonly number[];
-}
+export type Pack = RecordRun;
 
 const CHECKSUM_BYTES = 4;
-export const HEAD_BYTES = 8;
-export const TABLE_BYTES = 2;
-const DELETED = -1;
 
-/** Of the item that begins at `start`. */
-export function nameEnd(words: DataView, start: number): number {
-  return start + HEAD_BYTES + words.getInt32(start, true);
-}
-
-export function itemEnd(words: DataView, start: number): number {
-  return nameEnd(words, start) + Math.max(0, words.getInt32(start + 4, true));
-}
-
-export function isDeletion(words: DataView, start: number): boolean {
-  return words.getInt32(start + 4, true) === DELETED;
+/** Of items in any order, the oldest first. They stay where they lie: such a pack is merged, and never stored. */
+export function sorted({ bytes, words, starts }: RecordRun): Pack {
+  const byName = (a: number, b: number): number =>
+    compareWords(words, a + NAME_AT, nameEnd(words, a), words, b + NAME_AT, nameEnd(words, b)) || b - a;
+  return { bytes, words, starts: starts.toSorted(byName) };
 }
 
 /** The value to store under `key`, which the checksum covers too. Its items must lie in the order of their names. */
@@ -74,13 +71,10 @@ export class PackWriter {
   }
 
   add({ table, key, value }: Change): void {
-    const nameBytes = TABLE_BYTES + key.length;
-    const start = this.begin(HEAD_BYTES + nameBytes + (value?.length ?? 0));
-    this.words.setInt32(start, nameBytes, true);
-    this.words.setInt32(start + 4, value?.length ?? DELETED, true);
-    this.words.setUint16(start + HEAD_BYTES, table);
-    this.bytes.set(key, start + HEAD_BYTES + TABLE_BYTES);
-    if (value !== null) this.bytes.set(value, start + HEAD_BYTES + nameBytes);
+    const start = this.begin(KEY_AT + key.length + (value?.length ?? 0));
+    beginItem(this.words, start, table, key.length, value?.length ?? DELETED);
+    this.bytes.set(key, start + KEY_AT);
+    if (value !== null) this.bytes.set(value, start + KEY_AT + key.length);
   }
 
   /** Adds the item `words[start, end)` of another pack. */
@@ -89,24 +83,13 @@ export class PackWriter {
     copyWords(words, start, end, this.words, at);
   }
 
-  /** Of items that were added in the order of their names. */
-  take(): Pack {
+  /** A pack, if its items were added in the order of their names. */
+  take(): RecordRun {
     const { starts } = this;
     const bytes = MESSAGE_ARENA.copy(this.bytes.subarray(0, this.at));
     this.starts = [];
     this.at = CHECKSUM_BYTES;
     return { bytes, words: wordsOf(bytes), starts };
-  }
-
-  /** Of items in any order. They stay where they lie: such a pack is merged, and never stored. */
-  takeSorted(): Pack {
-    const { words } = this;
-    this.starts.sort(
-      (a, b) =>
-        compareWords(words, a + HEAD_BYTES, nameEnd(words, a), words, b + HEAD_BYTES, nameEnd(words, b)) ||
-        b - a,
-    );
-    return this.take();
   }
 
   private begin(sizeBytes: number): number {

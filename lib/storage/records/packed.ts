@@ -1,14 +1,13 @@
-import { packKey } from '../keys.js';
+import { ALL_PACKS, packKey } from '../keys.js';
+import { scan } from '../scan.js';
 import type { Kv, KvOperation } from '../types.js';
-import type { Change, Layout, Source } from './layout.js';
+import type { Changes, Layout, Source } from './layout.js';
 import { Packer, type Packing } from './packer.js';
 import { scanSegments } from './segment-reading.js';
 import { Segment } from './segment.js';
 import { Slice } from './slice.js';
 
 const SURVEY_BYTES = 256 << 10;
-/** Read at once by a load: for each read LevelDB unpacks a block of each level, which is a whole pack, to find its beginning. */
-const LOAD_SLICES = 8;
 
 /**
  * Many records in each value: to put or get one takes LevelDB and its binding longer than the machine takes for the command
@@ -35,7 +34,7 @@ export class PackedLayout implements Layout {
 
   async *load(readBytes: number): AsyncGenerator<Slice, void> {
     const found: Segment[] = [];
-    for await (const { first, packs } of scanSegments(this.kv, null, LOAD_SLICES * readBytes)) {
+    for await (const { first, packs } of scanSegments(this.kv.scan(ALL_PACKS, readBytes), null)) {
       found.push(Segment.found(first, packs));
       yield new Slice(packKey(first, 0), packs);
     }
@@ -43,11 +42,12 @@ export class PackedLayout implements Layout {
   }
 
   async *slices(source: Source, position: Uint8Array | null, readBytes: number): AsyncGenerator<Slice, void> {
-    for await (const { first, packs } of scanSegments(source, position, readBytes))
+    const scanned = scan(source, { ...ALL_PACKS, from: position ?? ALL_PACKS.from }, readBytes);
+    for await (const { first, packs } of scanSegments(scanned, position))
       yield new Slice(packKey(first, 0), packs);
   }
 
-  async write(changes: Iterable<Change>, beside: readonly KvOperation[], whole: boolean): Promise<void> {
+  async write(changes: Changes, beside: readonly KvOperation[], whole: boolean): Promise<void> {
     const before = this.segments ?? (await this.survey());
     const anew = whole || before.length === 0;
     const after = await (anew ? this.packer.begin(changes) : this.packer.change(before, changes));

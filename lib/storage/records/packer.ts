@@ -1,9 +1,10 @@
+import { NAME_AT, nameEnd } from '../../base/index.js';
 import type { KvOperation } from '../types.js';
 import { chooseFolds, isLittle } from './fold-choice.js';
-import type { Change, Source } from './layout.js';
+import type { Changes, Source } from './layout.js';
 import { Merge } from './merge.js';
-import { HEAD_BYTES, PackWriter, nameEnd, type Pack } from './pack.js';
-import { ahead } from './scan.js';
+import { PackWriter, sorted, type Pack } from './pack.js';
+import { ahead } from '../scan.js';
 import { NO_NAME, readPacks } from './segment-reading.js';
 import { Segment } from './segment.js';
 
@@ -35,12 +36,12 @@ export class Packer {
   }
 
   /** The segments of a state that has nothing but these. */
-  async begin(changes: Iterable<Change>): Promise<readonly Segment[]> {
+  async begin(changes: Changes): Promise<readonly Segment[]> {
     return this.segmentsOf(NO_NAME, await this.rewrite(await this.sort(changes)));
   }
 
   /** The segments as they are with these changes, in their fresh packs. */
-  async change(segments: readonly Segment[], changes: Iterable<Change>): Promise<readonly Segment[]> {
+  async change(segments: readonly Segment[], changes: Changes): Promise<readonly Segment[]> {
     const changedBytes = await this.deal(await this.sort(changes), segments);
     const due = chooseFolds(segments, changedBytes, this.packing.packBytes);
     return due.size === 0 ? segments : this.fold(segments, due);
@@ -62,16 +63,26 @@ export class Packer {
     return operations;
   }
 
-  private async sort(changes: Iterable<Change>): Promise<Merge> {
+  private async sort(changes: Changes): Promise<Merge> {
     const { writer, packing } = this;
     const runs: Pack[] = [];
+    const endRun = (): void => {
+      if (writer.sizeBytes > 0) runs.push(sorted(writer.take()));
+    };
+    let givenBytes = 0;
     for (const change of changes) {
-      writer.add(change);
-      if (writer.sizeBytes < packing.packBytes) continue;
-      runs.push(writer.takeSorted());
+      if ('starts' in change) {
+        endRun();
+        runs.push(sorted(change));
+        givenBytes += change.bytes.length;
+      } else writer.add(change);
+      if (givenBytes + writer.sizeBytes < packing.packBytes) continue;
+      endRun();
+      givenBytes = 0;
       await packing.pause();
     }
-    return new Merge(writer.sizeBytes === 0 ? runs : [...runs, writer.takeSorted()]);
+    endRun();
+    return new Merge(runs);
   }
 
   /** Gives each segment the changes of its names. Returns the bytes of all. */
@@ -165,5 +176,5 @@ function isBefore(item: Merge, segment: Segment | undefined): boolean {
 
 /** A copy. */
 function firstName({ bytes, words, starts }: Pack): Uint8Array {
-  return bytes.slice(starts[0]! + HEAD_BYTES, nameEnd(words, starts[0]!));
+  return bytes.slice(starts[0]! + NAME_AT, nameEnd(words, starts[0]!));
 }

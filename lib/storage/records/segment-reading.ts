@@ -1,8 +1,8 @@
-import { compareBytes, equalBytes } from '../../base/index.js';
-import { ALL_PACKS, packKey, splitPackKey } from '../keys.js';
+import { NAME_AT, compareBytes, equalBytes, nameEnd } from '../../base/index.js';
+import { packKey, splitPackKey } from '../keys.js';
+import type { KvEntries } from '../types.js';
 import type { Source } from './layout.js';
-import { HEAD_BYTES, damagedPack, nameEnd, unsealPack, type Pack } from './pack.js';
-import { scan } from './scan.js';
+import { damagedPack, unsealPack, type Pack } from './pack.js';
 import type { Segment } from './segment.js';
 
 /** More than any segment has. */
@@ -17,20 +17,19 @@ interface StoredSegment {
 }
 
 /**
- * The segments from the one whose base has the key `position` on; null: all. LevelDB can lose a batch in the midst of others
+ * The segments of a scan that begins with the base whose key is `position`; null: of all packs. LevelDB can lose a batch in the midst of others
  * and bring deleted keys back, so that sound packs do not fit together. That is DAMAGED even if the records are right by
  * chance: what is written on top of them would not be.
  */
 export async function* scanSegments(
-  source: Source,
+  scanned: AsyncIterable<KvEntries>,
   position: Uint8Array | null,
-  readBytes: number,
 ): AsyncGenerator<StoredSegment, void> {
   let segment: StoredSegment = {
     first: position === null ? NO_NAME : splitPackKey(position).first,
     packs: [],
   };
-  for await (const entries of scan(source, { ...ALL_PACKS, from: position ?? ALL_PACKS.from }, readBytes)) {
+  for await (const entries of scanned) {
     for (const [key, value] of entries) {
       const pack = unsealPack(key, value);
       const { first, number } = splitPackKey(key);
@@ -50,7 +49,7 @@ export async function* scanSegments(
 
 function reaches({ bytes, words, starts }: Pack, name: Uint8Array): boolean {
   const last = starts.at(-1)!;
-  return compareBytes(bytes.subarray(last + HEAD_BYTES, nameEnd(words, last)), name) >= 0;
+  return compareBytes(bytes.subarray(last + NAME_AT, nameEnd(words, last)), name) >= 0;
 }
 
 /** The stored packs of one segment, the base first. Rejects with DAMAGED. */

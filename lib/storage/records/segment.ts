@@ -1,7 +1,7 @@
-import { crc32c, wordsOf } from '../../base/index.js';
+import { NAME_AT, crc32c, itemEnd, nameEnd, wordsOf } from '../../base/index.js';
 import { packKey } from '../keys.js';
 import type { KvOperation } from '../types.js';
-import { HEAD_BYTES, itemEnd, nameEnd, sealPack, type Pack } from './pack.js';
+import { sealPack, type Pack } from './pack.js';
 
 /** What it costs to have a pack at all, in bytes that take as long to load. */
 const PACK_COST_BYTES = 1 << 10;
@@ -101,5 +101,5 @@ export class Segment {
 }
 
 function nameChecksum({ bytes, words }: Pack, start: number): number {
-  return crc32c(bytes, 0, start + HEAD_BYTES, nameEnd(words, start)) | 0;
+  return crc32c(bytes, 0, start + NAME_AT, nameEnd(words, start)) | 0;
 }

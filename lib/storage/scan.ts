@@ -1,18 +1,15 @@
-import { after } from '../keys.js';
-import type { KvRange } from '../types.js';
-import type { Source } from './layout.js';
+import { after } from './keys.js';
+import type { Kv, KvEntries, KvRange } from './types.js';
 
 /** Asked for in one read, whatever their size. */
 const READ_ENTRIES = 4096;
 
-type Entries = readonly (readonly [key: Uint8Array, value: Uint8Array])[];
-
-/** The entries of a range, at least one at a time. The database reads the next ones while these are taken in. */
+/** As `Kv.scan`, by one read after the other: between two of them nothing is held, so it may be left at any time. */
 export async function* scan(
-  source: Source,
+  source: Pick<Kv, 'read'>,
   { from, to }: KvRange,
   readBytes: number,
-): AsyncGenerator<Entries, void> {
+): AsyncGenerator<KvEntries, void> {
   let entries = await source.read({ from, to }, READ_ENTRIES, readBytes);
   while (entries.length > 0) {
     const reading = ahead(source.read({ from: after(entries.at(-1)![0]), to }, READ_ENTRIES, readBytes));
