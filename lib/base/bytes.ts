@@ -318,6 +318,20 @@ export class ByteWriter {
   }
 }
 
+/** Short texts in ASCII that were read lately, each where its last bytes say. */
+const RECURRING: string[] = Array.from({ length: 1024 }, () => '');
+const TELLING_BYTES = 3;
+
+function slotOf(bytes: Uint8Array, end: number): number {
+  return Math.imul(bytes[end - 1]! | (bytes[end - 2]! << 8) | (bytes[end - 3]! << 16), 0x9e3779b1) >>> 22;
+}
+
+function spells(bytes: Uint8Array, at: number, size: number, ascii: string): boolean {
+  if (ascii.length !== size) return false;
+  for (let i = 0; i < size; i++) if (bytes[at + i] !== ascii.charCodeAt(i)) return false;
+  return true;
+}
+
 /** Reads what `ByteWriter` wrote. Every method throws `MalformedError` rather than read past the end. */
 export class ByteReader {
   private readonly source: Uint8Array;
@@ -416,6 +430,22 @@ export class ByteReader {
     const text = utf8Decode(this.source, this.at, this.at + size);
     this.at += size;
     return text;
+  }
+
+  /**
+   * The same, for one of a few that come again and again. It is the string that was made of it before, as a rule: to make one, and
+   * then to hash it for a map, takes three times as long as to compare.
+   */
+  recurringText(): string {
+    const size = this.uint();
+    this.need(size);
+    const { source, at } = this;
+    this.at += size;
+    if (size < TELLING_BYTES) return utf8Decode(source, at, at + size);
+    const slot = slotOf(source, at + size);
+    if (spells(source, at, size, RECURRING[slot]!)) return RECURRING[slot]!;
+    const text = shortAscii(source, at, at + size);
+    return text === null ? utf8Decode(source, at, at + size) : (RECURRING[slot] = text);
   }
 
   private need(size: number): void {

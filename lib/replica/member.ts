@@ -309,7 +309,9 @@ export class Member implements Replica {
   private run(founded: boolean): void {
     if (this.ended) return;
     const running = new RunningMember(this.options, this.transport, this.roster, {
-      event: (event) => this.each((one) => one.changed?.(event)),
+      event: (event) => {
+        for (const one of this.listeners) one.changed?.(event);
+      },
       events: (events, revision) => this.each((one) => one.applied?.(events, revision)),
       view: (view) => this.viewChanged(view),
       reset: (machine) => this.each((one) => one.reset?.(machine)),

@@ -20,11 +20,16 @@ export function isGrowth(state: State, command: PlainCommand): boolean {
       return row >= 0 && command.data.length > state.tree.data.length(row);
     }
     case 'coordination-write':
-      return command.ops.some((op) => opGrows(state, op));
+      return anyGrows(state, command.ops);
     // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the others do not depend on the state
     default:
       return grows(command);
   }
+}
+
+function anyGrows(state: State, ops: readonly TreeOp[]): boolean {
+  for (const op of ops) if (opGrows(state, op)) return true;
+  return false;
 }
 
 function opGrows({ tree }: State, op: TreeOp): boolean {

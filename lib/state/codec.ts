@@ -29,6 +29,8 @@ export function readList<T>(r: ByteReader, read: (r: ByteReader) => T): T[] {
   const count = r.uint();
   // Every item takes a byte at least: a count beyond the input is damage, not a reason to allocate.
   if (count > r.remaining) throw new MalformedError(`a list of ${count} items in ${r.remaining} bytes`);
+  // The first push makes room for seventeen.
+  if (count === 1) return [read(r)];
   const list: T[] = [];
   for (let i = 0; i < count; i++) list.push(read(r));
   return list;

@@ -27,10 +27,17 @@ import { refuse, refuseWith, type Refusal, type Turn } from './turn.js';
 
 /** Runs one command. `sizeBytes` is its encoded size, which counts against the budget before it is stored. */
 export function execute(state: State, turn: Turn, command: Command, sizeBytes: number): CommandResult {
-  if (command.kind !== 'in-session') {
-    const fault = barFault(state, command);
-    return fault === null ? executePlain(state, turn, command, sizeBytes) : refuseWith(turn, fault);
-  }
+  if (command.kind === 'in-session') return executeInSession(state, turn, command, sizeBytes);
+  const fault = barFault(state, command);
+  return fault === null ? executePlain(state, turn, command, sizeBytes) : refuseWith(turn, fault);
+}
+
+function executeInSession(
+  state: State,
+  turn: Turn,
+  command: Exclude<Command, PlainCommand>,
+  sizeBytes: number,
+): CommandResult {
   const fault = barFault(state, command.command);
   return sessions.applyInSession(state.sessions, turn, command, fault, (inner) =>
     isAboutSessions(inner)
@@ -67,7 +74,10 @@ function executePlain(state: State, turn: Turn, command: PlainCommand, sizeBytes
     const fault = growthFault(state, sizeBytes);
     if (fault !== null) return refuseWith(turn, fault);
   }
+  // Cases are tried one after the other: the most frequent first.
   switch (command.kind) {
+    case 'coordination-write':
+      return coordination.applyWrite(state, turn, command);
     case 'tree-create':
     case 'tree-set':
     case 'tree-delete':
@@ -155,8 +165,6 @@ function executePlain(state: State, turn: Turn, command: PlainCommand, sizeBytes
       return coordination.applyClose(state, turn, command);
     case 'coordination-expire':
       return coordination.applyExpire(state, turn, command);
-    case 'coordination-write':
-      return coordination.applyWrite(state, turn, command);
     case 'coordination-collect':
       return coordination.applyCollect(state, turn, command);
     case 'coordination-members':

@@ -30,8 +30,10 @@ export interface SubBatchHead {
 }
 
 export interface SubBatch extends SubBatchHead {
-  /** Views into the bytes that were decoded. */
-  readonly commands: readonly Uint8Array[];
+  /** A view into the bytes that were decoded. */
+  readonly bytes: Uint8Array;
+  /** Command `i` lies there from `bounds[2 * i]` to `bounds[2 * i + 1]`: a view of each would take longer than to decode it. */
+  readonly bounds: readonly number[];
 }
 
 export interface DecodedEntry {
@@ -79,10 +81,19 @@ function readSubBatch(bytes: Uint8Array): SubBatch {
   const r = new ByteReader(bytes);
   const { lane, boot, number, count } = readHead(r);
   if (count > r.remaining) throw new MalformedError(`${count} commands in ${r.remaining} bytes`);
-  const commands: Uint8Array[] = [];
-  for (let i = 0; i < count; i++) commands.push(r.bytes());
+  const bounds: number[] = [];
+  for (let i = 0; i < count; i++) {
+    const size = r.uint();
+    r.skip(size);
+    bounds.push(r.offset - size, r.offset);
+  }
   r.expectEnd('sub-batch');
-  return { lane, boot, number, count, commands };
+  return { lane, boot, number, count, bytes, bounds };
+}
+
+/** As views. */
+export function commandsOf({ count, bytes, bounds }: SubBatch): Uint8Array[] {
+  return Array.from({ length: count }, (_, i) => bytes.subarray(bounds[2 * i], bounds[2 * i + 1]));
 }
 
 /** Null for one that cannot be read: nobody executes it, and what its origin sends next does not follow on it. */

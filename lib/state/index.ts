@@ -53,6 +53,7 @@ export type {
 export type { Command, CommandKind, PlainCommand } from './command.js';
 export type { Cut, LoadMeta, StateDeletion, StateRecord } from './cut.js';
 export {
+  commandsOf,
   decodeEntry,
   encodeEntry,
   encodeSubBatch,

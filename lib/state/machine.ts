@@ -1,5 +1,6 @@
 import {
   assert,
+  ByteReader,
   MalformedError,
   placeOf,
   type ClusterId,
@@ -33,7 +34,7 @@ import type {
 } from './machine-types.js';
 import { divergenceFault } from './operations/alarms.js';
 import type { AlarmView, CheckpointsView } from './operations/types.js';
-import { COMMAND_LEVEL, UnknownCommandError, decodeCommand } from './registry.js';
+import { COMMAND_LEVEL, UnknownCommandError, readCommand } from './registry.js';
 import type { CommandResult } from './results.js';
 import { ChunkPool } from './record-list.js';
 import type { RestoresView } from './restores/types.js';
@@ -239,23 +240,27 @@ export class Machine implements StateMachine {
     events: StateEvent[],
     observer: ApplyObserver | undefined,
   ): CommandResult[] {
-    return batch.commands.map((command, position) => {
-      if (position % PREFETCH_GROUP === 0) prefetchNodes(this.state.tree.table, batch.commands, position);
+    const { bytes, bounds, count } = batch;
+    const results: CommandResult[] = [];
+    for (let position = 0; position < count; position++) {
+      if (position % PREFETCH_GROUP === 0) prefetchNodes(this.state.tree.table, batch, position);
       const { restoredAt } = this;
       const before = events.length;
-      const result = this.run(command, events);
-      if (observer === undefined) return result;
+      const result = this.run(new ByteReader(bytes, bounds[2 * position], bounds[2 * position + 1]), events);
+      results.push(result);
+      if (observer === undefined) continue;
       // A restore takes the events of what was before it back.
       for (let i = this.restoredAt === restoredAt ? before : 0; i < events.length; i++) {
         observer.event(events[i]!);
       }
       observer.result(batch, position, result);
-      return result;
-    });
+    }
+    return results;
   }
 
   /** One attempt: takes a revision whatever comes of it. */
-  private run(bytes: Uint8Array, events: StateEvent[]): CommandResult {
+  private run(r: ByteReader, events: StateEvent[]): CommandResult {
+    const sizeBytes = r.remaining;
     const { core } = this.state;
     core.revision = nextRevision(core.revision);
     const { revision, clockMs: nowMs, limits } = core;
@@ -264,22 +269,22 @@ export class Machine implements StateMachine {
     if (this.restoredAt === this.index) {
       return refuse(turn, 'RESTORED', 'the group was taken back to a snapshot just before');
     }
-    if (bytes.length > limits.commandBytes) {
+    if (sizeBytes > limits.commandBytes) {
       return refuse(
         turn,
         'TOO_LARGE',
-        `a command of ${bytes.length} bytes; the limit is ${limits.commandBytes}`,
+        `a command of ${sizeBytes} bytes; the limit is ${limits.commandBytes}`,
       );
     }
     let command: Command;
     try {
-      command = decodeCommand(bytes);
+      command = readCommand(r);
     } catch (cause) {
       if (cause instanceof MalformedError) return refuse(turn, 'MALFORMED', cause.message);
       if (cause instanceof UnknownCommandError) throw this.namingRelease(cause);
       throw cause;
     }
-    const result = execute(this.state, turn, command, bytes.length);
+    const result = execute(this.state, turn, command, sizeBytes);
     if (this.state.successor !== null) this.succeed(this.state.successor, events);
     return result;
   }

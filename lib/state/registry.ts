@@ -241,7 +241,11 @@ function writePlain(command: PlainCommand): void {
 
 /** Throws `UnknownCommandError` (the node must stop) or `MalformedError` (the command is refused). */
 export function decodeCommand(bytes: Uint8Array): Command {
-  const r = new ByteReader(bytes);
+  return readCommand(new ByteReader(bytes));
+}
+
+/** The same of all that is left to read. */
+export function readCommand(r: ByteReader): Command {
   const number = r.u8();
   const version = r.u8();
   const command = number === IN_SESSION ? readInSession(r, version) : readPlain(r, number, version);

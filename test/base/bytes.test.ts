@@ -22,6 +22,25 @@ describe('bytes', () => {
     }
   });
 
+  it('reads texts that recur as it reads any, also those that end alike, or whose bytes spell the letters of another', () => {
+    const texts = ['', 'a', 'one-end', 'two-end', 'end', 'one-end!', 'é-end', 'Ã©-end', 'x'.repeat(200)];
+    fc.assert(
+      fc.property(fc.array(fc.constantFrom(...texts), { minLength: 30 }), (written) => {
+        const w = new ByteWriter();
+        for (const text of written) w.text(text);
+        const r = new ByteReader(w.finish());
+        assert.deepEqual(
+          written.map(() => r.recurringText()),
+          written,
+        );
+      }),
+    );
+    assert.throws(
+      () => new ByteReader(Uint8Array.of(7, ...utf8Encode('one-end')), 0, 7).recurringText(),
+      MalformedError,
+    );
+  });
+
   it('reads back every integer, text and byte string that was written', () => {
     fc.assert(
       fc.property(fc.maxSafeNat(), fc.string({ unit: 'grapheme' }), fc.uint8Array(), (n, text, bytes) => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { MalformedError, TepuiError } from '../../lib/base/index.js';
 import {
+  commandsOf,
   decodeEntry,
   DEFAULT_LIMITS,
   encodeCommand,
@@ -20,7 +21,7 @@ describe('Entries', () => {
     assert.deepEqual(peekSubBatch(batch), { lane: M2, boot: 7, number: 3, count: 2 });
     const entry = decodeEntry(encodeEntry(99, [batch]));
     assert.equal(entry.timeMs, 99);
-    assert.deepEqual(entry.batches[0]!.commands, [CREATE, CREATE]);
+    assert.deepEqual(commandsOf(entry.batches[0]!), [CREATE, CREATE]);
   });
 
   it('with a sub-batch that cannot be read run the others', () => {

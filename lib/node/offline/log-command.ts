@@ -3,7 +3,7 @@ import { TepuiError } from '../../base/index.js';
 import { EXIT } from '../../cli/exit.js';
 import type { CliIo } from '../../cli/index.js';
 import { decodeConfiguration, type Entry } from '../../raft/index.js';
-import { decodeCommand, decodeEntry } from '../../state/index.js';
+import { commandsOf, decodeCommand, decodeEntry } from '../../state/index.js';
 import { readFolder } from '../../storage/offline/index.js';
 import { plain } from './plain.js';
 import type { JsonFlag, Runner } from './runner.js';
@@ -90,8 +90,9 @@ export function describeEntry(entry: Entry): EntryJson {
     return {
       ...head,
       time: new Date(timeMs).toISOString(),
-      batches: batches.map(({ lane, boot, number, commands }) => {
-        return { lane, boot, number, commands: commands.map(describeCommand) };
+      batches: batches.map((batch) => {
+        const { lane, boot, number } = batch;
+        return { lane, boot, number, commands: commandsOf(batch).map(describeCommand) };
       }),
       ...(malformed === 0 ? {} : { problem: `${malformed} sub-batches cannot be read` }),
     };

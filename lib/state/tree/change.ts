@@ -17,18 +17,17 @@ export function applySet(tree: Tree, at: OpTurn, op: Op<'set'>): OpOutcome {
   if (fault !== null) return refused(fault.code, fault.message);
   const row = nodes.find(op.path);
   if (row < 0) return absent(op.path);
-  if (!allows(nodes.aclOf(row), PERMISSION.write, at.identities)) return forbidden('write', op.path);
+  const acl = nodes.aclOf(row);
+  if (!allows(acl, PERMISSION.write, at.identities)) return forbidden('write', op.path);
   const growth = { nodes: 0, bytes: (op.data?.length ?? 0) - nodes.data.length(row) };
   const tooMuch = quotas.fault(op.path, growth) ?? versionFault(nodes.version.get(row), op.version);
   if (tooMuch !== null) return refused(tooMuch.code, tooMuch.message);
-  if (at.undo !== null) at.undo.push(restoreData(tree, row, op.path));
+  if (at.undo !== null) at.undo.push(restoreData(tree, row, op.path, growth.bytes));
   nodes.setData(row, op.data);
   nodes.mzxid.set(row, turn.revision);
   nodes.mtimeMs.set(row, turn.nowMs);
   nodes.version.set(row, nextVersion(nodes.version.get(row)));
   quotas.changed(op.path, growth);
-  at.undo?.push(() => quotas.changed(op.path, { nodes: 0, bytes: -growth.bytes }));
-  const acl = nodes.aclOf(row);
   const { revision } = turn;
   turn.events.push({ kind: 'tree-changed', revision, change: 'set', path: op.path, acl, parentAcl: null });
   return { ok: true, value: { kind: 'node', stat: nodes.stat(row) } };
@@ -114,13 +113,14 @@ export function removeNode(
 }
 
 /** What takes a change back finds the node by its path: it may have come back as another row in between. */
-function restoreData({ nodes }: Tree, row: number, path: string): () => void {
+function restoreData({ nodes, quotas }: Tree, row: number, path: string, grownBytes: number): () => void {
   const data = nodes.dataOf(row);
   const fields = [nodes.mzxid, nodes.mtimeMs, nodes.version].map((column) => ({
     column,
     value: column.get(row),
   }));
   return () => {
+    quotas.changed(path, { nodes: 0, bytes: -grownBytes });
     const again = nodes.find(path);
     nodes.setData(again, data);
     for (const { column, value } of fields) column.set(again, value);

@@ -158,7 +158,7 @@ export const COORDINATION_CODECS: CodecsOf<CoordinationCommand> = {
     write: (w, c) => writeList(w.text(c.session).uint(c.attachment).bool(c.multi), c.ops, writeOp),
     read: (r) => ({
       kind: 'coordination-write',
-      session: r.text() as SessionId,
+      session: r.recurringText() as SessionId,
       attachment: r.uint(),
       multi: r.bool(),
       ops: readList(r, readOp),

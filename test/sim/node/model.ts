@@ -1,5 +1,6 @@
 import { utf8Decode, type NodeId } from '../../../lib/base/index.js';
 import {
+  commandsOf,
   decodeCommand,
   type Applied,
   type AppliedBatch,
@@ -86,7 +87,7 @@ export class Model {
       this.skippedBatches++;
       return;
     }
-    batch.commands.forEach((bytes, i) => this.command(index, decodeCommand(bytes), applied.results[i]!));
+    commandsOf(batch).forEach((bytes, i) => this.command(index, decodeCommand(bytes), applied.results[i]!));
   }
 
   private follows({ lane, boot, number }: SubBatch): boolean {

@@ -17,7 +17,8 @@ describe('Prefetching of nodes', () => {
     for (client.attachment of [1, 300]) {
       for (const ops of [[create(path)], [set(path)], [remove(path)], many]) {
         const write = encodeCommand(client.command(ops, ops.length > 1));
-        assert.equal(firstPathHash(write), hashKey(key, 0, key.length));
+        const among = Uint8Array.of(9, 9, ...write, 9);
+        assert.equal(firstPathHash(among, 2, among.length - 1), hashKey(key, 0, key.length));
       }
     }
   });

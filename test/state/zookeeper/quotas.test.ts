@@ -86,6 +86,12 @@ describe('Quotas', () => {
     client.create('/app/a');
   });
 
+  it('count no bytes of a set that is taken back', () => {
+    limit('/app', 'count=-1,bytes=-1');
+    assert.equal(client.multi(set('/app/one', -1, bytes('123456')), remove('/none')).at(-1), 'NO_NODE');
+    assert.equal(use('/app'), 'count=2,bytes=8');
+  });
+
   it('end with the node that sets them', () => {
     limit('/app', 'count=-1,bytes=-1=;countHardLimit=2');
     assert.equal(client.refused(create('/app/x')), 'QUOTA_EXCEEDED');
