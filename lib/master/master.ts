@@ -77,7 +77,10 @@ class MemberMaster implements Master {
     if (!this.served) this.office.serveCalls();
     this.served = true;
     this.forget = replica.listen({
-      applied: (events) => {
+      applied: (all) => {
+        // Thousands to an entry, and of no concern to any loop here.
+        const events = all.filter(({ kind }) => kind !== 'tree-changed');
+        if (events.length === 0) return;
         this.office.applied(events);
         this.checkpoints.applied(events);
         this.announcements.applied(events);

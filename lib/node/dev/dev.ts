@@ -18,6 +18,8 @@ import { JsonView, LinesView, TableView, type View } from './views.js';
 const LOOK_MS = 200;
 /** While nobody leads: a person watches the clock. */
 const ANXIOUS_LOOK_MS = 50;
+/** With nothing to look at: the timer only keeps this process there. */
+const IDLE_MS = 60_000;
 
 /** Runs a local cluster as separate processes until it is interrupted; resolves with the exit code. */
 export async function runDev(options: DevOptions, io: CliIo): Promise<number> {
@@ -86,12 +88,14 @@ class Dev {
       this.wake();
     });
     for (const spec of childSpecs(this.plan, this.options.sample)) this.children.start(spec);
-    while (!this.interrupted) {
+    while (!this.interrupted && this.view.wantsPictures) {
       const leader = await this.show();
       await this.pause(leader === null ? ANXIOUS_LOOK_MS : LOOK_MS);
     }
-    this.view.close('stopping');
+    // Scripts measure such a cluster: looks at it took a thirtieth of two processors, and held up the requests that met one.
     this.operator.close();
+    while (!this.interrupted) await this.pause(IDLE_MS);
+    this.view.close('stopping');
     await shutDown(this.plan, this.children);
     for (const { id, pid } of strangers(this.plan)) {
       this.view.close(`${id} (pid ${pid}) was started by somebody else and goes on running`);

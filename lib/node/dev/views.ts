@@ -7,6 +7,8 @@ import { renderTable, type TableContext, type TableSize } from './table.js';
 
 /** How a person or a script follows the cluster. */
 export interface View {
+  /** False once it has shown all that it ever will. */
+  readonly wantsPictures: boolean;
   /** `withoutMs`: how long there was no leader, when one was found now. */
   show(picture: Picture, withoutMs: number | null): void;
   /** Something that no picture shows. */
@@ -19,7 +21,7 @@ export interface View {
 export class JsonView implements View {
   private readonly io: CliIo;
   private readonly planOf: (id: string) => DoorPlan | null;
-  private announced = false;
+  wantsPictures = true;
 
   constructor(io: CliIo, planOf: (id: string) => DoorPlan | null) {
     this.io = io;
@@ -27,8 +29,8 @@ export class JsonView implements View {
   }
 
   show(picture: Picture): void {
-    if (this.announced || !serves(picture)) return;
-    this.announced = true;
+    if (!this.wantsPictures || !serves(picture)) return;
+    this.wantsPictures = false;
     this.io.out(`${JSON.stringify(announce(picture, this.planOf))}\n`);
   }
 
@@ -43,6 +45,7 @@ export class JsonView implements View {
 
 /** A line per change. */
 export class LinesView implements View {
+  readonly wantsPictures = true;
   private readonly io: CliIo;
   private last: Picture | null = null;
 
@@ -72,6 +75,7 @@ const RECENT = 3;
 
 /** A table that is drawn over itself. */
 export class TableView implements View {
+  readonly wantsPictures = true;
   private readonly io: CliIo;
   private readonly size: () => TableSize;
   private readonly clock: Clock;

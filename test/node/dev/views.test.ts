@@ -20,6 +20,14 @@ describe('dev for scripts', () => {
     assert.deepEqual(more, []);
   });
 
+  it('wants no picture once that line is out: nobody asks the masters for one any more', () => {
+    const view = new JsonView(new Harness().io, () => ({ peer: '', zookeeper: '' }));
+    view.show(NO_LEADER);
+    assert.equal(view.wantsPictures, true);
+    view.show(picture());
+    assert.equal(view.wantsPictures, false);
+  });
+
   it('leaves standard output to that line: notes go to standard error', () => {
     const harness = new Harness();
     const view = new JsonView(harness.io, () => null);
