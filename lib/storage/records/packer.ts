@@ -1,10 +1,10 @@
 import { NAME_AT, nameEnd } from '../../base/index.js';
+import { ahead } from '../scan.js';
 import type { KvOperation } from '../types.js';
 import { chooseFolds, isLittle } from './fold-choice.js';
 import type { Changes, Source } from './layout.js';
 import { Merge } from './merge.js';
 import { PackWriter, sorted, type Pack } from './pack.js';
-import { ahead } from '../scan.js';
 import { NO_NAME, readPacks } from './segment-reading.js';
 import { Segment } from './segment.js';
 
