@@ -433,8 +433,8 @@ export class ByteReader {
   }
 
   /**
-   * The same, for one of a few that come again and again. It is the string that was made of it before, as a rule: to make one, and
-   * then to hash it for a map, takes three times as long as to compare.
+   * The same, for one of a few that come again and again. It is the string that was made of it before, as a rule: no garbage, and
+   * a map need not hash it again.
    */
   recurringText(): string {
     const size = this.uint();

@@ -32,7 +32,7 @@ export interface SubBatchHead {
 export interface SubBatch extends SubBatchHead {
   /** A view into the bytes that were decoded. */
   readonly bytes: Uint8Array;
-  /** Command `i` lies there from `bounds[2 * i]` to `bounds[2 * i + 1]`: a view of each would take longer than to decode it. */
+  /** Command `i` lies there from `bounds[2 * i]` to `bounds[2 * i + 1]`: a view of each would be garbage at once. */
   readonly bounds: readonly number[];
 }
 

@@ -55,7 +55,7 @@ export class RecordList implements Iterable<StateRecord> {
     return this.count;
   }
 
-  /** The same records where they lie, until it is cleared. */
+  /** The same records where they lie. Whoever reads them must be done before `clear`: only iterating checks that. */
   get runs(): readonly RecordRun[] {
     return this.chunks;
   }

@@ -33,7 +33,7 @@ export class FrameSplitter {
     this.pushInPlace(chunk, (bytes, from, to) => frame(bytes.subarray(from, to)));
   }
 
-  /** The same without a view of each, which takes longer to make than a short frame takes to read. */
+  /** The same without making a view of each. */
   pushInPlace(chunk: Buffer, frame: FrameVisitor): void {
     let bytes = chunk;
     if (this.held > 0) {

@@ -92,7 +92,7 @@ class Dev {
       const leader = await this.show();
       await this.pause(leader === null ? ANXIOUS_LOOK_MS : LOOK_MS);
     }
-    // Scripts measure such a cluster: looks at it took a thirtieth of two processors, and held up the requests that met one.
+    // Scripts measure such a cluster: looks at it took a thirtieth of two processors.
     this.operator.close();
     while (!this.interrupted) await this.pause(IDLE_MS);
     this.view.close('stopping');
