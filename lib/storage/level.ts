@@ -7,14 +7,11 @@ import { codeOf, isCorruption } from './level-errors.js';
 import { HeldLogs } from './level-logs.js';
 import { beginAttempt, endAttempts, noteAttempts, noteDamage, type Attempts } from './level-marks.js';
 import { makeRoomAhead, ROOM_EVERY_BATCHES } from './level-room.js';
-import { ahead } from './scan.js';
+import { SCAN_ENTRIES, ahead } from './scan.js';
 import type { Kv, KvEntries, KvOperation, KvRange, KvSnapshot } from './types.js';
 
 /** Of blocks that were read. What is read here is read once, from one end to the other: a cache is of no use. */
 const CACHE_BYTES = 256 << 10;
-
-/** Asked for in one step of a scan, whatever their size. */
-const SCAN_ENTRIES = 4096;
 
 type Database = Level<Uint8Array, Uint8Array>;
 type Snapshot = ReturnType<Database['snapshot']>;
