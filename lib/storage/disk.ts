@@ -4,6 +4,8 @@ import type { Kv } from './types.js';
 export interface KvOptions {
   /** Memtable size: larger means fewer and longer flushes. */
   readonly writeBufferBytes: number;
+  /** What is compressed, and unpacked again, at once; undefined: the database's own 4 KiB. */
+  readonly blockBytes?: number;
   /** Called after each synced batch with its duration; undefined: nobody asks. */
   readonly onWriteMs?: (durationMs: number) => void;
   /** Called before another process reads all of it, which takes its time: its last processes ended soon after the start. */

@@ -11,7 +11,8 @@ export const FIRST_STATE_FOLDER = 'state';
 const STATE_FOLDER = /^state(?:-(\d+))?$/;
 const SET_ASIDE = /^state(?:-\d+)?-damaged$/;
 
-export const STATE_KV: KvOptions = { writeBufferBytes: 16 << 20 };
+/** A state is read by whole segments, and compacted over and over: both take less work in fewer blocks. */
+export const STATE_KV: KvOptions = { writeBufferBytes: 16 << 20, blockBytes: 32 << 10 };
 
 export function isDamaged(error: unknown): error is TepuiError {
   return error instanceof TepuiError && error.code === 'DAMAGED';

@@ -12,6 +12,8 @@ import type { Kv, KvEntries, KvOperation, KvRange, KvSnapshot } from './types.js
 
 /** Of blocks that were read. What is read here is read once, from one end to the other: a cache is of no use. */
 const CACHE_BYTES = 256 << 10;
+/** LevelDB's own choice. The binding would take an option that is undefined for any number. */
+const BLOCK_BYTES = 4 << 10;
 
 type Database = Level<Uint8Array, Uint8Array>;
 type Snapshot = ReturnType<Database['snapshot']>;
@@ -30,7 +32,11 @@ function openError(folder: string, error: unknown): TepuiError {
 export async function openLevel(folder: string, options: KvOptions, latch: FailureLatch): Promise<Kv> {
   const attempts = await beginAttempt(folder, options.onProbe);
   // The declared options of `level` leave out those of classic-level, which it passes through.
-  const sizes: object = { writeBufferSize: options.writeBufferBytes, cacheSize: CACHE_BYTES };
+  const sizes: object = {
+    writeBufferSize: options.writeBufferBytes,
+    blockSize: options.blockBytes ?? BLOCK_BYTES,
+    cacheSize: CACHE_BYTES,
+  };
   const database: Database = new Level(folder, { keyEncoding: 'view', valueEncoding: 'view', ...sizes });
   try {
     await database.open();
