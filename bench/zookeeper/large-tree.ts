@@ -50,15 +50,20 @@ export async function measureTree(
       znodeBytes: null,
       setsPerSecond: null,
       stallMs: null,
+      znodeBytesAfter: null,
       restartMs: null,
       restartOneMs: null,
     };
   }
   await fill(load, side, TREE_NODES.first, TREE_NODES.all);
-  const full = memoryOf(side);
-  tell(`${mib(full)} MiB with ${TREE_NODES.all} nodes`);
-  const znodeBytes = Math.max(...full.map((bytes, i) => bytes - empty[i]!)) / TREE_NODES.all;
+  const perNode = (when: string): number => {
+    const full = memoryOf(side);
+    tell(`${mib(full)} MiB ${when}`);
+    return Math.max(...full.map((bytes, i) => bytes - empty[i]!)) / TREE_NODES.all;
+  };
+  const znodeBytes = perNode(`with ${TREE_NODES.all} nodes`);
   const sets = wishes.sets ? await setsOver(load, side, seconds, tell) : null;
+  const znodeBytesAfter = wishes.sets ? perNode('after the sets') : null;
   const restartMs = wishes.restart ? await restart(load, side, side.servers()) : null;
   if (wishes.restart && side.name === 'tepui') await pause(NO_CRASH_LOOP_MS);
   const restartOneMs = wishes.restart ? await restart(load, side, [await level(side)]) : null;
@@ -70,6 +75,7 @@ export async function measureTree(
     znodeBytes,
     setsPerSecond: sets?.perSecond ?? null,
     stallMs: sets?.stallMs ?? null,
+    znodeBytesAfter,
     restartMs,
     restartOneMs,
   };

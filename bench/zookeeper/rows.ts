@@ -62,6 +62,8 @@ export interface TreeFigures {
   readonly znodeBytes: number | null;
   readonly setsPerSecond: number | null;
   readonly stallMs: number | null;
+  /** As `znodeBytes`, once the sets are over. */
+  readonly znodeBytesAfter: number | null;
   readonly restartMs: number | null;
   readonly restartOneMs: number | null;
 }
@@ -104,6 +106,13 @@ export const TREE_ROWS: readonly (Row & { readonly figure: (of: TreeFigures) => 
     unit: 'ms',
     target: { kind: 'at-most', value: 100 },
     figure: ({ stallMs }) => stallMs,
+  },
+  {
+    name: 'tree-znode-after',
+    title: 'memory per znode after them',
+    unit: 'B',
+    target: { kind: 'at-most', value: 500 },
+    figure: ({ znodeBytesAfter }) => znodeBytesAfter,
   },
   {
     name: 'tree-restart',

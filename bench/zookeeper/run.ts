@@ -76,7 +76,7 @@ export class Run {
     const wished = (...names: string[]) => rows.some(({ name }) => names.includes(name));
     const wishes = {
       all: rows.some(({ name }) => name !== 'tree-memory'),
-      sets: wished('tree-sets', 'tree-stall'),
+      sets: wished('tree-sets', 'tree-stall', 'tree-znode-after'),
       restart: wished('tree-restart', 'tree-restart-one'),
     };
     const found = new Map<string, TreeFigures>();
