@@ -84,9 +84,9 @@ export class TepuiGroup implements Group {
   async restart(id: string): Promise<void> {
     if (this.ours.has(id)) return this.restarted.restart(id);
     const folder = path.join(this.running().dir, id);
-    const args = [TEPUI, 'master', '--config', path.join(folder, 'config.yaml')];
+    const args = ['master', '--config', path.join(folder, 'config.yaml')];
     const output = path.join(folder, 'output.log');
-    await this.restarted.start({ id, command: process.execPath, args, output });
+    await this.restarted.start({ id, command: TEPUI, args, output });
     this.ours.add(id);
   }
 

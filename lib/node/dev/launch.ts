@@ -16,6 +16,9 @@ const KEPT: ReadonlySet<string> = new Set([
   'TEPUI_LOG_LEVEL',
 ]);
 
+/** What `bin/tepui` gives a master where a shell reads it. Here this very Node does, whichever is on the path. */
+const OF_MASTERS: NodeJS.ProcessEnv = { MALLOC_ARENA_MAX: '1' };
+
 /**
  * What processes of a local cluster are surrounded by. Without the settings of a shell that is used for another cluster: they
  * win over configuration files, and agents would offer this machine there.
@@ -34,10 +37,11 @@ const launchTepui: Launch = ({ folder, args }, onEnd) => {
   const file = path.join(folder, 'output.log');
   const output = openSync(file, 'a');
   const before = fstatSync(output).size;
+  const defaults = args[0] === 'master' ? OF_MASTERS : {};
   const child = spawn(process.execPath, [BIN, ...args], {
     detached: true,
     stdio: ['ignore', output, output, 'pipe'],
-    env: { ...surroundings(process.env), TEPUI_LIFELINE_FD: '3' },
+    env: { ...defaults, ...surroundings(process.env), TEPUI_LIFELINE_FD: '3' },
   });
   closeSync(output);
   // The pipe carries nothing; an error on it only means that the process is gone.

@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { TEPUI, freeOffset } from '../support/dev-cluster.js';
+import { eventually } from '../support/eventually.js';
+import { tempFolder } from '../support/temp-folder.js';
+import { TepuiProcess } from '../support/tepui-process.js';
+
+const LIMIT_MS = 60_000;
+const TELLS = `
+  const { pid, argv, env } = process;
+  console.error(JSON.stringify({ pid, args: argv.slice(2), arenas: env.MALLOC_ARENA_MAX ?? null }));
+`;
+
+interface Told {
+  readonly pid: number;
+  readonly args: readonly string[];
+  readonly arenas: string | null;
+}
+
+function told(output: string): Told {
+  return JSON.parse(/^\{"pid".*/m.exec(output)![0]) as Told;
+}
+
+describe('bin/tepui', () => {
+  let folder: ReturnType<typeof tempFolder>;
+  let env: Record<string, string>;
+  const before = process.env['MALLOC_ARENA_MAX'];
+  const within = (...parts: string[]): string => path.join(folder.path, ...parts);
+
+  /** Through a link, as npm installs it. */
+  function run(args: readonly string[], more: Record<string, string> = {}) {
+    const options = { env: { ...process.env, ...env, ...more }, timeout: LIMIT_MS };
+    const { pid, status, stderr } = spawnSync(within('a link'), args, options);
+    return { pid, status, node: told(stderr.toString()) };
+  }
+
+  beforeEach(() => {
+    delete process.env['MALLOC_ARENA_MAX'];
+    folder = tempFolder();
+    writeFileSync(within('tells.cjs'), TELLS);
+    symlinkSync(TEPUI, within('a link'));
+    env = { NODE_OPTIONS: `--require "${within('tells.cjs')}"` };
+  });
+  afterEach(() => {
+    if (before !== undefined) process.env['MALLOC_ARENA_MAX'] = before;
+    folder.remove();
+  });
+
+  it('becomes Node: a supervisor has its pid and its exit code, and the arguments arrive as they were', () => {
+    const args = ['no such', '', '*', '$HOME'];
+    const { pid, status, node } = run(args);
+    assert.deepEqual({ pid: node.pid, args: node.args, status }, { pid, args, status: 2 });
+  });
+
+  it('gives a master one arena of the allocator, unless the operator says otherwise', () => {
+    assert.equal(run(['master', '--help']).node.arenas, '1');
+    assert.equal(run(['master', '--help'], { MALLOC_ARENA_MAX: '4' }).node.arenas, '4');
+  });
+
+  it('leaves the allocator of an agent, and so of its tasks, alone', () => {
+    assert.equal(run(['agent', '--help']).node.arenas, null);
+  });
+
+  it('does the same for the processes of dev', async () => {
+    const flags = ['--json', '--masters', '1', '--agents', '1', '--no-sample'];
+    const place = ['--dir', within('dev'), '--port-offset', String(await freeOffset(1))];
+    const dev = new TepuiProcess(['dev', ...flags, ...place], { env });
+    try {
+      await eventually(() => dev.stdout.includes('\n') || undefined, LIMIT_MS, 'its line');
+      const arenas = (id: string) => told(readFileSync(within('dev', id, 'output.log'), 'utf8')).arenas;
+      assert.deepEqual([arenas('m1'), arenas('a1')], ['1', null]);
+    } finally {
+      await dev.end('SIGINT');
+    }
+  });
+});
