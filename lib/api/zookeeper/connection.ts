@@ -11,56 +11,27 @@ import {
   type WatchEvent,
 } from '../../coordination/index.js';
 import type { Identity, Machine } from '../../state/index.js';
-import { onData, writeData } from '../../wire/index.js';
+import { onData } from '../../wire/index.js';
 import {
   FrameSplitter,
   JuteReader,
-  JuteWriter,
   NO_SESSION,
   PASSWORD_BYTES,
   readConnectRequest,
   readRequestBody,
   readRequestHeader,
   writeConnectResponse,
+  XID,
   type ConnectRequest,
+  type JuteWriter,
 } from '../../wire/zookeeper/index.js';
 import { HeldRequests } from './held-requests.js';
+import type { ConnectionLimits } from './limits.js';
+import { Outbox, type Backlog } from './outbox.js';
 import { isCutOff, type Standing } from './read-only.js';
 import { RequestHandler, type Answering, type Credentials, type Reconfigure } from './request-handler.js';
 import { Traffic, type Counters } from './traffic.js';
 import { isWord, type ConnectionView, type Word } from './words/index.js';
-
-export interface ConnectionLimits {
-  /** Session timeouts that are granted. */
-  readonly minTimeoutMs: number;
-  readonly maxTimeoutMs: number;
-  /** Requests of a connection that are not answered: nothing more is read from it meanwhile. */
-  readonly outstanding: number;
-  /**
-   * The same while this member has many writes under way. Where processors are the limit more would not be done sooner, and
-   * what waits as objects instead of bytes is copied by each collection meanwhile. Where commits are slow it bounds the rate.
-   */
-  readonly outstandingWhileBusy: number;
-  /** Answers and events that its client does not take: nothing more is read from it meanwhile. */
-  readonly unsentBytes: number;
-  /** The same, where the connection is closed: its client is too slow, or gone. */
-  readonly unsentBytesMax: number;
-  /** The same of all connections together: those that owe most are closed. */
-  readonly unsentBytesTotal: number;
-  /** From the first byte to the session. */
-  readonly greetingMs: number;
-}
-
-export const CONNECTION_LIMITS: ConnectionLimits = {
-  minTimeoutMs: 4_000,
-  maxTimeoutMs: 40_000,
-  outstanding: 1_000,
-  outstandingWhileBusy: 128,
-  unsentBytes: 1 << 20,
-  unsentBytesMax: 64 << 20,
-  unsentBytesTotal: 256 << 20,
-  greetingMs: 10_000,
-};
 
 export interface ConnectionHost {
   readonly hub: SessionHub;
@@ -71,6 +42,7 @@ export interface ConnectionHost {
   readonly reconfigure: Reconfigure;
   /** Of the whole door. */
   readonly counters: Counters;
+  readonly backlog: Backlog;
   /** How full the member's lane is; at 1 writes are refused. */
   readonly laneLoad: () => number;
   /** Towards clients that say that reads would do. */
@@ -125,7 +97,8 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   private taking = false;
   /** Closed once what is written has left. */
   private finishing = false;
-  readonly out: JuteWriter = new JuteWriter(256);
+  private readonly outbox: Outbox;
+  readonly out: JuteWriter;
   readonly traffic: Traffic;
   readonly remote: string;
   readonly openedAtMs: number;
@@ -133,6 +106,8 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   constructor(socket: Socket, host: ConnectionHost) {
     this.socket = socket;
     this.host = host;
+    this.outbox = new Outbox(socket, host.limits, host.backlog, () => host.dirty(this));
+    this.out = this.outbox.out;
     this.traffic = new Traffic(host.counters);
     this.remote = `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`;
     this.openedAtMs = host.clock.wallMs();
@@ -157,7 +132,11 @@ export class Connection implements ClientLink, Answering, ConnectionView {
 
   /** Answers and events that its client has not taken. */
   get unsentBytes(): number {
-    return this.socket.writableLength + this.out.length;
+    return this.outbox.unsentBytes;
+  }
+
+  get watchBytes(): number {
+    return this.phase.kind === 'attached' ? this.phase.session.watchBytes : 0;
   }
 
   receive(chunk: Buffer): void {
@@ -217,7 +196,10 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   // What its session tells it.
 
   event(event: WatchEvent, path: string): void {
-    if (this.phase.kind === 'attached') this.phase.handler.event(event, path);
+    if (this.phase.kind !== 'attached') return;
+    // Closed by the flush: now its watches are being gone through.
+    if (this.owesTooMuch()) this.host.dirty(this);
+    else this.phase.handler.event(event, path);
   }
 
   ended(_cause: EndCause): void {
@@ -226,11 +208,12 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     this.phase = { kind: 'closed' };
     // What it was about to be told goes with it: an entry that is being applied may still break.
     this.socket.destroy();
+    this.outbox.close();
     this.host.closed(this);
   }
 
   full(): boolean {
-    return this.owes(1);
+    return this.outbox.owes(1);
   }
 
   // What answers it.
@@ -238,11 +221,16 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   readonly later = (callback: () => void): void => this.host.later(callback);
 
   answered(): void {
+    this.outbox.count();
     this.host.dirty(this);
   }
 
   owesTooMuch(): boolean {
-    return this.unsentBytes > this.host.limits.unsentBytesMax;
+    return this.outbox.owesTooMuch();
+  }
+
+  wasted(bytes: number): void {
+    this.outbox.wasted(bytes);
   }
 
   authFailed(): void {
@@ -261,6 +249,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     if (phase.kind === 'closed') return;
     this.phase = { kind: 'closed' };
     this.socket.destroy();
+    this.outbox.close();
     if (phase.kind === 'attached') this.host.hub.detach(phase.session);
     this.host.closed(this);
   }
@@ -293,7 +282,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     if (phase.kind === 'arriving' && isCutOff(this.host.standing())) return this.drop();
     this.reconsider();
     if (this.out.length > 0) this.flush();
-    this.out.rest();
+    this.outbox.tick();
     this.resume();
   }
 
@@ -320,10 +309,8 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   }
 
   private flushOut(): void {
-    if (this.out.length === 0) return;
-    const bytes = this.out.take();
-    this.traffic.leaves(bytes, this.host.clock.monotonicMs());
-    writeData(this.socket, bytes);
+    const bytes = this.outbox.send(this.finishing);
+    if (bytes !== null) this.traffic.leaves(bytes, this.host.clock.monotonicMs());
   }
 
   private frame(bytes: Buffer, from: number, to: number): void {
@@ -332,8 +319,9 @@ export class Connection implements ClientLink, Answering, ConnectionView {
       case 'greeting':
         return this.greet(readConnectRequest(bytes.subarray(from, to)), phase.sinceMs);
       case 'attached':
-        if (!this.finishing) this.request(phase.handler, new JuteReader(bytes, from, to));
-        return;
+        if (this.finishing) return;
+        this.request(phase.handler, new JuteReader(bytes, from, to));
+        return phase.session.weigh(to - from);
       case 'fresh':
       case 'undecided':
       case 'arriving':
@@ -410,7 +398,8 @@ export class Connection implements ClientLink, Answering, ConnectionView {
 
   private request(handler: RequestHandler, r: JuteReader): void {
     const { xid, type } = readRequestHeader(r);
-    this.traffic.request(type);
+    // The answer to that would be taken for an event, and the request be waited for ever after.
+    if (xid !== XID.notification) this.traffic.request(type);
     let request;
     try {
       request = readRequestBody(r, type);
@@ -432,7 +421,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   }
 
   private resume(): void {
-    if (this.phase.kind === 'attached' && !this.owes(0.5)) this.phase.session.proceed();
+    if (this.phase.kind === 'attached' && !this.outbox.owes(0.5)) this.phase.session.proceed();
     if (!this.paused || this.taking || this.phase.kind === 'closed' || this.crowded(0.5)) return;
     if (this.takeHeld()) this.paused = false;
     if (!this.held.areEnough) this.socket.resume();
@@ -461,15 +450,11 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   private crowded(share: number): boolean {
     if (this.phase.kind === 'arriving' || this.phase.kind === 'undecided') return true;
     const session = this.phase.kind === 'attached' ? this.phase.session : null;
-    const { outstanding, outstandingWhileBusy } = this.host.limits;
+    const { outstanding, outstandingWhileBusy, outstandingBytes } = this.host.limits;
     const laneLoad = this.host.laneLoad();
     const most = laneLoad > BUSY_LANE_SHARE ? Math.min(outstanding, outstandingWhileBusy) : outstanding;
     if ((session?.depth ?? 0) > most * share || session?.waitsForRoom === true) return true;
-    return laneLoad > LANE_SHARE * share || this.owes(share);
-  }
-
-  /** Whether its client has more to take than that share of what it may. */
-  private owes(share: number): boolean {
-    return this.unsentBytes > this.host.limits.unsentBytes * share;
+    if ((session?.waitingBytes ?? 0) > outstandingBytes * share) return true;
+    return laneLoad > LANE_SHARE * share || this.outbox.owes(share);
   }
 }

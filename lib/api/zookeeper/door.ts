@@ -8,11 +8,13 @@ import type { Identity } from '../../state/index.js';
 import type { TlsMaterial } from '../../wire/index.js';
 import { Admission } from './admission.js';
 import { certificateIdentities } from './certificates.js';
-import { dropSlowest } from './backlog.js';
-import { Connection, CONNECTION_LIMITS, type ConnectionHost, type ConnectionLimits } from './connection.js';
+import { Connection, type ConnectionHost } from './connection.js';
+import { CONNECTION_LIMITS, type ConnectionLimits } from './limits.js';
+import type { Backlog } from './outbox.js';
 import { standing, type Standing } from './read-only.js';
 import { Reconfiguration } from './reconfig/reconfiguration.js';
 import { CutNotes } from './cut-notes.js';
+import { toShed } from './shedding.js';
 import { Counters } from './traffic.js';
 import { answerWord, DEFAULT_WORDS, type Word, type WordSource } from './words/index.js';
 
@@ -55,6 +57,7 @@ export class ZooKeeperDoor {
   private readonly server: Server;
   private readonly connections: Set<Connection> = new Set();
   private readonly counters: Counters = new Counters();
+  private readonly backlog: Backlog = { bytes: 0 };
   private readonly admission: Admission;
   private readonly reconfiguration: Reconfiguration;
   private readonly cuts: CutNotes = new CutNotes();
@@ -218,6 +221,7 @@ export class ZooKeeperDoor {
       laneLoad: () => replica.laneLoad,
       standing: () => this.standing(),
       counters: this.counters,
+      backlog: this.backlog,
       word: (word) => answerWord(word, this.source),
       later: (callback) => this.later(callback),
       dirty: (connection) => {
@@ -253,7 +257,21 @@ export class ZooKeeperDoor {
       const { dirty } = this;
       this.dirty = new Set();
       for (const connection of dirty) connection.flush();
+      if (this.hub.watches.bytes > this.limits.watchBytesTotal) this.shedWatchers();
     });
+  }
+
+  /** ZooKeeper has no such limit, and no error for it: there the server runs out of memory. */
+  private shedWatchers(): void {
+    const limitBytes = this.limits.watchBytesTotal;
+    for (const connection of toShed(this.connections, ({ watchBytes }) => watchBytes, limitBytes)) {
+      const { remote, session, watchBytes } = connection;
+      this.options.logger.warn(
+        { remote, session, watchBytes, limitBytes },
+        'watches take a quarter of the heap: a client with most of them is closed; it is to watch less, or masters need a larger --max-old-space-size',
+      );
+      connection.drop();
+    }
   }
 
   private reporting = false;
@@ -290,6 +308,11 @@ export class ZooKeeperDoor {
     const nowMs = this.options.clock.monotonicMs();
     const all = Array.from(this.connections);
     for (const connection of all) connection.tick(nowMs);
-    dropSlowest(all, this.limits.unsentBytesTotal);
+    for (const one of toShed(
+      this.connections,
+      ({ unsentBytes }) => unsentBytes,
+      this.limits.unsentBytesTotal,
+    ))
+      one.drop();
   }
 }

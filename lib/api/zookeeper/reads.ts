@@ -65,7 +65,7 @@ function writeChildren(w: JuteWriter, machine: Machine, path: string, count: num
 }
 
 /** A request of a megabyte may name one large node tens of thousands of times. */
-const MULTI_READ_BYTES = 16 << 20;
+export const MULTI_READ_BYTES: number = 16 << 20;
 
 /** The results of a multiRead, or that they are too much for one answer. */
 export function multiReadResults(

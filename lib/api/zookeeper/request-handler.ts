@@ -30,7 +30,14 @@ import {
 } from '../../wire/zookeeper/index.js';
 import { errorNumber } from './error-numbers.js';
 import { needsGroup } from './read-only.js';
-import { aclRead, descendantCount, multiReadResults, watchableRead, type ReadAnswer } from './reads.js';
+import {
+  aclRead,
+  descendantCount,
+  MULTI_READ_BYTES,
+  multiReadResults,
+  watchableRead,
+  type ReadAnswer,
+} from './reads.js';
 import type { Reconfiguration } from './reconfig/reconfiguration.js';
 import { errorOf, multiResults, replyToRead, replyToWrite, type Applied } from './replies.js';
 import { multiOps, treeOp } from './tree-ops.js';
@@ -66,6 +73,8 @@ export interface Answering {
   readonly answered: () => void;
   /** Its client owes more than any may: nothing more is made for it. */
   readonly owesTooMuch: () => boolean;
+  /** So many bytes were made for an answer that is not given. */
+  readonly wasted: (bytes: number) => void;
   /** Its client could not prove who it says it is. */
   readonly authFailed: () => void;
   /** What was written leaves, then the connection is closed. */
@@ -81,8 +90,8 @@ export class RequestHandler {
   private readonly credentials: Credentials;
   private readonly reconfigure: Reconfigure;
   private sasl: DigestMd5Exchange | null = null;
-  /** Its client could not prove who it is: what it sent behind that is not looked at. */
-  private unproven = false;
+  /** A request is refused in its turn, and the connection closed with that: what was sent behind it is not looked at. */
+  private refused = false;
 
   constructor(session: AttachedSession, to: Answering, credentials: Credentials, reconfigure: Reconfigure) {
     this.session = session;
@@ -92,7 +101,7 @@ export class RequestHandler {
   }
 
   handle(xid: number, request: Request): void {
-    if (this.unproven) return;
+    if (this.refused) return;
     if (this.session.readOnly && needsGroup(request.op)) return this.read(xid, () => ZK_ERROR.notReadOnly);
     switch (request.op) {
       case OP.create:
@@ -148,16 +157,13 @@ export class RequestHandler {
       case OP.reconfig:
         return this.reconfig(xid, request);
       case 'unknown':
-        return this.session.read(() => {
-          writeBareReply(this.to.out, xid, EVENT_ZXID, ZK_ERROR.unimplemented);
-          this.to.finish();
-        });
+        return this.refuse(() => writeBareReply(this.to.out, xid, EVENT_ZXID, ZK_ERROR.unimplemented));
     }
   }
 
   /** A request whose body cannot be read is refused in its turn. */
   malformed(xid: number): void {
-    if (!this.unproven) this.read(xid, () => ZK_ERROR.marshallingError);
+    if (!this.refused) this.read(xid, () => ZK_ERROR.marshallingError);
   }
 
   event(event: WatchEvent, path: string): void {
@@ -205,7 +211,9 @@ export class RequestHandler {
 
   private multiRead(machine: Machine, { requests }: MultiReadRequest): ReadAnswer {
     const results = multiReadResults(machine, this.session, requests);
-    return typeof results === 'number' ? results : (w) => writeMultiResults(w, results);
+    if (typeof results !== 'number') return (w) => writeMultiResults(w, results);
+    this.to.wasted(MULTI_READ_BYTES);
+    return results;
   }
 
   private ephemerals(machine: Machine, prefix: string): ReadAnswer {
@@ -244,10 +252,9 @@ export class RequestHandler {
   }
 
   private setWatches(xid: number, request: SetWatchesRequest): void {
-    this.session.read((machine) => {
+    this.read(xid, (machine) => {
       restoreWatches(machine, this.session, request, (event, path) => this.event(event, path));
-      writeBareReply(this.to.out, xid, machine.revision, ZK_ERROR.ok);
-      this.to.answered();
+      return NO_BODY;
     });
   }
 
@@ -277,10 +284,17 @@ export class RequestHandler {
   }
 
   private refuseCredentials(xid: number): void {
-    this.unproven = true;
-    this.session.read(() => {
+    this.refuse(() => {
       this.to.authFailed();
       writeBareReply(this.to.out, xid, 0, ZK_ERROR.authFailed);
+    });
+  }
+
+  /** `answer` writes the last that its client is told. */
+  private refuse(answer: (machine: Machine) => void): void {
+    this.refused = true;
+    this.session.read((machine) => {
+      answer(machine);
       this.to.finish();
     });
   }
@@ -293,13 +307,11 @@ export class RequestHandler {
       case 'challenge':
         return tell(step.token);
       case 'failed':
-        this.unproven = true;
-        return this.session.read((machine) => {
+        return this.refuse((machine) => {
           this.to.authFailed();
           const reply = beginReply(this.to.out, xid, machine.revision, ZK_ERROR.authFailed);
           this.to.out.buffer(null);
           this.to.out.end(reply);
-          this.to.finish();
         });
       case 'done':
         this.session.authenticate({ scheme: 'sasl', id: step.user }, (outcome) => {

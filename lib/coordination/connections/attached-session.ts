@@ -2,6 +2,8 @@ import type { SessionId } from '../../base/index.js';
 import type { Outcome } from '../../replica/index.js';
 import {
   encodeCommand,
+  hasIdentity,
+  identitiesFault,
   type Identity,
   type Machine,
   type PlainCommand,
@@ -77,6 +79,16 @@ export class AttachedSession {
     return this.pipeline.depth;
   }
 
+  /** Of those requests, as they were weighed. */
+  get waitingBytes(): number {
+    return this.pipeline.bytes;
+  }
+
+  /** The request that was made last came in so many bytes. */
+  weigh(bytes: number): void {
+    this.pipeline.weigh(bytes);
+  }
+
   /** Reads wait until its client has taken more of what it was answered. */
   get waitsForRoom(): boolean {
     return this.pipeline.waitsForRoom;
@@ -108,10 +120,7 @@ export class AttachedSession {
 
   authenticate(identity: Identity, done: (outcome: Outcome) => void): void {
     const { session, attachment } = this;
-    if (this.readOnly) {
-      this.known = [...this.known, identity];
-      return this.here(done);
-    }
+    if (this.readOnly) return this.read((machine) => done(this.authenticateHere(machine, identity)));
     this.propose({ kind: 'coordination-authenticate', session, attachment, identity }, (outcome) => {
       this.known = this.identities;
       done(outcome);
@@ -121,7 +130,7 @@ export class AttachedSession {
   close(done: (outcome: Outcome) => void): void {
     this.closing = true;
     const { session, attachment } = this;
-    if (this.readOnly) return this.here(done);
+    if (this.readOnly) return this.read((machine) => done(doneHere(machine)));
     this.propose({ kind: 'coordination-close', session, attachment }, done);
   }
 
@@ -162,7 +171,14 @@ export class AttachedSession {
     });
   }
 
+  /** About what its watches take of the heap. */
+  get watchBytes(): number {
+    return this.parts.watches.bytesOf(this.watcher);
+  }
+
+  /** None is kept of a path that no node can have: V8 hashes very long strings by their length alone. */
   watch(path: string, kind: WatchKind): void {
+    if (path.length > this.parts.machine().limits.pathBytes) return;
     this.parts.watches.add(this.watcher, path, kind);
   }
 
@@ -189,13 +205,22 @@ export class AttachedSession {
     this.parts.watches.removeWatcher(this.watcher);
   }
 
-  /** What concerns a session that nobody else knows of is done at once. */
-  private here(done: (outcome: Outcome) => void): void {
-    const { revision } = this.parts.machine();
-    done({ kind: 'applied', result: { ok: true, revision, value: { kind: 'nothing' } }, term: 0 });
+  /** By the rules that the machine has for the sessions that it knows. */
+  private authenticateHere(machine: Machine, identity: Identity): Outcome {
+    const identities = hasIdentity(this.known, identity) ? this.known : [...this.known, identity];
+    const fault = identitiesFault(machine.limits, identities);
+    if (fault !== null)
+      return { kind: 'applied', result: { ok: false, revision: machine.revision, ...fault }, term: 0 };
+    this.known = identities;
+    return doneHere(machine);
   }
 
   private propose(command: PlainCommand, done: (outcome: Outcome) => void): void {
     this.pipeline.write(encodeCommand(command), done);
   }
+}
+
+/** What concerns a session that nobody else knows of needs no log. */
+function doneHere({ revision }: Machine): Outcome {
+  return { kind: 'applied', result: { ok: true, revision, value: { kind: 'nothing' } }, term: 0 };
 }

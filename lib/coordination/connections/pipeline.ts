@@ -12,12 +12,13 @@ type Write = {
   outcome: Outcome | null;
 };
 
-type Item =
+type Item = { bytes: number } & (
   | Write
   /** Waits for the writes before it, and runs at the state right after them. */
   | { readonly kind: 'read'; readonly run: () => void }
   /** Takes its time; nothing after it is even proposed before it has ended. */
-  | { readonly kind: 'barrier'; readonly begin: (ended: () => void) => void; begun: boolean; ended: boolean };
+  | { readonly kind: 'barrier'; readonly begin: (ended: () => void) => void; begun: boolean; ended: boolean }
+);
 
 export interface PipelineHost {
   readonly propose: (command: Uint8Array, done: (outcome: Outcome) => void, order: ProposalOrder) => void;
@@ -43,6 +44,7 @@ export class Pipeline {
   private proposed = 0;
   /** The read at the front waits until its client has taken more: writes behind it are not proposed. */
   private stalled = false;
+  private weighedBytes = 0;
   private closed = false;
   private draining = false;
   /** None of its writes is done without those before it, as a client that does not wait for answers relies on. */
@@ -55,6 +57,11 @@ export class Pipeline {
   /** Requests that are not answered. */
   get depth(): number {
     return this.items.length - this.head;
+  }
+
+  /** What they weigh together. */
+  get bytes(): number {
+    return this.weighedBytes;
   }
 
   /** A read waits for `proceed`. */
@@ -72,8 +79,9 @@ export class Pipeline {
   }
 
   write(command: Uint8Array, done: (outcome: Outcome) => void): void {
-    const write: Write = {
+    const write: Item = {
       kind: 'write',
+      bytes: 0,
       command,
       done,
       sinceMs: this.host.nowMs(),
@@ -86,14 +94,21 @@ export class Pipeline {
 
   read(run: () => void): void {
     if (this.depth === 0) run();
-    else this.items.push({ kind: 'read', run });
+    else this.items.push({ kind: 'read', bytes: 0, run });
   }
 
   /** `begin` is called when everything before it is answered, and calls `ended` once. */
   barrier(begin: (ended: () => void) => void): void {
-    this.items.push({ kind: 'barrier', begin, begun: false, ended: false });
+    this.items.push({ kind: 'barrier', bytes: 0, begin, begun: false, ended: false });
     this.barriers++;
     this.drain();
+  }
+
+  /** The newest request counts so many bytes until it is answered; none, if it is already. */
+  weigh(bytes: number): void {
+    if (this.depth === 0) return;
+    this.items[this.items.length - 1]!.bytes += bytes;
+    this.weighedBytes += bytes;
   }
 
   /** Its client has taken enough for more answers. */
@@ -117,6 +132,7 @@ export class Pipeline {
     this.closed = true;
     this.items = [];
     this.head = 0;
+    this.weighedBytes = 0;
     this.barriers = 0;
     this.stalled = false;
   }
@@ -139,7 +155,7 @@ export class Pipeline {
     this.draining = true;
     while (!this.closed && this.head < this.items.length && this.step(this.items[this.head]!)) {
       if (this.closed) break;
-      this.head++;
+      this.weighedBytes -= this.items[this.head++]!.bytes;
       this.compact();
     }
     this.draining = false;

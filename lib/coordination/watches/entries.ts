@@ -6,6 +6,13 @@ export type Visit = (watcher: number) => void;
 /** A watcher and its modes share one small integer. */
 const MODE_BITS = 4;
 const WATCHER_LIMIT = 2 ** 26;
+/** What it takes to keep that a watcher watches a path, beside the letters of the path. */
+const ENTRY_BYTES = 150;
+
+interface Watched {
+  readonly paths: Set<string>;
+  bytes: number;
+}
 
 /**
  * Who watches which path how. Nearly all paths have one watcher: such an entry is a number in a map and no object,
@@ -13,7 +20,8 @@ const WATCHER_LIMIT = 2 ** 26;
  */
 export class Entries {
   private readonly byPath: Map<string, number | Map<number, number>> = new Map();
-  private readonly byWatcher: Map<number, Set<string>> = new Map();
+  private readonly byWatcher: Map<number, Watched> = new Map();
+  private allBytes = 0;
   private count = 0;
   private recursive = 0;
 
@@ -27,6 +35,14 @@ export class Entries {
 
   get watchers(): number {
     return this.byWatcher.size;
+  }
+
+  get bytes(): number {
+    return this.allBytes;
+  }
+
+  bytesOf(watcher: number): number {
+    return this.byWatcher.get(watcher)?.bytes ?? 0;
   }
 
   get anyRecursive(): boolean {
@@ -58,10 +74,11 @@ export class Entries {
   }
 
   removeWatcher(watcher: number): void {
-    const paths = this.byWatcher.get(watcher);
-    if (paths === undefined) return;
+    const watched = this.byWatcher.get(watcher);
+    if (watched === undefined) return;
     this.byWatcher.delete(watcher);
-    for (const path of paths) {
+    this.allBytes -= watched.bytes;
+    for (const path of watched.paths) {
       const before = this.modes(watcher, path);
       this.drop(watcher, path);
       this.tally(before, 0);
@@ -82,7 +99,7 @@ export class Entries {
   }
 
   *pathsOf(watcher: number): Iterable<string> {
-    yield* this.byWatcher.get(watcher) ?? [];
+    yield* this.byWatcher.get(watcher)?.paths ?? [];
   }
 
   forEachWatcher(visit: Visit): void {
@@ -137,15 +154,22 @@ export class Entries {
   }
 
   private remember(watcher: number, path: string): void {
-    const paths = this.byWatcher.get(watcher);
-    if (paths === undefined) this.byWatcher.set(watcher, new Set([path]));
-    else paths.add(path);
+    let watched = this.byWatcher.get(watcher);
+    if (watched === undefined) this.byWatcher.set(watcher, (watched = { paths: new Set(), bytes: 0 }));
+    watched.paths.add(path);
+    this.weigh(watched, ENTRY_BYTES + path.length);
   }
 
   private forget(watcher: number, path: string): void {
-    const paths = this.byWatcher.get(watcher);
-    paths?.delete(path);
-    if (paths?.size === 0) this.byWatcher.delete(watcher);
+    const watched = this.byWatcher.get(watcher);
+    if (watched?.paths.delete(path) !== true) return;
+    this.weigh(watched, -(ENTRY_BYTES + path.length));
+    if (watched.paths.size === 0) this.byWatcher.delete(watcher);
+  }
+
+  private weigh(watched: Watched, bytes: number): void {
+    watched.bytes += bytes;
+    this.allBytes += bytes;
   }
 
   private tally(before: number, after: number): void {

@@ -36,6 +36,15 @@ export class WatchTable {
     return this.entries.watchers;
   }
 
+  /** About what all of them take of the heap. */
+  get bytes(): number {
+    return this.entries.bytes;
+  }
+
+  bytesOf(watcher: number): number {
+    return this.entries.bytesOf(watcher);
+  }
+
   add(watcher: number, path: string, kind: WatchKind): void {
     this.entries.add(watcher, path, modeOf(kind));
   }

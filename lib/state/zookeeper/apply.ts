@@ -1,5 +1,4 @@
 import { equalBytes, type NodeId, type SessionId } from '../../base/index.js';
-import { firstFault, lengthFault, textFault } from '../checks.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { applyAll, applyOp } from '../tree/apply.js';
@@ -9,6 +8,7 @@ import { ownLetters } from '../tree/schemes.js';
 import { addSystemNodes } from '../tree/system-nodes.js';
 import type { Identity } from '../tree/types.js';
 import { done, effect, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
+import { hasIdentity, identitiesFault } from './identities.js';
 import type {
   CoordinationAttach,
   CoordinationAuthenticate,
@@ -23,7 +23,6 @@ import type {
 /** A positive 64-bit number: with its highest bit set, the owner of a node would read as a container or a time to live. */
 const ID = /^[0-7][0-9a-f]{15}$/;
 const PASSWORD_BYTES = 16;
-const IDENTITIES = 64;
 
 export function applyOpen(state: State, turn: Turn, command: CoordinationOpen): CommandResult {
   const { session, timeoutMs, member } = command;
@@ -77,11 +76,9 @@ export function applyAuthenticate(
   const { session, identity } = command;
   const open = attached(state, command);
   if ('code' in open) return refuseWith(turn, open);
-  if (open.identities.some(({ scheme, id }) => scheme === identity.scheme && id === identity.id)) {
-    return effect(turn, false);
-  }
+  if (hasIdentity(open.identities, identity)) return effect(turn, false);
   const identities = [...open.identities, identity];
-  const fault = identitiesFault(turn, identities);
+  const fault = identitiesFault(turn.limits, identities);
   if (fault !== null) return refuseWith(turn, fault);
   state.coordination.put(session, { ...open, identities: owned(identities) });
   return effect(turn, true);
@@ -198,16 +195,5 @@ function arrivalFault(turn: Turn, command: CoordinationOpen | CoordinationAttach
       message: `a session timeout of ${timeoutMs} ms; allowed are ${range}`,
     };
   }
-  return identitiesFault(turn, command.identities);
-}
-
-function identitiesFault(turn: Turn, identities: readonly Identity[]): Refusal | null {
-  const { idBytes, messageBytes } = turn.limits;
-  return (
-    lengthFault('a list of identities', identities.length, IDENTITIES) ??
-    firstFault(
-      ...identities.map(({ scheme }) => textFault('a scheme', scheme, idBytes)),
-      ...identities.map(({ id }) => textFault('an identity', id, messageBytes)),
-    )
-  );
+  return identitiesFault(turn.limits, command.identities);
 }

@@ -121,6 +121,26 @@ describe('A connection at the door for ZooKeeper clients', () => {
     assert.equal(headers[1]!.zxid, -1);
   });
 
+  it('does nothing of what comes behind an unknown kind of request', async () => {
+    const client = await world.session();
+    const create = (path: string): Buffer => {
+      const w = new JuteWriter();
+      writeRequest(w, 1, { op: OP.create, path, data: null, acl: OPEN, flags: 0, ttlMs: 0 });
+      return w.take();
+    };
+    client.socket.write(Buffer.concat([create('/a'), frame(...int(2), ...int(77)), create('/b')]));
+    await client.end();
+    await (await world.session()).create('/later');
+    assert.deepEqual(world.process.member.machine.tree.children('/'), ['a', 'later', 'zookeeper']);
+  });
+
+  it('does not go on waiting for the answer to a request that has the number of events', async () => {
+    const client = await world.session();
+    client.socket.write(frame(...int(XID.notification), ...int(OP.whoAmI)));
+    assert.equal(readReplyHeader(new JuteReader(await client.next())).xid, XID.notification);
+    assert.match(await world.word('srvr'), /\nOutstanding: 0\n/);
+  });
+
   it('answers a body that cannot be read with -5, and goes on', async () => {
     const client = await world.session();
     client.socket.write(

@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import type { HeldRequests } from '../../../lib/api/zookeeper/held-requests.js';
 import { READ_ONLY_AFTER_MS } from '../../../lib/api/zookeeper/read-only.js';
-import { JuteReader, NO_SESSION, OP, readReplyHeader, ZK_ERROR } from '../../../lib/wire/zookeeper/index.js';
+import {
+  JuteReader,
+  NO_SESSION,
+  OP,
+  readReplyHeader,
+  XID,
+  ZK_ERROR,
+} from '../../../lib/wire/zookeeper/index.js';
 import { eventually } from '../../support/eventually.js';
 import { DoorWorld, OPEN, type RawClient } from './door-world.js';
 
@@ -75,6 +82,36 @@ describe('A member that is cut off, where reads are served without a leader', ()
     );
     assert.ok((await client.ask({ op: OP.closeSession })) instanceof JuteReader);
     await client.end();
+  });
+
+  async function identities(client: RawClient): Promise<string[]> {
+    const who = (await client.ask({ op: OP.whoAmI })) as JuteReader;
+    return who.vector(8, () => `${who.text()}:${who.text()}`);
+  }
+
+  it('knows its client once by what it proves again, and by no more than a session of the group', async () => {
+    await cutOff();
+    const client = await reader();
+    const prove = (scheme: string, text: string) =>
+      client.ask({ op: OP.auth, scheme, credentials: Buffer.from(text) });
+    for (const scheme of ['ip', 'ip', 'digest', 'digest']) await prove(scheme, 'a:b');
+    assert.deepEqual(await identities(client), ['ip:127.0.0.1', 'digest:a']);
+    assert.equal(await prove('digest', `${'a'.repeat(5_000)}:b`), ZK_ERROR.badArguments);
+    for (let i = 0; i < 62; i++) await prove('digest', `${i}:b`);
+    assert.equal(await prove('digest', 'one more:b'), ZK_ERROR.badArguments);
+    assert.equal((await identities(client)).length, 64);
+  });
+
+  it('answers a login and the end of the session in their turn', async () => {
+    await cutOff();
+    const client = await reader();
+    client.socket.cork();
+    client.send({ op: OP.getEphemerals, path: '/' });
+    client.send({ op: OP.auth, scheme: 'digest', credentials: Buffer.from('a:b') });
+    client.send({ op: OP.closeSession });
+    client.socket.uncork();
+    for (const xid of [1, XID.auth, 3])
+      assert.equal(readReplyHeader(new JuteReader(await client.next())).xid, xid);
   });
 
   it('closes these connections, and no other, once there is a leader: their clients come back to write', async () => {

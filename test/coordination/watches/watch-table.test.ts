@@ -13,6 +13,10 @@ function lines(told: readonly Told[]): string[] {
   return told.map(({ watcher, event, path }) => `${watcher} ${event} ${path}`);
 }
 
+function sum(values: readonly number[]): number {
+  return values.reduce((a, b) => a + b, 0);
+}
+
 describe('watches', () => {
   let table: WatchTable;
 
@@ -162,6 +166,14 @@ describe('watches', () => {
             }
           }
           assert.equal(real.size, reference.size);
+          const weights = [0, 1, 2, 3].map((w) =>
+            sum(Array.from(real.pathsOf(w), (one) => 150 + one.length)),
+          );
+          assert.deepEqual(
+            [0, 1, 2, 3].map((w) => real.bytesOf(w)),
+            weights,
+          );
+          assert.equal(real.bytes, sum(weights));
         }
       }),
       { numRuns: 500 },

@@ -1,0 +1,101 @@
+import type { Socket } from 'node:net';
+import { writeData } from '../../wire/index.js';
+import { JuteWriter } from '../../wire/zookeeper/index.js';
+import type { ConnectionLimits } from './limits.js';
+
+/**
+ * Less is not put behind what a socket has not got rid of. Each write that waits there has objects of its own and keeps a block of
+ * Node's pool of buffers: a hundred times the size of an event.
+ */
+const WORTH_QUEUEING_BYTES = 16 << 10;
+/**
+ * A tick closes those that owe most. One turn can make more than there is memory: from this multiple of the total on, nothing
+ * more is made for anybody who owes much.
+ */
+const EMERGENCY_FACTOR = 2;
+
+/** What the clients of a door have not taken, as its outboxes saw it last. */
+export interface Backlog {
+  bytes: number;
+}
+
+/** Answers and events of one connection, from when they are written until the system has them. */
+export class Outbox {
+  readonly out: JuteWriter = new JuteWriter(256);
+  private readonly socket: Socket;
+  private readonly limits: ConnectionLimits;
+  private readonly backlog: Backlog;
+  private readonly onRoom: () => void;
+  /** Its part of the backlog; null once it is closed. */
+  private countedBytes: number | null = 0;
+  /** Since the last tick. */
+  private wastedBytes = 0;
+  private overrun = false;
+
+  /** `onRoom`: what was kept back may be worth sending now. */
+  constructor(socket: Socket, limits: ConnectionLimits, backlog: Backlog, onRoom: () => void) {
+    this.socket = socket;
+    this.limits = limits;
+    this.backlog = backlog;
+    this.onRoom = onRoom;
+  }
+
+  get unsentBytes(): number {
+    return this.socket.writableLength + this.out.length;
+  }
+
+  /** Whether its client has more to take than that share of what it may. */
+  owes(share: number): boolean {
+    return this.unsentBytes + this.wastedBytes > this.limits.unsentBytes * share;
+  }
+
+  /** Nothing more is to be made for its client. Once true, always: it may have missed an event, and must be told nothing later. */
+  owesTooMuch(): boolean {
+    const { unsentBytesMax, unsentBytesTotal } = this.limits;
+    this.overrun ||=
+      this.unsentBytes + this.wastedBytes > unsentBytesMax ||
+      (this.backlog.bytes > EMERGENCY_FACTOR * unsentBytesTotal && this.owes(1));
+    return this.overrun;
+  }
+
+  /** So much was made for an answer that was then not given. It counts as owed until the next tick, or nothing would slow its client. */
+  wasted(bytes: number): void {
+    this.wastedBytes += bytes;
+  }
+
+  /** Brings its part of the backlog up to date. */
+  count(): void {
+    if (this.countedBytes === null) return;
+    const { unsentBytes } = this;
+    this.backlog.bytes += unsentBytes - this.countedBytes;
+    this.countedBytes = unsentBytes;
+  }
+
+  /** Hands what was written to the socket, and returns it; null: there is nothing, or it is kept back, which the `last` never is. */
+  send(last: boolean): Buffer | null {
+    const { out, socket } = this;
+    if (out.length === 0) return null;
+    if (!last && out.length < WORTH_QUEUEING_BYTES && socket.writableLength > 0) return null;
+    const bytes = out.take();
+    writeData(socket, bytes, this.gone);
+    this.count();
+    return bytes;
+  }
+
+  tick(): void {
+    this.wastedBytes = 0;
+    this.out.rest();
+    this.count();
+  }
+
+  close(): void {
+    this.backlog.bytes -= this.countedBytes ?? 0;
+    this.countedBytes = null;
+  }
+
+  private readonly gone = (): void => {
+    if (this.countedBytes === null) return;
+    this.count();
+    if (this.out.length > 0) this.onRoom();
+  };
+}

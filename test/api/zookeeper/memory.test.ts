@@ -1,0 +1,192 @@
+import assert from 'node:assert/strict';
+import type { Socket } from 'node:net';
+import type { Connection } from '../../../lib/api/zookeeper/connection.js';
+import {
+  ADD_WATCH,
+  JuteReader,
+  OP,
+  readReplyHeader,
+  XID,
+  ZK_ERROR,
+  type Request,
+} from '../../../lib/wire/zookeeper/index.js';
+import { DoorWorld, OPEN, type RawClient } from './door-world.js';
+
+const MB = 1_000_000;
+const LONG_PATH = `/${'n'.repeat(1_000)}`;
+const NO_TICKS = { every: () => (): void => {} };
+const NO_WATCHES = {
+  relativeZxid: 0,
+  data: [],
+  exists: [],
+  children: [],
+  persistent: [],
+  persistentRecursive: [],
+};
+
+function sendTogether(client: RawClient, requests: readonly Request[]): void {
+  client.socket.cork();
+  for (const request of requests) client.send(request);
+  client.socket.uncork();
+}
+
+function times<T>(count: number, one: T): T[] {
+  return Array.from({ length: count }, () => one);
+}
+
+function set(path: string, bytes: number = 0) {
+  return { op: OP.setData, path, data: Buffer.alloc(bytes), version: -1 } as const;
+}
+
+async function header(client: RawClient) {
+  return readReplyHeader(new JuteReader(await client.next()));
+}
+
+describe('What clients of ZooKeeper can make a master hold or do', () => {
+  let world: DoorWorld;
+
+  afterEach(() => world.close());
+
+  function connectionOf(client: RawClient): Connection {
+    return Array.from(world.door.connected()).find(({ session }) => session === client.session)!;
+  }
+
+  async function watcherOfAll(): Promise<RawClient> {
+    const client = world.client();
+    await client.greet(40_000);
+    await client.ask({ op: OP.addWatch, path: '/', kind: ADD_WATCH.persistentRecursive });
+    return client;
+  }
+
+  it('is bounded in bytes where requests wait for a write: the others stay in the socket, and all are answered', async () => {
+    world = await DoorWorld.open({ limits: { outstandingBytes: MB } });
+    const client = await world.session();
+    const connection = connectionOf(client);
+    const { member } = world.process;
+    const propose = member.propose.bind(member);
+    let commit = (): void => {};
+    member.propose = (...proposal) => {
+      member.propose = propose;
+      commit = () => propose(...proposal);
+    };
+    const read = { op: OP.exists, path: `/${'n'.repeat(0.3 * MB)}`, watch: false } as const;
+    sendTogether(client, [set('/'), ...times(20, read)]);
+    while (connection.reading && connection.traffic.outstanding < 21) await new Promise(setImmediate);
+    assert.equal(connection.traffic.outstanding, 1 + 4);
+    commit();
+    for (let xid = 1; xid <= 21; xid++) assert.equal((await header(client)).xid, xid);
+  });
+
+  it('is bounded within one entry: a client whose events are too many is told none of them', async () => {
+    world = await DoorWorld.open({ limits: { unsentBytes: 10_000, unsentBytesMax: 50_000 } });
+    const client = await world.session();
+    await client.create(LONG_PATH);
+    const watcher = await watcherOfAll();
+    const connection = connectionOf(watcher);
+    await client.ask({ op: OP.multi, requests: times(500, set(LONG_PATH)) });
+    await assert.rejects(watcher.next(), /closed/);
+    assert.ok(connection.unsentBytes < 52_000, `${connection.unsentBytes} bytes were made for it`);
+  });
+
+  it('is bounded within one entry for all watchers together, and whoever owes little stays', async () => {
+    world = await DoorWorld.open({ limits: { unsentBytes: 20_000, unsentBytesTotal: 100_000 } });
+    const client = await world.session();
+    await client.create(LONG_PATH);
+    const modest = await world.session();
+    await modest.exists('/last', true);
+    const watchers: Connection[] = [];
+    for (let i = 0; i < 5; i++) watchers.push(connectionOf(await watcherOfAll()));
+    const last = { op: OP.create, path: '/last', data: null, acl: OPEN, flags: 0, ttlMs: -1 } as const;
+    await client.ask({ op: OP.multi, requests: [...times(500, set(LONG_PATH)), last] });
+    const made = watchers.reduce((sum, { unsentBytes }) => sum + unsentBytes, 0);
+    assert.ok(made > 100_000 && made < 210_000, `${made} bytes were made for them`);
+    assert.equal((await header(modest)).xid, XID.notification);
+  });
+
+  it('does not count what was taken, nor what went with a connection', async () => {
+    const limits = { unsentBytes: 1_000, unsentBytesMax: 0.25 * MB, unsentBytesTotal: 0.1 * MB };
+    world = await DoorWorld.open({ limits, ...NO_TICKS });
+    const client = await world.session();
+    for (const [path, bytes] of [
+      ['/fits', 0.1 * MB],
+      ['/too-much', MB],
+    ] as const) {
+      await client.create(path);
+      await client.ask(set(path, bytes));
+    }
+    const greedy = await world.session();
+    await assert.rejects(greedy.ask({ op: OP.getData, path: '/too-much', watch: false }), /closed/);
+    for (let i = 0; i < 5; i++) {
+      const reader = await world.session();
+      assert.ok((await reader.ask({ op: OP.getData, path: '/fits', watch: false })) instanceof JuteReader);
+    }
+  });
+
+  it('is bounded where watches that are set again cannot wait, because a write is behind them', async () => {
+    world = await DoorWorld.open({ limits: { unsentBytes: 10_000, unsentBytesMax: 50_000 } });
+    const client = await world.session();
+    const connection = connectionOf(client);
+    const missed: Request = { op: OP.setWatches, ...NO_WATCHES, data: times(100, '/x') };
+    sendTogether(client, [set('/'), ...times(50, missed), set('/')]);
+    await client.end();
+    assert.ok(connection.unsentBytes < 55_000, `${connection.unsentBytes} bytes were made for it`);
+  });
+
+  it('is a few large writes for a client that is slow to take small events, which it gets in the end', async () => {
+    world = await DoorWorld.open(NO_TICKS);
+    const client = world.client();
+    await client.greet(40_000);
+    for (const path of [LONG_PATH, '/n']) await client.create(path);
+    const slow = await watcherOfAll();
+    const { socket } = connectionOf(slow) as unknown as { readonly socket: Socket };
+    // As if the system's buffer were full.
+    socket.cork();
+    await client.ask({ op: OP.multi, requests: times(20, set(LONG_PATH)) });
+    const queued = socket.writableLength;
+    for (let i = 0; i < 50; i++) await client.ask(set('/n'));
+    assert.equal(socket.writableLength, queued);
+    socket.uncork();
+    for (let i = 0; i < 70; i++) assert.equal((await header(slow)).xid, XID.notification);
+  });
+
+  it('is one multiRead for each tick where they are refused as too long: their answers are short', async () => {
+    const ticks: (() => void)[] = [];
+    const every = (ms: number, callback: () => void) => {
+      if (ms > 0) ticks.push(callback);
+      return (): void => {};
+    };
+    world = await DoorWorld.open({ every });
+    const client = await world.session();
+    await client.create('/big');
+    await client.ask(set('/big', MB));
+    const read = { op: OP.getData, path: '/big', watch: false } as const;
+    sendTogether(client, times(3, { op: OP.multiRead, requests: times(17, read) }));
+    for (let done = 1; done <= 3; done++) {
+      assert.equal((await header(client)).err, ZK_ERROR.marshallingError);
+      assert.equal(connectionOf(client).traffic.counters.sent, 3 + done);
+      for (const tick of ticks) tick();
+    }
+  });
+
+  it('is bounded in watches: whoever has most is closed, and the others keep theirs', async () => {
+    world = await DoorWorld.open({ limits: { watchBytesTotal: 100_000 } });
+    const [modest, greedy] = [await world.session(), await world.session()];
+    const watch = (client: RawClient, from: number, count: number) => {
+      const exists = Array.from({ length: count }, (_, i) => `/${from + i}`);
+      return client.ask({ op: OP.setWatches, ...NO_WATCHES, exists });
+    };
+    await watch(greedy, 1_000, 500);
+    await watch(modest, 0, 200);
+    await greedy.end();
+    assert.equal(world.door.hub.watches.size, 200);
+    modest.send({ op: OP.create, path: '/7', data: null, acl: OPEN, flags: 0, ttlMs: 0 });
+    assert.equal((await header(modest)).xid, XID.notification);
+  });
+
+  it('is no watch of a path that is too long for a node', async () => {
+    world = await DoorWorld.open();
+    const client = await world.session();
+    for (const letters of [4_095, 4_096]) await client.exists(`/${'n'.repeat(letters)}`, true);
+    assert.equal(world.door.hub.watches.size, 1);
+  });
+});
