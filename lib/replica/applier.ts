@@ -8,6 +8,8 @@ export interface ApplierHost {
   /** Entry bytes applied in one turn; a larger entry is applied alone. */
   readonly turnBytes: number;
   readonly lane: Lane;
+  /** No entry is to be applied for now; a later turn goes on. */
+  readonly held: () => boolean;
   /** While an entry is applied: each change, right after the command that made it. */
   readonly event: (event: StateEvent) => void;
   /** After each entry: what changed. */
@@ -94,7 +96,7 @@ export class Applier {
   /** Whether entries are left for the next turn. */
   get busy(): boolean {
     const next = this.waiting[0];
-    return this.machine !== null && next !== undefined && !this.breaks(next);
+    return this.machine !== null && next !== undefined && !this.breaks(next) && !this.host.held();
   }
 
   /** Whether a machine is in place. */
@@ -151,7 +153,7 @@ export class Applier {
     this.waiting = [];
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i]!;
-      if (this.room <= 0 || this.breaks(entry)) {
+      if (this.room <= 0 || this.breaks(entry) || this.host.held()) {
         this.waiting = entries.slice(i);
         return;
       }

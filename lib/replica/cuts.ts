@@ -39,6 +39,8 @@ export interface CutsHost {
 }
 
 const RECORDS_PER_STEP = 64;
+/** Bytes of records that change for each byte of the log: no write of small nodes, or with its own data, comes near. */
+const USUAL_CHANGE_FACTOR = 16;
 
 /**
  * A cut holds up the writes that meet it, which in a trickle are enough to be its p99, and saves a start next to nothing. So while
@@ -75,6 +77,18 @@ export class Cuts {
    */
   get lagging(): boolean {
     return this.state.kind !== 'idle' && this.changedBytes >= this.host.limits.cutLagBytes;
+  }
+
+  /**
+   * Whether apply has to wait until the next cut has begun. A cut is in memory four times over while it is written. As a rule
+   * the limit of the log to replay bounds it; but short commands can change large records, and the whole state within a second.
+   */
+  get overflowing(): boolean {
+    const machine = this.host.machine();
+    if (machine === null || this.state.kind === 'suspended') return false;
+    const { changedBytes } = machine.changes();
+    const logBytes = this.host.appliedBytes() - this.frozenAt;
+    return changedBytes >= Math.max(this.host.limits.cutBytes, USUAL_CHANGE_FACTOR * logBytes);
   }
 
   /** Begins a cut when one is due. Called on each tick. */

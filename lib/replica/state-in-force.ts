@@ -238,6 +238,7 @@ export class StateInForce {
       node: identity.nodeId,
       turnBytes: options.limits.applyBytes,
       lane,
+      held: () => this.cuts.overflowing,
       event: (event: StateEvent) => this.host.event(event),
       events: (events: readonly StateEvent[]) => this.applied(events),
       broke: (index: number, error: unknown) => this.halting.broke(index, error),

@@ -32,7 +32,7 @@ export interface Cut {
   readonly clockMs: number;
   /** The records are the whole state, not what changed: whatever else the folder holds is to be deleted. */
   readonly whole: boolean;
-  /** Encodes up to `budgetRecords` more records; true when the cut is complete. */
+  /** Encodes up to `budgetRecords` more records, fewer where they are large; true when the cut is complete. */
   encodeSlice(budgetRecords: number): boolean;
   readonly complete: boolean;
   /** Records left to encode. */

@@ -148,6 +148,7 @@ export {
 export { isTerminal } from './tasks/states.js';
 export { validateLaunch, type LaunchFacts } from './tasks/validate-launch.js';
 export { pathFault } from './tree/paths.js';
+export { countsQuota } from './tree/quotas.js';
 export { hasIdentity, identitiesFault } from './zookeeper/identities.js';
 export { OPEN_ACL, PERMISSION } from './tree/acl.js';
 export type { OpOutcome } from './tree/op-turn.js';

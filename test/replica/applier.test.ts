@@ -13,6 +13,7 @@ function applier(haltAt: number | null = null): Applier {
     node: nodeId('m1' as MemberId, '1'),
     turnBytes: 100,
     lane: {} as Lane,
+    held: () => false,
     event: NOTHING,
     events: NOTHING,
   };

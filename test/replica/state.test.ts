@@ -317,6 +317,26 @@ describe('replica: limits of the log', () => {
     });
   });
 
+  it('short commands that change large records wait for the next cut, which so stays small', async () => {
+    const group = await Group.serving({ limits: { cutIntervalMs: 20, cutBytes: 25_000 } });
+    const { id, disk } = group.leader!;
+    for (let n = 0; n < 12; n++) await group.create(id, `/${n}`, 'x'.repeat(10_000));
+    await group.pass(200);
+    const writeCut = disk.state.writeCut.bind(disk.state);
+    const cutBytes: number[] = [];
+    disk.state.writeCut = async (...cut) => {
+      cutBytes.push(Array.from(cut[1]).reduce((sum, { value }) => sum + value.length, 0));
+      await new Promise<void>((resolve) => group.time.after(300, resolve));
+      await writeCut(...cut);
+    };
+    // A child changes the record of its parent.
+    for (let n = 0; n < 12; n++)
+      assert.equal((await group.create(id, `/${n}/child`)).outcome?.kind, 'applied');
+    await group.pass(1000);
+    assert(cutBytes.length >= 4 && Math.max(...cutBytes) < 35_000, `cuts of ${cutBytes.join(', ')} bytes`);
+    group.check();
+  });
+
   it('proposals are refused while cuts lag behind, and taken again once one is durable', async () => {
     const limits = { cutIntervalMs: 20, cutBytes: 1000, logTailBytes: 3000, replayBytes: 5000 };
     const group = await Group.serving({ limits });

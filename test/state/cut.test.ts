@@ -34,6 +34,17 @@ function codeOf(action: () => void): string {
 }
 
 describe('A cut', () => {
+  it('takes fewer records in one slice where they are large, and all of them in the end', () => {
+    const driver = new Driver();
+    for (let n = 0; n < 40; n++) driver.run(create(`/${n}`, 'x'.repeat(100_000)));
+    const cut = driver.machine.beginCut(driver.index, 1);
+    const large = (): number => Array.from(cut.records).filter(({ value }) => value.length > 100_000).length;
+    cut.encodeSlice(64);
+    assert(large() <= 3, `${large()} records in one slice`);
+    while (!cut.encodeSlice(64));
+    assert.equal(large(), 40);
+  });
+
   it('holds the state at its index, whatever is applied while it is encoded', () => {
     const driver = new Driver();
     driver.run(create('/a', 'old'), create('/b'), create('/c'));

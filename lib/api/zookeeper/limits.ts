@@ -11,7 +11,7 @@ export interface ConnectionLimits {
    * what waits as objects instead of bytes is copied by each collection meanwhile. Where commits are slow it bounds the rate.
    */
   readonly outstandingWhileBusy: number;
-  /** The same in bytes, as they came. */
+  /** The same in bytes: those in which they came, and those that they make members go through. */
   readonly outstandingBytes: number;
   /** Answers and events that its client does not take: nothing more is read from it meanwhile. */
   readonly unsentBytes: number;

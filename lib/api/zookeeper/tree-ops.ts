@@ -1,4 +1,4 @@
-import type { CreateMode, TreeOp } from '../../state/index.js';
+import { countsQuota, type CreateMode, type TreeOp } from '../../state/index.js';
 import {
   CREATE_FLAGS,
   OP,
@@ -40,7 +40,7 @@ export function multiOps(requests: readonly MultiWrite[]): TreeOp[] {
   let counts = 0;
   return requests.map((request) => {
     const op = multiOp(request);
-    if (op.op !== 'create' || !op.path.endsWith('/zookeeper_stats') || ++counts <= COUNTS) return op;
+    if (op.op !== 'create' || !countsQuota(op.path) || ++counts <= COUNTS) return op;
     return { ...op, ...IMPOSSIBLE };
   });
 }

@@ -12,6 +12,7 @@ import {
 import type { WatchKind, WatchTable } from '../watches/index.js';
 import { Pipeline, type PipelineHost } from './pipeline.js';
 import type { ClientLink, SessionKey } from './types.js';
+import { hiddenBytes } from './weight.js';
 
 export interface AttachedSessionParts extends PipelineHost {
   readonly key: SessionKey;
@@ -84,7 +85,7 @@ export class AttachedSession {
     return this.pipeline.bytes;
   }
 
-  /** The request that was made last came in so many bytes. */
+  /** The request that was made last counts so many bytes more until it is answered. */
   weigh(bytes: number): void {
     this.pipeline.weigh(bytes);
   }
@@ -116,6 +117,7 @@ export class AttachedSession {
   write(ops: readonly TreeOp[], multi: boolean, done: (outcome: Outcome) => void): void {
     const { session, attachment } = this;
     this.propose({ kind: 'coordination-write', session, attachment, ops, multi }, done);
+    this.weigh(hiddenBytes(this.parts.machine().tree, ops));
   }
 
   authenticate(identity: Identity, done: (outcome: Outcome) => void): void {

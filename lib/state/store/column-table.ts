@@ -34,6 +34,8 @@ type StoredColumn =
   | { readonly type: 'bytes'; readonly since: number; readonly column: BytesColumn };
 
 const FIRST_VERSION = 1;
+/** In the budget of a slice each 4 KiB of a record count as one more. */
+const LARGE_SHIFT = 12;
 
 /** Rows that are prefetched together, of one table after the other. */
 const GROUP = new Int32Array(PREFETCH_GROUP);
@@ -264,10 +266,9 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   }
 
   encodeFrozen(budget: number): number {
-    const visited = Math.min(budget, this.frozen);
-    for (let left = visited; left > 0; left -= PREFETCH_GROUP)
-      this.encodeGroup(Math.min(left, PREFETCH_GROUP));
-    return visited;
+    let spent = 0;
+    while (spent < budget && this.frozen > 0) spent += this.encodeGroup(budget - spent);
+    return spent;
   }
 
   touchRows(from: number, to: number): boolean {
@@ -397,16 +398,25 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
     SOON.fetch();
   }
 
-  /** The lowest `count` frozen rows. */
-  private encodeGroup(count: number): void {
+  /** Some of the lowest frozen rows, as `encodeFrozen` counts them. */
+  private encodeGroup(budget: number): number {
+    const count = Math.min(budget, this.frozen, PREFETCH_GROUP);
     for (let i = 0; i < count; i++) GROUP[i] = this.frozenRows.takeLowest();
     this.prefetchGroup(count);
+    let spent = 0;
     for (let i = 0; i < count; i++) {
       const row = GROUP[i]!;
+      if (spent >= budget) {
+        this.frozenRows.add(row);
+        continue;
+      }
+      spent++;
       if ((this.flags.get(row) & this.frozenMark) === 0) continue;
       this.encodeRow(row);
       if ((this.flags.get(row) & TOMBSTONE) !== 0) this.releaseRow(row);
+      else spent += this.writer.length >>> LARGE_SHIFT;
     }
+    return spent;
   }
 
   /** Puts the row as it is into the cut and takes it out of the frozen set. */

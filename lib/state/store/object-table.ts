@@ -22,6 +22,8 @@ export interface ObjectTableOptions<T> {
   readonly name: string;
   readonly version: number;
   readonly fixedBytes: number;
+  /** Cost of a value that is encoded in `size` bytes, for admission; undefined: as much. */
+  readonly costOf?: (value: T, size: number) => number;
   readonly digest: Digest;
   readonly codec: RecordCodec<T>;
 }
@@ -30,8 +32,8 @@ interface Slot<T> {
   readonly key: Uint8Array;
   /** Null is a tombstone: deleted since the last cut. */
   value: T | null;
-  /** Encoded size of the value. */
-  size: number;
+  /** What the value counts for admission. */
+  cost: number;
   /** Part of the last cut or load: its hash counts in the digest. */
   persisted: boolean;
   high: number;
@@ -47,6 +49,7 @@ export class ObjectTable<T extends object> implements Table {
   readonly name: string;
   readonly version: number;
   private readonly fixedBytes: number;
+  private readonly costOf: (value: T, size: number) => number;
   private readonly digest: Digest;
   private readonly codec: RecordCodec<T>;
   private readonly slots: Map<string, Slot<T>> = new Map();
@@ -66,6 +69,7 @@ export class ObjectTable<T extends object> implements Table {
     this.name = options.name;
     this.version = options.version;
     this.fixedBytes = options.fixedBytes;
+    this.costOf = options.costOf ?? ((_, size) => size);
     this.digest = options.digest;
     this.codec = options.codec;
   }
@@ -113,10 +117,11 @@ export class ObjectTable<T extends object> implements Table {
       this.recordCount++;
       this.byteCount += slot.key.length + this.fixedBytes;
     }
-    this.byteCount += size - slot.size;
+    const cost = this.costOf(value, size);
+    this.byteCount += cost - slot.cost;
     this.changedByteCount += size;
     slot.value = value;
-    slot.size = size;
+    slot.cost = cost;
   }
 
   delete(id: string): void {
@@ -125,9 +130,9 @@ export class ObjectTable<T extends object> implements Table {
     this.touch(slot);
     this.sorted.splice(this.position(id), 1);
     this.recordCount--;
-    this.byteCount -= slot.key.length + this.fixedBytes + slot.size;
+    this.byteCount -= slot.key.length + this.fixedBytes + slot.cost;
     slot.value = null;
-    slot.size = 0;
+    slot.cost = 0;
     if (slot.persisted) return;
     this.slots.delete(id);
     this.changed.delete(slot);
@@ -197,7 +202,7 @@ export class ObjectTable<T extends object> implements Table {
   }
 
   private addSlot(id: string): Slot<T> {
-    const slot = { key: utf8Encode(id), value: null, size: 0, persisted: false, high: 0, low: 0 };
+    const slot = { key: utf8Encode(id), value: null, cost: 0, persisted: false, high: 0, low: 0 };
     this.slots.set(id, slot);
     return slot;
   }

@@ -24,7 +24,7 @@ export interface Table {
   freeze(sink: CutSink): void;
   /** Records of the frozen set that may still need encoding. */
   readonly frozen: number;
-  /** Encodes up to `budget` records of the frozen set; returns how many it visited. */
+  /** Encodes up to `budget` records of the frozen set, of which a large one may count as several; returns how many that were. */
   encodeFrozen(budget: number): number;
   /**
    * Makes the next cut encode the records in rows `from` to `to`, changed or not; false when there are none beyond. Once

@@ -15,8 +15,13 @@ interface Interned {
   readonly acl: readonly AclEntry[];
 }
 
-/** Cost of a record beyond its key and bytes. */
-const ACL_FIXED_BYTES = 96;
+/** What a list and each of its entries take of the heap beyond their letters, which it has twice: as they are, and in its text. */
+const ACL_FIXED_BYTES = 700;
+const ENTRY_BYTES = 100;
+
+/** From so many entries on the text of a list is remembered: a multi that is taken back gives one list to thousands of nodes. */
+const LONG_ENTRIES = 8;
+const TEXTS: WeakMap<readonly AclEntry[], string> = new WeakMap();
 
 /**
  * ACLs by number. Trees have many nodes and few different ACLs, so nodes hold numbers; a list that no node has any
@@ -35,6 +40,7 @@ export class AclTable {
       name: 'acls',
       version: 1,
       fixedBytes: ACL_FIXED_BYTES,
+      costOf: ({ acl }, size) => ENTRY_BYTES * acl.length + 2 * size,
       digest,
       codec: {
         write: (w, { number: one, acl }) => {
@@ -141,7 +147,11 @@ function keyOf(number: number): string {
 
 /** The same for equal lists only: lengths stand before texts. */
 function textOf(acl: readonly AclEntry[]): string {
-  return acl
+  const known = TEXTS.get(acl);
+  if (known !== undefined) return known;
+  const text = acl
     .map(({ permissions, scheme, id }) => `${permissions}:${scheme.length}:${scheme}:${id.length}:${id}`)
     .join(',');
+  if (acl.length >= LONG_ENTRIES) TEXTS.set(acl, text);
+  return text;
 }

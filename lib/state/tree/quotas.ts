@@ -109,6 +109,11 @@ function nodeOf(quota: string, name: string): string {
 
 const BELOW_QUOTA = `${SYSTEM.quota}/`;
 
+/** Whether to create this node is to count a subtree. */
+export function countsQuota(path: string): boolean {
+  return quotaOf(path, STATS) !== null;
+}
+
 /** The path that the node limits (or counts), or null when it is another node. */
 function quotaOf(path: string, name: string): string | null {
   if (!path.startsWith(BELOW_QUOTA) || !path.endsWith(`/${name}`)) return null;

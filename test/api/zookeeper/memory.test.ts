@@ -77,6 +77,44 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
     for (let xid = 1; xid <= 21; xid++) assert.equal((await header(client)).xid, xid);
   });
 
+  /** The most writes that were under way at once, of these that are sent together. */
+  async function mostAtOnce(client: RawClient, requests: readonly Request[]): Promise<number> {
+    const { member } = world.process;
+    const propose = member.propose.bind(member);
+    let [underWay, most] = [0, 0];
+    member.propose = (command, done, ...rest) => {
+      most = Math.max(most, ++underWay);
+      const ended: typeof done = (outcome) => {
+        underWay--;
+        done(outcome);
+      };
+      propose(command, ended, ...rest);
+    };
+    sendTogether(client, requests);
+    for (let left = requests.length; left > 0; left--) await client.next();
+    return most;
+  }
+
+  it('is bounded by the data of the nodes whose ACL is set, which is written again', async () => {
+    world = await DoorWorld.open({ limits: { outstandingBytes: MB } });
+    const client = await world.session();
+    await client.create('/big');
+    await client.ask(set('/big', 0.3 * MB));
+    assert.equal(
+      await mostAtOnce(client, times(20, { op: OP.setAcl, path: '/big', acl: OPEN, version: -1 })),
+      4,
+    );
+  });
+
+  it('is one count for a quota at a time', async () => {
+    world = await DoorWorld.open();
+    const client = await world.session();
+    const path = '/zookeeper/quota/zookeeper_stats';
+    const count = { op: OP.create, path, data: null, acl: OPEN, flags: 0, ttlMs: -1 } as const;
+    const again: Request = { op: OP.multi, requests: [count, { op: OP.delete, path, version: -1 }] };
+    assert.equal(await mostAtOnce(client, times(20, again)), 1);
+  });
+
   it('is bounded within one entry: a client whose events are too many is told none of them', async () => {
     world = await DoorWorld.open({ limits: { unsentBytes: 10_000, unsentBytesMax: 50_000 } });
     const client = await world.session();

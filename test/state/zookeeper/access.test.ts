@@ -111,6 +111,32 @@ describe('Access to nodes', () => {
     assert.equal(driver.machine.usage().records, before);
   });
 
+  it('counts against the budget about what it takes of the heap, and nothing once it is gone', () => {
+    client.create('/n');
+    const before = driver.machine.usage().bytes;
+    const counted = (entries: number): number => {
+      const list = Array.from({ length: entries - 1 }, (_, i) => acl(1, 'ip', `10.0.${i >> 8}.${i & 255}`));
+      client.done(setAcl('/n', [...list.flat(), ...acl(PERMISSION.admin, 'world', 'anyone')]));
+      return driver.machine.usage().bytes - before;
+    };
+    // Node 20 takes 0.8 and 137 kB for lists like these.
+    assert.deepEqual([counted(1) >= 800, counted(1000) >= 125_000], [true, true]);
+    client.done(setAcl('/n', acl(31, 'world', 'anyone')));
+    assert.equal(driver.machine.usage().bytes, before);
+  });
+
+  it('is gone through once when a multi is taken back that deleted many nodes with one long list', () => {
+    const nets = Array.from({ length: 99 }, (_, i) => acl(31, 'ip', `172.0.${i}.0/24`));
+    const paths = Array.from({ length: 50 }, (_, i) => `/${i}`);
+    for (const path of paths) client.create(path, 'persistent', nets.flat());
+    const [first] = driver.machine.tree.acl('/0')!;
+    const { id } = first!;
+    let looks = 0;
+    Object.defineProperty(first, 'id', { enumerable: true, get: () => (looks++, id) });
+    assert.equal(client.multi(...paths.map((path) => remove(path)), check('/absent', -1)).at(-1), 'NO_NODE');
+    assert(looks < 5, `${looks} times`);
+  });
+
   it('is looked up once in a multi, however long the list of the node is', () => {
     const nets = Array.from({ length: 999 }, (_, i) => acl(31, 'ip', `172.${i >> 8}.${i & 255}.0/24`));
     client.create('/n', 'persistent', [...nets.flat(), ...acl(1, 'world', 'anyone')]);
