@@ -1,6 +1,6 @@
 import { CATALOGUE, randomHex, type ErrorCode, type Random, type SessionId } from '../base/index.js';
 import type { Outcome, Replica } from '../replica/index.js';
-import { encodeCommand, type NodeStat, type TreeCommand } from '../state/index.js';
+import { allows, encodeCommand, PERMISSION, type NodeStat, type TreeCommand } from '../state/index.js';
 
 /** A write that asks to be done at most once. */
 export interface SessionWrite {
@@ -116,12 +116,13 @@ export class CoordinationService {
     });
   }
 
-  /** A node as this member has it now. */
+  /** A node as this member has it now. Its clients are nobody that an ACL could name, as in their writes. */
   look(path: string, children: boolean): Answer<Node> {
     const { tree, revision, limits } = this.replica.machine;
     const node = tree.get(path);
     // A message that quoted all that may be asked for would be too large to be sent.
     if (node === null) return refused('NO_NODE', `${path.slice(0, limits.pathBytes)} does not exist`);
+    if (!allows(node.acl, PERMISSION.read, [])) return refused('NO_AUTH', `no permission to read ${path}`);
     const { data, stat } = node;
     if (children && stat.numChildren > LISTED_CHILDREN) {
       const message = `${path} has ${stat.numChildren} children; at most ${LISTED_CHILDREN} are listed`;

@@ -97,7 +97,7 @@ export class Core {
   /** Committed entries up to here were given to the host. */
   handedOut: LogIndex;
   applied: LogIndex;
-  /** Data bytes handed out since the host had last applied everything. */
+  /** Data bytes handed out since the host had last applied everything; small entries from the disk count more. */
   handedOutBytes = 0;
 
   /** Ticks since construction. */

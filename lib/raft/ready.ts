@@ -6,6 +6,8 @@ import type { Entry, Leadership, NewsHold, Persist, ReadState, Ready } from './t
 import type { NodeId } from '../base/index.js';
 
 const NOTHING: readonly never[] = [];
+/** Entries that are read from the disk, however small, until the host has applied them: it asks for more in the same turn. */
+const ENTRIES_FROM_DISK = 1024;
 
 /** Whether `takeReady` would return anything to do. */
 export function hasReady(core: Core): boolean {
@@ -92,10 +94,14 @@ function hasCommitted(core: Core): boolean {
 function takeCommitted(core: Core): readonly Entry[] {
   if (!hasCommitted(core)) return NOTHING;
   const upTo = Math.min(core.commit, core.log.stable);
-  const room = core.config.maxCommittedBytes - core.handedOutBytes;
+  const { maxCommittedBytes } = core.config;
+  const room = maxCommittedBytes - core.handedOutBytes;
+  const leastBytes = core.log.hasLeftMemory(core.handedOut + 1)
+    ? Math.floor(maxCommittedBytes / ENTRIES_FROM_DISK)
+    : 0;
   const entries = core.log.read(core.handedOut + 1, upTo + 1, room);
   core.handedOut += entries.length;
-  for (const entry of entries) core.handedOutBytes += entry.data.length;
+  for (const entry of entries) core.handedOutBytes += Math.max(leastBytes, entry.data.length);
   return entries;
 }
 

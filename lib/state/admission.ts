@@ -4,6 +4,7 @@ import type { State } from './state.js';
 import { OPEN_ACL } from './tree/acl.js';
 import type { TreeOp } from './tree/types.js';
 import type { Refusal } from './turn.js';
+import { areUnusuallyMany, hasIdentity } from './zookeeper/identities.js';
 
 /** Whether the command adds to the state. What is known already may always come back, and shrink. */
 export function isGrowth(state: State, command: PlainCommand): boolean {
@@ -21,6 +22,11 @@ export function isGrowth(state: State, command: PlainCommand): boolean {
     }
     case 'coordination-write':
       return anyGrows(state, command.ops);
+    case 'coordination-authenticate': {
+      const known = state.coordination.get(command.session)?.identities;
+      if (known === undefined || hasIdentity(known, command.identity)) return false;
+      return state.countsAccess && areUnusuallyMany([...known, command.identity]);
+    }
     // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the others do not depend on the state
     default:
       return grows(command);

@@ -14,10 +14,10 @@ import { TASK_CODECS } from './tasks/codec.js';
 import { TREE_CODECS } from './tree/codec.js';
 
 /**
- * Which commands this release understands: raised whenever a command or a version of one is added. Members tell
- * it (`member-info`), and a command is proposed only when the lowest member knows it.
+ * Which commands this release understands: raised whenever a command, a version of one or a rule of apply is added. Members
+ * tell it (`member-info`), and a command is proposed only when the lowest member knows it.
  */
-export const COMMAND_LEVEL = 8;
+export const COMMAND_LEVEL = 9;
 
 /** What every release understands, and members that never told a level are taken to. */
 export const FIRST_LEVEL = 1;

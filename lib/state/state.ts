@@ -23,6 +23,8 @@ import { NodeTable } from './tree/nodes.js';
 import type { Tree } from './tree/op-turn.js';
 import { Quotas } from './tree/quotas.js';
 
+const LEVEL_OF_ACCESS = 9;
+
 /** Table numbers as they stand in data folders: never changed, never reused. */
 export const TABLE = {
   core: 1,
@@ -147,7 +149,18 @@ export class State {
     ]);
   }
 
+  /** What counts against the budget. */
   bytes(): number {
+    const { heapBytes } = this.acls;
+    return this.recordBytes() + (heapBytes > 0 && this.countsAccess ? heapBytes : 0);
+  }
+
+  /** Whether the memory of ACLs and identities counts: members that know less let both grow, and all must answer alike. */
+  get countsAccess(): boolean {
+    return this.cluster.lowestCommandLevel >= LEVEL_OF_ACCESS;
+  }
+
+  recordBytes(): number {
     let bytes = this.restores.shadowBytes;
     for (const table of this.tables) bytes += table.bytes;
     return bytes;

@@ -155,6 +155,20 @@ describe('the coordination door', () => {
     assert.equal(two.code, 'NO_NODE');
   });
 
+  it('reads no node whose ACL lets only some', async () => {
+    const password = new Uint8Array(16);
+    const owner = { session: '0000000000000001' as SessionId, attachment: 1 };
+    const arrival = { password, timeoutMs: 60_000, identities: [], member: world.replica.node };
+    world.commit({ kind: 'coordination-open', session: owner.session, ...arrival });
+    const acl = [{ permissions: 31, scheme: 'digest', id: 'a:b' }];
+    const secret = { op: 'create', path: '/secret', data: null, acl, mode: 'persistent', ttlMs: 0 } as const;
+    world.commit({ kind: 'coordination-write', ...owner, multi: false, ops: [secret] });
+    const { stream, received } = reader();
+    stream.write({ id: 1, path: '/secret', consistency: 'LOCAL', children: true });
+    const [reply] = await received.count(1);
+    assert.equal(reply?.outcome.kind === 'refused' && reply.outcome.code, 'NO_AUTH');
+  });
+
   it('refuses linearizable reads without a leader, and serves local ones', async () => {
     world.group.lose();
     const { stream, received } = reader();

@@ -285,6 +285,22 @@ describe('flow control', () => {
     assert.equal(solo.node.status().uncommittedBytes, 0);
   });
 
+  it('the host is given about a thousand small entries from the disk, then none until it has applied them', () => {
+    const log = Array.from({ length: 3000 }, () => 1);
+    const solo = new Solo({ log, settings: { maxCommittedBytes: 1 << 20 }, options: { cacheBytes: 0 } });
+    const read = solo.log.read.bind(solo.log);
+    solo.log.read = (from, to, maxBytes) => read(from, Math.min(to, from + 128), maxBytes);
+    solo.node.step({ type: 'heartbeat', from: id('m2'), to: id('m1'), term: 1, commit: 3000, round: 0 });
+    const drained = (): number => {
+      let count = 0;
+      while (solo.node.hasReady()) count += solo.node.ready().committed.length;
+      return count;
+    };
+    assert.equal(drained(), 1024);
+    solo.node.applied(1024);
+    assert.equal(drained(), 1024);
+  });
+
   it('the host is given no more than it can apply: the rest waits for applied()', () => {
     const solo = new Solo({ settings: { maxCommittedBytes: 4 }, term: 1 });
     solo.append('m2', { entries: entriesOf([1, 1, 1]) });

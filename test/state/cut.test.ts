@@ -9,6 +9,7 @@ import {
 import { type Command, DEFAULT_LIMITS, Machine } from '../../lib/state/index.js';
 import { A1, agent, bytes, Driver, F1, framework, running, update } from './support/driver.js';
 import { Durable, wholeCut } from './support/durable.js';
+import { acl, Client } from './zookeeper/client.js';
 
 const SMALL = { ...DEFAULT_LIMITS, removedAgents: 2, completedFrameworks: 2 };
 
@@ -43,6 +44,16 @@ describe('A cut', () => {
     assert(large() <= 3, `${large()} records in one slice`);
     while (!cut.encodeSlice(64));
     assert.equal(large(), 40);
+  });
+
+  it('does so in tables of few records, too', () => {
+    const driver = new Driver();
+    const client = new Client(driver, '1');
+    for (let n = 0; n < 10; n++) client.create(`/${n}`, 'persistent', acl(n, 'sasl', 'x'.repeat(100_000)));
+    const cut = driver.machine.beginCut(driver.index, 1);
+    let slices = 1;
+    while (!cut.encodeSlice(64)) slices++;
+    assert(slices >= 4, `${slices} slices`);
   });
 
   it('holds the state at its index, whatever is applied while it is encoded', () => {

@@ -87,9 +87,10 @@ describe('Members of release 0.1.0 and of this one', () => {
 });
 
 describe('The level of a command', () => {
-  it('is known of every kind, plain and within a session, and the highest is that of this release', () => {
+  it('is known of every kind, plain and within a session, and none is above that of this release', () => {
     const levels = Object.values(SAMPLES).map((command) => commandNeed(encodeCommand(command)).level);
-    assert.equal(Math.max(...levels), COMMAND_LEVEL);
+    // A level may bring nothing but a rule of apply.
+    assert(Math.max(...levels) <= COMMAND_LEVEL);
     for (const command of Object.values(SAMPLES)) {
       if (command.kind === 'in-session') continue;
       const bare = commandNeed(encodeCommand(command));

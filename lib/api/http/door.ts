@@ -15,6 +15,8 @@ export interface HttpDoorOptions extends HttpSource {
 const LIMITS = {
   /** Beyond it connections are closed: people and scrapers are few. */
   connections: 256,
+  /** Of one connection; further ones get 503. Node reads on, however many wait, until one of them has an answer. */
+  requests: 100,
   headersMs: 5_000,
   requestMs: 10_000,
   idleMs: 5_000,
@@ -40,6 +42,7 @@ export class HttpDoor {
     this.server =
       tls === null ? createServer(answer) : createTlsServer({ cert: tls.cert, key: tls.key }, answer);
     this.server.maxConnections = LIMITS.connections;
+    this.server.maxRequestsPerSocket = LIMITS.requests;
     this.server.headersTimeout = LIMITS.headersMs;
     this.server.requestTimeout = LIMITS.requestMs;
     this.server.keepAliveTimeout = LIMITS.idleMs;

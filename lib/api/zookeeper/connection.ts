@@ -78,6 +78,11 @@ type Phase =
 const LANE_SHARE = 0.5;
 /** With a lane that is fuller than this, it has many writes under way: 2,000 small ones. */
 const BUSY_LANE_SHARE = 0.02;
+/**
+ * Last wishes are not slowed, so there is an end to them: at this multiple of `outstandingBytes`. Plain writes never get there; short
+ * ones that make members go through much do.
+ */
+const LAST_WISHES_FACTOR = 4;
 const WORD_BYTES = 4;
 const NOTHING: Buffer = Buffer.alloc(0);
 /** Stands among the requests for the first frame. */
@@ -296,7 +301,12 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   private gone(): void {
     const { phase } = this;
     if (phase.kind === 'attached') {
-      for (const frame of this.held.lastWishes()) this.frame(frame, 0, frame.length);
+      const wishes = this.held.lastWishes();
+      const mostBytes = LAST_WISHES_FACTOR * this.host.limits.outstandingBytes;
+      for (const frame of wishes) {
+        const endsSession = frame === wishes.at(-1);
+        if (endsSession || phase.session.waitingBytes <= mostBytes) this.frame(frame, 0, frame.length);
+      }
       phase.session.abandon();
     }
     this.drop();

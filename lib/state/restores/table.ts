@@ -66,7 +66,7 @@ export class RestoreTable implements RestoresView {
 
   /** Memory of what is derived: it counts against the budget as the state in force does. */
   get shadowBytes(): number {
-    return this.shadow?.bytes() ?? 0;
+    return this.shadow?.recordBytes() ?? 0;
   }
 
   /** The staged state; only while something is staged. */

@@ -15,7 +15,7 @@ import { PREFETCH_GROUP, Prefetcher } from './prefetch.js';
 import { ROWS_PER_PAGE, RowPages, type RowField } from './row-pages.js';
 import { RowSet } from './row-set.js';
 import { Slab } from './slab.js';
-import type { CutSink, Table } from './table.js';
+import { surcharge, type CutSink, type Table } from './table.js';
 
 /** In use: holds a record, or the tombstone of one. */
 const USED = 1;
@@ -34,8 +34,6 @@ type StoredColumn =
   | { readonly type: 'bytes'; readonly since: number; readonly column: BytesColumn };
 
 const FIRST_VERSION = 1;
-/** In the budget of a slice each 4 KiB of a record count as one more. */
-const LARGE_SHIFT = 12;
 
 /** Rows that are prefetched together, of one table after the other. */
 const GROUP = new Int32Array(PREFETCH_GROUP);
@@ -414,7 +412,7 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
       if ((this.flags.get(row) & this.frozenMark) === 0) continue;
       this.encodeRow(row);
       if ((this.flags.get(row) & TOMBSTONE) !== 0) this.releaseRow(row);
-      else spent += this.writer.length >>> LARGE_SHIFT;
+      else spent += surcharge(this.writer.length);
     }
     return spent;
   }

@@ -9,7 +9,7 @@ import {
   type RecordPlace,
 } from '../../base/index.js';
 import { hashRecord, type Digest } from './digest.js';
-import type { CutSink, Table } from './table.js';
+import { surcharge, type CutSink, type Table } from './table.js';
 
 /** How records of a small table are encoded. `write` must be canonical: equal values, equal bytes. */
 export interface RecordCodec<T> {
@@ -22,8 +22,6 @@ export interface ObjectTableOptions<T> {
   readonly name: string;
   readonly version: number;
   readonly fixedBytes: number;
-  /** Cost of a value that is encoded in `size` bytes, for admission; undefined: as much. */
-  readonly costOf?: (value: T, size: number) => number;
   readonly digest: Digest;
   readonly codec: RecordCodec<T>;
 }
@@ -32,8 +30,8 @@ interface Slot<T> {
   readonly key: Uint8Array;
   /** Null is a tombstone: deleted since the last cut. */
   value: T | null;
-  /** What the value counts for admission. */
-  cost: number;
+  /** Encoded size of the value. */
+  size: number;
   /** Part of the last cut or load: its hash counts in the digest. */
   persisted: boolean;
   high: number;
@@ -49,7 +47,6 @@ export class ObjectTable<T extends object> implements Table {
   readonly name: string;
   readonly version: number;
   private readonly fixedBytes: number;
-  private readonly costOf: (value: T, size: number) => number;
   private readonly digest: Digest;
   private readonly codec: RecordCodec<T>;
   private readonly slots: Map<string, Slot<T>> = new Map();
@@ -69,7 +66,6 @@ export class ObjectTable<T extends object> implements Table {
     this.name = options.name;
     this.version = options.version;
     this.fixedBytes = options.fixedBytes;
-    this.costOf = options.costOf ?? ((_, size) => size);
     this.digest = options.digest;
     this.codec = options.codec;
   }
@@ -117,11 +113,10 @@ export class ObjectTable<T extends object> implements Table {
       this.recordCount++;
       this.byteCount += slot.key.length + this.fixedBytes;
     }
-    const cost = this.costOf(value, size);
-    this.byteCount += cost - slot.cost;
+    this.byteCount += size - slot.size;
     this.changedByteCount += size;
     slot.value = value;
-    slot.cost = cost;
+    slot.size = size;
   }
 
   delete(id: string): void {
@@ -130,9 +125,9 @@ export class ObjectTable<T extends object> implements Table {
     this.touch(slot);
     this.sorted.splice(this.position(id), 1);
     this.recordCount--;
-    this.byteCount -= slot.key.length + this.fixedBytes + slot.cost;
+    this.byteCount -= slot.key.length + this.fixedBytes + slot.size;
     slot.value = null;
-    slot.cost = 0;
+    slot.size = 0;
     if (slot.persisted) return;
     this.slots.delete(id);
     this.changed.delete(slot);
@@ -148,14 +143,14 @@ export class ObjectTable<T extends object> implements Table {
   }
 
   encodeFrozen(budget: number): number {
-    let visited = 0;
+    let spent = 0;
     for (const slot of this.frozenSlots) {
-      if (visited === budget) break;
-      visited++;
+      if (spent >= budget) break;
+      spent += 1 + surcharge(slot.size);
       this.encodeSlot(slot);
       if (slot.value === null) this.slots.delete(utf8Decode(slot.key));
     }
-    return visited;
+    return spent;
   }
 
   touchRows(): boolean {
@@ -202,7 +197,7 @@ export class ObjectTable<T extends object> implements Table {
   }
 
   private addSlot(id: string): Slot<T> {
-    const slot = { key: utf8Encode(id), value: null, cost: 0, persisted: false, high: 0, low: 0 };
+    const slot = { key: utf8Encode(id), value: null, size: 0, persisted: false, high: 0, low: 0 };
     this.slots.set(id, slot);
     return slot;
   }

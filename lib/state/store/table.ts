@@ -34,3 +34,8 @@ export interface Table {
   /** Takes a record as it was encoded; throws MalformedError. */
   load(record: RecordPlace): void;
 }
+
+/** What a record that was encoded in so many bytes counts in the budget of `encodeFrozen`, beyond one. */
+export function surcharge(encodedBytes: number): number {
+  return encodedBytes >>> 12;
+}

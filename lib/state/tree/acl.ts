@@ -1,5 +1,6 @@
 import { ObjectTable } from '../store/object-table.js';
 import type { Digest } from '../store/digest.js';
+import { TextIndex } from '../store/text-index.js';
 import type { AclEntry } from './types.js';
 
 export const PERMISSION = { read: 1, write: 2, create: 4, delete: 8, admin: 16, all: 31 } as const;
@@ -15,13 +16,14 @@ interface Interned {
   readonly acl: readonly AclEntry[];
 }
 
-/** What a list and each of its entries take of the heap beyond their letters, which it has twice: as they are, and in its text. */
-const ACL_FIXED_BYTES = 700;
-const ENTRY_BYTES = 100;
+/** Cost of a record beyond its key and bytes. */
+const ACL_FIXED_BYTES = 96;
+/** What a list, and each of its entries, takes of the heap beyond that cost and its text. */
+const LIST_HEAP_BYTES = 600;
+const ENTRY_HEAP_BYTES = 95;
 
-/** From so many entries on the text of a list is remembered: a multi that is taken back gives one list to thousands of nodes. */
-const LONG_ENTRIES = 8;
-const TEXTS: WeakMap<readonly AclEntry[], string> = new WeakMap();
+/** From so many letters on it is remembered which list an array is: a multi that is taken back gives one to thousands of nodes. */
+const LONG_TEXT = 256;
 
 /**
  * ACLs by number. Trees have many nodes and few different ACLs, so nodes hold numbers; a list that no node has any
@@ -29,10 +31,13 @@ const TEXTS: WeakMap<readonly AclEntry[], string> = new WeakMap();
  */
 export class AclTable {
   readonly table: ObjectTable<Interned>;
-  private readonly byText: Map<string, Interned> = new Map();
+  private readonly byText: TextIndex<Interned> = new TextIndex();
+  /** Some of them are gone. */
+  private readonly byArray: WeakMap<readonly AclEntry[], Interned> = new WeakMap();
   private readonly byNumber: Map<number, Interned> = new Map();
   /** Nodes that have the list; derived. */
   private readonly uses: Map<number, number> = new Map();
+  private heapByteCount = 0;
 
   constructor(number: number, digest: Digest) {
     this.table = new ObjectTable<Interned>({
@@ -40,7 +45,6 @@ export class AclTable {
       name: 'acls',
       version: 1,
       fixedBytes: ACL_FIXED_BYTES,
-      costOf: ({ acl }, size) => ENTRY_BYTES * acl.length + 2 * size,
       digest,
       codec: {
         write: (w, { number: one, acl }) => {
@@ -63,6 +67,11 @@ export class AclTable {
     });
   }
 
+  /** About what the lists take beyond the bytes of their table. */
+  get heapBytes(): number {
+    return this.heapByteCount;
+  }
+
   get(number: number): readonly AclEntry[] {
     return number === OPEN ? OPEN_ACL : this.byNumber.get(number)!.acl;
   }
@@ -70,8 +79,7 @@ export class AclTable {
   /** One more node has this list. Returns its number. */
   take(acl: readonly AclEntry[]): number {
     if (isOpen(acl)) return OPEN;
-    const text = textOf(acl);
-    const known = this.byText.get(text) ?? this.add(text, acl);
+    const known = this.intern(acl);
     this.uses.set(known.number, (this.uses.get(known.number) ?? 0) + 1);
     return known.number;
   }
@@ -85,7 +93,9 @@ export class AclTable {
     const { acl } = this.byNumber.get(number)!;
     this.uses.delete(number);
     this.byNumber.delete(number);
-    this.byText.delete(textOf(acl));
+    const text = textOf(acl);
+    this.byText.remove(text);
+    this.heapByteCount -= heapBytesOf(acl, text);
     this.table.delete(keyOf(number));
   }
 
@@ -100,6 +110,15 @@ export class AclTable {
     if (!this.byNumber.has(number)) return false;
     this.uses.set(number, (this.uses.get(number) ?? 0) + 1);
     return true;
+  }
+
+  private intern(acl: readonly AclEntry[]): Interned {
+    const seen = this.byArray.get(acl);
+    if (seen !== undefined && this.byNumber.get(seen.number) === seen) return seen;
+    const text = textOf(acl);
+    const known = this.byText.get(text) ?? this.add(text, acl);
+    if (text.length >= LONG_TEXT) this.byArray.set(acl, known);
+    return known;
   }
 
   private add(text: string, acl: readonly AclEntry[]): Interned {
@@ -124,7 +143,8 @@ export class AclTable {
   }
 
   private know(interned: Interned, text: string = textOf(interned.acl)): void {
-    this.byText.set(text, interned);
+    this.byText.add(text, interned);
+    this.heapByteCount += heapBytesOf(interned.acl, text);
     this.byNumber.set(interned.number, interned);
   }
 }
@@ -141,17 +161,17 @@ function isOpen(acl: readonly AclEntry[]): boolean {
   );
 }
 
+function heapBytesOf(acl: readonly AclEntry[], text: string): number {
+  return LIST_HEAP_BYTES + ENTRY_HEAP_BYTES * acl.length + text.length;
+}
+
 function keyOf(number: number): string {
   return number.toString(16).padStart(8, '0');
 }
 
 /** The same for equal lists only: lengths stand before texts. */
 function textOf(acl: readonly AclEntry[]): string {
-  const known = TEXTS.get(acl);
-  if (known !== undefined) return known;
-  const text = acl
+  return acl
     .map(({ permissions, scheme, id }) => `${permissions}:${scheme.length}:${scheme}:${id.length}:${id}`)
     .join(',');
-  if (acl.length >= LONG_ENTRIES) TEXTS.set(acl, text);
-  return text;
 }

@@ -37,16 +37,17 @@ export function isSuper(identities: readonly Identity[]): boolean {
   return identities.some(({ scheme }) => scheme === 'super');
 }
 
-/** Lists up to here are gone through each time. */
-const SHORT_LIST = 8;
+/** Up to so many pairs of an entry and an identity are gone through each time. */
+const FEW_PAIRS = 8;
+/** Then all are forgotten. */
+const REMEMBERED_GRANTS = 100_000;
 
-interface Grant {
-  readonly identities: readonly Identity[];
-  readonly permissions: number;
-}
-
-/** What long lists gave last, and to whom: a multi may ask tens of thousands of times. Neither list ever changes. */
-const grants: WeakMap<readonly AclEntry[], Grant> = new WeakMap();
+/**
+ * What lists give, and to whom: a multi may ask tens of thousands of times, and so does each watcher of its nodes. Neither list
+ * ever changes.
+ */
+let grants: WeakMap<readonly AclEntry[], WeakMap<readonly Identity[], number>> = new WeakMap();
+let grantCount = 0;
 
 /** Whether the list gives one of `permissions` to one of `identities`. */
 export function allows(
@@ -54,7 +55,8 @@ export function allows(
   permissions: number,
   identities: readonly Identity[],
 ): boolean {
-  if (acl.length > SHORT_LIST) return (granted(acl, identities) & permissions) !== 0 || isSuper(identities);
+  if (acl.length * Math.max(1, identities.length) > FEW_PAIRS)
+    return (granted(acl, identities) & permissions) !== 0 || isSuper(identities);
   for (const entry of acl) {
     if ((entry.permissions & permissions) !== 0 && (isWorld(entry) || names(entry, identities))) return true;
   }
@@ -62,11 +64,15 @@ export function allows(
 }
 
 function granted(acl: readonly AclEntry[], identities: readonly Identity[]): number {
-  const last = grants.get(acl);
-  if (last?.identities === identities) return last.permissions;
+  const known = grants.get(acl)?.get(identities);
+  if (known !== undefined) return known;
   let permissions = 0;
   for (const entry of acl) if (isWorld(entry) || names(entry, identities)) permissions |= entry.permissions;
-  grants.set(acl, { identities, permissions });
+  if (++grantCount % REMEMBERED_GRANTS === 0) grants = new WeakMap();
+  grants.set(
+    acl,
+    (grants.get(acl) ?? new WeakMap<readonly Identity[], number>()).set(identities, permissions),
+  );
   return permissions;
 }
 

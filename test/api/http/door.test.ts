@@ -72,6 +72,16 @@ describe('the door for HTTP', () => {
     assert.deepEqual([text.match(/^HTTP\/1.1 200/gm)?.length, most], [100, 1]);
   });
 
+  it('keeps no more than a hundred requests of one connection: those behind are refused', async () => {
+    world = await DoorWorld.open();
+    http = await HttpWorld.open(world);
+    const text = await http.askAtOnce('/livez', 150);
+    assert.deepEqual(
+      [text.match(/^HTTP\/1.1 200/gm)?.length, text.match(/^HTTP\/1.1 503/gm)?.length],
+      [100, 50],
+    );
+  });
+
   it('speaks TLS where it is told to, and nothing else', async () => {
     world = await DoorWorld.open();
     const ours = authority('ours');

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import type { Connection } from '../../../lib/api/zookeeper/connection.js';
+import { decodeCommand } from '../../../lib/state/index.js';
 import {
   ADD_WATCH,
   JuteReader,
@@ -113,6 +114,27 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
     const count = { op: OP.create, path, data: null, acl: OPEN, flags: 0, ttlMs: -1 } as const;
     const again: Request = { op: OP.multi, requests: [count, { op: OP.delete, path, version: -1 }] };
     assert.equal(await mostAtOnce(client, times(20, again)), 1);
+  });
+
+  it('is one such count, too, of a client that goes away behind the end of its session', async () => {
+    world = await DoorWorld.open();
+    const client = await world.session();
+    const connection = connectionOf(client);
+    const { member } = world.process;
+    const proposed: string[] = [];
+    member.propose = (command) => void proposed.push(decodeCommand(command).kind);
+    const count = {
+      op: OP.create,
+      path: '/zookeeper/quota/zookeeper_stats',
+      data: null,
+      acl: OPEN,
+      flags: 0,
+      ttlMs: 0,
+    } as const;
+    sendTogether(client, [...times<Request>(20, count), { op: OP.closeSession }]);
+    client.socket.end();
+    while (connection.session !== null) await new Promise(setImmediate);
+    assert.deepEqual(proposed, ['coordination-write', 'coordination-close']);
   });
 
   it('is bounded within one entry: a client whose events are too many is told none of them', async () => {

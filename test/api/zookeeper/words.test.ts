@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_WORDS } from '../../../lib/api/zookeeper/words/index.js';
+import { runCommand } from '../../../lib/api/http/admin/commands.js';
 import { CREATE_FLAGS, OP } from '../../../lib/wire/zookeeper/index.js';
 import { syncBuiltinESMExports } from 'node:module';
 import os, { hostname } from 'node:os';
 import { eventually } from '../../support/eventually.js';
-import { DoorWorld, type RawClient } from './door-world.js';
+import { DoorWorld, OPEN, type RawClient } from './door-world.js';
 
 const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests\n';
 
@@ -218,6 +219,24 @@ describe('four-letter words', () => {
       await client.ask({ op: OP.setWatches, relativeZxid: 0, exists, ...none });
     }
     assert.ok((await world.word('wchc')).split('\n').length > 150_000);
+  });
+
+  it('list neither watches nor ephemeral nodes, nor does HTTP, where that would be more than 64 MiB', async () => {
+    const { hub, source } = world.door;
+    const [session] = hub.sessions();
+    const paths = Array.from({ length: 16_000 }, (_, i) => `/${i}`.padEnd(4_096, 'n'));
+    for (const path of paths) session!.watch(path, 'children');
+    const node = { op: OP.create, data: null, acl: OPEN, flags: CREATE_FLAGS.ephemeral, ttlMs: -1 } as const;
+    for (let at = 0; at < paths.length; at += 200) {
+      await client.ask({
+        op: OP.multi,
+        requests: paths.slice(at, at + 200).map((path) => ({ ...node, path })),
+      });
+    }
+    for (const word of ['wchc', 'wchp', 'dump']) {
+      assert.equal((await world.word(word)).slice(0, 100), 'There are too many to list\n', word);
+      assert.equal(runCommand(word, source)['error'], 'There are too many to list', word);
+    }
   });
 
   it('say that there is a server that takes writes', async () => {

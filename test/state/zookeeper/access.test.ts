@@ -3,6 +3,7 @@ import { allows, PERMISSION } from '../../../lib/state/index.js';
 import { settled } from '../../../lib/state/tree/schemes.js';
 import { Driver } from '../support/driver.js';
 import { Durable, wholeCut } from '../support/durable.js';
+import { SAMPLES } from '../support/samples.js';
 import { acl, check, Client, create, remove, set, setAcl } from './client.js';
 
 describe('Access to nodes', () => {
@@ -123,6 +124,54 @@ describe('Access to nodes', () => {
     assert.deepEqual([counted(1) >= 800, counted(1000) >= 125_000], [true, true]);
     client.done(setAcl('/n', acl(31, 'world', 'anyone')));
     assert.equal(driver.machine.usage().bytes, before);
+  });
+
+  it('counts as its record alone, and logins are no growth, while a member does not know better', () => {
+    client.create('/n', 'persistent', acl(31, 'ip', '10.1.2.3'));
+    const tell = (commandLevel: number, memoryBudgetBytes: number): number => {
+      driver.done({ ...SAMPLES['member-info'], commandLevel, memoryBudgetBytes });
+      return driver.machine.usage().bytes;
+    };
+    assert(tell(9, 1) - tell(8, 1) > 600);
+    client.authenticate('digest', `${'x'.repeat(2000)}:hash`);
+  });
+
+  it('takes the usual logins when the state may not grow, and no long or many ones', () => {
+    driver.done({ ...SAMPLES['member-info'], commandLevel: 9, memoryBudgetBytes: 1 });
+    const { session, attachment } = client;
+    const refused = (id: string) =>
+      driver.refused({
+        kind: 'coordination-authenticate',
+        session,
+        attachment,
+        identity: { scheme: 'digest', id },
+      });
+    assert.equal(refused(`${'x'.repeat(2000)}:hash`), 'GROWTH_REFUSED');
+    for (const user of [1, 2, 3, 4, 5, 6, 7, 7]) client.authenticate('digest', `${user}:hash`);
+    assert.equal(refused('8:hash'), 'GROWTH_REFUSED');
+  });
+
+  it('is gone through once for each of those who ask in turns, be it long or they have many identities', () => {
+    for (const [entries, logins] of [
+      [20, 1],
+      [2, 20],
+    ] as const) {
+      let looks = 0;
+      const entry = {
+        permissions: 1,
+        scheme: 'digest',
+        get id() {
+          return `${looks++}:hash`;
+        },
+      };
+      const list = Array.from({ length: entries }, () => entry);
+      const askers = ['a', 'b'].map((id) => Array.from({ length: logins }, () => ({ scheme: 'digest', id })));
+      const round = (): number => {
+        for (const identities of askers) allows(list, PERMISSION.read, identities);
+        return looks;
+      };
+      assert.equal(round(), round());
+    }
   });
 
   it('is gone through once when a multi is taken back that deleted many nodes with one long list', () => {

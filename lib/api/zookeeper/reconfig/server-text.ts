@@ -33,7 +33,8 @@ export function parseServers(text: string): ReadonlyMap<number, ServerText> | 'm
   const servers = new Map<number, ServerText>();
   for (const line of text.split(/[\n\r]+/).map((one) => one.trim())) {
     if (line === '' || /^[#!]/.test(line)) continue;
-    const [, key, value] = /^([^=:\s]+)\s*[=:]\s*(.*)$/.exec(line) ?? [];
+    // With `s`, or a line separator of Unicode makes it try again from each blank before.
+    const [, key, value] = /^([^=:\s]+)\s*[=:]\s*(.*)$/s.exec(line) ?? [];
     if (key === 'version') continue;
     if (key === undefined || !key.startsWith('server.')) return 'malformed';
     const number = parseNumber(key.slice('server.'.length));

@@ -1,4 +1,5 @@
 import { hex } from './format.js';
+import { ephemeralsByOwner, TOO_MANY } from './lists.js';
 import type { WordSource } from './types.js';
 
 /**
@@ -6,13 +7,15 @@ import type { WordSource } from './types.js';
  * ephemeral nodes; and the connections of this member.
  */
 export function dump(source: WordSource): string {
+  const owners = ephemeralsByOwner(source);
+  if (owners === null) return `${TOO_MANY}\n`;
   const { coordination } = source.replica.machine;
   const sessions = coordination.sessions();
   const all = sessions.map((id) => `${hex(id)}\t${coordination.get(id)?.timeoutMs ?? 0}ms\n`);
-  const owners = sessions
-    .map((id) => ({ id, paths: coordination.ephemerals(id) }))
-    .filter(({ paths }) => paths.length > 0);
-  const owned = owners.map(({ id, paths }) => `${hex(id)}:\n${paths.map((path) => `\t${path}\n`).join('')}`);
+  const owned = Array.from(
+    owners,
+    ([id, paths]) => `${hex(id)}:\n${paths.map((path) => `\t${path}\n`).join('')}`,
+  );
   const connections = source.connections();
   const here = connections.map(
     ({ remote, session }) => `\tip: /${remote} sessionId: ${hex(session ?? '0')}\n`,
@@ -20,7 +23,7 @@ export function dump(source: WordSource): string {
   return [
     `SessionTracker dump:\nGlobal Sessions(${sessions.length}):\n`,
     ...all,
-    `ephemeral nodes dump:\nSessions with Ephemerals (${owners.length}):\n`,
+    `ephemeral nodes dump:\nSessions with Ephemerals (${owners.size}):\n`,
     ...owned,
     `Connections dump:\nConnections (${connections.length}):\n`,
     ...here,

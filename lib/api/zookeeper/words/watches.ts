@@ -1,12 +1,15 @@
 import type { WordSource } from './types.js';
 import { hex } from './format.js';
+import { TOO_MANY, watchesAreTooMany } from './lists.js';
 
 export function wchs({ hub: { watches } }: WordSource): string {
   return `${watches.watchers} connections watching ${watches.paths} paths\nTotal watches:${watches.size}\n`;
 }
 
 /** By session. */
-export function wchc({ hub }: WordSource): string {
+export function wchc(source: WordSource): string {
+  if (watchesAreTooMany(source)) return `${TOO_MANY}\n`;
+  const { hub } = source;
   const parts: string[] = [];
   for (const { session, watcher } of hub.sessions()) {
     const paths = Array.from(hub.watches.pathsOf(watcher), (path) => `\t${path}\n`);
@@ -16,7 +19,9 @@ export function wchc({ hub }: WordSource): string {
 }
 
 /** By path. */
-export function wchp({ hub }: WordSource): string {
+export function wchp(source: WordSource): string {
+  if (watchesAreTooMany(source)) return `${TOO_MANY}\n`;
+  const { hub } = source;
   const sessions = new Map(Array.from(hub.sessions(), ({ watcher, session }) => [watcher, session]));
   const parts: string[] = [];
   hub.watches.forEachPath((path, watchers) => {

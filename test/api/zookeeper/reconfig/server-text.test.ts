@@ -58,6 +58,11 @@ describe('servers as clients of ZooKeeper name them', () => {
     assert.equal(parseServers('server.x=a:1:2'), 'no-number');
   });
 
+  it('are read from a line with a line separator of Unicode, which is one more blank', () => {
+    const servers = parseServers(`server.1=${' '.repeat(1_000)}a:1\u2028:2`);
+    assert.ok(typeof servers !== 'string' && servers.has(1));
+  });
+
   it('have numbers as Java reads them', () => {
     assert.deepEqual(['1', '+2', '-3', 'x', '', '1.5'].map(parseNumber), [1, 2, -3, null, null, null]);
   });
