@@ -100,10 +100,13 @@ function anyUtf8(bytes: Uint8Array, from: number, to: number): string {
     if (piece === null) break;
     text += piece;
   }
+  // In pieces: each `+=` is an object of 32 bytes until somebody looks into the string.
+  const units: number[] = [];
   while (i < to) {
+    if (units.length >= step) text += String.fromCharCode(...units.splice(0));
     const b = bytes[i]!;
     if (b < 0x80) {
-      text += String.fromCharCode(b);
+      units.push(b);
       i++;
       continue;
     }
@@ -116,10 +119,11 @@ function anyUtf8(bytes: Uint8Array, from: number, to: number): string {
       point = (point << 6) | (next & 0x3f);
     }
     if (!isScalar(point, extra)) throw new MalformedError(`bad UTF-8 at byte ${i - from}`);
-    text += String.fromCodePoint(point);
+    if (point < 0x10000) units.push(point);
+    else units.push(0xd800 + ((point - 0x10000) >> 10), 0xdc00 + (point & 0x3ff));
     i += extra + 1;
   }
-  return text;
+  return text + String.fromCharCode(...units);
 }
 
 /** Neither a surrogate, nor beyond Unicode, nor written in more bytes than it takes. */

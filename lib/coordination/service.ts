@@ -44,6 +44,7 @@ const DEFAULT_TIMEOUT_MS = 600_000;
 const SESSION_ID = /^[0-9a-f]{16}$/;
 /** Children that one answer may list: listing more would hold up everybody else. */
 const LISTED_CHILDREN = 100_000;
+const LISTED_BYTES = 64 << 20;
 
 /** Stat of a node that was deleted: there is nothing left to describe. */
 const GONE: NodeStat = {
@@ -128,6 +129,8 @@ export class CoordinationService {
       const message = `${path} has ${stat.numChildren} children; at most ${LISTED_CHILDREN} are listed`;
       return refused('TOO_LARGE', message);
     }
+    if (children && tree.childBytes(path) > LISTED_BYTES)
+      return refused('TOO_LARGE', `the names of the children of ${path} are more than ${LISTED_BYTES} bytes`);
     const names = children ? (tree.children(path) ?? []) : [];
     return { kind: 'done', value: { index: revision, data, stat, children: names } };
   }

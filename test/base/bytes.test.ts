@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import {
   ByteReader,
@@ -63,6 +65,26 @@ describe('bytes', () => {
         assert.equal(new ByteReader(written).text(), text);
       }
     }
+  });
+
+  it('reads long texts of any letters as the platform does', () => {
+    fc.assert(
+      fc.property(fc.string({ unit: 'binary', maxLength: 600, size: 'max' }), (text) => {
+        assert.equal(utf8Decode(Buffer.from(text)), text);
+      }),
+    );
+  });
+
+  it('keeps a few bytes for each letter of a text that is not ASCII', () => {
+    setFlagsFromString('--expose-gc');
+    const collect = runInNewContext('gc') as () => void;
+    const bytes = Buffer.from('é'.padEnd(4000, 'n'));
+    collect();
+    const before = process.memoryUsage().heapUsed;
+    const texts = Array.from({ length: 1000 }, () => utf8Decode(bytes));
+    collect();
+    const each = (process.memoryUsage().heapUsed - before) / texts.length / 4000;
+    assert(each < 8, `${each} bytes`);
   });
 
   it('refuses bytes that no encoder of UTF-8 writes', () => {

@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
+import type { Socket } from 'node:net';
 import type { Logger } from '../../base/index.js';
 import type { TlsMaterial } from '../../wire/index.js';
 import { pageAt, type HttpSource, type Page } from './routes.js';
@@ -15,8 +16,8 @@ export interface HttpDoorOptions extends HttpSource {
 const LIMITS = {
   /** Beyond it connections are closed: people and scrapers are few. */
   connections: 256,
-  /** Of one connection; further ones get 503. Node reads on, however many wait, until one of them has an answer. */
-  requests: 100,
+  /** Requests of one connection behind the one that is answered; beyond it it is closed. Node would read on without end. */
+  waiting: 100,
   headersMs: 5_000,
   requestMs: 10_000,
   idleMs: 5_000,
@@ -30,19 +31,15 @@ const BROKEN: Page = { status: 500, type: 'text/plain; charset=utf-8', body: 'se
 export class HttpDoor {
   private readonly options: HttpDoorOptions;
   private readonly server: Server;
+  private readonly waiting: WeakMap<Socket, number> = new WeakMap();
 
   constructor(options: HttpDoorOptions) {
     this.options = options;
     const { tls } = options;
-    const answer = (request: IncomingMessage, response: ServerResponse): void => {
-      if (response.socket !== null) return this.answer(request, response);
-      // It came behind others, thousands of which fit into one packet: it waits until they have left, and for a turn of its own.
-      response.once('socket', () => setImmediate(() => this.answer(request, response)));
-    };
+    const answer = (request: IncomingMessage, response: ServerResponse): void => this.take(request, response);
     this.server =
       tls === null ? createServer(answer) : createTlsServer({ cert: tls.cert, key: tls.key }, answer);
     this.server.maxConnections = LIMITS.connections;
-    this.server.maxRequestsPerSocket = LIMITS.requests;
     this.server.headersTimeout = LIMITS.headersMs;
     this.server.requestTimeout = LIMITS.requestMs;
     this.server.keepAliveTimeout = LIMITS.idleMs;
@@ -68,6 +65,23 @@ export class HttpDoor {
     const closed = new Promise<void>((resolve) => this.server.close(() => resolve()));
     this.server.closeAllConnections();
     await closed;
+  }
+
+  private take(request: IncomingMessage, response: ServerResponse): void {
+    if (response.socket !== null) return this.answer(request, response);
+    // It came behind others, thousands of which fit into one packet: it waits until they have left, and for a turn of its own.
+    const { socket } = request;
+    if (this.countWaiting(socket, 1) > LIMITS.waiting) return void socket.destroy();
+    response.once('socket', () => {
+      this.countWaiting(socket, -1);
+      setImmediate(() => this.answer(request, response));
+    });
+  }
+
+  private countWaiting(socket: Socket, more: number): number {
+    const count = (this.waiting.get(socket) ?? 0) + more;
+    this.waiting.set(socket, count);
+    return count;
   }
 
   private answer({ method, url }: IncomingMessage, response: ServerResponse): void {

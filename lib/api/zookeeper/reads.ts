@@ -39,6 +39,7 @@ export function watchableRead(
     return node;
   }
   const children = request.op === OP.getChildren || request.op === OP.getChildren2;
+  if (children && namesAreTooLong(machine, nodeAt(path), node)) return ZK_ERROR.marshallingError;
   if (watch) session.watch(path, children ? 'children' : 'data');
   switch (request.op) {
     case OP.exists:
@@ -57,6 +58,13 @@ export function watchableRead(
 
 /** Sorting a list of a million would stop everything else for seconds, and ZooKeeper sorts none. */
 const SORTED_CHILDREN = 10_000;
+
+/** More than a client may owe: it would be made only to be thrown away. */
+const LISTED_BYTES = 64 << 20;
+
+function namesAreTooLong({ tree, limits }: Machine, path: string, { stat }: NodeView): boolean {
+  return stat.numChildren * limits.pathBytes > LISTED_BYTES && tree.childBytes(path) > LISTED_BYTES;
+}
 
 function writeChildren(w: JuteWriter, machine: Machine, path: string, count: number): void {
   if (count <= SORTED_CHILDREN) return writeTexts(w, machine.tree.children(path) ?? []);
@@ -77,31 +85,24 @@ export function multiReadResults(
   let left = MULTI_READ_BYTES;
   let listed = 0;
   for (const request of requests) {
-    // Of names at least their lengths and a byte are known before they are fetched.
-    const stat = machine.tree.exists(nodeAt(request.path));
+    const path = nodeAt(request.path);
+    const node = readable(machine, session.identities, path);
+    // It stands alone whatever becomes of the others.
+    if (typeof node === 'number') {
+      results.push({ kind: 'error', err: node });
+      continue;
+    }
+    const { stat } = node;
     const isData = request.op === OP.getData;
-    left -= stat === null ? 0 : isData ? stat.dataLength : 5 * stat.numChildren;
+    left -= isData ? stat.dataLength : 4 * stat.numChildren + machine.tree.childBytes(path);
     if (left < 0) return ZK_ERROR.marshallingError;
-    if (!isData) listed += stat?.numChildren ?? 0;
-    const result = multiReadResult(machine, session, request, listed <= SORTED_CHILDREN);
-    if (result.kind === 'children') for (const name of result.names) left -= name.length - 1;
-    if (left < 0) return ZK_ERROR.marshallingError;
-    results.push(result);
+    if (isData) results.push({ kind: 'data', data: dataOf(node), stat: wireStat(stat) });
+    else {
+      listed += stat.numChildren;
+      results.push({ kind: 'children', names: childNames(machine, path, listed <= SORTED_CHILDREN) });
+    }
   }
   return results;
-}
-
-/** One read of a multiRead; it stands alone whatever becomes of the others. */
-function multiReadResult(
-  machine: Machine,
-  session: AttachedSession,
-  request: WatchableRead,
-  sorted: boolean,
-): MultiResult {
-  const node = readable(machine, session.identities, request.path);
-  if (typeof node === 'number') return { kind: 'error', err: node };
-  if (request.op === OP.getData) return { kind: 'data', data: dataOf(node), stat: wireStat(node.stat) };
-  return { kind: 'children', names: childNames(machine, nodeAt(request.path), sorted) };
 }
 
 /** Those of many are in no order, as `writeChildren` has them, whether they are of one node or of several. */

@@ -23,7 +23,8 @@ export class Entries {
   private readonly byWatcher: Map<number, Watched> = new Map();
   private allBytes = 0;
   private count = 0;
-  private recursive = 0;
+  /** Recursive watches by the length of their paths. */
+  private readonly recursive: Map<number, number> = new Map();
 
   get size(): number {
     return this.count;
@@ -46,7 +47,12 @@ export class Entries {
   }
 
   get anyRecursive(): boolean {
-    return this.recursive > 0;
+    return this.recursive.size > 0;
+  }
+
+  /** Whether any path of so many letters is watched recursively. */
+  anyRecursiveOf(letters: number): boolean {
+    return this.recursive.has(letters);
   }
 
   modes(watcher: number, path: string): number {
@@ -62,7 +68,7 @@ export class Entries {
     if ((before | modes) === before) return;
     if (before === 0) this.remember(watcher, path);
     this.put(watcher, path, before | modes);
-    this.tally(before, before | modes);
+    this.tally(path, before, before | modes);
   }
 
   /** False when the watcher had none of `modes` there. */
@@ -81,7 +87,7 @@ export class Entries {
     for (const path of watched.paths) {
       const before = this.modes(watcher, path);
       this.drop(watcher, path);
-      this.tally(before, 0);
+      this.tally(path, before, 0);
     }
   }
 
@@ -130,7 +136,7 @@ export class Entries {
       this.forget(watcher, path);
       this.drop(watcher, path);
     } else this.put(watcher, path, after);
-    this.tally(before, after);
+    this.tally(path, before, after);
   }
 
   private put(watcher: number, path: string, modes: number): void {
@@ -172,9 +178,13 @@ export class Entries {
     this.allBytes += bytes;
   }
 
-  private tally(before: number, after: number): void {
+  private tally(path: string, before: number, after: number): void {
     this.count += bits(after) - bits(before);
-    this.recursive += ((after & MODE.recursive) - (before & MODE.recursive)) / MODE.recursive;
+    const more = ((after & MODE.recursive) - (before & MODE.recursive)) / MODE.recursive;
+    if (more === 0) return;
+    const count = (this.recursive.get(path.length) ?? 0) + more;
+    if (count === 0) this.recursive.delete(path.length);
+    else this.recursive.set(path.length, count);
   }
 }
 

@@ -99,8 +99,11 @@ export class WatchTable {
   private tellNode(path: string, event: WatchEvent, tell: Tell): void {
     this.tellOnce(path, MODE.data | MODE.persistent | MODE.recursive, MODE.data, event, path, tell);
     if (!this.entries.anyRecursive) return;
-    for (let above = parentOf(path); above !== null; above = parentOf(above)) {
-      this.tellOnce(above, MODE.recursive, 0, event, path, tell);
+    // By lengths first: to look up each of two thousand levels would go through megabytes.
+    for (let letters = path.length; letters > 1;) {
+      letters = Math.max(1, path.lastIndexOf('/', letters - 1));
+      if (this.entries.anyRecursiveOf(letters))
+        this.tellOnce(path.slice(0, letters), MODE.recursive, 0, event, path, tell);
     }
   }
 

@@ -66,6 +66,8 @@ export interface TreeView {
   children(path: string): string[] | null;
   /** The same in UTF-8, in any order and faster. `visit` must not keep the bytes. */
   forEachChild(path: string, visit: NameVisitor): void;
+  /** Of those names together: to be asked before many are fetched. */
+  childBytes(path: string): number;
 }
 
 /** Takes a name as `bytes[from, to)`. */

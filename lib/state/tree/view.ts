@@ -55,6 +55,12 @@ export class NodeTableView implements TreeView {
     if (row >= 0) this.nodes.forEachChildName(row, visit);
   }
 
+  childBytes(path: string): number {
+    let bytes = 0;
+    this.forEachChild(path, (_, from, to) => void (bytes += to - from));
+    return bytes;
+  }
+
   private node(row: number, data: Uint8Array): NodeView {
     const { nodes } = this;
     return { stat: nodes.stat(row), data, dataIsNull: nodes.dataIsNull(row), acl: nodes.aclOf(row) };

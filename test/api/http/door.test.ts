@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { connect } from 'node:net';
 import type { Replica } from '../../../lib/replica/index.js';
 import { authority, certificate } from '../../support/certificates.js';
+import { eventually } from '../../support/eventually.js';
 import { DoorWorld } from '../zookeeper/door-world.js';
 import { HttpWorld } from './http-world.js';
 
@@ -72,14 +74,21 @@ describe('the door for HTTP', () => {
     assert.deepEqual([text.match(/^HTTP\/1.1 200/gm)?.length, most], [100, 1]);
   });
 
-  it('keeps no more than a hundred requests of one connection: those behind are refused', async () => {
+  it('closes a connection on which more than a hundred requests wait, and none that asks as often in all', async () => {
     world = await DoorWorld.open();
     http = await HttpWorld.open(world);
-    const text = await http.askAtOnce('/livez', 150);
-    assert.deepEqual(
-      [text.match(/^HTTP\/1.1 200/gm)?.length, text.match(/^HTTP\/1.1 503/gm)?.length],
-      [100, 50],
-    );
+    const socket = connect(http.port, '127.0.0.1').on('error', () => {});
+    let answers = 0;
+    socket.on('data', (chunk) => (answers += String(chunk).split('\r\n\r\n').length - 1));
+    const ask = (times: number) =>
+      socket.write('GET /livez HTTP/1.0\r\nconnection: keep-alive\r\n\r\n'.repeat(times));
+    for (const all of [80, 160]) {
+      ask(80);
+      await eventually(() => answers === all, 20_000, `${all} answers`);
+    }
+    ask(150);
+    await new Promise((resolve) => socket.once('close', resolve));
+    assert.ok(answers <= 161, `${answers} answers`);
   });
 
   it('speaks TLS where it is told to, and nothing else', async () => {

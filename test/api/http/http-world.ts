@@ -14,7 +14,7 @@ export interface Reply {
 /** The door for HTTP in front of the member of a world. */
 export class HttpWorld {
   private readonly door: HttpDoor;
-  private port = 0;
+  port = 0;
 
   private constructor(door: HttpDoor) {
     this.door = door;

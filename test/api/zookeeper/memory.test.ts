@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import type { Connection } from '../../../lib/api/zookeeper/connection.js';
+import { SeededRandom } from '../../../lib/base/index.js';
+import { CoordinationService } from '../../../lib/coordination/index.js';
 import { decodeCommand } from '../../../lib/state/index.js';
 import {
   ADD_WATCH,
@@ -241,6 +243,26 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
     assert.equal(world.door.hub.watches.size, 200);
     modest.send({ op: OP.create, path: '/7', data: null, acl: OPEN, flags: 0, ttlMs: 0 });
     assert.equal((await header(modest)).xid, XID.notification);
+  });
+
+  it('is no list of names that are too long for an answer, at this door or that of gRPC', async () => {
+    world = await DoorWorld.open();
+    const client = world.client();
+    await client.greet(40_000);
+    await client.create('/p');
+    const node = { op: OP.create, data: null, acl: OPEN, flags: 0, ttlMs: -1 } as const;
+    for (let at = 0; at < 16_600; at += 200) {
+      const paths = Array.from({ length: 200 }, (_, i) => `/p/${at + i}`.padEnd(4_096, 'n'));
+      await client.ask({ op: OP.multi, requests: paths.map((path) => ({ ...node, path })) });
+    }
+    const list = { op: OP.getChildren, path: '/p', watch: true } as const;
+    assert.equal(await client.ask(list), ZK_ERROR.marshallingError);
+    assert.equal(await client.ask({ op: OP.multiRead, requests: [list] }), ZK_ERROR.marshallingError);
+    const service = new CoordinationService(world.process.member, new SeededRandom(1), {
+      sessionAlive: () => {},
+    });
+    const answer = service.look('/p', true);
+    assert.equal(answer.kind === 'refused' && answer.code, 'TOO_LARGE');
   });
 
   it('is no watch of a path that is too long for a node', async () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
+import type { Entries } from '../../../lib/coordination/watches/entries.js';
 import { WatchTable, type WatchKind } from '../../../lib/coordination/watches/index.js';
 import { ReferenceWatches, type Told } from './reference.js';
 
@@ -115,6 +116,19 @@ describe('watches', () => {
     assert.deepEqual([table.size, table.paths, table.watchers], [2, 2, 1]);
     assert.deepEqual(lines(changed(table, 'set', '/a')), ['2 data-changed /a']);
     assert.deepEqual([...table.pathsOf(2)], ['/b']);
+  });
+
+  it('are looked up at few levels above a deep node, although there is a recursive one', () => {
+    table.add(1, '/a/a', 'persistent-recursive');
+    const { entries } = table as unknown as { readonly entries: Entries };
+    const trigger = entries.trigger.bind(entries);
+    const looked: number[] = [];
+    entries.trigger = (path, ...rest) => {
+      looked.push(path.length);
+      trigger(path, ...rest);
+    };
+    assert.equal(changed(table, 'set', '/a'.repeat(2000)).length, 1);
+    assert.deepEqual(looked, [4000, 4]);
   });
 
   it('may be registered again while they tell', () => {
