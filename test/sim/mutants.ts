@@ -196,8 +196,8 @@ const REPLICATION: readonly Mutant[] = [
     'ready',
     'applied-before-durable',
     'committed entries are handed out before they are durable here (etcd#14370)',
-    'const upTo = Math.min(core.commit, core.log.stable);\n    const room',
-    'const upTo = core.commit;\n    const room',
+    'const upTo = Math.min(core.commit, core.log.stable);\n    const { maxCommittedBytes }',
+    'const upTo = core.commit;\n    const { maxCommittedBytes }',
   ),
   mutant(
     'core',

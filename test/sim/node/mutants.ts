@@ -314,8 +314,8 @@ const SESSIONS: readonly Mutant[] = [
   ]),
   mutant('read-overtakes-writes', 'a read is answered before the writes that its client sent before it', [
     'coordination/connections/pipeline',
-    'if (this.depth === 0)',
-    'if (true)',
+    'if (this.depth === 0)\n            run();',
+    'if (true) run();',
   ]),
   mutant('read-after-later-writes', 'a read between two writes is served when both have run', [
     'coordination/connections/session-hub',
