@@ -124,7 +124,7 @@ describe('replica: members of several releases', () => {
 describe('replica: what a newer release wrote', () => {
   it('into the log stops a member with the release to start, which its status repeats after a restart', async () => {
     const group = await Group.serving({ limits: { cutIntervalMs: 30 } });
-    await announce(group, [NEW, NEW, [9, '0.9.0']]);
+    await announce(group, [NEW, NEW, [COMMAND_LEVEL + 1, '0.9.0']]);
     await group.pass(100);
     const victim = group.at('m2');
     const { machine } = victim.member;
@@ -148,7 +148,9 @@ describe('replica: what a newer release wrote', () => {
     await group.until('it ends', () => !victim.alive);
     const error = group.ends[0]?.error;
     assert(error instanceof TepuiError && error.code === 'NEWER_FORMAT');
-    const needed = /command 99 version 1 is unknown .* it needs a newer one: m3 runs 0\.9\.0 \(level 9\)/;
+    const needed = new RegExp(
+      String.raw`command 99 version 1 is unknown .* it needs a newer one: m3 runs 0\.9\.0 \(level ${COMMAND_LEVEL + 1}\)`,
+    );
     assert.match(error.message, needed);
     const again = await group.start(victim.id);
     await group.pass(2000);
