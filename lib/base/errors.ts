@@ -222,19 +222,22 @@ export class TepuiError extends Error {
   override readonly name = 'TepuiError';
   readonly code: ErrorCode;
   readonly fields: Readonly<Record<string, unknown>>;
+  private readonly notDone: boolean;
 
+  /** `notDone`: whoever throws it knows that, whatever the catalogue says of the code. Only the code crosses a wire. */
   constructor(
     code: ErrorCode,
     message: string,
-    options: { fields?: Readonly<Record<string, unknown>>; cause?: unknown } = {},
+    options: { fields?: Readonly<Record<string, unknown>>; cause?: unknown; notDone?: boolean } = {},
   ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.fields = options.fields ?? {};
+    this.notDone = options.notDone ?? false;
   }
 
   get certainty(): Certainty {
-    return CATALOGUE[this.code].certainty;
+    return this.notDone ? 'not-done' : CATALOGUE[this.code].certainty;
   }
 
   get remedy(): string {

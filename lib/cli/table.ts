@@ -5,7 +5,7 @@ export interface Column {
 }
 
 /** Names of frameworks and hosts are anybody's: one with a line break or an escape sequence could pass for other rows. */
-function printable(cell: string): string {
+export function printable(cell: string): string {
   return cell.replaceAll(/\p{Cc}/gu, '\u{fffd}');
 }
 

@@ -147,7 +147,7 @@ export {
 } from './tasks/types.js';
 export { isTerminal } from './tasks/states.js';
 export { validateLaunch, type LaunchFacts } from './tasks/validate-launch.js';
-export { pathFault } from './tree/paths.js';
+export { SEQUENCE_LETTERS } from './tree/create.js';
 export { countsQuota } from './tree/quotas.js';
 export { hasIdentity, identitiesFault } from './zookeeper/identities.js';
 export { OPEN_ACL, PERMISSION } from './tree/acl.js';

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { mock } from 'node:test';
+import { ZooKeeper } from '../../lib/client/zookeeper/index.js';
 import { OP, ZK_ERROR, type Request } from '../../lib/wire/zookeeper/index.js';
 import { FakeServer } from '../client/zookeeper/fake-server.js';
 import { Harness, type Finished } from './harness.js';
@@ -21,6 +23,7 @@ describe('tepui zk', () => {
   });
 
   afterEach(async () => {
+    mock.restoreAll();
     rmSync(folder, { recursive: true });
     await server.stop();
   });
@@ -176,12 +179,70 @@ describe('tepui zk', () => {
     assert.deepEqual(json, { path: '/a', deleted: 3, left: [] });
   });
 
-  for (const one of ['/', '/zookeeper']) {
-    it(`rm -r ${one} is refused before its children are gone`, async () => {
+  for (const one of ['/', '/zookeeper', '/zookeeper/quota', '']) {
+    it(`rm -r "${one}" is refused before its children are gone`, async () => {
       assert.equal((await zk('rm', one, '-r')).exitCode, 2);
       assert.deepEqual(server.greetings, []);
     });
   }
+
+  for (const argv of [
+    ['watch', '/app/'],
+    ['ls', 'app'],
+    ['create', '/a/'],
+    ['create', 'a', '-s'],
+    ['set', '/a', 'x', '--version', String(2 ** 32 - 1)],
+  ]) {
+    it(`${argv.join(' ')} is refused before anything is sent`, async () => {
+      assert.equal((await zk(...argv)).exitCode, 2);
+      assert.deepEqual(server.greetings, []);
+    });
+  }
+
+  it('create -s takes a path that ends with a slash: the number is the name', async () => {
+    put('/a');
+    assert.equal((await zk('create', '/a/', '-s')).out, '/a/0000000000\n');
+  });
+
+  it('rm -r waits for a server once, not for each hundred', async () => {
+    put('/a');
+    for (let i = 0; i < 500; i++) put(`/a/${i}`);
+    server.onRequest = ({ op }) => {
+      if (op !== OP.delete) return 'serves';
+      server.onConnect = 'hangs up';
+      return 'hangs up';
+    };
+    const asked = mock.method(ZooKeeper.prototype, 'delete');
+    const { json, exitCode } = await zk('rm', '/a', '-r', '--json', '--timeout', '1');
+    assert.deepEqual([exitCode, (json['left'] as unknown[]).length, asked.mock.callCount()], [4, 501, 200]);
+  });
+
+  it('create -e ends with 1 when it reaches no server for as long as its session lasts', async () => {
+    server.timeoutMs = 600;
+    server.onRequest = ({ op }) => {
+      if (op !== OP.ping) return 'serves';
+      server.onConnect = 'hangs up';
+      return 'hangs up';
+    };
+    const { exitCode, err } = await zk('create', '/a', '-e');
+    assert.equal(exitCode, 1);
+    assert.match(err, /the node may be gone/);
+  });
+
+  it('create -e with credentials that are refused is exit code 3', async () => {
+    server.refuse = ({ op }) => (op === OP.auth ? ZK_ERROR.authFailed : null);
+    assert.equal((await zk('create', '/a', '-e', '--auth', 'no:such')).exitCode, 3);
+  });
+
+  it('a write that a master has no room for is exit code 3', async () => {
+    server.refuse = ({ op }) => (op === OP.create2 ? ZK_ERROR.systemError : null);
+    assert.equal((await zk('create', '/a')).exitCode, 3);
+  });
+
+  it('getAcl prints one line for each entry, and no escape sequence, whatever its id holds', async () => {
+    server.tree.put('/a', null, [{ permissions: 1, scheme: 'sasl', id: 'a\n\u001b[1A' }]);
+    assert.equal((await zk('getAcl', '/a')).out, 'sasl:a\ufffd\ufffd[1A:r\n');
+  });
 
   it('a write whose connection breaks is exit code 4', async () => {
     put('/a');

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Run } from '../program.js';
 import { getAcl, setAcl } from '../zk/acl.js';
-import { addZkFlags, type ZkFlags } from '../zk/context.js';
+import { addZkFlags, nodePath, type ZkFlags } from '../zk/context.js';
 import { get, ls, stat, sync, whoAmI, type LsFlags } from '../zk/read.js';
 import { rm, type RmFlags } from '../zk/remove.js';
 import { watch, type WatchFlags } from '../zk/watch.js';
@@ -28,14 +28,14 @@ function addReads(zk: Command, run: Run): void {
       .argument('<path>')
       .option('-s, --stat', 'the Stat of the node too')
       .option('-R, --recursive', 'paths of the node and all nodes below'),
-  ).action((path: string, flags: LsFlags) => run(flags, async (context) => ls(context, path)));
+  ).action((path: string, flags: LsFlags) => run(flags, async (context) => ls(context, nodePath(path))));
   for (const [name, what, action] of [
     ['get', 'the data, byte by byte', get],
     ['stat', 'versions, times and sizes', stat],
     ['sync', 'waits until the server has all that was acknowledged before', sync],
   ] as const) {
     addZkFlags(zk.command(name).description(what).argument('<path>')).action((path: string, flags: ZkFlags) =>
-      run(flags, (context) => action(context, path)),
+      run(flags, (context) => action(context, nodePath(path))),
     );
   }
   addZkFlags(zk.command('whoami').description('who the server takes you for')).action((flags: ZkFlags) =>
@@ -47,7 +47,7 @@ function addReads(zk: Command, run: Run): void {
       .description('changes of a node and of its list of children as they happen, until Ctrl-C')
       .argument('<path>')
       .option('-r, --recursive', 'changes of all nodes below too'),
-  ).action((path: string, flags: WatchFlags) => run(flags, (context) => watch(context, path)));
+  ).action((path: string, flags: WatchFlags) => run(flags, (context) => watch(context, nodePath(path))));
 }
 
 function addWrites(zk: Command, run: Run): void {
@@ -76,7 +76,7 @@ function addWrites(zk: Command, run: Run): void {
       .option('--null', 'takes the data away')
       .option('-v, --version <version>', VERSION),
   ).action((path: string, data: string | undefined, flags: SetFlags) =>
-    run(flags, (context) => set(context, path, data)),
+    run(flags, (context) => set(context, nodePath(path), data)),
   );
   addZkFlags(
     zk
@@ -85,12 +85,12 @@ function addWrites(zk: Command, run: Run): void {
       .argument('<path>')
       .option('-r, --recursive', 'all nodes below too, children first')
       .option('-v, --version <version>', VERSION),
-  ).action((path: string, flags: RmFlags) => run(flags, (context) => rm(context, path)));
+  ).action((path: string, flags: RmFlags) => run(flags, (context) => rm(context, nodePath(path))));
 }
 
 function addAcl(zk: Command, run: Run): void {
   addZkFlags(zk.command('getAcl').description('who may do what').argument('<path>')).action(
-    (path: string, flags: ZkFlags) => run(flags, (context) => getAcl(context, path)),
+    (path: string, flags: ZkFlags) => run(flags, (context) => getAcl(context, nodePath(path))),
   );
   addZkFlags(
     zk
@@ -100,6 +100,6 @@ function addAcl(zk: Command, run: Run): void {
       .argument('<acl>', 'scheme:id:cdrwa, divided by commas')
       .option('-v, --version <version>', 'only while the ACL has this version'),
   ).action((path: string, acl: string, flags: ZkFlags) =>
-    run(flags, (context) => setAcl(context, path, acl)),
+    run(flags, (context) => setAcl(context, nodePath(path), acl)),
   );
 }

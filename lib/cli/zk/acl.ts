@@ -1,6 +1,7 @@
 import { aclText, parseAcl } from '../../client/zookeeper/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
+import { printable } from '../table.js';
 import { withZooKeeper, type ZkFlags } from './context.js';
 import { aclJson, statJson } from './shapes.js';
 import { versionOf } from './write.js';
@@ -13,7 +14,7 @@ export function getAcl(context: Context<ZkFlags>, path: string): Promise<number>
   return withZooKeeper(context, async (client) => {
     const { acl, stat } = await client.getAcl(path);
     context.print({ path, acl: aclJson(acl), stat: statJson(stat) }, () =>
-      acl.map((one) => `${aclText([one])}\n`).join(''),
+      acl.map((one) => `${printable(aclText([one]))}\n`).join(''),
     );
     return EXIT.done;
   });

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, pathFault } from '../../base/index.js';
 import { checkAddresses } from '../../client/internal.js';
 import { ZooKeeper, type Credentials, type ZooKeeperListener } from '../../client/zookeeper/index.js';
 import { addSharedFlags, asUsage, read, type ClientFlags, type Context } from '../context.js';
@@ -33,6 +33,16 @@ export function addZkFlags(command: Command): Command {
     .option('--auth-file <file>', 'the same from a file, one a line [TEPUI_ZK_AUTH_FILE]');
 }
 
+/**
+ * Throws USAGE unless a node can have this path. Servers are lenient: they read the empty path, which is what a variable that
+ * is not set comes to, as the root, and watch any text at all.
+ */
+export function nodePath(path: string): string {
+  const fault = pathFault(path);
+  if (fault === null) return path;
+  throw new TepuiError('USAGE', `${JSON.stringify(path)}: ${fault}`);
+}
+
 export interface Holding {
   readonly sessionTimeoutMs?: number;
   readonly listener?: ZooKeeperListener;
@@ -61,6 +71,18 @@ export async function withZooKeeper<T>(
   } finally {
     await client.close();
   }
+}
+
+/** Ctrl-C, until it is forgotten. */
+export function interruption({ io }: Context): {
+  readonly whenInterrupted: Promise<'interrupted'>;
+  readonly forget: () => void;
+} {
+  let forget = (): void => undefined;
+  const whenInterrupted = new Promise<'interrupted'>((resolve) => {
+    forget = io.onInterrupt(() => resolve('interrupted'));
+  });
+  return { whenInterrupted, forget };
 }
 
 function credentialsOf({ auth, authFile }: ZkFlags, { env }: CliIo): Credentials[] {

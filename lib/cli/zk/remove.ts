@@ -1,4 +1,4 @@
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, type ErrorCode } from '../../base/index.js';
 import type { ZooKeeper } from '../../client/zookeeper/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -15,7 +15,10 @@ export interface RmFlags extends ZkFlags {
 const ROUNDS = 5;
 
 /** Their children would be deleted before the server refused them. */
-const KEPT: ReadonlySet<string> = new Set(['/', '/zookeeper']);
+const KEPT: ReadonlySet<string> = new Set(['/', '/zookeeper', '/zookeeper/quota']);
+
+/** Each further hundred would wait as long for a server as these did. */
+const NO_SERVER: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['UNREACHABLE', 'NO_LEADER', 'TLS']);
 
 export async function rm(context: Context<RmFlags>, path: string): Promise<number> {
   const { recursive, version } = context.flags;
@@ -35,6 +38,10 @@ interface Left {
   readonly path: string;
   /** Null: a node above one that is left. */
   readonly error: TepuiError | null;
+}
+
+interface Refused extends Left {
+  readonly error: TepuiError;
 }
 
 interface Removal {
@@ -66,9 +73,14 @@ async function removeLevels(client: ZooKeeper, levels: readonly (readonly string
   let deleted = 0;
   const left: Left[] = [];
   const blocked = new Set<string>();
+  let noServer: TepuiError | null = null;
   for (const level of levels.toReversed()) {
     const results = await inBatches(level, async (path): Promise<Left | 'deleted' | 'gone'> => {
-      return blocked.has(path) ? { path, error: null } : removeOne(client, path);
+      if (blocked.has(path)) return { path, error: null };
+      if (noServer !== null) return { path, error: noServer };
+      const result = await removeOne(client, path);
+      if (typeof result !== 'string' && NO_SERVER.has(result.error.code)) noServer = result.error;
+      return result;
     });
     for (const result of results) {
       if (result === 'deleted') deleted++;
@@ -81,7 +93,7 @@ async function removeLevels(client: ZooKeeper, levels: readonly (readonly string
   return { deleted, left };
 }
 
-async function removeOne(client: ZooKeeper, path: string): Promise<Left | 'deleted' | 'gone'> {
+async function removeOne(client: ZooKeeper, path: string): Promise<Refused | 'deleted' | 'gone'> {
   try {
     await client.delete(path);
     return 'deleted';

@@ -2,7 +2,7 @@ import { TepuiError } from '../../base/index.js';
 import type { ZooKeeper, ZooKeeperListener } from '../../client/zookeeper/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
-import { LONG_SESSION_MS, zooKeeperOf, type ZkFlags } from './context.js';
+import { LONG_SESSION_MS, interruption, zooKeeperOf, type ZkFlags } from './context.js';
 
 export interface WatchFlags extends ZkFlags {
   readonly recursive?: boolean;
@@ -65,15 +65,4 @@ function printer(context: Context, ended: (error: TepuiError) => void): ZooKeepe
     resumed: () => io.err('tepui: connected again. What changed meanwhile was not told.\n'),
     ended,
   };
-}
-
-function interruption({ io }: Context): {
-  readonly whenInterrupted: Promise<Ended>;
-  readonly forget: () => void;
-} {
-  let forget = (): void => undefined;
-  const whenInterrupted = new Promise<Ended>((resolve) => {
-    forget = io.onInterrupt(() => resolve('interrupted'));
-  });
-  return { whenInterrupted, forget };
 }

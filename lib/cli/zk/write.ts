@@ -1,17 +1,20 @@
 import { readFileSync } from 'node:fs';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, pathFault } from '../../base/index.js';
 import {
   ANY_VERSION,
   OPEN_ACL,
   parseAcl,
-  type NewNode,
   type NodeKind,
   type WireStat,
 } from '../../client/zookeeper/index.js';
 import { positive, wholeNumber, type Context } from '../context.js';
-import { EXIT, describeError, errorJson } from '../exit.js';
-import { LONG_SESSION_MS, withZooKeeper, zooKeeperOf, type ZkFlags } from './context.js';
+import { EXIT } from '../exit.js';
+import { nodePath, withZooKeeper, type ZkFlags } from './context.js';
+import { hold } from './hold.js';
 import { statJson } from './shapes.js';
+
+/** A higher one would be sent as another, or as the one that stands for any. */
+const HIGHEST_VERSION = 2 ** 31 - 1;
 
 export interface DataFlags extends ZkFlags {
   readonly file?: string;
@@ -55,47 +58,18 @@ export async function create(
 ): Promise<number> {
   const { acl } = context.flags;
   const kind = kindOf(context.flags);
+  // The number completes the path of a sequential node, which may therefore end with a slash.
+  if (context.flags.sequential !== true || pathFault(`${path}0`) !== null) nodePath(path);
   const node = {
     path,
     data: await dataOf(context, text),
     acl: acl === undefined ? OPEN_ACL : parseAcl(acl),
     kind,
   };
-  if (kind.kind === 'ephemeral') return hold(context, node);
+  if (kind.kind === 'ephemeral') return hold(context, node, (created) => print(context, created));
   return withZooKeeper(context, async (client) => {
     print(context, await client.create(node));
     return EXIT.done;
-  });
-}
-
-/** An ephemeral node lives as long as its session: the command goes on until Ctrl-C. */
-async function hold(context: Context<CreateFlags>, node: NewNode): Promise<number> {
-  const { io } = context;
-  return new Promise<number>((resolve, reject) => {
-    const client = zooKeeperOf(context, {
-      sessionTimeoutMs: LONG_SESSION_MS,
-      listener: {
-        event: () => undefined,
-        interrupted: (error) => io.err(`tepui: connection lost (${error.message}); going on\n`),
-        resumed: () => undefined,
-        ended: (error) => {
-          forget();
-          io.err(`${context.json ? errorJson(error) : describeError(error)}\n`);
-          resolve(EXIT.endedBadly);
-        },
-      },
-    });
-    const forget = io.onInterrupt(() => {
-      forget();
-      void client.close().then(() => resolve(EXIT.interrupted));
-    });
-    client.create(node).then(
-      (created) => print(context, created),
-      (error: unknown) => {
-        forget();
-        void client.close().then(() => reject(error as Error));
-      },
-    );
   });
 }
 
@@ -118,7 +92,9 @@ function kindOf({ ephemeral, sequential, container, ttl }: CreateFlags): NodeKin
 }
 
 export function versionOf(text: string | undefined): number {
-  return text === undefined ? ANY_VERSION : wholeNumber('--version', text, 0);
+  const version = text === undefined ? ANY_VERSION : wholeNumber('--version', text, 0);
+  if (version <= HIGHEST_VERSION) return version;
+  throw new TepuiError('USAGE', `--version must be at most ${HIGHEST_VERSION}, not ${version}`);
 }
 
 /** From the argument, a file, or standard input (`--file -`); null without any. Throws USAGE. */

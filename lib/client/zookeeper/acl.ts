@@ -11,6 +11,8 @@ const LETTERS: readonly (readonly [string, number])[] = [
 
 /** `scheme:id:cdrwa`, as zkCli writes it. An id may hold colons and commas (addresses, names of certificates). */
 const ENTRY = /([^:,]+):(.*?):([cdrwa]+)(?:,|$)/gy;
+/** Within an id: the entry before it has letters that are none, and would take this one for a part of its name. */
+const SWALLOWED_ENTRY = /,\s*(?:world|auth|digest|ip|x509|sasl):/;
 
 /** Everybody may do everything. */
 export const OPEN_ACL: readonly WireAcl[] = [{ permissions: PERMISSION.all, scheme: 'world', id: 'anyone' }];
@@ -34,7 +36,8 @@ export function parseAcl(text: string): WireAcl[] {
     end += whole.length;
     entries.push({ scheme, id, permissions: bitsOf(letters) });
   }
-  if (entries.length > 0 && end === text.length && !text.endsWith(',')) return entries;
+  const allRead = entries.length > 0 && end === text.length && !text.endsWith(',');
+  if (allRead && !entries.some(({ id }) => SWALLOWED_ENTRY.test(id))) return entries;
   throw new TepuiError('USAGE', `"${text}" is no ACL: scheme:id:cdrwa, divided by commas`);
 }
 

@@ -36,8 +36,11 @@ export type ZooKeeperEvent = 'created' | 'deleted' | 'changed' | 'children';
 
 export interface ZooKeeperListener {
   event(event: ZooKeeperEvent, path: string): void;
-  /** The connection is lost; another server is looked for. What changes meanwhile may never be told. */
-  interrupted(error: TepuiError): void;
+  /**
+   * The connection is lost; another server is looked for. What changes meanwhile may never be told. After `leftMs` the session
+   * may have expired, which nobody can tell a client that reaches no server.
+   */
+  interrupted(error: TepuiError, leftMs: number): void;
   /** Attached again, watches included. */
   resumed(): void;
   /** SESSION_EXPIRED or AUTH_FAILED: ephemeral nodes are gone, and nothing more comes of this client. */
@@ -79,7 +82,7 @@ export class ZooKeeper {
         const event = EVENTS[type];
         if (event !== undefined) listener.event(event, path);
       },
-      interrupted: (error) => listener.interrupted(error),
+      interrupted: (error, leftMs) => listener.interrupted(error, leftMs),
       resumed: () => listener.resumed(),
       ended: (error) => listener.ended(error),
     });

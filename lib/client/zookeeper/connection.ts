@@ -75,6 +75,11 @@ export class Connection {
     });
   }
 
+  /** Since the server was last heard. */
+  get silentMs(): number {
+    return this.world.clock.monotonicMs() - this.heardAtMs;
+  }
+
   /** The session was granted: from now on both sides are heard of. */
   serve(timeoutMs: number): void {
     this.phase = { kind: 'serving', timeoutMs };

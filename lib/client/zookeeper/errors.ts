@@ -3,6 +3,10 @@ import { ZK_ERROR } from '../../wire/zookeeper/index.js';
 
 /** Codes of the catalogue for what a server answers with, and the same in words. */
 const ANSWERS: Readonly<Record<number, readonly [ErrorCode, string]>> = {
+  [ZK_ERROR.systemError]: [
+    'OVERLOADED',
+    'not taken now: no room, too much load or an alarm (`tepui status`)',
+  ],
   [ZK_ERROR.marshallingError]: ['MALFORMED', 'the server could not read the request'],
   [ZK_ERROR.unimplemented]: ['UNSUPPORTED', 'the server does not offer this'],
   [ZK_ERROR.badArguments]: ['BAD_ARGUMENTS', 'a path, flag or time to live that cannot be'],
@@ -23,7 +27,7 @@ const ANSWERS: Readonly<Record<number, readonly [ErrorCode, string]>> = {
 /** `what` was refused with the number `err`. One that is not known says nothing of what happened: INTERNAL. */
 export function refusal(err: number, what: string): TepuiError {
   const [code, words] = ANSWERS[err] ?? ['INTERNAL', `the server answered with error ${err}`];
-  return new TepuiError(code, `${what}: ${words}`, { fields: { err } });
+  return new TepuiError(code, `${what}: ${words}`, { fields: { err }, notDone: code !== 'INTERNAL' });
 }
 
 /** The connection broke, or the time was up, after `what` had left: it may have been done, or may still be. */

@@ -48,8 +48,8 @@ export interface SessionPorts {
 export interface SessionListener {
   /** `type`: 1 created, 2 deleted, 3 data changed, 4 children changed. */
   event(type: number, path: string): void;
-  /** The connection is lost; the session looks for another server. */
-  interrupted(error: TepuiError): void;
+  /** The connection is lost; the session looks for another server. From `leftMs` on it may have expired. */
+  interrupted(error: TepuiError, leftMs: number): void;
   /** Attached again, watches included. */
   resumed(): void;
   /** SESSION_EXPIRED or AUTH_FAILED: nothing more comes of this session. */
@@ -77,6 +77,8 @@ export class Session {
   private state: State = { kind: 'new' };
   private id: string = NO_SESSION;
   private password: Uint8Array = new Uint8Array(PASSWORD_BYTES);
+  /** As granted. */
+  private timeoutMs = 0;
   private lastZxid = 0;
   private xid = 0;
   /** Sent on the current connection, in that order. */
@@ -176,11 +178,13 @@ export class Session {
   private greeted(connection: Connection, response: ConnectResponse): void {
     if (response.timeoutMs <= 0 || response.session === NO_SESSION) {
       connection.close();
-      return this.fail(new TepuiError('SESSION_EXPIRED', `${connection.address}: the session has expired`));
+      // Writes that had left have ended with their connection.
+      return this.fail(refusal(ZK_ERROR.sessionExpired, connection.address));
     }
     const again = this.id !== NO_SESSION;
     this.id = response.session;
     this.password = Uint8Array.from(response.password);
+    this.timeoutMs = response.timeoutMs;
     this.servers.serving();
     connection.serve(response.timeoutMs);
     this.state = { kind: 'attached', connection };
@@ -226,7 +230,7 @@ export class Session {
   private lost(error: TepuiError, reached: boolean): void {
     const { state } = this;
     if (state.kind === 'closing') return state.done();
-    const served = state.kind === 'attached';
+    const leftMs = state.kind === 'attached' ? this.timeoutMs - state.connection.silentMs : null;
     const { sent } = this;
     const again = sent.filter((one) => one.harmless && one.xid !== XID.auth && one.xid !== XID.setWatches);
     const unknown = sent.filter((one) => !one.harmless);
@@ -237,7 +241,7 @@ export class Session {
     const timer = this.ports.world.timers.after(delayMs, () => this.connect());
     this.state = { kind: 'pausing', timer };
     for (const pending of unknown) pending.failed(error);
-    if (served) this.listener.interrupted(error);
+    if (leftMs !== null) this.listener.interrupted(error, Math.max(0, leftMs));
   }
 
   /** Its time is up. What was sent stays in line, since its answer will come there. */

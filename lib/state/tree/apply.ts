@@ -1,4 +1,4 @@
-import { must } from '../../base/index.js';
+import { must, pathFault } from '../../base/index.js';
 import { textFault } from '../checks.js';
 import type { CommandResult } from '../results.js';
 import { done, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
@@ -6,7 +6,6 @@ import { OPEN_ACL } from './acl.js';
 import { applyCheck, applyDelete, applySet, applySetAcl } from './change.js';
 import { applyCreate } from './create.js';
 import type { OpOutcome, OpTurn, Tree } from './op-turn.js';
-import { pathFault } from './paths.js';
 import type { TreeCommand, TreeOp } from './types.js';
 
 /** Runs one op. What it refuses changed nothing. */

@@ -1,7 +1,8 @@
+import { pathFault } from '../../base/index.js';
 import type { Refusal, Turn } from '../turn.js';
 import { PERMISSION } from './acl.js';
 import { NOTHING_DONE, refused, type OpOutcome, type OpTurn, type Tree } from './op-turn.js';
-import { lengthFault, parentFault, pathFault } from './paths.js';
+import { lengthFault, parentFault } from './paths.js';
 import { allows, settled } from './schemes.js';
 import { isSpecial } from './system.js';
 import type { TreeOp } from './types.js';

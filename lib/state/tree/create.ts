@@ -1,14 +1,17 @@
+import { pathFault } from '../../base/index.js';
 import type { Refusal } from '../turn.js';
 import { PERMISSION } from './acl.js';
 import { refused, type OpOutcome, type OpTurn, type Tree } from './op-turn.js';
 import { CONTAINER, MAX_TTL_MS, PERSISTENT, type Owner } from './owner.js';
-import { lengthFault, parentFault, pathFault } from './paths.js';
+import { lengthFault, parentFault } from './paths.js';
 import { allows, settled } from './schemes.js';
 import type { AclEntry, CreateMode, TreeOp } from './types.js';
 
 type Create = Extract<TreeOp, { readonly op: 'create' }>;
 
 const SEQUENCE_DIGITS = 10;
+/** The most by which its number makes a path longer than the limit: a sign, and the digits. */
+export const SEQUENCE_LETTERS: number = 1 + SEQUENCE_DIGITS;
 
 /** In the order in which ZooKeeper's PrepRequestProcessor looks at a create: which fault is told depends on it. */
 export function applyCreate(tree: Tree, at: OpTurn, op: Create): OpOutcome {

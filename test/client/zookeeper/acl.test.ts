@@ -21,7 +21,16 @@ describe('ACLs as zkCli writes them', () => {
     ]);
   });
 
-  for (const text of ['', 'world', 'world:anyone', 'world:anyone:x', 'world:anyone:r,', 'a:b:r,c']) {
+  for (const text of [
+    '',
+    'world',
+    'world:anyone',
+    'world:anyone:x',
+    'world:anyone:r,',
+    'a:b:r,c',
+    'auth::CDRWA,world:anyone:r',
+    'sasl:a:rx, sasl:b:r',
+  ]) {
     it(`"${text}" is refused`, () => {
       assert.throws(() => parseAcl(text), { code: 'USAGE' });
     });

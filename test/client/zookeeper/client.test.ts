@@ -186,13 +186,13 @@ describe('a client of the ZooKeeper protocol', () => {
     assert.deepEqual(heard, ['created /a/b', 'interrupted', 'resumed', 'created /a/c']);
   });
 
-  it('ends when its session has expired', async () => {
+  it('ends when its session has expired, and has surely not done what is asked afterwards', async () => {
     await open(1);
     await client.stat('/');
     servers[0]!.expired = true;
     servers[0]!.cut();
     await until('SESSION_EXPIRED');
-    await assert.rejects(client.stat('/'), { code: 'SESSION_EXPIRED' });
+    await assert.rejects(client.stat('/'), { code: 'SESSION_EXPIRED', certainty: 'not-done' });
   });
 
   it('says of every server why it does not serve, when nothing is reached: nothing was sent', async () => {
