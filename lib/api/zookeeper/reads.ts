@@ -63,7 +63,8 @@ const SORTED_CHILDREN = 10_000;
 const LISTED_BYTES = 64 << 20;
 
 function namesAreTooLong({ tree, limits }: Machine, path: string, { stat }: NodeView): boolean {
-  return stat.numChildren * limits.pathBytes > LISTED_BYTES && tree.childBytes(path) > LISTED_BYTES;
+  const roomBytes = LISTED_BYTES - 4 * stat.numChildren;
+  return stat.numChildren * limits.pathBytes > roomBytes && tree.childBytes(path) > roomBytes;
 }
 
 function writeChildren(w: JuteWriter, machine: Machine, path: string, count: number): void {

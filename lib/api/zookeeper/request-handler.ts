@@ -119,7 +119,7 @@ export class RequestHandler {
       case OP.getData:
       case OP.getChildren:
       case OP.getChildren2:
-        return this.read(xid, (machine) => watchableRead(machine, this.session, request));
+        return this.read(xid, (machine) => this.costly(watchableRead(machine, this.session, request)));
       case OP.multiRead:
         return this.read(xid, (machine) => this.multiRead(machine, request));
       case OP.getAcl:
@@ -211,9 +211,13 @@ export class RequestHandler {
 
   private multiRead(machine: Machine, { requests }: MultiReadRequest): ReadAnswer {
     const results = multiReadResults(machine, this.session, requests);
-    if (typeof results !== 'number') return (w) => writeMultiResults(w, results);
-    this.to.wasted(MULTI_READ_BYTES);
-    return results;
+    return typeof results === 'number' ? this.costly(results) : (w) => writeMultiResults(w, results);
+  }
+
+  /** To find that an answer is too long is much work for a few bytes, by which nobody's next request would be held back. */
+  private costly(answer: ReadAnswer): ReadAnswer {
+    if (answer === ZK_ERROR.marshallingError) this.to.wasted(MULTI_READ_BYTES);
+    return answer;
   }
 
   private ephemerals(machine: Machine, prefix: string): ReadAnswer {

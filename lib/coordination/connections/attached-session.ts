@@ -1,6 +1,7 @@
 import type { SessionId } from '../../base/index.js';
 import type { Outcome } from '../../replica/index.js';
 import {
+  SEQUENCE_LETTERS,
   encodeCommand,
   hasIdentity,
   identitiesFault,
@@ -180,7 +181,7 @@ export class AttachedSession {
 
   /** None is kept of a path that no node can have: V8 hashes very long strings by their length alone. */
   watch(path: string, kind: WatchKind): void {
-    if (path.length > this.parts.machine().limits.pathBytes) return;
+    if (path.length > this.parts.machine().limits.pathBytes + SEQUENCE_LETTERS) return;
     this.parts.watches.add(this.watcher, path, kind);
   }
 

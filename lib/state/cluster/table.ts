@@ -11,8 +11,9 @@ const MEMBER_FIXED_BYTES = 512;
 export class ClusterTable implements ClusterView {
   readonly table: ObjectTable<MemberView>;
   private readonly core: CoreTable;
-  /** Null when it has to be found again. */
+  /** Each creation asks for both. Null when they have to be found again. */
   private smallest: number | null = null;
+  private lowest: number | null = null;
 
   constructor(number: number, digest: Digest, core: CoreTable) {
     this.core = core;
@@ -39,19 +40,18 @@ export class ClusterTable implements ClusterView {
   }
 
   get lowestCommandLevel(): number {
-    let lowest = Infinity;
-    for (const member of this.table.list()) lowest = Math.min(lowest, member.commandLevel);
-    return lowest;
+    this.lowest ??= Math.min(...this.table.list().map((member) => member.commandLevel));
+    return this.lowest;
   }
 
   put(member: MemberView): void {
     this.table.put(member.node, member);
-    this.smallest = null;
+    this.changed();
   }
 
   forget(node: NodeId): void {
     this.table.delete(node);
-    this.smallest = null;
+    this.changed();
   }
 
   /** Smallest memory budget that a member told, in bytes, and `fallback` if none did. */
@@ -65,6 +65,11 @@ export class ClusterTable implements ClusterView {
   }
 
   finishLoad(): void {
+    this.changed();
+  }
+
+  private changed(): void {
     this.smallest = null;
+    this.lowest = null;
   }
 }

@@ -212,11 +212,7 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
   });
 
   it('is one multiRead for each tick where they are refused as too long: their answers are short', async () => {
-    const ticks: (() => void)[] = [];
-    const every = (ms: number, callback: () => void) => {
-      if (ms > 0) ticks.push(callback);
-      return (): void => {};
-    };
+    const { every, tick } = byHand();
     world = await DoorWorld.open({ every });
     const client = await world.session();
     await client.create('/big');
@@ -226,7 +222,7 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
     for (let done = 1; done <= 3; done++) {
       assert.equal((await header(client)).err, ZK_ERROR.marshallingError);
       assert.equal(connectionOf(client).traffic.counters.sent, 3 + done);
-      for (const tick of ticks) tick();
+      tick();
     }
   });
 
@@ -245,8 +241,9 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
     assert.equal((await header(modest)).xid, XID.notification);
   });
 
-  it('is no list of names that are too long for an answer, at this door or that of gRPC', async () => {
-    world = await DoorWorld.open();
+  it('is no list of names that are too long for an answer, at this door or that of gRPC; one is measured for each tick', async () => {
+    const { every, tick } = byHand();
+    world = await DoorWorld.open({ every });
     const client = world.client();
     await client.greet(40_000);
     await client.create('/p');
@@ -256,7 +253,13 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
       await client.ask({ op: OP.multi, requests: paths.map((path) => ({ ...node, path })) });
     }
     const list = { op: OP.getChildren, path: '/p', watch: true } as const;
-    assert.equal(await client.ask(list), ZK_ERROR.marshallingError);
+    sendTogether(client, times(2, list));
+    const before = connectionOf(client).traffic.counters.sent;
+    for (let done = 1; done <= 2; done++) {
+      assert.equal((await header(client)).err, ZK_ERROR.marshallingError);
+      assert.equal(connectionOf(client).traffic.counters.sent, before + done);
+      tick();
+    }
     assert.equal(await client.ask({ op: OP.multiRead, requests: [list] }), ZK_ERROR.marshallingError);
     const service = new CoordinationService(world.process.member, new SeededRandom(1), {
       sessionAlive: () => {},
@@ -268,7 +271,23 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
   it('is no watch of a path that is too long for a node', async () => {
     world = await DoorWorld.open();
     const client = await world.session();
-    for (const letters of [4_095, 4_096]) await client.exists(`/${'n'.repeat(letters)}`, true);
+    const path = `/${'n'.repeat(4_095)}`;
+    await client.ask({ op: OP.create, path, data: null, acl: OPEN, flags: 2, ttlMs: -1 });
+    await client.exists(`${path}0000000000`, true);
+    assert.equal(world.door.hub.watches.size, 1, 'a sequential node has that path');
+    await client.exists(`${path}${'0'.repeat(12)}`, true);
     assert.equal(world.door.hub.watches.size, 1);
   });
 });
+
+/** The ticks of a door, when the test says so. */
+function byHand(): { every: (ms: number, callback: () => void) => () => void; tick: () => void } {
+  const callbacks: (() => void)[] = [];
+  return {
+    every: (ms, callback) => {
+      if (ms > 0) callbacks.push(callback);
+      return () => {};
+    },
+    tick: () => callbacks.forEach((callback) => callback()),
+  };
+}
