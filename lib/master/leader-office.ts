@@ -127,8 +127,8 @@ export class LeaderOffice {
       this.review();
   }
 
-  report(from: MemberId, body: Uint8Array): void {
-    this.liveness.report(from, body);
+  report(from: MemberId, body: Uint8Array, tooLate: (session: string) => void): void {
+    this.liveness.report(from, body, tooLate);
   }
 
   memberUp(member: MemberId): void {

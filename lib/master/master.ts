@@ -93,7 +93,7 @@ class MemberMaster implements Master {
       },
       push: (from, topic, body) => this.tolerate(from, () => this.scheduler.pushed(topic, body)),
       livenessAcknowledged: (sentAtMs) => this.scheduler.heard(sentAtMs),
-      liveness: (from, body) => this.tolerate(from, () => this.office.report(from, body)),
+      liveness: (from, body, tooLate) => this.tolerate(from, () => this.office.report(from, body, tooLate)),
       cut: (index, digest) => this.checkpoints.cut(index, digest),
       peerUp: (hello) => this.office.memberUp(hello.memberId),
       peerDown: (member) => this.office.memberDown(member),

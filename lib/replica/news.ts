@@ -48,8 +48,8 @@ export class News {
     const sentAtMs = sentAtUs / 1000;
     if (view.kind === 'leading') {
       soon(() => {
-        each((one) => one.liveness?.(memberId, body));
-        if (quorumBehind()) each((one) => one.livenessAcknowledged?.(sentAtMs));
+        const except = new Set(this.hear(memberId, body));
+        if (quorumBehind()) each((one) => one.livenessAcknowledged?.(sentAtMs, except));
       });
     } else if (view.kind === 'following') {
       send(view.leader, 'liveness', new ByteWriter(body.length + 8).uint(sentAtUs).raw(body).finish());
@@ -58,18 +58,30 @@ export class News {
   }
 
   livenessArrived(from: MemberId, body: Uint8Array): void {
-    const { leadership, quorumBehind, each, send } = this.host;
+    const { leadership, quorumBehind, send } = this.host;
     if (leadership().kind !== 'leading') return;
     const reader = new ByteReader(body);
     const sentAtUs = reader.uint();
-    const report = reader.raw(reader.remaining).slice();
-    each((one) => one.liveness?.(from, report));
+    const except = this.hear(from, reader.raw(reader.remaining).slice());
     if (!quorumBehind()) return;
-    send(from, 'livenessReply', new ByteWriter(8).uint(sentAtUs).finish());
+    const reply = new ByteWriter(8).uint(sentAtUs);
+    for (const id of except) reply.text(id);
+    send(from, 'livenessReply', reply.finish());
   }
 
+  /** The time of the report, then ids up to the end: earlier releases send none, and read no further than the time. */
   livenessAcknowledged(body: Uint8Array): void {
-    const sentAtMs = new ByteReader(body).uint() / 1000;
-    this.host.each((one) => one.livenessAcknowledged?.(sentAtMs));
+    const reader = new ByteReader(body);
+    const sentAtMs = reader.uint() / 1000;
+    const except = new Set<string>();
+    while (reader.remaining > 0) except.add(reader.text());
+    this.host.each((one) => one.livenessAcknowledged?.(sentAtMs, except));
+  }
+
+  /** Returns the ids for which the report came too late. */
+  private hear(from: MemberId, report: Uint8Array): string[] {
+    const except: string[] = [];
+    this.host.each((one) => one.liveness?.(from, report, (id) => except.push(id)));
+    return except;
   }
 }

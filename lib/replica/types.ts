@@ -77,9 +77,12 @@ export interface ReplicaListeners {
   /** Soft news from the leader for this member (offers and the like). */
   push?(from: MemberId, topic: number, body: Uint8Array): void;
   /** On the leader: a member reported what is alive behind it. */
-  liveness?(from: MemberId, body: Uint8Array): void;
-  /** The leader's answer to this member's liveness report `sentAtMs` (monotonic) arrived: a quorum stood behind it. */
-  livenessAcknowledged?(sentAtMs: number): void;
+  liveness?(from: MemberId, body: Uint8Array, tooLate: (id: string) => void): void;
+  /**
+   * The leader's answer to this member's liveness report `sentAtMs` (monotonic) arrived: a quorum stood behind it.
+   * It prolongs nothing for those in `except`, which were said to be `tooLate`.
+   */
+  livenessAcknowledged?(sentAtMs: number, except: ReadonlySet<string>): void;
   peerUp?(hello: PeerHello): void;
   peerDown?(member: MemberId): void;
 }

@@ -281,8 +281,8 @@ export class FakeReplica implements Replica {
     this.group.time.soon(() => {
       const { leader } = this.group;
       if (!this.alive || leader === null || this.view.kind === 'none') return;
-      leader.each((one) => one.liveness?.(this.memberId, body));
-      if (leader.quorum) this.each((one) => one.livenessAcknowledged?.(sentAtMs));
+      leader.each((one) => one.liveness?.(this.memberId, body, () => {}));
+      if (leader.quorum) this.each((one) => one.livenessAcknowledged?.(sentAtMs, new Set()));
     });
     return sentAtMs;
   }

@@ -26,6 +26,7 @@ import {
   type JuteWriter,
 } from '../../wire/zookeeper/index.js';
 import { HeldRequests } from './held-requests.js';
+import type { LaneQueue, Waiter } from './lane-queue.js';
 import type { ConnectionLimits } from './limits.js';
 import { Outbox, type Backlog } from './outbox.js';
 import { isCutOff, type Standing } from './read-only.js';
@@ -43,8 +44,7 @@ export interface ConnectionHost {
   /** Of the whole door. */
   readonly counters: Counters;
   readonly backlog: Backlog;
-  /** How full the member's lane is; at 1 writes are refused. */
-  readonly laneLoad: () => number;
+  readonly lane: LaneQueue;
   /** Towards clients that say that reads would do. */
   readonly standing: () => Standing;
   /** The answer to a four-letter word. */
@@ -74,8 +74,6 @@ type Phase =
   | { readonly kind: 'attached'; readonly session: AttachedSession; readonly handler: RequestHandler }
   | { readonly kind: 'closed' };
 
-/** Requests are taken while the member's lane is no fuller than this: writes that were taken before need the rest. */
-const LANE_SHARE = 0.5;
 /** With a lane that is fuller than this, it has many writes under way: 2,000 small ones. */
 const BUSY_LANE_SHARE = 0.02;
 /**
@@ -90,7 +88,7 @@ const GREETING = 0;
 const NO_PASSWORD = new Uint8Array(PASSWORD_BYTES);
 
 /** One connection of a ZooKeeper client. */
-export class Connection implements ClientLink, Answering, ConnectionView {
+export class Connection implements ClientLink, Answering, ConnectionView, Waiter {
   private readonly socket: Socket;
   private readonly host: ConnectionHost;
   private readonly splitter: FrameSplitter = new FrameSplitter();
@@ -187,7 +185,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
   private split(chunk: Buffer): void {
     try {
       this.splitter.pushInPlace(chunk, (bytes, from, to) => {
-        if (this.held.length > 0 || this.crowded(1)) this.held.add(bytes, from, to);
+        if (this.held.length > 0 || !this.hasRoom()) this.held.add(bytes, from, to);
         else this.frame(bytes, from, to);
       });
       this.traffic.arrived(this.host.clock.monotonicMs());
@@ -381,7 +379,8 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     const arrival = this.arrival(request);
     const arrived = (how: Arrived): void => this.arrived(how);
     if (request.session === NO_SESSION) return hub.open(arrival, arrived);
-    hub.attach({ session: request.session as SessionId, password: request.password }, arrival, arrived);
+    const key = { session: request.session as SessionId, password: request.password };
+    hub.attach(key, arrival, () => this.phase.kind === 'arriving', arrived);
   }
 
   private arrived(how: Arrived): void {
@@ -428,12 +427,21 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     if (this.held.length === 0 && !this.crowded(1)) return;
     this.paused = true;
     if (this.held.areEnough) this.socket.pause();
+    this.queueUp();
   }
 
-  private resume(): void {
+  /** While nothing but the lane keeps its requests waiting. */
+  private queueUp(): void {
+    const { lane } = this.host;
+    if (this.held.length === 0 || this.phase.kind === 'closed') return;
+    if (!lane.admits(this) && !this.crowded(0.5)) lane.join(this);
+  }
+
+  resume(): void {
     if (this.phase.kind === 'attached' && !this.outbox.owes(0.5)) this.phase.session.proceed();
     if (!this.paused || this.taking || this.phase.kind === 'closed' || this.crowded(0.5)) return;
     if (this.takeHeld()) this.paused = false;
+    else this.queueUp();
     if (!this.held.areEnough) this.socket.resume();
   }
 
@@ -443,7 +451,7 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     this.taking = true;
     try {
       taken = this.held.handOn(
-        () => !this.crowded(1),
+        () => this.hasRoom(),
         (bytes, from, to) => this.frame(bytes, from, to),
       );
     } catch (error) {
@@ -457,14 +465,19 @@ export class Connection implements ClientLink, Answering, ConnectionView {
     return this.held.length === 0;
   }
 
+  private hasRoom(): boolean {
+    return this.host.lane.admits(this) && !this.crowded(1);
+  }
+
+  /** Whether it has more under way, or to take, than that share of what it may. */
   private crowded(share: number): boolean {
     if (this.phase.kind === 'arriving' || this.phase.kind === 'undecided') return true;
     const session = this.phase.kind === 'attached' ? this.phase.session : null;
     const { outstanding, outstandingWhileBusy, outstandingBytes } = this.host.limits;
-    const laneLoad = this.host.laneLoad();
-    const most = laneLoad > BUSY_LANE_SHARE ? Math.min(outstanding, outstandingWhileBusy) : outstanding;
+    const busy = this.host.lane.load() > BUSY_LANE_SHARE;
+    const most = busy ? Math.min(outstanding, outstandingWhileBusy) : outstanding;
     if ((session?.depth ?? 0) > most * share || session?.waitsForRoom === true) return true;
     if ((session?.waitingBytes ?? 0) > outstandingBytes * share) return true;
-    return laneLoad > LANE_SHARE * share || this.outbox.owes(share);
+    return this.outbox.owes(share);
   }
 }

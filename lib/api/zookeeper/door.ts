@@ -9,6 +9,7 @@ import type { TlsMaterial } from '../../wire/index.js';
 import { Admission } from './admission.js';
 import { certificateIdentities } from './certificates.js';
 import { Connection, type ConnectionHost } from './connection.js';
+import { LaneQueue } from './lane-queue.js';
 import { CONNECTION_LIMITS, type ConnectionLimits } from './limits.js';
 import type { Backlog } from './outbox.js';
 import { standing, type Standing } from './read-only.js';
@@ -58,6 +59,7 @@ export class ZooKeeperDoor {
   private readonly connections: Set<Connection> = new Set();
   private readonly counters: Counters = new Counters();
   private readonly backlog: Backlog = { bytes: 0 };
+  private readonly lane: LaneQueue = new LaneQueue(() => this.options.replica.laneLoad);
   private readonly admission: Admission;
   private readonly reconfiguration: Reconfiguration;
   private readonly cuts: CutNotes = new CutNotes();
@@ -104,8 +106,8 @@ export class ZooKeeperDoor {
           for (const connection of this.connections) connection.reconsider();
         },
         halted: () => this.halt(),
-        livenessAcknowledged: (sentAtMs) => {
-          hub.acknowledged(sentAtMs);
+        livenessAcknowledged: (sentAtMs, except) => {
+          hub.acknowledged(sentAtMs, except);
           for (const connection of this.waiting) this.dirty.add(connection);
           this.waiting = new Set();
           this.flushSoon();
@@ -218,7 +220,7 @@ export class ZooKeeperDoor {
       },
       reconfigure: (...request) => this.reconfiguration.run(...request),
       identities,
-      laneLoad: () => replica.laneLoad,
+      lane: this.lane,
       standing: () => this.standing(),
       counters: this.counters,
       backlog: this.backlog,
@@ -233,6 +235,7 @@ export class ZooKeeperDoor {
         this.connections.delete(connection);
         this.dirty.delete(connection);
         this.waiting.delete(connection);
+        this.lane.leave(connection);
       },
     };
     this.connections.add(new Connection(socket, host));
@@ -257,6 +260,7 @@ export class ZooKeeperDoor {
       const { dirty } = this;
       this.dirty = new Set();
       for (const connection of dirty) connection.flush();
+      this.lane.serve();
       if (this.hub.watches.bytes > this.limits.watchBytesTotal) this.shedWatchers();
     });
   }
@@ -308,6 +312,7 @@ export class ZooKeeperDoor {
     const nowMs = this.options.clock.monotonicMs();
     const all = Array.from(this.connections);
     for (const connection of all) connection.tick(nowMs);
+    this.lane.serve();
     for (const one of toShed(
       this.connections,
       ({ unsentBytes }) => unsentBytes,

@@ -78,13 +78,17 @@ export class Coverage {
     for (const session of sessions) if (this.covered.has(session)) this.unconfirmed.set(session, sentAtMs);
   }
 
-  /** The report that left at `sentAtMs` arrived at a leader. Earlier ones that were not acknowledged may be lost. */
-  acknowledged(sentAtMs: number): void {
+  /**
+   * The report that left at `sentAtMs` arrived at a leader, too late for those in `except`. Earlier ones that were not acknowledged
+   * may be lost.
+   */
+  acknowledged(sentAtMs: number, except?: ReadonlySet<string>): void {
     const report = this.reports.find((one) => one.sentAtMs === sentAtMs);
     this.reports = this.reports.filter((one) => one.sentAtMs > sentAtMs);
     if (report === undefined) return;
     if (this.unheardSinceMs !== null && sentAtMs >= this.unheardSinceMs) this.unheardSinceMs = null;
     for (const session of report.sessions) {
+      if (except?.has(session) === true) continue;
       if (this.unconfirmed.get(session) === sentAtMs) this.unconfirmed.delete(session);
       const before = this.covered.get(session);
       if (before !== undefined && before < sentAtMs) this.covered.set(session, sentAtMs);

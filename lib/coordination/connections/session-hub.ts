@@ -69,12 +69,21 @@ export class SessionHub {
     });
   }
 
-  /** Takes a session up again, wherever it was. Its former connection is closed, unless the password is wrong. */
-  attach(key: SessionKey, arrival: Arrival, done: (arrived: Arrived) => void): void {
-    const atMs = this.options.clock.monotonicMs();
+  /**
+   * Takes a session up again, wherever it was. Its former connection is closed, unless the password is wrong.
+   *
+   * A quorum is asked first. What a member proposes that was cut off a moment ago is done when it is back, and would take the session
+   * from the connection that its client has by then. `waits`: whether that client is still there.
+   */
+  attach(key: SessionKey, arrival: Arrival, waits: () => boolean, done: (arrived: Arrived) => void): void {
+    const { replica, clock } = this.options;
     if (key.password.length !== PASSWORD_BYTES) return done({ kind: 'no-session' });
-    this.arrive('coordination-attach', key, arrival, (outcome) => {
-      done(this.arrived(key, arrival, atMs, outcome));
+    replica.read((refusal) => {
+      if (refusal !== null || !waits()) return done({ kind: 'refused' });
+      const atMs = clock.monotonicMs();
+      this.arrive('coordination-attach', key, arrival, (outcome) => {
+        done(this.arrived(key, arrival, atMs, outcome));
+      });
     });
   }
 
@@ -138,8 +147,8 @@ export class SessionHub {
     this.coverage.reported(sentAtMs, sessions);
   }
 
-  acknowledged(sentAtMs: number): void {
-    this.coverage.acknowledged(sentAtMs);
+  acknowledged(sentAtMs: number, except: ReadonlySet<string>): void {
+    this.coverage.acknowledged(sentAtMs, except);
   }
 
   /** There is another leader, or there will be. */

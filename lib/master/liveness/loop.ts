@@ -1,4 +1,4 @@
-import { memberOf, type AgentId, type FrameworkId, type MemberId } from '../../base/index.js';
+import { memberOf, type AgentId, type FrameworkId, type MemberId, type SessionId } from '../../base/index.js';
 import type { PlainCommand, StateEvent } from '../../state/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
@@ -69,10 +69,14 @@ export class LivenessLoop implements LeaderLoop {
     this.coordination.stop();
   }
 
-  /** A member's report arrived. Throws `MalformedError`. */
-  report(from: MemberId, body: Uint8Array): void {
-    if (this.term === null) return;
+  /**
+   * A member's report arrived. `tooLate` is told the sessions that have ended or are about to: a member that lags would go on
+   * answering their clients. Throws `MalformedError`.
+   */
+  report(from: MemberId, body: Uint8Array, tooLate: (session: SessionId) => void): void {
     const report = decodeReport(body);
+    for (const id of report.sessions) if (this.inFlight.has(id) || !this.isOpen(id)) tooLate(id);
+    if (this.term === null) return;
     const now = this.nowMs();
     for (const id of report.agents) if (this.agents.has(id)) this.watchAgent(id, now);
     for (const id of report.frameworks) {
@@ -117,6 +121,11 @@ export class LivenessLoop implements LeaderLoop {
     }
   }
 
+  private isOpen(id: SessionId): boolean {
+    const { coordination, sessions } = this.context.replica.machine;
+    return coordination.get(id) !== null || sessions.get(id) !== null;
+  }
+
   /** Arms the full length, if the agent is one that can be lost: an open stream alone proves nothing. */
   private watchAgent(agentId: AgentId, nowMs: number): void {
     const kind = this.context.replica.machine.agents.get(agentId)?.status.kind;
@@ -153,14 +162,23 @@ export class LivenessLoop implements LeaderLoop {
     });
   }
 
-  /** `again` re-arms the deadline when the proposal came to nothing, or when too many are under way. */
+  /**
+   * `again` re-arms the deadline when the proposal came to nothing, or when too many are under way.
+   *
+   * A quorum confirms first that this member still led after the deadline. One that was deposed hears no reports, may not know
+   * it yet, and its lane would bring the verdict to the next leader, however much later.
+   */
   private propose(subject: string, command: PlainCommand, again: () => void): void {
     const { term, inFlight } = this;
     if (inFlight.has(subject) || inFlight.size >= this.limits.expiriesInFlight) return again();
     inFlight.add(subject);
-    proposeCommand(this.context, command, (outcome) => {
+    const end = (applied: boolean): void => {
       inFlight.delete(subject);
-      if (outcome.kind !== 'applied' && this.term === term) again();
+      if (!applied && this.term === term) again();
+    };
+    this.context.replica.verifyLeadership((confirmed) => {
+      if (!confirmed || this.term !== term) return end(false);
+      proposeCommand(this.context, command, ({ kind }) => end(kind === 'applied'));
     });
   }
 }

@@ -273,7 +273,13 @@ describe('A client that goes away', () => {
     assert.notEqual(tree.exists('/last'), null);
   });
 
-  it('from a member without a leader keeps its connection elsewhere when there is one again', async () => {
+  for (const [which, knows] of [
+    ['a member without a leader', true],
+    ['a member that was cut off a moment ago', false],
+  ] as const)
+    it(`from ${which} keeps its connection elsewhere when that is back`, () => leaves(knows));
+
+  async function leaves(knows: boolean): Promise<void> {
     world = await DoorWorld.open({}, 3);
     const { group, door } = world;
     const here = world.process.member;
@@ -281,7 +287,7 @@ describe('A client that goes away', () => {
     const { session, password } = await first.greet();
     first.socket.destroy();
     group.isolate('m1');
-    await eventually(() => here.leadership().kind === 'none', LIMIT_MS);
+    if (knows) await eventually(() => here.leadership().kind === 'none', LIMIT_MS);
     const received = door.source.counters.received;
     const late = world.client();
     late.socket.write(connectFrame({ session, password }));
@@ -307,7 +313,7 @@ describe('A client that goes away', () => {
     await eventually(() => behind.outcome !== null, LIMIT_MS, 'the lane is through');
     const record = must(here.machine.coordination.get(key.session), 'a session');
     assert.deepEqual([behind.outcome?.kind, record.attachment, record.member], ['applied', 2, member]);
-  });
+  }
 });
 
 describe('A client that asks and does not read', () => {

@@ -313,6 +313,26 @@ describe('limits of the door for ZooKeeper clients', () => {
     }
   });
 
+  it('serve connections by turns while the lane is full: a ping does not wait for all that others ask', async () => {
+    world = await DoorWorld.open({ limits: { outstandingWhileBusy: 4 } }, 1, {
+      laneCommands: 20,
+      laneWindow: 1,
+      subBatchCommands: 2,
+    });
+    const writers = await Promise.all(Array.from({ length: 6 }, () => world.session()));
+    const idle = await world.session();
+    const WRITES = 300;
+    for (const { socket } of writers) socket.cork();
+    for (const writer of writers)
+      for (let i = 0; i < WRITES; i++) writer.send({ op: OP.setData, path: '/', data: null, version: -1 });
+    const { machine } = world.process.member;
+    const done = (): number => machine.tree.exists('/')!.version;
+    for (const { socket } of writers) socket.uncork();
+    await Promise.all(writers.map((writer) => writer.next()));
+    for (let i = 0; i < 3; i++) await idle.ask({ op: OP.ping });
+    assert.ok(done() < WRITES, `${done()} writes were done before three pings`);
+  });
+
   it('read nothing more while the lane holds as many bytes as it may: each write that was sent is done', async () => {
     world = await DoorWorld.open({}, 1, { laneBytes: 3_000_000, laneWindow: 1 });
     const client = await world.session();

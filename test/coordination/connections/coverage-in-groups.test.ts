@@ -188,7 +188,7 @@ describe('A client whose member finds no leader for a while', () => {
     await hubs.group.pass(TIMEOUT_MS / 3 + 100);
     const { hub, process } = home;
     const acknowledged = hub.acknowledged.bind(hub);
-    hub.acknowledged = (sentAtMs) => void hubs.group.time.after(5, () => acknowledged(sentAtMs));
+    hub.acknowledged = (...answer) => void hubs.group.time.after(5, () => acknowledged(...answer));
     const { member } = process;
     const report = member.reportLiveness.bind(member);
     let reports = 0;
@@ -217,5 +217,47 @@ describe('A client whose member finds no leader for a while', () => {
     // Its next ping is a little late.
     await hubs.group.pass(TIMEOUT_MS / 3 + 200);
     assert.equal(client.cause, null);
+  });
+});
+
+describe('A session whose client pings', () => {
+  it('is not expired later by a leader that was cut off, and too starved to know it within the timeout', async () => {
+    const hubs = await HubGroup.serving();
+    const { group } = hubs;
+    const [home] = hubs.followers;
+    const former = hubs.leader.process;
+    const client = await hubs.open(home!, 1_600);
+    ping(home!, client);
+    await group.pass(1_000);
+    group.isolate(former.id);
+    const cutMs = group.time.monotonicMs();
+    while (former.leads) {
+      former.freeze();
+      await group.pass(150);
+      former.thaw();
+      await group.pass(1);
+    }
+    assert.ok(group.time.monotonicMs() - cutMs > 2_000, 'it led beyond the deadline');
+    group.rejoin(former.id);
+    await group.pass(2_000);
+    assert.equal(client.cause, null);
+  });
+});
+
+describe('A member that lags', () => {
+  it('is not told that a session lives which has ended, as a restore ends them: it closes the connection', async () => {
+    const hubs = await HubGroup.serving();
+    const [home] = hubs.followers;
+    const client = await hubs.open(home!, TIMEOUT_MS);
+    ping(home!, client);
+    hubs.group.hangDisk(home!.process.id);
+    const { machine } = hubs.leader.process.member;
+    const end = { kind: 'coordination-expire', session: client.id, attachment: 1 } as const;
+    hubs.group.command(hubs.leader.process.id, end, { outcome: null });
+    await hubs.until('it has ended', () => machine.coordination.get(client.id) === null);
+    const endedMs = hubs.group.time.monotonicMs();
+    const lastMs = await lastAnswer(hubs, home!, client, () => client.cause !== null);
+    assert.equal(client.cause, 'silent');
+    assert.ok(lastMs - endedMs <= TIMEOUT_MS / 3);
   });
 });

@@ -111,7 +111,7 @@ export class Home {
       changed: (event) => hub.applied(event),
       reset: () => hub.reset(),
       leadership: () => hub.leaderChanged(),
-      livenessAcknowledged: (sentAtMs) => hub.acknowledged(sentAtMs),
+      livenessAcknowledged: (sentAtMs, except) => hub.acknowledged(sentAtMs, except),
     });
     const context = { replica: member, clock, timers, random, logger: quiet };
     createMaster({ ...context, machineLimits: DEFAULT_LIMITS, limits: MASTER_LIMITS }).start();
@@ -212,7 +212,7 @@ export class HubGroup {
   ): Promise<{ kind: Arrived['kind']; client: TestClient }> {
     const client = new TestClient(() => this.group.time.monotonicMs());
     const arrived = await this.arrived((done) => {
-      home.hub.attach(key, { timeoutMs, identities: [], link: client }, done);
+      home.hub.attach(key, { timeoutMs, identities: [], link: client }, () => true, done);
     });
     if (arrived.kind === 'attached') client.session = arrived.session;
     return { kind: arrived.kind, client };
