@@ -170,6 +170,28 @@ describe('packed records', () => {
     await one.check();
   });
 
+  it('are folded in small batches of their own, after each of which they are what the changes made them', async () => {
+    const one = await Case.open(32 << 10);
+    await one.write(many(20_000, (n) => numbered(n, 100)));
+    const write = one.kv.write.bind(one.kv);
+    const random = new SeededRandom(1);
+    const folds: number[] = [];
+    for (let round = 0; round < 14; round++) {
+      const first = one.batches.length;
+      one.kv.write = (operations) => write(operations).then(() => one.check(1 << 20));
+      await one.write(many(1500, () => numbered(below(random, 20_000), 100)));
+      assert(one.batches[first]! < 1500 * 130, `${one.batches[first]} bytes with the changes`);
+      folds.push(...one.batches.slice(first + 1));
+    }
+    assert(folds.length > 2 && Math.max(...folds) < 11 * (32 << 10), folds.join());
+  });
+
+  it('are written once where the changes are most of their segment, however many those are', async () => {
+    const one = await Case.open();
+    for (let round = 0; round < 4; round++) await one.write(many(100, (n) => numbered(n, PACK_BYTES)));
+    assert.deepEqual([one.batches.length, (await one.packs()).length], [4, 100]);
+  });
+
   it('give the room of deleted ones back, and join what is left', async () => {
     const one = await filled(2000);
     await one.write(many(2000, (n) => numbered(n, null)).filter((_, n) => n % 100 !== 0));

@@ -22,7 +22,7 @@ export interface Layout {
   /** The same from a snapshot of the database, from the slice with this `position` on; null: from the first. */
   slices(source: Source, position: Uint8Array | null, readBytes: number): AsyncIterator<Slice, void>;
   /**
-   * One synced batch, with `beside` in it; one call at a time, and none after one that failed. Of two changes with one key
+   * One synced batch, with `beside` in it, and perhaps others after it that change no record; one call at a time, and none after one that failed. Of two changes with one key
    * the later counts. `whole`: all records from before go.
    */
   write(changes: Changes, beside: readonly KvOperation[], whole: boolean): Promise<void>;

@@ -48,11 +48,18 @@ export class PackedLayout implements Layout {
   }
 
   async write(changes: Changes, beside: readonly KvOperation[], whole: boolean): Promise<void> {
+    const { packer } = this;
     const before = this.segments ?? (await this.survey());
-    const anew = whole || before.length === 0;
-    const after = await (anew ? this.packer.begin(changes) : this.packer.change(before, changes));
-    await this.kv.write([...(await this.packer.operations(before, after)), ...beside]);
-    this.segments = after;
+    if (whole || before.length === 0) return this.store(await packer.begin(changes), beside);
+    const { within, apart } = await packer.change(before, changes);
+    await this.store(await packer.fold(before, within), beside);
+    for (const due of apart) await this.store(await packer.fold(this.segments!, due), []);
+  }
+
+  /** One batch, after which the database holds these. */
+  private async store(segments: readonly Segment[], beside: readonly KvOperation[]): Promise<void> {
+    await this.kv.write([...(await this.packer.operations(this.segments!, segments)), ...beside]);
+    this.segments = segments;
   }
 
   /** For whoever writes without having loaded. */

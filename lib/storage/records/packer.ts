@@ -1,7 +1,7 @@
 import { NAME_AT, nameEnd } from '../../base/index.js';
 import { ahead } from '../scan.js';
 import type { KvOperation } from '../types.js';
-import { chooseFolds, isLittle } from './fold-choice.js';
+import { chooseFolds, isLittle, planFolds, type FoldPlan } from './fold-choice.js';
 import type { Changes, Source } from './layout.js';
 import { Merge } from './merge.js';
 import { PackWriter, sorted, type Pack } from './pack.js';
@@ -40,11 +40,11 @@ export class Packer {
     return this.segmentsOf(NO_NAME, await this.rewrite(await this.sort(changes)));
   }
 
-  /** The segments as they are with these changes, in their fresh packs. */
-  async change(segments: readonly Segment[], changes: Changes): Promise<readonly Segment[]> {
+  /** Gives the segments these changes as fresh packs, and says which of them to fold. */
+  async change(segments: readonly Segment[], changes: Changes): Promise<FoldPlan> {
+    const { packBytes } = this.packing;
     const changedBytes = await this.deal(await this.sort(changes), segments);
-    const due = chooseFolds(segments, changedBytes, this.packing.packBytes);
-    return due.size === 0 ? segments : this.fold(segments, due);
+    return planFolds(segments, chooseFolds(segments, changedBytes, packBytes), packBytes);
   }
 
   /** What makes a database that holds the segments `before` hold those `after`. */
@@ -105,7 +105,8 @@ export class Packer {
   }
 
   /** New segments in place of those that are due. The names of one that is left empty go to the one before. */
-  private async fold(segments: readonly Segment[], due: ReadonlySet<Segment>): Promise<Segment[]> {
+  async fold(segments: readonly Segment[], due: ReadonlySet<Segment>): Promise<readonly Segment[]> {
+    if (due.size === 0) return segments;
     const itemsOf = this.reader(segments.filter((segment) => due.has(segment)));
     const folded: Segment[] = [];
     for (let at = 0; at < segments.length;) {

@@ -62,6 +62,11 @@ export class Segment {
     return Math.max(0, this.baseBytes - this.goneBytes);
   }
 
+  /** Of the packs of the batch that is being made. */
+  get freshBytes(): number {
+    return this.fresh.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  }
+
   add(changes: Pack): void {
     this.noteChanges(changes);
     this.fresh.push(changes);
