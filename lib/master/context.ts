@@ -1,5 +1,5 @@
 import type { Clock, Logger, Random, Timers } from '../base/index.js';
-import type { Outcome, Replica } from '../replica/types.js';
+import type { Outcome, Replica, Wanted } from '../replica/types.js';
 import { encodeCommand, type Command } from '../state/index.js';
 
 /** What every loop and service of this room works with. */
@@ -17,6 +17,16 @@ export function proposeCommand(
   done: (outcome: Outcome) => void,
 ): void {
   context.replica.propose(encodeCommand(command), done);
+}
+
+/** The same as `Replica.proposeWhile` does it. */
+export function proposeWhile(
+  context: MasterContext,
+  wanted: Wanted,
+  command: Command,
+  done: (outcome: Outcome) => void,
+): void {
+  context.replica.proposeWhile(wanted, encodeCommand(command), done);
 }
 
 /** 16 random bytes: the seed of a sweep, the uuid of an update. */

@@ -20,4 +20,6 @@ export type {
   Replica,
   ReplicaListeners,
   ReplicaStatus,
+  Wanted,
 } from './types.js';
+export { inThisTerm } from './wanted.js';

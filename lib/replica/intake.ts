@@ -88,6 +88,12 @@ export class LaneIntake {
     tail.inviteDue = !this.host.answer(lane, { kind: 'open', term: this.term, epoch, boot, next });
   }
 
+  /** What its origin has sent and was not taken yet is void: it is to send again what it still wants. */
+  askAgain(lane: NodeId): void {
+    const tail = this.tails.get(lane);
+    if (tail !== undefined) this.takeBack(lane, tail, tail.next);
+  }
+
   /** Under which a sub-batch of a member of release 0.1.0 is taken, which names none. */
   invitationOf(lane: NodeId): Invitation {
     return this.term === null ? { term: 0, epoch: 0 } : { term: this.term, epoch: this.tail(lane).epoch };

@@ -46,6 +46,7 @@ export class LaneTraffic {
   private readonly intake: LaneIntake;
   private readonly host: LaneTrafficHost;
   private readonly writer = new ByteWriter();
+  private readonly heardAtMs: Map<MemberId, number> = new Map();
   private replies: LaneReply[] = [];
   /** Answers of leaders of release 0.1.0, each of which is news. */
   private formerReplies = 0;
@@ -76,6 +77,16 @@ export class LaneTraffic {
   /** Whether something may have to be sent again, which the next turn would try. */
   get busy(): boolean {
     return this.lane.depth > 0 || this.intake.busy;
+  }
+
+  /** Something of `peer` arrives. After a silence that may be what a network has held back, and nobody wants any more. */
+  heard(peer: NodeId): void {
+    const { nowMs, limits } = this.host;
+    const member = memberOf(peer);
+    const before = this.heardAtMs.get(member);
+    const now = nowMs();
+    this.heardAtMs.set(member, now);
+    if (before !== undefined && now - before > limits.laneSilenceMs) this.intake.askAgain(peer);
   }
 
   /** A frame from another member's lane. `former`: the process that sent it is of release 0.1.0. */

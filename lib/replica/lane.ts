@@ -1,26 +1,30 @@
 import { assert, type ErrorCode, type NodeId } from '../base/index.js';
-import { encodeSubBatch, laneBoot, type CommandResult, type Machine } from '../state/index.js';
+import { encodeSubBatch, laneBoot, withBlanks, type CommandResult, type Machine } from '../state/index.js';
 import type { Invitation, LaneReply } from './lane-frames.js';
 import type { ReplicaLimits } from './limits.js';
-import type { AnswerTime, Outcome, ProposalOrder } from './types.js';
+import type { AnswerTime, Outcome, ProposalOrder, Wanted } from './types.js';
 
 type Done = (outcome: Outcome) => void;
 
 const NOTHING = new Uint8Array(0);
+/** In the place of a waiter who was told that its command is withdrawn. */
+const TOLD: Done = () => {};
+const UNWANTED = 'it was no longer wanted when there was a leader to send it to';
 
 interface Waiting {
   /** Empty once it is part of a sub-batch. */
   command: Uint8Array;
-  readonly done: Done;
+  done: Done;
   readonly when: AnswerTime;
   readonly deadlineMs: number;
   readonly order: ProposalOrder | undefined;
+  readonly wanted: Wanted | undefined;
 }
 
 /** Commands that left (or may have left) for a leader under one number. */
 interface SubBatch {
   readonly number: number;
-  readonly bytes: Uint8Array;
+  bytes: Uint8Array;
   readonly waiters: readonly Waiting[];
   /** That many waiters were told at their deadlines; the sub-batch itself stays until it is applied or refused. */
   ended: number;
@@ -84,12 +88,18 @@ export class Lane {
   }
 
   /** Queues a command; false when the lane is full and nothing was queued. */
-  add(command: Uint8Array, done: Done, when: AnswerTime = 'after-entry', order?: ProposalOrder): boolean {
+  add(
+    command: Uint8Array,
+    done: Done,
+    when: AnswerTime = 'after-entry',
+    order?: ProposalOrder,
+    wanted?: Wanted,
+  ): boolean {
     const { limits } = this.host;
     if (this.depth >= limits.laneCommands || this.pendingBytes + command.length > limits.laneBytes)
       return false;
     const deadlineMs = this.host.nowMs() + limits.proposalDeadlineMs;
-    this.pending.push({ command, done, when, deadlineMs, order });
+    this.pending.push({ command, done, when, deadlineMs, order, wanted });
     this.pendingBytes += command.length;
     return true;
   }
@@ -107,6 +117,7 @@ export class Lane {
         `the leader of term ${reply.term} expects sub-batch ${next}; only ${this.nextNumber - 1} were made`,
     );
     this.target = { kind: 'open', term: reply.term, epoch: reply.epoch, next };
+    this.withdraw(next);
   }
 
   /** The leader is gone or unknown: hold everything until another one invites us. */
@@ -116,7 +127,9 @@ export class Lane {
 
   /** The stream to the leader is new: what was on its way may be lost. */
   resend(): void {
-    if (this.target.kind === 'open') this.target.next = this.numbered[0]?.number ?? this.nextNumber;
+    if (this.target.kind !== 'open') return;
+    this.target.next = this.numbered[0]?.number ?? this.nextNumber;
+    this.withdraw(this.target.next);
   }
 
   /** The leader of our term will not append what was sent: it is dropped here, and its numbers are used again. */
@@ -237,6 +250,32 @@ export class Lane {
     this.refuse(pending, 'SHUTTING_DOWN', message);
   }
 
+  /**
+   * Sub-batches from that number on are about to be sent again, after an interruption that may have lasted for days. What nobody
+   * waits for or wants any more is left out of them. A number is executed once, so either the first form is, from some log that
+   * has it, or this one. Commands of an order stay: those behind them would run after a gap.
+   */
+  private withdraw(from: number): void {
+    const told: Done[] = [];
+    for (const batch of this.numbered) {
+      if (batch.number < from) continue;
+      const { waiters, ended } = batch;
+      const blanks = waiters.map((one, at) => one.order === undefined && (at < ended || isUnwanted(one)));
+      if (!blanks.includes(true)) continue;
+      batch.bytes = withBlanks(batch.bytes, (at) => blanks[at]!);
+      for (const [at, one] of waiters.entries()) {
+        if (at < ended || !blanks[at]) continue;
+        told.push(one.done);
+        one.done = TOLD;
+      }
+    }
+    const unsent = this.pending.filter(isUnwanted);
+    if (unsent.length > 0) this.pending = this.pending.filter((one) => !isUnwanted(one));
+    for (const { command } of unsent) this.pendingBytes -= command.length;
+    for (const done of told) done({ kind: 'unknown', message: UNWANTED });
+    this.refuse(unsent, 'NO_LEADER', UNWANTED);
+  }
+
   /** These will not run: takes out, and returns, what waits behind them in the same orders. */
   private breakOff(refused: readonly Waiting[]): readonly Waiting[] {
     let ordered = false;
@@ -302,4 +341,8 @@ export class Lane {
     batch.ended = waiters.length;
     for (let i = ended; i < waiters.length; i++) waiters[i]!.done(outcome);
   }
+}
+
+function isUnwanted({ wanted }: Waiting): boolean {
+  return wanted !== undefined && !wanted();
 }

@@ -13,12 +13,16 @@ export interface ReplicaLimits {
   /** Commands waiting, numbered or not; beyond it proposals are refused. */
   readonly laneCommands: number;
   readonly laneBytes: number;
+  /** What a member's lane brings first after so long a silence is asked for again. */
+  readonly laneSilenceMs: number;
   /** Command bytes gathered into one Raft entry. */
   readonly entryBytes: number;
   /** Entry bytes applied in one turn of the loop; clients are read and peers answered between two. */
   readonly applyBytes: number;
   /** Without an end by then, a proposal is refused (never sent) or unknown (sent). */
   readonly proposalDeadlineMs: number;
+  /** A member that takes longer to apply what the leader has applied is one that hears no leader: its clients go elsewhere. */
+  readonly lagMs: number;
   /** Reads waiting at this member; beyond it they are refused. */
   readonly reads: number;
   readonly readDeadlineMs: number;
@@ -63,9 +67,11 @@ export const REPLICA_LIMITS: ReplicaLimits = {
   laneWindow: 64,
   laneCommands: 100_000,
   laneBytes: 64 << 20,
+  laneSilenceMs: 1_000,
   entryBytes: 128 << 10,
   applyBytes: 128 << 10,
   proposalDeadlineMs: 10_000,
+  lagMs: 10_000,
   reads: 100_000,
   readDeadlineMs: 10_000,
   readRetryMs: 100,

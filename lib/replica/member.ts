@@ -40,7 +40,9 @@ import type {
   Replica,
   ReplicaListeners,
   ReplicaStatus,
+  Wanted,
 } from './types.js';
+import { inThisTerm } from './wanted.js';
 
 type Phase =
   | { readonly kind: 'new' }
@@ -216,6 +218,15 @@ export class Member implements Replica {
     order?: ProposalOrder,
   ): void {
     this.requests.propose(command, done, when, order);
+  }
+
+  proposeWhile(
+    wanted: Wanted,
+    command: Uint8Array,
+    done: (outcome: Outcome) => void,
+    when?: AnswerTime,
+  ): void {
+    this.requests.propose(command, done, when, undefined, wanted);
   }
 
   read(done: (refusal: Refusal | null) => void): void {
@@ -412,6 +423,8 @@ export class Member implements Replica {
       memberId,
       leadership: () => this.leadership(),
       quorumBehind: () => this.quorumBehind(),
+      revision: () => this.machine.revision,
+      lagMs: this.options.limits.lagMs,
       nowMs: () => clock.monotonicMs(),
       soon: (callback) => timers.soon(callback),
       each: (call) => this.each(call),
@@ -428,7 +441,7 @@ export class Member implements Replica {
       leading: () => this.leadership().kind === 'leading',
       machine: () => this.machine,
       callLeader: (method, body, done) => this.callLeader(method, body, done),
-      propose: (command, done) => this.propose(command, done),
+      propose: (command, done) => this.proposeWhile(inThisTerm(this), command, done),
       handOver: () => this.transferLeadership(null, () => {}),
       verify: (done) => this.verifyLeadership(done),
     });

@@ -7,6 +7,9 @@ export interface NewsHost {
   readonly leadership: () => LeadershipView;
   /** A quorum was heard within an election timeout. */
   readonly quorumBehind: () => boolean;
+  /** Of this member's machine. */
+  readonly revision: () => number;
+  readonly lagMs: number;
   readonly nowMs: () => number;
   readonly soon: (callback: () => void) => void;
   readonly each: (call: (listeners: ReplicaListeners) => void) => void;
@@ -20,6 +23,8 @@ export interface NewsHost {
 export class News {
   private readonly host: NewsHost;
   private reportedAtUs = 0;
+  /** A revision of a leader that this member has not reached, and since when it knows. */
+  private behind: { readonly revision: number; readonly sinceMs: number } | null = null;
 
   constructor(host: NewsHost) {
     this.host = host;
@@ -64,18 +69,31 @@ export class News {
     const sentAtUs = reader.uint();
     const except = this.hear(from, reader.raw(reader.remaining).slice());
     if (!quorumBehind()) return;
-    const reply = new ByteWriter(8).uint(sentAtUs);
+    const reply = new ByteWriter(16).uint(sentAtUs).uint(this.host.revision());
     for (const id of except) reply.text(id);
     send(from, 'livenessReply', reply.finish());
   }
 
-  /** The time of the report, then ids up to the end: earlier releases send none, and read no further than the time. */
+  /** The time of the report, the leader's revision, and ids up to the end. Earlier releases send and read the time alone. */
   livenessAcknowledged(body: Uint8Array): void {
     const reader = new ByteReader(body);
     const sentAtMs = reader.uint() / 1000;
+    if (reader.remaining > 0 && this.lags(reader.uint())) return;
     const except = new Set<string>();
     while (reader.remaining > 0) except.add(reader.text());
     this.host.each((one) => one.livenessAcknowledged?.(sentAtMs, except));
+  }
+
+  /**
+   * A member whose disk hangs hears its leader as well as ever. It would keep its clients by heartbeats and answers to pings, and
+   * tell them of no launch, successor or change. ZooKeeper's leader drops such a follower after `syncLimit`.
+   */
+  private lags(leaderRevision: number): boolean {
+    const { revision, nowMs, lagMs } = this.host;
+    if (this.behind !== null && revision() < this.behind.revision)
+      return nowMs() - this.behind.sinceMs > lagMs;
+    this.behind = revision() < leaderRevision ? { revision: leaderRevision, sinceMs: nowMs() } : null;
+    return false;
   }
 
   /** Returns the ids for which the report came too late. */

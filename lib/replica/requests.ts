@@ -1,6 +1,6 @@
 import type { Refusal } from '../state/index.js';
 import type { RunningMember } from './running.js';
-import type { AnswerTime, LeadershipView, Outcome, ProposalOrder } from './types.js';
+import type { AnswerTime, LeadershipView, Outcome, ProposalOrder, Wanted } from './types.js';
 
 export interface RequestsHost {
   readonly running: () => RunningMember | null;
@@ -24,6 +24,7 @@ export class Requests {
     done: (outcome: Outcome) => void,
     when?: AnswerTime,
     order?: ProposalOrder,
+    wanted?: Wanted,
   ): void {
     const running = this.host.running();
     if (running === null) {
@@ -35,7 +36,7 @@ export class Requests {
     }
     const fault = running.proposalFault(command);
     if (fault !== null) return this.refuse(done, fault, order);
-    if (running.lane.add(command, done, when, order)) return running.schedule();
+    if (running.lane.add(command, done, when, order, wanted)) return running.schedule();
     const message = `${running.lane.depth} commands are waiting: ${this.host.trouble()}`;
     this.refuse(done, { code: 'OVERLOADED', message }, order);
   }

@@ -259,6 +259,7 @@ export class RunningMember {
     this.peers.meet(from);
     if (frame.kind === 'raft') this.standing.addressed();
     if (!this.standing.open) return;
+    this.traffic.heard(from.nodeId);
     if (frame.kind === 'raft') {
       this.boots.saw(from);
       this.leaderStream.heard(from);
@@ -274,6 +275,7 @@ export class RunningMember {
   /** A long message is coming in. Its sender is told: heartbeats that wait behind it cannot be answered. */
   arriving(from: PeerHello): void {
     if (!this.standing.open) return;
+    this.traffic.heard(from.nodeId);
     this.raft.arrivingFrom(from.nodeId);
     if (!isFormer(from)) this.transport.send(from.memberId, 'receiving', new Uint8Array(0));
   }

@@ -29,6 +29,9 @@ export interface ProposalOrder {
   broken: boolean;
 }
 
+/** Whether a proposal still makes sense. Once false, always. */
+export type Wanted = () => boolean;
+
 /** What this member knows about who leads. */
 export type LeadershipView =
   /** `since` is the monotonic time at which the previous leader was lost, or the member started. */
@@ -164,12 +167,25 @@ export interface Replica {
 
   /** How full this member's lane is, from 0; at 1 proposals are refused. Whoever can wait does so before. */
   readonly laneLoad: number;
-  /** Proposes one encoded command through this member's lane; `done` is called once, whatever happens. */
+  /**
+   * Proposes one encoded command through this member's lane; `done` is called once, whatever happens. Past its deadline it is
+   * not sent again, unless it has an `order`.
+   */
   propose(
     command: Uint8Array,
     done: (outcome: Outcome) => void,
     when?: AnswerTime,
     order?: ProposalOrder,
+  ): void;
+  /**
+   * The same for a command that would do harm once the world has moved on. When this member has a leader again, or another one,
+   * it is sent only if it is still `wanted`; else it ends as unknown, or as refused if it never left.
+   */
+  proposeWhile(
+    wanted: Wanted,
+    command: Uint8Array,
+    done: (outcome: Outcome) => void,
+    when?: AnswerTime,
   ): void;
   /**
    * Calls `done(null)` once this member has applied everything acknowledged anywhere before the call, or with

@@ -91,6 +91,13 @@ function readSubBatch(bytes: Uint8Array): SubBatch {
   return { lane, boot, number, count, bytes, bounds };
 }
 
+/** The same sub-batch with nothing in the place of some commands: apply refuses each such place, and changes nothing. */
+export function withBlanks(bytes: Uint8Array, isBlank: (position: number) => boolean): Uint8Array {
+  const batch = readSubBatch(bytes);
+  const commands = commandsOf(batch).map((command, at) => (isBlank(at) ? command.subarray(0, 0) : command));
+  return encodeSubBatch(batch.lane, batch.boot, batch.number, commands);
+}
+
 /** As views. */
 export function commandsOf({ count, bytes, bounds }: SubBatch): Uint8Array[] {
   return Array.from({ length: count }, (_, i) => bytes.subarray(bounds[2 * i], bounds[2 * i + 1]));

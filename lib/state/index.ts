@@ -57,6 +57,7 @@ export {
   decodeEntry,
   encodeEntry,
   encodeSubBatch,
+  withBlanks,
   peekSubBatch,
   type DecodedEntry,
   type SubBatch,

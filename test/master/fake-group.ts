@@ -250,6 +250,11 @@ export class FakeReplica implements Replica {
     this.group.propose({ from: this, command, done });
   }
 
+  /** Nothing is sent twice here. */
+  proposeWhile(_wanted: () => boolean, command: Uint8Array, done: (outcome: Outcome) => void): void {
+    this.propose(command, done);
+  }
+
   read(done: (refusal: { code: 'NO_LEADER'; message: string } | null) => void): void {
     this.group.time.soon(() => {
       done(this.group.leader === null ? { code: 'NO_LEADER', message: 'no leader' } : null);

@@ -191,11 +191,11 @@ export class FakeScheduler {
   reading = true;
   session: SessionId | '' = '';
   frameworkId = '' as FrameworkId;
-  private readonly world: World;
+  private readonly world: Pick<World, 'master' | 'settle' | 'openSession'>;
   private readonly connection;
   private sequence = 0;
 
-  constructor(world: World, at: number) {
+  constructor(world: FakeScheduler['world'], at: number) {
     this.world = world;
     this.connection = world.master(at).scheduler.connect({
       send: (reply) => {

@@ -60,14 +60,14 @@ class Pair {
     this.intake.open(this.term, [ORIGIN]);
   }
 
-  propose(order?: ProposalOrder): number {
+  propose(order?: ProposalOrder, wanted?: () => boolean): number {
     const number = this.outcomes.push(null) - 1;
     const command = encodeCommand({ kind: 'tree-create', path: `/${number}`, data: new Uint8Array(0) });
     const ended = (outcome: Outcome): void => {
       assert.equal(this.outcomes[number], null, `proposal ${number} ended twice`);
       this.outcomes[number] = outcome;
     };
-    assert(this.lane.add(command, ended, number % 3 === 0 ? 'within-apply' : 'after-entry', order));
+    assert(this.lane.add(command, ended, number % 3 === 0 ? 'within-apply' : 'after-entry', order, wanted));
     return number;
   }
 
@@ -237,6 +237,63 @@ describe('replica: lanes', () => {
     pair.nowMs = REPLICA_LIMITS.proposalDeadlineMs;
     pair.lane.expire();
     assert.equal(pair.outcomes[0]?.kind, 'refused');
+  });
+
+  describe('that send again after an interruption', () => {
+    const done = ({ outcomes, machine }: Pair): string[] =>
+      outcomes.map(
+        (outcome, n) => `${outcome?.kind}${machine.tree.exists(`/${n}`) === null ? '' : ', there'}`,
+      );
+
+    /** All that was proposed leaves, and is lost. */
+    function sendInVain(pair: Pair): void {
+      pair.originReads();
+      pair.lane.flush();
+      pair.toLeader = [];
+    }
+
+    for (const how of ['a new stream', 'another term'] as const) {
+      it(`leave out what is no longer wanted, and what travels with it gets its own result: ${how}`, () => {
+        const pair = new Pair(4);
+        pair.propose(undefined, () => false);
+        pair.propose(undefined, () => true);
+        pair.settle();
+        let wanted = true;
+        pair.propose(undefined, () => wanted);
+        pair.propose();
+        sendInVain(pair);
+        wanted = false;
+        if (how === 'a new stream') pair.lane.resend();
+        else pair.intake.open(++pair.term, [ORIGIN]);
+        pair.settle();
+        assert.deepEqual(done(pair), ['refused', 'applied, there', 'unknown', 'applied, there']);
+      });
+    }
+
+    it('leave out what has passed its deadline, unless it is of an order: what is behind it would follow a gap', () => {
+      const pair = new Pair(4);
+      pair.propose();
+      pair.propose({ broken: false });
+      sendInVain(pair);
+      pair.nowMs = REPLICA_LIMITS.proposalDeadlineMs;
+      pair.lane.expire();
+      pair.lane.resend();
+      pair.settle();
+      assert.deepEqual(done(pair), ['unknown', 'unknown, there']);
+    });
+
+    it('tell once of a withdrawn command whose first form had arrived, and do not call it refused', () => {
+      const pair = new Pair(4);
+      let wanted = true;
+      pair.propose(undefined, () => wanted);
+      pair.originReads();
+      pair.lane.flush();
+      pair.leaderReads();
+      wanted = false;
+      pair.lane.resend();
+      pair.settle();
+      assert.deepEqual(done(pair), ['unknown, there']);
+    });
   });
 
   describe('of commands in an order', () => {

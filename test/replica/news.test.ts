@@ -14,6 +14,8 @@ describe('Reports of what is alive behind a member', () => {
       memberId: 'm2' as MemberId,
       leadership: () => ({ kind: 'following', term: 1, leader: LEADER }),
       quorumBehind: () => true,
+      revision: () => 0,
+      lagMs: 10_000,
       nowMs: () => nowMs,
       soon: (callback) => callback(),
       each: (call) => call({ livenessAcknowledged: (sentAtMs) => acknowledged.push(sentAtMs) }),

@@ -1,5 +1,5 @@
 import { randomHex, type Clock, type NodeId, type Random, type SessionId } from '../../base/index.js';
-import type { Outcome, Replica } from '../../replica/index.js';
+import type { Outcome, Replica, Wanted } from '../../replica/index.js';
 import { allows, encodeCommand, PERMISSION, type StateEvent } from '../../state/index.js';
 import { WatchTable } from '../watches/index.js';
 import { AttachedSession, type AttachedSessionParts } from './attached-session.js';
@@ -61,30 +61,27 @@ export class SessionHub {
     const { random, clock } = this.options;
     const key = { session: drawId(random), password: drawBytes(random, PASSWORD_BYTES) };
     const atMs = clock.monotonicMs();
-    this.arrive('coordination-open', key, arrival, (outcome) => {
+    const ended = (outcome: Outcome): void => {
       const taken =
         outcome.kind === 'applied' && !outcome.result.ok && outcome.result.code === 'SESSION_EXISTS';
       if (taken && draws > 1) this.open(arrival, done, draws - 1);
       else done(this.arrived(key, arrival, atMs, outcome));
-    });
+    };
+    this.options.replica.propose(this.command('coordination-open', key, arrival), ended, 'within-apply');
   }
 
   /**
    * Takes a session up again, wherever it was. Its former connection is closed, unless the password is wrong.
    *
-   * A quorum is asked first. What a member proposes that was cut off a moment ago is done when it is back, and would take the session
-   * from the connection that its client has by then. `waits`: whether that client is still there.
+   * `waits`: whether the client is still there. What a member proposed that was cut off a moment ago would otherwise be done when it
+   * is back, and take the session from the connection that its client has by then.
    */
-  attach(key: SessionKey, arrival: Arrival, waits: () => boolean, done: (arrived: Arrived) => void): void {
-    const { replica, clock } = this.options;
+  attach(key: SessionKey, arrival: Arrival, waits: Wanted, done: (arrived: Arrived) => void): void {
+    const atMs = this.options.clock.monotonicMs();
     if (key.password.length !== PASSWORD_BYTES) return done({ kind: 'no-session' });
-    replica.read((refusal) => {
-      if (refusal !== null || !waits()) return done({ kind: 'refused' });
-      const atMs = clock.monotonicMs();
-      this.arrive('coordination-attach', key, arrival, (outcome) => {
-        done(this.arrived(key, arrival, atMs, outcome));
-      });
-    });
+    const attach = this.command('coordination-attach', key, arrival);
+    const ended = (outcome: Outcome): void => done(this.arrived(key, arrival, atMs, outcome));
+    this.options.replica.proposeWhile(waits, attach, ended, 'within-apply');
   }
 
   /** A session for reads while there is no leader; nobody else hears of it. */
@@ -187,15 +184,12 @@ export class SessionHub {
     }
   }
 
-  private arrive(
+  private command(
     kind: 'coordination-open' | 'coordination-attach',
     key: SessionKey,
     { timeoutMs, identities }: Arrival,
-    done: (outcome: Outcome) => void,
-  ): void {
-    const member = this.options.node();
-    const command = encodeCommand({ kind, ...key, timeoutMs, identities, member });
-    this.options.replica.propose(command, done, 'within-apply');
+  ): Uint8Array {
+    return encodeCommand({ kind, ...key, timeoutMs, identities, member: this.options.node() });
   }
 
   private arrived(key: SessionKey, arrival: Arrival, atMs: number, outcome: Outcome): Arrived {

@@ -1,5 +1,5 @@
 import { isTerminal, type TaskView } from '../../state/index.js';
-import { proposeCommand, randomBytes16, type MasterContext } from '../context.js';
+import { proposeWhile, randomBytes16, type MasterContext } from '../context.js';
 import { lostTaskCommand } from './commands.js';
 
 /** Has the group end tasks that their agent once confirmed and no longer knows: nobody else ever would. */
@@ -26,7 +26,7 @@ export class LostTasks {
     const present = replica.machine.tasks.get(frameworkId, taskId);
     // Launched anew under the same id, or ended otherwise: this report is not about it.
     if (present?.launchedRevision !== task.launchedRevision || isTerminal(present.state)) return;
-    proposeCommand(this.context, lostTaskCommand(task, randomBytes16(this.context)), (outcome) => {
+    proposeWhile(this.context, current, lostTaskCommand(task, randomBytes16(this.context)), (outcome) => {
       if (outcome.kind === 'applied' && (outcome.result.ok || outcome.result.code !== 'DIVERGED')) return;
       logger.warn({ frameworkId, taskId, outcome }, 'a lost task could not be reported yet');
       timers.after(this.retryMs, () => {

@@ -14,7 +14,7 @@ import {
   type RegisterAgent,
   type StatusUpdate,
 } from '../../wire/index.js';
-import { proposeCommand, type MasterContext } from '../context.js';
+import { proposeCommand, proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import type { LivenessReporter } from '../liveness/index.js';
 import type { StreamNumbers } from '../numbers.js';
@@ -172,7 +172,8 @@ export class AgentService {
     const connection = { member: this.node, stream: stream.number };
     try {
       const command = registerCommand(request, agentId, connection, this.machine);
-      proposeCommand(this.context, command, (outcome) => this.registered(stream, request, outcome));
+      const waits = (): boolean => stream.state.kind === 'registering';
+      proposeWhile(this.context, waits, command, (outcome) => this.registered(stream, request, outcome));
     } catch (error) {
       const { code, message } = asTepuiError(error);
       stream.refuse(code, message);

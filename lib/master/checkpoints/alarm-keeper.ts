@@ -1,6 +1,7 @@
 import type { TimerHandle } from '../../base/index.js';
+import { inThisTerm } from '../../replica/index.js';
 import type { DigestVerdict, PlainCommand } from '../../state/index.js';
-import { proposeCommand, type MasterContext } from '../context.js';
+import { proposeWhile, type MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
 
 /**
@@ -40,7 +41,7 @@ export class AlarmKeeper implements LeaderLoop {
     const command = this.due();
     if (command === null) return;
     this.inFlight = true;
-    proposeCommand(this.context, command, (outcome) => {
+    proposeWhile(this.context, inThisTerm(this.context.replica), command, (outcome) => {
       if (this.term !== term) return;
       this.inFlight = false;
       if (outcome.kind === 'applied' && outcome.result.ok) {

@@ -1,6 +1,7 @@
 import { memberOf, type AgentId, type FrameworkId, type MemberId, type SessionId } from '../../base/index.js';
+import { inThisTerm } from '../../replica/index.js';
 import type { PlainCommand, StateEvent } from '../../state/index.js';
-import { proposeCommand, type MasterContext } from '../context.js';
+import { proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { Deadlines } from '../time/deadlines.js';
@@ -162,23 +163,14 @@ export class LivenessLoop implements LeaderLoop {
     });
   }
 
-  /**
-   * `again` re-arms the deadline when the proposal came to nothing, or when too many are under way.
-   *
-   * A quorum confirms first that this member still led after the deadline. One that was deposed hears no reports, may not know
-   * it yet, and its lane would bring the verdict to the next leader, however much later.
-   */
+  /** `again` re-arms the deadline when the proposal came to nothing, or when too many are under way. */
   private propose(subject: string, command: PlainCommand, again: () => void): void {
-    const { term, inFlight } = this;
+    const { term, inFlight, context } = this;
     if (inFlight.has(subject) || inFlight.size >= this.limits.expiriesInFlight) return again();
     inFlight.add(subject);
-    const end = (applied: boolean): void => {
+    proposeWhile(context, inThisTerm(context.replica), command, (outcome) => {
       inFlight.delete(subject);
-      if (!applied && this.term === term) again();
-    };
-    this.context.replica.verifyLeadership((confirmed) => {
-      if (!confirmed || this.term !== term) return end(false);
-      proposeCommand(this.context, command, ({ kind }) => end(kind === 'applied'));
+      if (outcome.kind !== 'applied' && this.term === term) again();
     });
   }
 }

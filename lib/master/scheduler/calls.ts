@@ -178,7 +178,9 @@ export class SchedulerCalls {
   private inSession(job: Job, command: PlainCommand, answered: Answered = job.answered): void {
     const bytes = encodeCommand({ ...sessionOf(job.request), command });
     this.checkSize(bytes);
-    this.context.replica.propose(bytes, (outcome) => answered(answerOfOutcome(outcome)));
+    // Its successor elsewhere would be suppressed or torn down by a scheduler that is gone. One that lives asks again.
+    const waits = (): boolean => job.stream === null || job.stream.state.kind === 'subscribed';
+    this.context.replica.proposeWhile(waits, bytes, (outcome) => answered(answerOfOutcome(outcome)));
   }
 
   private checkSize(bytes: Uint8Array): void {

@@ -3,7 +3,7 @@ import type { LivenessReporter, LivenessSink } from '../liveness/index.js';
 import type { LeadershipView } from '../../replica/types.js';
 import { isOfFormerHistory, type Connection, type StateEvent } from '../../state/index.js';
 import type { SchedulerReply, SchedulerRequest, mesos } from '../../wire/index.js';
-import { proposeCommand, type MasterContext } from '../context.js';
+import { proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import { bootOfStream, type StreamNumbers } from '../numbers.js';
 import { SchedulerCalls } from './calls.js';
@@ -159,7 +159,8 @@ export class MemberScheduler implements SchedulerService {
       const connection = { member: this.node(), stream: stream.number };
       const command = subscribeCommand(call, connection, this.context.random);
       stream.subscribing(command.frameworkId);
-      proposeCommand(this.context, command, (outcome) => {
+      const waits = (): boolean => stream.state.kind === 'subscribing';
+      proposeWhile(this.context, waits, command, (outcome) => {
         const answer = answerOfOutcome(outcome);
         if (stream.state.kind === 'closed') return;
         answered(answer);

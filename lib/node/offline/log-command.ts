@@ -102,6 +102,7 @@ export function describeEntry(entry: Entry): EntryJson {
 }
 
 function describeCommand(bytes: Uint8Array): unknown {
+  if (bytes.length === 0) return { kind: 'withdrawn' };
   try {
     return plain(decodeCommand(bytes));
   } catch (error) {

@@ -46,6 +46,7 @@ export interface MembershipHost {
   readonly leading: () => boolean;
   readonly machine: () => Machine;
   readonly callLeader: (method: CallMethod, body: Uint8Array, done: (reply: CallReply) => void) => void;
+  /** For the present term alone. */
   readonly propose: (command: Uint8Array, done: (outcome: Outcome) => void) => void;
   readonly handOver: () => void;
   readonly verify: (done: (confirmed: boolean) => void) => void;

@@ -287,6 +287,7 @@ describe('A client that goes away', () => {
     const { session, password } = await first.greet();
     first.socket.destroy();
     group.isolate('m1');
+    const cutMs = group.time.monotonicMs();
     if (knows) await eventually(() => here.leadership().kind === 'none', LIMIT_MS);
     const received = door.source.counters.received;
     const late = world.client();
@@ -308,6 +309,8 @@ describe('A client that goes away', () => {
     } as const;
     group.command('m2', attach, elsewhere);
     await eventually(() => elsewhere.outcome !== null, LIMIT_MS, 'it is attached elsewhere');
+    const overMs = cutMs + group.limits.laneSilenceMs;
+    await eventually(() => group.time.monotonicMs() > overMs, LIMIT_MS, 'the cut is no short one');
     group.rejoin('m1');
     const behind = group.propose('m1', '/behind');
     await eventually(() => behind.outcome !== null, LIMIT_MS, 'the lane is through');

@@ -38,6 +38,7 @@ export const MARKS = [
   'copy from the past found out',
   'process ended by a failed write',
   'growth refused',
+  'proposal withdrawn',
   'write repeated',
   'session expired',
   'outcome unknown',

@@ -48,6 +48,7 @@ export class Model {
   skippedBatches = 0;
   expired = 0;
   growthRefused = 0;
+  withdrawn = 0;
   /** Of the entry that is applied. */
   private term = 0;
   private readonly lanes = new Map<NodeId, { boot: number; number: number }>();
@@ -87,7 +88,18 @@ export class Model {
       this.skippedBatches++;
       return;
     }
-    commandsOf(batch).forEach((bytes, i) => this.command(index, decodeCommand(bytes), applied.results[i]!));
+    for (const [i, bytes] of commandsOf(batch).entries()) {
+      const result = applied.results[i]!;
+      if (bytes.length > 0) this.command(index, decodeCommand(bytes), result);
+      else this.blank(index, result);
+    }
+  }
+
+  /** In the place of a command that its member withdrew. */
+  private blank(index: number, result: CommandResult): void {
+    this.revision++;
+    this.withdrawn++;
+    check(!result.ok, 'S23', () => `a blank was done at ${index}`);
   }
 
   private follows({ lane, boot, number }: SubBatch): boolean {

@@ -152,6 +152,7 @@ class NodeRun {
     if (oracle.model.duplicates > 0) marks.see('write repeated');
     if (oracle.model.expired > 0) marks.see('session expired');
     if (oracle.model.growthRefused > 0) marks.see('growth refused');
+    if (oracle.model.withdrawn > 0) marks.see('proposal withdrawn');
     if (history.counts.unknown > 0) marks.see('outcome unknown');
     const { acknowledged, refused, lost, unknown, reads, localReads } = history.counts;
     Object.assign(counts, { acknowledged, refused, lost, unknown, reads, localReads });
