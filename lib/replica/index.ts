@@ -20,6 +20,7 @@ export type {
   Replica,
   ReplicaListeners,
   ReplicaStatus,
+  TooLate,
   Wanted,
 } from './types.js';
 export { inThisTerm } from './wanted.js';

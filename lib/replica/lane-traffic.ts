@@ -12,7 +12,7 @@ import {
   type LaneReply,
 } from './lane-frames.js';
 import { Lane } from './lane.js';
-import type { ReplicaLimits } from './limits.js';
+import { electionMs, type ReplicaLimits } from './limits.js';
 import type { LeadershipView } from './types.js';
 
 const EMPTY = new Uint8Array(0);
@@ -86,7 +86,9 @@ export class LaneTraffic {
     const before = this.heardAtMs.get(member);
     const now = nowMs();
     this.heardAtMs.set(member, now);
-    if (before !== undefined && now - before > limits.laneSilenceMs) this.intake.askAgain(peer);
+    // Heartbeats may be set to be rarer than that.
+    const silenceMs = Math.max(limits.laneSilenceMs, electionMs(limits));
+    if (before !== undefined && now - before > silenceMs) this.intake.askAgain(peer);
   }
 
   /** A frame from another member's lane. `former`: the process that sent it is of release 0.1.0. */

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, type MemberId } from '../base/index.js';
 import type { FrameKind } from '../transport/types.js';
-import type { LeadershipView, ReplicaListeners } from './types.js';
+import type { LeadershipView, ReplicaListeners, TooLate } from './types.js';
 
 export interface NewsHost {
   readonly memberId: MemberId;
@@ -53,8 +53,8 @@ export class News {
     const sentAtMs = sentAtUs / 1000;
     if (view.kind === 'leading') {
       soon(() => {
-        const except = new Set(this.hear(memberId, body));
-        if (quorumBehind()) each((one) => one.livenessAcknowledged?.(sentAtMs, except));
+        const tooLate = this.hear(memberId, body);
+        if (quorumBehind()) each((one) => one.livenessAcknowledged?.(sentAtMs, tooLate));
       });
     } else if (view.kind === 'following') {
       send(view.leader, 'liveness', new ByteWriter(body.length + 8).uint(sentAtUs).raw(body).finish());
@@ -67,10 +67,10 @@ export class News {
     if (leadership().kind !== 'leading') return;
     const reader = new ByteReader(body);
     const sentAtUs = reader.uint();
-    const except = this.hear(from, reader.raw(reader.remaining).slice());
+    const { ids, revision } = this.hear(from, reader.raw(reader.remaining).slice());
     if (!quorumBehind()) return;
-    const reply = new ByteWriter(16).uint(sentAtUs).uint(this.host.revision());
-    for (const id of except) reply.text(id);
+    const reply = new ByteWriter(16).uint(sentAtUs).uint(revision);
+    for (const id of ids) reply.text(id);
     send(from, 'livenessReply', reply.finish());
   }
 
@@ -78,10 +78,11 @@ export class News {
   livenessAcknowledged(body: Uint8Array): void {
     const reader = new ByteReader(body);
     const sentAtMs = reader.uint() / 1000;
-    if (reader.remaining > 0 && this.lags(reader.uint())) return;
-    const except = new Set<string>();
-    while (reader.remaining > 0) except.add(reader.text());
-    this.host.each((one) => one.livenessAcknowledged?.(sentAtMs, except));
+    const revision = reader.remaining > 0 ? reader.uint() : 0;
+    const ids: string[] = [];
+    while (reader.remaining > 0) ids.push(reader.text());
+    if (!this.lags(revision))
+      this.host.each((one) => one.livenessAcknowledged?.(sentAtMs, { ids, revision }));
   }
 
   /**
@@ -96,10 +97,9 @@ export class News {
     return false;
   }
 
-  /** Returns the ids for which the report came too late. */
-  private hear(from: MemberId, report: Uint8Array): string[] {
-    const except: string[] = [];
-    this.host.each((one) => one.liveness?.(from, report, (id) => except.push(id)));
-    return except;
+  private hear(from: MemberId, report: Uint8Array): TooLate {
+    const ids: string[] = [];
+    this.host.each((one) => one.liveness?.(from, report, (id) => ids.push(id)));
+    return { ids, revision: this.host.revision() };
   }
 }

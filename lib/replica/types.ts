@@ -29,6 +29,12 @@ export interface ProposalOrder {
   broken: boolean;
 }
 
+/** For whom a report of what is alive came too late, by what the leader knew at that revision. */
+export interface TooLate {
+  readonly ids: readonly string[];
+  readonly revision: number;
+}
+
 /** Whether a proposal still makes sense. Once false, always. */
 export type Wanted = () => boolean;
 
@@ -83,9 +89,9 @@ export interface ReplicaListeners {
   liveness?(from: MemberId, body: Uint8Array, tooLate: (id: string) => void): void;
   /**
    * The leader's answer to this member's liveness report `sentAtMs` (monotonic) arrived: a quorum stood behind it.
-   * It prolongs nothing for those in `except`, which were said to be `tooLate`.
+   * It prolongs nothing for those that it names.
    */
-  livenessAcknowledged?(sentAtMs: number, except: ReadonlySet<string>): void;
+  livenessAcknowledged?(sentAtMs: number, tooLate: TooLate): void;
   peerUp?(hello: PeerHello): void;
   peerDown?(member: MemberId): void;
 }

@@ -287,7 +287,7 @@ export class FakeReplica implements Replica {
       const { leader } = this.group;
       if (!this.alive || leader === null || this.view.kind === 'none') return;
       leader.each((one) => one.liveness?.(this.memberId, body, () => {}));
-      if (leader.quorum) this.each((one) => one.livenessAcknowledged?.(sentAtMs, new Set()));
+      if (leader.quorum) this.each((one) => one.livenessAcknowledged?.(sentAtMs, { ids: [], revision: 0 }));
     });
     return sentAtMs;
   }

@@ -132,6 +132,26 @@ describe('What a member proposed just after it was cut off, once it is back', ()
   });
 });
 
+describe('A scheduler that says its last call and reads on', () => {
+  it('has it done although the leader is lost just then', async () => {
+    const masters = await Masters.serving();
+    const { group } = masters;
+    const [home] = group.followers;
+    const scheduler = masters.scheduler(home!);
+    group.command(
+      home!.id,
+      { kind: 'session-open', session: SESSION, timeoutMs: 600_000 },
+      { outcome: null },
+    );
+    await group.pass(500);
+    group.isolate(group.leader!.id);
+    scheduler.ask({ type: 'TEARDOWN' });
+    scheduler.end();
+    await group.pass(CUT_MS);
+    assert.equal(home!.member.machine.frameworks.get(FRAMEWORK)?.status.kind, 'completed');
+  });
+});
+
 describe('A follower whose disk hangs while it hears its leader', () => {
   it('sends its agents and schedulers away: it would tell them of no launch and no successor', async () => {
     const masters = await Masters.serving();

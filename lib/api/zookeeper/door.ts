@@ -106,8 +106,8 @@ export class ZooKeeperDoor {
           for (const connection of this.connections) connection.reconsider();
         },
         halted: () => this.halt(),
-        livenessAcknowledged: (sentAtMs, except) => {
-          hub.acknowledged(sentAtMs, except);
+        livenessAcknowledged: (sentAtMs, tooLate) => {
+          hub.acknowledged(sentAtMs, tooLate);
           for (const connection of this.waiting) this.dirty.add(connection);
           this.waiting = new Set();
           this.flushSoon();

@@ -36,6 +36,8 @@ export interface AttachedSessionParts extends PipelineHost {
 export class AttachedSession {
   private readonly parts: AttachedSessionParts;
   private readonly pipeline: Pipeline;
+  /** At which it was attached. */
+  readonly revision: number;
   private known: readonly Identity[];
   /** Its client asked for its end. */
   private closing = false;
@@ -43,6 +45,7 @@ export class AttachedSession {
 
   constructor(parts: AttachedSessionParts) {
     this.parts = parts;
+    this.revision = parts.machine().revision;
     this.pipeline = new Pipeline(parts);
     this.known = parts.alone ?? parts.machine().coordination.get(parts.key.session)?.identities ?? [];
   }

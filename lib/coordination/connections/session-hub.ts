@@ -1,5 +1,5 @@
 import { randomHex, type Clock, type NodeId, type Random, type SessionId } from '../../base/index.js';
-import type { Outcome, Replica, Wanted } from '../../replica/index.js';
+import type { Outcome, Replica, TooLate, Wanted } from '../../replica/index.js';
 import { allows, encodeCommand, PERMISSION, type StateEvent } from '../../state/index.js';
 import { WatchTable } from '../watches/index.js';
 import { AttachedSession, type AttachedSessionParts } from './attached-session.js';
@@ -144,8 +144,10 @@ export class SessionHub {
     this.coverage.reported(sentAtMs, sessions);
   }
 
-  acknowledged(sentAtMs: number, except: ReadonlySet<string>): void {
-    this.coverage.acknowledged(sentAtMs, except);
+  acknowledged(sentAtMs: number, { ids, revision }: TooLate): void {
+    // A leader that lags does not know of younger ones yet. They get their whole timeout when it does.
+    const ended = ids.filter((id) => (this.attached.get(id as SessionId)?.revision ?? 0) <= revision);
+    this.coverage.acknowledged(sentAtMs, new Set(ended));
   }
 
   /** There is another leader, or there will be. */

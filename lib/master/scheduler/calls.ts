@@ -179,7 +179,7 @@ export class SchedulerCalls {
     const bytes = encodeCommand({ ...sessionOf(job.request), command });
     this.checkSize(bytes);
     // Its successor elsewhere would be suppressed or torn down by a scheduler that is gone. One that lives asks again.
-    const waits = (): boolean => job.stream === null || job.stream.state.kind === 'subscribed';
+    const waits = (): boolean => job.stream?.speaks !== false;
     this.context.replica.proposeWhile(waits, bytes, (outcome) => answered(answerOfOutcome(outcome)));
   }
 

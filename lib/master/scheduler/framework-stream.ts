@@ -50,6 +50,8 @@ export class FrameworkStream {
   teardownAsked = false;
   /** Ended for want of a leader. Not told to the next one, whose deadline leaves time to subscribe elsewhere. */
   sentAway = false;
+  /** Its client has said all, and reads on. */
+  private halfClosed = false;
   private readonly sink: SchedulerSink;
   private readonly host: StreamHost;
   private readonly outbox: Outbox;
@@ -173,6 +175,17 @@ export class FrameworkStream {
   }
 
   // --------------------------------------------------------------------------------------------------- end
+
+  /** Its client sends no more. */
+  ended(): void {
+    this.halfClosed ||= this.current.kind === 'subscribed';
+    this.finish(null);
+  }
+
+  /** Whether its calls still count: nobody took its place or sent it away, and its client waits for their answers. */
+  get speaks(): boolean {
+    return this.current.kind === 'subscribed' || (this.current.kind === 'ending' && this.halfClosed);
+  }
 
   /** Says why in a last event, then ends. Requests under way are still answered. */
   finish(message: string | null): void {

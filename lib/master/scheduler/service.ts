@@ -107,7 +107,7 @@ export class MemberScheduler implements SchedulerService {
     return {
       request: (request) => this.request(stream, request),
       drained: () => stream.drained(),
-      ended: () => stream.finish(null),
+      ended: () => stream.ended(),
       closed: () => stream.gone(),
     };
   }

@@ -245,6 +245,18 @@ describe('A session whose client pings', () => {
 });
 
 describe('A member that lags', () => {
+  it('as leader does not make others give up the sessions that it has not heard of yet', async () => {
+    const hubs = await HubGroup.serving();
+    const [home] = hubs.followers;
+    const { revision } = hubs.leader.process.member.machine;
+    const client = await hubs.open(home!, TIMEOUT_MS);
+    const acknowledged = home!.hub.acknowledged.bind(home!.hub);
+    home!.hub.acknowledged = (sentAtMs) => acknowledged(sentAtMs, { ids: [client.id], revision });
+    ping(home!, client);
+    await hubs.group.pass(TIMEOUT_MS);
+    assert.ok(home!.answers(client));
+  });
+
   it('is not told that a session lives which has ended, as a restore ends them: it closes the connection', async () => {
     const hubs = await HubGroup.serving();
     const [home] = hubs.followers;

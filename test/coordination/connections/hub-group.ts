@@ -111,7 +111,7 @@ export class Home {
       changed: (event) => hub.applied(event),
       reset: () => hub.reset(),
       leadership: () => hub.leaderChanged(),
-      livenessAcknowledged: (sentAtMs, except) => hub.acknowledged(sentAtMs, except),
+      livenessAcknowledged: (sentAtMs, tooLate) => hub.acknowledged(sentAtMs, tooLate),
     });
     const context = { replica: member, clock, timers, random, logger: quiet };
     createMaster({ ...context, machineLimits: DEFAULT_LIMITS, limits: MASTER_LIMITS }).start();
