@@ -77,7 +77,8 @@ export class EventFeed {
   }
 
   private isRepeated({ index, event }: OperatorEvent): boolean {
-    const subject = `${event.kind} ${'value' in event ? event.value : event.id}`;
+    const owner = event.kind === 'taskChanged' ? event.frameworkId : '';
+    const subject = JSON.stringify([event.kind, owner, 'value' in event ? event.value : event.id]);
     if (index !== this.lastIndex || this.subjects === null) {
       this.lastIndex = index;
       this.subjects = new Set();

@@ -187,11 +187,13 @@ export class Framework {
 
   /** Noted at once: a call whose answer is lost with the connection is not carried out again behind the next one. */
   private async changeRoles(call: Call, roles: readonly string[]): Promise<Accepted> {
-    const takeBack = this.suppressed.change(call.type === 'SUPPRESS', roles);
+    const end = this.suppressed.change(call.type === 'SUPPRESS', roles);
     try {
-      return await this.call(call);
+      const accepted = await this.call(call);
+      end(true);
+      return accepted;
     } catch (error) {
-      if (error instanceof TepuiError && error.certainty === 'not-done') takeBack();
+      end(!(error instanceof TepuiError && error.certainty === 'not-done'));
       throw error;
     }
   }

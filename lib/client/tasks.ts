@@ -35,8 +35,11 @@ const TASKS_PER_LAUNCH = 500;
 
 /** How many such tasks can be launched on the offer: as many as fit, and as one ACCEPT may launch. */
 export function timesFitting(offer: Pick<Offer, 'resources'>, { cpus, memMb }: Demand): number {
-  const times = (have: number, want: number): number =>
-    want === 0 ? Infinity : Math.floor(have / want + 1e-6);
+  // In thousandths, to which masters round what each task asks for.
+  const times = (have: number, want: number): number => {
+    const each = Math.round(want * 1000);
+    return each === 0 ? Infinity : Math.floor(Math.round(have * 1000) / each);
+  };
   return Math.min(TASKS_PER_LAUNCH, times(amount(offer, 'cpus'), cpus), times(amount(offer, 'mem'), memMb));
 }
 

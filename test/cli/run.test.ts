@@ -228,6 +228,14 @@ describe('tepui run', () => {
     assert.deepEqual(launches(), [['job-0'], ['job-0']]);
   });
 
+  it('asks for offers again when it has declined them for long, and an instance turns out not to be launched', async () => {
+    await launchWithUnknownOutcome();
+    await offer();
+    await update('job-0', 'TASK_UNKNOWN', { reason: 'REASON_RECONCILIATION' });
+    await harness.world.advance(2_000);
+    assert.equal(harness.group.executed.at(-1), 'REVIVE');
+  });
+
   it('asks for the state of a task that exists already instead of launching another', async () => {
     await start();
     harness.group.refusingAccept = 'TASK_EXISTS';

@@ -280,6 +280,20 @@ describe('the operator client', () => {
       );
     });
 
+    it('takes no task for the repetition of one with the same id in another framework', async () => {
+      const changed = (frameworkId: string) =>
+        ({ index: 12, event: { kind: 'taskChanged', id: 'job-0', frameworkId } }) as OperatorEvent;
+      follow(10);
+      await world.settle();
+      streams[0]?.reply(changed('a'));
+      await world.settle();
+      streams[0]?.end();
+      await world.advance(100);
+      for (const framework of ['a', 'b']) streams[1]?.reply(changed(framework));
+      await world.settle();
+      assert.deepEqual(heard, ['12 taskChanged', 'interrupted', '12 taskChanged']);
+    });
+
     it('ends with OUT_OF_RANGE when no member keeps the events any more', async () => {
       group.onEvents = (stream, { afterIndex }) => {
         asked.push(afterIndex);

@@ -23,6 +23,11 @@ describe('helpers for tasks', () => {
     assert.equal(timesFitting(OFFER, { cpus: 1, memMb: 10 }), 0);
   });
 
+  it('count a demand as masters round it', () => {
+    const four = { resources: [scalar('cpus', 4), scalar('mem', 4096)] };
+    assert.equal(timesFitting(four, { cpus: 0.0625, memMb: 1 }), 63);
+  });
+
   it('count no more tasks for an offer than one launch may have', () => {
     const large = { resources: [scalar('cpus', 128), scalar('mem', 1_000_000)] };
     assert.equal(timesFitting(large, { cpus: 0.1, memMb: 32 }), DEFAULT_LIMITS.tasksPerLaunch);

@@ -308,6 +308,18 @@ describe('REVIVE and SUPPRESS', () => {
     assert.equal(scheduler.offers().length, 2, 'what the task leaves is not offered again');
   });
 
+  it('SUPPRESS does not pass a REVIVE that waits for an ACCEPT', () => {
+    const world = new World({ members: 3 });
+    const agent = world.addAgent('a1');
+    const scheduler = world.subscribe('F', { at: 2 });
+    scheduler.session = world.openSession();
+    const framework_id = { value: scheduler.frameworkId };
+    scheduler.request({ ...acceptCall([onlyOffer(scheduler)], [taskInfo('t1', agent)], 3600), framework_id });
+    scheduler.request({ type: 'REVIVE', framework_id });
+    acceptedAt(scheduler.ask({ type: 'SUPPRESS', suppress: {} }));
+    assert.deepEqual(world.group.member(1).machine.frameworks.get(scheduler.frameworkId)?.suppressed, ['*']);
+  });
+
   it('SUPPRESS stops offers, also of later leaders, until REVIVE', () => {
     const world = new World({ members: 3 });
     const scheduler = world.subscribe('F', { at: 2 });

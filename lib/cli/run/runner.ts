@@ -204,7 +204,8 @@ export class TaskRunner {
     const wanted = this.stage === 'running' && this.instances.at('waiting').length > 0;
     if (!wanted || !this.refusingOffers) return;
     this.refusingOffers = false;
-    this.framework.revive().catch(() => undefined);
+    // The next check asks again.
+    this.framework.revive().catch(() => (this.refusingOffers = true));
   }
 
   private reconcile(instances: readonly Instance[]): void {
@@ -219,7 +220,7 @@ export class TaskRunner {
       this.reconcile(this.instances.at('doubtful'));
       this.instances.giveUpUnreachable(this.now() - FAILOVER_TIMEOUT_MS);
       this.noteMissingOffers();
-      if (this.instances.allEnded) void this.finish();
+      this.goOn();
     });
   }
 

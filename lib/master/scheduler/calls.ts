@@ -41,7 +41,8 @@ export class SchedulerCalls {
 
   run(job: Job): void {
     const { call } = job.request;
-    if (call.type !== 'KILL' && call.type !== 'REVIVE') return this.attempt(job);
+    // SUPPRESS waits only so that it does not pass a REVIVE that does.
+    if (call.type !== 'KILL' && call.type !== 'REVIVE' && call.type !== 'SUPPRESS') return this.attempt(job);
     const taskId = call.type === 'KILL' ? (call.kill.task_id.value as TaskId) : null;
     this.launches.after(job.frameworkId, taskId, () => this.attempt(job));
   }
