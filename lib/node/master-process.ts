@@ -36,12 +36,10 @@ import { checkPortsFree } from './ports.js';
 import { completeExchange } from './offline/place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
 import { release } from './release.js';
-import { SpaceWatch } from './space-watch.js';
+import { NO_ROOM_BYTES, SpaceWatch, absentWithoutRoom } from './space-watch.js';
 
 const SPACE_INTERVAL_MS = 5_000;
 const CERTIFICATES_INTERVAL_MS = 5_000;
-/** What a member tells the group when its disk is full; 0 would mean that it told nothing. */
-const NO_ROOM_BYTES = 1;
 /** What is in the folder is in the clear: tasks' environments, nodes of the tree whatever their ACL. */
 const PRIVATE = 0o700;
 /** A stop that takes longer than this hangs. */
@@ -274,7 +272,11 @@ class MasterProcess {
       scheduler: schedulerHandlers(master.scheduler),
       agents: agentHandlers(agents, this.tls !== null),
       backups,
-      warnings: () => [...space.warnings(), ...(this.schedule?.warnings() ?? [])],
+      warnings: () => [
+        ...space.warnings(),
+        ...absentWithoutRoom(replica),
+        ...(this.schedule?.warnings() ?? []),
+      ],
       every,
     });
   }

@@ -1,7 +1,11 @@
-import { TepuiError, type Logger } from '../base/index.js';
+import { TepuiError, memberOf, type Logger } from '../base/index.js';
+import type { Replica } from '../replica/index.js';
 import type { SpaceState } from '../storage/index.js';
 
 const MIB = 2 ** 20;
+
+/** What a member tells the group when its disk is full; 0 would mean that it told nothing. */
+export const NO_ROOM_BYTES = 1;
 
 /** The space of a data folder, as far as it is asked for here. */
 export interface WatchedSpace {
@@ -44,4 +48,19 @@ export class SpaceWatch {
       `its disk is nearly full (${free} MiB free): until there is room, the whole group refuses to grow`,
     ];
   }
+}
+
+/** The leader warns for those who cannot: a full disk is what ends a member, and its last word stands. */
+export function absentWithoutRoom(replica: Pick<Replica, 'machine' | 'status'>): string[] {
+  const { role, members } = replica.status();
+  if (role !== 'leader') return [];
+  return replica.machine.cluster
+    .members()
+    .filter(({ memoryBudgetBytes }) => memoryBudgetBytes === NO_ROOM_BYTES)
+    .map(({ node }) => memberOf(node))
+    .filter((id) => !members.some((one) => one.id === id && one.connected))
+    .map(
+      (id) =>
+        `the disk of ${id} was nearly full when it was last heard: until it is back with room, or removed, the whole group refuses to grow`,
+    );
 }

@@ -1,5 +1,6 @@
 import type { NodeId } from '../base/index.js';
 import type { Configuration } from '../raft/index.js';
+import type { Lag } from './lag.js';
 import type { Roster } from './roster.js';
 import type { Standing } from './standing.js';
 import type { StateInForce } from './state-in-force.js';
@@ -7,6 +8,7 @@ import type { LeadershipView } from './types.js';
 
 export interface ConditionHost {
   readonly node: NodeId;
+  readonly lag: Lag;
   readonly roster: Roster;
   readonly standing: Standing;
   readonly state: StateInForce;
@@ -24,15 +26,20 @@ export class Condition {
   }
 
   get serving(): boolean {
-    const { view, standing, state } = this.host;
+    const { view, standing, state, lag } = this.host;
     const { kind } = view();
     const led = kind === 'following' || kind === 'leading';
     // Who was let into the group hears a leader before it has anything of the state.
-    return led && standing.open && state.ready && state.appliedIndex > 0 && state.halt === null;
+    return led && standing.open && state.ready && state.appliedIndex > 0 && lag.caughtUp && !this.stale;
+  }
+
+  /** Whatever it knows of a leader, what it has applied is no ground to keep clients. */
+  get stale(): boolean {
+    return this.host.state.halt !== null || this.host.lag.tooLong;
   }
 
   trouble(): string {
-    const { node, roster, standing, state, configuration, view } = this.host;
+    const { node, roster, standing, state, configuration, view, lag } = this.host;
     const group = configuration();
     if (group.voters.length === 0) return 'let into the group: waiting for its log from the leader';
     const reach = roster.reach(node, group);
@@ -43,6 +50,7 @@ export class Condition {
     if (!state.ready) return 'the state is being loaded';
     // Nobody who halts leads: if all do, nobody learns that the entries before it are committed.
     if (view().kind === 'none' && state.haltAhead !== null) return state.haltAhead;
+    if (view().kind !== 'none' && (lag.tooLong || !lag.caughtUp)) return `${lag.trouble()}: ${reach}`;
     return this.led(view(), reach);
   }
 

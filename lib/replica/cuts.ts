@@ -91,6 +91,11 @@ export class Cuts {
     return changedBytes >= Math.max(this.host.limits.cutBytes, USUAL_CHANGE_FACTOR * logBytes);
   }
 
+  /** For how long the database has had the cut that it writes; 0: it has none. */
+  get writingMs(): number {
+    return this.state.kind === 'writing' ? this.host.clock.monotonicMs() - this.lastMs : 0;
+  }
+
   /** Begins a cut when one is due. Called on each tick. */
   poll(): void {
     const machine = this.host.machine();

@@ -22,6 +22,7 @@ export class HandOver {
   private readonly waiters: TransferWaiters;
   /** Chosen here since a leader was seen to change, and did not take over: their state may be loading, or halted. */
   private readonly tried = new Set<NodeId>();
+  private stuckAgainMs = 0;
 
   constructor(host: HandOverHost) {
     this.host = host;
@@ -49,8 +50,12 @@ export class HandOver {
     this.waiters.viewChanged(view);
   }
 
-  expire(nowMs: number): void {
+  /** A leader whose state is not written refuses all writes in the end, however well the others are: it asks itself to go. */
+  tick(nowMs: number): void {
     this.waiters.expire(nowMs);
+    if (nowMs < this.stuckAgainMs || this.host.leader()?.stuck !== true) return;
+    this.stuckAgainMs = nowMs + this.host.patienceMs;
+    this.ask(null, () => {});
   }
 
   close(): void {

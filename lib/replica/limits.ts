@@ -21,7 +21,7 @@ export interface ReplicaLimits {
   readonly applyBytes: number;
   /** Without an end by then, a proposal is refused (never sent) or unknown (sent). */
   readonly proposalDeadlineMs: number;
-  /** A member that takes longer to apply what the leader has applied is one that hears no leader: its clients go elsewhere. */
+  /** A member whose state is older serves nobody (`lag.ts`); a leader whose cut takes longer hands over before it refuses writes. */
   readonly lagMs: number;
   /** Reads waiting at this member; beyond it they are refused. */
   readonly reads: number;

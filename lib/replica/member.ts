@@ -152,6 +152,10 @@ export class Member implements Replica {
     return this.running()?.lane.load ?? 0;
   }
 
+  get stale(): boolean {
+    return this.running()?.stale ?? false;
+  }
+
   get machine(): Machine {
     return this.phase.kind === 'running' ? this.phase.running.machine : this.emptyMachine;
   }
@@ -357,7 +361,7 @@ export class Member implements Replica {
     this.calls.expire();
     this.calls.retry();
     this.revisions.expire(now);
-    this.handOver.expire(now);
+    this.handOver.tick(now);
   }
 
   private quorumBehind(): boolean {
@@ -424,7 +428,7 @@ export class Member implements Replica {
       leadership: () => this.leadership(),
       quorumBehind: () => this.quorumBehind(),
       revision: () => this.machine.revision,
-      lagMs: this.options.limits.lagMs,
+      stale: () => this.stale,
       nowMs: () => clock.monotonicMs(),
       soon: (callback) => timers.soon(callback),
       each: (call) => this.each(call),

@@ -9,7 +9,8 @@ export interface NewsHost {
   readonly quorumBehind: () => boolean;
   /** Of this member's machine. */
   readonly revision: () => number;
-  readonly lagMs: number;
+  /** This member is too far behind for its clients: it is to act as one that hears no leader. */
+  readonly stale: () => boolean;
   readonly nowMs: () => number;
   readonly soon: (callback: () => void) => void;
   readonly each: (call: (listeners: ReplicaListeners) => void) => void;
@@ -23,8 +24,6 @@ export interface NewsHost {
 export class News {
   private readonly host: NewsHost;
   private reportedAtUs = 0;
-  /** A revision of a leader that this member has not reached, and since when it knows. */
-  private behind: { readonly revision: number; readonly sinceMs: number } | null = null;
 
   constructor(host: NewsHost) {
     this.host = host;
@@ -44,7 +43,7 @@ export class News {
   }
 
   reportLiveness(body: Uint8Array): number {
-    const { memberId, leadership, quorumBehind, nowMs, soon, each, send } = this.host;
+    const { memberId, leadership, quorumBehind, nowMs, soon, send } = this.host;
     const view = leadership();
     // An acknowledgement names its report by the time, so each has another one. In microseconds: thousands may leave at once, and
     // none may name a time that is still to come, since by it members judge for how long clients may be answered.
@@ -54,7 +53,7 @@ export class News {
     if (view.kind === 'leading') {
       soon(() => {
         const tooLate = this.hear(memberId, body);
-        if (quorumBehind()) each((one) => one.livenessAcknowledged?.(sentAtMs, tooLate));
+        if (quorumBehind()) this.acknowledged(sentAtMs, tooLate);
       });
     } else if (view.kind === 'following') {
       send(view.leader, 'liveness', new ByteWriter(body.length + 8).uint(sentAtUs).raw(body).finish());
@@ -81,20 +80,11 @@ export class News {
     const revision = reader.remaining > 0 ? reader.uint() : 0;
     const ids: string[] = [];
     while (reader.remaining > 0) ids.push(reader.text());
-    if (!this.lags(revision))
-      this.host.each((one) => one.livenessAcknowledged?.(sentAtMs, { ids, revision }));
+    this.acknowledged(sentAtMs, { ids, revision });
   }
 
-  /**
-   * A member whose disk hangs hears its leader as well as ever. It would keep its clients by heartbeats and answers to pings, and
-   * tell them of no launch, successor or change. ZooKeeper's leader drops such a follower after `syncLimit`.
-   */
-  private lags(leaderRevision: number): boolean {
-    const { revision, nowMs, lagMs } = this.host;
-    if (this.behind !== null && revision() < this.behind.revision)
-      return nowMs() - this.behind.sinceMs > lagMs;
-    this.behind = revision() < leaderRevision ? { revision: leaderRevision, sinceMs: nowMs() } : null;
-    return false;
+  private acknowledged(sentAtMs: number, tooLate: TooLate): void {
+    if (!this.host.stale()) this.host.each((one) => one.livenessAcknowledged?.(sentAtMs, tooLate));
   }
 
   private hear(from: MemberId, report: Uint8Array): TooLate {

@@ -17,6 +17,7 @@ import { Boots } from './boots.js';
 import { Condition } from './condition.js';
 import { makeConsensus } from './consensus.js';
 import { GroupClock } from './group-clock.js';
+import { Lag } from './lag.js';
 import { LaneTraffic } from './lane-traffic.js';
 import type { Lane } from './lane.js';
 import { LeaderStream } from './leader-stream.js';
@@ -72,6 +73,7 @@ export class RunningMember {
   private readonly leaderStream: LeaderStream;
   private readonly traffic: LaneTraffic;
   private readonly state: StateInForce;
+  private readonly lag: Lag;
   private readonly condition: Condition;
   private readonly turn: Turn;
   readonly reads: Reads;
@@ -108,7 +110,12 @@ export class RunningMember {
     this.state = this.makeState();
     const { peers, tracker, traffic, reads, state } = this;
     const configuration = () => this.configuration;
-    this.condition = new Condition({ node, roster, standing, state, configuration, view, nowMs });
+    const lag = (this.lag = new Lag({
+      limitMs: limits.lagMs,
+      nowMs,
+      read: (done) => void reads.add((refusal) => done(refusal === null), true),
+    }));
+    this.condition = new Condition({ node, lag, roster, standing, state, configuration, view, nowMs });
     const outgoing = new Outgoing(transport);
     this.turn = new Turn({
       timers,
@@ -195,6 +202,14 @@ export class RunningMember {
     return this.condition.serving;
   }
 
+  get stale(): boolean {
+    return this.condition.stale;
+  }
+
+  get stuck(): boolean {
+    return this.state.stuck;
+  }
+
   /** The state of things, for people: why nothing is served, in numbers. */
   trouble(): string {
     return this.condition.trouble();
@@ -233,6 +248,7 @@ export class RunningMember {
     this.gaps.look();
     this.traffic.tick();
     this.reads.tick();
+    this.lag.tick();
     if (!this.standing.open) return;
     this.lease.ticked();
     this.raft.tick();
@@ -321,6 +337,7 @@ export class RunningMember {
     this.options.logger.info({ view }, 'leadership');
     if (view.kind !== 'elected') this.reads.leaderChanged();
     this.traffic.viewChanged(view, before);
+    this.lag.viewChanged(view.kind === 'following' || view.kind === 'leading');
     this.hooks.view(view);
     this.schedule();
   }

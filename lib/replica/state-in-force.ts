@@ -145,6 +145,11 @@ export class StateInForce {
     return this.compaction.behind;
   }
 
+  /** Proposals or apply wait for a cut that does not come to an end. */
+  get stuck(): boolean {
+    return this.cuts.writingMs > this.host.options.limits.lagMs && (this.behind || this.cuts.overflowing);
+  }
+
   /** What goes with the batch that replaces the log. */
   get installed(): InstalledState {
     return this.snapshots.installed;

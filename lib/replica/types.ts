@@ -171,6 +171,8 @@ export interface Replica {
   /** Registers a listener; returns its removal. */
   listen(listeners: ReplicaListeners): () => void;
 
+  /** It may know of a leader, but has halted or lags too far behind: clients do better elsewhere. */
+  readonly stale: boolean;
   /** How full this member's lane is, from 0; at 1 proposals are refused. Whoever can wait does so before. */
   readonly laneLoad: number;
   /**

@@ -8,6 +8,8 @@ type PartStream = IncomingStream<SnapshotPart, SnapshotProgress>;
 
 /** So often within the time after which a transfer is silent, its receiver gives a sign of life. */
 const SIGNS = 4;
+/** To verify and load a whole state may take so many times as long as a chunk may. */
+const FINISH_FACTOR = 30;
 
 /**
  * Receives one snapshot: parts are taken one at a time, and the stream is not read while one is being written,
@@ -24,7 +26,7 @@ export class SnapshotArrival {
   /** A part is being taken. */
   private busy = false;
   private sign: TimerHandle | null = null;
-  /** Signs given since the last part was taken. */
+  /** Signs given since the last part came, or was taken. */
   private signs = 0;
 
   constructor(env: Environment, stream: PartStream) {
@@ -37,6 +39,7 @@ export class SnapshotArrival {
       message: (part) => {
         this.stream.pause();
         this.busy = true;
+        this.signs = 0;
         this.take(part)
           .then(
             () => this.stream.resume(),
@@ -100,7 +103,9 @@ export class SnapshotArrival {
         );
         return;
       }
-      if (this.sink !== null) this.tell(false);
+      // A sink whose disk hangs would otherwise keep the sender's log from being compacted, until that refuses all writes.
+      const hangs = this.busy && this.signs++ >= SIGNS * (this.done ? FINISH_FACTOR : 1);
+      if (this.sink !== null && !hangs) this.tell(false);
       this.signOfLife();
     });
   }

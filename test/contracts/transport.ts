@@ -442,6 +442,15 @@ export function transportContract(kind: TransportKind): void {
         assert.equal(sink.chunks.length, 2);
       });
 
+      it('break when the receiver is never done with a chunk: the sender keeps its log for it', async () => {
+        const sink = new TestSink();
+        sink.hold(1);
+        m2.offered = async () => sink;
+        await meet(m1, m2);
+        const transfer = m1.transport.sendSnapshot(m2.id, start, (offset) => chunksFrom(offset, 3));
+        await settled(assert.rejects(transfer, /made no progress/));
+      });
+
       it('break when the receiver is done with the chunk that it was taking', async () => {
         const { sink, done } = await dieWhileTaking(1);
         assert.equal(sink.wasBroken, false);

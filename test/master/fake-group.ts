@@ -148,6 +148,7 @@ export class FakeReplica implements Replica {
   readonly node: NodeId;
   readonly machine: Machine = new Machine(DEFAULT_LIMITS);
   readonly laneLoad = 0;
+  readonly stale = false;
   alive = true;
   /** Applies without telling its listeners, as when a snapshot brings the changes. */
   deaf = false;

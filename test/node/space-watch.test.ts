@@ -1,10 +1,30 @@
 import assert from 'node:assert/strict';
 import type { Logger } from '../../lib/base/index.js';
 import type { SpaceState } from '../../lib/storage/index.js';
-import { SpaceWatch } from '../../lib/node/space-watch.js';
+import { NO_ROOM_BYTES, SpaceWatch, absentWithoutRoom } from '../../lib/node/space-watch.js';
+import { Group } from '../replica/group.js';
 import { quiet } from '../support/quiet.js';
 
 describe('a disk that runs full', () => {
+  it('is named by the leader when its member is gone', async () => {
+    const group = await Group.serving();
+    await group.announceAll();
+    await group.untilLevel();
+    const { member } = group.leader!;
+    const full = group.followers[0]!;
+    const told = member.machine.cluster.member(full.disk.identity.nodeId)!;
+    group.command(
+      full.id,
+      { ...told, kind: 'member-info', memoryBudgetBytes: NO_ROOM_BYTES },
+      { outcome: null },
+    );
+    await group.pass(100);
+    assert.deepEqual(absentWithoutRoom(member), []);
+    group.isolate(full.id);
+    await group.pass(15_000);
+    assert.match(absentWithoutRoom(member).join(), new RegExp(`^the disk of ${full.id} was nearly full`));
+  });
+
   it('is named in the status of the group, and once in the log of its member', async () => {
     const lines: string[] = [];
     const log = (_: object, message: string): void => void lines.push(message);

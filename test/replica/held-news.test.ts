@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { RECENT_ENTRIES } from '../../lib/raft/thrift.js';
 import { DELAY_PATIENCES, MOST_PATIENCE_MS, NEWS_PAUSE_MS } from '../../lib/replica/held-news.js';
 import { Group } from './group.js';
 
@@ -26,6 +27,9 @@ async function trickle(
   const group = await Group.serving();
   await group.untilLevel();
   for (const id of group.ids) group.diskMs.set(id, writeMs);
+  // Each member has read once, to know that it has caught up: for so many entries somebody is taken to wait there.
+  for (let i = 0; i < RECENT_ENTRIES; i++) await group.create(group.leader!.id);
+  await group.untilLevel();
   const paths: string[] = [];
   while (paths.length < WRITES) {
     const path = `/trickle-${paths.length}`;

@@ -15,7 +15,7 @@ describe('Reports of what is alive behind a member', () => {
       leadership: () => ({ kind: 'following', term: 1, leader: LEADER }),
       quorumBehind: () => true,
       revision: () => 0,
-      lagMs: 10_000,
+      stale: () => false,
       nowMs: () => nowMs,
       soon: (callback) => callback(),
       each: (call) => call({ livenessAcknowledged: (sentAtMs) => acknowledged.push(sentAtMs) }),

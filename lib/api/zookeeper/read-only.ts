@@ -18,8 +18,11 @@ export type Standing =
 
 export function standing(replica: Replica, clock: Clock, allowed: boolean): Standing {
   const view = replica.leadership();
-  if (view.kind !== 'none') return 'led';
-  if (clock.monotonicMs() - view.since < READ_ONLY_AFTER_MS) return 'leaderless';
+  if (view.kind === 'none') {
+    if (clock.monotonicMs() - view.since < READ_ONLY_AFTER_MS) return 'leaderless';
+  } else if (replica.stale) return 'cut-off';
+  // Under an alarm no session can be opened or taken up.
+  else if (replica.machine.alarm === null) return 'led';
   // Before a state is loaded there is nothing to be read.
   return allowed && replica.machine.revision > 0 ? 'read-only' : 'cut-off';
 }

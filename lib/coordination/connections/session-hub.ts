@@ -178,10 +178,11 @@ export class SessionHub {
   }
 
   private tickAlone(nowMs: number): void {
-    const led = this.options.replica.leadership().kind !== 'none';
+    const { replica } = this.options;
+    const writable = replica.leadership().kind !== 'none' && replica.machine.alarm === null;
     const all = Array.from(this.alone);
     for (const [session, heardMs] of all) {
-      if (led) this.end(session, 'writable');
+      if (writable) this.end(session, 'writable');
       else if (nowMs - heardMs >= session.timeoutMs) this.end(session, 'silent');
     }
   }

@@ -233,3 +233,28 @@ describe('A member that is cut off while many writes wait in its lane', () => {
     assert.equal(alone.size, 0);
   });
 });
+
+describe('A member that knows its leader', () => {
+  let world: DoorWorld;
+
+  afterEach(() => world.close());
+
+  it('and is stale turns clients away at once, and does not say that it serves', async () => {
+    world = await DoorWorld.open({ readOnly: true });
+    Object.defineProperty(world.process.member, 'stale', { value: true });
+    await assert.rejects(world.client().greet(10_000, ASKS), /closed/);
+    assert.equal(await world.word('isro'), 'null');
+  });
+
+  it('under an alarm says that it is read-only, and serves those for whom reads would do', async () => {
+    world = await DoorWorld.open({ readOnly: true });
+    await world.session();
+    world.group.command('m1', { kind: 'alarm-raise', index: 1, digests: [] }, { outcome: null });
+    await eventually(() => world.process.member.machine.alarm !== null, LIMIT_MS);
+    const client = world.client();
+    assert.equal((await client.greet(10_000, ASKS)).readOnly, true);
+    world.door.hub.tick();
+    assert.equal(typeof (await client.exists('/', false)), 'object');
+    assert.equal(await world.word('isro'), 'ro');
+  });
+});

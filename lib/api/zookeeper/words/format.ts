@@ -25,17 +25,19 @@ export function roundedMs(value: number): number {
 
 export type Mode = 'leader' | 'follower' | 'observer' | 'standalone' | 'read-only';
 
-/** Null while this member knows of no leader: there is no service then. */
+/** Null while this member knows of no leader, or is stale: there is no service then. */
 export function mode({ replica, readOnly }: WordSource): Mode | null {
   const view = replica.leadership();
   if (view.kind === 'none') return readOnly() ? 'read-only' : null;
+  if (replica.stale) return null;
+  if (replica.machine.alarm !== null) return 'read-only';
   const { members, voter } = replica.status();
   if (members.length === 1) return 'standalone';
   if (view.kind !== 'following') return 'leader';
   return voter ? 'follower' : 'observer';
 }
 
-/** Whether this member answers clients: not while it knows of no leader. */
+/** Whether this member answers clients: not while it knows of no leader, or is stale. */
 export function isServing(source: WordSource): boolean {
   return mode(source) !== null;
 }

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { Group } from './group.js';
+import type { TestProcess } from './process.js';
+
+/** A write each second. */
+async function work(group: Group, seconds: number): Promise<void> {
+  for (let i = 0; i < seconds; i++) {
+    group.propose(group.leader!.id);
+    await group.pass(1_000);
+  }
+}
+
+const trouble = ({ member }: TestProcess): string => member.status().trouble ?? 'none';
+
+describe('replica: a member that hears its leader', () => {
+  it('and whose disk hangs says so after 10 s, and serves again when it has caught up', async () => {
+    const group = await Group.serving();
+    const [hung, well] = group.followers;
+    group.hangDisk(hung!.id);
+    await work(group, 7);
+    assert.equal(trouble(hung!), 'none');
+    await work(group, 6);
+    assert.match(trouble(hung!), /not level with the leader for 1\d s/);
+    assert.deepEqual([hung!.member.stale, well!.member.stale], [true, false]);
+    group.resumeDisk(hung!.id);
+    await work(group, 1);
+    assert.deepEqual([trouble(hung!), hung!.member.stale], ['none', false]);
+  });
+
+  it('is not stale for the time in which there was none', async () => {
+    const group = await Group.serving();
+    for (const id of group.ids) group.isolate(id);
+    await group.pass(30_000);
+    group.healAll();
+    await group.until('all serve', () => {
+      assert.ok(group.alive.every(({ member }) => !member.stale));
+      return group.alive.every((one) => trouble(one) === 'none');
+    });
+  });
+
+  it('does not serve after its start before it has caught up', async () => {
+    const group = await Group.serving();
+    const { id } = group.followers[0]!;
+    await work(group, 1);
+    group.isolate(id);
+    await work(group, 2);
+    const { revision } = group.leader!.member.machine;
+    await group.restart(id);
+    group.rejoin(id);
+    await group.until('it serves', () => trouble(group.at(id)) === 'none');
+    assert.ok(group.at(id).member.machine.revision >= revision);
+  });
+});
+
+describe('replica: a leader whose state is not written', () => {
+  it('hands over instead of refusing all writes', async () => {
+    const limits = { cutIntervalMs: 20, cutBytes: 1000, logTailBytes: 3000, replayBytes: 5000 };
+    const group = await Group.serving({ limits });
+    const former = group.leader!;
+    former.disk.state.writeCut = () => new Promise(() => {});
+    await work(group, 12);
+    assert.equal(group.leader, former, 'nobody is harmed yet');
+    for (let n = 0; n < 8; n++) await group.create(former.id, undefined, 'x'.repeat(1000));
+    await group.until('another leader', () => group.leader !== null && group.leader !== former);
+    assert.equal((await group.create(former.id)).outcome?.kind, 'applied');
+  });
+});
