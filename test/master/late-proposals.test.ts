@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { must, type FrameworkId, type MemberId, type SessionId } from '../../lib/base/index.js';
 import { AGENT_SERVICE_LIMITS, AgentService } from '../../lib/master/agents/index.js';
 import { createMaster, type Master } from '../../lib/master/index.js';
-import type { Outcome } from '../../lib/replica/index.js';
 import { DEFAULT_LIMITS, decodeCommand } from '../../lib/state/index.js';
 import { FakeAgent } from '../master-agents/agent-world.js';
 import { Group } from '../replica/group.js';
@@ -128,7 +127,7 @@ describe('What a member proposed just after it was cut off, once it is back', ()
     await masters.heal();
     const write = group.propose(must(verdict.node, 'a verdict').split('@')[0]!);
     await group.until('an answer', () => write.outcome !== null, 20_000);
-    assert.equal((write.outcome as Outcome | null)?.kind, 'applied');
+    assert.equal(write.outcome?.kind, 'applied');
   });
 });
 
