@@ -6,10 +6,15 @@ import type { LeadershipView } from './types.js';
 
 type Done = (refusal: Refusal | null) => void;
 
+/** Between two tries of a leader that is stuck. Those who are stuck too do not take over, and each try holds proposals up. */
+const STUCK_PATIENCES = 5;
+
 export interface HandOverHost {
   readonly memberId: MemberId;
   /** The running member, while it leads. */
   readonly leader: () => RunningMember | null;
+  /** The same from its election on, while it waits for a cut that does not end: it may never apply the first entry of its term. */
+  readonly stuck: () => RunningMember | null;
   readonly nowMs: () => number;
   readonly soon: (callback: () => void) => void;
   /** How long the next leader may take to show itself. */
@@ -50,12 +55,14 @@ export class HandOver {
     this.waiters.viewChanged(view);
   }
 
-  /** A leader whose state is not written refuses all writes in the end, however well the others are: it asks itself to go. */
+  /** A leader whose state is not written refuses all writes in the end, however well the others are: it goes. */
   tick(nowMs: number): void {
     this.waiters.expire(nowMs);
-    if (nowMs < this.stuckAgainMs || this.host.leader()?.stuck !== true) return;
-    this.stuckAgainMs = nowMs + this.host.patienceMs;
-    this.ask(null, () => {});
+    const running = nowMs < this.stuckAgainMs ? null : this.host.stuck();
+    if (running === null) return;
+    this.stuckAgainMs = nowMs + STUCK_PATIENCES * this.host.patienceMs;
+    const target = this.choose(running);
+    if (target !== null) running.transfer(target);
   }
 
   close(): void {

@@ -120,6 +120,11 @@ export class Member implements Replica {
     this.handOver = new HandOver({
       memberId: options.memberId,
       leader: () => (this.leadership().kind === 'leading' ? this.running() : null),
+      stuck: () => {
+        const running = this.running();
+        const elected = running?.view.kind === 'leading' || running?.view.kind === 'elected';
+        return elected && running.stuck ? running : null;
+      },
       nowMs: () => options.clock.monotonicMs(),
       soon: (callback) => options.timers.soon(callback),
       patienceMs: (electionMs(options.limits) * 3) / 2,

@@ -71,10 +71,18 @@ export class Reads {
   /** False when too many wait. `proof`: a quorum must be asked, even if a lease would do. */
   add(done: Done, proof: boolean = false): boolean {
     if (this.waitingCount >= this.host.limits.reads) return false;
-    this.waitingCount++;
-    const waiting = { done, deadlineMs: this.host.nowMs() + this.host.limits.readDeadlineMs };
-    (proof ? this.proofs : this.fresh).push(waiting);
+    this.wait(proof ? this.proofs : this.fresh, done);
     return true;
+  }
+
+  /** One of the few that the member itself makes: clients cannot crowd it out. */
+  addOwn(done: Done): void {
+    this.wait(this.proofs, done);
+  }
+
+  private wait(among: Waiting[], done: Done): void {
+    this.waitingCount++;
+    among.push({ done, deadlineMs: this.host.nowMs() + this.host.limits.readDeadlineMs });
   }
 
   /** A number for a read index that somebody else asks for; the answer is theirs. */

@@ -76,6 +76,7 @@ export class RunningMember {
   private readonly lag: Lag;
   private readonly condition: Condition;
   private readonly turn: Turn;
+  private wasStuck = false;
   readonly reads: Reads;
   readonly boots: Boots;
   readonly peers: PeerKnowledge;
@@ -113,7 +114,7 @@ export class RunningMember {
     const lag = (this.lag = new Lag({
       limitMs: limits.lagMs,
       nowMs,
-      read: (done) => void reads.add((refusal) => done(refusal === null), true),
+      read: (done) => reads.addOwn((refusal) => done(refusal === null)),
     }));
     this.condition = new Condition({ node, lag, roster, standing, state, configuration, view, nowMs });
     const outgoing = new Outgoing(transport);
@@ -254,6 +255,7 @@ export class RunningMember {
     this.raft.tick();
     this.standing.tick();
     this.state.tick();
+    if (this.state.stuck !== this.wasStuck) this.settleRights();
     if (this.raft.hasReady() || this.traffic.busy || this.reads.busy || this.state.busy) this.schedule();
   }
 
@@ -337,7 +339,7 @@ export class RunningMember {
     this.options.logger.info({ view }, 'leadership');
     if (view.kind !== 'elected') this.reads.leaderChanged();
     this.traffic.viewChanged(view, before);
-    this.lag.viewChanged(view.kind === 'following' || view.kind === 'leading');
+    this.lag.viewChanged(view.kind !== 'none');
     this.hooks.view(view);
     this.schedule();
   }
@@ -352,9 +354,10 @@ export class RunningMember {
   /** Whether this member may vote, and whether it could lead. */
   private settleRights(): void {
     const { open, recovering } = this.standing;
-    const { whole } = this.state;
+    const { whole, stuck } = this.state;
+    this.wasStuck = stuck;
     this.raft.setVoting(!recovering);
-    this.raft.setCampaignAllowed(open && !recovering && whole);
+    this.raft.setCampaignAllowed(open && !recovering && whole && !stuck);
   }
 
   private rightsChanged(): void {

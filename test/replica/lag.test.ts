@@ -38,6 +38,12 @@ describe('replica: a member that hears its leader', () => {
     });
   });
 
+  it('is not stale because clients keep as many reads waiting as may', async () => {
+    const group = await Group.serving({ limits: { reads: 0 } });
+    await work(group, 13);
+    assert.deepEqual(group.alive.map(trouble), ['none', 'none', 'none']);
+  });
+
   it('does not serve after its start before it has caught up', async () => {
     const group = await Group.serving();
     const { id } = group.followers[0]!;
@@ -53,8 +59,21 @@ describe('replica: a member that hears its leader', () => {
 });
 
 describe('replica: a leader whose state is not written', () => {
+  const limits = { cutIntervalMs: 20, cutBytes: 1000, logTailBytes: 3000, replayBytes: 5000 };
+
+  for (const which of [0, 1]) {
+    it(`is followed by the one member whose state is, for good (follower ${which + 1})`, async () => {
+      const group = await Group.serving({ limits });
+      const well = group.followers[which]!;
+      for (const one of group.alive) if (one !== well) one.disk.state.writeCut = () => new Promise(() => {});
+      for (let n = 0; n < 8; n++) await group.create(well.id, undefined, 'x'.repeat(1000));
+      const { term } = well.member.leadership();
+      await group.pass(20_000);
+      assert.deepEqual([group.leader, well.member.leadership().term], [well, term + 1]);
+    });
+  }
+
   it('hands over instead of refusing all writes', async () => {
-    const limits = { cutIntervalMs: 20, cutBytes: 1000, logTailBytes: 3000, replayBytes: 5000 };
     const group = await Group.serving({ limits });
     const former = group.leader!;
     former.disk.state.writeCut = () => new Promise(() => {});
