@@ -157,6 +157,10 @@ export class Member implements Replica {
     return this.running()?.lane.load ?? 0;
   }
 
+  giveWay(): void {
+    this.running()?.giveWay();
+  }
+
   get stale(): boolean {
     return this.running()?.stale ?? false;
   }

@@ -1,4 +1,4 @@
-import type { Timers } from '../base/index.js';
+import type { Clock, Timers } from '../base/index.js';
 
 /** Calls for a turn within one round of the loop, beyond which it counts as busy. */
 const FEW = 2;
@@ -7,6 +7,8 @@ const BUSY_ROUND = 50;
 const BUSY_MOST = 200;
 /** Above it turns wait for the end of their rounds: two busy rounds among quiet ones are chance, such as a tick. */
 const BUSY_ENOUGH = 100;
+/** A turn gives way for so long at most: about as long as a busy one takes. */
+const GIVE_WAY_MS = 10;
 
 /**
  * Decides when turns begin. In a busy round of the loop (libuv's: poll, then check) one turn after all its events makes
@@ -15,6 +17,7 @@ const BUSY_ENOUGH = 100;
  */
 export class Rounds {
   private readonly timers: Timers;
+  private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly turn: () => void;
   private scheduled = false;
   private turning = false;
@@ -22,9 +25,13 @@ export class Rounds {
   private earlyRound: number | undefined;
   private calls = 0;
   private busy = 0;
+  /** In this round. */
+  private wayWanted = false;
+  private givesWayUntilMs: number | null = null;
 
-  constructor(timers: Timers, turn: () => void) {
+  constructor(timers: Timers, clock: Rounds['clock'], turn: () => void) {
     this.timers = timers;
+    this.clock = clock;
     this.turn = turn;
   }
 
@@ -39,6 +46,11 @@ export class Rounds {
     else timers.soon(this.late);
   }
 
+  /** The turn at the end of this round is to wait for the next one, unless it has waited long enough. */
+  giveWay(): void {
+    this.wayWanted = true;
+  }
+
   private readonly early = (): void => {
     this.earlyRound = this.timers.round?.();
     this.busy = Math.max(0, this.busy - 1);
@@ -46,9 +58,18 @@ export class Rounds {
   };
 
   private readonly late = (): void => {
+    if (this.wayWanted && this.givesWay()) return this.timers.soon(this.late);
+    this.givesWayUntilMs = null;
     this.judge();
     this.run();
   };
+
+  private givesWay(): boolean {
+    const nowMs = this.clock.monotonicMs();
+    this.wayWanted = false;
+    this.givesWayUntilMs ??= nowMs + GIVE_WAY_MS;
+    return nowMs < this.givesWayUntilMs;
+  }
 
   private run(): void {
     this.scheduled = false;

@@ -245,6 +245,10 @@ export class RunningMember {
     this.turn.schedule();
   }
 
+  giveWay(): void {
+    this.turn.giveWay();
+  }
+
   tick(): void {
     this.gaps.look();
     this.traffic.tick();

@@ -48,7 +48,7 @@ export class Turn {
 
   constructor(parts: TurnParts) {
     this.parts = parts;
-    this.rounds = new Rounds(parts.timers, () => this.run());
+    this.rounds = new Rounds(parts.timers, parts.clock, () => this.run());
     this.heldNews = new HeldNews(parts.timers, parts.clock, parts.raft, () => this.newsDue());
   }
 
@@ -65,6 +65,10 @@ export class Turn {
   /** Runs a turn soon: after the events of this poll phase, or after this one if it seems to be the only one. */
   schedule(): void {
     if (!this.ended) this.rounds.schedule();
+  }
+
+  giveWay(): void {
+    this.rounds.giveWay();
   }
 
   /**

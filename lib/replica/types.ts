@@ -171,6 +171,11 @@ export interface Replica {
   /** Registers a listener; returns its removal. */
   listen(listeners: ReplicaListeners): () => void;
 
+  /**
+   * For a door that has accepted a connection. Node accepts one in each round of its loop (libuv 1.45 on), and the rounds of a busy
+   * member are long: a hundred a second would be let in. So the next turn waits, for a moment, as long as each round brings another.
+   */
+  giveWay(): void;
   /** It may know of a leader, but has halted or lags too far behind: clients do better elsewhere. */
   readonly stale: boolean;
   /** How full this member's lane is, from 0; at 1 proposals are refused. Whoever can wait does so before. */

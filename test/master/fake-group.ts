@@ -251,6 +251,8 @@ export class FakeReplica implements Replica {
     this.group.propose({ from: this, command, done });
   }
 
+  giveWay(): void {}
+
   /** Nothing is sent twice here. */
   proposeWhile(_wanted: () => boolean, command: Uint8Array, done: (outcome: Outcome) => void): void {
     this.propose(command, done);

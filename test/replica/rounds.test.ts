@@ -6,7 +6,7 @@ import { Rounds } from '../../lib/replica/rounds.js';
 class Loop implements Timers {
   readonly turns: string[] = [];
   private phase: 'early' | 'late' = 'late';
-  readonly rounds: Rounds = new Rounds(this, () => {
+  readonly rounds: Rounds = new Rounds(this, { monotonicMs: () => this.count }, () => {
     this.turns.push(this.phase);
     this.within?.();
   });
@@ -49,6 +49,17 @@ class Loop implements Timers {
 describe('rounds of the loop', () => {
   it('a single event has its turn at once', () => {
     assert.deepEqual(new Loop().pass(1), ['early']);
+  });
+
+  it('a turn gives way while each round brings a connection, for 10 ms at most', () => {
+    const loop = new Loop();
+    const turnsWith = (connection: boolean): number => {
+      if (connection) loop.rounds.giveWay();
+      return loop.pass(5).length;
+    };
+    for (let n = 0; n < 5; n++) turnsWith(false);
+    assert.deepEqual([true, true, false, false].map(turnsWith), [0, 0, 1, 1]);
+    assert.equal(Array.from({ length: 12 }, () => turnsWith(true)).join(''), '000000000010');
   });
 
   it('a quiet round has nothing to do at its end', () => {

@@ -380,7 +380,10 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     const arrived = (how: Arrived): void => this.arrived(how);
     if (request.session === NO_SESSION) return hub.open(arrival, arrived);
     const key = { session: request.session as SessionId, password: request.password };
-    hub.attach(key, arrival, () => this.phase.kind === 'arriving', arrived);
+    const waits = (): boolean => this.phase.kind === 'arriving' && !this.socket.readableEnded;
+    // A client that has given up waiting to be accepted is attached elsewhere by now. That it is gone is read a round after its greeting,
+    // and between two timers there surely is one.
+    this.later(() => this.later(() => (waits() ? hub.attach(key, arrival, waits, arrived) : this.drop())));
   }
 
   private arrived(how: Arrived): void {

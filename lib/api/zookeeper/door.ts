@@ -19,6 +19,10 @@ import { toShed } from './shedding.js';
 import { Counters } from './traffic.js';
 import { answerWord, DEFAULT_WORDS, type Word, type WordSource } from './words/index.js';
 
+/** Connections that the system keeps until they are accepted, if it allows so many (`somaxconn`): the clients of a master that is lost. */
+const BACKLOG = 4096;
+/** Sockets that are written before the loop is given a turn: about 10 ms. */
+const FLUSHED_AT_ONCE = 1000;
 const TICK_MS = 100;
 const NONCE_BYTES = 24;
 
@@ -65,7 +69,7 @@ export class ZooKeeperDoor {
   private readonly cuts: CutNotes = new CutNotes();
   private readonly limits: ConnectionLimits;
   private port: number;
-  private dirty: Set<Connection> = new Set();
+  private readonly dirty: Set<Connection> = new Set();
   /** They may say nothing before a report of their sessions is acknowledged. */
   private waiting: Set<Connection> = new Set();
   private flushing = false;
@@ -86,7 +90,7 @@ export class ZooKeeperDoor {
     this.reconfiguration = new Reconfiguration({ replica, every: options.every });
     this.port = options.port;
     this.source = this.makeSource();
-    this.server = this.makeServer(options.tls ?? null);
+    this.server = this.makeServer(options.tls ?? null).on('connection', () => replica.giveWay());
   }
 
   /** Resolves with the port. */
@@ -117,7 +121,7 @@ export class ZooKeeperDoor {
     );
     await new Promise<void>((resolve, reject) => {
       this.server.once('error', reject);
-      this.server.listen(port, host, () => resolve());
+      this.server.listen(port, host, BACKLOG, () => resolve());
     });
     const address = this.server.address();
     if (typeof address === 'object' && address !== null) this.port = address.port;
@@ -255,15 +259,22 @@ export class ZooKeeperDoor {
   private flushSoon(): void {
     if (this.flushing) return;
     this.flushing = true;
-    process.nextTick(() => {
-      this.flushing = false;
-      const { dirty } = this;
-      this.dirty = new Set();
-      for (const connection of dirty) connection.flush();
-      this.lane.serve();
-      if (this.hub.watches.bytes > this.limits.watchBytesTotal) this.shedWatchers();
-    });
+    process.nextTick(this.flush);
   }
+
+  private readonly flush = (): void => {
+    let left = FLUSHED_AT_ONCE;
+    for (const connection of this.dirty) {
+      if (left-- === 0) break;
+      this.dirty.delete(connection);
+      connection.flush();
+    }
+    this.lane.serve();
+    if (this.hub.watches.bytes > this.limits.watchBytesTotal) this.shedWatchers();
+    if (this.dirty.size === 0) this.flushing = false;
+    else if (left < 0) this.later(this.flush);
+    else process.nextTick(this.flush);
+  };
 
   /** ZooKeeper has no such limit, and no error for it: there the server runs out of memory. */
   private shedWatchers(): void {

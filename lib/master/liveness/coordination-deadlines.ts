@@ -9,6 +9,8 @@ import { Deadlines } from '../time/deadlines.js';
 export class CoordinationDeadlines {
   private readonly view: () => CoordinationView;
   private readonly deadlines: Deadlines<SessionId>;
+  /** Past their deadlines, and not handed out yet. */
+  private readonly overdue: Set<SessionId> = new Set();
 
   constructor(slotMs: number, view: () => CoordinationView) {
     this.view = view;
@@ -21,16 +23,19 @@ export class CoordinationDeadlines {
 
   stop(): void {
     this.deadlines.clear();
+    this.overdue.clear();
   }
 
   /** Heard of, opened or attached. Nothing happens for what is no coordination session. */
   used(session: SessionId, nowMs: number): void {
     const open = this.view().get(session);
+    this.overdue.delete(session);
     if (open !== null) this.deadlines.set(session, nowMs + open.timeoutMs);
   }
 
   ended(session: SessionId): void {
     this.deadlines.delete(session);
+    this.overdue.delete(session);
   }
 
   /** Its expiry came to nothing: it is judged again at `atMs`, unless it is heard of before. */
@@ -39,10 +44,13 @@ export class CoordinationDeadlines {
     if (this.view().get(session) !== null) this.deadlines.set(session, atMs);
   }
 
-  /** Sessions that are over, each with the attachment that was judged. */
-  expired(nowMs: number): { readonly session: SessionId; readonly attachment: number }[] {
+  /** So many of the sessions that are over at most, each with the attachment that was judged. */
+  expired(nowMs: number, most: number): { readonly session: SessionId; readonly attachment: number }[] {
     const over: { session: SessionId; attachment: number }[] = [];
-    for (const session of this.deadlines.expired(nowMs)) {
+    for (const session of this.deadlines.expired(nowMs)) this.overdue.add(session);
+    for (const session of this.overdue) {
+      if (over.length >= most) break;
+      this.overdue.delete(session);
       const open = this.view().get(session);
       if (open !== null) over.push({ session, attachment: open.attachment });
     }

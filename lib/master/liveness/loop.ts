@@ -112,11 +112,7 @@ export class LivenessLoop implements LeaderLoop {
       const command = { kind: 'session-expire', session, usedRevision } as const;
       this.propose(session, command, () => this.sessions.retry(session, nowMs + this.limits.retryMs));
     }
-    for (const [at, { session, attachment }] of this.coordination.expired(nowMs).entries()) {
-      if (at >= this.limits.sessionsPerSweep) {
-        this.coordination.retry(session, nowMs);
-        continue;
-      }
+    for (const { session, attachment } of this.coordination.expired(nowMs, this.limits.sessionsPerSweep)) {
       const command = { kind: 'coordination-expire', session, attachment } as const;
       this.propose(session, command, () => this.coordination.retry(session, nowMs + this.limits.retryMs));
     }

@@ -196,6 +196,19 @@ describe('A connection at the door for ZooKeeper clients', () => {
     assert.equal(coordination.size, 1);
   });
 
+  it('keeps its session although a greeting for it is read later, of a client that had given up', async () => {
+    const live = world.client();
+    const { session, password } = await live.greet();
+    const { counters } = world.door.source;
+    const { received } = counters;
+    world.client().socket.end(connectFrame({ session, password }));
+    const isOver = (): boolean =>
+      counters.received > received && Array.from(world.door.connected()).length < 2;
+    await eventually(isOver, LIMIT_MS, 'it has come and gone');
+    await world.session();
+    assert.equal(typeof (await live.create('/still')), 'object');
+  });
+
   it('loses its session to a later one with the same password, and only then', async () => {
     const first = world.client();
     first.socket.write(connectFrame());

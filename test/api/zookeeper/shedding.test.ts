@@ -11,8 +11,9 @@ describe('Connections that hold memory of their master', () => {
     assert.deepEqual(closed(100, 50, 50), []);
   });
 
-  it('are closed beyond that, those that hold most first, and no more than needed', () => {
+  it('are closed beyond that, those that hold most first, until a tenth is free', () => {
     assert.deepEqual(closed(100, 10, 60, 20, 70), [70]);
     assert.deepEqual(closed(100, 90, 99, 91), [99, 91]);
+    assert.deepEqual(closed(100, ...Array.from({ length: 21 }, () => 5)), [5, 5, 5]);
   });
 });
