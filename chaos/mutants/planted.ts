@@ -104,8 +104,8 @@ export const PLANTED: readonly PlantedBug[] = [
     patches: [
       {
         file: 'lib/coordination/connections/coverage.js',
-        find: 'return at === undefined || nowMs >= at + (timeoutMs * 2) / 3;',
-        replace: 'return at === undefined;',
+        find: '-Infinity) + (timeoutMs * 2) / 3;',
+        replace: '-Infinity) + Number.MAX_VALUE;',
       },
     ],
     faults: ['isolate-one'],

@@ -57,6 +57,8 @@ export interface ConnectionHost {
   readonly dirty: (connection: Connection) => void;
   /** It may not say it yet: `flush` is to be called when that may have changed. */
   readonly waits: (connection: Connection) => void;
+  /** It holds requests back: it is to be ticked. */
+  readonly restless: (connection: Connection) => void;
   readonly closed: (connection: Connection) => void;
 }
 
@@ -277,6 +279,11 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     }
   }
 
+  /** Nothing of it waits, so ticks have nothing to do until it is `restless` or `dirty` again. */
+  get rests(): boolean {
+    return this.phase.kind === 'attached' && !this.paused && this.unsentBytes === 0;
+  }
+
   /** Called a few times a second: what waits for too long, and what may be sent at last. */
   tick(nowMs: number): void {
     const { phase } = this;
@@ -427,8 +434,9 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
    * read all the same: that a client is gone shows only behind what it sent.
    */
   private throttle(): void {
-    if (this.held.length === 0 && !this.crowded(1)) return;
+    if (this.phase.kind === 'closed' || (this.held.length === 0 && !this.crowded(1))) return;
     this.paused = true;
+    this.host.restless(this);
     if (this.held.areEnough) this.socket.pause();
     this.queueUp();
   }

@@ -72,6 +72,8 @@ export class ZooKeeperDoor {
   private readonly dirty: Set<Connection> = new Set();
   /** They may say nothing before a report of their sessions is acknowledged. */
   private waiting: Set<Connection> = new Set();
+  /** Those that a tick looks at. Most of ten thousand do nothing but ping. */
+  private readonly restless: Set<Connection> = new Set();
   private flushing = false;
   /** An entry broke in the middle: nobody is answered any more. */
   private halted = false;
@@ -235,14 +237,18 @@ export class ZooKeeperDoor {
         this.flushSoon();
       },
       waits: (connection) => void this.waiting.add(connection),
+      restless: (connection) => void this.restless.add(connection),
       closed: (connection) => {
+        this.restless.delete(connection);
         this.connections.delete(connection);
         this.dirty.delete(connection);
         this.waiting.delete(connection);
         this.lane.leave(connection);
       },
     };
-    this.connections.add(new Connection(socket, host));
+    const connection = new Connection(socket, host);
+    this.connections.add(connection);
+    this.restless.add(connection);
   }
 
   /**
@@ -267,6 +273,7 @@ export class ZooKeeperDoor {
     for (const connection of this.dirty) {
       if (left-- === 0) break;
       this.dirty.delete(connection);
+      if (this.connections.has(connection)) this.restless.add(connection);
       connection.flush();
     }
     this.lane.serve();
@@ -321,14 +328,12 @@ export class ZooKeeperDoor {
     this.report();
     this.hub.tick();
     const nowMs = this.options.clock.monotonicMs();
-    const all = Array.from(this.connections);
-    for (const connection of all) connection.tick(nowMs);
+    for (const connection of this.restless) {
+      connection.tick(nowMs);
+      if (connection.rests) this.restless.delete(connection);
+    }
     this.lane.serve();
-    for (const one of toShed(
-      this.connections,
-      ({ unsentBytes }) => unsentBytes,
-      this.limits.unsentBytesTotal,
-    ))
+    for (const one of toShed(this.restless, ({ unsentBytes }) => unsentBytes, this.limits.unsentBytesTotal))
       one.drop();
   }
 }

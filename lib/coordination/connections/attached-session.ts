@@ -38,6 +38,8 @@ export class AttachedSession {
   private readonly pipeline: Pipeline;
   /** At which it was attached. */
   readonly revision: number;
+  /** Its hub's: before then nothing can be overdue. */
+  lookAtMs = 0;
   private known: readonly Identity[];
   /** Its client asked for its end. */
   private closing = false;

@@ -100,9 +100,9 @@ export class Coverage {
     return at !== undefined && nowMs < at + timeoutMs / 3;
   }
 
-  mustClose(session: SessionId, timeoutMs: number, nowMs: number): boolean {
-    const at = this.covered.get(session);
-    return at === undefined || nowMs >= at + (timeoutMs * 2) / 3;
+  /** From when on its connection must be closed. That only gets later. */
+  closesAtMs(session: SessionId, timeoutMs: number): number {
+    return (this.covered.get(session) ?? -Infinity) + (timeoutMs * 2) / 3;
   }
 }
 

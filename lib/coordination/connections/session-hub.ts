@@ -167,14 +167,17 @@ export class SessionHub {
   /** Ends connections that must not be left in the belief that all is well. Called a few times a second. */
   tick(): void {
     const nowMs = this.options.clock.monotonicMs();
-    const all = Array.from(this.attached.values());
-    for (const session of all) {
-      const { timeoutMs, waitingSinceMs } = session;
-      if (this.coverage.mustClose(session.session, timeoutMs, nowMs)) this.end(session, 'silent');
-      else if (waitingSinceMs !== null && nowMs - waitingSinceMs >= timeoutMs / 3)
-        this.end(session, 'parked');
-    }
+    for (const session of this.attached.values()) if (nowMs >= session.lookAtMs) this.look(session, nowMs);
     if (this.alone.size > 0) this.tickAlone(nowMs);
+  }
+
+  private look(session: AttachedSession, nowMs: number): void {
+    const { timeoutMs, waitingSinceMs } = session;
+    const silentAtMs = this.coverage.closesAtMs(session.session, timeoutMs);
+    const parkedAtMs = (waitingSinceMs ?? nowMs) + timeoutMs / 3;
+    if (nowMs >= silentAtMs) this.end(session, 'silent');
+    else if (nowMs >= parkedAtMs) this.end(session, 'parked');
+    else session.lookAtMs = Math.min(silentAtMs, parkedAtMs);
   }
 
   private tickAlone(nowMs: number): void {

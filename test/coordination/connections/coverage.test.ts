@@ -16,7 +16,7 @@ describe('What a member may tell a session', () => {
   });
 
   function phase(nowMs: number): string {
-    if (coverage.mustClose(S, TIMEOUT_MS, nowMs)) return 'close';
+    if (nowMs >= coverage.closesAtMs(S, TIMEOUT_MS)) return 'close';
     return coverage.mayAnswer(S, TIMEOUT_MS, nowMs) ? 'answer' : 'wait';
   }
 
@@ -133,7 +133,7 @@ describe('What a member may tell a session', () => {
             one.acknowledged(arrived.sentAtMs);
           }
           if (one.mayAnswer(S, TIMEOUT_MS, nowMs)) assert.ok(nowMs < leaderHeardMs + TIMEOUT_MS / 3);
-          if (!one.mustClose(S, TIMEOUT_MS, nowMs)) assert.ok(nowMs < leaderHeardMs + (TIMEOUT_MS * 2) / 3);
+          if (nowMs < one.closesAtMs(S, TIMEOUT_MS)) assert.ok(nowMs < leaderHeardMs + (TIMEOUT_MS * 2) / 3);
         }
       }),
     );

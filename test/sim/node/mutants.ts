@@ -88,8 +88,8 @@ const DAMAGE: readonly Mutant[] = [
     ['replica/running', 'this.raft.setVoting(!recovering);', 'this.raft.setVoting(true);'],
     [
       'replica/running',
-      'this.raft.setCampaignAllowed(open && !recovering && whole);',
-      'this.raft.setCampaignAllowed(open && whole);',
+      'this.raft.setCampaignAllowed(open && !recovering && whole && !stuck);',
+      'this.raft.setCampaignAllowed(open && whole && !stuck);',
     ],
   ),
   mutant(
