@@ -54,6 +54,9 @@ export interface RunningHooks {
   readonly fatal: (error: unknown) => void;
 }
 
+/** Election timeouts without a leader, after which a member stands although its state is not written. */
+const STAND_BACK_TIMEOUTS = 5;
+
 /** A member of a formed group: the parts of it, wired together, and what others ask of them. */
 export class RunningMember {
   private readonly options: ReplicaOptions;
@@ -259,7 +262,7 @@ export class RunningMember {
     this.raft.tick();
     this.standing.tick();
     this.state.tick();
-    if (this.state.stuck !== this.wasStuck) this.settleRights();
+    if (this.standsBack() !== this.wasStuck) this.settleRights();
     if (this.raft.hasReady() || this.traffic.busy || this.reads.busy || this.state.busy) this.schedule();
   }
 
@@ -358,10 +361,19 @@ export class RunningMember {
   /** Whether this member may vote, and whether it could lead. */
   private settleRights(): void {
     const { open, recovering } = this.standing;
-    const { whole, stuck } = this.state;
+    const { whole } = this.state;
+    const stuck = this.standsBack();
     this.wasStuck = stuck;
     this.raft.setVoting(!recovering);
     this.raft.setCampaignAllowed(open && !recovering && whole && !stuck);
+  }
+
+  /** One that is stuck lets others lead. If none does, its log may be the longest: it wins, brings them level, and hands over. */
+  private standsBack(): boolean {
+    if (!this.state.stuck) return false;
+    const { view, options } = this;
+    const patienceMs = STAND_BACK_TIMEOUTS * electionMs(options.limits);
+    return view.kind !== 'none' || options.clock.monotonicMs() - view.since < patienceMs;
   }
 
   private rightsChanged(): void {

@@ -73,6 +73,19 @@ describe('replica: a leader whose state is not written', () => {
     });
   }
 
+  it('is elected all the same where its log is the longest, and then lets the other one lead', async () => {
+    const group = await Group.serving({ limits });
+    const former = group.leader!;
+    const [stuck, well] = group.followers;
+    stuck!.disk.state.writeCut = () => new Promise(() => {});
+    for (let n = 0; n < 8; n++) await group.create(former.id, undefined, 'x'.repeat(1000));
+    await group.pass(12_000);
+    group.cut(former.id, well!.id);
+    await group.create(former.id);
+    group.isolate(former.id);
+    await group.until('the healthy one leads', () => well!.leads, 20_000);
+  });
+
   it('hands over instead of refusing all writes', async () => {
     const group = await Group.serving({ limits });
     const former = group.leader!;
