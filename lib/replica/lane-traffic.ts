@@ -91,6 +91,11 @@ export class LaneTraffic {
     if (before !== undefined && now - before > silenceMs) this.intake.askAgain(peer);
   }
 
+  /** Milliseconds since it was last `heard`. */
+  silenceOf(member: MemberId): number {
+    return this.host.nowMs() - (this.heardAtMs.get(member) ?? -Infinity);
+  }
+
   /** A frame from another member's lane. `former`: the process that sent it is of release 0.1.0. */
   arrived(from: NodeId, body: Uint8Array, former: boolean): void {
     // A folder that left the configuration is forgotten with its lane: nothing of it may be appended any more.

@@ -6,6 +6,7 @@ type Done = (refusal: Refusal | null) => void;
 
 interface Waiting {
   readonly done: Done;
+  readonly own: boolean;
   readonly deadlineMs: number;
 }
 
@@ -49,7 +50,9 @@ export class Reads {
   private readonly rounds = new Map<number, Round>();
   private confirmed: Confirmed[] = [];
   private context: number;
+  /** Of clients, and of the member itself. */
   private waitingCount = 0;
+  private ownCount = 0;
   private leased = 0;
 
   constructor(host: ReadsHost) {
@@ -65,24 +68,25 @@ export class Reads {
 
   /** Whether any wait. */
   get busy(): boolean {
-    return this.waitingCount > 0;
+    return this.waitingCount + this.ownCount > 0;
   }
 
   /** False when too many wait. `proof`: a quorum must be asked, even if a lease would do. */
   add(done: Done, proof: boolean = false): boolean {
     if (this.waitingCount >= this.host.limits.reads) return false;
-    this.wait(proof ? this.proofs : this.fresh, done);
+    this.waitingCount++;
+    this.wait(proof ? this.proofs : this.fresh, done, false);
     return true;
   }
 
-  /** One of the few that the member itself makes: clients cannot crowd it out. */
+  /** One of the few that the member itself makes: clients cannot crowd it out, nor it them. */
   addOwn(done: Done): void {
-    this.wait(this.proofs, done);
+    this.ownCount++;
+    this.wait(this.proofs, done, true);
   }
 
-  private wait(among: Waiting[], done: Done): void {
-    this.waitingCount++;
-    among.push({ done, deadlineMs: this.host.nowMs() + this.host.limits.readDeadlineMs });
+  private wait(among: Waiting[], done: Done, own: boolean): void {
+    among.push({ done, own, deadlineMs: this.host.nowMs() + this.host.limits.readDeadlineMs });
   }
 
   /** A number for a read index that somebody else asks for; the answer is theirs. */
@@ -192,7 +196,8 @@ export class Reads {
   }
 
   private end(waiting: Waiting, refusal: Refusal | null): void {
-    this.waitingCount--;
+    if (waiting.own) this.ownCount--;
+    else this.waitingCount--;
     waiting.done(refusal);
   }
 

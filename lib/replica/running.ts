@@ -373,6 +373,8 @@ export class RunningMember {
     if (!this.state.stuck) return false;
     const { view, options } = this;
     const patienceMs = STAND_BACK_TIMEOUTS * electionMs(options.limits);
+    // Who may not stand never gives its leader up.
+    if (view.kind === 'following') return this.traffic.silenceOf(view.leader) < patienceMs;
     return view.kind !== 'none' || options.clock.monotonicMs() - view.since < patienceMs;
   }
 

@@ -59,17 +59,23 @@ async function hunt(mutant: Mutant, outcomesOnly: boolean): Promise<Outcome> {
   const folder = await plant(mutant);
   try {
     const main = path.join(folder, 'dist/test/sim/main.js');
-    const output = await simulate(main, mutant.level, outcomesOnly);
-    return { mutant, found: firstFailure(mutant, output), seconds: (performance.now() - begun) / 1000 };
+    const output = await simulate(main, mutant.level, BUDGET[mutant.level], outcomesOnly);
+    return { mutant, found: firstFailure(mutant.name, output), seconds: (performance.now() - begun) / 1000 };
   } finally {
     await rm(folder, { recursive: true });
   }
 }
 
-function simulate(main: string, level: Level, outcomesOnly: boolean): Promise<string> {
+/** A simulator that fails by itself would find every fault at once. */
+async function expectSound(level: Level): Promise<void> {
+  const output = await simulate(path.join(DIST, 'test/sim/main.js'), level, 1, false);
+  const found = firstFailure('none', output);
+  if (found !== null) throw new Error(`the build fails without a planted fault: ${found.message}`);
+}
+
+function simulate(main: string, level: Level, seeds: number, outcomesOnly: boolean): Promise<string> {
   return new Promise((resolve, reject) => {
-    const seeds = `${BUDGET[level]}`;
-    const args = [main, '--level', level, '--from', '1', '--seeds', seeds, '--jobs', '1', '--json'];
+    const args = [main, '--level', level, '--from', '1', '--seeds', `${seeds}`, '--jobs', '1', '--json'];
     if (outcomesOnly) args.push('--outcomes-only');
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] });
     let output = '';
@@ -84,9 +90,9 @@ interface Summary {
   readonly failures: readonly { readonly rule: string; readonly message: string }[];
 }
 
-function firstFailure(mutant: Mutant, output: string): Outcome['found'] {
+function firstFailure(mutant: string, output: string): Outcome['found'] {
   const last = output.trimEnd().split('\n').at(-1) ?? '';
-  if (!last.startsWith('{')) throw new Error(`mutant ${mutant.name}: the simulator did not run to its end`);
+  if (!last.startsWith('{')) throw new Error(`mutant ${mutant}: the simulator did not run to its end`);
   const { seeds, failures } = JSON.parse(last) as Summary;
   const [failure] = failures;
   if (failure === undefined) return null;
@@ -121,6 +127,7 @@ async function main(): Promise<boolean> {
       (only === undefined || only.includes(mutant.name)) && (level === undefined || mutant.level === level),
   );
   if (queue.length === 0) throw new Error(`no mutant is called ${only?.join(' or ')}`);
+  for (const used of new Set(queue.map((mutant) => mutant.level))) await expectSound(used);
   const outcomes: Outcome[] = [];
   const work = async (): Promise<void> => {
     for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {

@@ -65,14 +65,14 @@ export class Bounds {
   }
 
   private reads(node: SimNode, { reads }: Inside): void {
-    const { waitingCount, fresh, proofs, rounds, confirmed } = reads;
+    const { waitingCount, ownCount, fresh, proofs, rounds, confirmed } = reads;
     atMost(node, 'reads', waitingCount, this.limits.reads);
     const asked = [...rounds.values(), ...confirmed].map(({ waiting }) => waiting.length);
     const kept = asked.reduce((a, b) => a + b, fresh.length + proofs.length);
     check(
-      kept === waitingCount,
+      kept === waitingCount + ownCount,
       'L6',
-      () => `${node.id} counts ${waitingCount} waiting reads and keeps ${kept}`,
+      () => `${node.id} counts ${waitingCount + ownCount} waiting reads and keeps ${kept}`,
     );
   }
 

@@ -13,6 +13,7 @@ export interface Inside {
   };
   readonly reads: {
     readonly waitingCount: number;
+    readonly ownCount: number;
     readonly fresh: List;
     readonly proofs: List;
     readonly rounds: ReadonlyMap<number, { readonly waiting: List }>;

@@ -30,7 +30,9 @@ export class SessionDoor {
         member.reportLiveness(encodeReport({ agents: [], frameworks: [], sessions: [...sessions] })),
     });
     this.server = (this.door as unknown as { readonly server: Server }).server;
-    Object.assign(this.server, { listen: (_port: number, _host: string, done: () => void) => done() });
+    Object.assign(this.server, {
+      listen: (_port: number, _host: string, _backlog: number, done: () => void) => done(),
+    });
   }
 
   async start(): Promise<void> {
