@@ -93,11 +93,11 @@ export class Promises {
     }
   }
 
-  /** `node` was elected: nobody else may answer reads alone. */
+  /** `node` was elected: nobody else may answer reads alone. But for a later leader: a pause may lie between the votes and the news. */
   elected(node: SimNode): void {
     for (const other of this.facts.nodes()) {
       check(
-        other === node || !holdsLease(other),
+        other === node || !holdsLease(other) || termOf(other) > termOf(node),
         'lease',
         () => `${node.id} is elected while ${other.id} holds a lease`,
       );
@@ -144,6 +144,10 @@ export class Promises {
       );
     }
   }
+}
+
+function termOf({ life }: SimNode): number {
+  return life?.member?.leadership().term ?? 0;
 }
 
 function holdsLease({ life }: SimNode): boolean {
