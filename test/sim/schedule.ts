@@ -1,5 +1,7 @@
 /** One virtual clock and the events planned on it. Times are whole microseconds since the start of the run. */
 
+import { check } from './violation.js';
+
 interface Planned {
   readonly at: number;
   /** Breaks ties: of two events at one instant the one planned first runs first. */
@@ -10,6 +12,9 @@ interface Planned {
 export const MS = 1000;
 export const SECOND = 1_000_000;
 
+/** Events that plan each other without end would keep a run from ever being over. */
+const MOST_IN_ONE_INSTANT = 500_000;
+
 function before(a: Planned, b: Planned): boolean {
   return a.at < b.at || (a.at === b.at && a.order < b.order);
 }
@@ -19,6 +24,7 @@ export class Schedule {
   now = 0;
   private readonly heap: Planned[] = [];
   private planned = 0;
+  private inThisInstant = 0;
   /** Planned at this instant for this instant, as half of all are: their order needs no heap. */
   private readonly instant: (() => void)[] = [];
 
@@ -43,12 +49,14 @@ export class Schedule {
   step(): boolean {
     const next = this.heap[0];
     if (this.instant.length > 0 && next?.at !== this.now) {
+      check(++this.inThisInstant < MOST_IN_ONE_INSTANT, 'livelock', () => `time stands at ${this.now} µs`);
       this.instant.shift()!();
       return true;
     }
     if (next === undefined) return false;
     this.removeTop();
     this.now = next.at;
+    this.inThisInstant = 0;
     next.run();
     return true;
   }
