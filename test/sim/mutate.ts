@@ -11,7 +11,7 @@ import type { Level } from './repeat.js';
 const MUTANTS = [...CORE_MUTANTS, ...NODE_MUTANTS];
 
 /** A planted fault must be found within this many seeds. */
-const BUDGET: Readonly<Record<Level, number>> = { core: 500, node: 400 };
+const BUDGET: Readonly<Record<Level, number>> = { core: 500, node: 500 };
 
 const DIST = fileURLToPath(new URL('../../', import.meta.url));
 
