@@ -172,7 +172,7 @@ export type {
 } from './tree/types.js';
 export { STAGING_SILENCE_MS } from './restores/apply.js';
 export { encodeRecords } from './restores/codec.js';
-export { REVISION_RAISE, isOfFormerHistory } from './restores/history.js';
+export { LARGEST_RAISE, LAST_BEGINNING, REVISION_RAISE, isOfFormerHistory } from './restores/history.js';
 export type {
   RestoreCommand,
   RestoredView,

@@ -58,6 +58,15 @@ describe('the list of servers for clients of ZooKeeper', () => {
     assert.equal(writes(world), 3);
   });
 
+  it('does not wait for a learner that never told where it is, as those of the group before a restore', () => {
+    const world = begin();
+    configure(world, ['m1'], ['m2', 'm7']);
+    assert.deepEqual(config(world).slice(0, -1), [
+      'server.1=127.0.0.1:5070:0:participant;127.0.0.1:2181',
+      'server.2=127.0.0.1:5070:0:observer;127.0.0.1:2181',
+    ]);
+  });
+
   it('waits for the end of a change', () => {
     const world = begin();
     const before = config(world);

@@ -24,6 +24,7 @@ function begin({ machine, index, term }: Driver): void {
       former: [],
       clusterId: CLUSTER,
       generation: 1,
+      knownRevision: 0,
       leaseMs: 0,
       random: new SeededRandom(1),
     },

@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict';
+import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { SeededRandom, type MemberId } from '../../lib/base/index.js';
 import { main, type CliIo } from '../../lib/cli/index.js';
 import { systemPorts } from '../../lib/client/internal.js';
 import { offlineCommands } from '../../lib/node/offline/commands.js';
+import { describeEntry } from '../../lib/node/offline/log-command.js';
 import { plain } from '../../lib/node/offline/plain.js';
 import { restore } from '../../lib/node/offline/restore.js';
+import { recordsOf } from '../../lib/node/offline/state-tables.js';
+import { encodeCommand, encodeEntry, encodeSubBatch } from '../../lib/state/index.js';
+import { Driver, M1 } from '../state/support/driver.js';
+import { Client, PASSWORD } from '../state/zookeeper/client.js';
 import { clusterArchive } from '../support/archives.js';
 import { tempFolder } from '../support/temp-folder.js';
 
@@ -46,6 +52,7 @@ describe('commands on folders and files', () => {
       newCluster: false,
       replace: false,
       force: false,
+      aboveRevision: 0,
       wallMs: 1_795_000_000_000,
       random: new SeededRandom(1),
     });
@@ -61,7 +68,16 @@ describe('commands on folders and files', () => {
       digest: string;
     };
     assert.equal(told.digest, inspected.digest, 'the digest that the group computed');
-    const counts = { frameworks: 0, agents: 0, tasks: 0, tree: 4, sessions: 0, members: 3, roles: 0 };
+    const counts = {
+      frameworks: 0,
+      agents: 0,
+      tasks: 0,
+      tree: 4,
+      sessions: 0,
+      coordination: 0,
+      members: 3,
+      roles: 0,
+    };
     assert.deepEqual(told.counts, counts);
     const ofFolder = JSON.parse((await run('state', dir, '--at', String(told.index + 1))).out) as object;
     assert.deepEqual((ofFolder as { counts: object }).counts, { ...counts, members: 0 });
@@ -108,6 +124,52 @@ describe('commands on folders and files', () => {
     assert.equal((await run('snapshot', 'restore', file, '--dir', dir)).code, 2);
     assert.equal((await run('snapshot', 'restore', file, '--dir', dir, '--members', 'm1,m1')).code, 2);
     assert.equal((await run('snapshot', 'restore', file, '--dir', dir, '--id', '../x')).code, 2);
+  });
+
+  it('restore takes the revision to go on above as ZooKeeper’s clients print it, and no other text', async () => {
+    const to = [
+      'snapshot',
+      'restore',
+      file,
+      '--dir',
+      `${dir}-new`,
+      '--id',
+      'm1',
+      '--json',
+      '--above-revision',
+    ];
+    for (const wrong of ['', '-1', '1e3', String(2 ** 52)]) assert.equal((await run(...to, wrong)).code, 2);
+    const { revision } = JSON.parse((await run(...to, '0x50000000000')).out) as { revision: number };
+    assert.ok(revision > 0x50000000000);
+  });
+
+  it('state applies no log to --base where there is none', async () => {
+    assert.equal((await run('state', file, '--base', file)).code, 2);
+  });
+
+  it('what the system refuses of a folder is a coded error', async () => {
+    // Where a reading makes its copies.
+    for (let n = 0; n < 1000; n++)
+      symlinkSync('nowhere/at/all', path.join(dir, `reading-${process.pid}-${n}`));
+    assert.match((await run('log', dir)).err, /^tepui: E[A-Z]+: .*\[STORAGE/);
+  });
+
+  it('log and state show sessions of ZooKeeper clients, and no password', () => {
+    const driver = new Driver();
+    const { session } = new Client(driver, 'a1');
+    const open = { session, password: PASSWORD, timeoutMs: 1, identities: [], member: M1 };
+    const data = encodeEntry(0, [
+      encodeSubBatch(M1, 1, 1, [encodeCommand({ kind: 'coordination-open', ...open })]),
+    ]);
+    const shown = [
+      describeEntry({ index: 1, term: 1, kind: 'normal', data }),
+      ...recordsOf(driver.machine, 'coordination'),
+    ];
+    assert.equal(shown.length, 2);
+    for (const text of shown.map((one) => JSON.stringify(one))) {
+      assert.ok(text.includes(session));
+      assert.ok(!text.includes(Buffer.from(PASSWORD).toString('base64')), text);
+    }
   });
 
   it('plain JSON: text bytes as text, other bytes in base64', () => {

@@ -40,6 +40,7 @@ describe('tepui recover', () => {
       newCluster: false,
       replace: false,
       force: false,
+      aboveRevision: 0,
       wallMs: NOW_MS,
       random: new SeededRandom(1),
     });
@@ -327,6 +328,7 @@ describe('tepui recover', () => {
       newCluster: true,
       replace: false,
       force: false,
+      aboveRevision: 0,
       wallMs: NOW_MS,
       random: new SeededRandom(4),
     });

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { SeededRandom, TepuiError, type ClusterId, type MemberId } from '../../lib/base/index.js';
 import { loadFolder } from '../../lib/node/offline/load-folder.js';
+import { stampOf } from '../../lib/node/offline/place.js';
 import { restore, type RestoreOptions, type RestoreTarget } from '../../lib/node/offline/restore.js';
-import { REVISION_RAISE } from '../../lib/state/index.js';
+import { REVISION_RAISE, isOfFormerHistory } from '../../lib/state/index.js';
 import { FolderSource, openDataFolder } from '../../lib/storage/index.js';
 import { readFolder } from '../../lib/storage/offline/index.js';
 import { clusterArchive } from '../support/archives.js';
@@ -32,6 +33,7 @@ describe('tepui snapshot restore', () => {
       newCluster: false,
       replace: false,
       force: false,
+      aboveRevision: 0,
       wallMs: NOW_MS,
       random: new SeededRandom(1),
       ...change,
@@ -153,6 +155,51 @@ describe('tepui snapshot restore', () => {
       'state',
       'witness',
     ]);
+  });
+
+  it('goes on above the revisions of the folder that it replaces, which an earlier restore has raised', async () => {
+    const file = await clusterArchive(folder.path);
+    const first = await restore(file, options());
+    const second = await restore(file, options({ replace: true }));
+    assert.ok(isOfFormerHistory(first.revision, second.revision));
+  });
+
+  it('goes on above a revision that it is told, however far that is', async () => {
+    const aboveRevision = 2 ** 50 + 7;
+    const { revision } = await restore(await clusterArchive(folder.path), options({ aboveRevision }));
+    assert.ok(isOfFormerHistory(aboveRevision, revision));
+  });
+
+  it('keeps all that it sets aside within one second', async () => {
+    const file = await clusterArchive(folder.path);
+    for (let i = 0; i < 3; i++) await restore(file, options({ replace: true }));
+    const aside = readdirSync(path.join(folder.path, 'm1')).filter((name) => name.startsWith('before-'));
+    assert.equal(aside.length, 2);
+  });
+
+  it('replaces a folder that cannot be read only when told both, and no process of it lives', async () => {
+    const file = await clusterArchive(folder.path);
+    await restore(file, options());
+    writeFileSync(path.join(folder.path, 'm1/identity.json'), 'damaged');
+    assert.equal(await codeOf(restore(file, options({ replace: true }))), 'DAMAGED');
+    assert.equal(await codeOf(restore(file, options({ force: true }))), 'FOLDER_OCCUPIED');
+    const both = options({ force: true, replace: true });
+    writeFileSync(path.join(folder.path, 'm1/pid'), `${process.pid}\n`);
+    assert.equal(await codeOf(restore(file, both)), 'FOLDER_IN_USE');
+    rmSync(path.join(folder.path, 'm1/pid'));
+    assert.equal(await codeOf(restore(file, both)), 'fine');
+  });
+
+  it('keeps what it has built when an exchange fails: that is what completes it', async () => {
+    const file = await clusterArchive(folder.path);
+    const obstacle = path.join(folder.path, 'm2', `placing-${stampOf(NOW_MS)}`);
+    const random = new SeededRandom(1);
+    // Numbers are drawn after the folders were looked at.
+    const obstructing = {
+      uint32: () => (mkdirSync(path.join(obstacle, 'x'), { recursive: true }), random.uint32()),
+    };
+    await assert.rejects(restore(file, options({ targets: ['m1', 'm2'].map(target), random: obstructing })));
+    assert.ok(existsSync(path.join(folder.path, 'm2', `building-${stampOf(NOW_MS)}`, 'identity.json')));
   });
 
   it('leaves what is no data of a master where it is', async () => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { lstatSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import type { Operator } from '../../lib/client/index.js';
 import { loadArchive } from '../../lib/node/offline/load-archive.js';
@@ -33,6 +33,16 @@ describe('tepui snapshot save, twice at a time to one file', () => {
     fail();
     await assert.rejects(first, /no master answers/);
     assert.equal((await loadArchive(target)).contents.bytes, whole.length);
+  });
+
+  it('neither replaces what is no regular file, such as /dev/stdout', async () => {
+    const target = path.join(folder.path, 'stdout');
+    symlinkSync('/dev/null', target);
+    await assert.rejects(
+      save(target, () => Promise.resolve()),
+      { code: 'USAGE' },
+    );
+    assert.ok(lstatSync(target).isSymbolicLink());
   });
 
   it('the later one comes to its end, although the other one ends before', async () => {

@@ -74,7 +74,7 @@ export class ServerList implements LeaderLoop {
 function missing(machine: Machine, group: GroupMembers): PlainCommand | null {
   if (group.changing) return null;
   const servers = serversOf(machine, group);
-  // Whoever has not told where it is will.
+  // A voter that has not told where it is will.
   if (servers === null || servers.every(({ doors }) => doors.zookeeper === '')) return null;
   const lines = serverLines(servers);
   if (serversIn(configIn(machine.tree)) === lines) return null;
@@ -92,8 +92,10 @@ function serversOf(machine: Machine, { voters, learners }: GroupMembers): Server
   const servers: Server[] = [];
   for (const member of [...voters, ...learners]) {
     const view = known.get(member);
-    if (view === undefined) return null;
-    servers.push({ member, votes: voters.includes(member), doors: view.doors });
+    const votes = voters.includes(member);
+    // After a restore or a recovery, learners are those of the former group: they may never come.
+    if (view !== undefined) servers.push({ member, votes, doors: view.doors });
+    else if (votes) return null;
   }
   return servers;
 }

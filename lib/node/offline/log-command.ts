@@ -104,7 +104,9 @@ export function describeEntry(entry: Entry): EntryJson {
 function describeCommand(bytes: Uint8Array): unknown {
   if (bytes.length === 0) return { kind: 'withdrawn' };
   try {
-    return plain(decodeCommand(bytes));
+    const command = decodeCommand(bytes);
+    // Its session may live on, and whoever has the password takes it over.
+    return plain('password' in command ? { ...command, password: '(not shown)' } : command);
   } catch (error) {
     return { problem: (error as Error).message, bytes: plain(bytes) };
   }

@@ -12,6 +12,7 @@ import {
 } from '../../base/index.js';
 import { simpleConfiguration } from '../../raft/index.js';
 import {
+  LARGEST_RAISE,
   REVISION_RAISE,
   encodeCommand,
   encodeEntry,
@@ -32,6 +33,8 @@ export interface HistoryOptions {
   readonly former: readonly NodeId[];
   readonly clusterId: ClusterId;
   readonly generation: number;
+  /** The highest revision that the cluster is known to have given out elsewhere than in the origin; 0: none. */
+  readonly knownRevision: number;
   readonly leaseMs: number;
   readonly random: Random;
 }
@@ -56,7 +59,7 @@ export interface NewHistory {
 
 /**
  * Begins a new history above `origin`: as if one more entry had been committed, which forgets all members, raises the
- * revision by 2^40, and ends all sessions and the alarm. Its members are new instances.
+ * revision 2^40 above all that are known, and ends all sessions and the alarm. Its members are new instances.
  */
 export function beginHistory(origin: Origin, options: HistoryOptions): NewHistory {
   const { machine } = origin;
@@ -67,7 +70,7 @@ export function beginHistory(origin: Origin, options: HistoryOptions): NewHistor
   const voters = owners.map(({ memberId, instance }) => nodeId(memberId, instance)).sort();
   const learners = options.former.filter((node) => !members.includes(memberOf(node))).sort();
   const index = origin.index + 1;
-  runAlone(machine, index, origin.term, voters[0]!);
+  runAlone(machine, index, origin.term, voters[0]!, options.knownRevision);
   if (machine.cluster.clusterId !== null) machine.adopt(clusterId);
   const cut = machine.beginCut(index, origin.term);
   while (!cut.encodeSlice(Number.MAX_SAFE_INTEGER));
@@ -83,13 +86,13 @@ export function beginHistory(origin: Origin, options: HistoryOptions): NewHistor
   };
 }
 
-function runAlone(machine: Machine, index: number, term: number, lane: NodeId): void {
+function runAlone(machine: Machine, index: number, term: number, lane: NodeId, knownRevision: number): void {
   const { cluster, sessions, coordination } = machine;
   const commands: Command[] = [
     // From here on there is one copy of the state. While the alarm stands, no session can be ended.
     ...(machine.alarm === null ? [] : [{ kind: 'alarm-clear', index } as const]),
     ...cluster.members().map(({ node }): Command => ({ kind: 'member-forget', node })),
-    { kind: 'revision-raise', by: REVISION_RAISE },
+    ...raises(Math.max(0, knownRevision - machine.revision) + REVISION_RAISE),
     // What a client did in its session may be lost, a lock that it believes to hold above all: it has to hear of that.
     ...sessions.list().map(({ session }): Command => ({ kind: 'session-close', session })),
     ...coordination.sessions().map((session): Command => {
@@ -105,6 +108,11 @@ function runAlone(machine: Machine, index: number, term: number, lane: NodeId): 
     const why = failed === undefined ? `${results.length} of ${commands.length} ran` : JSON.stringify(failed);
     return `the first entry of the new history was refused: ${why}`;
   });
+}
+
+function* raises(by: number): Generator<Command, void> {
+  for (let left = by; left > 0; left -= LARGEST_RAISE)
+    yield { kind: 'revision-raise', by: Math.min(left, LARGEST_RAISE) };
 }
 
 /** The chain below the first entry of the new log: like no chain that the former one had. */

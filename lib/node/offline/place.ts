@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdir, open, readdir, rename, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
@@ -19,6 +20,18 @@ export async function dataIn(folder: string): Promise<string[]> {
     throw new TepuiError('STORAGE', `${folder} cannot be read: ${(cause as Error).message}`, { cause });
   }
   return names.filter((name) => DATA.test(name)).sort();
+}
+
+/** 20261123T124003Z: for names of files and folders. */
+export function stampOf(wallMs: number): string {
+  return new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
+}
+
+/** That of this second, or of the next one under which nothing was set aside in any of these folders. */
+export function freeStamp(folders: readonly string[], wallMs: number): string {
+  const stamp = stampOf(wallMs);
+  const taken = folders.some((folder) => existsSync(path.join(folder, `before-${stamp}`)));
+  return taken ? freeStamp(folders, wallMs + 1000) : stamp;
 }
 
 /**

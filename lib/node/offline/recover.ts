@@ -5,8 +5,7 @@ import { readFolder, type FolderReading } from '../../storage/offline/index.js';
 import { buildFolder } from './build.js';
 import { loadFolder } from './load-folder.js';
 import { beginHistory, nextGeneration } from './new-history.js';
-import { completeExchange } from './place.js';
-import { stampOf } from './restore.js';
+import { completeExchange, freeStamp } from './place.js';
 import { bestOf, lossOf, surveyFolder, type Loss, type Survivor } from './survey.js';
 
 export interface RecoverOptions {
@@ -152,11 +151,12 @@ async function goOn(
     former: oneEach(former),
     clusterId,
     generation: nextGeneration(Math.max(...generations), wallMs),
+    knownRevision: Math.max(...survivors.map((one) => one.reading.state?.meta.revision ?? 0)),
     leaseMs: configuration.leaseMs,
     random,
   });
   const owner = history.owners[0]!;
-  const stamp = stampOf(wallMs);
+  const stamp = freeStamp([reading.path], wallMs);
   const built = await buildFolder(reading.path, owner, history, stamp, async (put) => {
     for await (const records of reading.records()) await put(records);
   });

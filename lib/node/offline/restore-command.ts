@@ -6,6 +6,7 @@ import { EXIT } from '../../cli/exit.js';
 import type { CliIo } from '../../cli/index.js';
 import { count } from '../../cli/table.js';
 import { SYSTEM } from '../../client/internal.js';
+import { LAST_BEGINNING } from '../../state/index.js';
 import { aligned, generationText } from './describe.js';
 import { restore, type RestoreTarget, type RestoredJson } from './restore.js';
 import { restoreRunning, type OnlineRestoreFlags } from './online-restore-command.js';
@@ -18,6 +19,7 @@ interface RestoreFlags extends OnlineRestoreFlags {
   readonly members?: string;
   readonly newCluster?: boolean;
   readonly replace?: boolean;
+  readonly aboveRevision?: string;
 }
 
 export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
@@ -33,6 +35,10 @@ export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
     .option('--new-cluster', 'draw a new cluster id: a copy beside the cluster, which agents do not follow')
     .option('--replace', 'set data in the folder aside instead of refusing')
     .option(
+      '--above-revision <n>',
+      'go on above this revision (zxid) too: for folders that do not tell how far the cluster came',
+    )
+    .option(
       '--force-cluster',
       'also with a snapshot of another cluster; with --replace also over unreadable data',
     )
@@ -46,6 +52,7 @@ export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
         newCluster: flags.newCluster === true,
         replace: flags.replace === true,
         force: flags.forceCluster === true,
+        aboveRevision: revisionIn(flags.aboveRevision ?? '0'),
         wallMs: SYSTEM.clock.wallMs(),
         random: SYSTEM.random,
       });
@@ -57,11 +64,21 @@ export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
 
 /** The flags that make folders, and those for a running cluster, exclude each other. */
 function onlineOnly(flags: RestoreFlags): OnlineRestoreFlags {
-  const { dir, id, members, newCluster, replace } = flags;
-  const folders = [dir, id, members, newCluster, replace].some((flag) => flag !== undefined);
+  const { dir, id, members, newCluster, replace, aboveRevision } = flags;
+  const folders = [dir, id, members, newCluster, replace, aboveRevision].some((flag) => flag !== undefined);
   if (folders)
     throw new TepuiError('USAGE', '--online changes no folder: give only --force-cluster and --yes with it');
   return flags;
+}
+
+/** ZooKeeper's clients print zxids in hexadecimal. */
+function revisionIn(text: string): number {
+  const revision = /^(?:\d+|0x[\da-f]+)$/i.test(text) ? Number(text) : NaN;
+  if (revision < LAST_BEGINNING) return revision;
+  throw new TepuiError(
+    'USAGE',
+    `--above-revision must be a number below 2^52, such as 4711 or 0x1267, not "${text}"`,
+  );
 }
 
 const ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;

@@ -9,10 +9,12 @@ import {
 } from '../../base/index.js';
 import { readArchive } from '../../storage/archive/index.js';
 import { readFolder, type FolderReading } from '../../storage/offline/index.js';
+import { livingPid } from '../process-folder.js';
 import { buildFolder, type BuiltFolder } from './build.js';
 import { loadArchive } from './load-archive.js';
+import { loadFolder } from './load-folder.js';
 import { beginHistory, nextGeneration } from './new-history.js';
-import { completeExchange, dataIn } from './place.js';
+import { completeExchange, dataIn, freeStamp } from './place.js';
 
 export interface RestoreTarget {
   readonly memberId: MemberId;
@@ -27,6 +29,8 @@ export interface RestoreOptions {
   readonly replace: boolean;
   /** Also one of another cluster or member, or one that cannot be read. */
   readonly force: boolean;
+  /** A revision that clients may have seen, and that no folder here tells; 0: none. */
+  readonly aboveRevision: number;
   readonly wallMs: number;
   readonly random: Random;
 }
@@ -51,7 +55,11 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
   const { header } = contents;
   const held: FolderReading[] = [];
   const built: BuiltFolder[] = [];
-  const stamp = stampOf(options.wallMs);
+  const stamp = freeStamp(
+    targets.map(({ folder }) => folder),
+    options.wallMs,
+  );
+  let placing = false;
   try {
     const setAside: string[] = [];
     for (const target of targets) {
@@ -62,6 +70,8 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
       setAside.push(path.join(target.folder, `before-${stamp}`));
     }
     const generations = [header.generation, ...held.map(({ identity }) => identity.generation)];
+    let knownRevision = options.aboveRevision;
+    for (const reading of held) knownRevision = Math.max(knownRevision, await revisionOf(reading));
     const clusterId = options.newCluster ? (randomHex(random, 16) as ClusterId) : header.clusterId;
     const history = beginHistory(
       { machine, index: header.index, term: header.term },
@@ -70,6 +80,7 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
         former: options.newCluster ? [] : [...header.voters, ...header.learners],
         clusterId,
         generation: nextGeneration(Math.max(...generations), options.wallMs),
+        knownRevision,
         leaseMs: header.leaseMs,
         random,
       },
@@ -80,6 +91,7 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
       };
       built.push(await buildFolder(folder, history.owners[i]!, history, stamp, copy));
     }
+    placing = true;
     for (const one of built) await one.place();
     const { configuration, index, revision } = history.meta;
     return {
@@ -94,7 +106,8 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
       setAside,
     };
   } catch (error) {
-    for (const one of built) await one.abandon();
+    // An exchange that has begun is completed from what was built.
+    if (!placing) for (const one of built) await one.abandon();
     throw error;
   } finally {
     for (const reading of held) await reading.close();
@@ -111,7 +124,13 @@ async function replaceable(
   try {
     reading = await readFolder(folder);
   } catch (error) {
-    if (error instanceof TepuiError && (error.code === 'FOLDER_IN_USE' || !force)) throw error;
+    if (!force || (error instanceof TepuiError && error.code === 'FOLDER_IN_USE')) throw error;
+    if (!replace)
+      throw new TepuiError('FOLDER_OCCUPIED', `${folder} holds data that cannot be read`, { cause: error });
+    // Reading may have failed before it came to the lock.
+    const pid = livingPid(folder);
+    if (pid !== null)
+      throw new TepuiError('FOLDER_IN_USE', `${path.join(folder, 'pid')} names process ${pid}, which lives`);
     return null;
   }
   try {
@@ -124,6 +143,16 @@ async function replaceable(
   } catch (error) {
     await reading.close();
     throw error;
+  }
+}
+
+/** At the end of its log, where a restore may have raised it; of a folder that cannot be replayed, that of its newest cut. */
+async function revisionOf(reading: FolderReading): Promise<number> {
+  try {
+    return (await loadFolder(reading)).machine.revision;
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    return reading.state?.meta.revision ?? 0;
   }
 }
 
@@ -141,9 +170,4 @@ function checkOwner(
     const message = `${folder} belongs to member ${identity.memberId}, not ${memberId}`;
     throw new TepuiError('FOREIGN_MEMBER', message);
   }
-}
-
-/** 20261123T124003Z: for names of folders. */
-export function stampOf(wallMs: number): string {
-  return new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
 }

@@ -1,3 +1,4 @@
+import { TepuiError } from '../../base/index.js';
 import { describeError, errorJson, exitCodeOf } from '../../cli/exit.js';
 import type { CliIo } from '../../cli/index.js';
 
@@ -14,11 +15,26 @@ export function runner(io: CliIo, finish: (exitCode: number) => void): Runner {
   return async (flags, action) => {
     try {
       finish(await action());
-    } catch (error) {
+    } catch (cause) {
+      const error = coded(cause);
       io.err(flags.json === true ? `${errorJson(error)}\n` : `${describeError(error)}\n`);
       finish(exitCodeOf(error));
     }
   };
+}
+
+const FORBIDDEN: readonly unknown[] = ['EACCES', 'EPERM', 'EROFS'];
+
+/** What the system refuses of files is no defect of this program. */
+function coded(error: unknown): unknown {
+  if (!(error instanceof Error && 'syscall' in error && 'path' in error)) return error;
+  if ('code' in error && FORBIDDEN.includes(error.code))
+    return new TepuiError(
+      'CONFIG',
+      `${error.message}: even to read a folder is to write in it; be its owner`,
+      { cause: error },
+    );
+  return new TepuiError('STORAGE', error.message, { cause: error });
 }
 
 export function print({ json }: JsonFlag, io: CliIo, value: unknown, text: () => string): void {

@@ -3,6 +3,7 @@ import {
   fstatSync,
   fsyncSync,
   ftruncateSync,
+  lstatSync,
   openSync,
   renameSync,
   rmSync,
@@ -23,6 +24,12 @@ export async function saveSnapshot(
   target: string,
   consistency: ReadConsistency,
 ): Promise<LoadedArchive> {
+  // It would not be written to, but replaced: /dev/stdout, for one.
+  if (writing(target, () => lstatSync(target, { throwIfNoEntry: false }))?.isFile() === false)
+    throw new TepuiError(
+      'USAGE',
+      `${target} is there and is no regular file: name one that is, or a new one`,
+    );
   const partial = partialOf(target);
   const file = writing(target, () => {
     // A file of its own: another save may still be writing, or have named, the one that was there.

@@ -32,9 +32,13 @@ export function addState(program: Command, io: CliIo, run: Runner): void {
 
 async function printState(source: string, flags: StateFlags, io: CliIo): Promise<number> {
   const at = indexOf('--at', flags.at);
-  const state = (await isFolder(source))
-    ? await fromFolder(source, at, flags.base)
-    : await fromFile(source, at);
+  const ofFolder = await isFolder(source);
+  if (!ofFolder && flags.base !== undefined)
+    throw new TepuiError(
+      'USAGE',
+      `--base goes with a data folder, whose log is applied to it; ${source} is a file`,
+    );
+  const state = ofFolder ? await fromFolder(source, at, flags.base) : await fromFile(source, at);
   const { machine } = state;
   if (flags.table !== undefined) {
     for (const record of recordsOf(machine, flags.table)) io.out(`${JSON.stringify(record)}\n`);

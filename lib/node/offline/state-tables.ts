@@ -8,6 +8,7 @@ export const STATE_TABLES = [
   'tasks',
   'tree',
   'sessions',
+  'coordination',
   'members',
   'roles',
 ] as const;
@@ -31,6 +32,12 @@ export function* recordsOf(machine: Machine, table: StateTable): Generator {
       return;
     case 'sessions':
       for (const session of machine.sessions.list()) yield plain(session);
+      return;
+    case 'coordination':
+      for (const session of machine.coordination.sessions()) {
+        const { password: _, ...shown } = machine.coordination.get(session)!;
+        yield plain({ session, ...shown });
+      }
       return;
     case 'members':
       for (const member of machine.cluster.members()) yield plain(member);
@@ -72,6 +79,7 @@ export function countsOf(machine: Machine): Readonly<Record<StateTable, number>>
     tasks,
     tree: machine.tree.size,
     sessions: machine.sessions.size,
+    coordination: machine.coordination.size,
     members: machine.cluster.members().length,
     roles: machine.roles.list().length,
   };

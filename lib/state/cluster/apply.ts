@@ -1,5 +1,6 @@
 import { memberOf } from '../../base/index.js';
 import { LIMIT_NAMES, type MachineLimits } from '../limits.js';
+import { LARGEST_RAISE } from '../restores/history.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { effect, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
@@ -7,8 +8,6 @@ import type { ClusterInit, MemberForget, MemberInfo, RevisionRaise } from './typ
 
 /** Members and learners that may be known at once. */
 const MEMBERS = 64;
-/** One raise at most: a restore or recovery takes 2^40, and revisions end at 2^53. */
-const RAISE = 2 ** 44;
 const TEXT_BYTES = 1024;
 /** Keys hold ids with their length in two bytes. */
 const ID_BYTES = 4096;
@@ -73,7 +72,7 @@ export function applyMemberForget(state: State, turn: Turn, command: MemberForge
 
 export function applyRevisionRaise(state: State, turn: Turn, command: RevisionRaise): CommandResult {
   const { core } = state;
-  if (command.by > RAISE || core.revision + command.by >= Number.MAX_SAFE_INTEGER - RAISE) {
+  if (command.by > LARGEST_RAISE || core.revision + command.by >= Number.MAX_SAFE_INTEGER - LARGEST_RAISE) {
     return refuse(turn, 'INVALID_ARGUMENT', `revision ${core.revision} cannot be raised by ${command.by}`);
   }
   core.revision += command.by;
