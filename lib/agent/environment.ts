@@ -9,6 +9,10 @@ export function runVariable(run: string): string {
   return `${RUN_VARIABLE}=${run}`;
 }
 
+export function sandboxVariable(sandbox: string): string {
+  return `MESOS_SANDBOX=${sandbox}`;
+}
+
 /** What a task gets of its host. */
 export interface HostEnvironment {
   readonly path: string;

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import fs from 'node:fs';
 import path from 'node:path';
 import type { TaskRef } from './types.js';
 
@@ -59,4 +60,17 @@ export function agentFolder(root: string): AgentFolder {
 
 export function sandboxOf(folder: AgentFolder, ref: TaskRef): string {
   return path.join(folder.tasks, fileName(ref.frameworkId), fileName(ref.taskId));
+}
+
+/** Those that are there, of tasks that run or ran. */
+export function listSandboxes({ tasks }: AgentFolder): string[] {
+  return foldersIn(tasks).flatMap(foldersIn);
+}
+
+export function foldersIn(folder: string): string[] {
+  if (!fs.existsSync(folder)) return [];
+  return fs
+    .readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map((entry) => path.join(folder, entry.name));
 }

@@ -22,7 +22,7 @@ export interface CommandToRun {
   readonly value: string;
   readonly arguments: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
-  /** Absent: the user of the agent. */
+  /** Absent: `frameworkUser` of its task, or else the user of the agent. */
   readonly user?: string;
 }
 
@@ -43,6 +43,8 @@ export interface TaskToRun extends TaskRef {
   readonly resources: ResourceAmounts;
   /** From SIGTERM to SIGKILL when the task is killed. */
   readonly killGraceMs: number;
+  /** Counts where the agent can switch users. */
+  readonly frameworkUser?: string;
 }
 
 /** How a process ended. 137 and SIGKILL are different: one was chosen by the program, the other was done to it. */

@@ -7,7 +7,7 @@ export interface FrameworkOptions extends ConnectionOptions {
   readonly name: string;
   /** Default `['*']`. */
   readonly roles?: readonly string[];
-  /** The account that tasks run as where they name none. Default: that of this process. */
+  /** The account that tasks run as where they name none, at agents that run as root. Default: that of this process. */
   readonly user?: string;
   readonly principal?: string;
   readonly hostname?: string;

@@ -89,6 +89,7 @@ export type MasterMessage =
       readonly frameworkId: FrameworkId;
       readonly task: TaskInfo;
       readonly revision: number;
+      readonly frameworkUser: string;
     }
   | ({ readonly kind: 'kill'; readonly graceMs: number | null; readonly revision: number } & TaskRef)
   | ({ readonly kind: 'updateCommitted'; readonly sequence: number; readonly revision: number } & TaskRef)
@@ -142,7 +143,12 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
     }),
   ),
   launch: nested(
-    struct({ frameworkId: branded<FrameworkId>(), task: nested(foreign<TaskInfo>()), revision: uint64 }),
+    struct({
+      frameworkId: branded<FrameworkId>(),
+      task: nested(foreign<TaskInfo>()),
+      revision: uint64,
+      frameworkUser: text,
+    }),
   ),
   kill: nested(
     struct({

@@ -20,6 +20,21 @@ describe('exit.json', () => {
     assert.deepEqual(fs.readdirSync(folder.path), ['exit.json']);
   });
 
+  it('is not believed where a task wrote what no process ends with', async () => {
+    const good = { run: 'run', time: '2026-01-01T00:00:00Z' };
+    const odd = [
+      { exitCode: -1 },
+      { exitCode: 0.5 },
+      { exitCode: 256 },
+      { signal: 'toString' },
+      { exitCode: 0, time: 'never' },
+    ];
+    for (const fields of odd) {
+      fs.writeFileSync(path.join(folder.path, 'exit.json'), JSON.stringify({ ...good, ...fields }));
+      assert.equal(await readExitFile(folder.path, 'run'), undefined, JSON.stringify(fields));
+    }
+  });
+
   it('is written beside nothing that a task of another user points elsewhere', async () => {
     const victim = path.join(folder.path, 'victim');
     const sandbox = path.join(folder.path, 'sandbox');

@@ -87,9 +87,9 @@ describe('stream of an agent over gRPC', () => {
     return eventually(() => heard[before], LIMIT_MS);
   }
 
-  function launch(changes: Partial<mesos.TaskInfo>): Promise<MasterMessage> {
+  function launch(changes: Partial<mesos.TaskInfo>, frameworkUser: string = ''): Promise<MasterMessage> {
     const task = { ...COMMAND_TASK, ...changes };
-    return tell({ kind: 'launch', frameworkId: 'F1' as FrameworkId, task, revision: 9 });
+    return tell({ kind: 'launch', frameworkId: 'F1' as FrameworkId, task, revision: 9, frameworkUser });
   }
 
   it('begins with the registration', () => {
@@ -133,6 +133,11 @@ describe('stream of an agent over gRPC', () => {
       kind: 'update-committed',
       ...committed,
     });
+  });
+
+  it('hands on the user of the framework with a launch', async () => {
+    const message = await launch({}, 'batch');
+    assert.equal(message.kind === 'launch' && message.task.frameworkUser, 'batch');
   });
 
   it('hands on a launch as the agent runs it', async () => {

@@ -34,6 +34,15 @@ describe('record log', () => {
     await again.log.close();
   });
 
+  it('is rewritten although it is opened again before it has grown fourfold', async () => {
+    for (let start = 0; start < 20; start++) {
+      const { log } = open(nothing, { compactBytes: 1000 });
+      await append(log, 'x'.repeat(500));
+      await log.close();
+    }
+    assert.ok(fs.statSync(file).size < 2000);
+  });
+
   it('syncs once for everything that was appended while a sync was under way', async () => {
     let syncs = 0;
     const io: FileIo = { ...diskIo, sync: (fd, done) => (syncs++, diskIo.sync(fd, done)) };

@@ -2,13 +2,12 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import type { SpawnOrder } from '../../lib/agent/holder/port.js';
 import { spawnTask, type SpawnEvents } from '../../lib/agent/holder/spawn.js';
 import { refOf } from '../../lib/agent/types.js';
 import { shellTask } from '../support/agent/master-double.js';
 import { tempFolder } from '../support/temp-folder.js';
+import { collectGarbage } from '../support/garbage.js';
 
 const TASKS = 20;
 const ARGUMENT_BYTES = 120_000;
@@ -45,9 +44,7 @@ describe('a task that runs', () => {
       onFailed: (_, message) => failures.push(message),
       onExited: () => {},
     };
-    setFlagsFromString('--expose-gc');
-    const collect = runInNewContext('gc') as () => void;
-    collect();
+    collectGarbage();
     const before = process.memoryUsage().heapUsed;
     for (let i = 0; i < TASKS; i++) {
       const argv = ['sh', '-c', `exec sleep 1000 #${'x'.repeat(ARGUMENT_BYTES)}`];
@@ -59,7 +56,7 @@ describe('a task that runs', () => {
       spawnTask(order, events);
     }
     await turn();
-    collect();
+    collectGarbage();
     assert.deepEqual([pids.length, failures], [TASKS, []]);
     const heldBytes = process.memoryUsage().heapUsed - before;
     assert.ok(heldBytes < (TASKS * ARGUMENT_BYTES) / 2, `${heldBytes} bytes for ${TASKS} tasks`);

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import {
   ByteReader,
@@ -10,6 +8,7 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../lib/base/index.js';
+import { collectGarbage } from '../support/garbage.js';
 
 describe('bytes', () => {
   it('reads numbers on either side of each power of two, and none from 2^53 on', () => {
@@ -76,13 +75,11 @@ describe('bytes', () => {
   });
 
   it('keeps a few bytes for each letter of a text that is not ASCII', () => {
-    setFlagsFromString('--expose-gc');
-    const collect = runInNewContext('gc') as () => void;
     const bytes = Buffer.from('é'.padEnd(4000, 'n'));
-    collect();
+    collectGarbage();
     const before = process.memoryUsage().heapUsed;
     const texts = Array.from({ length: 1000 }, () => utf8Decode(bytes));
-    collect();
+    collectGarbage();
     const each = (process.memoryUsage().heapUsed - before) / texts.length / 4000;
     assert(each < 8, `${each} bytes`);
   });

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { SlidingList } from '../../lib/base/index.js';
+import { collectGarbage } from '../support/garbage.js';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -42,8 +41,6 @@ describe('a sliding list', () => {
   });
 
   it('lets go of what has left it', async () => {
-    setFlagsFromString('--expose-gc');
-    const collect = runInNewContext('gc') as () => void;
     const list = new SlidingList<object>();
     const items = Array.from({ length: 3 }, () => {
       const item = {};
@@ -54,7 +51,7 @@ describe('a sliding list', () => {
     list.truncate(1);
     // What a turn of the loop has seen stays until its end.
     await turn();
-    collect();
+    collectGarbage();
     assert.deepEqual(
       items.map((item) => item.deref() !== undefined),
       [false, true, false],

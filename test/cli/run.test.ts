@@ -70,6 +70,11 @@ describe('tepui run', () => {
     );
   }
 
+  it('subscribes as the user that it is told', async () => {
+    await start('--user', 'batch');
+    assert.equal(harness.group.user, 'batch');
+  });
+
   it('launches NAME-0, NAME-1, … and exits 0 when all have finished', async () => {
     await start('--instances', '2');
     await offer();

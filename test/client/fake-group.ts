@@ -47,6 +47,8 @@ export class FakeGroup implements Behind {
   readonly openedSessions: string[] = [];
   readonly closedSessions: string[] = [];
   readonly subscribed: { readonly id: string; readonly address: string }[] = [];
+  /** That of the last subscription. */
+  user = '';
   /** Roles without offers, as the last subscription named them. */
   suppressed: readonly string[] = [];
   /**
@@ -166,6 +168,7 @@ export class FakeGroup implements Behind {
   private schedulerRequest(stream: ServerEnd<'scheduler'>, request: SchedulerRequest): void {
     const { call, sequence } = request;
     if (call.type === 'SUBSCRIBE') {
+      this.user = call.subscribe.framework_info.user;
       this.suppressed = call.subscribe.suppressed_roles ?? [];
       this.subscribe(stream, request, call.framework_id?.value ?? '');
       return;

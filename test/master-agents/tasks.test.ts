@@ -28,6 +28,7 @@ describe('an agent is told', () => {
     assert.deepEqual(agent.orders(), ['launch t1', 'launch t2', 'kill t1', 'launch t3']);
     const [launch] = agent.of('launch');
     assert.equal(launch?.revision, world.task(frameworkId, 't1').launchedRevision);
+    assert.equal(launch?.frameworkUser, 'nobody');
     assert.deepEqual(agent.of('kill')[0]?.graceMs, 50);
   });
 

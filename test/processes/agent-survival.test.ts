@@ -137,6 +137,26 @@ describe('an agent that dies', () => {
     assert.equal((await ended(shellTask('next', WAITING))).state, 'FINISHED');
   });
 
+  it('and finds the launch of a task cut off its log does not run that a second time', async () => {
+    rig = new AgentRig();
+    await rig.start();
+    const task = shellTask('t', `echo ran >> runs; ${WAITING}`);
+    rig.master.launch(task);
+    await ready('t');
+    await rig.signal('SIGKILL');
+    const log = path.join(rig.folder, 'meta/agent.log');
+    fs.truncateSync(log, fs.readFileSync(log).indexOf('echo ran'));
+    tell('t', 'exit 0');
+    await eventually(() => fs.existsSync(rig.sandbox('t', 'exit.json')), 15_000);
+    await rig.start();
+    rig.master.launch(task);
+    await eventually(
+      () => /start: unknown whether|ran\nran/.test(`${fs.readFileSync(log, 'utf8')}${rig.read('t', 'runs')}`),
+      15_000,
+    );
+    assert.equal(rig.read('t', 'runs'), 'ran\n');
+  });
+
   it('finds its folder taken while another agent lives there, and changes nothing', async () => {
     rig = new AgentRig();
     await rig.start();
@@ -178,6 +198,19 @@ describe('a holder that dies', () => {
     await eventually(() => fs.existsSync(rig.sandbox(task.taskId, 'ready')), 15_000);
     await eventually(() => rig.master.statesOf(task).includes('RUNNING'), 15_000);
   }
+
+  it('and whose journal is deleted has no process left of a task that is reported as failed', async () => {
+    if (process.platform !== 'linux') return;
+    rig = new AgentRig();
+    await rig.start();
+    const task = shellTask('t', 'echo $$ > pid; touch ready; exec sleep 100');
+    rig.master.launch(task);
+    await begun(task);
+    fs.rmSync(path.join(rig.folder, 'meta/holder.log'));
+    process.kill(rig.holderPid(), 'SIGKILL');
+    assert.equal((await ended(task)).state, 'FAILED');
+    assert.equal(isRunning(Number(rig.read('t', 'pid'))), false);
+  });
 
   it('takes its tasks with it: FAILED with that reason and no code, and no process left', async () => {
     rig = new AgentRig();

@@ -203,6 +203,29 @@ describe('tasks as processes', () => {
     assert.equal(isRunning(await pidIn('daemon', 'child')), false);
   });
 
+  it('a child in a group of its own is asked to end too, and has the period of grace', async () => {
+    if (process.platform !== 'linux') return;
+    const child = 'trap "sleep 0.2; touch saved; exit" TERM; touch ready; while true; do sleep 0.02; done';
+    const task = shellTask('stray', `setsid sh -c '${child}' & wait`, { killGraceMs: 10_000 });
+    await runUntilReady(task);
+    rig.master.kill(task);
+    assert.equal((await end(task)).state, 'KILLED');
+    assert.ok(fs.existsSync(rig.sandbox('stray', 'saved')));
+  });
+
+  it('a child that left the session and its environment, and will not end, does not outlive a kill', async () => {
+    if (process.platform !== 'linux') return;
+    const child = 'trap "" TERM; echo $$ > child; touch ready; exec sleep 100';
+    const task = shellTask('hidden', `env -i PATH="$PATH" setsid sh -c '${child}' & wait`, {
+      killGraceMs: 50,
+    });
+    await runUntilReady(task);
+    const pid = await pidIn('hidden', 'child');
+    rig.master.kill(task);
+    await end(task);
+    await eventually(() => !isRunning(pid), 15_000, 'the child is gone');
+  });
+
   it('a kill for a task that is not there is answered, and keeps a later launch from running', async () => {
     const task = shellTask('late', 'touch ran');
     rig.master.kill(task);
@@ -232,6 +255,11 @@ describe('tasks as processes', () => {
     assert.notEqual(uid, '0');
     assert.doesNotMatch(groups!, /\b0\b/);
     assert.notEqual(rig.read('user', 'home').trim(), '/home/of/agent');
+  });
+
+  it('a task that names no user runs as that of its framework where the agent is root, else as the agent', async () => {
+    await run(shellTask('whose', 'id -un', { frameworkUser: 'daemon' }));
+    assert.equal(rig.read('whose', 'stdout').trim() === 'daemon', process.getuid?.() === 0);
   });
 
   it('ids with separators, dots and control characters stay inside the folder of tasks', async () => {

@@ -53,7 +53,8 @@ export class RecordLog {
     this.io = options.io ?? diskIo;
     this.fd = fd;
     this.sizeBytes = sizeBytes;
-    this.compactAtBytes = nextCompaction(options, sizeBytes);
+    // Not by its present size: nobody knows how much of that is state, and each start would put the rewrite off.
+    this.compactAtBytes = nextCompaction(options, 0);
   }
 
   /** Opens or creates the file. Errors: NEWER_FORMAT, DAMAGED, STORAGE. */

@@ -86,7 +86,11 @@ export function masterMessage(message: wire.MasterMessage): MasterMessage {
     case 'heartbeat':
       return message;
     case 'launch':
-      return { kind: 'launch', task: taskOf(message.frameworkId, message.task), revision: message.revision };
+      return {
+        kind: 'launch',
+        task: taskOf(message.frameworkId, message.task, message.frameworkUser),
+        revision: message.revision,
+      };
     case 'kill': {
       const { frameworkId, taskId, graceMs, revision } = message;
       const grace = graceMs === null ? {} : { graceMs: clampGrace(graceMs) };

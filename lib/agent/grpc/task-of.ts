@@ -8,7 +8,7 @@ const KILL_GRACE_MS = 3000;
 const LONGEST_GRACE_MS = 24 * 3_600_000;
 
 /** A task as the agent runs it. What this release cannot honour makes it unrunnable, rather than ignored. */
-export function taskOf(frameworkId: FrameworkId, info: mesos.TaskInfo): TaskToRun {
+export function taskOf(frameworkId: FrameworkId, info: mesos.TaskInfo, frameworkUser: string): TaskToRun {
   return {
     frameworkId,
     taskId: info.task_id.value as TaskId,
@@ -16,6 +16,7 @@ export function taskOf(frameworkId: FrameworkId, info: mesos.TaskInfo): TaskToRu
     command: commandOf(info),
     resources: amountsOf(info.resources ?? []),
     killGraceMs: killGraceOf(info.kill_policy),
+    ...(frameworkUser === '' ? {} : { frameworkUser }),
   };
 }
 

@@ -36,7 +36,7 @@ type State =
       timer?: TimerHandle;
     }
   /** Connected; the holder has not said what it holds. */
-  | { readonly kind: 'greeting'; readonly socket: net.Socket }
+  | { readonly kind: 'greeting'; readonly socket: net.Socket; readonly timer: TimerHandle }
   | { readonly kind: 'connected'; readonly socket: net.Socket }
   | { readonly kind: 'closed' };
 
@@ -91,7 +91,7 @@ export class HolderClient implements Holder {
   close(): void {
     const { state } = this;
     this.state = { kind: 'closed' };
-    if (state.kind === 'seeking') state.timer?.cancel();
+    if (state.kind === 'seeking' || state.kind === 'greeting') state.timer?.cancel();
     if (state.kind === 'connected' || state.kind === 'greeting') state.socket.destroy();
     for (const callback of this.whenGone.splice(0)) callback();
   }
@@ -151,7 +151,9 @@ export class HolderClient implements Holder {
   }
 
   private greet(socket: net.Socket): void {
-    this.state = { kind: 'greeting', socket };
+    // The system accepts connections for a process that is stopped.
+    const timer = this.options.timers.after(LAUNCH_TIMEOUT_MS, () => this.silent());
+    this.state = { kind: 'greeting', socket, timer };
     const reader = new MessageReader<FromHolder>();
     socket.on('data', (chunk) => {
       try {
@@ -165,10 +167,19 @@ export class HolderClient implements Holder {
     socket.on('close', () => this.lost(socket, reason));
   }
 
+  private silent(): void {
+    const { folder, platform } = this.options;
+    const pid = lockOwner(folder.holderLock, platform)?.pid ?? 'unknown';
+    this.fail(
+      `the holder (process ${pid}) says nothing for ${LAUNCH_TIMEOUT_MS} ms: let it go on, or kill it and its tasks end`,
+    );
+  }
+
   private lost(socket: net.Socket, reason: string): void {
     const { state } = this;
     if (state.kind !== 'connected' && state.kind !== 'greeting') return;
     if (state.socket !== socket) return;
+    if (state.kind === 'greeting') state.timer.cancel();
     if (this.whenGone.length > 0) return this.close();
     this.options.logger.warn({ reason }, 'lost the connection to the holder');
     this.seek();
@@ -182,6 +193,7 @@ export class HolderClient implements Holder {
     switch (message.op) {
       case 'hello':
         if (message.version > PROTOCOL_VERSION) return this.newerHolder(message.version);
+        if (state.kind === 'greeting') state.timer.cancel();
         this.state = { kind: 'connected', socket };
         events.onTasks(message.tasks);
         break;

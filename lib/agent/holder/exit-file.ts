@@ -1,5 +1,6 @@
 import { constants } from 'node:fs';
 import fs from 'node:fs/promises';
+import os from 'node:os';
 import path from 'node:path';
 import type { Exit } from '../types.js';
 
@@ -49,12 +50,13 @@ export async function readExitFile(sandbox: string, run: string): Promise<Record
   const content = await parseFile(path.join(sandbox, NAME));
   if (content?.run !== run) return undefined;
   const atMs = Date.parse(content.time);
-  if (typeof content.exitCode === 'number') {
-    return { exit: { exitCode: content.exitCode, atMs }, killed: content.killed };
-  }
-  if (typeof content.signal === 'string') {
-    return { exit: { signal: content.signal, atMs }, killed: content.killed };
-  }
+  const { exitCode, signal, killed } = content;
+  // What no process can end with is the work of the task. The masters would refuse it, and the agent send it for ever.
+  if (!(atMs >= 0)) return undefined;
+  if (typeof exitCode === 'number' && exitCode === (exitCode & 0xff))
+    return { exit: { exitCode, atMs }, killed };
+  if (typeof signal === 'string' && Object.hasOwn(os.constants.signals, signal))
+    return { exit: { signal, atMs }, killed };
   return undefined;
 }
 

@@ -25,7 +25,7 @@ export class Groups {
     if (!groupExists(group)) return false;
     const now = this.clock.monotonicMs();
     if (now - this.lookedMs >= LOOK_MS) {
-      this.live = this.platform.liveGroups();
+      this.live = new Set(this.platform.liveProcesses().map((one) => one.group));
       this.lookedMs = now;
     }
     return this.lookedMs < sinceMs || this.live.has(group);

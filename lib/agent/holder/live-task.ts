@@ -1,6 +1,8 @@
 import { assert, type Clock, type TimerHandle, type Timers } from '../../base/index.js';
+import type { ProcessIdentity } from '../platform/index.js';
 import type { Groups } from './groups.js';
-import { killGroup } from './signals.js';
+import { killGroup, killProcess } from './signals.js';
+import type { Strays } from './strays.js';
 
 type State =
   /** The intent is on its way to the disk; there is no process. */
@@ -13,6 +15,8 @@ type State =
 interface PendingKill {
   readonly deadlineMs: number;
   readonly timer: TimerHandle;
+  /** Descendants outside of its group. */
+  readonly strays: readonly ProcessIdentity[];
 }
 
 /** How often to look whether a group that was told to end has done so. */
@@ -23,12 +27,15 @@ export class LiveTask {
   private readonly clock: Clock;
   private readonly timers: Timers;
   private readonly groups: Groups;
+  private readonly strays: Strays;
   private state: State = { kind: 'intended', cancelled: false };
+  private groupGoneMs: number | undefined;
 
-  constructor(clock: Clock, timers: Timers, groups: Groups) {
+  constructor(clock: Clock, timers: Timers, groups: Groups, strays: Strays) {
     this.clock = clock;
     this.timers = timers;
     this.groups = groups;
+    this.strays = strays;
   }
 
   get pid(): number | undefined {
@@ -83,13 +90,19 @@ export class LiveTask {
     assert(this.state.kind === 'running', () => `a process ended while ${this.state.kind}`);
     const { pid, kill } = this.state;
     const now = this.clock.monotonicMs();
-    if (kill !== undefined && now < kill.deadlineMs && this.groups.lives(pid, sinceMs)) {
+    const waits = kill !== undefined && now < kill.deadlineMs;
+    if (waits && this.groupGoneMs === undefined && !this.groups.lives(pid, sinceMs)) {
+      // Whoever was born since the last look.
+      killGroup(pid, 'SIGKILL');
+      this.groupGoneMs = now;
+    }
+    if (waits && (this.groupGoneMs === undefined || kill.strays.some((one) => this.strays.lives(one)))) {
       this.timers.after(GROUP_LOOK_MS, () => this.ended(done, sinceMs));
       return;
     }
     kill?.timer.cancel();
-    killGroup(pid, 'SIGKILL');
-    this.state = { kind: 'ended', pid, atMs: now };
+    this.signal(pid, kill?.strays ?? [], 'SIGKILL');
+    this.state = { kind: 'ended', pid, atMs: this.groupGoneMs ?? now };
     done(kill !== undefined);
   }
 
@@ -97,13 +110,20 @@ export class LiveTask {
     const deadlineMs = this.clock.monotonicMs() + graceMs;
     if (earlier !== undefined && earlier.deadlineMs <= deadlineMs) return;
     earlier?.timer.cancel();
+    const strays = earlier?.strays ?? this.strays.of(pid);
     if (earlier === undefined && graceMs > 0) {
-      killGroup(pid, 'SIGTERM');
+      this.signal(pid, strays, 'SIGTERM');
       // A stopped process would not notice the SIGTERM before its grace period is over.
-      killGroup(pid, 'SIGCONT');
+      this.signal(pid, strays, 'SIGCONT');
     }
-    if (graceMs === 0) killGroup(pid, 'SIGKILL');
-    const timer = this.timers.after(graceMs, () => killGroup(pid, 'SIGKILL'));
-    this.state = { kind: 'running', pid, kill: { deadlineMs, timer } };
+    if (graceMs === 0) this.signal(pid, strays, 'SIGKILL');
+    const timer = this.timers.after(graceMs, () => this.signal(pid, strays, 'SIGKILL'));
+    this.state = { kind: 'running', pid, kill: { deadlineMs, timer, strays } };
+  }
+
+  private signal(leader: number, strays: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
+    // While strays are waited for, the group may be gone and its number another's.
+    if (this.groupGoneMs === undefined) killGroup(leader, signal);
+    for (const stray of strays) if (this.strays.lives(stray)) killProcess(stray.pid, signal);
   }
 }

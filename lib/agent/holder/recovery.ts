@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/index.js';
-import { runVariable } from '../environment.js';
-import type { Platform } from '../platform/index.js';
+import { runVariable, sandboxVariable } from '../environment.js';
+import type { Platform, TaskMark } from '../platform/index.js';
 import { readExitFile } from './exit-file.js';
 import type { Journal, JournalTask } from './journal.js';
 import type { Outcome } from './port.js';
@@ -21,7 +21,7 @@ export async function settleFormerTasks(
 ): Promise<void> {
   const open = [...journal.tasks.values()].filter(({ outcome }) => outcome === undefined);
   if (open.length === 0) return;
-  const killed = await killLeftovers(open, platform, pause);
+  const killed = await killAll(marksOf(open, platform), platform, pause);
   logger.warn({ tasks: open.length, killedProcesses: killed }, 'an earlier holder died with tasks unended');
   const written: Promise<void>[] = [];
   for (const task of open) {
@@ -35,19 +35,38 @@ export async function settleFormerTasks(
   await Promise.all(written);
 }
 
-/** Processes of an earlier boot are gone, whoever has their pids now. Returns how many were signalled. */
-async function killLeftovers(
-  tasks: readonly JournalTask[],
+/**
+ * What a holder without a journal does: somebody deleted a damaged one. The agent will report its tasks as failed, and
+ * their frameworks start them elsewhere; so whatever was started in one of these sandboxes ends first.
+ */
+export async function killUnknownTasks(
+  sandboxes: readonly string[],
   platform: Platform,
+  logger: Logger,
   pause: (ms: number) => Promise<void>,
-): Promise<number> {
-  const marks = tasks
+): Promise<void> {
+  const marks = sandboxes.map((sandbox) => ({ leaderIsOurs: false, variable: sandboxVariable(sandbox) }));
+  const killed = await killAll(marks, platform, pause);
+  if (killed > 0) logger.warn({ killedProcesses: killed }, 'there is no journal of tasks that still ran');
+}
+
+/** Processes of an earlier boot are gone, whoever has their pids now. */
+function marksOf(tasks: readonly JournalTask[], platform: Platform): TaskMark[] {
+  return tasks
     .filter(({ bootId }) => bootId === platform.bootId)
     .map(({ run, started }) => ({
       ...(started === undefined ? {} : { leader: started }),
       leaderIsOurs: false,
       variable: runVariable(run),
     }));
+}
+
+/** Returns how many were signalled. */
+async function killAll(
+  marks: readonly TaskMark[],
+  platform: Platform,
+  pause: (ms: number) => Promise<void>,
+): Promise<number> {
   if (marks.length === 0) return 0;
   const signalled = new Set<number>();
   for (let round = 0; round < ROUNDS; round++) {

@@ -5,12 +5,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger, Random } from '../../base/index.js';
 import { watchLifeline } from '../lifeline.js';
 import { acquireLock } from '../lock.js';
-import type { AgentFolder } from '../names.js';
+import { listSandboxes, type AgentFolder } from '../names.js';
 import { thisPlatform } from '../platform/index.js';
 import { SYSTEM } from '../../client/system.js';
 import { Journal } from './journal.js';
 import { OwnFolder } from './own-folder.js';
-import { settleFormerTasks } from './recovery.js';
+import { killUnknownTasks, settleFormerTasks } from './recovery.js';
 import { HolderServer } from './server.js';
 import type { SpawnTask } from './spawn.js';
 import { Sweeper } from './sweeper.js';
@@ -40,6 +40,8 @@ export async function runHolder(options: HolderProcessOptions): Promise<void> {
   const platform = thisPlatform();
   const lock = acquireLock(folder.holderLock, platform);
   const meta = new OwnFolder(path.dirname(folder.holderSocket));
+  if (!fs.existsSync(folder.holderJournal))
+    await killUnknownTasks(listSandboxes(folder), platform, logger, pause);
   const journal = new Journal(folder.holderJournal);
   await settleFormerTasks(journal, platform, logger, pause);
 

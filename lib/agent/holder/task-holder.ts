@@ -9,6 +9,7 @@ import type { Journal, JournalTask } from './journal.js';
 import { LiveTask } from './live-task.js';
 import type { HeldState, HeldTask, Outcome, SpawnOrder } from './port.js';
 import type { SpawnTask } from './spawn.js';
+import { Strays } from './strays.js';
 import type { Sweeper } from './sweeper.js';
 
 export interface HolderReports {
@@ -45,6 +46,7 @@ export class TaskHolder {
   /** Tasks between order and recorded end. Those not here have an outcome in the journal. */
   private readonly live: Map<string, LiveTask> = new Map<string, LiveTask>();
   private readonly groups: Groups;
+  private readonly strays: Strays;
   private readonly exitFiles: Gate = new Gate(EXIT_FILES_AT_ONCE);
   private whenEmpty: (() => void)[] = [];
   private starting = true;
@@ -52,6 +54,7 @@ export class TaskHolder {
   constructor(options: TaskHolderOptions) {
     this.options = options;
     this.groups = new Groups(options.platform, options.clock);
+    this.strays = new Strays(options.platform, options.clock);
   }
 
   get liveCount(): number {
@@ -75,7 +78,7 @@ export class TaskHolder {
       sandbox: order.sandbox,
       bootId: platform.bootId,
     };
-    const task = new LiveTask(this.options.clock, this.options.timers, this.groups);
+    const task = new LiveTask(this.options.clock, this.options.timers, this.groups, this.strays);
     this.live.set(key, task);
     journal.write(intent, (error) => {
       if (error !== null)

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import os from 'node:os';
-import type { Platform, TaskMark } from './types.js';
+import type { Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
 /**
@@ -12,7 +12,8 @@ export function genericPlatform(): Platform {
     bootId: bootId(),
     startTime,
     membersOf,
-    liveGroups: () => new Set(liveProcesses().map(({ group }) => group)),
+    liveProcesses,
+    switchesUsers: process.getuid?.() === 0,
     userIds: unixUser,
   };
 }
@@ -42,12 +43,12 @@ function membersOf(tasks: readonly TaskMark[]): number[] {
     .map(({ pid }) => pid);
 }
 
-function liveProcesses(): { readonly pid: number; readonly group: number }[] {
-  return (run('ps', ['-axo', 'pid=,pgid=,stat=']) ?? '')
+function liveProcesses(): Kinship[] {
+  return (run('ps', ['-axo', 'pid=,ppid=,pgid=,stat=']) ?? '')
     .split('\n')
     .map((line) => line.trim().split(/\s+/))
-    .filter(([, , stat]) => stat !== undefined && !stat.startsWith('Z'))
-    .map(([pid, group]) => ({ pid: Number(pid), group: Number(group) }));
+    .filter(([, , , stat]) => stat !== undefined && !stat.startsWith('Z'))
+    .map(([pid, parent, group]) => ({ pid: Number(pid), parent: Number(parent), group: Number(group) }));
 }
 
 function run(program: string, args: readonly string[]): string | undefined {

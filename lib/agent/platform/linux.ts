@@ -1,11 +1,9 @@
 import fs from 'node:fs';
-import type { Platform, TaskMark } from './types.js';
+import type { Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
-interface ProcessStat {
-  readonly pid: number;
+interface ProcessStat extends Kinship {
   readonly zombie: boolean;
-  readonly group: number;
   readonly session: number;
   /** Clock ticks since boot. */
   readonly startTime: string;
@@ -19,7 +17,8 @@ export function linuxPlatform(): Platform {
       return stat === undefined || stat.zombie ? undefined : stat.startTime;
     },
     membersOf,
-    liveGroups: () => new Set(liveProcesses().map(({ group }) => group)),
+    liveProcesses,
+    switchesUsers: process.getuid?.() === 0,
     userIds: unixUser,
   };
 }
@@ -32,6 +31,7 @@ function readStat(pid: number): ProcessStat | undefined {
   return {
     pid,
     zombie: fields[0] === 'Z' || fields[0] === 'X',
+    parent: Number(fields[1]),
     group: Number(fields[2]),
     session: Number(fields[3]),
     startTime: fields[19]!,

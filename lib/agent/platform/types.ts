@@ -8,6 +8,12 @@ export interface ProcessIdentity {
   readonly bootId: string;
 }
 
+export interface Kinship {
+  readonly pid: number;
+  readonly parent: number;
+  readonly group: number;
+}
+
 /** How the processes of one task are recognised, also after its first process has gone. */
 export interface TaskMark {
   /** The first process of the task: leader of a session and of a process group. */
@@ -29,8 +35,10 @@ export interface Platform {
   startTime(pid: number): string | undefined;
   /** Pids of live processes that surely belong to one of the tasks. */
   membersOf(tasks: readonly TaskMark[]): number[];
-  /** Process groups in which somebody lives. */
-  liveGroups(): ReadonlySet<number>;
+  /** All but zombies. */
+  liveProcesses(): readonly Kinship[];
+  /** Whether this process may start others as another user. */
+  readonly switchesUsers: boolean;
   /** Ids of a user by name or number, undefined when there is no such user. */
   userIds(user: string): { readonly uid: number; readonly gid: number; readonly home: string } | undefined;
 }

@@ -8,7 +8,7 @@ import { refOf, type CommandToRun, type TaskToRun, type Unrunnable } from '../ty
 export interface OrderContext {
   readonly folder: AgentFolder;
   readonly host: HostEnvironment;
-  readonly platform: Pick<Platform, 'userIds'>;
+  readonly platform: Pick<Platform, 'userIds' | 'switchesUsers'>;
 }
 
 const ID_LIMIT_BYTES = 1024;
@@ -23,9 +23,11 @@ export function spawnOrder(
   const problem = specProblem(task);
   if (problem !== undefined || 'problem' in command)
     return { problem: problem ?? 'the command cannot be run' };
-  const user = command.user === undefined ? undefined : context.platform.userIds(command.user);
-  if (command.user !== undefined && user === undefined)
-    return { problem: `no user ${command.user} on this host` };
+  const { platform } = context;
+  // As in Mesos: what a framework did not ask to run as root does not, only because its agent does.
+  const name = command.user ?? (platform.switchesUsers ? task.frameworkUser : undefined);
+  const user = name === undefined ? undefined : platform.userIds(name);
+  if (name !== undefined && user === undefined) return { problem: `no user ${name} on this host` };
   const sandbox = sandboxOf(context.folder, task);
   const host = user === undefined ? context.host : { ...context.host, home: user.home };
   return {

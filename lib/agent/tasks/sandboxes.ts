@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Logger } from '../../base/index.js';
-import { sandboxOf, type AgentFolder } from '../names.js';
+import { foldersIn, listSandboxes, sandboxOf, type AgentFolder } from '../names.js';
 import type { TaskRef } from '../types.js';
 
 /**
@@ -22,10 +22,14 @@ export class Sandboxes {
     this.logger = logger;
   }
 
-  /** Finds what earlier processes left. To be called before any task is started. */
+  /** Finds what earlier processes left, and removes folders of frameworks without a sandbox. To be called before any task is started. */
   load(living: Iterable<TaskRef>): void {
     const used = new Set([...living].map((ref) => sandboxOf(this.folder, ref)));
-    const found = listSandboxes(this.folder.tasks).filter(({ sandbox }) => !used.has(sandbox));
+    for (const framework of foldersIn(this.folder.tasks))
+      if (foldersIn(framework).length === 0) fs.rmSync(framework, { recursive: true, force: true });
+    const found = listSandboxes(this.folder)
+      .filter((sandbox) => !used.has(sandbox))
+      .map((sandbox) => ({ sandbox, changedMs: fs.statSync(sandbox).mtimeMs }));
     for (const { sandbox } of found.sort((a, b) => a.changedMs - b.changedMs)) this.ended.add(sandbox);
     this.trim();
   }
@@ -72,23 +76,4 @@ async function makeWritable(folder: string): Promise<void> {
   for (const entry of await fs.promises.readdir(folder, { withFileTypes: true })) {
     if (entry.isDirectory()) await makeWritable(path.join(folder, entry.name));
   }
-}
-
-/** Folders of frameworks without any sandbox are removed on the way. */
-function listSandboxes(root: string): { readonly sandbox: string; readonly changedMs: number }[] {
-  const found: { sandbox: string; changedMs: number }[] = [];
-  for (const framework of folders(root)) {
-    const sandboxes = folders(framework);
-    if (sandboxes.length === 0) fs.rmSync(framework, { recursive: true, force: true });
-    for (const sandbox of sandboxes) found.push({ sandbox, changedMs: fs.statSync(sandbox).mtimeMs });
-  }
-  return found;
-}
-
-function folders(folder: string): string[] {
-  if (!fs.existsSync(folder)) return [];
-  return fs
-    .readdirSync(folder, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map((entry) => path.join(folder, entry.name));
 }

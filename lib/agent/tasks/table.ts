@@ -44,6 +44,8 @@ export class TaskTable {
   private readonly options: TableOptions;
   private readonly ledger: TaskLedger;
   private readonly starts: StartQueue<AgentTask>;
+  /** Keys of tasks that the holder had, and whose launch may be what was cut off the log: they are not started again. */
+  private readonly doubtful: Set<string> = new Set();
   private holderUp = false;
   private startsAllowed = false;
   private rebooted = false;
@@ -109,7 +111,9 @@ export class TaskTable {
     const task = this.ledger.add(launched, revision, () => {
       if (task.phase === 'recording') this.enqueue(task);
     });
-    if (this.ledger.size > maxTasks) this.end(task, overLimitStatus(maxTasks));
+    if (this.doubtful.delete(taskKey(launched)))
+      this.end(task, outcomeStatus({ kind: 'lost', reason: 'start-unknown' }));
+    else if (this.ledger.size > maxTasks) this.end(task, overLimitStatus(maxTasks));
   }
 
   kill(ref: TaskRef, graceMs: number | undefined, revision: number): void {
@@ -206,8 +210,9 @@ export class TaskTable {
     this.enqueue(task);
   }
 
-  /** The agent forgot it first, so its end was committed; a process of it can only be a mistake. */
+  /** The agent forgot it first, so its end was committed; unless damage to the end of its log looked like a torn write. */
   private dropUnrecorded(held: HeldTask): void {
+    if (this.options.checkpoint.tornBytes > 0) this.doubtful.add(taskKey(held));
     if (held.state.kind === 'ended') this.options.holder.forget(held);
     else this.options.holder.kill(held, 0);
   }

@@ -10,6 +10,7 @@ interface RunFlags extends ClientFlags {
   readonly cpus: string;
   readonly mem: string;
   readonly retry: string;
+  readonly user?: string;
 }
 
 export function addRun(program: Command, run: Run): void {
@@ -21,7 +22,8 @@ export function addRun(program: Command, run: Run): void {
     .option('--instances <count>', 'how many', '1')
     .option('--cpus <number>', 'CPUs of each instance', '0.1')
     .option('--mem <megabytes>', 'memory of each instance', '32')
-    .option('--retry <count>', 'launches an instance again if it did not finish well, so many times', '0');
+    .option('--retry <count>', 'launches an instance again if it did not finish well, so many times', '0')
+    .option('--user <name>', 'whom agents that are root run it as (default: you)');
   addClientFlags(command).action((argv: string[], flags: RunFlags) =>
     run(flags, (context) => new TaskRunner(context, specOf(context, argv)).run()),
   );
@@ -50,6 +52,7 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
     cpus: positive('--cpus', flags.cpus),
     memMb: positive('--mem', flags.mem),
     retries: wholeNumber('--retry', flags.retry, 0),
+    ...(flags.user === undefined ? {} : { user: flags.user }),
     command: [program, ...args],
   };
 }

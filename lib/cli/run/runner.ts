@@ -20,6 +20,8 @@ export interface RunSpec {
   readonly cpus: number;
   readonly memMb: number;
   readonly retries: number;
+  /** Absent: that of this process. */
+  readonly user?: string;
   readonly command: readonly [string, ...string[]];
 }
 
@@ -76,6 +78,7 @@ export class TaskRunner {
       {
         ...context.connection,
         name: spec.name,
+        ...(spec.user === undefined ? {} : { user: spec.user }),
         failoverTimeoutMs: FAILOVER_TIMEOUT_MS,
         callTimeoutMs: FAILOVER_TIMEOUT_MS,
         handlers: {

@@ -245,7 +245,8 @@ export class AgentService {
 
   private launch(stream: AgentStream, { frameworkId, spec, launchedRevision }: TaskView): void {
     const task = mesosCodecs.taskInfo.decode(spec);
-    stream.write({ kind: 'launch', frameworkId, task, revision: launchedRevision });
+    const frameworkUser = this.machine.frameworks.get(frameworkId)?.user ?? '';
+    stream.write({ kind: 'launch', frameworkId, task, revision: launchedRevision, frameworkUser });
   }
 
   private update(stream: AgentStream, agentId: AgentId, attachment: number, update: StatusUpdate): void {

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { MalformedError } from '../../../lib/base/index.js';
 import { FRAME_LIMIT_BYTES, FrameSplitter } from '../../../lib/wire/zookeeper/frame-splitter.js';
 import { hex } from './support.js';
+import { collectGarbage } from '../../support/garbage.js';
 
 describe('a stream of ZooKeeper frames', () => {
   it('gives the same frames however the bytes are cut', () => {
@@ -53,15 +52,13 @@ describe('a stream of ZooKeeper frames', () => {
 
   it('takes as much memory as its bytes, also where they come one by one', () => {
     const count = 100_000;
-    setFlagsFromString('--expose-gc');
-    const collect = runInNewContext('gc') as () => void;
     const splitter = new FrameSplitter();
     splitter.push(hex('000fffff'), () => undefined);
-    collect();
+    collectGarbage();
     const before = process.memoryUsage().heapUsed;
     // Each in memory of its own, as it comes from the socket.
     for (let i = 0; i < count; i++) splitter.push(Buffer.alloc(1), () => undefined);
-    collect();
+    collectGarbage();
     const heldBytes = process.memoryUsage().heapUsed - before;
     assert.equal(splitter.heldBytes, 4 + count);
     assert.ok(heldBytes < 10 * count, `${heldBytes} bytes for ${count}`);
