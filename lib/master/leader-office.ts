@@ -10,6 +10,7 @@ import type { CallReply, LeadershipView } from '../replica/types.js';
 import { UnknownCommandError, type Refusal, type StateEvent } from '../state/index.js';
 import type { Checkpoints } from './checkpoints/checkpoints.js';
 import { ServerList } from './cluster/server-list.js';
+import { SoftQuotas } from './cluster/soft-quotas.js';
 import type { MasterContext } from './context.js';
 import { Collector } from './collector/collector.js';
 import { FailoverTimers } from './failover/failover-timers.js';
@@ -69,6 +70,7 @@ export class LeaderOffice {
       this.sweeps,
       this.collector,
       this.serverList,
+      new SoftQuotas(context, limits.softQuotas),
       this.desk,
       this.launches,
       checkpoints,

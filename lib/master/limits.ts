@@ -1,5 +1,6 @@
 import { assert } from '../base/index.js';
 import { SERVER_LIST_LIMITS, type ServerListLimits } from './cluster/server-list.js';
+import { SOFT_QUOTA_LIMITS, type SoftQuotaLimits } from './cluster/soft-quotas.js';
 import { ALLOCATOR_LIMITS, type AllocatorLimits } from './allocator/allocator.js';
 import { COLLECTOR_LIMITS, type CollectorLimits } from './collector/collector.js';
 import { FAILOVER_LIMITS, type FailoverLimits } from './failover/failover-timers.js';
@@ -15,6 +16,7 @@ export interface MasterLimits {
   readonly sweeps: SweepLimits;
   readonly collector: CollectorLimits;
   readonly serverList: ServerListLimits;
+  readonly softQuotas: SoftQuotaLimits;
   readonly allocator: AllocatorLimits;
   readonly offers: OfferLimits;
   readonly scheduler: SchedulerLimits;
@@ -31,6 +33,7 @@ export const MASTER_LIMITS: MasterLimits = {
   sweeps: SWEEP_LIMITS,
   collector: COLLECTOR_LIMITS,
   serverList: SERVER_LIST_LIMITS,
+  softQuotas: SOFT_QUOTA_LIMITS,
   allocator: ALLOCATOR_LIMITS,
   offers: OFFER_LIMITS,
   scheduler: SCHEDULER_LIMITS,

@@ -46,7 +46,7 @@ import { State } from './state.js';
 import { PREFETCH_GROUP } from './store/prefetch.js';
 import type { SweepView, TasksView } from './tasks/types.js';
 import { TaskTableView } from './tasks/view.js';
-import type { TreeView } from './tree/types.js';
+import type { QuotaView, TreeView } from './tree/types.js';
 import { NodeTableView } from './tree/view.js';
 import { nextRevision, refuse, type Refusal, type Turn } from './turn.js';
 
@@ -61,6 +61,7 @@ export class Machine implements StateMachine {
   private restoredAt = 0;
 
   tree!: TreeView;
+  quotas!: QuotaView;
   sessions!: SessionsView;
   agents!: AgentsView;
   frameworks!: FrameworksView;
@@ -187,6 +188,7 @@ export class Machine implements StateMachine {
   private show(): void {
     const { state } = this;
     this.tree = new NodeTableView(state.tree);
+    this.quotas = state.quotas;
     this.sessions = new SessionTableView(state.sessions);
     this.agents = new AgentStateView(state);
     this.frameworks = new FrameworkStateView(state);

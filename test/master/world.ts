@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import {
   SeededRandom,
+  type Logger,
   must,
   type AgentId,
   type FrameworkId,
@@ -39,6 +40,7 @@ export interface SchedulerWorldOptions {
   readonly members?: number;
   readonly limits?: Partial<MasterLimits>;
   readonly seed?: number;
+  readonly logger?: Logger;
   readonly verdict?: VerdictListener;
 }
 
@@ -58,7 +60,7 @@ export class World {
         clock: this.group.time,
         timers: this.group.time,
         random: new SeededRandom((options.seed ?? 1) + i),
-        logger: quiet,
+        logger: options.logger ?? quiet,
         machineLimits: DEFAULT_LIMITS,
         limits,
         ...(options.verdict === undefined ? {} : { verdict: options.verdict }),

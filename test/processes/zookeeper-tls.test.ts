@@ -14,6 +14,7 @@ import { TepuiProcess, logTail } from '../support/tepui-process.js';
 
 const LIMIT_MS = 30_000;
 const ALL = 31;
+const PER_ADDRESS = 20;
 const SUPER = 'super:secret';
 
 describe('A real master with TLS, and who its ZooKeeper clients are', function () {
@@ -45,7 +46,11 @@ describe('A real master with TLS, and who its ZooKeeper clients are', function (
       listen: { grpc: `127.0.0.1:${grpc}`, peer, zookeeper: `127.0.0.1:${port}`, http: `127.0.0.1:${http}` },
       members: { m1: peer },
       tls: { cert: write('m1.pem', own.cert), key: write('m1.key', own.key), ca: write('ca.pem', ours.cert) },
-      zookeeper: { superDigest: `super:${sha1}` },
+      zookeeper: {
+        superDigest: `super:${sha1}`,
+        maxConnectionsPerAddress: PER_ADDRESS,
+        maxSessionTimeoutMs: 20_000,
+      },
     };
     master = new TepuiProcess(['master', '--config', write('m1.yaml', stringify(config))]);
     await eventually(() => client(null), LIMIT_MS, 'a session').catch((cause: unknown) => {
@@ -119,5 +124,14 @@ describe('A real master with TLS, and who its ZooKeeper clients are', function (
   it('who shows a certificate of another authority is turned away', async () => {
     const theirs = authority('theirs');
     await assert.rejects(client(certificate('alice', ['127.0.0.1'], theirs, 'theirs')), /closed/);
+  });
+
+  // Last: the places of these connections are free only when the master has seen them close.
+  it('keeps to the limits of its configuration for sessions and for connections from one address', async () => {
+    const greedy = new RawClient(connect({ port, host: '127.0.0.1', ca: ours.cert }));
+    clients.push(greedy);
+    assert.equal((await greedy.greet(40_000)).timeoutMs, 20_000);
+    const more = await Promise.allSettled(Array.from({ length: PER_ADDRESS }, () => client(null)));
+    assert.ok(more.some(({ status }) => status === 'rejected'));
   });
 });

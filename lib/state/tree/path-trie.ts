@@ -10,6 +10,12 @@ function part(): Part {
 /** Paths part by part, so that the deepest one at or above another takes one walk, however deep either is. */
 export class PathTrie {
   private root: Part = part();
+  private readonly all: Set<string> = new Set();
+
+  /** May be gone through while paths come and go. */
+  list(): Iterator<string> {
+    return this.all.values();
+  }
 
   add(path: string): void {
     let at = this.root;
@@ -19,9 +25,11 @@ export class PathTrie {
       at = next;
     }
     at.listed = true;
+    this.all.add(path);
   }
 
   delete(path: string): void {
+    this.all.delete(path);
     const names = partsOf(path);
     const walk = [this.root];
     for (const name of names) {
@@ -37,6 +45,7 @@ export class PathTrie {
 
   clear(): void {
     this.root = part();
+    this.all.clear();
   }
 
   /** The deepest path of the list at or above `path`, or null. Never the root: as in ZooKeeper, nothing is counted there. */

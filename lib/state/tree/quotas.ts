@@ -3,6 +3,7 @@ import type { NodeTable } from './nodes.js';
 import { PathTrie } from './path-trie.js';
 import { readStatsTrack, writeUse } from './stats-track.js';
 import { SYSTEM } from './system.js';
+import type { QuotaView, SoftExcess } from './types.js';
 
 const LIMITS = 'zookeeper_limits';
 const STATS = 'zookeeper_stats';
@@ -16,11 +17,11 @@ export interface Growth {
 /**
  * Quotas as ZooKeeper's clients set them: a node `/zookeeper/quota<path>/zookeeper_limits` limits the nodes at and
  * below `path` and the bytes of their data, and `zookeeper_stats` beside it holds what is used. Hard limits refuse
- * what would pass them; soft ones are for people to look at. Which paths have a quota is derived from the tree.
+ * what would pass them; soft ones refuse nothing. Which paths have a quota is derived from the tree.
  */
-export class Quotas {
+export class Quotas implements QuotaView {
   private readonly nodes: NodeTable;
-  private readonly paths: PathTrie = new PathTrie();
+  private readonly limited: PathTrie = new PathTrie();
 
   constructor(nodes: NodeTable) {
     this.nodes = nodes;
@@ -29,7 +30,7 @@ export class Quotas {
   /** Why a change that adds `growth` at `path` may not be, or null. */
   fault(path: string, growth: Growth): Refusal | null {
     // The deepest one: as in ZooKeeper, a quota above it then counts nothing of this.
-    const quota = this.paths.covering(path);
+    const quota = this.limited.covering(path);
     if (quota === null) return null;
     const limits = this.track(quota, LIMITS);
     const use = this.track(quota, STATS);
@@ -40,9 +41,22 @@ export class Quotas {
     );
   }
 
+  paths(): Iterator<string> {
+    return this.limited.list();
+  }
+
+  softExcess(quota: string): SoftExcess | null {
+    const limits = this.track(quota, LIMITS);
+    const use = this.track(quota, STATS);
+    if (limits === null || use === null) return null;
+    const isBeyond = (what: 'count' | 'bytes'): boolean => limits[what] >= 0 && use[what] > limits[what];
+    if (!isBeyond('count') && !isBeyond('bytes')) return null;
+    return { count: use.count, countLimit: limits.count, bytes: use.bytes, bytesLimit: limits.bytes };
+  }
+
   /** Keeps count of a change that was made. Like ZooKeeper, without touching version or zxid of the statistics. */
   changed(path: string, growth: Growth): void {
-    const quota = this.paths.covering(path);
+    const quota = this.limited.covering(path);
     if (quota === null) return;
     const use = this.track(quota, STATS);
     if (use === null) return;
@@ -52,30 +66,30 @@ export class Quotas {
   /** A node was created: it may be a limit, or statistics that are to be counted now. */
   created(path: string): void {
     const quota = quotaOf(path, LIMITS);
-    if (quota !== null) this.paths.add(quota);
+    if (quota !== null) this.limited.add(quota);
     const counted = quotaOf(path, STATS);
     if (counted !== null) this.count(counted);
   }
 
   deleted(path: string): void {
     const quota = quotaOf(path, LIMITS);
-    if (quota !== null) this.paths.delete(quota);
+    if (quota !== null) this.limited.delete(quota);
   }
 
   /** A deletion is taken back. */
   restored(path: string): void {
     const quota = quotaOf(path, LIMITS);
-    if (quota !== null) this.paths.add(quota);
+    if (quota !== null) this.limited.add(quota);
   }
 
   /** After a load: finds the limits that are in the tree. */
   finishLoad(): void {
-    this.paths.clear();
+    this.limited.clear();
     const row = this.nodes.find(SYSTEM.quota);
     if (row < 0) return;
     this.nodes.forEachBelow(row, (below) => {
       const quota = quotaOf(this.nodes.path(below), LIMITS);
-      if (quota !== null) this.paths.add(quota);
+      if (quota !== null) this.limited.add(quota);
     });
   }
 

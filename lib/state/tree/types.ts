@@ -70,6 +70,21 @@ export interface TreeView {
   childBytes(path: string): number;
 }
 
+export interface QuotaView {
+  /** Those that have a quota, in no order that means anything. May be gone through while the tree changes. */
+  paths(): Iterator<string>;
+  /** Null unless the subtree at this path is beyond a soft limit of its own quota. */
+  softExcess(quota: string): SoftExcess | null;
+}
+
+/** Nodes and bytes of data in a subtree, and their soft limits; -1: none. */
+export interface SoftExcess {
+  readonly count: number;
+  readonly countLimit: number;
+  readonly bytes: number;
+  readonly bytesLimit: number;
+}
+
 /** Takes a name as `bytes[from, to)`. */
 export type NameVisitor = (bytes: Uint8Array, from: number, to: number) => void;
 

@@ -148,6 +148,10 @@ describe('requests at the door for ZooKeeper clients', () => {
     }
   });
 
+  it('know no deleteContainer, which the servers of ZooKeeper send to themselves', async () => {
+    assert.equal(await client.ask({ op: 'unknown', type: 20 }), ZK_ERROR.unimplemented);
+  });
+
   it('refuse createTTL and createContainer of another kind of node', async () => {
     const { persistent } = CREATE_FLAGS;
     assert.equal(await client.ask(create(OP.createTtl, '/a', persistent, 1000)), ZK_ERROR.badArguments);

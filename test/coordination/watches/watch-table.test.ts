@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { Entries } from '../../../lib/coordination/watches/entries.js';
 import { WatchTable, type WatchKind } from '../../../lib/coordination/watches/index.js';
+import { collectGarbage } from '../../support/garbage.js';
 import { ReferenceWatches, type Told } from './reference.js';
 
 function changed(table: WatchTable, change: 'created' | 'set' | 'deleted', path: string): Told[] {
@@ -24,6 +25,26 @@ describe('watches', () => {
   beforeEach(() => {
     table = new WatchTable();
   });
+
+  for (const [connections, paths] of [
+    [100, 100_000],
+    [10_000, 100_000],
+    [10_000, 10],
+  ] as const) {
+    it(`take less than 200 bytes each: 100,000 of ${connections} connections on ${paths} paths of 40 letters`, () => {
+      collectGarbage();
+      const before = process.memoryUsage().heapUsed;
+      for (let i = 0; i < 100_000; i++) {
+        // As it comes from the wire: in one piece, and another text each time.
+        const path = Buffer.from(`/${i % paths}`.padEnd(40, 'n')).toString();
+        table.add(Math.floor((i * connections) / 100_000), path, 'data');
+      }
+      collectGarbage();
+      const bytes = (process.memoryUsage().heapUsed - before) / table.size;
+      assert.equal(table.size, 100_000);
+      assert.ok(bytes < 200, `${bytes} bytes each`);
+    });
+  }
 
   it('on a node tell of its creation, its data and its end, each once', () => {
     for (const [change, event] of [

@@ -86,14 +86,11 @@ export class Generator {
       const drawn = Array.from({ length: below(this.random, 5) }, () => this.paths.watched(session));
       return drawn.filter((one) => one.mode === mode).map(({ path }) => path);
     };
-    return {
-      op: OP.setWatches2,
-      data: of('standard'),
-      exists: of('standard'),
-      children: of('standard'),
-      persistent: of('persistent'),
-      persistentRecursive: of('persistent-recursive'),
-    };
+    const standard = { data: of('standard'), exists: of('standard'), children: of('standard') };
+    if (chance(this.random, 0.3))
+      return { op: OP.setWatches, ...standard, persistent: [], persistentRecursive: [] };
+    const persistent = { persistent: of('persistent'), persistentRecursive: of('persistent-recursive') };
+    return { op: OP.setWatches2, ...standard, ...persistent };
   }
 
   private request(): Request {

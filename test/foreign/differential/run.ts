@@ -93,8 +93,9 @@ function draw(random: SeededRandom, generator: Generator, step: number): Step {
   if (chance(random, 0.01)) {
     const server = below(random, SESSIONS);
     const watches = generator.watches(number);
-    const what = `reattach of ${number} at ${server}: ${JSON.stringify(watches)}`;
-    return { what, count: 1, run: (side) => side.reattach(number, server, watches) };
+    const missed = chance(random, 0.5);
+    const what = `reattach of ${number} at ${server}${missed ? ', having missed changes' : ''}: ${JSON.stringify(watches)}`;
+    return { what, count: 1, run: (side) => side.reattach(number, server, watches, missed) };
   }
   if (chance(random, 0.003)) {
     const unknown: Request = { op: 'unknown', type: pick(random, [10, 99, 200, -5]) };

@@ -24,6 +24,8 @@ const OTHER = { expiring: -1, malformed: -2 } as const;
 export class Side {
   private readonly addresses: readonly string[];
   private readonly sessions: RawSession[] = [];
+  /** Of each session: what it had seen when it last came back. */
+  private readonly earlierZxids: number[] = [];
   private readonly transcript = new Transcript();
   /** Paths that the server gave to creates since the last look. */
   private created: string[] = [];
@@ -68,18 +70,23 @@ export class Side {
     return [...heard, ...(await this.settle(number))].sort(byCode);
   }
 
-  /** Breaks the connection, and takes the session up again at some server with all that a client would watch. */
+  /**
+   * Breaks the connection, and takes the session up again at some server with all that a client would watch. `missed`: as one
+   * that has heard of no change since it last came back.
+   */
   async reattach(
     number: number,
     server: number,
     watches: Omit<SetWatchesRequest, 'relativeZxid'>,
+    missed: boolean = false,
   ): Promise<string[]> {
     const { key, lastZxid } = this.sessions[number]!;
     this.sessions[number]!.destroy();
     const session = await this.arrive(server, key, TIMEOUT_MS, lastZxid);
     this.sessions[number] = session;
     const head = `${number}: greeting ${session.greeting?.timeoutMs} s${this.transcript.session(session.key.id)}`;
-    session.send([{ ...watches, relativeZxid: lastZxid }]);
+    session.send([{ ...watches, relativeZxid: missed ? (this.earlierZxids[number] ?? 0) : lastZxid }]);
+    this.earlierZxids[number] = lastZxid;
     return [head, ...this.lines(number, await session.answers())];
   }
 

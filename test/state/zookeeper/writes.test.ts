@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { State } from '../../../lib/state/state.js';
 import { bytes, Driver } from '../support/driver.js';
 import { acl, check, Client, create, remove, set, setAcl } from './client.js';
 
@@ -9,6 +10,31 @@ describe('Writes of coordination sessions', () => {
   beforeEach(() => {
     driver = new Driver();
     client = new Client(driver, '1');
+  });
+
+  /** Nobody can wait for 2^31 writes. */
+  function countedTo(path: string, column: 'version' | 'creations', count: number): void {
+    const { tree } = (driver.machine as unknown as { readonly state: State }).state;
+    tree[column].set(tree.find(path), count);
+  }
+
+  it('number sequential nodes with a sign beyond 2^31, as ZooKeeper does', () => {
+    client.create('/p');
+    countedTo('/p', 'creations', 2 ** 31 - 1);
+    assert.equal(client.create('/p/n', 'persistent-sequential'), '/p/n2147483647');
+    assert.equal(client.create('/p/n', 'persistent-sequential'), '/p/n-2147483648');
+    countedTo('/p', 'creations', 2 ** 32 - 5);
+    assert.equal(client.create('/p/n', 'persistent-sequential'), '/p/n-000000005');
+  });
+
+  it('count versions with a sign beyond 2^31, and never to -1, which stands for any', () => {
+    client.create('/p');
+    countedTo('/p', 'version', 2 ** 31 - 1);
+    client.done(set('/p', 2 ** 31 - 1));
+    client.done(check('/p', -(2 ** 31)));
+    countedTo('/p', 'version', 2 ** 32 - 2);
+    client.done(set('/p', -2));
+    assert.equal(client.stat('/p')?.version, 0);
   });
 
   it('are judged in ZooKeeper’s order: a create', () => {
