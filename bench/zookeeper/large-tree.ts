@@ -13,8 +13,8 @@ const RESTART_LIMIT_SECONDS = 120;
 const GONE_MS = 20;
 /** A master that was killed twice within a minute of its start has its folder probed first (`lib/storage/level-marks.ts`). */
 const NO_CRASH_LOOP_MS = 60_000;
-/** Sets of one connection after each other: what is due whenever the generator wakes up. */
-const TOGETHER = 10;
+/** Sets of one connection after each other: those of a millisecond. The generator shares the processors with the servers. */
+const TOGETHER = 50;
 /** What a tree of many nodes is made of; one folder holds them all. */
 const NODES = { connections: 30, bytes: 100, root: '/bench-tree' } as const;
 /**

@@ -342,7 +342,7 @@ static void fill_windows(void) {
     while (has_room(&connections[i]) && !is_enough(now)) send_request(&connections[i], now);
 }
 
-/* Sends what is due by now, to one connection after the other; returns when the next request is due. */
+/* Sends what is due by now, to one connection after the other; returns when the next that go together are due. */
 static uint64_t send_due(uint64_t start_us) {
   static int next;
   double distance = (double)SECOND_US / options.rate;
@@ -350,7 +350,10 @@ static uint64_t send_due(uint64_t start_us) {
   for (;;) {
     uint64_t due = start_us + (uint64_t)((double)run.sent * distance);
     if (due >= run.end_us) return run.end_us;
-    if (due > now) return due;
+    if (due > now) {
+      uint64_t last = due + (uint64_t)(distance * (options.together - 1));
+      return last < run.end_us ? last : run.end_us;
+    }
     int tried = 0;
     while (tried < options.connections && !has_room(&connections[(next + tried) % options.connections])) tried++;
     if (tried == options.connections) return now + SHORTEST_SLEEP_US;
