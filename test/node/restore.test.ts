@@ -198,7 +198,10 @@ describe('tepui snapshot restore', () => {
     const obstructing = {
       uint32: () => (mkdirSync(path.join(obstacle, 'x'), { recursive: true }), random.uint32()),
     };
-    await assert.rejects(restore(file, options({ targets: ['m1', 'm2'].map(target), random: obstructing })));
+    await assert.rejects(restore(file, options({ targets: ['m1', 'm2'].map(target), random: obstructing })), {
+      code: 'STORAGE',
+      certainty: 'unknown',
+    });
     assert.ok(existsSync(path.join(folder.path, 'm2', `building-${stampOf(NOW_MS)}`, 'identity.json')));
   });
 

@@ -48,7 +48,17 @@ export async function buildFolder(
     await abandon();
     throw error;
   }
-  return { owner, folder, place: () => exchange(folder, stamp), abandon };
+  return { owner, folder, place: () => place(folder, stamp), abandon };
+}
+
+/** Whatever fails from here on, something may have moved. */
+async function place(folder: string, stamp: string): Promise<void> {
+  try {
+    await exchange(folder, stamp);
+  } catch (cause) {
+    const message = `${folder}: the exchange of its data was cut short (${(cause as Error).message}); mend that, and run this again`;
+    throw new TepuiError('STORAGE', message, { cause });
+  }
 }
 
 /** What a start will find, read back from the disk: the folder is sound and holds the state of the history. */
