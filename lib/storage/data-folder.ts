@@ -9,7 +9,7 @@ import {
 } from '../base/index.js';
 import type { Configuration } from '../raft/types.js';
 import type { Disk, DiskSource } from './disk.js';
-import { STATE_KV, nextStateFolder, openState, setStateAside } from './folders.js';
+import { nextStateFolder, openState, setStateAside } from './folders.js';
 import { GENESIS_CHAIN, NO_CONFIGURATION } from './log-records.js';
 import { expectCluster, successorOf, writeIdentity } from './identity.js';
 import { EVERYTHING } from './keys.js';
@@ -122,7 +122,7 @@ export class DataFolder {
     this.receiver = null;
     await former?.giveUp();
     const name = await nextStateFolder(this.disk);
-    const kv = await this.disk.openKv(name, STATE_KV);
+    const kv = await this.disk.openKv(name, this.opened.stateOptions.kv);
     const isNamed = (): boolean => this.durableLog?.stateFolder === name;
     const empty = { folder: name, kv, layout: this.opened.stateOptions.layout(kv) };
     this.receiver = new StateReceiver(this.disk, empty, id, meta, isNamed, check);

@@ -1,4 +1,14 @@
-import type { Kv } from './types.js';
+import type { Kv, KvRange } from './types.js';
+
+/** Large values lie in files beside the database. Whoever has written so must always open it so. */
+export interface BlobOptions {
+  /** Of these keys only. */
+  readonly keys: KvRange;
+  /** From this size on; above 0. */
+  readonly leastBytes: number;
+  /** A file ends with the value that makes it this large. */
+  readonly fileBytes: number;
+}
 
 /** How a database is opened. Sizes in bytes. */
 export interface KvOptions {
@@ -6,6 +16,7 @@ export interface KvOptions {
   readonly writeBufferBytes: number;
   /** What is compressed, and unpacked again, at once; undefined: the database's own 4 KiB. */
   readonly blockBytes?: number;
+  readonly blobs?: BlobOptions;
   /** Called after each synced batch with its duration; undefined: nobody asks. */
   readonly onWriteMs?: (durationMs: number) => void;
   /** Called before another process reads all of it, which takes its time: its last processes ended soon after the start. */

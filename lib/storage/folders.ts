@@ -1,6 +1,7 @@
 import { TepuiError, type Logger } from '../base/index.js';
-import type { Disk, KvOptions } from './disk.js';
-import { STATE_META_KEY } from './keys.js';
+import type { BlobOptions, Disk, KvOptions } from './disk.js';
+import { BLOBS_FORMAT } from './identity.js';
+import { ALL_PACKS, STATE_META_KEY } from './keys.js';
 import { decodeCutMeta } from './log-records.js';
 import { DurableState, type StateStoreOptions } from './state-store.js';
 import type { Kv } from './types.js';
@@ -12,7 +13,16 @@ const STATE_FOLDER = /^state(?:-(\d+))?$/;
 const SET_ASIDE = /^state(?:-\d+)?-damaged$/;
 
 /** A state is read by whole segments, and compacted over and over: both take less work in fewer blocks. */
-export const STATE_KV: KvOptions = { writeBufferBytes: 16 << 20, blockBytes: 32 << 10 };
+const WITHOUT_BLOBS: KvOptions = { writeBufferBytes: 16 << 20, blockBytes: 32 << 10 };
+/** A smaller pack is not worth a sync and a read of its own. A file is freed, or half of one moved, in some milliseconds. */
+const BLOBS: BlobOptions = { keys: ALL_PACKS, leastBytes: 1 << 10, fileBytes: 16 << 20 };
+/** LevelDB holds little more than pointers. */
+const WITH_BLOBS: KvOptions = { writeBufferBytes: 2 << 20, blobs: BLOBS };
+
+/** How a state is opened in a data folder of this format. */
+export function stateKvOf(format: number): KvOptions {
+  return format >= BLOBS_FORMAT ? WITH_BLOBS : WITHOUT_BLOBS;
+}
 
 export function isDamaged(error: unknown): error is TepuiError {
   return error instanceof TepuiError && error.code === 'DAMAGED';
@@ -42,7 +52,8 @@ export async function newestStateFolder(disk: Disk): Promise<string | null> {
 async function cutIndex(disk: Disk, name: string): Promise<number | null> {
   let kv: Kv | null = null;
   try {
-    kv = await disk.openKv(name, STATE_KV);
+    // The meta is in LevelDB in every format.
+    kv = await disk.openKv(name, WITHOUT_BLOBS);
     const meta = kv.get(STATE_META_KEY);
     return meta === undefined ? null : decodeCutMeta(meta).index;
   } catch (error) {
@@ -70,14 +81,14 @@ export async function openState(
 ): Promise<DurableState> {
   let kv: Kv | null = null;
   try {
-    kv = await disk.openKv(name, { ...STATE_KV, onProbe: () => tellProbe(logger, name) });
+    kv = await disk.openKv(name, { ...options.kv, onProbe: () => tellProbe(logger, name) });
     return new DurableState(name, kv, options);
   } catch (error) {
     await kv?.close();
     if (!isDamaged(error)) throw error;
     logger.error({ folder: name, detail: error.message }, 'state folder damaged: set aside');
     await setStateAside(disk, name);
-    return new DurableState(name, await disk.openKv(name, STATE_KV), options);
+    return new DurableState(name, await disk.openKv(name, options.kv), options);
   }
 }
 

@@ -16,11 +16,12 @@ import type { Identity } from './types.js';
  * Version of everything in a data folder. Raised when an older release could misread what a newer one writes;
  * a release reads its own version and says so when it finds a newer one.
  */
-export const FORMAT_VERSION = 3;
+export const FORMAT_VERSION = 4;
 
 /** The formats that brought these. A folder keeps the lowest that holds what it has, so that its release can be taken back. */
 const GENERATIONS_FORMAT = 2;
 export const PACKED_FORMAT = 3;
+export const BLOBS_FORMAT = 4;
 
 const FILE = 'identity.json';
 

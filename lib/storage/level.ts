@@ -1,5 +1,6 @@
 import { Level } from 'level';
 import { TepuiError, assert } from '../base/index.js';
+import { withBlobs } from './blobs/index.js';
 import type { KvOptions } from './disk.js';
 import { closedError, messageOf, storageError, type FailureLatch } from './failure-latch.js';
 import { writeBatch } from './level-batch.js';
@@ -44,7 +45,8 @@ export async function openLevel(folder: string, options: KvOptions, latch: Failu
     await endAttempts(folder);
     throw openError(folder, error);
   }
-  return new LevelKv(folder, database, options, latch, attempts);
+  const kv = new LevelKv(folder, database, options, latch, attempts);
+  return options.blobs === undefined ? kv : withBlobs(kv, folder, options.blobs, latch);
 }
 
 /** With `level-batch.ts`, `level-logs.ts` and `level-room.ts`, all that knows the LevelDB library. */

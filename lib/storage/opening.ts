@@ -9,6 +9,7 @@ import {
   removeStateFolders,
   retireStateFolders,
   setStateAside,
+  stateKvOf,
   tellProbe,
 } from './folders.js';
 import { expectCluster, newIdentity, readIdentity, successorOf, writeIdentity } from './identity.js';
@@ -271,6 +272,7 @@ class Opening {
     const { random, packBytes } = this.options;
     return {
       random,
+      kv: stateKvOf(format),
       layout: (kv) => layoutOf(format, kv, { packBytes, pause: () => this.disk.pause() }),
       clear: () => this.pace.clear(),
       logSyncs: () => this.pace.logSyncs,

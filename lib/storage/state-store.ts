@@ -1,4 +1,5 @@
 import { assert, type Random, randomHex } from '../base/index.js';
+import type { KvOptions } from './disk.js';
 import { EVERYTHING, STATE_META_KEY } from './keys.js';
 import { decodeCutMeta, encodeCutMeta } from './log-records.js';
 import { changesOf, type Layout } from './records/index.js';
@@ -16,6 +17,7 @@ import type {
 
 export interface StateStoreOptions {
   readonly random: Random;
+  readonly kv: KvOptions;
   readonly layout: (kv: Kv) => Layout;
   /** Resolves when the log's disk is quick enough for a large write beside it. */
   readonly clear: () => Promise<void>;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { TepuiError, utf8Decode, utf8Encode } from '../../lib/base/index.js';
 import type { Disk, Kv, KvEntries, KvOperation } from '../../lib/storage/index.js';
+import type { KvOptions } from '../../lib/storage/disk.js';
 import { twins } from '../storage/helpers.js';
 
 const put = (key: string, value: string): KvOperation => ({
@@ -16,10 +17,16 @@ const range = (from: string, to: string, reverse = false) => ({
 });
 const text = (pairs: KvEntries): string[] =>
   pairs.map(([key, value]) => `${utf8Decode(key)}=${utf8Decode(value)}`);
-const options = { writeBufferBytes: 1 << 20 };
+const PLAIN: KvOptions = { writeBufferBytes: 1 << 20 };
+/** Each value that is not empty goes to a file, and few fill one. */
+const WITH_BLOBS: KvOptions = { ...PLAIN, blobs: { keys: range('', 'z'), leastBytes: 1, fileBytes: 1500 } };
+const stores = [
+  ...twins.map((twin) => ({ name: twin.name, twin, options: PLAIN })),
+  { name: 'LevelDB with blob files', twin: twins[0]!, options: WITH_BLOBS },
+];
 
-for (const twin of twins) {
-  describe(`ordered store on ${twin.name}`, () => {
+for (const { name: storeName, twin, options } of stores) {
+  describe(`ordered store on ${storeName}`, () => {
     const withKv = (work: (kv: Kv, disk: Disk) => Promise<void>): Promise<void> =>
       twin.with(async (source) => {
         const disk = source.attach(() => undefined);

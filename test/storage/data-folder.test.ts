@@ -105,7 +105,7 @@ describe('a data folder', () => {
         { ...identity, instance: '', checksum: '' },
         {
           checksum: '',
-          format: 3,
+          format: 4,
           clusterId: C1,
           memberId: M1,
           instance: '',
@@ -178,7 +178,7 @@ describe('a data folder', () => {
     const disk = await member();
     rewriteIdentity(disk, { format: FORMAT_VERSION + 1 });
     const before = imageOf(disk);
-    await assert.rejects(open(disk), refused('NEWER_FORMAT', '4', '3'));
+    await assert.rejects(open(disk), refused('NEWER_FORMAT', '5', '4'));
     assert.equal(imageOf(disk), before);
   });
 

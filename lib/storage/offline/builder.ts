@@ -1,7 +1,7 @@
 import { assert, TepuiError, nodeId, type ClusterId, type MemberId } from '../../base/index.js';
 import type { Term } from '../../raft/types.js';
 import type { Disk, DiskSource } from '../disk.js';
-import { FIRST_STATE_FOLDER, STATE_KV } from '../folders.js';
+import { FIRST_STATE_FOLDER, stateKvOf } from '../folders.js';
 import { FORMAT_VERSION, writeIdentity } from '../identity.js';
 import { STATE_META_KEY } from '../keys.js';
 import { encodeCutMeta } from '../log-records.js';
@@ -47,7 +47,7 @@ export class FolderBuilder {
     if (present.length > 0) {
       throw new TepuiError('FOLDER_OCCUPIED', `${disk.where} holds ${present.join(', ')}`);
     }
-    return new FolderBuilder(disk, await disk.openKv(FIRST_STATE_FOLDER, STATE_KV));
+    return new FolderBuilder(disk, await disk.openKv(FIRST_STATE_FOLDER, stateKvOf(FORMAT_VERSION)));
   }
 
   /** Adds records of the state, which must stay as they are; of two with the same key the later one counts. */

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { TepuiError } from '../../base/index.js';
 
 /** Never changed once written, and only ever deleted: a second name for them costs nothing. */
-const IMMUTABLE = /\.(?:ldb|sst)$/;
+const IMMUTABLE = /\.(?:ldb|sst|blob)$/;
 /** LevelDB's own diary. */
 const DIARY = /^LOG(?:\.old)?$/;
 const LOCK = 'LOCK';
 
 /**
- * A copy of a LevelDB database to read from: opening the database itself would write to it. Tables are linked; the
+ * A copy of a LevelDB database to read from: opening the database itself would write to it. Tables and blob files are linked; the
  * small files that LevelDB rewrites are copied. The lock is linked too, so that opening the copy fails while another
  * process holds the original, and keeps others from opening the original meanwhile.
  */

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { TepuiError } from '../../base/index.js';
 import type { Entry, HardState, LogIndex } from '../../raft/types.js';
 import type { Kv } from '../types.js';
-import { SLOT_BYTES } from '../disk.js';
+import { SLOT_BYTES, type KvOptions } from '../disk.js';
 import { decodeEntry } from '../entry-codec.js';
 import { FailureLatch } from '../failure-latch.js';
 import { FolderSource } from '../folder-disk.js';
-import { isDamaged, stateFolders } from '../folders.js';
+import { isDamaged, stateFolders, stateKvOf } from '../folders.js';
 import { parseIdentity } from '../identity.js';
 import { STATE_META_KEY, entryKey } from '../keys.js';
 import { openLevel } from '../level.js';
@@ -166,7 +166,7 @@ class OpenReading implements FolderReading {
 
   private async openLog(): Promise<void> {
     try {
-      this.raft = await this.openCopy('raft');
+      this.raft = await this.openCopy('raft', {});
       this.log = await scanLog(this.raft, TAIL_BYTES, () => new Promise((resolve) => setImmediate(resolve)));
       if (this.log === null) this.problems.push('raft/ holds no log');
       else if (this.log.problem !== null) this.problems.push(this.log.problem);
@@ -181,7 +181,7 @@ class OpenReading implements FolderReading {
     const names = named === undefined ? await stateFolders(disk) : [named];
     for (const name of names) {
       try {
-        const kv = await this.openCopy(name);
+        const kv = await this.openCopy(name, stateKvOf(this.identity.format));
         const stored = kv.get(STATE_META_KEY);
         if (stored === undefined) continue;
         const meta = decodeCutMeta(stored);
@@ -229,12 +229,12 @@ class OpenReading implements FolderReading {
     return value === undefined ? null : decodeEntry(value, index, null).chain;
   }
 
-  private async openCopy(name: string): Promise<Kv> {
+  private async openCopy(name: string, options: Partial<KvOptions>): Promise<Kv> {
     const into = join(this.copies, name);
     await linkedCopy(join(this.path, name), into);
     const kv = await openLevel(
       into,
-      { writeBufferBytes: READ_BUFFER_BYTES },
+      { ...options, writeBufferBytes: READ_BUFFER_BYTES },
       new FailureLatch(() => undefined),
     );
     this.open_.push(kv);

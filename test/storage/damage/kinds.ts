@@ -44,7 +44,7 @@ export async function everyDamage(truth: Prepared): Promise<Damage[]> {
 }
 
 async function filesOf(folder: string): Promise<string[]> {
-  return (await readdir(folder)).filter((name) => /\.(log|ldb)$|^MANIFEST|^CURRENT$/.test(name)).sort();
+  return (await readdir(folder)).filter((name) => /\.(log|ldb|blob)$|^MANIFEST|^CURRENT$/.test(name)).sort();
 }
 
 /** `state-1` counts as `state`. */
@@ -55,6 +55,7 @@ function kindOf(database: string): string {
 function typeOf(name: string): string {
   if (name.endsWith('.log')) return 'log';
   if (name.endsWith('.ldb')) return 'table';
+  if (name.endsWith('.blob')) return 'blob file';
   return name.startsWith('MANIFEST') ? 'manifest' : 'CURRENT';
 }
 
@@ -150,7 +151,7 @@ function recordDamage(what: string, file: string, bytes: Buffer): Damage[] {
 async function damageOfKeys(truth: Prepared, database: string): Promise<Damage[]> {
   // Reading changes a folder of LevelDB: a copy is read.
   const read = async (folder: string): Promise<Contents> => {
-    const copy = await mkdtemp(join(truth.root, 'reading-'));
+    const copy = await mkdtemp(join(truth.root, `${database}-reading-`));
     await cp(join(folder, database), copy, { recursive: true });
     const contents = await contentsOf(copy);
     await rm(copy, { recursive: true });

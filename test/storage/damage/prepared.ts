@@ -5,15 +5,13 @@ import { join } from 'node:path';
 import type { MemberId, NodeId } from '../../../lib/base/index.js';
 import type { Configuration, Entry, HardState } from '../../../lib/raft/types.js';
 import { MemoryDisk, type KvOperation, type LogPoint, type RaftLog } from '../../../lib/storage/index.js';
-import { FailureLatch } from '../../../lib/storage/failure-latch.js';
-import { openLevel } from '../../../lib/storage/level.js';
 import { Group } from '../../replica/group.js';
 import { logOf, open } from '../helpers.js';
+import { openDatabase } from './contents.js';
 import { imageOf, type DiskImage } from './disk-image.js';
 
 export const VICTIM = 'm2' as MemberId;
 const STAGES = 5;
-const LEVEL = { writeBufferBytes: 1 << 20 };
 
 /** What the undamaged folder says: everything is compared with this. */
 export interface Original {
@@ -213,10 +211,7 @@ export async function writeBatches(
   folder: string,
   batches: readonly (readonly KvOperation[])[],
 ): Promise<void> {
-  const fail = (error: Error): never => {
-    throw error;
-  };
-  const kv = await openLevel(folder, LEVEL, new FailureLatch(fail));
+  const kv = await openDatabase(folder);
   for (const batch of batches) await kv.write(batch);
   await kv.close();
 }

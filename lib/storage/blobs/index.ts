@@ -1,0 +1,1 @@
+export { withBlobs } from './kv.js';
