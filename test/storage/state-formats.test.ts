@@ -44,12 +44,15 @@ for (const format of [LOOSE_FORMAT, PACKED_FORMAT, FORMAT_VERSION]) {
 
         const reading = await readFolder(path);
         const links = blobs.map((name) => statSync(join(path, 'state', name)).nlink);
-        const offline = await allOf(reading.records()).finally(() => reading.close());
+        const offline = await allOf(reading.records());
+        await reading.close();
         assert.deepEqual(offline, RECORDS);
         assert.ok(!links.includes(1), 'a blob file was copied to be read');
 
         const again = await open(source);
-        assert.deepEqual(await allOf(again.state.load(1000)).finally(() => again.close()), RECORDS);
+        const loaded = await allOf(again.state.load(1000));
+        await again.close();
+        assert.deepEqual(loaded, RECORDS);
       }));
   });
 }
