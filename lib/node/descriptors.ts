@@ -5,7 +5,7 @@ import type { Clock, Logger } from '../base/index.js';
 
 /** For the process itself, the streams of other members, and files that are open for a moment. */
 const OWN = 96;
-/** LevelDB keeps up to this share of the limit open for what it reads. */
+/** LevelDB keeps up to this share of the limit open for what it reads; of a state, blob files take the place of its tables. */
 const FILES_SHARE = 0.2;
 /** Of other members: each needs a few, and while they come back, some more. */
 const PEER_CONNECTIONS = 32;
