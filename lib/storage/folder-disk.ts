@@ -1,8 +1,9 @@
-import { mkdir, open, readFile, readdir, rename, rm, stat, statfs, type FileHandle } from 'node:fs/promises';
+import { mkdir, open, readFile, readdir, rename, rm, stat, type FileHandle } from 'node:fs/promises';
 import { write, type Dirent } from 'node:fs';
 import { join } from 'node:path';
 import { SLOT_BYTES, type Disk, type DiskSource, type KvOptions, type SlotFile } from './disk.js';
 import { FailureLatch } from './failure-latch.js';
+import { freeBytesAt, syncFolder } from './file-system.js';
 import { openLevel } from './level.js';
 import type { Kv } from './types.js';
 
@@ -138,22 +139,16 @@ class FolderDisk implements Disk {
     return most;
   }
 
-  async freeBytes(): Promise<number> {
-    const { bavail, bsize } = await statfs(this.where);
-    return bavail * bsize;
+  freeBytes(): Promise<number> {
+    return freeBytesAt(this.where);
   }
 
   pause(): Promise<void> {
     return new Promise((resolve) => setImmediate(resolve));
   }
 
-  async syncFolder(): Promise<void> {
-    const folder = await open(this.where, 'r');
-    try {
-      await folder.sync();
-    } finally {
-      await folder.close();
-    }
+  syncFolder(): Promise<void> {
+    return syncFolder(this.where);
   }
 
   private async make(): Promise<void> {

@@ -2,6 +2,7 @@ import { Level } from 'level';
 import { TepuiError, assert } from '../base/index.js';
 import { withBlobs } from './blobs/index.js';
 import type { KvOptions } from './disk.js';
+import { freeBytesAt } from './file-system.js';
 import { closedError, messageOf, storageError, type FailureLatch } from './failure-latch.js';
 import { writeBatch } from './level-batch.js';
 import { codeOf, isCorruption } from './level-errors.js';
@@ -46,7 +47,8 @@ export async function openLevel(folder: string, options: KvOptions, latch: Failu
     throw openError(folder, error);
   }
   const kv = new LevelKv(folder, database, options, latch, attempts);
-  return options.blobs === undefined ? kv : withBlobs(kv, folder, options.blobs, latch);
+  if (options.blobs === undefined) return kv;
+  return withBlobs(kv, { path: folder, options: options.blobs, latch, freeBytes: () => freeBytesAt(folder) });
 }
 
 /** With `level-batch.ts`, `level-logs.ts` and `level-room.ts`, all that knows the LevelDB library. */

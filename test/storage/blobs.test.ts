@@ -11,7 +11,7 @@ import {
   utf8Encode,
   type TepuiError,
 } from '../../lib/base/index.js';
-import { withBlobs } from '../../lib/storage/blobs/index.js';
+import { SCARCE_BYTES, SPARE_BYTES, withBlobs } from '../../lib/storage/blobs/kv.js';
 import { FailureLatch } from '../../lib/storage/failure-latch.js';
 import { EVERYTHING } from '../../lib/storage/keys.js';
 import { openLevel } from '../../lib/storage/level.js';
@@ -37,16 +37,23 @@ const tenKeys = (prefix: string): string[] => Array.from({ length: 10 }, (_, n) 
 interface Hooks {
   /** Around each batch of LevelDB. */
   readonly around?: (write: () => Promise<void>) => Promise<void>;
+  /** Plenty, unless this says otherwise. */
+  readonly freeBytes?: () => number;
   readonly onFailure?: (error: TepuiError) => void;
 }
 
 async function using<T>(folder: string, work: (kv: Kv) => Promise<T>, hooks: Hooks = {}): Promise<T> {
   const latch = new FailureLatch(hooks.onFailure ?? (() => undefined));
   const stored = await openLevel(folder, { writeBufferBytes: 1 << 20 }, latch);
-  const { around } = hooks;
+  const { around, freeBytes = () => SCARCE_BYTES } = hooks;
   const write = stored.write.bind(stored);
   if (around !== undefined) stored.write = (operations) => around(() => write(operations));
-  const kv = await withBlobs(stored, folder, BLOBS, latch);
+  const kv = await withBlobs(stored, {
+    path: folder,
+    options: BLOBS,
+    latch,
+    freeBytes: () => Promise.resolve(freeBytes()),
+  });
   try {
     return await work(kv);
   } finally {
@@ -63,6 +70,10 @@ function blobsIn(folder: string): string[] {
   return readdirSync(folder)
     .filter((name) => name.endsWith('.blob'))
     .sort();
+}
+
+function sizesIn(folder: string): number[] {
+  return blobsIn(folder).map((name) => statSync(join(folder, name)).size);
 }
 
 /** Of files that this process has open; none where the system does not tell. */
@@ -125,6 +136,7 @@ describe('blob files', function () {
           for (let batches = start % 3 === 0 ? 40 : 1; batches > 0; batches--) {
             await kv.write(drawBatch(random, model));
             assert.deepEqual(await contentsOf(kv), model);
+            await kv.write([]);
             const liveBytes = Object.values(model).join('').length;
             assert.ok(blobsIn(folder).length <= 1 + (2 * liveBytes) / FILE_BYTES, blobsIn(folder).join());
           }
@@ -168,7 +180,7 @@ describe('blob files', function () {
       }
     }));
 
-  it('are synced, and so are their names, before a batch points into them', () =>
+  it('are synced, and so are their names, before a batch points into them; its folder is before they go', () =>
     withFolder(async (folder) => {
       const steps: string[] = [];
       const prototype = await handles();
@@ -179,24 +191,84 @@ describe('blob files', function () {
         });
       }
       const around = (write: () => Promise<void>): Promise<void> => (steps.push('batch'), write());
-      await using(folder, (kv) => kv.write([...tenKeys('k'), 'k-more'].map(tenth)), { around });
-      assert.deepEqual(steps, ['sync', 'writev', 'datasync', 'sync', 'writev', 'datasync', 'batch']);
+      const work = async (kv: Kv): Promise<void> => {
+        await kv.write([...tenKeys('k'), 'k-more'].map(tenth));
+        assert.deepEqual(steps.splice(0), [
+          'sync',
+          'writev',
+          'datasync',
+          'sync',
+          'writev',
+          'datasync',
+          'batch',
+        ]);
+        await kv.write(tenKeys('k').map(remove));
+        await kv.compact(EVERYTHING);
+        assert.deepEqual([steps, blobsIn(folder)], [['batch', 'sync'], ['000002.blob']]);
+      };
+      await using(folder, work, { around });
     }));
 
-  it('go when their last value has gone, and are not kept by a few', () =>
+  it('go with the batch after the one that took their last value, so that the loss of a last batch loses no more', () =>
+    withFolder(async (folder) => {
+      await using(folder, async (kv) => {
+        await kv.write(tenKeys('k').map(tenth));
+        await kv.write(tenKeys('k').map(remove));
+      });
+      const log = join(
+        folder,
+        readdirSync(folder).find((name) => name.endsWith('.log'))!,
+      );
+      await truncate(log, statSync(log).size - 1);
+      await using(folder, async (kv) => {
+        assert.deepEqual(Object.keys(await contentsOf(kv)), tenKeys('k'));
+        await kv.write(tenKeys('k').map(remove));
+        await kv.write([]);
+        assert.deepEqual([blobsIn(folder), openBlobsIn(folder)], [[], []]);
+      });
+    }));
+
+  it('are emptied, the sparsest first, once they take more than twice their values', () =>
     withFolder((folder) =>
       using(folder, async (kv) => {
-        await kv.write(['ka', 'kb', 'kc'].flatMap(tenKeys).map(tenth));
-        await kv.write(tenKeys('kb').map(remove));
-        assert.deepEqual(blobsIn(folder), ['000001.blob', '000003.blob']);
-        await kv.write([...tenKeys('ka').slice(7), ...tenKeys('kc').slice(3)].map(remove));
-        assert.deepEqual(blobsIn(folder), ['000001.blob', '000003.blob']);
-        await kv.write([remove('kc0')]);
-        assert.deepEqual(blobsIn(folder), ['000001.blob', '000004.blob']);
-        assert.equal(statSync(join(folder, '000004.blob')).size, FILE_BYTES / 5);
-        assert.ok(openBlobsIn(folder).length <= 2);
+        const sizesAfter = async (keys: string[]): Promise<number[]> => {
+          await kv.write(keys.map(remove));
+          await kv.write([]);
+          return sizesIn(folder);
+        };
+        await kv.write(['ka', 'kb'].flatMap(tenKeys).map(tenth));
+        assert.deepEqual(
+          await sizesAfter([...tenKeys('ka').slice(7), ...tenKeys('kb').slice(3)]),
+          [1000, 1000],
+        );
+        assert.deepEqual(await sizesAfter(['kb0']), [1000, 200]);
       }),
     ));
+
+  it('do not multiply with the starts', () =>
+    withFolder(async (folder) => {
+      for (const key of tenKeys('k').slice(0, 4)) {
+        await using(folder, async (kv) => {
+          await kv.write([tenth(key)]);
+          await kv.write([]);
+        });
+      }
+      assert.deepEqual(sizesIn(folder), [400]);
+    }));
+
+  it('give room back at once where it is scarce, but are not emptied where that would take the last of it', () =>
+    withFolder(async (folder) => {
+      let freeBytes = SPARE_BYTES + 699;
+      const work = async (kv: Kv): Promise<void> => {
+        await kv.write(['ka', 'kb'].flatMap(tenKeys).map(tenth));
+        await kv.write([...tenKeys('ka'), ...tenKeys('kb').slice(7)].map(remove));
+        assert.deepEqual(sizesIn(folder), [1000]);
+        freeBytes++;
+        await kv.write([]);
+        assert.deepEqual(sizesIn(folder), [700]);
+      };
+      await using(folder, work, { freeBytes: () => freeBytes });
+    }));
 
   it('stay readable for a snapshot and a scan that began before they went, and no longer', () =>
     withFolder((folder) =>
@@ -206,7 +278,7 @@ describe('blob files', function () {
         const snapshot = kv.snapshot();
         let scanned = 0;
         for await (const entries of kv.scan(EVERYTHING, 1)) {
-          if (scanned === 0) await kv.write(tenKeys('k').map(remove));
+          if (scanned === 0) for (const batch of [tenKeys('k').map(remove), []]) await kv.write(batch);
           scanned += entries.length;
         }
         assert.deepEqual([scanned, blobsIn(folder)], [10, []]);

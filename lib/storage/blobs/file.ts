@@ -2,6 +2,7 @@ import { readSync } from 'node:fs';
 import { open, unlink, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TepuiError } from '../../base/index.js';
+import { syncFolder } from '../file-system.js';
 
 const NAME = /^(\d+)\.blob$/;
 
@@ -89,14 +90,5 @@ export class BlobFile {
 
   private expectFilled(at: number, { length }: Uint8Array, readBytes: number): void {
     if (readBytes < length) throw new TepuiError('DAMAGED', `${this.path} ends before byte ${at + length}`);
-  }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
   }
 }

@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { TepuiError } from '../../base/index.js';
+import { syncFolder } from '../file-system.js';
 import { BlobFile, blobNumber } from './file.js';
 import type { Pointer } from './pointer.js';
 
@@ -26,6 +27,10 @@ export class BlobFiles {
   constructor(folder: string, fileBytes: number) {
     this.folder = folder;
     this.fileBytes = fileBytes;
+  }
+
+  get hasFinished(): boolean {
+    return this.finished().length > 0;
   }
 
   /** Opens those that are there, and changes none. All of them count as unused until `noteUsed`. */
@@ -75,11 +80,13 @@ export class BlobFiles {
     };
   }
 
-  /** The folder is not synced: a file that returns after a power cut is unused as before. */
+  /** A file that returns after a power cut is unused as before. */
   async removeUnused(): Promise<void> {
     const unused = this.finished().filter(({ liveBytes }) => liveBytes === 0);
     if (unused.length === 0) return;
     this.named = new Map([...this.named].filter(([, file]) => !unused.includes(file)));
+    // The batch that made them unused may be in a new log file, whose name LevelDB does not sync.
+    await syncFolder(this.folder);
     for (const file of unused) {
       await file.unlink();
       await this.letGo(file);
@@ -87,16 +94,15 @@ export class BlobFiles {
   }
 
   /**
-   * The number of the file whose values are to move next; null while finished files take no more than twice what is in use. Less
-   * than half of that file is in use, so a move frees more than it writes. A short file counts as a whole one: each start leaves
-   * one, and each takes a descriptor.
+   * The file whose values are to move next; null while the finished files that are in use take no more than `factor` times their
+   * values. A short file counts as a whole one: each start leaves one, and each takes a descriptor.
    */
-  sparsest(): number | null {
+  sparsest(factor: number): BlobFile | null {
     const takenBytes = ({ sizeBytes }: BlobFile): number => Math.max(sizeBytes, this.fileBytes);
     const share = (file: BlobFile): number => file.liveBytes / takenBytes(file);
-    const finished = this.finished();
-    if (finished.reduce((sum, file) => sum + takenBytes(file) - 2 * file.liveBytes, 0) <= 0) return null;
-    return finished.reduce((least, file) => (share(file) < share(least) ? file : least)).number;
+    const used = this.finished().filter(({ liveBytes }) => liveBytes > 0);
+    if (used.reduce((sum, file) => sum + takenBytes(file) - factor * file.liveBytes, 0) <= 0) return null;
+    return used.reduce((least, file) => (share(file) < share(least) ? file : least));
   }
 
   /** All, whoever holds them. */

@@ -3,20 +3,30 @@ import type { BlobOptions } from '../disk.js';
 import { closedError, type FailureLatch } from '../failure-latch.js';
 import { noteDamage } from '../level-marks.js';
 import type { Kv, KvEntries, KvOperation, KvRange, KvSnapshot } from '../types.js';
+import type { BlobFile } from './file.js';
 import { BlobFiles } from './files.js';
 import { encodePointer, isBlob, pointerIn, type Pointer } from './pointer.js';
 import { BlobReader, type ReaderHost } from './reader.js';
 
 const SURVEY_BYTES = 256 << 10;
+/** Files may take so many times their values. Up to 2, a move frees no less than it writes. */
+const USUAL_FACTOR = 2;
+/** With less than so much free, room counts for more than work does. Above the mark at which growth is allowed again. */
+export const SCARCE_BYTES: number = 512 << 20;
+const SCARCE_FACTOR = 1.25;
+/** Left free by a move, which can wait, for the log, which cannot. */
+export const SPARE_BYTES: number = 8 << 20;
+
+export interface BlobFolder {
+  readonly path: string;
+  readonly options: BlobOptions;
+  readonly latch: FailureLatch;
+  freeBytes(): Promise<number>;
+}
 
 /** Takes `stored`, the open database in `folder`, over: it is closed with this one, or when this rejects (DAMAGED, STORAGE). */
-export async function withBlobs(
-  stored: Kv,
-  folder: string,
-  options: BlobOptions,
-  latch: FailureLatch,
-): Promise<Kv> {
-  const kv = new BlobKv(stored, folder, options, latch);
+export async function withBlobs(stored: Kv, folder: BlobFolder): Promise<Kv> {
+  const kv = new BlobKv(stored, folder);
   try {
     await kv.survey();
     return kv;
@@ -38,18 +48,20 @@ class BlobKv implements Kv, ReaderHost {
   private readonly stored: Kv;
   private readonly folder: string;
   private readonly latch: FailureLatch;
+  private readonly freeBytes: () => Promise<number>;
   private readonly files: BlobFiles;
   /** All that are stored, by their keys as Latin-1. */
   private readonly pointers = new Map<string, Pointer>();
   private writing: Promise<void> | null = null;
   private open = true;
 
-  constructor(stored: Kv, folder: string, options: BlobOptions, latch: FailureLatch) {
-    this.options = options;
+  constructor(stored: Kv, folder: BlobFolder) {
+    this.options = folder.options;
     this.stored = stored;
-    this.folder = folder;
-    this.latch = latch;
-    this.files = new BlobFiles(folder, options.fileBytes);
+    this.folder = folder.path;
+    this.latch = folder.latch;
+    this.freeBytes = () => this.guard(folder.freeBytes());
+    this.files = new BlobFiles(folder.path, folder.options.fileBytes);
   }
 
   /** Learns what is in use. It changes nothing: whoever opens only to read leaves the files as they were. */
@@ -114,7 +126,7 @@ class BlobKv implements Kv, ReaderHost {
     };
   }
 
-  /** Moves nothing, which would take room first. */
+  /** Values are moved by the next write. */
   async compact(range: KvRange): Promise<void> {
     this.check();
     await this.removeUnused();
@@ -148,17 +160,28 @@ class BlobKv implements Kv, ReaderHost {
     return new BlobReader(this.files.hold(), this);
   }
 
+  /**
+   * Files that a batch leaves unused stay until the next one, as long as there is room: if damage takes the end of LevelDB's log,
+   * what was true before can still be read.
+   */
   private async storeAndTidy(operations: readonly KvOperation[]): Promise<void> {
-    // What the last process wrote before it found the disk full may take the room that this batch needs.
+    // First: what the last process wrote before it found the disk full may take the room that this batch needs.
     await this.removeUnused();
     await this.store(operations);
-    await this.removeUnused();
     // A few values that nobody writes again must not keep a whole file.
-    for (let file = this.files.sparsest(); file !== null && this.open; file = this.files.sparsest()) {
-      const moved = await this.valuesIn(file);
+    for (let file = await this.nextToEmpty(); file !== null && this.open; file = await this.nextToEmpty()) {
+      const moved = await this.valuesIn(file.number);
+      assert(moved.length > 0, () => `${file.path} counts as used, but no key points into it`);
       await this.store(moved.map(([key, value]) => ({ type: 'put', key, value })));
-      await this.removeUnused();
     }
+  }
+
+  private async nextToEmpty(): Promise<BlobFile | null> {
+    if (!this.files.hasFinished) return null;
+    if ((await this.freeBytes()) >= SCARCE_BYTES) return this.files.sparsest(USUAL_FACTOR);
+    await this.removeUnused();
+    const file = this.files.sparsest(SCARCE_FACTOR);
+    return file !== null && (await this.freeBytes()) >= file.liveBytes + SPARE_BYTES ? file : null;
   }
 
   private async store(operations: readonly KvOperation[]): Promise<void> {
