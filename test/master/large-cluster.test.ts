@@ -9,15 +9,8 @@ import { OPEN_ACL, TASK_STATE, decodeCommand, encodeCommand, type Command } from
 import { NodeTable } from '../../lib/state/tree/nodes.js';
 import { EncodedMessage, operatorService, type mesos } from '../../lib/wire/index.js';
 import { Driver, F1, agent, running } from '../state/support/driver.js';
+import { cost } from '../support/cost.js';
 import { World, acceptedAt, resources, taskInfo } from './world.js';
-
-/** Processor time of `work` in milliseconds: others use the machine too. */
-function cost(work: () => void): number {
-  const before = process.cpuUsage();
-  work();
-  const { user, system } = process.cpuUsage(before);
-  return (user + system) / 1000;
-}
 
 function numbered<T extends string>(prefix: string, count: number): T[] {
   return Array.from({ length: count }, (_, i) => `${prefix}${String(i).padStart(6, '0')}` as T);
@@ -265,6 +258,33 @@ describe('In a large and old cluster', () => {
     assert.equal(world.machine.coordination.size, 0);
     assert.ok(most <= 110, `${most} were proposed in one turn`);
   });
+
+  for (const [sessions, nodes, most] of [
+    [12, 1_000, 5_000],
+    [3, 6_000, 6_000],
+  ] as const) {
+    it(`of ${sessions} sessions with ${nodes} nodes each that are over together, ${most} nodes go at a time, however slow commits are`, () => {
+      const world = new World();
+      const arrival = { password: new Uint8Array(16), timeoutMs: 4_000, identities: [] };
+      const attributes = { data: null, acl: OPEN_ACL, mode: 'ephemeral', ttlMs: 0 } as const;
+      for (const session of numbered<SessionId>('1000000000', sessions)) {
+        world.commit({ kind: 'coordination-open', session, ...arrival, member: world.group.member(1).node });
+        const ops = numbered(`/${session}-`, nodes).map(
+          (path) => ({ op: 'create', path, ...attributes }) as const,
+        );
+        world.commit({ kind: 'coordination-write', session, attachment: 1, multi: true, ops });
+      }
+      const member = world.group.member(1);
+      const before = member.proposed.length;
+      world.group.holding = true;
+      world.advance(4_400);
+      const kinds = member.proposed.slice(before).map((command) => decodeCommand(command).kind);
+      assert.equal(nodes * kinds.filter((kind) => kind === 'coordination-expire').length, most);
+      world.group.release();
+      world.advance(500);
+      assert.equal(world.machine.coordination.ephemeralCount, 0);
+    });
+  }
 
   it('lists of agents and frameworks are made in slices, and others have their turn in between', async () => {
     const world = new World();

@@ -1,20 +1,31 @@
 import type { SessionId } from '../../base/index.js';
 import type { CoordinationView } from '../../state/index.js';
 import { Deadlines } from '../time/deadlines.js';
+import type { LivenessLimits } from './types.js';
+
+type Pace = Pick<LivenessLimits, 'sweepMs' | 'sessionsPerSweep' | 'ephemeralsInFlight'>;
+
+interface Expiry {
+  readonly session: SessionId;
+  /** The one that was judged. */
+  readonly attachment: number;
+}
 
 /**
  * Until when coordination sessions live if nothing more is heard of them: a whole timeout from their opening, from
  * each attachment and from each report that names them. A new leader starts all of them anew.
  */
 export class CoordinationDeadlines {
+  private readonly pace: Pace;
   private readonly view: () => CoordinationView;
   private readonly deadlines: Deadlines<SessionId>;
   /** Past their deadlines, and not handed out yet. */
   private readonly overdue: Set<SessionId> = new Set();
 
-  constructor(slotMs: number, view: () => CoordinationView) {
+  constructor(pace: Pace, view: () => CoordinationView) {
+    this.pace = pace;
     this.view = view;
-    this.deadlines = new Deadlines(slotMs);
+    this.deadlines = new Deadlines(pace.sweepMs);
   }
 
   start(nowMs: number): void {
@@ -44,14 +55,21 @@ export class CoordinationDeadlines {
     if (this.view().get(session) !== null) this.deadlines.set(session, atMs);
   }
 
-  /** So many of the sessions that are over at most, each with the attachment that was judged. */
-  expired(nowMs: number, most: number): { readonly session: SessionId; readonly attachment: number }[] {
-    const over: { session: SessionId; attachment: number }[] = [];
+  /** The sessions that are over and whose turn it is, oldest first. `underWay`: whose expiries are proposed and not applied, others among them. */
+  expired(nowMs: number, underWay: Iterable<string>): Expiry[] {
     for (const session of this.deadlines.expired(nowMs)) this.overdue.add(session);
+    if (this.overdue.size === 0) return [];
+    const view = this.view();
+    const over: Expiry[] = [];
+    let nodes = 0;
+    for (const id of underWay) nodes += view.ephemeralCountOf(id as SessionId);
     for (const session of this.overdue) {
-      if (over.length >= most) break;
+      const own = view.ephemeralCountOf(session);
+      const fits = nodes === 0 || nodes + own <= this.pace.ephemeralsInFlight;
+      if (!fits || over.length >= this.pace.sessionsPerSweep) break;
+      nodes += own;
       this.overdue.delete(session);
-      const open = this.view().get(session);
+      const open = view.get(session);
       if (open !== null) over.push({ session, attachment: open.attachment });
     }
     return over;

@@ -48,7 +48,7 @@ export class LivenessLoop implements LeaderLoop {
     this.frameworks = new Deadlines(limits.sweepMs);
     const machine = () => this.context.replica.machine;
     this.sessions = new SessionDeadlines(limits.sweepMs, () => machine().sessions);
-    this.coordination = new CoordinationDeadlines(limits.sweepMs, () => machine().coordination);
+    this.coordination = new CoordinationDeadlines(limits, () => machine().coordination);
   }
 
   start(term: number): void {
@@ -112,7 +112,7 @@ export class LivenessLoop implements LeaderLoop {
       const command = { kind: 'session-expire', session, usedRevision } as const;
       this.propose(session, command, () => this.sessions.retry(session, nowMs + this.limits.retryMs));
     }
-    for (const { session, attachment } of this.coordination.expired(nowMs, this.limits.sessionsPerSweep)) {
+    for (const { session, attachment } of this.coordination.expired(nowMs, this.inFlight)) {
       const command = { kind: 'coordination-expire', session, attachment } as const;
       this.propose(session, command, () => this.coordination.retry(session, nowMs + this.limits.retryMs));
     }

@@ -48,6 +48,8 @@ export interface LivenessLimits {
    * in one entry that would hold all members up.
    */
   readonly sessionsPerSweep: number;
+  /** Ephemeral nodes of the sessions whose expiry is under way, at most. A session that has more goes alone. */
+  readonly ephemeralsInFlight: number;
 }
 
 export const LIVENESS_LIMITS: LivenessLimits = {
@@ -59,4 +61,5 @@ export const LIVENESS_LIMITS: LivenessLimits = {
   retryMs: 500,
   expiriesInFlight: 1_000,
   sessionsPerSweep: 100,
+  ephemeralsInFlight: 5_000,
 };

@@ -127,6 +127,7 @@ export interface CoordinationView {
   sessions(): readonly SessionId[];
   /** Ephemeral nodes of all sessions. */
   readonly ephemeralCount: number;
+  ephemeralCountOf(session: SessionId): number;
   /** Paths of its ephemeral nodes, in order. */
   ephemerals(session: SessionId): string[];
   /** Containers and nodes with a time to live that have no children. */

@@ -28,6 +28,10 @@ export class CoordinationTableView implements CoordinationView {
     return this.state.tree.ephemerals;
   }
 
+  ephemeralCountOf(session: SessionId): number {
+    return this.state.tree.ownedBy(session);
+  }
+
   ephemerals(session: SessionId): string[] {
     return this.state.tree.nodesOwnedBy(session).map(({ path }) => path);
   }
