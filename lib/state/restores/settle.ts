@@ -66,7 +66,7 @@ function* endSessions({ sessions }: State): Generator<undefined, void> {
 function* endCoordination(next: State): Generator<undefined, void> {
   let left = ENDS_PER_STEP;
   // A copy: they leave that list one by one.
-  for (const session of Array.from(next.coordination.table.ids()) as SessionId[]) {
+  for (const session of next.coordination.table.ids() as readonly SessionId[]) {
     for (const { row, path } of next.tree.nodesOwnedBy(session)) {
       // Nobody watches a state that is not in force yet.
       const turn = { revision: next.core.revision, events: [] };

@@ -34,12 +34,14 @@ interface Slot<T> {
   size: number;
   /** Part of the last cut or load: its hash counts in the digest. */
   persisted: boolean;
+  /** Among the sorted ids, and not deleted since. */
+  listed: boolean;
   high: number;
   low: number;
 }
 
 /**
- * A table of few records, kept as immutable objects under text keys. `put` replaces the whole object, so a
+ * A table of records that are few beside nodes and tasks, kept as immutable objects under text keys. `put` replaces the whole object, so a
  * record frozen by a cut is encoded before it changes, whoever changes it.
  */
 export class ObjectTable<T extends object> implements Table {
@@ -50,8 +52,9 @@ export class ObjectTable<T extends object> implements Table {
   private readonly digest: Digest;
   private readonly codec: RecordCodec<T>;
   private readonly slots: Map<string, Slot<T>> = new Map();
-  /** Ids of records that are there, in order. */
-  private readonly sorted: string[] = [];
+  /** Ids in order, as they were last asked for. Changes leave them alone: each would move all behind it, of many sessions or ACLs. */
+  private sorted: readonly string[] = [];
+  private isSortedCurrent = true;
   private recordCount = 0;
   private byteCount = 0;
   private changed: Set<Slot<T>> = new Set();
@@ -94,8 +97,9 @@ export class ObjectTable<T extends object> implements Table {
     return this.slots.get(id)?.value ?? null;
   }
 
-  /** Ids in order, whatever order they came in. */
+  /** Ids in order, whatever order they came in. Later changes do not show in the array. */
   ids(): readonly string[] {
+    if (!this.isSortedCurrent) this.sortIds();
     return this.sorted;
   }
 
@@ -109,7 +113,7 @@ export class ObjectTable<T extends object> implements Table {
     this.touch(slot);
     const size = this.encode(slot.key, value).end - slot.key.length;
     if (slot.value === null) {
-      this.sorted.splice(this.position(id), 0, id);
+      this.isSortedCurrent = false;
       this.recordCount++;
       this.byteCount += slot.key.length + this.fixedBytes;
     }
@@ -123,7 +127,8 @@ export class ObjectTable<T extends object> implements Table {
     const slot = this.slots.get(id);
     if (slot === undefined || slot.value === null) return;
     this.touch(slot);
-    this.sorted.splice(this.position(id), 1);
+    this.isSortedCurrent = false;
+    slot.listed = false;
     this.recordCount--;
     this.byteCount -= slot.key.length + this.fixedBytes + slot.size;
     slot.value = null;
@@ -160,7 +165,7 @@ export class ObjectTable<T extends object> implements Table {
 
   /** Takes the place of whatever was here. */
   become(other: ObjectTable<T>): void {
-    for (const id of Array.from(this.sorted)) this.delete(id);
+    for (const id of this.ids()) this.delete(id);
     for (const id of other.ids())
       this.put(
         id,
@@ -184,20 +189,28 @@ export class ObjectTable<T extends object> implements Table {
     this.changedByteCount = 0;
   }
 
-  /** Where the id stands among the sorted ones, or would stand. */
-  private position(id: string): number {
-    let low = 0;
-    let high = this.sorted.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.sorted[middle]! < id) low = middle + 1;
-      else high = middle;
+  /** The new ones behind those that were in order: the sort then takes next to no time for those. */
+  private sortIds(): void {
+    const ids = this.sorted.filter((id) => this.slots.get(id)?.listed === true);
+    for (const [id, slot] of this.slots) {
+      if (slot.listed || slot.value === null) continue;
+      slot.listed = true;
+      ids.push(id);
     }
-    return low;
+    this.sorted = ids.sort();
+    this.isSortedCurrent = true;
   }
 
   private addSlot(id: string): Slot<T> {
-    const slot = { key: utf8Encode(id), value: null, size: 0, persisted: false, high: 0, low: 0 };
+    const slot = {
+      key: utf8Encode(id),
+      value: null,
+      size: 0,
+      persisted: false,
+      listed: false,
+      high: 0,
+      low: 0,
+    };
     this.slots.set(id, slot);
     return slot;
   }

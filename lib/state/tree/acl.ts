@@ -1,5 +1,6 @@
 import { ObjectTable } from '../store/object-table.js';
 import type { Digest } from '../store/digest.js';
+import { RowSet } from '../store/row-set.js';
 import { TextIndex } from '../store/text-index.js';
 import type { AclEntry } from './types.js';
 
@@ -38,6 +39,9 @@ export class AclTable {
   /** Nodes that have the list; derived. */
   private readonly uses: Map<number, number> = new Map();
   private heapByteCount = 0;
+  /** Each number below it is in use, or `freed`. */
+  private untried = OPEN + 1;
+  private readonly freed: RowSet = new RowSet();
 
   constructor(number: number, digest: Digest) {
     this.table = new ObjectTable<Interned>({
@@ -93,6 +97,7 @@ export class AclTable {
     const { acl } = this.byNumber.get(number)!;
     this.uses.delete(number);
     this.byNumber.delete(number);
+    if (number < this.untried) this.freed.add(number);
     const text = textOf(acl);
     this.byText.remove(text);
     this.heapByteCount -= heapBytesOf(acl, text);
@@ -122,24 +127,17 @@ export class AclTable {
   }
 
   private add(text: string, acl: readonly AclEntry[]): Interned {
-    const number = this.lowestFree();
+    const number = this.takeLowestFree();
     const interned = { number, acl: acl.map((entry) => ({ ...entry })) };
     this.table.put(keyOf(number), interned);
     this.know(interned, text);
     return interned;
   }
 
-  /** Where the numbers in use, which the table has in order, are no longer 1, 2, 3, … */
-  private lowestFree(): number {
-    const keys = this.table.ids();
-    let low = 0;
-    let high = keys.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (keys[middle] === keyOf(middle + 1)) low = middle + 1;
-      else high = middle;
-    }
-    return low + 1;
+  private takeLowestFree(): number {
+    if (this.freed.size > 0) return this.freed.takeLowest();
+    while (this.byNumber.has(this.untried)) this.untried++;
+    return this.untried++;
   }
 
   private know(interned: Interned, text: string = textOf(interned.acl)): void {
