@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import type { SessionId, TepuiError } from '../../lib/base/index.js';
 import { Backlog } from '../../lib/api/grpc/backlog.js';
+import { coordinationHandlers } from '../../lib/api/grpc/coordination.js';
 import { encodeCommand } from '../../lib/state/index.js';
 import {
   coordinationService,
   type ReadReply,
+  type ReadRequest,
+  type ServerStream,
+  type ServerStreamListener,
   type TreeOperation,
   type WriteReply,
 } from '../../lib/wire/index.js';
@@ -198,6 +202,25 @@ describe('the coordination door', () => {
     const [first, second] = await received.count(2);
     assert.equal(first?.outcome.kind === 'refused' && first.outcome.code, 'TOO_LARGE');
     assert.equal(second?.outcome.kind, 'node');
+  });
+
+  it('looks at the next read only when the refusal of a list has been sent: to find it too long took as long as to make one', () => {
+    const { coordination } = world.options;
+    let looks = 0;
+    coordination.look = () => (looks++, { kind: 'refused', code: 'TOO_LARGE', message: '', unknown: false });
+    let sent = (): void => {};
+    const stream = {
+      queued: 0,
+      writeThen: (_: ReadReply, then: () => void) => ((sent = then), 20),
+      listen(listener: ServerStreamListener<ReadRequest>) {
+        for (const id of [1, 2, 3])
+          listener.message({ id, path: '/wide', consistency: 'LOCAL', children: true });
+      },
+    };
+    coordinationHandlers(coordination).read(stream as unknown as ServerStream<ReadRequest, ReadReply>);
+    assert.equal(looks, 1);
+    sent();
+    assert.equal(looks, 2);
   });
 
   it('answers all reads of a client that stopped reading and goes on, keeping few of them meanwhile', async () => {
