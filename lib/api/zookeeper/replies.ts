@@ -55,9 +55,9 @@ function done(request: MultiWrite, outcome: OpOutcome): MultiResult {
   }
 }
 
-/** ZooKeeper judges a create in a multi by its flags, whatever the request is called (MultiOperationRecord). */
+/** ZooKeeper judges a create in a multi by its flags (MultiOperationRecord), and since ZOOKEEPER-4026 knows create2 there. */
 function tellsStat(request: MultiWrite): boolean {
-  return 'flags' in request && request.flags >= CREATE_FLAGS.container;
+  return request.op === OP.create2 || ('flags' in request && request.flags >= CREATE_FLAGS.container);
 }
 
 export function replyToRead(w: JuteWriter, xid: number, machine: Machine, answer: ReadAnswer): void {

@@ -38,7 +38,7 @@ describe('requests at the door for ZooKeeper clients', () => {
     assert.equal(await client.ask(auth), ZK_ERROR.authFailed);
   });
 
-  it('answer creates in a multi by their flags: with the Stat for containers and TTL nodes only', async () => {
+  it('answer creates in a multi with the Stat for create2, and by their flags for containers and TTL nodes', async () => {
     const results = await multi(
       create(OP.create2, '/a', CREATE_FLAGS.persistent),
       create(OP.createContainer, '/b', CREATE_FLAGS.ephemeral),
@@ -48,7 +48,7 @@ describe('requests at the door for ZooKeeper clients', () => {
     );
     assert.deepEqual(
       results.map(({ kind }) => kind),
-      ['created', 'created', 'created', 'created2', 'created2'],
+      ['created2', 'created', 'created', 'created2', 'created2'],
     );
   });
 

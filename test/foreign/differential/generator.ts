@@ -186,8 +186,11 @@ export class Generator {
         return { op: OP.setData, path: paths.any(), data: this.data(), version: this.version() };
       case 2:
         return { op: OP.check, path: paths.any(), version: this.version() };
-      default:
-        return this.create();
+      default: {
+        const create = this.create();
+        // In a multi 3.8.0 answers it without the Stat (ZOOKEEPER-4026).
+        return create.op === OP.create2 ? { ...create, op: OP.create } : create;
+      }
     }
   }
 
