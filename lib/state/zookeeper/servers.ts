@@ -15,6 +15,8 @@ export interface Server {
 const NUMBERED = /^m([1-9]\d{0,8})$/;
 /** Numbers of members that are called otherwise begin above those. */
 const OTHERS_FROM = 2 ** 32;
+const EVERY_HOST = /^(0\.0\.0\.0|\[::\]):\d+$/;
+const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\]):\d+$/;
 const VERSION_LINE = /\nversion=[0-9a-f]+$/;
 
 /**
@@ -59,5 +61,8 @@ export function serversIn(text: string): string {
 
 function serverText({ votes, doors: { peer, zookeeper } }: Server): string {
   const role = votes ? 'participant' : 'observer';
-  return `${peer}:0:${role}${zookeeper === '' ? '' : `;${zookeeper}`}`;
+  // Where that door is open at every host, Curator's EnsembleTracker goes to the host of the peer door: a lone master in a container
+  // would send its clients to their own machines. Without an address they stay with the one that they were given.
+  const misleads = EVERY_HOST.test(zookeeper) && (LOOPBACK.test(peer) || EVERY_HOST.test(peer));
+  return `${peer}:0:${role}${zookeeper === '' || misleads ? '' : `;${zookeeper}`}`;
 }

@@ -29,6 +29,16 @@ describe('members as servers of ZooKeeper', () => {
     ]);
   });
 
+  it('name no door for clients that would lead those of other machines to themselves', () => {
+    const told = (peer: string, zookeeper: string): string | undefined =>
+      serverLines([{ member: id('m1'), votes: true, doors: { peer, zookeeper } }]).split(';')[1];
+    for (const peer of ['127.0.0.1:5070', 'localhost:5070', '[::1]:5070', '0.0.0.0:5070']) {
+      assert.deepEqual([told(peer, '0.0.0.0:2181'), told(peer, '[::]:2181')], [undefined, undefined]);
+    }
+    assert.equal(told('127.example:5070', '0.0.0.0:2181'), '0.0.0.0:2181');
+    assert.equal(told('127.0.0.1:5070', '127.0.0.1:2181'), '127.0.0.1:2181');
+  });
+
   it('name no port twice: Java refuses such a list', () => {
     const doors = { peer: 'a:5070', zookeeper: 'a:2181' };
     const [, peer, election] = /^server\.1=a:(\d+):(\d+):/.exec(
