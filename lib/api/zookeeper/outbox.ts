@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { writeData } from '../../wire/index.js';
 import { JuteWriter } from '../../wire/zookeeper/index.js';
 import type { ConnectionLimits } from './limits.js';
+import { SlicedWrites } from './sliced-writes.js';
 
 /**
  * Less is not put behind what a socket has not got rid of. Each write that waits there has objects of its own and keeps a block of
@@ -23,6 +24,8 @@ export interface Backlog {
 export class Outbox {
   readonly out: JuteWriter = new JuteWriter(256);
   private readonly socket: Socket;
+  /** Null without TLS. */
+  private readonly slices: SlicedWrites | null;
   private readonly limits: ConnectionLimits;
   private readonly backlog: Backlog;
   private readonly onRoom: () => void;
@@ -35,13 +38,14 @@ export class Outbox {
   /** `onRoom`: what was kept back may be worth sending now. */
   constructor(socket: Socket, limits: ConnectionLimits, backlog: Backlog, onRoom: () => void) {
     this.socket = socket;
+    this.slices = 'encrypted' in socket ? new SlicedWrites(socket, this.gone) : null;
     this.limits = limits;
     this.backlog = backlog;
     this.onRoom = onRoom;
   }
 
   get unsentBytes(): number {
-    return this.socket.writableLength + this.out.length;
+    return this.socket.writableLength + (this.slices?.waitingBytes ?? 0) + this.out.length;
   }
 
   /** Whether its client has more to take than that share of what it may. */
@@ -73,12 +77,15 @@ export class Outbox {
 
   /** Hands what was written to the socket, and returns it; null: there is nothing, or it is kept back, which the `last` never is. */
   send(last: boolean): Buffer | null {
-    const { out, socket } = this;
-    if (out.length === 0) return null;
-    if (!last && out.length < WORTH_QUEUEING_BYTES && socket.writableLength > 0) return null;
-    const bytes = out.take();
-    writeData(socket, bytes, this.gone);
-    this.count();
+    const { out, socket, slices } = this;
+    const keptBack = !last && out.length < WORTH_QUEUEING_BYTES && socket.writableLength > 0;
+    const bytes = out.length === 0 || keptBack ? null : out.take();
+    if (bytes !== null) {
+      if (slices === null) writeData(socket, bytes, this.gone);
+      else slices.write(bytes);
+      this.count();
+    }
+    if (last) slices?.release();
     return bytes;
   }
 
