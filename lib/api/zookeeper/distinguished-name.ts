@@ -65,24 +65,22 @@ function attribute({ body }: Element): string {
 function escaped(text: string): string {
   const special = text.replaceAll(/[,=+<>#;"\\]/g, '\\$&').replaceAll('\0', '\\00');
   // Blanks that begin or end it are part of it.
-  return special
-    .replace(/^ +/, (blanks) => blanks.replaceAll(' ', '\\ '))
-    .replace(/ +$/, (blanks) => blanks.replaceAll(' ', '\\ '));
+  return special.replaceAll(/^[ \r]+|[ \r]+$/g, (blanks) => blanks.replaceAll(/[ \r]/g, '\\$&'));
 }
 
 /** An object identifier in dots. */
 function numbers(oid: Buffer): string {
-  const parts: number[] = [];
-  let value = 0;
+  const parts: bigint[] = [];
+  let value = 0n;
   for (const byte of oid) {
-    value = value * 128 + (byte & 0x7f);
+    value = value * 128n + BigInt(byte & 0x7f);
     if (byte >= 0x80) continue;
     parts.push(value);
-    value = 0;
+    value = 0n;
   }
-  const [both = 0, ...rest] = parts;
-  const first = Math.min(2, Math.floor(both / 40));
-  return [first, both - first * 40, ...rest].join('.');
+  const [both = 0n, ...rest] = parts;
+  const first = both < 80n ? both / 40n : 2n;
+  return [first, both - first * 40n, ...rest].join('.');
 }
 
 /** The elements that stand one after the other in `bytes`. Throws where they do not. */

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { distinguishedName } from '../../../lib/api/zookeeper/distinguished-name.js';
+import { authority } from '../../support/certificates.js';
 
 // Made by OpenSSL; the names are what Java 17 prints for `getSubjectX500Principal().getName()`.
 
@@ -39,6 +41,20 @@ describe('the name of a certificate', () => {
 
   it('has a plus between parts that stand together', () => {
     assert.equal(nameOf(TWO_IN_ONE), 'CN=client+UID=7,O=x');
+  });
+
+  it('has blanks and carriage returns at its ends escaped, each once', () => {
+    const names = [' ', 'a\r', '\r a\rb \r'].map((name) =>
+      distinguishedName(new X509Certificate(authority(name).cert).raw),
+    );
+    assert.deepEqual(names, ['CN=\\ ', 'CN=a\\\r', 'CN=\\\r\\ a\rb\\ \\\r']);
+  });
+
+  it('has every digit of a long number in a type', () => {
+    // UID, ten bytes, becomes 2.25.(2⁶³ − 1).
+    const hex = Buffer.from(TWO_IN_ONE, 'base64').toString('hex');
+    const other = Buffer.from(hex.replaceAll('0992268993f22c640101', '69ffffffffffffffff7f'), 'hex');
+    assert.equal(distinguishedName(other), 'CN=client+2.25.9223372036854775807=#0c0137,O=x');
   });
 
   it('is none where the bytes are no certificate', () => {
