@@ -1,4 +1,5 @@
-import type { Logger } from '../base/index.js';
+import { X509Certificate } from 'node:crypto';
+import { TepuiError, type Clock, type Logger } from '../base/index.js';
 import { loadTls, type TlsFiles, type TlsMaterial } from '../wire/index.js';
 
 export interface LoadedTls {
@@ -14,13 +15,14 @@ export interface RenewingDoor {
 
 export interface CertificateWatchOptions extends LoadedTls {
   readonly doors: readonly RenewingDoor[];
+  readonly clock: Pick<Clock, 'wallMs'>;
   readonly logger: Logger;
 }
 
 /**
  * Gives the doors what the files of TLS hold, once that has changed and fits together: certificates are renewed without a
  * restart, and without anybody who is connected noticing. While files do not fit (they are replaced one after the
- * other) the doors go on with what they have.
+ * other), or the new certificate does not hold now, the doors go on with what they have.
  */
 export class CertificateWatch {
   private readonly options: CertificateWatchOptions;
@@ -33,10 +35,11 @@ export class CertificateWatch {
   }
 
   look(): void {
-    const { files, doors, logger } = this.options;
+    const { files, doors, clock, logger } = this.options;
     let found: TlsMaterial;
     try {
       found = loadTls(files);
+      if (!found.cert.equals(this.material.cert)) checkDates(files.cert, found.cert, clock.wallMs());
     } catch (error) {
       this.complain(error);
       return;
@@ -55,9 +58,15 @@ export class CertificateWatch {
     this.complaint = words;
     this.options.logger.warn(
       { err: error },
-      'files of TLS do not fit together: the doors go on with those from before',
+      'files of TLS cannot be used: the doors go on with those from before',
     );
   }
+}
+
+function checkDates(file: string, pem: Buffer, nowMs: number): void {
+  const { validFrom, validTo } = new X509Certificate(pem);
+  if (nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo)) return;
+  throw new TepuiError('TLS', `${file} does not hold now, but from ${validFrom} to ${validTo}`);
 }
 
 function isSame(a: TlsMaterial, b: TlsMaterial): boolean {

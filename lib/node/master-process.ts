@@ -292,6 +292,7 @@ class MasterProcess {
       maxConnections: zookeeper.maxConnections,
       maxConnectionsPerAddress: zookeeper.maxConnectionsPerAddress,
       readOnly: zookeeper.readOnly,
+      requireCertificate: zookeeper.requireCertificate,
       words: wordsOf(zookeeper),
       superDigest: zookeeper.superDigest ?? null,
       saslUsers: this.secrets.saslUsers,
@@ -320,7 +321,7 @@ class MasterProcess {
   private watchCertificates(tls: LoadedTls | null, wanted: readonly (RenewingDoor | null)[]): void {
     const doors = wanted.filter((door) => door !== null);
     if (tls === null || doors.length === 0) return;
-    const watch = new CertificateWatch({ ...tls, doors, logger: this.logger });
+    const watch = new CertificateWatch({ ...tls, doors, clock: SYSTEM.clock, logger: this.logger });
     this.stops.push(every(CERTIFICATES_INTERVAL_MS, () => watch.look()));
   }
 

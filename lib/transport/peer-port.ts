@@ -1,6 +1,6 @@
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
-import { listenError, Places, type TlsMaterial } from '../wire/index.js';
+import { listenError, Places, serverContext, type TlsMaterial } from '../wire/index.js';
 
 /** How a stream between members begins, in both directions. HTTP/2 begins with "PRI * HTTP/2.0". */
 export const PREFACE: Buffer = Buffer.from('TEPUI/1\n');
@@ -63,7 +63,13 @@ export class PeerPort {
     const sort = (socket: Socket): void => this.sort(socket);
     if (this.tls === null) return createServer(SOCKETS, sort);
     const server = createTlsServer(
-      { ...this.tls, ...SOCKETS, requestCert: true, ALPNProtocols: ['h2'], handshakeTimeout: SILENCE_MS },
+      {
+        ...serverContext(this.tls),
+        ...SOCKETS,
+        requestCert: true,
+        ALPNProtocols: ['h2'],
+        handshakeTimeout: SILENCE_MS,
+      },
       sort,
     );
     server.on('tlsClientError', (_, socket) => socket.destroy());

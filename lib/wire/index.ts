@@ -109,6 +109,7 @@ export {
   channelCredentials,
   loadTls,
   renewCredentials,
+  serverContext,
   serverCredentials,
   type ChannelSecurity,
   type ClientCertificates,

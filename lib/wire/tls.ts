@@ -1,6 +1,6 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { createSecureContext, type SecureContext } from 'node:tls';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { ServerCredentials } from '@grpc/grpc-js';
 import { TepuiError } from '../base/index.js';
 
@@ -40,15 +40,40 @@ export function loadTls(files: TlsFiles, caSetting: string = 'tls.ca'): TlsMater
       },
     );
   }
-  try {
-    // A context takes any text for an authority, and then trusts nobody.
-    void new X509Certificate(material.ca);
-  } catch (error) {
-    throw new TepuiError('TLS', `${files.ca} holds no certificate of an authority: ${why(error)}`, {
-      cause: error,
-    });
-  }
+  checkAuthorities(files.ca, material.ca);
   return material;
+}
+
+/** A context takes any text for its authorities: it passes over what it cannot read, and then trusts fewer, or nobody. */
+function checkAuthorities(file: string, pem: Buffer): void {
+  const blocks = pem.toString('latin1').split(/^(?=-----BEGIN )/m);
+  const roots = blocks
+    .filter((block) => /^-----BEGIN [A-Z\d ]*CERTIFICATE-----/.test(block))
+    .filter((block, i) => {
+      try {
+        const { subject, issuer } = new X509Certificate(block);
+        // With settings of trust (`openssl x509 -addtrust`) a chain may end at any certificate.
+        return subject === issuer || block.startsWith('-----BEGIN TRUSTED');
+      } catch (error) {
+        throw new TepuiError('TLS', `certificate ${i + 1} of ${file} cannot be read: ${why(error)}`, {
+          cause: error,
+        });
+      }
+    });
+  if (roots.length === 0) {
+    throw new TepuiError(
+      'TLS',
+      `${file} holds no certificate of a root authority: one that has signed itself`,
+    );
+  }
+}
+
+/**
+ * The context of a door that knows its callers by certificates. It gives no tickets: a session that is resumed keeps the verdict of
+ * its first handshake and gets a new ticket, so that a certificate would outlive its end for good.
+ */
+export function serverContext({ cert, key, ca }: TlsMaterial): SecureContextOptions {
+  return { cert, key, ca, secureOptions: constants.SSL_OP_NO_TICKET };
 }
 
 function read(setting: string, file: string): Buffer {
@@ -85,13 +110,13 @@ export function serverCredentials(
  * for them. `createSsl` of grpc-js offers only all or nothing.
  */
 class OptionalCertificateCredentials extends ServerCredentials {
-  constructor({ cert, key, ca }: TlsMaterial) {
-    super({ requestCert: true, rejectUnauthorized: false }, { ca, cert: [cert], key: [key] });
+  constructor(material: TlsMaterial) {
+    super({ requestCert: true, rejectUnauthorized: false }, serverContext(material));
   }
 
   /** For connections that come from now on. */
-  renew({ cert, key, ca }: TlsMaterial): void {
-    this.updateSecureContextOptions({ ca, cert: [cert], key: [key] });
+  renew(material: TlsMaterial): void {
+    this.updateSecureContextOptions(serverContext(material));
   }
 
   override _equals(other: ServerCredentials): boolean {

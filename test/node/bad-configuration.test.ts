@@ -141,6 +141,12 @@ const BAD: readonly BadConfig[] = [
     says: /zookeeper\.saslUsers\.alice: \/nowhere cannot be read/,
   },
   {
+    what: 'certificates required of ZooKeeper clients without TLS',
+    kind: 'master',
+    change: { zookeeper: { requireCertificate: true } },
+    says: /zookeeper\.requireCertificate: needs tls/,
+  },
+  {
     what: 'an authority of ZooKeeper clients without TLS',
     kind: 'master',
     change: { zookeeper: { clientCa: 'clients.pem' } },

@@ -5,7 +5,7 @@ import type { Logger } from '../../lib/base/index.js';
 import { CertificateWatch } from '../../lib/node/certificates.js';
 import { fileLogger } from '../../lib/node/logging.js';
 import { loadTls, type TlsMaterial } from '../../lib/wire/index.js';
-import { authority, certificate } from '../support/certificates.js';
+import { authority, certificate, type Years } from '../support/certificates.js';
 import { quiet } from '../support/quiet.js';
 import { tempFolder } from '../support/temp-folder.js';
 
@@ -17,6 +17,8 @@ describe('Certificates of a master', () => {
   let given: TlsMaterial[];
   let warnings: number;
   let watch: CertificateWatch;
+  let year: number;
+  const clock = { wallMs: () => Date.UTC(year, 5) };
 
   beforeEach(() => {
     const { cert, key } = certificate('m1', ['127.0.0.1'], ours, 'ours');
@@ -25,9 +27,10 @@ describe('Certificates of a master', () => {
     writeFileSync(files.ca, ours.cert);
     given = [];
     warnings = 0;
+    year = 2030;
     const logger: Logger = { ...quiet, warn: () => void warnings++ };
     const door = { renew: (material: TlsMaterial) => void given.push(material) };
-    watch = new CertificateWatch({ files, material: loadTls(files), doors: [door], logger });
+    watch = new CertificateWatch({ files, material: loadTls(files), doors: [door], clock, logger });
   });
   after(() => folder.remove());
 
@@ -58,8 +61,30 @@ describe('Certificates of a master', () => {
     const other = certificate('other', ['127.0.0.1'], ours, 'ours');
     const material = loadTls(files);
     writeFileSync(files.key, other.key);
-    new CertificateWatch({ files, material, doors: [], logger }).look();
+    new CertificateWatch({ files, material, doors: [], clock, logger }).look();
     assert.match(readFileSync(file('log.jsonl'), 'utf8'), /k\.pem are not a certificate and its key/);
+  });
+
+  it('stay as they are while the new one does not hold yet, or any more', () => {
+    const put = (years: Years): void => {
+      const next = certificate('next', ['127.0.0.1'], ours, 'ours', years);
+      writeFileSync(files.cert, next.cert);
+      writeFileSync(files.key, next.key);
+      watch.look();
+    };
+    put([2020, 2029]);
+    put([2031, 2040]);
+    assert.deepEqual([given.length, warnings], [0, 2]);
+    year = 2031;
+    watch.look();
+    assert.equal(given.length, 1);
+  });
+
+  it('take another authority also when their own certificate has expired', () => {
+    year = 2101;
+    writeFileSync(files.ca, authority('others').cert);
+    watch.look();
+    assert.equal(given.length, 1);
   });
 
   it('stay as they are while the authority is being written: an empty one would keep everybody out', () => {

@@ -32,9 +32,13 @@ function commonName(name: string): Buffer {
   return sequence(der(0x31, sequence(oid('550403'), der(0x0c, Buffer.from(name)))));
 }
 
-function validity(): Buffer {
-  const time = (year: number): Buffer => der(0x18, Buffer.from(`${year}0101000000Z`));
-  return sequence(time(2000), time(2100));
+/** From the beginning of one year to that of another. */
+export type Years = readonly [from: number, to: number];
+
+const ALWAYS: Years = [2000, 2100];
+
+function validity(years: Years): Buffer {
+  return sequence(...years.map((year) => der(0x18, Buffer.from(`${year}0101000000Z`))));
 }
 
 function extension(id: string, critical: boolean, value: Uint8Array): Buffer {
@@ -55,13 +59,14 @@ function issue(
   publicKey: KeyObject,
   issuerKey: KeyObject,
   extensions: readonly Buffer[],
+  years: Years = ALWAYS,
 ): Buffer {
   const body = sequence(
     explicit(0, der(0x02, Buffer.of(2))),
     integer(serial++),
     ECDSA_SHA256,
     commonName(issuer),
-    validity(),
+    validity(years),
     commonName(subject),
     publicKey.export({ type: 'spki', format: 'der' }),
     explicit(3, sequence(...extensions)),
@@ -88,6 +93,7 @@ export function certificate(
   addresses: readonly string[],
   by: Identity,
   byName: string,
+  years: Years = ALWAYS,
 ): Identity {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const names = extension('551d11', false, alternativeNames(addresses));
@@ -97,6 +103,7 @@ export function certificate(
     createPublicKey(publicKey.export({ type: 'spki', format: 'pem' })),
     createPrivateKey(by.key),
     [names],
+    years,
   );
   return { cert, key: pem(privateKey) };
 }

@@ -127,5 +127,14 @@ describe('TLS', () => {
       writeFileSync(files.ca, text);
       assert.throws(() => loadTls(files), { code: 'TLS', message: /ca\.pem holds no certificate/ });
     }
+    writeFileSync(files.ca, Buffer.concat([theirs.cert, ours.cert.subarray(0, 300)]));
+    assert.throws(() => loadTls(files), {
+      code: 'TLS',
+      message: /certificate 2 of .*ca\.pem cannot be read/,
+    });
+    writeFileSync(files.ca, server1.cert);
+    assert.throws(() => loadTls(files), { code: 'TLS', message: /ca\.pem holds no certificate of a root/ });
+    writeFileSync(files.ca, Buffer.concat([Buffer.from('# Ours\n'), server1.cert, ours.key, ours.cert]));
+    loadTls(files);
   });
 });

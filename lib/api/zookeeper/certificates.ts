@@ -1,4 +1,4 @@
-import type { TLSSocket } from 'node:tls';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
 import type { Identity } from '../../state/index.js';
 import { distinguishedName } from './distinguished-name.js';
 
@@ -7,9 +7,10 @@ import { distinguishedName } from './distinguished-name.js';
  * null for one that showed a certificate of another authority, or one that does not hold (any more).
  */
 export function certificateIdentities(socket: TLSSocket): readonly Identity[] | null {
-  const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return [];
+  // Not `getPeerX509Certificate`: in Node 20 that never frees the rest of the chain, and strangers choose how long it is.
+  const { raw } = socket.getPeerCertificate() as Partial<PeerCertificate>;
+  if (raw === undefined) return [];
   if (!socket.authorized) return null;
-  const id = distinguishedName(certificate.raw);
+  const id = distinguishedName(raw);
   return id === null ? null : [{ scheme: 'x509', id }];
 }

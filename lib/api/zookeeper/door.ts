@@ -5,7 +5,7 @@ import type { Clock, Logger, NodeId, Random, SessionId } from '../../base/index.
 import { SessionHub, type SaslUsers } from '../../coordination/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Identity } from '../../state/index.js';
-import type { TlsMaterial } from '../../wire/index.js';
+import { serverContext, type TlsMaterial } from '../../wire/index.js';
 import { Admission } from './admission.js';
 import { certificateIdentities } from './certificates.js';
 import type { ConnectionHost } from './connection-host.js';
@@ -47,6 +47,8 @@ export interface ZooKeeperDoorOptions {
   readonly words?: readonly Word[];
   /** Null, the default: without TLS. */
   readonly tls?: TlsMaterial | null;
+  /** With TLS: who shows no certificate is turned away. Default: no. */
+  readonly requireCertificate?: boolean;
   /** What words tell of the process. */
   readonly release?: string;
   readonly dataDir?: string;
@@ -143,10 +145,10 @@ export class ZooKeeperDoor {
 
   /** Shows connections that come from now on another certificate, and judges theirs by this authority. */
   renew(tls: TlsMaterial): void {
-    if (this.server instanceof TlsServer) this.server.setSecureContext(tls);
+    if (this.server instanceof TlsServer) this.server.setSecureContext(serverContext(tls));
   }
 
-  /** Who shows a certificate of our authority is known by it; nobody has to. */
+  /** Who shows a certificate of our authority is known by it. */
   private makeServer(tls: TlsMaterial | null): Server {
     if (tls === null) {
       return createServer({ noDelay: true }, (socket) => {
@@ -158,11 +160,15 @@ export class ZooKeeperDoor {
       rejectUnauthorized: false,
       handshakeTimeout: this.limits.greetingMs,
     };
-    const server = createTlsServer({ ...tls, ...secured, noDelay: true }, (socket: TLSSocket) => {
-      const identities = certificateIdentities(socket);
-      if (identities === null) socket.destroy();
-      else this.accept(socket, identities);
-    });
+    const server = createTlsServer(
+      { ...serverContext(tls), ...secured, noDelay: true },
+      (socket: TLSSocket) => {
+        const identities = certificateIdentities(socket);
+        if (identities === null || (identities.length === 0 && this.options.requireCertificate === true))
+          socket.destroy();
+        else this.accept(socket, identities);
+      },
+    );
     server.on('connection', (socket: Socket) => this.admission.admit(socket));
     server.on('tlsClientError', (_, socket) => socket.destroy());
     return server;

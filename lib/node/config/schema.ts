@@ -166,6 +166,9 @@ export const masterSchema: z.ZodType<MasterConfig> = masterKeys.superRefine((con
   if (config.zookeeper.clientCa !== undefined && config.tls === undefined) {
     wrong(['zookeeper', 'clientCa'], 'is of no use without tls');
   }
+  if (config.zookeeper.requireCertificate && config.tls === undefined) {
+    wrong(['zookeeper', 'requireCertificate'], 'needs tls');
+  }
   if ((timing.leaseMs ?? 0) > timing.electionMs) {
     const why = `electionMs (${timing.electionMs}): every failover would wait for it`;
     wrong(['timing', 'leaseMs'], `${timing.leaseMs} is above ${why}`);

@@ -20,6 +20,8 @@ export interface ZooKeeperConfig {
   readonly superDigest?: string | undefined;
   /** A file with the authority of clients' certificates, if that is not `tls.ca`: one of `tls.ca` opens the peer door too. */
   readonly clientCa?: string | undefined;
+  /** Clients that show no certificate are turned away. */
+  readonly requireCertificate: boolean;
   /** Who may log in with SASL (DIGEST-MD5): passwords, or files that hold one. */
   readonly saslUsers: Readonly<Record<string, string | { readonly file: string }>>;
 }
@@ -45,6 +47,7 @@ const keys = z.strictObject({
     .regex(/^[^:]+:[A-Za-z0-9+/]{27}=$/, 'must be a user, a colon and a SHA-1 in base64')
     .optional(),
   clientCa: z.string().min(1).optional(),
+  requireCertificate: z.boolean().default(false),
   saslUsers: z
     .record(z.string().min(1), z.union([z.string().min(1), z.strictObject({ file: z.string().min(1) })]))
     .default({}),

@@ -31,6 +31,7 @@ describe("a master's configuration", () => {
         maxConnections: 0,
         maxConnectionsPerAddress: 60,
         readOnly: false,
+        requireCertificate: false,
         words: ['conf', 'envi', 'isro', 'mntr', 'ruok', 'srvr'],
         saslUsers: {},
       },
