@@ -23,4 +23,5 @@ export type {
   TooLate,
   Wanted,
 } from './types.js';
+export { GroupClock } from './group-clock.js';
 export { inThisTerm } from './wanted.js';

@@ -91,6 +91,20 @@ describe('the collection of nodes that end by themselves', () => {
     assert.ok(!has(world, '/parent'));
   });
 
+  it('takes it in an idle group too whose clock was ahead, in twice its time', () => {
+    const world = begin();
+    const { time } = world.group;
+    const rightMs = time.wallMs.bind(time);
+    time.wallMs = () => rightMs() + 86_400_000;
+    write(world, create('/tomorrow'));
+    time.wallMs = rightMs;
+    write(world, create('/t', 'ttl', 10_000));
+    world.advance(10_000);
+    assert.ok(has(world, '/t'));
+    world.advance(10_000 + 2 * intervalMs);
+    assert.ok(!has(world, '/t'));
+  });
+
   it('does not take a node that got a child, or was made anew, since it was looked at', () => {
     const world = begin();
     write(world, create('/a', 'container'), create('/a/x'), remove('/a/x'));

@@ -1,6 +1,6 @@
 import { must, nodeId, type ClusterId, type MemberId, type NodeId } from '../../lib/base/index.js';
 import { Calls } from '../../lib/replica/calls.js';
-import { REPLICA_LIMITS } from '../../lib/replica/index.js';
+import { GroupClock, REPLICA_LIMITS } from '../../lib/replica/index.js';
 import type {
   CallHandler,
   CallReply,
@@ -48,6 +48,11 @@ export class FakeGroup {
   /** Proposals wait while this is true. */
   holding = false;
   private index = 0;
+  private readonly groupClock = new GroupClock({
+    wallMs: () => this.time.wallMs(),
+    nowMs: () => this.time.monotonicMs(),
+    shownMs: () => this.leader?.machine.clockMs ?? 0,
+  });
   private waiting: Proposal[] = [];
   private scheduled = false;
 
@@ -128,7 +133,7 @@ export class FakeGroup {
     const proposals = this.waiting;
     this.waiting = [];
     for (const { from, command, done } of proposals) {
-      const data = encodeEntry(this.time.wallMs(), [from.subBatch(command)]);
+      const data = encodeEntry(this.groupClock.stampMs(), [from.subBatch(command)]);
       this.index++;
       for (const member of this.alive())
         member.apply(this.index, this.term, data, member === from ? done : null);

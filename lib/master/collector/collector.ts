@@ -1,4 +1,5 @@
 import { repeat, type TimerHandle } from '../../base/index.js';
+import { GroupClock } from '../../replica/index.js';
 import { STAGING_SILENCE_MS, type PlainCommand } from '../../state/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
@@ -26,6 +27,8 @@ export const COLLECTOR_LIMITS: CollectorLimits = {
 export class Collector implements LeaderLoop {
   private readonly context: MasterContext;
   private readonly limits: CollectorLimits;
+  /** About as an entry would be stamped. That of the last one will not do: an idle group has no next. */
+  private readonly groupClock: GroupClock;
   /** Another one at each start. */
   private timer: TimerHandle | null = null;
   /** Proposals, and looks, that have not ended since the start: the next round waits for them. */
@@ -36,6 +39,12 @@ export class Collector implements LeaderLoop {
   constructor(context: MasterContext, limits: CollectorLimits) {
     this.context = context;
     this.limits = limits;
+    const { clock, replica } = context;
+    this.groupClock = new GroupClock({
+      wallMs: () => clock.wallMs(),
+      nowMs: () => clock.monotonicMs(),
+      shownMs: () => replica.machine.clockMs,
+    });
   }
 
   start(): void {
@@ -52,9 +61,8 @@ export class Collector implements LeaderLoop {
   }
 
   private round(): void {
-    const { replica, clock } = this.context;
-    // As the entry of the proposal will be stamped.
-    const nowMs = Math.max(Math.floor(clock.wallMs()), replica.machine.clockMs);
+    const { replica } = this.context;
+    const nowMs = this.groupClock.stampMs();
     this.look(nowMs, this.limits.nodesPerRound);
     const { staging } = replica.machine.restores;
     if (staging !== null && nowMs - staging.touchedMs >= STAGING_SILENCE_MS) {
