@@ -45,7 +45,7 @@ function durableAt(core: Core, leader: Leader, id: NodeId): LogIndex {
  */
 function configurationCommitted(core: Core, leader: Leader): void {
   const { configuration } = core;
-  if (!core.isVoter(core.id)) handOver(core, leader);
+  if (!core.isVoter(core.id)) handOver(core, leader, 'no-vote');
   else if (isJoint(configuration) && configuration.autoLeave) {
     appendConfiguration(core, leader, leaveJoint(configuration));
   }

@@ -16,6 +16,7 @@ import type {
   NewsHeld,
   ReadState,
   SnapshotMeta,
+  StepDown,
   Term,
 } from './types.js';
 
@@ -126,6 +127,8 @@ export class Core {
   snapshotsWanted: NodeId[] = [];
   /** See `RaftCounters`. */
   readonly counters = { doubts: 0, diskHandOvers: 0, quorumLosses: 0 };
+  /** How the last leadership of this node ended. */
+  lastStepDown: StepDown | null = null;
   /** As last told to the host. */
   toldLeadership: Leadership;
 

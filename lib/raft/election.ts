@@ -3,7 +3,7 @@ import type { Core, Takeover } from './core.js';
 import { isPromised } from './lease.js';
 import { votersOf } from './membership.js';
 import { voteOutcome } from './quorum.js';
-import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.js';
+import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate, noteStepDown } from './roles.js';
 import type { VoteReply, VoteRequest } from './types.js';
 
 export type Campaign = 'pre' | 'election' | 'transfer';
@@ -156,6 +156,7 @@ export function hintLeaderGone(core: Core): void {
 
 /** A leader begins a term after its own. Like a transfer to itself: votes are asked at once, whoever is heard. */
 export function renewTerm(core: Core): void {
+  noteStepDown(core, 'renewal');
   becomeFollower(core, core.term, null);
   campaign(core, 'transfer');
 }

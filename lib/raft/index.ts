@@ -39,6 +39,8 @@ export {
   type Persist,
   type ProposeResult,
   type RaftCounters,
+  type StepDown,
+  type StepDownCause,
   type RaftStatus,
   type ReadReply,
   type ReadRequest,

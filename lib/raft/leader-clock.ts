@@ -1,7 +1,7 @@
 import { observeCatchUp } from './acknowledgements.js';
 import { peerOf, type Core, type Leader } from './core.js';
 import { hasQuorum } from './quorum.js';
-import { becomeFollower } from './roles.js';
+import { becomeFollower, noteStepDown } from './roles.js';
 import { beat, isActive, isBusy } from './sending.js';
 import { expireTransfer, handOver } from './transfer.js';
 
@@ -11,12 +11,13 @@ export function tickLeader(core: Core, leader: Leader): void {
   if (!quorumInTouch(core, leader, electionTicks)) {
     // CheckQuorum (thesis §6.2): cut off from a quorum, so another leader may exist.
     core.counters.quorumLosses++;
+    noteStepDown(core, 'no-quorum');
     becomeFollower(core, core.term, null);
     return;
   }
   if (ownDiskStalled(core) && leader.peers.some((peer) => core.isVoter(peer.id))) {
     core.counters.diskHandOvers++;
-    handOver(core, leader);
+    handOver(core, leader, 'slow-disk');
     return;
   }
   expireTransfer(core, leader);

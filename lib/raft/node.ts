@@ -9,7 +9,7 @@ import type { Progress } from './progress.js';
 import { propose, proposeConfiguration } from './proposals.js';
 import { awaitCommit, readIndex } from './reads.js';
 import { completePersist, hasReady, takeReady } from './ready.js';
-import { becomeFollower } from './roles.js';
+import { becomeFollower, noteStepDown } from './roles.js';
 import { describe } from './status.js';
 import { step } from './step.js';
 import { transferLeadership } from './transfer.js';
@@ -24,6 +24,7 @@ import type {
   ProposeResult,
   RaftStatus,
   Ready,
+  StepDown,
 } from './types.js';
 import { CoreView, type NodeView } from './view.js';
 
@@ -165,7 +166,14 @@ export class RaftNode {
   setVoting(voting: boolean): void {
     const { core } = this;
     core.mayVote = voting;
-    if (!voting && core.state.role !== 'follower') becomeFollower(core, core.term, null);
+    if (voting || core.state.role === 'follower') return;
+    noteStepDown(core, 'recovering');
+    becomeFollower(core, core.term, null);
+  }
+
+  /** How the last leadership of this node ended; null if none has. */
+  get lastStepDown(): StepDown | null {
+    return this.core.lastStepDown;
   }
 
   hasReady(): boolean {

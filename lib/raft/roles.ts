@@ -5,7 +5,7 @@ import { membersOf } from './membership.js';
 import { Progress } from './progress.js';
 import { ReadRounds } from './read-rounds.js';
 import { refuseReads } from './reads.js';
-import type { Term } from './types.js';
+import type { StepDownCause, Term } from './types.js';
 
 /** The only transitions between roles (Figure 4; pre-candidate: thesis §9.6). */
 
@@ -22,6 +22,11 @@ export function becomeFollower(core: Core, term: Term, leader: NodeId | null): v
   if (previous.role !== 'follower' || leader !== null) core.restartElectionTimer();
   if (leader !== null) core.takeover = null;
   if (previous.role === 'leader') refuseReads(core, previous.reads.takeAll());
+}
+
+/** To be called before `becomeFollower` by whoever may end a leadership. Nothing for who does not lead. */
+export function noteStepDown(core: Core, cause: StepDownCause, peer: NodeId | null = null): void {
+  if (core.state.role === 'leader') core.lastStepDown = { term: core.term, cause, peer };
 }
 
 /** Asks whether an election could be won; neither term nor vote changes. */

@@ -4,7 +4,7 @@ import type { Core } from './core.js';
 import { campaign, handleVote, handleVoteReply, hearsLeader } from './election.js';
 import { answerDeposed, handleAppend, handleHeartbeat, handleSnapshot } from './follower.js';
 import { handleRead, handleReadReply } from './reads.js';
-import { becomeFollower } from './roles.js';
+import { becomeFollower, noteStepDown } from './roles.js';
 import type { Append, Heartbeat, Message } from './types.js';
 
 /** Takes one message of a peer: settles the term first (§5.1), then hands it to its part. */
@@ -12,10 +12,17 @@ export function step(core: Core, message: Message): void {
   if (message.to !== core.id || message.from === core.id) return;
   if (message.term > core.term) {
     if (message.type === 'vote' && !message.transfer && hearsLeader(core)) return;
-    if (raisesTerm(message)) becomeFollower(core, message.term, isFromLeader(message) ? message.from : null);
+    if (raisesTerm(message)) adoptTerm(core, message);
   }
   if (message.term < core.term) answerOutdated(core, message);
   else dispatch(core, message);
+}
+
+function adoptTerm(core: Core, message: Message): void {
+  const { state } = core;
+  const told = state.role === 'leader' && state.transfer?.told === true;
+  noteStepDown(core, told ? 'transfer' : 'later-term', message.from);
+  becomeFollower(core, message.term, isFromLeader(message) ? message.from : null);
 }
 
 /** Pre-votes carry a term that may never begin. */

@@ -2,8 +2,9 @@ import type { NodeId } from '../base/index.js';
 import { peerOf, type Core, type Leader } from './core.js';
 import { isJoint } from './membership.js';
 import type { Progress } from './progress.js';
-import { becomeFollower } from './roles.js';
+import { becomeFollower, noteStepDown } from './roles.js';
 import { sendAll } from './sending.js';
+import type { StepDownCause } from './types.js';
 
 /** Moves leadership to `to` (thesis §3.10): it is told to campaign as soon as its log is complete. */
 export function transferLeadership(core: Core, to: NodeId): 'started' | 'refused' {
@@ -39,7 +40,7 @@ export function expireTransfer(core: Core, leader: Leader): void {
 }
 
 /** Stops leading and lets the voter with the longest log campaign at once. Everything sendable goes out first. */
-export function handOver(core: Core, leader: Leader): void {
+export function handOver(core: Core, leader: Leader, cause: StepDownCause): void {
   sendAll(core, leader, 'none');
   const voters = leader.peers.filter((peer) => core.isVoter(peer.id));
   const best = voters.reduce<Progress | null>(
@@ -47,6 +48,7 @@ export function handOver(core: Core, leader: Leader): void {
     null,
   );
   if (best !== null) sendTimeoutNow(core, best.id);
+  noteStepDown(core, cause);
   becomeFollower(core, core.term, null);
 }
 

@@ -194,6 +194,31 @@ export interface ReadState {
 
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
+/** Why a leader stopped leading. */
+export type StepDownCause =
+  /** No quorum answered for an election timeout. */
+  | 'no-quorum'
+  /** An own write took an election timeout. */
+  | 'slow-disk'
+  /** A configuration in which it has no vote was committed. */
+  | 'no-vote'
+  /** A later term began after it had told a member to take over. */
+  | 'transfer'
+  /** A later term began that it had not asked for. */
+  | 'later-term'
+  /** Its host withdrew its right to vote. */
+  | 'recovering'
+  /** Its host asked for a new term. */
+  | 'renewal';
+
+export interface StepDown {
+  /** The term in which it led. */
+  readonly term: Term;
+  readonly cause: StepDownCause;
+  /** Who told of a later term; null for other causes. */
+  readonly peer: NodeId | null;
+}
+
 export interface Leadership {
   readonly role: Role;
   readonly term: Term;

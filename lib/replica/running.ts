@@ -22,6 +22,7 @@ import { LaneTraffic } from './lane-traffic.js';
 import type { Lane } from './lane.js';
 import { LeaderStream } from './leader-stream.js';
 import { LeadershipTracker } from './leadership.js';
+import { tellOfView } from './leadership-log.js';
 import { Lease } from './lease.js';
 import { electionMs } from './limits.js';
 import { LoopGaps } from './loop-gaps.js';
@@ -344,7 +345,7 @@ export class RunningMember {
   }
 
   private viewChanged(view: LeadershipView, before: LeadershipView): void {
-    this.options.logger.info({ view }, 'leadership');
+    tellOfView(this.options.logger, view, before, this.raft.lastStepDown);
     if (view.kind !== 'elected') this.reads.leaderChanged();
     this.traffic.viewChanged(view, before);
     this.lag.viewChanged(view.kind !== 'none');

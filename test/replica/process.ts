@@ -26,6 +26,7 @@ import {
   type PeerHello,
   type TransportHandlers,
 } from '../../lib/transport/index.js';
+import { KeptLog } from '../support/kept-log.js';
 import { quiet } from '../support/quiet.js';
 import type { VirtualTime } from '../support/virtual-time.js';
 import { SlowLink } from './slow-link.js';
@@ -153,6 +154,7 @@ export class TestProcess {
   readonly disk: DataFolder;
   readonly member: Member;
   readonly views: LeadershipView[] = [];
+  readonly log: KeptLog = new KeptLog();
   readonly revisions: number[] = [];
   readonly downs: { readonly peer: MemberId; readonly down: PeerDown }[] = [];
   resets = 0;
@@ -207,7 +209,7 @@ export class TestProcess {
       clock: this.clock,
       timers,
       random,
-      logger: quiet,
+      logger: this.log,
       limits,
       machineLimits: DEFAULT_LIMITS,
       heartbeatTicks: 5,

@@ -289,7 +289,7 @@ const MEMBERSHIP: readonly Mutant[] = [
     'commit',
     'removed-leader-stays',
     'a leader goes on after its removal is committed',
-    'handOver(core, leader);',
+    "handOver(core, leader, 'no-vote');",
     ';',
   ),
   mutant(

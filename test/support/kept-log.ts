@@ -1,0 +1,30 @@
+import type { Logger } from '../../lib/base/index.js';
+
+export interface LogLine {
+  readonly level: 'info' | 'warn' | 'error';
+  readonly fields: object;
+  readonly message: string;
+}
+
+/** Keeps what an operator would read. */
+export class KeptLog implements Logger {
+  readonly lines: LogLine[] = [];
+
+  debug(): void {}
+
+  info(fields: object, message: string): void {
+    this.lines.push({ level: 'info', fields, message });
+  }
+
+  warn(fields: object, message: string): void {
+    this.lines.push({ level: 'warn', fields, message });
+  }
+
+  error(fields: object, message: string): void {
+    this.lines.push({ level: 'error', fields, message });
+  }
+
+  child(): Logger {
+    return this;
+  }
+}
