@@ -6,6 +6,7 @@ import { PEER_PLACES, PREFACE } from '../../lib/transport/peer-port.js';
 import { GrpcChannel, channelCredentials, peerService, type TlsMaterial } from '../../lib/wire/index.js';
 import { TestMember } from '../contracts/transport-harness.js';
 import { authority, certificate } from '../support/certificates.js';
+import { resumedVersions } from '../support/resumption.js';
 import { watchSocketOptions } from '../support/socket-options.js';
 import { systemClock, systemTimers, until } from '../support/system-ports.js';
 
@@ -61,6 +62,11 @@ describe('the peer door', () => {
     first.setPeers(new Map([[m2.id, addressOf(second)]]));
     second.setPeers(new Map([[m1.id, addressOf(first)]]));
     await until('both are connected', () => first.connected(m2.id) && second.connected(m1.id));
+  });
+
+  it('knows nobody by an earlier handshake, whose certificate may have expired since', async () => {
+    const door = await open(new TestMember('m1'), material('m1', ours, 'ours'));
+    assert.deepEqual(await resumedVersions(door.port, material('m2', ours, 'ours')), []);
   });
 
   it('keeps out who shows a certificate of another authority, or none, or speaks without TLS', async () => {

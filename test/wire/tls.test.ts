@@ -10,12 +10,14 @@ import {
   channelCredentials,
   coordinationService,
   loadTls,
+  renewCredentials,
   serverCredentials,
   type Caller,
   type ClientCertificates,
   type TlsMaterial,
 } from '../../lib/wire/index.js';
 import { authority, certificate, type Identity } from '../support/certificates.js';
+import { resumedVersions } from '../support/resumption.js';
 
 const ours = authority('ours');
 const theirs = authority('theirs');
@@ -91,6 +93,16 @@ describe('TLS', () => {
     assert.equal(caller?.certificate, null);
     assert.equal(await callWith(door, stranger, true), 's');
     assert.equal(caller?.certificate, null);
+  });
+
+  it('knows nobody there by an earlier handshake, nor after a renewal', async () => {
+    const credentials = serverCredentials(server1, 'optional');
+    const server = new GrpcServer({ credentials, messageLimitBytes: 1 << 20 });
+    const port = await server.listen('127.0.0.1', 0);
+    cleanUp.push(() => server.stop(0));
+    assert.deepEqual(await resumedVersions(port, client1), []);
+    renewCredentials(credentials, server1);
+    assert.deepEqual(await resumedVersions(port, client1), []);
   });
 
   it('keeps clients from a server of another authority, before anything is sent', async () => {

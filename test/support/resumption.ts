@@ -1,0 +1,25 @@
+import { once } from 'node:events';
+import { connect, type ConnectionOptions } from 'node:tls';
+import type { TlsMaterial } from '../../lib/wire/index.js';
+
+/** The versions of TLS in which the door at `port` takes a caller by the session of an earlier handshake. */
+export async function resumedVersions(port: number, caller: TlsMaterial): Promise<string[]> {
+  const resumed: string[] = [];
+  for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+    const options: ConnectionOptions = {
+      ...caller,
+      host: '127.0.0.1',
+      port,
+      maxVersion,
+      ALPNProtocols: ['h2'],
+    };
+    const first = connect(options).resume();
+    const [session] = (await once(first, 'session')) as [Buffer];
+    const again = connect({ ...options, session });
+    await once(again, 'secureConnect');
+    if (again.isSessionReused()) resumed.push(maxVersion);
+    first.destroy();
+    again.destroy();
+  }
+  return resumed;
+}
