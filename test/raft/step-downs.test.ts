@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { simpleConfiguration } from '../../lib/raft/index.js';
+import { ids } from './harness.js';
 import { Solo } from './solo.js';
 
 function leading(): Solo {
@@ -29,6 +31,17 @@ describe('the cause of a step-down', () => {
     solo.node.transferLeadership(solo.others[0]!);
     solo.heartbeat('m3', { term: 2 });
     assert.equal(solo.node.lastStepDown?.cause, 'later-term');
+  });
+
+  it('is the loss of its vote once its removal is committed', () => {
+    const solo = leading();
+    for (const phase of ['joint', 'final']) {
+      assert.equal(solo.view.role, 'leader', phase);
+      solo.node.proposeConfiguration(simpleConfiguration(ids('m2', 'm3')));
+      solo.settle();
+      for (const peer of ['m2', 'm3']) solo.acknowledge(peer, solo.view.lastIndex);
+    }
+    assert.deepEqual(solo.node.lastStepDown, { term: 1, cause: 'no-vote', peer: null });
   });
 
   it('is the host’s where that withdraws the vote, or asks for a new term', () => {
