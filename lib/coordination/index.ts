@@ -25,4 +25,4 @@ export {
   type SessionWrite,
   type Written,
 } from './service.js';
-export type { WatchEvent, WatchKind } from './watches/index.js';
+export type { Notice, WatchEvent, WatchKind } from './watches/index.js';

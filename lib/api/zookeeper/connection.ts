@@ -7,7 +7,6 @@ import {
   type AttachedSession,
   type ClientLink,
   type EndCause,
-  type WatchEvent,
 } from '../../coordination/index.js';
 import { onData } from '../../wire/index.js';
 import {
@@ -22,6 +21,7 @@ import {
   type JuteWriter,
 } from '../../wire/zookeeper/index.js';
 import type { ConnectionHost } from './connection-host.js';
+import { frameOf } from './event-frames.js';
 import { keyOf, receptionOf, responseTo } from './greeting.js';
 import { HeldRequests } from './held-requests.js';
 import type { Waiter } from './lane-queue.js';
@@ -73,8 +73,9 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   private readsWouldDo = false;
   /** Closed once what is written has left. */
   private finishing = false;
+  /** Its session has events that are not written yet. */
+  private hasEvents = false;
   private readonly outbox: Outbox;
-  readonly out: JuteWriter;
   readonly traffic: Traffic;
   readonly remote: string;
   readonly openedAtMs: number;
@@ -83,7 +84,6 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     this.socket = socket;
     this.host = host;
     this.outbox = new Outbox(socket, host.limits, host.backlog, () => host.dirty(this));
-    this.out = this.outbox.out;
     this.traffic = new Traffic(host.counters);
     this.remote = `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`;
     this.openedAtMs = host.clock.wallMs();
@@ -174,11 +174,9 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
 
   // What its session tells it.
 
-  event(event: WatchEvent, path: string): void {
-    if (this.phase.kind !== 'attached') return;
-    // Closed by the flush: now its watches are being gone through.
-    if (this.owesTooMuch()) this.host.dirty(this);
-    else this.phase.handler.event(event, path);
+  eventsWait(): void {
+    this.hasEvents = true;
+    this.host.dirty(this);
   }
 
   ended(_cause: EndCause): void {
@@ -196,6 +194,21 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   }
 
   // What answers it.
+
+  /** An answer comes behind all events so far. */
+  get out(): JuteWriter {
+    if (this.hasEvents) this.writeEvents();
+    return this.outbox.out;
+  }
+
+  /** Returns how many there were. */
+  writeEvents(): number {
+    if (!this.hasEvents || this.phase.kind !== 'attached') return 0;
+    this.hasEvents = false;
+    const notices = this.phase.session.takeEvents();
+    this.outbox.addUnasked(notices, frameOf);
+    return notices.length;
+  }
 
   readonly later = (callback: () => void): void => this.host.later(callback);
 
@@ -265,7 +278,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     // It came when there seemed to be a leader. It comes again, or finds another member.
     if (phase.kind === 'arriving' && isCutOff(this.host.standing())) return this.drop();
     this.reconsider();
-    if (this.out.length > 0) this.flush();
+    if (this.outbox.out.length > 0) this.flush();
     this.outbox.tick();
     this.resume();
   }
@@ -459,6 +472,8 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   /** Whether it has more under way, or to take, than that share of what it may. */
   private crowded(share: number): boolean {
     if (this.phase.kind === 'arriving' || this.phase.kind === 'undecided') return true;
+    // Its answer would have them written out of turn, and thousands ping together.
+    if (this.hasEvents) return true;
     const session = this.phase.kind === 'attached' ? this.phase.session : null;
     const { outstanding, outstandingWhileBusy, outstandingBytes } = this.host.limits;
     const busy = this.host.lane.load() > BUSY_LANE_SHARE;

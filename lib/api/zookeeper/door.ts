@@ -24,6 +24,8 @@ import { answerWord, DEFAULT_WORDS, type Word, type WordSource } from './words/i
 const BACKLOG = 4096;
 /** Sockets that are written before the loop is given a turn: about 10 ms. */
 const FLUSHED_AT_ONCE = 1000;
+/** So many events take as long as a socket. */
+const EVENTS_PER_SOCKET = 40;
 const TICK_MS = 100;
 const NONCE_BYTES = 24;
 
@@ -278,7 +280,8 @@ export class ZooKeeperDoor {
   private readonly flush = (): void => {
     let left = FLUSHED_AT_ONCE;
     for (const connection of this.dirty) {
-      if (left-- === 0) break;
+      if (left <= 0) break;
+      left -= 1 + connection.writeEvents() / EVENTS_PER_SOCKET;
       this.dirty.delete(connection);
       if (this.connections.has(connection)) this.restless.add(connection);
       connection.flush();
@@ -286,7 +289,7 @@ export class ZooKeeperDoor {
     this.lane.serve();
     if (this.hub.watches.bytes > this.limits.watchBytesTotal) this.shedWatchers();
     if (this.dirty.size === 0) this.flushing = false;
-    else if (left < 0) this.later(this.flush);
+    else if (left <= 0) this.later(this.flush);
     else process.nextTick(this.flush);
   };
 

@@ -55,11 +55,18 @@ export class Outbox {
 
   /** Nothing more is to be made for its client. Once true, always: it may have missed an event, and must be told nothing later. */
   owesTooMuch(): boolean {
-    const { unsentBytesMax, unsentBytesTotal } = this.limits;
-    this.overrun ||=
-      this.unsentBytes + this.wastedBytes > unsentBytesMax ||
-      (this.backlog.bytes > EMERGENCY_FACTOR * unsentBytesTotal && this.owes(1));
-    return this.overrun;
+    return (this.overrun ||= this.roomBytes < 0);
+  }
+
+  /** Writes frames that cannot wait for its client, or as many as make it owe too much. */
+  addUnasked<T>(items: readonly T[], frameOf: (item: T) => Uint8Array): void {
+    const { out } = this;
+    const end = out.length + this.roomBytes;
+    for (const item of items) {
+      if ((this.overrun ||= out.length > end)) break;
+      out.raw(frameOf(item));
+    }
+    this.count();
   }
 
   /** So much was made for an answer that was then not given. It counts as owed until the next tick, or nothing would slow its client. */
@@ -98,6 +105,14 @@ export class Outbox {
   close(): void {
     this.backlog.bytes -= this.countedBytes ?? 0;
     this.countedBytes = null;
+  }
+
+  /** How much more its client may owe, as things are. */
+  private get roomBytes(): number {
+    const { unsentBytes, unsentBytesMax, unsentBytesTotal } = this.limits;
+    const owedBytes = this.unsentBytes + this.wastedBytes;
+    const roomOfAll = EMERGENCY_FACTOR * unsentBytesTotal - this.backlog.bytes;
+    return Math.min(unsentBytesMax - owedBytes, Math.max(roomOfAll, unsentBytes - owedBytes));
   }
 
   private readonly gone = (): void => {

@@ -3,16 +3,13 @@ import {
   digestIdentities,
   type AttachedSession,
   type SaslUsers,
-  type WatchEvent,
 } from '../../coordination/index.js';
 import type { Outcome } from '../../replica/index.js';
 import type { Identity, Machine } from '../../state/index.js';
 import {
   beginReply,
-  EVENT,
   OP,
   writeBareReply,
-  writeEvent,
   writeMultiResults,
   writeTexts,
   XID,
@@ -25,10 +22,10 @@ import {
   type Request,
   type SaslRequest,
   type SetWatchesRequest,
-  type WatchEventType,
   type WriteRequest,
 } from '../../wire/zookeeper/index.js';
 import { errorNumber } from './error-numbers.js';
+import { EVENT_ZXID, writeWatchEvent } from './event-frames.js';
 import { needsGroup } from './read-only.js';
 import {
   aclRead,
@@ -42,16 +39,6 @@ import type { Reconfiguration } from './reconfig/reconfiguration.js';
 import { errorOf, multiResults, replyToRead, replyToWrite, type Applied } from './replies.js';
 import { multiOps, treeOp } from './tree-ops.js';
 import { addWatch, checkWatch, removeWatch, restoreWatches } from './watches.js';
-
-/** Up to ZooKeeper 3.8 an event carries no zxid. */
-const EVENT_ZXID = -1;
-
-const EVENT_TYPES: Readonly<Record<WatchEvent, WatchEventType>> = {
-  created: EVENT.created,
-  deleted: EVENT.deleted,
-  'data-changed': EVENT.dataChanged,
-  'children-changed': EVENT.childrenChanged,
-};
 
 export interface Credentials {
   /** Id in the scheme `digest` of whoever may do everything; null: nobody. */
@@ -168,11 +155,6 @@ export class RequestHandler {
     if (!this.refused) this.read(xid, () => ZK_ERROR.marshallingError);
   }
 
-  event(event: WatchEvent, path: string): void {
-    writeEvent(this.to.out, EVENT_ZXID, EVENT_TYPES[event], path);
-    this.to.answered();
-  }
-
   private read(xid: number, answer: (machine: Machine) => ReadAnswer): void {
     this.session.read((machine) => {
       // Reads that writes were proposed behind cannot wait: a thousand of them could ask for more than there is memory.
@@ -265,7 +247,9 @@ export class RequestHandler {
 
   private setWatches(xid: number, request: SetWatchesRequest): void {
     this.read(xid, (machine) => {
-      restoreWatches(machine, this.session, request, (event, path) => this.event(event, path));
+      restoreWatches(machine, this.session, request, (event, path) =>
+        writeWatchEvent(this.to.out, event, path),
+      );
       return NO_BODY;
     });
   }

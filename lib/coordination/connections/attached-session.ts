@@ -1,7 +1,9 @@
 import type { SessionId } from '../../base/index.js';
 import type { Outcome } from '../../replica/index.js';
 import {
+  PERMISSION,
   SEQUENCE_LETTERS,
+  allows,
   encodeCommand,
   hasIdentity,
   identitiesFault,
@@ -10,7 +12,7 @@ import {
   type PlainCommand,
   type TreeOp,
 } from '../../state/index.js';
-import type { WatchKind, WatchTable } from '../watches/index.js';
+import type { Notice, WatchKind, WatchTable } from '../watches/index.js';
 import { Pipeline, type PipelineHost } from './pipeline.js';
 import type { ClientLink, SessionKey } from './types.js';
 import { hiddenBytes } from './weight.js';
@@ -208,6 +210,19 @@ export class AttachedSession {
 
   unwatch(path: string, kind: WatchKind | 'any'): boolean {
     return this.parts.watches.remove(this.watcher, path, kind);
+  }
+
+  /** What its watches have told since the last call. Only who may read a node hears of it (ZooKeeper since 3.8.4, CVE-2024-23944). */
+  takeEvents(): Notice[] {
+    // Its number may be another one's by now.
+    if (this.released) return [];
+    const { identities } = this;
+    let judged: Notice['acl'] | null = null;
+    let allowed = false;
+    return this.parts.watches.take(this.watcher).filter(({ acl }) => {
+      if (acl !== judged) allowed = allows((judged = acl), PERMISSION.read, identities);
+      return allowed;
+    });
   }
 
   /**

@@ -7,7 +7,7 @@ import {
   type SessionId,
 } from '../../base/index.js';
 import type { Outcome, Replica, TooLate, Wanted } from '../../replica/index.js';
-import { allows, encodeCommand, PERMISSION, type StateEvent } from '../../state/index.js';
+import { encodeCommand, type StateEvent } from '../../state/index.js';
 import { WatchTable } from '../watches/index.js';
 import { AttachedSession, type AttachedSessionParts } from './attached-session.js';
 import { Coverage } from './coverage.js';
@@ -49,7 +49,7 @@ export class SessionHub {
   private readonly alone: Map<AttachedSession, number> = new Map();
   private readonly numbers: WatcherNumbers = new WatcherNumbers();
   private readonly coverage: Coverage = new Coverage();
-  readonly watches: WatchTable = new WatchTable();
+  readonly watches: WatchTable = new WatchTable((watcher) => this.watching(watcher)?.link.eventsWait());
 
   constructor(options: SessionHubOptions) {
     this.options = options;
@@ -130,7 +130,7 @@ export class SessionHub {
   applied(event: StateEvent): void {
     switch (event.kind) {
       case 'tree-changed':
-        this.changed(event);
+        this.watches.changed(event);
         break;
       case 'coordination-attached': {
         const here = this.attached.get(event.session);
@@ -274,22 +274,6 @@ export class SessionHub {
   private end(session: AttachedSession, cause: EndCause): void {
     this.detach(session);
     session.link.ended(cause);
-  }
-
-  /** Only who may read a node hears of it (ZooKeeper since 3.8.4, CVE-2024-23944). */
-  private changed({
-    change,
-    path,
-    acl,
-    parentAcl,
-    revision,
-  }: Extract<StateEvent, { readonly kind: 'tree-changed' }>): void {
-    this.watches.changed(change, path, (watcher, event, at) => {
-      const session = this.byWatcher.get(watcher);
-      if (session === undefined) return;
-      const list = at === path ? acl : (parentAcl ?? acl);
-      if (allows(list, PERMISSION.read, session.identities)) session.link.event(event, at, revision);
-    });
   }
 }
 

@@ -1,6 +1,5 @@
 import type { SessionId } from '../../base/index.js';
 import type { Identity } from '../../state/index.js';
-import type { WatchEvent } from '../watches/index.js';
 
 /** Why a connection is of no more use. */
 export type EndCause =
@@ -20,8 +19,8 @@ export type EndCause =
 
 /** The connection of a session, as far as the session has to tell it something. */
 export interface ClientLink {
-  /** Must be sent before any answer that is given later. */
-  readonly event: (event: WatchEvent, path: string, revision: number) => void;
+  /** They are to be taken (`AttachedSession.takeEvents`) soon, but not within this call, and sent before any answer that is given later. */
+  readonly eventsWait: () => void;
   /** Its client has enough to take for now: reads wait, where they can, until `AttachedSession.proceed`. */
   readonly full: () => boolean;
   /** Nothing more is answered. */

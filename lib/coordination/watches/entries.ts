@@ -1,7 +1,7 @@
 import { assert } from '../../base/index.js';
 import { ALL_MODES, MODE } from './kinds.js';
 
-export type Visit = (watcher: number) => void;
+type Visit = (watcher: number) => void;
 
 /** A watcher and its modes share one small integer. */
 const MODE_BITS = 4;
@@ -14,12 +14,23 @@ interface Watched {
   bytes: number;
 }
 
+/** The modes of each watcher of one path. */
+class Several extends Map<number, number> {
+  /** None has a mode beyond these: a change need not go through thousands who wait for something else. */
+  modes = 0;
+
+  override set(watcher: number, modes: number): this {
+    this.modes |= modes;
+    return super.set(watcher, modes);
+  }
+}
+
 /**
  * Who watches which path how. Nearly all paths have one watcher: such an entry is a number in a map and no object,
  * which keeps 100,000 watches within some 150 bytes each.
  */
 export class Entries {
-  private readonly byPath: Map<string, number | Map<number, number>> = new Map();
+  private readonly byPath: Map<string, number | Several> = new Map();
   private readonly byWatcher: Map<number, Watched> = new Map();
   private allBytes = 0;
   private count = 0;
@@ -62,13 +73,15 @@ export class Entries {
     return watcherOf(entry) === watcher ? entry & ALL_MODES : 0;
   }
 
-  add(watcher: number, path: string, modes: number): void {
+  /** False when the watcher had all of `modes` there. */
+  add(watcher: number, path: string, modes: number): boolean {
     assert(watcher >= 0 && watcher < WATCHER_LIMIT, () => `watcher ${watcher} is out of range`);
     const before = this.modes(watcher, path);
-    if ((before | modes) === before) return;
+    if ((before | modes) === before) return false;
     if (before === 0) this.remember(watcher, path);
     this.put(watcher, path, before | modes);
     this.tally(path, before, before | modes);
+    return true;
   }
 
   /** False when the watcher had none of `modes` there. */
@@ -91,7 +104,7 @@ export class Entries {
     }
   }
 
-  /** Visits each watcher that has one of `modes` at `path`, after taking its `spent` ones away. */
+  /** Visits each watcher that has one of `modes` at `path`, after taking its `spent` ones away, which are some of those. A visit adds no watch. */
   trigger(path: string, modes: number, spent: number, visit: Visit): void {
     const entry = this.byPath.get(path);
     if (entry === undefined) return;
@@ -99,9 +112,13 @@ export class Entries {
       this.triggerOne(path, watcherOf(entry), entry & ALL_MODES, modes, spent, visit);
       return;
     }
-    // A copy: the entry may go, or grow, while it is visited.
-    const watchers = Array.from(entry);
-    for (const [watcher, has] of watchers) this.triggerOne(path, watcher, has, modes, spent, visit);
+    if ((entry.modes & modes) === 0) return;
+    let found = 0;
+    for (const [watcher, has] of entry) {
+      found |= has;
+      this.triggerOne(path, watcher, has, modes, spent, visit);
+    }
+    entry.modes = found & ~spent;
   }
 
   pathsOf(watcher: number): Iterable<string> {
@@ -145,7 +162,7 @@ export class Entries {
     else if (entry === undefined || watcherOf(entry) === watcher) {
       this.byPath.set(path, (watcher << MODE_BITS) | modes);
     } else {
-      const several = new Map([[watcherOf(entry), entry & ALL_MODES]]);
+      const several = new Several().set(watcherOf(entry), entry & ALL_MODES);
       this.byPath.set(path, several.set(watcher, modes));
     }
   }

@@ -1,2 +1,3 @@
 export type { WatchEvent, WatchKind } from './kinds.js';
-export { WatchTable, type Tell } from './watch-table.js';
+export type { Notice } from './notice.js';
+export { WatchTable } from './watch-table.js';

@@ -1,8 +1,16 @@
-import { Entries, type Visit } from './entries.js';
+import type { AclEntry, StateEvent } from '../../state/index.js';
+import { Entries } from './entries.js';
+import { Feeds } from './feeds.js';
 import { MODE, modeOf, type WatchEvent, type WatchKind } from './kinds.js';
+import type { Notice } from './notice.js';
+import { Unread } from './unread.js';
 
-/** Told of a change: a connection, the type of the event, and the path that it names. */
-export type Tell = (watcher: number, event: WatchEvent, path: string) => void;
+type Change = Pick<
+  Extract<StateEvent, { readonly kind: 'tree-changed' }>,
+  'change' | 'path' | 'acl' | 'parentAcl'
+>;
+
+const EVENT_OF = { created: 'created', set: 'data-changed', deleted: 'deleted' } as const;
 
 /**
  * The watches of this member's connections, by path. A watch is held for a connection, named by a number; to
@@ -16,11 +24,21 @@ export type Tell = (watcher: number, event: WatchEvent, path: string) => void;
  *                  the same watcher has just heard it
  *
  * A standard watch is gone once it has told; persistent ones stay. Recursive ones never hear of changed children.
+ * What a connection is told waits here until it takes it.
  */
 export class WatchTable {
   private readonly entries: Entries = new Entries();
-  /** Filled and emptied within one change. */
-  private readonly told: Set<number> = new Set();
+  private readonly unread: Unread;
+  private readonly persistent: Feeds;
+  private readonly recursive: Feeds;
+  private notices = 0;
+
+  /** `wake`: events wait for a connection that had none. It is called within a change, and must leave the table alone. */
+  constructor(wake: (watcher: number) => void) {
+    this.unread = new Unread(wake);
+    this.persistent = new Feeds(this.entries, MODE.persistent, this.unread);
+    this.recursive = new Feeds(this.entries, MODE.recursive, this.unread);
+  }
 
   /** Watches: one per watcher, path and kind. */
   get size(): number {
@@ -46,41 +64,40 @@ export class WatchTable {
   }
 
   add(watcher: number, path: string, kind: WatchKind): void {
-    this.entries.add(watcher, path, modeOf(kind));
+    if (!this.entries.add(watcher, path, modeOf(kind))) return;
+    if (kind === 'persistent') this.persistent.join(watcher, path);
+    if (kind === 'persistent-recursive') this.recursive.join(watcher, path);
   }
 
   has(watcher: number, path: string, kind: WatchKind | 'any'): boolean {
     return (this.entries.modes(watcher, path) & modeOf(kind)) !== 0;
   }
 
-  /** False when there was none. */
+  /** False when there was none. What it has told stays to be taken. */
   remove(watcher: number, path: string, kind: WatchKind | 'any'): boolean {
+    this.unread.settle(watcher);
     return this.entries.remove(watcher, path, modeOf(kind));
   }
 
   /** Its connection is closed. */
   removeWatcher(watcher: number): void {
+    this.unread.take(watcher);
     this.entries.removeWatcher(watcher);
   }
 
-  changed(change: 'created' | 'set' | 'deleted', path: string, tell: Tell): void {
+  changed({ change, path, acl, parentAcl }: Change): void {
     if (this.entries.paths === 0) return;
-    switch (change) {
-      case 'created':
-        this.tellNode(path, 'created', tell);
-        break;
-      case 'set':
-        this.tellNode(path, 'data-changed', tell);
-        break;
-      case 'deleted':
-        this.tellNode(path, 'deleted', tell);
-        this.tellChildren(path, 'deleted', tell);
-        break;
-    }
-    this.told.clear();
-    const parent = parentOf(path);
-    if (change !== 'set' && parent !== null) this.tellChildren(parent, 'children-changed', tell);
-    this.told.clear();
+    const notice = this.notice(EVENT_OF[change], path, acl);
+    this.tellAt(notice, change === 'deleted' ? MODE.data | MODE.children : MODE.data);
+    if (this.entries.anyRecursive) this.tellAbove(notice);
+    const parent = change === 'set' ? null : parentOf(path);
+    if (parent !== null)
+      this.tellAt(this.notice('children-changed', parent, parentAcl ?? acl), MODE.children);
+  }
+
+  /** What it was told since it last asked, in order. */
+  take(watcher: number): Notice[] {
+    return this.unread.take(watcher);
   }
 
   /** Paths that a watcher watches, in no order. The table may change while they are taken: a path that came or went may be missing, or twice. */
@@ -97,37 +114,23 @@ export class WatchTable {
     return this.entries.watchersByPath();
   }
 
-  private tellNode(path: string, event: WatchEvent, tell: Tell): void {
-    this.tellOnce(path, MODE.data | MODE.persistent | MODE.recursive, MODE.data, event, path, tell);
-    if (!this.entries.anyRecursive) return;
-    // By lengths first: to look up each of two thousand levels would go through megabytes.
-    for (let letters = path.length; letters > 1;) {
-      letters = Math.max(1, path.lastIndexOf('/', letters - 1));
-      if (this.entries.anyRecursiveOf(letters))
-        this.tellOnce(path.slice(0, letters), MODE.recursive, 0, event, path, tell);
+  private notice(event: WatchEvent, path: string, acl: readonly AclEntry[]): Notice {
+    return { number: this.notices++, event, path, acl, encoded: null };
+  }
+
+  /** Tells the persistent watches at its path, and the standard ones of these `modes`, which are gone afterwards. */
+  private tellAt(notice: Notice, modes: number): void {
+    this.entries.trigger(notice.path, modes, modes, (watcher) => this.unread.tell(watcher, notice));
+    this.persistent.tell(notice.path, notice);
+  }
+
+  /** Tells the recursive watches at its path and above. By lengths first: to look up each of two thousand levels would go through megabytes. */
+  private tellAbove(notice: Notice): void {
+    const { path } = notice;
+    for (let letters = path.length; ; letters = Math.max(1, path.lastIndexOf('/', letters - 1))) {
+      if (this.entries.anyRecursiveOf(letters)) this.recursive.tell(path.slice(0, letters), notice);
+      if (letters === 1) return;
     }
-  }
-
-  private tellChildren(path: string, event: WatchEvent, tell: Tell): void {
-    this.tellOnce(path, MODE.children | MODE.persistent, MODE.children, event, path, tell);
-  }
-
-  /** Tells each watcher at `at` that has one of `modes`, unless it heard already; `spent` modes are gone afterwards. */
-  private tellOnce(
-    at: string,
-    modes: number,
-    spent: number,
-    event: WatchEvent,
-    path: string,
-    tell: Tell,
-  ): void {
-    const { told } = this;
-    const visit: Visit = (watcher) => {
-      if (told.has(watcher)) return;
-      told.add(watcher);
-      tell(watcher, event, path);
-    };
-    this.entries.trigger(at, modes, spent, visit);
   }
 }
 

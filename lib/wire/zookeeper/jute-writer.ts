@@ -71,7 +71,11 @@ export class JuteWriter {
 
   buffer(value: Uint8Array | null): this {
     if (value === null) return this.int(-1);
-    this.int(value.length);
+    return this.int(value.length).raw(value);
+  }
+
+  /** What is in this encoding already. */
+  raw(value: Uint8Array): this {
     this.reserve(value.length);
     this.bytes.set(value, this.at);
     this.at += value.length;

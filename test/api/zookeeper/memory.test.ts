@@ -41,6 +41,10 @@ function set(path: string, bytes: number = 0) {
   return { op: OP.setData, path, data: Buffer.alloc(bytes), version: -1 } as const;
 }
 
+function socketOf(connection: Connection): Socket {
+  return (connection as unknown as { readonly socket: Socket }).socket;
+}
+
 async function header(client: RawClient) {
   return readReplyHeader(new JuteReader(await client.next()));
 }
@@ -162,19 +166,47 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
     assert.ok(connection.unsentBytes < 52_000, `${connection.unsentBytes} bytes were made for it`);
   });
 
-  it('is bounded within one entry for all watchers together, and whoever owes little stays', async () => {
-    world = await DoorWorld.open({ limits: { unsentBytes: 20_000, unsentBytesTotal: 100_000 } });
+  it('is bounded within one turn for all watchers together, and whoever owes little stays', async () => {
+    world = await DoorWorld.open({ limits: { unsentBytes: 20_000, unsentBytesTotal: 100_000 }, ...NO_TICKS });
     const client = await world.session();
     await client.create(LONG_PATH);
     const modest = await world.session();
     await modest.exists('/last', true);
     const watchers: Connection[] = [];
     for (let i = 0; i < 5; i++) watchers.push(connectionOf(await watcherOfAll()));
+    for (const watcher of watchers) socketOf(watcher).cork();
     const last = { op: OP.create, path: '/last', data: null, acl: OPEN, flags: 0, ttlMs: -1 } as const;
-    await client.ask({ op: OP.multi, requests: [...times(500, set(LONG_PATH)), last] });
-    const made = watchers.reduce((sum, { unsentBytes }) => sum + unsentBytes, 0);
-    assert.ok(made > 100_000 && made < 210_000, `${made} bytes were made for them`);
+    await client.ask({ op: OP.multi, requests: [...times(180, set(LONG_PATH)), last] });
+    assert.deepEqual(
+      watchers.map(({ session }) => session !== null),
+      [true, false, false, false, false],
+    );
+    for (const { unsentBytes } of watchers.slice(1))
+      assert.ok(unsentBytes < 22_000, `${unsentBytes} bytes were made`);
     assert.equal((await header(modest)).xid, XID.notification);
+  });
+
+  it('is some tens of thousands of events in a turn; the other watchers wait, and so does what they ask', async () => {
+    const later: (() => void)[] = [];
+    world = await DoorWorld.open({ every: (ms, callback) => (ms === 0 && later.push(callback), () => {}) });
+    const client = await world.session();
+    const watchers: RawClient[] = [];
+    for (let i = 0; i < 10; i++) watchers.push(await watcherOfAll());
+    const sent = (): number[] => watchers.map((one) => connectionOf(one).traffic.counters.sent - 2);
+    client.send({ op: OP.multi, requests: times(10_000, set('/')) });
+    await watchers[0]!.next();
+    assert.deepEqual(sent(), [...times(4, 10_000), ...times(6, 0)]);
+
+    const last = watchers.at(-1)!;
+    last.send({ op: OP.ping });
+    while (connectionOf(last).reading && connectionOf(last).unsentBytes === 0)
+      await new Promise(setImmediate);
+    assert.equal(connectionOf(last).unsentBytes, 0);
+
+    while (later.length > 0) later.shift()!();
+    for (let i = 0; i < 10_000; i++) assert.equal((await header(last)).xid, XID.notification);
+    assert.notEqual((await header(last)).xid, XID.notification);
+    assert.deepEqual(sent(), [...times(9, 10_000), 10_001]);
   });
 
   it('does not count what was taken, nor what went with a connection', async () => {
@@ -212,7 +244,7 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
     await client.greet(40_000);
     for (const path of [LONG_PATH, '/n']) await client.create(path);
     const slow = await watcherOfAll();
-    const { socket } = connectionOf(slow) as unknown as { readonly socket: Socket };
+    const socket = socketOf(connectionOf(slow));
     // As if the system's buffer were full.
     socket.cork();
     await client.ask({ op: OP.multi, requests: times(20, set(LONG_PATH)) });

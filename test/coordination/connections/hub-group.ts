@@ -38,7 +38,8 @@ export function set(path: string, data: string): TreeOp {
 
 /** What a client behind a connection gets, in order, and how the connection ended. */
 export class TestClient implements ClientLink {
-  readonly log: string[] = [];
+  private readonly lines: string[] = [];
+  private hasEvents = false;
   cause: EndCause | null = null;
   endedAtMs = 0;
   session!: AttachedSession;
@@ -56,8 +57,15 @@ export class TestClient implements ClientLink {
     return this.session.session;
   }
 
-  event(event: string, path: string): void {
-    this.log.push(`${event} ${path}`);
+  get log(): string[] {
+    if (this.hasEvents)
+      for (const { event, path } of this.session.takeEvents()) this.lines.push(`${event} ${path}`);
+    this.hasEvents = false;
+    return this.lines;
+  }
+
+  eventsWait(): void {
+    this.hasEvents = true;
   }
 
   full(): boolean {

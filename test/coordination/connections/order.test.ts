@@ -126,6 +126,27 @@ describe('An event', () => {
   const owner = { scheme: 'digest', id: 'owner:hash' };
   const secret: readonly AclEntry[] = [{ permissions: 31, ...owner }];
 
+  it('is not taken by a connection that has gone, whose number another one has got meanwhile', async () => {
+    const { hubs, a, b } = await pair((all) => all.leader);
+    hubs.leader.hub.detach(b.session);
+    const c = await hubs.open(hubs.leader);
+    assert.equal(c.session.watcher, b.session.watcher);
+    c.session.watch('/n', 'data');
+    a.write('set', set('/n', '1'));
+    await hubs.told(a, 1);
+    assert.deepEqual(b.session.takeEvents(), []);
+    assert.deepEqual(c.log, ['data-changed /n']);
+  });
+
+  it('is judged by the ACL of its own moment, however many are taken together', async () => {
+    const { hubs, a, b } = await pair((all) => all.leader);
+    const shut: AclEntry[] = [{ permissions: 31, scheme: 'digest', id: 'nobody:x' }];
+    b.session.watch('/n', 'persistent-recursive');
+    a.write('all', create('/n/1'), create('/n/2', 'persistent', shut), create('/n/3'));
+    await hubs.told(a, 1);
+    assert.deepEqual(b.log, ['created /n/1', 'created /n/3']);
+  });
+
   it('is told only to those who may read its node: creation, change and deletion', async () => {
     const hubs = await HubGroup.serving();
     const { leader } = hubs;

@@ -5,10 +5,34 @@ import { WatchTable, type WatchKind } from '../../../lib/coordination/watches/in
 import { collectGarbage } from '../../support/garbage.js';
 import { ReferenceWatches, type Told } from './reference.js';
 
-function changed(table: WatchTable, change: 'created' | 'set' | 'deleted', path: string): Told[] {
-  const told: Told[] = [];
-  table.changed(change, path, (watcher, event, at) => told.push({ watcher, event, path: at }));
-  return told;
+/** A table that remembers whom it woke. */
+class Table extends WatchTable {
+  readonly woken: Set<number>;
+
+  constructor(woken: Set<number> = new Set()) {
+    super((watcher) => {
+      assert.ok(!woken.has(watcher), `${watcher} is woken twice`);
+      woken.add(watcher);
+    });
+    this.woken = woken;
+  }
+
+  change(change: Change, path: string): void {
+    this.changed({ change, path, acl: [], parentAcl: null });
+  }
+
+  /** Nothing, unless it was woken. */
+  told(watcher: number): Told[] {
+    if (!this.woken.delete(watcher)) return [];
+    return this.take(watcher).map(({ event, path }) => ({ watcher, event, path }));
+  }
+}
+
+type Change = 'created' | 'set' | 'deleted';
+
+function changed(table: Table, change: Change, path: string): Told[] {
+  table.change(change, path);
+  return Array.from(table.woken).flatMap((watcher) => table.told(watcher));
 }
 
 function lines(told: readonly Told[]): string[] {
@@ -20,10 +44,10 @@ function sum(values: readonly number[]): number {
 }
 
 describe('watches', () => {
-  let table: WatchTable;
+  let table: Table;
 
   beforeEach(() => {
-    table = new WatchTable();
+    table = new Table();
   });
 
   for (const [connections, paths] of [
@@ -143,44 +167,66 @@ describe('watches', () => {
     table.add(1, '/a/a', 'persistent-recursive');
     const { entries } = table as unknown as { readonly entries: Entries };
     const trigger = entries.trigger.bind(entries);
-    const looked: number[] = [];
+    const looked = new Set<number>();
     entries.trigger = (path, ...rest) => {
-      looked.push(path.length);
+      looked.add(path.length);
       trigger(path, ...rest);
     };
     assert.equal(changed(table, 'set', '/a'.repeat(2000)).length, 1);
-    assert.deepEqual(looked, [4000, 4]);
+    assert.deepEqual([...looked], [4000, 4]);
   });
 
-  it('may be registered again while they tell', () => {
-    table.add(1, '/a', 'data');
-    table.add(2, '/a', 'data');
-    const heard: number[] = [];
-    table.changed('set', '/a', (watcher) => {
-      heard.push(watcher);
-      table.add(watcher, '/a', 'data');
+  for (const kind of ['persistent', 'persistent-recursive'] as const) {
+    it(`of the kind ${kind} keep a run of changes once, however many are yet to take it`, () => {
+      const [watchers, changes] = [2_000, 2_000];
+      for (let watcher = 0; watcher < watchers; watcher++) table.add(watcher, '/a', kind);
+      collectGarbage();
+      const before = process.memoryUsage().heapUsed;
+      for (let n = 0; n < changes; n++) {
+        table.change('created', `/a/${n}`);
+        // Who makes the changes is answered between them.
+        assert.equal(table.told(0).length, 1);
+      }
+      collectGarbage();
+      const bytes = (process.memoryUsage().heapUsed - before) / (watchers * changes);
+      assert.ok(bytes < 1, `${bytes} bytes for each event of each watcher`);
+      assert.equal(table.told(watchers - 1).length, changes);
     });
-    assert.deepEqual([heard, table.size], [[1, 2], 2]);
+  }
+
+  it('keep nothing of what all have taken, or have gone without', () => {
+    collectGarbage();
+    const before = process.memoryUsage().heapUsed;
+    for (let n = 0; n < 50_000; n++) {
+      for (const watcher of [1, 2]) table.add(watcher, `/${n}`, 'persistent');
+      table.change('set', `/${n}`);
+      table.told(1);
+      for (const watcher of [1, 2]) table.removeWatcher(watcher);
+      table.woken.clear();
+    }
+    collectGarbage();
+    const bytes = (process.memoryUsage().heapUsed - before) / 50_000;
+    assert.ok(bytes < 20, `${bytes} bytes are left of each path`);
   });
 
-  it('tell what the plain rules say, in any history', () => {
+  it('tell what the plain rules say, in any history, however late it is taken', () => {
     const path = fc.constantFrom('/', '/a', '/a/b', '/a/b/c', '/ab', '/b');
     const watcher = fc.integer({ min: 0, max: 3 });
     const kind = fc.constantFrom<WatchKind>('data', 'children', 'persistent', 'persistent-recursive');
+    const change = fc.constantFrom<Change>('created', 'set', 'deleted');
     const step = fc.oneof(
-      fc.record({ do: fc.constant('add' as const), watcher, path, kind }),
-      fc.record({ do: fc.constant('remove' as const), watcher, path, kind }),
-      fc.record({ do: fc.constant('close' as const), watcher }),
-      fc.record({
-        do: fc.constant('change' as const),
-        path,
-        change: fc.constantFrom('created' as const, 'set' as const, 'deleted' as const),
-      }),
+      { weight: 4, arbitrary: fc.record({ do: fc.constant('add' as const), watcher, path, kind }) },
+      { weight: 3, arbitrary: fc.record({ do: fc.constant('remove' as const), watcher, path, kind }) },
+      { weight: 1, arbitrary: fc.record({ do: fc.constant('close' as const), watcher }) },
+      { weight: 2, arbitrary: fc.record({ do: fc.constant('take' as const), watcher }) },
+      { weight: 6, arbitrary: fc.record({ do: fc.constant('change' as const), path, change }) },
     );
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const real = new WatchTable();
+      fc.property(fc.array(step, { maxLength: 150, size: 'max' }), (steps) => {
+        const real = new Table();
         const reference = new ReferenceWatches();
+        const owed: Told[][] = [[], [], [], []];
+        const take = (w: number): void => assert.deepEqual(lines(real.told(w)), lines(owed[w]!.splice(0)));
         for (const one of steps) {
           if (one.do === 'add') {
             real.add(one.watcher, one.path, one.kind);
@@ -190,15 +236,13 @@ describe('watches', () => {
             assert.equal(real.remove(one.watcher, one.path, one.kind), expected);
           } else if (one.do === 'close') {
             real.removeWatcher(one.watcher);
+            real.woken.delete(one.watcher);
             reference.removeWatcher(one.watcher);
-          } else {
-            const expected = reference.changed(one.change, one.path);
-            const told = changed(real, one.change, one.path);
-            for (let w = 0; w <= 3; w++) {
-              const own = (all: readonly Told[]): string[] =>
-                lines(all.filter((event) => event.watcher === w));
-              assert.deepEqual(own(told), own(expected));
-            }
+            owed[one.watcher] = [];
+          } else if (one.do === 'take') take(one.watcher);
+          else {
+            for (const told of reference.changed(one.change, one.path)) owed[told.watcher]!.push(told);
+            real.change(one.change, one.path);
           }
           assert.equal(real.size, reference.size);
           const weights = [0, 1, 2, 3].map((w) =>
@@ -210,6 +254,7 @@ describe('watches', () => {
           );
           assert.equal(real.bytes, sum(weights));
         }
+        for (const w of owed.keys()) take(w);
       }),
       { numRuns: 500 },
     );

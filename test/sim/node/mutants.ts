@@ -294,8 +294,8 @@ const SESSIONS: readonly Mutant[] = [
   ]),
   mutant('event-after-the-answer', 'a watch tells its event after the answer that shows the change', [
     'coordination/connections/session-hub',
-    'session.link.event(event, at, revision);',
-    'queueMicrotask(() => session.link.event(event, at, revision));',
+    'this.watching(watcher)?.link.eventsWait()',
+    'queueMicrotask(() => this.watching(watcher)?.link.eventsWait())',
   ]),
   mutant('expiry-of-a-moved-session', 'a session expires by what was judged before it moved', [
     'state/zookeeper/apply',

@@ -1,0 +1,14 @@
+import type { AclEntry } from '../../state/index.js';
+import type { WatchEvent } from './kinds.js';
+
+/** An event: one object for all who hear of it. */
+export interface Notice {
+  /** Later ones have higher numbers. */
+  readonly number: number;
+  readonly event: WatchEvent;
+  readonly path: string;
+  /** Of the node at `path`, as it was then. */
+  readonly acl: readonly AclEntry[];
+  /** As it is sent; whoever sends it first leaves that here for the others. */
+  encoded: Uint8Array | null;
+}
