@@ -11,7 +11,7 @@ function count(text: string): number {
 
 function line(name: string, { arrivalMs, givenUp, herdMs, closed, leaderChanged }: CrowdFigures): string {
   const arrival = `all had a session after ${arrivalMs} ms (${givenUp} tries given up)`;
-  const herd = `all were told after ${herdMs} ms`;
+  const herd = herdMs === null ? 'not all were told in the end' : `all were told after ${herdMs} ms`;
   return `${name}: ${arrival}; ${herd}; ${closed} closed; ${leaderChanged ? 'another' : 'the same'} leader`;
 }
 

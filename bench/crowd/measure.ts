@@ -1,12 +1,13 @@
 import { performance } from 'node:perf_hooks';
 import { ADD_WATCH, CREATE_FLAGS, OP, PERMISSION, type Request } from '../../lib/wire/zookeeper/index.js';
-import { pause, untilSome } from '../failover/support/time.js';
+import { pause } from '../failover/support/time.js';
 import type { LoadGenerator } from '../zookeeper/load-process.js';
 import { addresses, level, type Side } from '../zookeeper/side.js';
 import { CrowdClient } from './client.js';
 
 const ROOT = '/crowd';
 const LIMIT_MS = 180_000;
+const POLL_MS = 20;
 /** As fast as the servers take it, in turns of so many seconds. */
 const LOAD = { op: 'set', connections: 30, window: 100, bytes: 100, ramp: 0, seconds: 3 } as const;
 
@@ -14,8 +15,8 @@ export interface CrowdFigures {
   /** From the first dial until all have their sessions, beside that load. */
   readonly arrivalMs: number;
   readonly givenUp: number;
-  /** From the first of the changes until all were told of each, without that load. */
-  readonly herdMs: number;
+  /** From the first of the changes until all were told of each, without that load; null: not within three minutes. */
+  readonly herdMs: number | null;
   readonly closed: number;
   readonly leaderChanged: boolean;
 }
@@ -65,16 +66,19 @@ async function underLoad(
 }
 
 /** All watch one folder, as caches of a registry of services do, and so many nodes appear there at once. */
-async function herd(clients: readonly CrowdClient[], changes: number): Promise<number> {
+async function herd(clients: readonly CrowdClient[], changes: number): Promise<number | null> {
   const writer = clients[0]!;
   await writer.ask(create(ROOT));
   const watch = { op: OP.addWatch, path: ROOT, kind: ADD_WATCH.persistentRecursive } as const;
   await Promise.all(clients.map((one) => one.ask({ op: OP.sync, path: ROOT }).then(() => one.ask(watch))));
-  return timed(async () => {
-    for (let n = 0; n < changes; n++) void writer.ask(create(`${ROOT}/instance-${n}`));
-    const told = ({ events, connected }: CrowdClient): boolean => events >= changes || !connected;
-    await untilSome('all are told', LIMIT_MS, () => Promise.resolve(clients.every(told) ? true : null));
-  });
+  const told = ({ events, connected }: CrowdClient): boolean => events >= changes || !connected;
+  const begun = performance.now();
+  for (let n = 0; n < changes; n++) void writer.ask(create(`${ROOT}/instance-${n}`));
+  while (!clients.every(told)) {
+    if (performance.now() - begun > LIMIT_MS) return null;
+    await pause(POLL_MS);
+  }
+  return Math.round(performance.now() - begun);
 }
 
 function create(path: string): Request {

@@ -342,6 +342,7 @@ export class Member implements Replica {
       applied: (revision) => this.revisions.reached(revision),
       cut: (meta) => this.each((one) => one.cut?.(meta.index, meta.digest, meta.revision)),
       halted: () => this.each((one) => one.halted?.()),
+      behind: () => [...this.listeners].some((one) => one.behind?.()),
       forgot: (message) => this.acquaintance.retire('DAMAGED', message),
       fatal: (error) => this.fail(error),
     });

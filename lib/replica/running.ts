@@ -52,6 +52,8 @@ export interface RunningHooks {
   readonly forgot: (message: string) => void;
   /** An entry broke in the middle. */
   readonly halted: () => void;
+  /** Apply is to wait for a listener. */
+  readonly behind: () => boolean;
   /** The member cannot go on. */
   readonly fatal: (error: unknown) => void;
 }
@@ -455,6 +457,7 @@ export class RunningMember {
       stopped: () => this.turn.stopped,
       event: hooks.event,
       events: hooks.events,
+      listenerBehind: hooks.behind,
       cut: hooks.cut,
       reset: hooks.reset,
       restored: () => this.turn.renewTerm(),

@@ -24,6 +24,7 @@ export interface StateInForceHost {
   readonly stopped: () => boolean;
   readonly event: (event: StateEvent) => void;
   readonly events: (events: readonly StateEvent[], revision: number) => void;
+  readonly listenerBehind: () => boolean;
   /** A cut is durable. */
   readonly cut: (meta: CutMeta) => void;
   /** Another machine took the place of the one before. */
@@ -243,7 +244,7 @@ export class StateInForce {
       node: identity.nodeId,
       turnBytes: options.limits.applyBytes,
       lane,
-      held: () => this.cuts.overflowing,
+      held: () => this.cuts.overflowing || this.host.listenerBehind(),
       event: (event: StateEvent) => this.host.event(event),
       events: (events: readonly StateEvent[]) => this.applied(events),
       broke: (index: number, error: unknown) => this.halting.broke(index, error),

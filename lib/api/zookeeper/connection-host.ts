@@ -32,6 +32,8 @@ export interface ConnectionHost<Connection> {
   readonly later: (callback: () => void) => void;
   /** It has something to say: `flush` is to be called at the end of the turn. */
   readonly dirty: (connection: Connection) => void;
+  /** Its session has events: `writeEvents` is to be called when it is its turn, then `flush`. */
+  readonly eventsWait: (connection: Connection) => void;
   /** It may not say it yet: `flush` is to be called when that may have changed. */
   readonly waits: (connection: Connection) => void;
   /** It holds requests back: it is to be ticked. */

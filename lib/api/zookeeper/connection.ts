@@ -161,7 +161,8 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   private split(chunk: Buffer): void {
     try {
       this.splitter.pushInPlace(chunk, (bytes, from, to) => {
-        if (this.held.length > 0 || !this.hasRoom()) this.held.add(bytes, from, to);
+        // An answer would have its events written out of turn, and thousands ping together.
+        if (this.held.length > 0 || this.hasEvents || !this.hasRoom()) this.held.add(bytes, from, to);
         else this.frame(bytes, from, to);
       });
       this.traffic.arrived(this.host.clock.monotonicMs());
@@ -176,7 +177,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
 
   eventsWait(): void {
     this.hasEvents = true;
-    this.host.dirty(this);
+    this.host.eventsWait(this);
   }
 
   ended(_cause: EndCause): void {
@@ -253,10 +254,8 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     // Also while nothing may be said: events come unasked.
     if (this.owesTooMuch()) return this.drop();
     if (phase.kind === 'attached' && !this.finishing && !this.host.hub.mayAnswer(phase.session)) {
-      this.throttle();
-      return this.host.waits(this);
-    }
-    this.flushOut();
+      this.host.waits(this);
+    } else this.flushOut();
     if (this.finishing) {
       this.leave();
       this.socket.end(() => this.drop());
@@ -280,7 +279,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     this.reconsider();
     if (this.outbox.out.length > 0) this.flush();
     this.outbox.tick();
-    this.resume();
+    if (!this.hasEvents) this.resume();
   }
 
   /** This member serves reads alone. A client that would take those comes back for them, instead of waiting here for answers that may not be given. */
@@ -472,8 +471,6 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   /** Whether it has more under way, or to take, than that share of what it may. */
   private crowded(share: number): boolean {
     if (this.phase.kind === 'arriving' || this.phase.kind === 'undecided') return true;
-    // Its answer would have them written out of turn, and thousands ping together.
-    if (this.hasEvents) return true;
     const session = this.phase.kind === 'attached' ? this.phase.session : null;
     const { outstanding, outstandingWhileBusy, outstandingBytes } = this.host.limits;
     const busy = this.host.lane.load() > BUSY_LANE_SHARE;

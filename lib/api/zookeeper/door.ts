@@ -24,8 +24,8 @@ import { answerWord, DEFAULT_WORDS, type Word, type WordSource } from './words/i
 const BACKLOG = 4096;
 /** Sockets that are written before the loop is given a turn: about 10 ms. */
 const FLUSHED_AT_ONCE = 1000;
-/** So many events take as long as a socket. */
-const EVENTS_PER_SOCKET = 40;
+/** The same of events. A connection is given all that it has. */
+const EVENTS_AT_ONCE = 40_000;
 const TICK_MS = 100;
 const NONCE_BYTES = 24;
 
@@ -75,6 +75,10 @@ export class ZooKeeperDoor {
   private readonly limits: ConnectionLimits;
   private port: number;
   private readonly dirty: Set<Connection> = new Set();
+  /** Their sessions have events, in the order in which they got the first. */
+  private readonly unheard: Set<Connection> = new Set();
+  /** A flush has left some of those: apply waits, or it would make events faster than they are written. */
+  private behind = false;
   /** They may say nothing before a report of their sessions is acknowledged. */
   private waiting: Set<Connection> = new Set();
   /** Those that a tick looks at. Most of ten thousand do nothing but ping. */
@@ -117,6 +121,7 @@ export class ZooKeeperDoor {
           for (const connection of this.connections) connection.reconsider();
         },
         halted: () => this.halt(),
+        behind: () => this.behind,
         livenessAcknowledged: (sentAtMs, tooLate) => {
           hub.acknowledged(sentAtMs, tooLate);
           for (const connection of this.waiting) this.dirty.add(connection);
@@ -245,12 +250,17 @@ export class ZooKeeperDoor {
         this.dirty.add(connection);
         this.flushSoon();
       },
+      eventsWait: (connection) => {
+        this.unheard.add(connection);
+        this.flushSoon();
+      },
       waits: (connection) => void this.waiting.add(connection),
       restless: (connection) => void this.restless.add(connection),
       closed: (connection) => {
         this.restless.delete(connection);
         this.connections.delete(connection);
         this.dirty.delete(connection);
+        this.unheard.delete(connection);
         this.waiting.delete(connection);
         this.lane.leave(connection);
       },
@@ -278,20 +288,34 @@ export class ZooKeeperDoor {
   }
 
   private readonly flush = (): void => {
+    this.writeEvents();
     let left = FLUSHED_AT_ONCE;
     for (const connection of this.dirty) {
-      if (left <= 0) break;
-      left -= 1 + connection.writeEvents() / EVENTS_PER_SOCKET;
+      if (left-- === 0) break;
       this.dirty.delete(connection);
       if (this.connections.has(connection)) this.restless.add(connection);
       connection.flush();
     }
     this.lane.serve();
     if (this.hub.watches.bytes > this.limits.watchBytesTotal) this.shedWatchers();
-    if (this.dirty.size === 0) this.flushing = false;
-    else if (left <= 0) this.later(this.flush);
-    else process.nextTick(this.flush);
+    if (this.behind || left < 0) this.later(this.flush);
+    else if (this.dirty.size + this.unheard.size > 0) process.nextTick(this.flush);
+    else this.flushing = false;
   };
+
+  /** For as many as a turn has time for. Who only waits for an answer is not behind them. */
+  private writeEvents(): void {
+    let left = EVENTS_AT_ONCE;
+    for (const connection of this.unheard) {
+      if (left <= 0) break;
+      this.unheard.delete(connection);
+      this.dirty.add(connection);
+      left -= Math.max(connection.writeEvents(), EVENTS_AT_ONCE / FLUSHED_AT_ONCE);
+      // Now: what it holds would count against the others.
+      if (connection.owesTooMuch()) connection.drop();
+    }
+    this.behind = this.unheard.size > 0;
+  }
 
   /** ZooKeeper has no such limit, and no error for it: there the server runs out of memory. */
   private shedWatchers(): void {

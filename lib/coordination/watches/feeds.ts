@@ -64,7 +64,8 @@ export class Feeds {
     const first = feed.last;
     feed.behind++;
     this.unread.follow(watcher, (notices) => {
-      for (let link: Link | null = first; link !== null; link = link.next) notices.push(link.notice);
+      if (notices !== null)
+        for (let link: Link | null = first; link !== null; link = link.next) notices.push(link.notice);
       if (--feed.behind === 0) this.byPath.delete(feed.path);
       else feed.level.add(watcher);
     });

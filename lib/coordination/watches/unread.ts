@@ -1,7 +1,7 @@
 import type { Notice } from './notice.js';
 
-/** Adds what a feed has had since some point, and gives that point up. */
-export type Place = (notices: Notice[]) => void;
+/** Adds what a feed has had since some point, unless nobody wants that, and gives the point up. */
+export type Place = (notices: Notice[] | null) => void;
 
 interface Waiting {
   readonly notices: Notice[];
@@ -42,6 +42,12 @@ export class Unread {
     this.byWatcher.delete(watcher);
     if (notices.every((notice, i) => i === 0 || notices[i - 1]!.number < notice.number)) return notices;
     return notices.sort((a, b) => a.number - b.number).filter((notice, i) => notice !== notices[i - 1]);
+  }
+
+  /** It is gone. */
+  forget(watcher: number): void {
+    for (const place of this.byWatcher.get(watcher)?.places ?? []) place(null);
+    this.byWatcher.delete(watcher);
   }
 
   private waiting(watcher: number): Waiting {

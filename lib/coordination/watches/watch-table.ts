@@ -81,7 +81,7 @@ export class WatchTable {
 
   /** Its connection is closed. */
   removeWatcher(watcher: number): void {
-    this.unread.take(watcher);
+    this.unread.forget(watcher);
     this.entries.removeWatcher(watcher);
   }
 

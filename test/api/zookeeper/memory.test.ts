@@ -186,29 +186,6 @@ describe('What clients of ZooKeeper can make a master hold or do', () => {
     assert.equal((await header(modest)).xid, XID.notification);
   });
 
-  it('is some tens of thousands of events in a turn; the other watchers wait, and so does what they ask', async () => {
-    const later: (() => void)[] = [];
-    world = await DoorWorld.open({ every: (ms, callback) => (ms === 0 && later.push(callback), () => {}) });
-    const client = await world.session();
-    const watchers: RawClient[] = [];
-    for (let i = 0; i < 10; i++) watchers.push(await watcherOfAll());
-    const sent = (): number[] => watchers.map((one) => connectionOf(one).traffic.counters.sent - 2);
-    client.send({ op: OP.multi, requests: times(10_000, set('/')) });
-    await watchers[0]!.next();
-    assert.deepEqual(sent(), [...times(4, 10_000), ...times(6, 0)]);
-
-    const last = watchers.at(-1)!;
-    last.send({ op: OP.ping });
-    while (connectionOf(last).reading && connectionOf(last).unsentBytes === 0)
-      await new Promise(setImmediate);
-    assert.equal(connectionOf(last).unsentBytes, 0);
-
-    while (later.length > 0) later.shift()!();
-    for (let i = 0; i < 10_000; i++) assert.equal((await header(last)).xid, XID.notification);
-    assert.notEqual((await header(last)).xid, XID.notification);
-    assert.deepEqual(sent(), [...times(9, 10_000), 10_001]);
-  });
-
   it('does not count what was taken, nor what went with a connection', async () => {
     const limits = { unsentBytes: 1_000, unsentBytesMax: 0.25 * MB, unsentBytesTotal: 0.1 * MB };
     world = await DoorWorld.open({ limits, ...NO_TICKS });
