@@ -83,7 +83,7 @@ export interface ReplicaListeners {
    * was answered `within-apply` in this turn must not leave.
    */
   halted?(): void;
-  /** Asked before each entry. True: it is still at work on what earlier ones changed, and apply waits; for a tick longer, at most. */
+  /** Asked before each entry. True: it is still at work on what earlier ones changed, and apply waits. It is asked again within a tick. */
   behind?(): boolean;
   /** Soft news from the leader for this member (offers and the like). */
   push?(from: MemberId, topic: number, body: Uint8Array): void;

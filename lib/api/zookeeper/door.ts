@@ -24,7 +24,7 @@ import { answerWord, DEFAULT_WORDS, type Word, type WordSource } from './words/i
 const BACKLOG = 4096;
 /** Sockets that are written before the loop is given a turn: about 10 ms. */
 const FLUSHED_AT_ONCE = 1000;
-/** The same of events. A connection is given all that it has. */
+/** Events that are written before the loop is given a turn; more where the last connection has more, since it takes all its own. */
 const EVENTS_AT_ONCE = 40_000;
 const TICK_MS = 100;
 const NONCE_BYTES = 24;
@@ -76,7 +76,7 @@ export class ZooKeeperDoor {
   private port: number;
   private readonly dirty: Set<Connection> = new Set();
   /** Their sessions have events, in the order in which they got the first. */
-  private readonly unheard: Set<Connection> = new Set();
+  private readonly withEvents: Set<Connection> = new Set();
   /** A flush has left some of those: apply waits, or it would make events faster than they are written. */
   private behind = false;
   /** They may say nothing before a report of their sessions is acknowledged. */
@@ -251,7 +251,7 @@ export class ZooKeeperDoor {
         this.flushSoon();
       },
       eventsWait: (connection) => {
-        this.unheard.add(connection);
+        this.withEvents.add(connection);
         this.flushSoon();
       },
       waits: (connection) => void this.waiting.add(connection),
@@ -260,7 +260,7 @@ export class ZooKeeperDoor {
         this.restless.delete(connection);
         this.connections.delete(connection);
         this.dirty.delete(connection);
-        this.unheard.delete(connection);
+        this.withEvents.delete(connection);
         this.waiting.delete(connection);
         this.lane.leave(connection);
       },
@@ -299,22 +299,23 @@ export class ZooKeeperDoor {
     this.lane.serve();
     if (this.hub.watches.bytes > this.limits.watchBytesTotal) this.shedWatchers();
     if (this.behind || left < 0) this.later(this.flush);
-    else if (this.dirty.size + this.unheard.size > 0) process.nextTick(this.flush);
+    else if (this.dirty.size + this.withEvents.size > 0) process.nextTick(this.flush);
     else this.flushing = false;
   };
 
   /** For as many as a turn has time for. Who only waits for an answer is not behind them. */
   private writeEvents(): void {
     let left = EVENTS_AT_ONCE;
-    for (const connection of this.unheard) {
+    for (const connection of this.withEvents) {
       if (left <= 0) break;
-      this.unheard.delete(connection);
+      this.withEvents.delete(connection);
       this.dirty.add(connection);
+      // However few it has, it takes a write to its socket.
       left -= Math.max(connection.writeEvents(), EVENTS_AT_ONCE / FLUSHED_AT_ONCE);
       // Now: what it holds would count against the others.
       if (connection.owesTooMuch()) connection.drop();
     }
-    this.behind = this.unheard.size > 0;
+    this.behind = this.withEvents.size > 0;
   }
 
   /** ZooKeeper has no such limit, and no error for it: there the server runs out of memory. */
