@@ -30,7 +30,7 @@ export function openGrpcStream<M extends keyof StreamTypes>(
   const stream = new GrpcStream<Request, Reply>(channel.address, handlers, gone);
   if (method === 'events' || method === 'saveSnapshot') {
     const name: 'events' | 'saveSnapshot' = method;
-    const exchange: unknown = operatorService().methods[name];
+    const exchange: unknown = operatorService.methods[name];
     stream.beginAtFirstWrite((request) =>
       channel.subscribe(exchange as ServerStreaming<Request, Reply>, request),
     );
@@ -44,9 +44,9 @@ export function openGrpcStream<M extends keyof StreamTypes>(
 type BidiName = Exclude<keyof StreamTypes, 'events' | 'saveSnapshot'>;
 
 function bidiMethods(): Record<BidiName, unknown> {
-  const { write, read } = coordinationService().methods;
-  const scheduler = schedulerService().methods.connect;
-  return { scheduler, agent: agentService().methods.connect, write, read };
+  const { write, read } = coordinationService.methods;
+  const scheduler = schedulerService.methods.connect;
+  return { scheduler, agent: agentService.methods.connect, write, read };
 }
 
 class GrpcStream<Request, Reply> implements OpenStream<Request> {

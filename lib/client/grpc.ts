@@ -68,7 +68,7 @@ class GrpcDoor implements Door {
     // Waiting never says why it takes so long; a call does: mostly certificates.
     const ask = setTimeout(() => {
       this.channel
-        .call(operatorService().methods.status, {}, { deadlineMs: timeoutMs })
+        .call(operatorService.methods.status, {}, { deadlineMs: timeoutMs })
         .catch((error: unknown) => end(this.handshakeError(asTepuiError(error))));
     }, ASK_AFTER_MS);
     this.channel.ready(timeoutMs).then(
@@ -117,7 +117,7 @@ type UnaryMethods = Pick<CoordinationMethods, 'openSession' | 'closeSession'> &
   Omit<OperatorMethods, 'events' | 'saveSnapshot'>;
 
 function unaryMethods(): UnaryMethods {
-  return { ...coordinationService().methods, ...operatorService().methods };
+  return { ...coordinationService.methods, ...operatorService.methods };
 }
 
 /** Only with `cert` and `key` the client shows a certificate. */

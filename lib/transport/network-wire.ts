@@ -57,7 +57,7 @@ export class NetworkWire implements PeerWire {
   }
 
   async listen(door: PeerDoor): Promise<void> {
-    this.server.add(peerService(), {
+    this.server.add(peerService, {
       stream: (stream) => {
         door.stream(stream);
       },
@@ -87,7 +87,7 @@ export class NetworkWire implements PeerWire {
   }
 
   channel(address: string): PeerChannel {
-    const { stream, sendSnapshot, introduce, form, join } = peerService().methods;
+    const { stream, sendSnapshot, introduce, form, join } = peerService.methods;
     let channel: GrpcChannel | null = null;
     let socket: Socket | null = null;
     const calls = (): GrpcChannel => {

@@ -5,7 +5,7 @@ import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
 import { taskStatus } from './mesos-codecs.js';
 import type { AgentInfo } from './mesos/cluster.js';
 import type { TaskInfo, TaskStatus } from './mesos/tasks.js';
-import { lazyService, type Bidi, type Service } from './methods.js';
+import { serviceOf, type Bidi, type Service } from './methods.js';
 import {
   bare,
   bool,
@@ -170,14 +170,10 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
   heartbeat: nested(struct({ revision: uint64 })),
 });
 
-export const agentService: () => Service<AgentMethods> = lazyService<AgentMethods>(
-  'agent',
-  'tepui.v1.Agent',
-  {
-    connect: {
-      shape: 'bidi',
-      request: messageCodec('agent', 'tepui.v1.AgentMessage', agentMessage, AGENT_MESSAGE_LIMIT_BYTES),
-      response: messageCodec('agent', 'tepui.v1.MasterMessage', masterMessage, AGENT_MESSAGE_LIMIT_BYTES),
-    },
+export const agentService: Service<AgentMethods> = serviceOf<AgentMethods>('tepui.v1.Agent', {
+  connect: {
+    shape: 'bidi',
+    request: messageCodec('agent', 'tepui.v1.AgentMessage', agentMessage, AGENT_MESSAGE_LIMIT_BYTES),
+    response: messageCodec('agent', 'tepui.v1.MasterMessage', masterMessage, AGENT_MESSAGE_LIMIT_BYTES),
   },
-);
+});

@@ -2,7 +2,7 @@ import type { SessionId } from '../base/index.js';
 import { messageCodec, type MessageCodec } from './codec.js';
 import { readConsistency, refusal, type ReadConsistency, type Refusal } from './common.js';
 import { CLIENT_MESSAGE_LIMIT_BYTES } from './limits.js';
-import { lazyService, type Bidi, type Service, type Unary } from './methods.js';
+import { serviceOf, type Bidi, type Service, type Unary } from './methods.js';
 import {
   bool,
   branded,
@@ -154,8 +154,7 @@ function message<T>(name: string, codec: Codec<T>): MessageCodec<T> {
   return messageCodec('coordination', `tepui.v1.${name}`, codec, CLIENT_MESSAGE_LIMIT_BYTES);
 }
 
-export const coordinationService: () => Service<CoordinationMethods> = lazyService<CoordinationMethods>(
-  'coordination',
+export const coordinationService: Service<CoordinationMethods> = serviceOf<CoordinationMethods>(
   'tepui.v1.Coordination',
   {
     openSession: {

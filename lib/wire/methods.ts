@@ -1,6 +1,4 @@
-import { assert, must } from '../base/index.js';
 import type { MessageCodec } from './codec.js';
-import { serviceType, type SchemaFile } from './protos.js';
 
 export type Shape = 'unary' | 'server-stream' | 'client-stream' | 'bidi';
 
@@ -29,32 +27,19 @@ interface Outline {
   readonly response: MessageCodec<unknown>;
 }
 
-/** A service that agrees with its schema; made at the first call and kept. */
-export function lazyService<M extends { readonly [K in keyof M]: Outline }>(
-  file: SchemaFile,
-  name: string,
-  outline: { readonly [K in keyof M]: Omit<M[K], 'path'> },
-): () => Service<M> {
-  let service: Service<M> | null = null;
-  return () => (service ??= build(file, name, outline));
-}
-
-function build<M>(
-  file: SchemaFile,
+/**
+ * The service of that full name. Its schema is not read before a message needs it, so that no start waits for that; a test holds
+ * the two together.
+ */
+export function serviceOf<M extends { readonly [K in keyof M]: Outline }>(
   name: string,
   outline: { readonly [K in keyof M]: Omit<M[K], 'path'> },
 ): Service<M> {
-  const definition = serviceType(file, name);
-  const methods: Record<string, unknown> = {};
-  for (const [key, method] of Object.entries(outline as unknown as Record<string, Outline>)) {
-    const written = key.charAt(0).toUpperCase() + key.slice(1);
-    const schema = must(definition.methods[written], `${name} has no method ${written}`);
-    const streams = { unary: '', 'server-stream': 's', 'client-stream': 'c', bidi: 'cs' }[method.shape];
-    assert(
-      streams === `${schema.requestStream === true ? 'c' : ''}${schema.responseStream === true ? 's' : ''}`,
-      `${name}.${written} is not ${method.shape}`,
-    );
-    methods[key] = { ...method, path: `/${name}/${written}` };
-  }
-  return { name, methods: methods as M };
+  const methods = Object.entries<Outline>(outline as unknown as Record<string, Outline>).map(
+    ([key, method]) => {
+      const path = `/${name}/${key.charAt(0).toUpperCase()}${key.slice(1)}`;
+      return [key, { ...method, path }];
+    },
+  );
+  return { name, methods: Object.fromEntries(methods) as M };
 }

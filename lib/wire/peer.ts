@@ -2,7 +2,7 @@ import type { ClusterId, MemberId, NodeId, SnapshotChunk } from '../base/index.j
 import { messageCodec, type MessageCodec } from './codec.js';
 import { framesFirst } from './frames-message.js';
 import { PEER_MESSAGE_LIMIT_BYTES } from './limits.js';
-import { lazyService, type Bidi, type Service, type Unary } from './methods.js';
+import { serviceOf, type Bidi, type Service, type Unary } from './methods.js';
 import {
   bare,
   bool,
@@ -177,61 +177,57 @@ export const inboundMessage: MessageCodec<Inbound> = message('Inbound', inbound)
 
 const helloMessage = message('Hello', hello);
 
-export const peerService: () => Service<PeerMethods> = lazyService<PeerMethods>(
-  'peer',
-  'tepui.peer.v1.Peer',
-  {
-    stream: {
-      shape: 'bidi',
-      request: outboundMessage,
-      response: inboundMessage,
-    },
-    introduce: { shape: 'unary', request: helloMessage, response: helloMessage },
-    form: {
-      shape: 'unary',
-      request: message(
-        'FormRequest',
-        struct<PeerFormRequest>({ clusterId: branded(), voters: texts<NodeId>() }),
-      ),
-      response: message('FormReply', struct<PeerFormReply>({ formed: bool, message: text })),
-    },
-    join: {
-      shape: 'unary',
-      request: message(
-        'JoinRequest',
-        struct<PeerJoinRequest>({ hello: nested(hello), token: text, commandLevel: int32 }),
-      ),
-      response: message(
-        'JoinReply',
-        struct<PeerJoinReply>({
-          clusterId: branded(),
-          members: repeated(struct({ id: branded<MemberId>(), peer: text })),
-          generation: uint64,
-        }),
-      ),
-    },
-    sendSnapshot: {
-      shape: 'bidi',
-      request: message(
-        'SnapshotPart',
-        union<SnapshotPart>('part', {
-          start: nested(
-            struct({
-              snapshotId: text,
-              from: branded<NodeId>(),
-              term: uint64,
-              meta: bytes,
-              version: int32,
-              release: text,
-            }),
-          ),
-          chunk: nested(chunk),
-        }),
-      ),
-      response: message(
-        'SnapshotProgress',
-        struct<SnapshotProgress>({ next: uint64, installed: bool, error: text }),
-      ),
-    },
+export const peerService: Service<PeerMethods> = serviceOf<PeerMethods>('tepui.peer.v1.Peer', {
+  stream: {
+    shape: 'bidi',
+    request: outboundMessage,
+    response: inboundMessage,
   },
-);
+  introduce: { shape: 'unary', request: helloMessage, response: helloMessage },
+  form: {
+    shape: 'unary',
+    request: message(
+      'FormRequest',
+      struct<PeerFormRequest>({ clusterId: branded(), voters: texts<NodeId>() }),
+    ),
+    response: message('FormReply', struct<PeerFormReply>({ formed: bool, message: text })),
+  },
+  join: {
+    shape: 'unary',
+    request: message(
+      'JoinRequest',
+      struct<PeerJoinRequest>({ hello: nested(hello), token: text, commandLevel: int32 }),
+    ),
+    response: message(
+      'JoinReply',
+      struct<PeerJoinReply>({
+        clusterId: branded(),
+        members: repeated(struct({ id: branded<MemberId>(), peer: text })),
+        generation: uint64,
+      }),
+    ),
+  },
+  sendSnapshot: {
+    shape: 'bidi',
+    request: message(
+      'SnapshotPart',
+      union<SnapshotPart>('part', {
+        start: nested(
+          struct({
+            snapshotId: text,
+            from: branded<NodeId>(),
+            term: uint64,
+            meta: bytes,
+            version: int32,
+            release: text,
+          }),
+        ),
+        chunk: nested(chunk),
+      }),
+    ),
+    response: message(
+      'SnapshotProgress',
+      struct<SnapshotProgress>({ next: uint64, installed: bool, error: text }),
+    ),
+  },
+});

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { loadSync, type MessageTypeDefinition, type PackageDefinition } from '@grpc/proto-loader';
-import protobuf, { type IConversionOptions, type Root, type Service } from 'protobufjs';
+import protobuf, { type IConversionOptions, type Root } from 'protobufjs';
 
 /** The folder of schemas: at the package's root, in a checkout and in an installed package alike. */
 const PROTOS = fileURLToPath(new URL('../../../protos/', import.meta.url));
@@ -48,10 +48,6 @@ export function messageType(file: SchemaFile, name: string): MessageType {
     serialize: (message) => type.encode(type.fromObject(message)).finish() as Buffer,
     deserialize: (bytes) => type.toObject(type.decode(bytes), reading),
   };
-}
-
-export function serviceType(file: SchemaFile, name: string): Service {
-  return rootWith(file).lookupService(name);
 }
 
 /** With descriptors of all that is in them, which take as long to make as the files take to read: no start waits for that. */

@@ -59,7 +59,7 @@ describe('stream of an agent over gRPC', () => {
     closed = [];
     stream = undefined;
     server = new GrpcServer({ credentials: serverCredentials(null, 'ignored'), messageLimitBytes: 16 << 20 });
-    server.add(agentService(), {
+    server.add(agentService, {
       connect: (opened) => {
         stream = opened;
         opened.listen({ message: (message) => received.push(message) });

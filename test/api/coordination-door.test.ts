@@ -14,7 +14,7 @@ import {
 } from '../../lib/wire/index.js';
 import { DoorWorld, Received } from './door-world.js';
 
-const { methods } = coordinationService();
+const { methods } = coordinationService;
 
 function outcomes(replies: readonly WriteReply[]): string[] {
   return replies.map(({ sequence, outcome }) => {

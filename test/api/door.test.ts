@@ -129,7 +129,7 @@ describe('the gRPC door', () => {
 
   describe('for agents', () => {
     function dial() {
-      const stream = world.client.open(agentService().methods.connect);
+      const stream = world.client.open(agentService.methods.connect);
       return { stream, received: new Received<MasterMessage>(stream) };
     }
 

@@ -12,7 +12,7 @@ import { operatorService, type OperatorEvent, type SnapshotData } from '../../li
 import type { ReplicaStatus } from '../../lib/replica/index.js';
 import { DoorWorld, Received } from './door-world.js';
 
-const { methods } = operatorService();
+const { methods } = operatorService;
 const EVERYTHING = {
   consistency: 'LINEARIZABLE',
   frameworkId: null,

@@ -55,7 +55,7 @@ describe('the scheduler door', () => {
   beforeEach(async () => {
     service = new Recorder();
     server = new GrpcServer({ credentials: serverCredentials(null, 'ignored'), messageLimitBytes: 4 << 20 });
-    server.add(schedulerService(), schedulerHandlers(service));
+    server.add(schedulerService, schedulerHandlers(service));
     const port = await server.listen('127.0.0.1', 0);
     channel = new GrpcChannel(`127.0.0.1:${port}`, { credentials: channelCredentials(null, false) });
   });
@@ -66,7 +66,7 @@ describe('the scheduler door', () => {
   });
 
   function open() {
-    const stream = channel.open(schedulerService().methods.connect);
+    const stream = channel.open(schedulerService.methods.connect);
     const replies: SchedulerReply[] = [];
     const closed = new Promise<TepuiError | null>((resolve) => {
       stream.listen({ message: (reply) => replies.push(reply), closed: resolve });
@@ -82,7 +82,7 @@ describe('the scheduler door', () => {
   });
 
   it('answers a single call', async () => {
-    assert.deepEqual(await channel.call(schedulerService().methods.call, revive(5)), accepted(5));
+    assert.deepEqual(await channel.call(schedulerService.methods.call, revive(5)), accepted(5));
   });
 
   it('lets a client that has said all still read its answers', async () => {

@@ -16,7 +16,7 @@ export async function serve(group: FakeGroup): Promise<{ server: GrpcServer; add
     messageLimitBytes: CLIENT_MESSAGE_LIMIT_BYTES,
   });
   let address = '';
-  server.add(schedulerService(), {
+  server.add(schedulerService, {
     connect: (stream) => {
       const end: ServerEnd<'scheduler'> = {
         address,
@@ -34,7 +34,7 @@ export async function serve(group: FakeGroup): Promise<{ server: GrpcServer; add
     },
     call: () => Promise.reject(new Error('not used')),
   });
-  server.add(coordinationService(), {
+  server.add(coordinationService, {
     openSession: (request) => group.call(address, 'openSession', request),
     closeSession: (request) => group.call(address, 'closeSession', request),
     read: (stream) => stream.end(),

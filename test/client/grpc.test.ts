@@ -30,7 +30,7 @@ async function member(arrived: WriteRequest[], endAt: number): Promise<{ server:
     messageLimitBytes: CLIENT_MESSAGE_LIMIT_BYTES,
   });
   const notUsed = (): Promise<never> => Promise.reject(new Error('not used'));
-  server.add(coordinationService(), {
+  server.add(coordinationService, {
     openSession: () => Promise.resolve({ session: 'abc' as SessionId, timeoutMs: 600_000, index: 1 }),
     closeSession: () => Promise.resolve({ index: 2 }),
     read: () => void notUsed,

@@ -292,7 +292,7 @@ describe('In a large and old cluster', () => {
     for (const name of numbered('F', 250)) world.subscribe(name, { suppressed: ['*'] });
     const door = { replica: world.group.member(1) } as unknown as OperatorDoor;
     const { listAgents, listFrameworks } = operatorHandlers(door);
-    const { methods } = operatorService();
+    const { methods } = operatorService;
     for (const [list, method] of [
       [listAgents, methods.listAgents],
       [listFrameworks, methods.listFrameworks],

@@ -197,7 +197,7 @@ describe('offers', () => {
       world.addAgent(name, resources(4, 4096), 1, attributes);
     const scheduler = world.subscribe('F');
     assert.equal(scheduler.offers().length, 5);
-    const { response } = schedulerService().methods.connect;
+    const { response } = schedulerService.methods.connect;
     for (const reply of scheduler.replies) assert.ok(response.encode(reply).length > 0);
   });
 

@@ -72,8 +72,8 @@ describe('A real master whose agents have an authority of their own', function (
     const channel = new GrpcChannel(door === 'agents' ? grpc : peer, { credentials });
     const stream =
       door === 'agents'
-        ? channel.open(agentService().methods.connect)
-        : channel.open(peerService().methods.stream);
+        ? channel.open(agentService.methods.connect)
+        : channel.open(peerService.methods.stream);
     try {
       return await new Promise((resolve) => {
         stream.listen({ message: () => resolve('answered'), closed: (error) => resolve(error?.code) });

@@ -149,8 +149,8 @@ describe(PAGE, function () {
     try {
       return await new Promise((resolve) => {
         const stream = peers
-          ? channel.open(peerService().methods.stream)
-          : channel.open(agentService().methods.connect);
+          ? channel.open(peerService.methods.stream)
+          : channel.open(agentService.methods.connect);
         stream.listen({
           message: () => resolve(null),
           closed: (error) => resolve(error?.code ?? 'closed without a reason'),
@@ -165,7 +165,7 @@ describe(PAGE, function () {
     const channel = new GrpcChannel(address(5060), {
       credentials: channelCredentials(onlyAuthority(), false),
     });
-    const { members } = await channel.call(operatorService().methods.status, {}, { deadlineMs: 10_000 });
+    const { members } = await channel.call(operatorService.methods.status, {}, { deadlineMs: 10_000 });
     channel.close();
     assert.deepEqual(members.map(({ id }) => id).sort(), ['m1', 'm2', 'm3']);
     const blind = new Operator({ addresses: [address(5060)] });

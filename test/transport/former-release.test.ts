@@ -34,7 +34,7 @@ async function formerDoor(
     credentials: serverCredentials(tls, 'required'),
     messageLimitBytes: PEER_MESSAGE_LIMIT_BYTES,
   });
-  server.add(peerService(), {
+  server.add(peerService, {
     stream: (stream) =>
       stream.listen({
         message: (message) => {

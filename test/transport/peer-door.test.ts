@@ -90,7 +90,7 @@ describe('the peer door', () => {
     cleanUp.push(() => {
       anonymous.close();
     });
-    const { form } = peerService().methods;
+    const { form } = peerService.methods;
     await assert.rejects(anonymous.call(form, { clusterId: 'c' as never, voters: [] }, { deadlineMs: 2000 }));
     assert.equal(heard, 0);
   });
@@ -250,7 +250,7 @@ describe('the peer door', () => {
     });
     const codes: (string | undefined)[] = [];
     for (const greet of [false, true]) {
-      const stream = channel.open(peerService().methods.stream);
+      const stream = channel.open(peerService.methods.stream);
       const closed = new Promise<string | undefined>((resolve) => {
         stream.listen({
           message: () => {},
@@ -293,7 +293,7 @@ describe('the peer door', () => {
     cleanUp.push(() => {
       channel.close();
     });
-    const stream = channel.open(peerService().methods.stream);
+    const stream = channel.open(peerService.methods.stream);
     const answer = new Promise((resolve) => {
       stream.listen({ message: resolve, closed: resolve });
     });
@@ -333,7 +333,7 @@ describe('the peer door', () => {
       voters: holds.voters,
       outgoing: holds.outgoing,
     };
-    const call = channel.call(peerService().methods.introduce, {
+    const call = channel.call(peerService.methods.introduce, {
       ...hello,
       ...doors,
       ...positions,

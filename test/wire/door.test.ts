@@ -56,7 +56,7 @@ describe('a gRPC door', () => {
   let channel: GrpcChannel;
 
   async function serve(handlers: Partial<Handlers<CoordinationMethods>>): Promise<void> {
-    server.add(coordinationService(), { ...NOTHING, ...handlers });
+    server.add(coordinationService, { ...NOTHING, ...handlers });
     const port = await server.listen('127.0.0.1', 0);
     channel = new GrpcChannel(`127.0.0.1:${port}`, { credentials: channelCredentials(null, false) });
   }
@@ -72,7 +72,7 @@ describe('a gRPC door', () => {
 
   function collect(handle: (stream: ServerStream<WriteRequest, WriteReply>) => void) {
     return serve({ write: handle }).then(() => {
-      const stream = channel.open(coordinationService().methods.write);
+      const stream = channel.open(coordinationService.methods.write);
       const replies: number[] = [];
       const closed = new Promise<TepuiError | null>((resolve) => {
         stream.listen({ message: (reply) => replies.push(reply.sequence), closed: resolve });
@@ -85,7 +85,7 @@ describe('a gRPC door', () => {
     await serve({
       openSession: async ({ timeoutMs }) => ({ session: 's' as SessionId, timeoutMs, index: 4 }),
     });
-    const reply = await channel.call(coordinationService().methods.openSession, { timeoutMs: 1500 });
+    const reply = await channel.call(coordinationService.methods.openSession, { timeoutMs: 1500 });
     assert.deepEqual(reply, { session: 's', timeoutMs: 1500, index: 4 });
   });
 
@@ -95,7 +95,7 @@ describe('a gRPC door', () => {
         throw new TepuiError('NO_LEADER', 'no leader for 4.2 s');
       },
     });
-    const call = channel.call(coordinationService().methods.openSession, { timeoutMs: 0 });
+    const call = channel.call(coordinationService.methods.openSession, { timeoutMs: 0 });
     await assert.rejects(call, { code: 'NO_LEADER', message: 'no leader for 4.2 s' });
   });
 
@@ -103,7 +103,7 @@ describe('a gRPC door', () => {
     await serve({
       openSession: async () => ({ session: 's' as SessionId, timeoutMs: 0, index: 0 }),
     });
-    const { openSession } = coordinationService().methods;
+    const { openSession } = coordinationService.methods;
     const garbage = { ...openSession.request, encode: () => Buffer.from('ff', 'hex') };
     await assert.rejects(channel.call({ ...openSession, request: garbage }, { timeoutMs: 0 }), {
       code: 'MALFORMED',
@@ -113,7 +113,7 @@ describe('a gRPC door', () => {
 
   it('answers an oversized request with the limit', async () => {
     await serve({});
-    const { openSession } = coordinationService().methods;
+    const { openSession } = coordinationService.methods;
     const long = { ...openSession.request, encode: () => Buffer.alloc((4 << 20) + 1) };
     await assert.rejects(channel.call({ ...openSession, request: long }, { timeoutMs: 0 }), {
       code: 'TOO_LARGE',
@@ -125,7 +125,7 @@ describe('a gRPC door', () => {
     await serve({
       openSession: async () => ({ session: 's' as SessionId, timeoutMs: 0, index: 0 }),
     });
-    const { path, request } = coordinationService().methods.openSession;
+    const { path, request } = coordinationService.methods.openSession;
     const same = (bytes: Buffer): Buffer => bytes;
     const ask = (compression: number): Promise<ServiceError | null> => {
       const options = { 'grpc.default_compression_algorithm': compression };
@@ -166,7 +166,7 @@ describe('a gRPC door', () => {
         stream.listen({ message: () => served++ });
       },
     });
-    const { write } = coordinationService().methods;
+    const { write } = coordinationService.methods;
     const garbage = { ...write.request, encode: () => Buffer.from('ff', 'hex') };
     const stream = channel.open({ ...write, request: garbage });
     const closed = new Promise<TepuiError | null>((resolve) => {
@@ -193,7 +193,7 @@ describe('a gRPC door', () => {
         });
       },
     });
-    const stream = channel.open(coordinationService().methods.write);
+    const stream = channel.open(coordinationService.methods.write);
     stream.listen({
       message: () => {},
       started: () => {
@@ -213,11 +213,11 @@ describe('a gRPC door', () => {
       const write = (served: ServerStream<WriteRequest, WriteReply>): void => {
         served.listen({ message: () => way.cut(), closed: resolve });
       };
-      server.add(coordinationService(), { ...NOTHING, write });
+      server.add(coordinationService, { ...NOTHING, write });
     });
     const way = new TcpPath('127.0.0.1', await server.listen('127.0.0.1', 0));
     channel = new GrpcChannel(await way.open(), { credentials: channelCredentials(null, false) });
-    const stream = channel.open(coordinationService().methods.write);
+    const stream = channel.open(coordinationService.methods.write);
     stream.listen({ message: () => {}, closed: () => {} });
     stream.write(writeOf(1));
     await gone;
@@ -243,7 +243,7 @@ describe('a gRPC door', () => {
       credentials: serverCredentials(null, 'ignored'),
       messageLimitBytes: 4 << 20,
     });
-    feed.add(operatorService(), {
+    feed.add(operatorService, {
       status: unexpected,
       listAgents: unexpected,
       listFrameworks: unexpected,
@@ -265,7 +265,7 @@ describe('a gRPC door', () => {
     const events: OperatorEvent[] = [];
     await new Promise((resolve) => {
       client
-        .subscribe(operatorService().methods.events, { afterIndex: 6 })
+        .subscribe(operatorService.methods.events, { afterIndex: 6 })
         .listen({ message: (event) => events.push(event), closed: resolve });
     });
     assert.deepEqual(events, [{ index: 7, event: { kind: 'heartbeat', value: true } }]);
@@ -292,7 +292,7 @@ describe('a gRPC door', () => {
   it('that nobody holds open is unreachable, and surely nothing was done', async () => {
     await serve({});
     const nobody = new GrpcChannel('127.0.0.1:1', { credentials: channelCredentials(null, false) });
-    await assert.rejects(nobody.call(coordinationService().methods.openSession, { timeoutMs: 0 }), {
+    await assert.rejects(nobody.call(coordinationService.methods.openSession, { timeoutMs: 0 }), {
       code: 'UNREACHABLE',
     });
     await assert.rejects(nobody.ready(30), { code: 'UNREACHABLE' });

@@ -37,7 +37,7 @@ describe('messages of tepui.v1', () => {
   };
 
   it('have the bytes that protobuf prescribes', () => {
-    const bytes = coordinationService().methods.write.request.encode(write);
+    const bytes = coordinationService.methods.write.request.encode(write);
     assert.equal(
       bytes.toString('hex'),
       '0a1030303030303030303030303030306162' + // 1: session, 16 bytes
@@ -51,7 +51,7 @@ describe('messages of tepui.v1', () => {
   });
 
   it('are read back as they were written', () => {
-    const { request } = coordinationService().methods.write;
+    const { request } = coordinationService.methods.write;
     const read = request.decode(request.encode(write));
     assert.deepEqual(
       { ...read, operation: { ...read.operation, data: null } },
@@ -64,7 +64,7 @@ describe('messages of tepui.v1', () => {
   });
 
   it('mean zero, empty and false by what is absent', () => {
-    const { request, response } = coordinationService().methods.read;
+    const { request, response } = coordinationService.methods.read;
     assert.deepEqual(request.decode(Buffer.alloc(0)), {
       id: 0,
       path: '',
@@ -77,14 +77,11 @@ describe('messages of tepui.v1', () => {
 
   it('are malformed when a counter does not fit a safe integer', () => {
     const tooLarge = Buffer.from('108080808080808010', 'hex');
-    assert.throws(
-      () => coordinationService().methods.write.request.decode(tooLarge),
-      refusedWith('MALFORMED'),
-    );
+    assert.throws(() => coordinationService.methods.write.request.decode(tooLarge), refusedWith('MALFORMED'));
   });
 
   it('are malformed when they end early or a part is missing', () => {
-    const { methods } = coordinationService();
+    const { methods } = coordinationService;
     assert.throws(
       () => methods.write.request.decode(Buffer.from('2a0a0a022f61', 'hex')),
       refusedWith('MALFORMED'),
@@ -95,20 +92,20 @@ describe('messages of tepui.v1', () => {
 
   it('are unsupported when a oneof holds nothing that this release knows', () => {
     assert.throws(
-      () => coordinationService().methods.write.request.decode(Buffer.from('1001', 'hex')),
+      () => coordinationService.methods.write.request.decode(Buffer.from('1001', 'hex')),
       refusedWith('UNSUPPORTED'),
     );
   });
 
   it('above their limit are refused by name, at either side', () => {
-    const { request } = coordinationService().methods.write;
+    const { request } = coordinationService.methods.write;
     const operation = { kind: 'create', path: '/a', data: new Uint8Array((4 << 20) + 1) } as const;
     assert.throws(() => request.encode({ ...write, operation }), refusedWith('TOO_LARGE'));
     assert.throws(() => request.decode(Buffer.alloc((4 << 20) + 1)), refusedWith('TOO_LARGE'));
   });
 
   it('keep a false and an empty member of a oneof apart from an absent one', () => {
-    const { response } = operatorService().methods.events;
+    const { response } = operatorService.methods.events;
     const heartbeat = { index: 7, event: { kind: 'heartbeat', value: false } } as const;
     assert.deepEqual(response.decode(response.encode(heartbeat)), heartbeat);
     const removed = { index: 8, event: { kind: 'agentRemoved', value: '' } } as const;
@@ -132,7 +129,7 @@ describe('messages that carry Mesos', () => {
   };
 
   it('have the bytes that protobuf prescribes, and keep 64 bits exactly', () => {
-    const codec = schedulerService().methods.connect.request;
+    const codec = schedulerService.methods.connect.request;
     const bytes = codec.encode(request);
     assert.equal(
       bytes.toString('hex'),
@@ -179,7 +176,7 @@ describe('messages that carry Mesos', () => {
   });
 
   it('tell accepted, refused and event apart', () => {
-    const codec = schedulerService().methods.call.response;
+    const codec = schedulerService.methods.call.response;
     const replies: SchedulerReply[] = [
       { kind: 'accepted', sequence: 1, index: 0 },
       {
@@ -193,7 +190,7 @@ describe('messages that carry Mesos', () => {
   });
 
   it('bring an agent with everything it holds', () => {
-    const codec = agentService().methods.connect.request;
+    const codec = agentService.methods.connect.request;
     const messages: AgentMessage[] = [
       {
         kind: 'register',
@@ -223,7 +220,7 @@ describe('messages that carry Mesos', () => {
   });
 
   it('keep a grace period of zero apart from none', () => {
-    const codec = agentService().methods.connect.response;
+    const codec = agentService.methods.connect.response;
     for (const graceMs of [null, 0, 5000]) {
       const kill: MasterMessage = { kind: 'kill', frameworkId, taskId, graceMs, revision: 4 };
       assert.deepEqual(codec.decode(codec.encode(kill)), kill);
@@ -275,7 +272,7 @@ describe('messages between members', () => {
   };
 
   it('begin with a hello', () => {
-    const { request, response } = peerService().methods.stream;
+    const { request, response } = peerService.methods.stream;
     assert.deepEqual(request.decode(request.encode({ kind: 'hello', ...hello })), {
       kind: 'hello',
       ...hello,
@@ -288,7 +285,7 @@ describe('messages between members', () => {
 
   it('carry frames in the same bytes as the schema would', () => {
     const general = messageType('peer', 'tepui.peer.v1.Outbound');
-    const { request } = peerService().methods.stream;
+    const { request } = peerService.methods.stream;
     for (const size of [0, 1, 127, 128, 16_383, 16_384, 3 << 20]) {
       const value = new Uint8Array(size).fill(7);
       const bytes = request.encode({ kind: 'frames', value });
@@ -300,12 +297,12 @@ describe('messages between members', () => {
 
   it('are read by the schema when a member writes frames in another way', () => {
     const twice = Buffer.from('120101120102', 'hex');
-    const read = peerService().methods.stream.request.decode(twice);
+    const read = peerService.methods.stream.request.decode(twice);
     assert.ok(read.kind === 'frames' && read.value.length === 1 && read.value[0] === 2);
   });
 
   it('tell the last chunk of a snapshot from the others', () => {
-    const codec = peerService().methods.sendSnapshot.request;
+    const codec = peerService.methods.sendSnapshot.request;
     for (const last of [null, { digest: '00000000000000ff', records: 3 }]) {
       const part = { kind: 'chunk', number: 4, bytes: Uint8Array.of(9), crc: 0xfffffffe, last } as const;
       const read = codec.decode(codec.encode(part));

@@ -51,7 +51,7 @@ describe('TLS', () => {
       credentials: serverCredentials(door.material, door.asks),
       messageLimitBytes: 1 << 20,
     });
-    server.add(coordinationService(), {
+    server.add(coordinationService, {
       openSession: async (_, from) => {
         caller = from;
         return { session: 's' as SessionId, timeoutMs: 0, index: 0 };
@@ -68,7 +68,7 @@ describe('TLS', () => {
     cleanUp.push(() => {
       channel.close();
     });
-    const { openSession } = coordinationService().methods;
+    const { openSession } = coordinationService.methods;
     return (await channel.call(openSession, { timeoutMs: 0 }, { deadlineMs: 5000 })).session;
   }
 

@@ -46,7 +46,7 @@ class GrpcLink implements MasterLink {
     this.channel = channel;
     this.events = events;
     this.onEnded = onEnded;
-    this.stream = channel.open(agentService().methods.connect);
+    this.stream = channel.open(agentService.methods.connect);
     this.stream.listen({
       message: (message) => {
         if (this.open) this.events.onMessage(masterMessage(message));

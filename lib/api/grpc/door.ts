@@ -64,11 +64,11 @@ export class GrpcDoor {
       silenceMs: SILENCE_MS,
     });
     const operator = operatorHandlers({ replica, changes: this.changes, backups, warnings, every });
-    this.server.add(coordinationService(), coordinationHandlers(coordination));
-    this.server.add(operatorService(), operator);
-    this.server.add(schedulerService(), scheduler);
-    this.server.add(agentService(), agents);
-    this.services = [coordinationService(), operatorService(), schedulerService(), agentService()].map(
+    this.server.add(coordinationService, coordinationHandlers(coordination));
+    this.server.add(operatorService, operator);
+    this.server.add(schedulerService, scheduler);
+    this.server.add(agentService, agents);
+    this.services = [coordinationService, operatorService, schedulerService, agentService].map(
       ({ name }) => name,
     );
     this.health = new HealthImplementation();

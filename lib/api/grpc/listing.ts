@@ -50,7 +50,7 @@ export function encodeAgents(machine: () => Machine, boots: MemberBoots): Promis
     const agent = machine().agents.get(agentId);
     return agent === null || agent.status.kind === 'removed' ? null : summarizeAgent(machine(), agent, boots);
   };
-  return encodeInSlices(operatorService().methods.listAgents.response, revision, ids, item);
+  return encodeInSlices(operatorService.methods.listAgents.response, revision, ids, item);
 }
 
 export function encodeFrameworks(machine: () => Machine): Promise<EncodedMessage> {
@@ -60,7 +60,7 @@ export function encodeFrameworks(machine: () => Machine): Promise<EncodedMessage
     const framework = machine().frameworks.get(frameworkId);
     return framework === null ? null : summarizeFramework(machine(), framework);
   };
-  return encodeInSlices(operatorService().methods.listFrameworks.response, revision, ids, item);
+  return encodeInSlices(operatorService.methods.listFrameworks.response, revision, ids, item);
 }
 
 export interface WantedTasks {
@@ -84,5 +84,5 @@ export function encodeTasks(machine: () => Machine, wanted: WantedTasks): Promis
     if (task === null || (wanted.agentId !== null && task.agentId !== wanted.agentId)) return null;
     return summarizeTask(task);
   };
-  return encodeInSlices(operatorService().methods.listTasks.response, revision, keys, item);
+  return encodeInSlices(operatorService.methods.listTasks.response, revision, keys, item);
 }

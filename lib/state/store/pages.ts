@@ -4,7 +4,9 @@
  * So they are cut from blocks, as large as the system's allocator maps one by one: glibc takes smaller ones from its heap
  * once a few were freed (M_MMAP_THRESHOLD of mallopt(3): 32 MiB at most). What of a block was not touched is no memory.
  */
-const BLOCK_BYTES = 32 << 20;
+const FIRST_BLOCK_BYTES = 32 << 20;
+/** V8 answers every 64 MiB of new buffers with a full collection, or one buffer however large: a load would have one each half second. */
+const BLOCK_BYTES = 256 << 20;
 
 let block: ArrayBuffer = new ArrayBuffer(0);
 let blockBytes: Uint8Array = new Uint8Array(block);
@@ -15,7 +17,7 @@ let used = 0;
 /** Zeroes. `size` is a multiple of 8. */
 function take(size: number): number {
   if (block.byteLength - used < size) {
-    block = new ArrayBuffer(Math.max(BLOCK_BYTES, size));
+    block = new ArrayBuffer(Math.max(block.byteLength === 0 ? FIRST_BLOCK_BYTES : BLOCK_BYTES, size));
     blockBytes = new Uint8Array(block);
     blockWords = new DataView(block);
     blockInts = new Int32Array(block);

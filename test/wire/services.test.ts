@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import type { ServiceDefinition } from '@grpc/proto-loader';
+import {
+  agentService,
+  coordinationService,
+  operatorService,
+  peerService,
+  schedulerService,
+} from '../../lib/wire/index.js';
+import type { Service, Shape } from '../../lib/wire/methods.js';
+import { describedSchemas, type SchemaFile } from '../../lib/wire/protos.js';
+
+const SERVICES: readonly (readonly [SchemaFile, Service<object>])[] = [
+  ['agent', agentService],
+  ['coordination', coordinationService],
+  ['operator', operatorService],
+  ['peer', peerService],
+  ['scheduler', schedulerService],
+];
+
+function shapeOf({ requestStream, responseStream }: ServiceDefinition[string]): Shape {
+  if (requestStream) return responseStream ? 'bidi' : 'client-stream';
+  return responseStream ? 'server-stream' : 'unary';
+}
+
+describe('services', () => {
+  for (const [file, { name, methods }] of SERVICES) {
+    it(`${name} has the methods of its schema, and their streams`, () => {
+      const written = Object.values(describedSchemas([file])[name] as ServiceDefinition);
+      const served = Object.values(methods) as { path: string; shape: Shape }[];
+      assert.deepEqual(
+        new Map(served.map(({ path, shape }) => [path, shape])),
+        new Map(written.map((method) => [method.path, shapeOf(method)])),
+      );
+    });
+  }
+});
