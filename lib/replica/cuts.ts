@@ -28,6 +28,8 @@ export interface CutsHost {
   readonly applied: () => { readonly index: number; readonly term: number };
   /** Bytes of the entries applied since the start. */
   readonly appliedBytes: () => number;
+  /** Committed entries that the log held at the start are still to be applied. */
+  readonly replaying: () => boolean;
   readonly store: () => StateStore;
   /** The configuration in force at an applied index. */
   readonly configurationAt: (index: number) => Configuration;
@@ -106,8 +108,10 @@ export class Cuts {
     this.changedBytes = changedBytes;
     this.polledAt = appliedBytes();
     if (this.state.kind !== 'idle' || changedRecords === 0) return;
-    const trickles =
-      flowing && Math.max(changedBytes, this.polledAt - this.frozenAt) < limits.cutTrickleBytes;
+    const uncutBytes = Math.max(changedBytes, this.polledAt - this.frozenAt);
+    // Clients wait for the end of a replay, and a cut would take a third of its time: the interval counts from there.
+    if (uncutBytes < limits.cutBytes && this.host.replaying()) this.lastMs = clock.monotonicMs();
+    const trickles = flowing && uncutBytes < limits.cutTrickleBytes;
     const intervalMs = limits.cutIntervalMs * (trickles && !this.wanted ? TRICKLE_INTERVALS : 1);
     if (clock.monotonicMs() - this.lastMs >= intervalMs || changedBytes >= limits.cutBytes)
       this.begin(machine);

@@ -256,6 +256,7 @@ export class StateInForce {
   private makeCuts(): Cuts {
     const { options, raft, log } = this.host;
     const { limits, clock, timers, disk } = options;
+    const lastAtStart = raft.status().lastIndex;
     return new Cuts({
       limits,
       clock,
@@ -263,6 +264,7 @@ export class StateInForce {
       machine: () => (this.applier.ready ? this.machineNow : null),
       applied: () => ({ index: this.applier.appliedIndex, term: this.applier.appliedTerm }),
       appliedBytes: () => this.applier.appliedBytes,
+      replaying: () => this.appliedIndex < lastAtStart && this.appliedIndex < raft.status().commit,
       store: () => disk.state,
       configurationAt: (index) => raft.configurationAt(index),
       chainAt: (index) => log.chainAt(index),

@@ -22,6 +22,7 @@ class Case {
   readonly written: { readonly meta: CutMeta; readonly keys: number }[] = [];
   readonly cuts: Cuts;
   appliedBytes = 0;
+  replaying = false;
   private index = 0;
   private pending: (() => void)[] = [];
 
@@ -39,6 +40,7 @@ class Case {
       machine: () => this.machine,
       applied: () => ({ index: this.index, term: 1 }),
       appliedBytes: () => this.appliedBytes,
+      replaying: () => this.replaying,
       store: () => store,
       configurationAt: () => simpleConfiguration([NODE]),
       chainAt: () => new Uint8Array(0),
@@ -215,6 +217,19 @@ describe('replica: cuts while writes go on', () => {
     one.cuts.want();
     assert.equal(await msToCut(one, (n) => one.create(`a${n}-`, 1)), cutIntervalMs);
     assert.equal(await msToCut(one, (n) => one.create(`b${n}-`, 1)), TRICKLE_INTERVALS * cutIntervalMs);
+  });
+
+  it('the interval counts from the end of a replay', async () => {
+    const one = fresh();
+    one.create('a', 1);
+    assert.equal(await msToCut(one, (n) => (one.replaying = n < 200)), 200 * tickMs + cutIntervalMs);
+  });
+
+  it('a replay of more than a cut is to cover does not put it off', async () => {
+    const one = fresh();
+    one.create('a', 1);
+    one.appliedBytes = REPLICA_LIMITS.cutBytes;
+    assert.equal(await msToCut(one, () => (one.replaying = true)), cutIntervalMs);
   });
 
   it('none is put off when there is much to replay, however little it changed; the next one is again', async () => {
