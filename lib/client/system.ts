@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import type { PerformanceNodeTiming } from 'node:perf_hooks';
+// The global of that name is behind a getter.
+import { performance, type PerformanceNodeTiming } from 'node:perf_hooks';
 import type { Clock, Random, Timers } from '../base/index.js';
 
 const POOL_BYTES = 4096;

@@ -41,9 +41,11 @@ export class Rounds {
     if (this.scheduled) return;
     this.scheduled = true;
     const { timers } = this;
-    const early = !this.turning && this.busy <= BUSY_ENOUGH && timers.round?.() !== this.earlyRound;
-    if (early && timers.promptly !== undefined) timers.promptly(this.early);
-    else timers.soon(this.late);
+    const round = !this.turning && this.busy <= BUSY_ENOUGH ? timers.round?.() : undefined;
+    if (round === undefined || round === this.earlyRound || timers.promptly === undefined)
+      return timers.soon(this.late);
+    this.earlyRound = round;
+    timers.promptly(this.early);
   }
 
   /** The turn at the end of this round is to wait for the next one, unless it has waited long enough. */
@@ -52,7 +54,6 @@ export class Rounds {
   }
 
   private readonly early = (): void => {
-    this.earlyRound = this.timers.round?.();
     this.busy = Math.max(0, this.busy - 1);
     this.run();
   };

@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import { Level } from 'level';
 import { TepuiError, assert } from '../base/index.js';
 import { withBlobs } from './blobs/index.js';

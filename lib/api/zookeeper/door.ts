@@ -28,6 +28,8 @@ const FLUSHED_AT_ONCE = 1000;
 const EVENTS_AT_ONCE = 40_000;
 const TICK_MS = 100;
 const NONCE_BYTES = 24;
+/** To wait for it takes a fraction of what `process.nextTick` does, which a lone request would feel. */
+const TURN_OVER = Promise.resolve();
 
 export interface ZooKeeperDoorOptions {
   readonly host: string;
@@ -284,7 +286,7 @@ export class ZooKeeperDoor {
   private flushSoon(): void {
     if (this.flushing) return;
     this.flushing = true;
-    process.nextTick(this.flush);
+    void TURN_OVER.then(this.flush);
   }
 
   private readonly flush = (): void => {
@@ -299,7 +301,7 @@ export class ZooKeeperDoor {
     this.lane.serve();
     if (this.hub.watches.bytes > this.limits.watchBytesTotal) this.shedWatchers();
     if (this.behind || left < 0) this.later(this.flush);
-    else if (this.dirty.size + this.withEvents.size > 0) process.nextTick(this.flush);
+    else if (this.dirty.size + this.withEvents.size > 0) void TURN_OVER.then(this.flush);
     else this.flushing = false;
   };
 
