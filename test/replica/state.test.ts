@@ -34,6 +34,27 @@ describe('replica: cuts of the state', () => {
     group.check();
   });
 
+  it('entries that a start finds in the log, and that are never committed, put no cut off', async () => {
+    const group = await Group.serving();
+    const { id } = group.leader!;
+    group.isolate(id);
+    for (let n = 0; n < 20; n++) {
+      group.propose(id);
+      await group.pass(3);
+    }
+    await group.until('another leads', () =>
+      group.alive.some((one) => one.id !== id && one === group.leader),
+    );
+    await group.create(group.leader!.id, '/later');
+    const { member } = await group.restart(id);
+    const { lastIndex } = member.status();
+    let cutAfterIt = false;
+    member.listen({ cut: () => (cutAfterIt = group.has(id, '/later')) });
+    group.rejoin(id);
+    await group.until('it has cut', () => cutAfterIt, 3000);
+    assert(member.status().lastIndex < lastIndex, 'its log was longer at the start');
+  });
+
   it('every member has the same digest at a checkpoint', async () => {
     const group = await Group.serving({ limits: { cutIntervalMs: 60_000 } });
     const seen = new Map<string, [number, string][]>();
