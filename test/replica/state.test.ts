@@ -34,6 +34,35 @@ describe('replica: cuts of the state', () => {
     group.check();
   });
 
+  /** The indexes at which the member cuts from now on. Its apply waits behind `/first`. */
+  function cutsWhileHeld(group: Group, id: string): number[] {
+    const cuts: number[] = [];
+    group.at(id).member.listen({ behind: () => group.has(id, '/first'), cut: (index) => cuts.push(index) });
+    return cuts;
+  }
+
+  it('none is made in the midst of the replay after a start', async () => {
+    const group = await Group.serving();
+    const { id } = group.followers[0]!;
+    for (const path of ['/first', '/second']) await group.create(id, path);
+    await group.restart(id);
+    const cuts = cutsWhileHeld(group, id);
+    await group.until('the replay has begun', () => group.has(id, '/first'));
+    await group.pass(2000);
+    assert(!group.has(id, '/second'), 'the replay is not over');
+    assert.deepEqual(cuts, []);
+  });
+
+  it('they go on while apply is behind entries that came since the start', async () => {
+    const group = await Group.serving();
+    const { id } = group.followers[0]!;
+    const cuts = cutsWhileHeld(group, id);
+    for (const path of ['/first', '/second']) await group.create(group.leader!.id, path);
+    await group.pass(2000);
+    assert(!group.has(id, '/second'), 'apply is behind');
+    assert.equal(cuts.at(-1), group.at(id).member.status().appliedIndex);
+  });
+
   it('entries that a start finds in the log, and that are never committed, put no cut off', async () => {
     const group = await Group.serving();
     const { id } = group.leader!;
