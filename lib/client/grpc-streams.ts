@@ -35,7 +35,7 @@ export function openGrpcStream<M extends keyof StreamTypes>(
       channel.subscribe(exchange as ServerStreaming<Request, Reply>, request),
     );
   } else {
-    const bidi: unknown = bidiMethods()[method as BidiName];
+    const bidi: unknown = BIDI_METHODS[method as BidiName];
     stream.begin(channel.open(bidi as Bidi<Request, Reply>));
   }
   return stream;
@@ -43,11 +43,12 @@ export function openGrpcStream<M extends keyof StreamTypes>(
 
 type BidiName = Exclude<keyof StreamTypes, 'events' | 'saveSnapshot'>;
 
-function bidiMethods(): Record<BidiName, unknown> {
-  const { write, read } = coordinationService.methods;
-  const scheduler = schedulerService.methods.connect;
-  return { scheduler, agent: agentService.methods.connect, write, read };
-}
+const BIDI_METHODS: Record<BidiName, unknown> = {
+  scheduler: schedulerService.methods.connect,
+  agent: agentService.methods.connect,
+  write: coordinationService.methods.write,
+  read: coordinationService.methods.read,
+};
 
 class GrpcStream<Request, Reply> implements OpenStream<Request> {
   private readonly address: string;

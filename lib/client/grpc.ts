@@ -94,7 +94,7 @@ class GrpcDoor implements Door {
     request: UnaryTypes[M]['request'],
     timeoutMs: number,
   ): Promise<UnaryTypes[M]['reply']> {
-    const exchange = unaryMethods()[method] as unknown as Unary<typeof request, UnaryTypes[M]['reply']>;
+    const exchange = UNARY_METHODS[method] as unknown as Unary<typeof request, UnaryTypes[M]['reply']>;
     return await this.channel.call(exchange, request, { deadlineMs: timeoutMs });
   }
 
@@ -116,9 +116,7 @@ class GrpcDoor implements Door {
 type UnaryMethods = Pick<CoordinationMethods, 'openSession' | 'closeSession'> &
   Omit<OperatorMethods, 'events' | 'saveSnapshot'>;
 
-function unaryMethods(): UnaryMethods {
-  return { ...coordinationService.methods, ...operatorService.methods };
-}
+const UNARY_METHODS: UnaryMethods = { ...coordinationService.methods, ...operatorService.methods };
 
 /** Only with `cert` and `key` the client shows a certificate. */
 function materialOf({ ca, cert, key }: TlsOptions): { ca: Buffer; cert: Buffer; key: Buffer } {
