@@ -28,7 +28,7 @@ const FLUSHED_AT_ONCE = 1000;
 const EVENTS_AT_ONCE = 40_000;
 const TICK_MS = 100;
 const NONCE_BYTES = 24;
-/** To wait for it takes a fraction of what `process.nextTick` does, which a lone request would feel. */
+/** Its `then` runs once the present turn is over. `process.nextTick` would too, and costs a lone request more. */
 const TURN_OVER = Promise.resolve();
 
 export interface ZooKeeperDoorOptions {

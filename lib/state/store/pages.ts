@@ -5,7 +5,7 @@
  * once a few were freed (M_MMAP_THRESHOLD of mallopt(3): 32 MiB at most). What of a block was not touched is no memory.
  */
 const FIRST_BLOCK_BYTES = 32 << 20;
-/** V8 answers every 64 MiB of new buffers with a full collection, or one buffer however large: a load would have one each half second. */
+/** Of later blocks. V8 makes a full collection after each 64 MiB of new buffers, but only one for a single buffer of any size. */
 const BLOCK_BYTES = 256 << 20;
 
 let block: ArrayBuffer = new ArrayBuffer(0);
