@@ -54,6 +54,19 @@ export class Client {
     return value.kind === 'created' ? value.path : '';
   }
 
+  /** Creates what is missing of `path` and the nodes above it. */
+  ensure(path: string, acl: readonly AclEntry[] = OPEN_ACL): void {
+    for (const level of levelsOf(path)) if (this.stat(level) === null) this.create(level, 'persistent', acl);
+  }
+
+  /** Sets a quota, as ZooKeeper's clients do. */
+  limit(path: string, limits: string): void {
+    const folder = `/zookeeper/quota${path}`;
+    this.ensure(folder);
+    this.done(create(`${folder}/zookeeper_limits`, 'persistent', OPEN_ACL, bytes(limits)));
+    this.done(create(`${folder}/zookeeper_stats`, 'persistent', OPEN_ACL, bytes('count=0,bytes=0')));
+  }
+
   authenticate(scheme: string, id: string): void {
     const { session, attachment } = this;
     this.driver.done({ kind: 'coordination-authenticate', session, attachment, identity: { scheme, id } });
@@ -71,6 +84,11 @@ export class Client {
     const { session, attachment } = this;
     return { kind: 'coordination-write', session, attachment, ops, multi };
   }
+}
+
+/** `/a` and `/a/b` for `/a/b`. */
+export function levelsOf(path: string): string[] {
+  return Array.from(path.matchAll(/\/[^/]+/g), (part) => path.slice(0, part.index + part[0].length));
 }
 
 export function create(

@@ -1,0 +1,38 @@
+import { WatchTable } from '../../lib/coordination/watches/index.js';
+import type { ApplyObserver, Command, Identity } from '../../lib/state/index.js';
+import { Driver } from '../../test/state/support/driver.js';
+import { Client } from '../../test/state/zookeeper/client.js';
+import { cost } from '../../test/support/cost.js';
+
+export const USER: Identity = { scheme: 'digest', id: 'service:3pFoSQ7Xl5t5nAMCbiqgGoaT0dM=' };
+const ADDRESS: Identity = { scheme: 'ip', id: '10.20.30.40' };
+const WATCHER = 0;
+
+/** A machine with one client, and the watches of its member. */
+export class Subject {
+  private readonly driver: Driver = new Driver();
+  readonly client: Client = new Client(this.driver, '1', [ADDRESS, USER]);
+  private readonly watches: WatchTable = new WatchTable(() => undefined);
+  private readonly observer: ApplyObserver = {
+    event: (event) => {
+      if (event.kind === 'tree-changed') this.watches.changed(event);
+    },
+    result: (_batch, _position, result) => {
+      if (!result.ok) throw new Error(`a command was refused: ${result.message}`);
+    },
+  };
+
+  watchBelow(path: string): void {
+    this.watches.add(WATCHER, path, 'persistent-recursive');
+  }
+
+  /** Processor time of these as one entry, and of taking their events. */
+  applyMs(commands: readonly Command[]): number {
+    const { driver } = this;
+    const entry = driver.entry(...commands);
+    return cost(() => {
+      driver.machine.apply(++driver.index, driver.term, entry, this.observer);
+      this.watches.take(WATCHER);
+    });
+  }
+}
