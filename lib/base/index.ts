@@ -32,6 +32,7 @@ export {
 } from './ids.js';
 export { KeyedQueue } from './keyed-queue.js';
 export { pathFault } from './node-path.js';
+export { PathTrie } from './path-trie.js';
 export type { Clock, Logger, Random, TimerHandle, Timers } from './ports.js';
 export { BoundedQueue } from './queue.js';
 export { SeededRandom, below, between, chance, pick, randomHex } from './random.js';

@@ -35,7 +35,7 @@ export interface MachineLimits {
   readonly completedFrameworks: number;
   readonly removedAgents: number;
   readonly checkpointsKept: number;
-  /** Nodes that end with one coordination session: all of them go in one command. */
+  /** Nodes that end with one coordination session: all of them go in one command. One with a long path counts as several. */
   readonly ephemeralsPerSession: number;
 }
 

@@ -13,7 +13,7 @@ describe('The deadline of a coordination session whose expiry came to nothing', 
 
   beforeEach(() => {
     const session = { timeoutMs: TIMEOUT_MS, attachment: 1 };
-    const view = { get: () => session, ephemeralCountOf: () => 0 } as unknown as CoordinationView;
+    const view = { get: () => session, ephemeralWeightOf: () => 0 } as unknown as CoordinationView;
     deadlines = new CoordinationDeadlines(PACE, () => view);
     deadlines.used(S, 0);
     assert.equal(deadlines.expired(TIMEOUT_MS, []).length, 1);
@@ -38,7 +38,7 @@ describe('Coordination sessions that are over together', () => {
     let looks = 0;
     const view = {
       get: () => (looks++, { timeoutMs: TIMEOUT_MS, attachment: 1 }),
-      ephemeralCountOf: () => 0,
+      ephemeralWeightOf: () => 0,
     } as unknown as CoordinationView;
     const deadlines = new CoordinationDeadlines(PACE, () => view);
     for (let n = 0; n < 1000; n++) deadlines.used(String(n) as SessionId, 0);

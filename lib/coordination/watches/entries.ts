@@ -1,4 +1,4 @@
-import { assert } from '../../base/index.js';
+import { assert, PathTrie } from '../../base/index.js';
 import { ALL_MODES, MODE } from './kinds.js';
 
 type Visit = (watcher: number) => void;
@@ -18,10 +18,22 @@ interface Watched {
 class Several extends Map<number, number> {
   /** None has a mode beyond these: a change need not go through thousands who wait for something else. */
   modes = 0;
+  /** How many watch recursively. */
+  recursive = 0;
 
   override set(watcher: number, modes: number): this {
     this.modes |= modes;
+    this.recursive += bits(modes & MODE.recursive) - this.recursiveOf(watcher);
     return super.set(watcher, modes);
+  }
+
+  override delete(watcher: number): boolean {
+    this.recursive -= this.recursiveOf(watcher);
+    return super.delete(watcher);
+  }
+
+  private recursiveOf(watcher: number): number {
+    return bits((this.get(watcher) ?? 0) & MODE.recursive);
   }
 }
 
@@ -34,8 +46,7 @@ export class Entries {
   private readonly byWatcher: Map<number, Watched> = new Map();
   private allBytes = 0;
   private count = 0;
-  /** Recursive watches by the length of their paths. */
-  private readonly recursive: Map<number, number> = new Map();
+  private readonly recursive: PathTrie = new PathTrie();
 
   get size(): number {
     return this.count;
@@ -57,13 +68,9 @@ export class Entries {
     return this.byWatcher.get(watcher)?.bytes ?? 0;
   }
 
-  get anyRecursive(): boolean {
-    return this.recursive.size > 0;
-  }
-
-  /** Whether any path of so many letters is watched recursively. */
-  anyRecursiveOf(letters: number): boolean {
-    return this.recursive.has(letters);
+  /** The paths at or above `path` that are watched recursively. */
+  covering(path: string): readonly string[] {
+    return this.recursive.covering(path);
   }
 
   modes(watcher: number, path: string): number {
@@ -197,11 +204,10 @@ export class Entries {
 
   private tally(path: string, before: number, after: number): void {
     this.count += bits(after) - bits(before);
-    const more = ((after & MODE.recursive) - (before & MODE.recursive)) / MODE.recursive;
-    if (more === 0) return;
-    const count = (this.recursive.get(path.length) ?? 0) + more;
-    if (count === 0) this.recursive.delete(path.length);
-    else this.recursive.set(path.length, count);
+    if (((before ^ after) & MODE.recursive) === 0) return;
+    if ((after & MODE.recursive) !== 0) return this.recursive.add(path);
+    const entry = this.byPath.get(path);
+    if (typeof entry !== 'object' || entry.recursive === 0) this.recursive.delete(path);
   }
 }
 

@@ -41,7 +41,7 @@ export class Unread {
     const notices = this.byWatcher.get(watcher)?.notices ?? [];
     this.byWatcher.delete(watcher);
     if (notices.every((notice, i) => i === 0 || notices[i - 1]!.number < notice.number)) return notices;
-    return notices.sort((a, b) => a.number - b.number).filter((notice, i) => notice !== notices[i - 1]);
+    return [...new Set(notices)].sort((a, b) => a.number - b.number);
   }
 
   /** It is gone. */

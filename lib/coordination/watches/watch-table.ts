@@ -89,7 +89,7 @@ export class WatchTable {
     if (this.entries.paths === 0) return;
     const notice = this.notice(EVENT_OF[change], path, acl);
     this.tellAt(notice, change === 'deleted' ? MODE.data | MODE.children : MODE.data);
-    if (this.entries.anyRecursive) this.tellAbove(notice);
+    for (const above of this.entries.covering(path)) this.recursive.tell(above, notice);
     const parent = change === 'set' ? null : parentOf(path);
     if (parent !== null)
       this.tellAt(this.notice('children-changed', parent, parentAcl ?? acl), MODE.children);
@@ -122,15 +122,6 @@ export class WatchTable {
   private tellAt(notice: Notice, modes: number): void {
     this.entries.trigger(notice.path, modes, modes, (watcher) => this.unread.tell(watcher, notice));
     this.persistent.tell(notice.path, notice);
-  }
-
-  /** Tells the recursive watches at its path and above. By lengths first: to look up each of two thousand levels would go through megabytes. */
-  private tellAbove(notice: Notice): void {
-    const { path } = notice;
-    for (let letters = path.length; ; letters = Math.max(1, path.lastIndexOf('/', letters - 1))) {
-      if (this.entries.anyRecursiveOf(letters)) this.recursive.tell(path.slice(0, letters), notice);
-      if (letters === 1) return;
-    }
   }
 }
 

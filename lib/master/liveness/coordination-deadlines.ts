@@ -62,9 +62,9 @@ export class CoordinationDeadlines {
     const view = this.view();
     const over: Expiry[] = [];
     let nodes = 0;
-    for (const id of underWay) nodes += view.ephemeralCountOf(id as SessionId);
+    for (const id of underWay) nodes += view.ephemeralWeightOf(id as SessionId);
     for (const session of this.overdue) {
-      const own = view.ephemeralCountOf(session);
+      const own = view.ephemeralWeightOf(session);
       const fits = nodes === 0 || nodes + own <= this.pace.ephemeralsInFlight;
       if (!fits || over.length >= this.pace.sessionsPerSweep) break;
       nodes += own;

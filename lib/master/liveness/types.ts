@@ -48,7 +48,7 @@ export interface LivenessLimits {
    * in one entry that would hold all members up.
    */
   readonly sessionsPerSweep: number;
-  /** Ephemeral nodes of the sessions whose expiry is under way, at most. A session that has more goes alone. */
+  /** Ephemeral nodes of the sessions whose expiry is under way, at most, by their weights. A session that has more goes alone. */
   readonly ephemeralsInFlight: number;
 }
 

@@ -220,6 +220,10 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
     return this.slab.bytesAt(this.keyRefs.get(row)).slice(at, at + this.keyLengths.get(row));
   }
 
+  keyLength(row: number): number {
+    return this.keyLengths.get(row);
+  }
+
   /** Calls back with the bytes of the key where they lie, for this moment: of many keys, a copy of each would take longest. */
   viewKey(row: number, visit: (bytes: Uint8Array, from: number, to: number) => void): void {
     const ref = this.keyRefs.get(row);

@@ -1,7 +1,8 @@
-import { pathFault } from '../../base/index.js';
+import { pathFault, utf8Length } from '../../base/index.js';
 import type { Refusal } from '../turn.js';
 import { PERMISSION } from './acl.js';
 import { REVISED_LEVEL, refused, type OpOutcome, type OpTurn, type Tree } from './op-turn.js';
+import { weightOf } from './owned-rows.js';
 import { CONTAINER, MAX_TTL_MS, PERSISTENT, type Owner } from './owner.js';
 import { lengthFault, parentFault } from './paths.js';
 import { allows, settled } from './schemes.js';
@@ -10,6 +11,8 @@ import type { AclEntry, CreateMode, TreeOp } from './types.js';
 type Create = Extract<TreeOp, { readonly op: 'create' }>;
 
 const FORMER_MAX_TTL_MS = 2 ** 39;
+/** From this command level on, ephemeral nodes count against their limit by their weights. */
+const WEIGHING_LEVEL = 11;
 const SEQUENCE_DIGITS = 10;
 /** The most by which its number makes a path longer than the limit: a sign, and the digits. */
 export const SEQUENCE_LETTERS: number = 1 + SEQUENCE_DIGITS;
@@ -38,7 +41,7 @@ export function applyCreate(tree: Tree, at: OpTurn, op: Create): OpOutcome {
     return refused('NO_CHILDREN_FOR_EPHEMERALS', `the parent of ${path} is ephemeral`);
   }
   const growth = { nodes: 1, bytes: op.data?.length ?? 0 };
-  const tooMuch = ownedFault(tree, at, owner) ?? quotas.fault(path, growth);
+  const tooMuch = ownedFault(tree, at, owner, path) ?? quotas.fault(path, growth);
   if (tooMuch !== null) return refused(tooMuch.code, tooMuch.message);
   const row = add(tree, at, path, parent, op.data, acl, owner);
   quotas.changed(path, growth);
@@ -121,13 +124,15 @@ function ownerFor({ session }: OpTurn, { mode, ttlMs }: Create, level: number): 
   }
 }
 
-function ownedFault({ nodes }: Tree, { turn }: OpTurn, owner: Owner): Refusal | null {
+function ownedFault({ nodes, level }: Tree, { turn }: OpTurn, owner: Owner, path: string): Refusal | null {
   if (owner.kind !== 'session') return null;
   const limit = turn.limits.ephemeralsPerSession;
-  if (nodes.ownedBy(owner.session) < limit) return null;
+  const count = nodes.ownedBy(owner.session);
+  const weight = nodes.weightOwnedBy(owner.session) + weightOf(utf8Length(path));
+  if (level() >= WEIGHING_LEVEL ? weight <= limit : count < limit) return null;
   return {
     code: 'GROWTH_REFUSED',
-    message: `a session owns ${limit} ephemeral nodes, the most there may be`,
+    message: `a session owns ${count} ephemeral nodes; there may be ${limit}, and fewer with long paths`,
   };
 }
 

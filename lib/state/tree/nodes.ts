@@ -95,7 +95,7 @@ export class NodeTable {
     this.next = table.derived();
     this.previous = table.derived();
     this.childCount = table.derived();
-    this.owned = new OwnedRows(table.derived(), table.derived());
+    this.owned = new OwnedRows(table);
   }
 
   /** Of all paths and data, in bytes. */
@@ -196,6 +196,10 @@ export class NodeTable {
     return this.owned.countOf(session);
   }
 
+  weightOwnedBy(session: SessionId): number {
+    return this.owned.weightOf(session);
+  }
+
   /** Nodes that sessions own. */
   get ephemerals(): number {
     return this.owned.countOfSessions;
@@ -252,7 +256,7 @@ export class NodeTable {
 
   /** Names of the children in no order that means anything, as bytes that are not to be kept: there may be many. */
   forEachChildName(row: number, visit: NameVisitor): void {
-    const { length } = this.table.key(row);
+    const length = this.table.keyLength(row);
     const skipped = length === 1 ? 1 : length + 1;
     const name = (bytes: Uint8Array, from: number, to: number): void => visit(bytes, from + skipped, to);
     for (let at = this.firstChild.get(row); at !== 0; at = this.next.get(at - 1)) {

@@ -1,12 +1,19 @@
+import { PathTrie } from '../../base/index.js';
 import type { Refusal } from '../turn.js';
 import type { NodeTable } from './nodes.js';
-import { PathTrie } from './path-trie.js';
-import { readStatsTrack, writeUse } from './stats-track.js';
+import { QuotaNode } from './quota-node.js';
 import { SYSTEM } from './system.js';
 import type { QuotaView, SoftExcess } from './types.js';
 
 const LIMITS = 'zookeeper_limits';
 const STATS = 'zookeeper_stats';
+/** Then all are forgotten: this memory counts against no budget. */
+const REMEMBERED_QUOTAS = 1024;
+
+interface QuotaNodes {
+  readonly limits: QuotaNode;
+  readonly stats: QuotaNode;
+}
 
 /** What a change adds to a subtree; negative where it takes. */
 export interface Growth {
@@ -21,7 +28,10 @@ export interface Growth {
  */
 export class Quotas implements QuotaView {
   private readonly nodes: NodeTable;
-  private readonly limited: PathTrie = new PathTrie();
+  private readonly limited: Set<string> = new Set();
+  /** The same but for the root: as in ZooKeeper, nothing is counted there. */
+  private readonly counting: PathTrie = new PathTrie();
+  private readonly remembered: Map<string, QuotaNodes> = new Map();
 
   constructor(nodes: NodeTable) {
     this.nodes = nodes;
@@ -29,11 +39,10 @@ export class Quotas implements QuotaView {
 
   /** Why a change that adds `growth` at `path` may not be, or null. */
   fault(path: string, growth: Growth): Refusal | null {
-    // The deepest one: as in ZooKeeper, a quota above it then counts nothing of this.
-    const quota = this.limited.covering(path);
+    const quota = growth.nodes > 0 || growth.bytes > 0 ? this.covering(path) : null;
     if (quota === null) return null;
-    const limits = this.track(quota, LIMITS);
-    const use = this.track(quota, STATS);
+    const limits = this.nodesOf(quota).limits.read();
+    const use = this.nodesOf(quota).stats.read();
     if (limits === null || use === null) return null;
     return (
       exceeded(quota, 'nodes', use.count + growth.nodes, limits.countHardLimit, growth.nodes) ??
@@ -42,55 +51,58 @@ export class Quotas implements QuotaView {
   }
 
   paths(): Iterator<string> {
-    return this.limited.list();
+    return this.limited.values();
   }
 
   softExcess(quota: string): SoftExcess | null {
-    const limits = this.track(quota, LIMITS);
-    const use = this.track(quota, STATS);
+    const limits = this.nodesOf(quota).limits.read();
+    const use = this.nodesOf(quota).stats.read();
     if (limits === null || use === null) return null;
     const isBeyond = (what: 'count' | 'bytes'): boolean => limits[what] >= 0 && use[what] > limits[what];
     if (!isBeyond('count') && !isBeyond('bytes')) return null;
     return { count: use.count, countLimit: limits.count, bytes: use.bytes, bytesLimit: limits.bytes };
   }
 
-  /** Keeps count of a change that was made. Like ZooKeeper, without touching version or zxid of the statistics. */
+  /** Keeps count of a change that was made. */
   changed(path: string, growth: Growth): void {
-    const quota = this.limited.covering(path);
+    const quota = this.covering(path);
     if (quota === null) return;
-    const use = this.track(quota, STATS);
-    if (use === null) return;
-    this.writeStats(quota, use.count + growth.nodes, use.bytes + growth.bytes);
+    const { stats } = this.nodesOf(quota);
+    const use = stats.read();
+    if (use !== null) stats.write(use.count + growth.nodes, use.bytes + growth.bytes);
   }
 
   /** A node was created: it may be a limit, or statistics that are to be counted now. */
   created(path: string): void {
-    const quota = quotaOf(path, LIMITS);
-    if (quota !== null) this.limited.add(quota);
+    this.restored(path);
     const counted = quotaOf(path, STATS);
     if (counted !== null) this.count(counted);
   }
 
   deleted(path: string): void {
     const quota = quotaOf(path, LIMITS);
-    if (quota !== null) this.limited.delete(quota);
+    if (quota === null) return;
+    this.limited.delete(quota);
+    this.counting.delete(quota);
   }
 
-  /** A deletion is taken back. */
+  /** A node is there again, after a load or a deletion that is taken back: nothing is counted. */
   restored(path: string): void {
     const quota = quotaOf(path, LIMITS);
-    if (quota !== null) this.limited.add(quota);
+    if (quota === null) return;
+    this.limited.add(quota);
+    if (quota !== '/') this.counting.add(quota);
   }
 
   /** After a load: finds the limits that are in the tree. */
   finishLoad(): void {
-    this.limited.clear();
     const row = this.nodes.find(SYSTEM.quota);
-    if (row < 0) return;
-    this.nodes.forEachBelow(row, (below) => {
-      const quota = quotaOf(this.nodes.path(below), LIMITS);
-      if (quota !== null) this.limited.add(quota);
-    });
+    if (row >= 0) this.nodes.forEachBelow(row, (below) => this.restored(this.nodes.path(below)));
+  }
+
+  /** The deepest one: as in ZooKeeper, a quota above it counts nothing of what it covers. */
+  private covering(path: string): string | null {
+    return this.counting.covering(path).at(-1) ?? null;
   }
 
   private count(quota: string): void {
@@ -103,17 +115,19 @@ export class Quotas implements QuotaView {
         bytes += this.nodes.data.length(below);
       });
     }
-    this.writeStats(quota, count, bytes);
+    this.nodesOf(quota).stats.write(count, bytes);
   }
 
-  private track(quota: string, name: string): ReturnType<typeof readStatsTrack> | null {
-    const row = this.nodes.find(nodeOf(quota, name));
-    return row < 0 ? null : readStatsTrack(this.nodes.data.view(row));
+  private nodesOf(quota: string): QuotaNodes {
+    return this.remembered.get(quota) ?? this.remember(quota);
   }
 
-  private writeStats(quota: string, count: number, bytes: number): void {
-    const row = this.nodes.find(nodeOf(quota, STATS));
-    if (row >= 0) this.nodes.setData(row, writeUse(count, bytes));
+  private remember(quota: string): QuotaNodes {
+    const limits = new QuotaNode(this.nodes, nodeOf(quota, LIMITS));
+    const both = { limits, stats: new QuotaNode(this.nodes, nodeOf(quota, STATS)) };
+    if (this.remembered.size >= REMEMBERED_QUOTAS) this.remembered.clear();
+    this.remembered.set(quota, both);
+    return both;
   }
 }
 

@@ -15,14 +15,16 @@ export interface StatsTrack {
 }
 
 const NONE = -1;
-/** Twice what ZooKeeper writes. It is read again for each write below the quota. */
-const LONGEST = 256;
+/** Twice what ZooKeeper writes. It is looked at again for each write below the quota. */
+export const LONGEST_TRACK_BYTES = 256;
 const PAIR = /^([A-Za-z]+)=(-?\d{1,15})$/;
+/** The first number with too many digits for a pair. */
+const UNREADABLE = 1e15;
 
 /** Unreadable or long text, which a client may have written by hand, sets no limit. */
 export function readStatsTrack(data: Uint8Array): StatsTrack {
   const values = new Map<string, number>();
-  const text = data.length > LONGEST ? '' : textOf(data);
+  const text = data.length > LONGEST_TRACK_BYTES ? '' : textOf(data);
   for (const part of text.split(/[,;]|=;/)) {
     const pair = PAIR.exec(part);
     if (pair !== null) values.set(pair[1]!, Number(pair[2]));
@@ -37,6 +39,15 @@ export function readStatsTrack(data: Uint8Array): StatsTrack {
 
 export function writeUse(count: number, bytes: number): Uint8Array {
   return utf8Encode(`count=${count},bytes=${bytes}`);
+}
+
+/** What `readStatsTrack` makes of that text. */
+export function trackOfUse(count: number, bytes: number): StatsTrack {
+  return { count: readable(count), bytes: readable(bytes), countHardLimit: NONE, byteHardLimit: NONE };
+}
+
+function readable(value: number): number {
+  return Math.abs(value) < UNREADABLE ? value : NONE;
 }
 
 /** Empty for what is no text: clients may write anything. */

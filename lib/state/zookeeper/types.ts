@@ -127,7 +127,8 @@ export interface CoordinationView {
   sessions(): readonly SessionId[];
   /** Ephemeral nodes of all sessions. */
   readonly ephemeralCount: number;
-  ephemeralCountOf(session: SessionId): number;
+  /** Those of one, each counted once for every 256 bytes that its path has begun. */
+  ephemeralWeightOf(session: SessionId): number;
   /** Paths of its ephemeral nodes, in order. */
   ephemerals(session: SessionId): string[];
   /** Containers and nodes with a time to live that have no children. */

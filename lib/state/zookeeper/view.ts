@@ -28,8 +28,8 @@ export class CoordinationTableView implements CoordinationView {
     return this.state.tree.ephemerals;
   }
 
-  ephemeralCountOf(session: SessionId): number {
-    return this.state.tree.ownedBy(session);
+  ephemeralWeightOf(session: SessionId): number {
+    return this.state.tree.weightOwnedBy(session);
   }
 
   ephemerals(session: SessionId): string[] {

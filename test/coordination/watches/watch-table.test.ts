@@ -50,18 +50,20 @@ describe('watches', () => {
     table = new Table();
   });
 
-  for (const [connections, paths] of [
-    [100, 100_000],
-    [10_000, 100_000],
-    [10_000, 10],
+  for (const [connections, paths, kind] of [
+    [100, 100_000, 'data'],
+    [10_000, 100_000, 'data'],
+    [10_000, 10, 'data'],
+    [100, 100_000, 'persistent-recursive'],
+    [10_000, 100_000, 'persistent-recursive'],
   ] as const) {
-    it(`take less than 200 bytes each: 100,000 of ${connections} connections on ${paths} paths of 40 letters`, () => {
+    it(`of the kind ${kind} take less than 200 bytes each: 100,000 of ${connections} connections on ${paths} paths of 40 letters`, () => {
       collectGarbage();
       const before = process.memoryUsage().heapUsed;
       for (let i = 0; i < 100_000; i++) {
         // As it comes from the wire: in one piece, and another text each time.
         const path = Buffer.from(`/${i % paths}`.padEnd(40, 'n')).toString();
-        table.add(Math.floor((i * connections) / 100_000), path, 'data');
+        table.add(Math.floor((i * connections) / 100_000), path, kind);
       }
       collectGarbage();
       const bytes = (process.memoryUsage().heapUsed - before) / table.size;
@@ -163,7 +165,13 @@ describe('watches', () => {
     assert.deepEqual([...table.pathsOf(2)], ['/b']);
   });
 
-  it('are looked up at few levels above a deep node, although there is a recursive one', () => {
+  it('are looked up only at those levels above a deep node that have a recursive one now', () => {
+    table.add(1, '/b/b/b', 'persistent-recursive');
+    table.add(4, '/a', 'data');
+    for (const watcher of [2, 3]) table.add(watcher, '/a', 'persistent-recursive');
+    table.add(2, '/a', 'children');
+    table.remove(2, '/a', 'persistent-recursive');
+    table.removeWatcher(3);
     table.add(1, '/a/a', 'persistent-recursive');
     const { entries } = table as unknown as { readonly entries: Entries };
     const trigger = entries.trigger.bind(entries);

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { bytes, Driver } from '../support/driver.js';
+import { wholeCut } from '../support/durable.js';
 import { Client, create, remove, set } from './client.js';
+
+const STATS = '/zookeeper/quota/app/zookeeper_stats';
 
 describe('Quotas', () => {
   let driver: Driver;
@@ -13,20 +16,12 @@ describe('Quotas', () => {
       client.done(create(path, 'persistent', undefined, bytes('1234')));
   });
 
-  /** As ZooKeeper's clients set one. */
-  function limit(path: string, limits: string): void {
-    client.create(`/zookeeper/quota${path}`);
-    client.done(create(`/zookeeper/quota${path}/zookeeper_limits`, 'persistent', undefined, bytes(limits)));
-    const use = bytes('count=0,bytes=0');
-    client.done(create(`/zookeeper/quota${path}/zookeeper_stats`, 'persistent', undefined, use));
-  }
-
   function use(path: string): string {
     return Buffer.from(driver.machine.tree.get(`/zookeeper/quota${path}/zookeeper_stats`)!.data).toString();
   }
 
   it('count what is there when they are set, and every change after', () => {
-    limit('/app', 'count=10,bytes=100');
+    client.limit('/app', 'count=10,bytes=100');
     assert.equal(use('/app'), 'count=2,bytes=8');
     client.done(create('/app/two', 'persistent', undefined, bytes('123')));
     client.done(set('/app/one', -1, bytes('1')));
@@ -37,7 +32,7 @@ describe('Quotas', () => {
   });
 
   it('that are hard refuse what would pass them, and allow what shrinks', () => {
-    limit('/app', 'count=-1,bytes=-1=;byteHardLimit=10;countHardLimit=3');
+    client.limit('/app', 'count=-1,bytes=-1=;byteHardLimit=10;countHardLimit=3');
     client.done(create('/app/two', 'persistent', undefined, bytes('1')));
     assert.equal(client.refused(create('/app/three', 'persistent', undefined, null)), 'QUOTA_EXCEEDED');
     assert.equal(client.refused(set('/app/two', -1, bytes('1234'))), 'QUOTA_EXCEEDED');
@@ -47,8 +42,8 @@ describe('Quotas', () => {
   });
 
   it('below others count alone what they cover', () => {
-    limit('/app', 'count=-1,bytes=-1=;countHardLimit=2');
-    limit('/app/one', 'count=-1,bytes=-1=;countHardLimit=3');
+    client.limit('/app', 'count=-1,bytes=-1=;countHardLimit=2');
+    client.limit('/app/one', 'count=-1,bytes=-1=;countHardLimit=3');
     client.create('/app/one/a');
     client.create('/app/one/b');
     assert.deepEqual([use('/app'), use('/app/one')], ['count=2,bytes=8', 'count=3,bytes=6']);
@@ -66,13 +61,13 @@ describe('Quotas', () => {
   });
 
   it('that are soft refuse nothing', () => {
-    limit('/app', 'count=1,bytes=1');
+    client.limit('/app', 'count=1,bytes=1');
     client.create('/app/two');
     assert.equal(use('/app'), 'count=3,bytes=9');
   });
 
   it('count ephemeral nodes that end with their session', () => {
-    limit('/app', 'count=10,bytes=100');
+    client.limit('/app', 'count=10,bytes=100');
     const other = new Client(driver, '2');
     other.create('/app/e', 'ephemeral');
     other.close();
@@ -80,33 +75,69 @@ describe('Quotas', () => {
   });
 
   it('are as before when several writes are taken back', () => {
-    limit('/app', 'count=-1,bytes=-1=;countHardLimit=3');
+    client.limit('/app', 'count=-1,bytes=-1=;countHardLimit=3');
     assert.equal(client.multi(create('/app/a'), create('/app/b')).at(-1), 'QUOTA_EXCEEDED');
     assert.equal(use('/app'), 'count=2,bytes=8');
     client.create('/app/a');
   });
 
   it('count no bytes of a set that is taken back', () => {
-    limit('/app', 'count=-1,bytes=-1');
+    client.limit('/app', 'count=-1,bytes=-1');
     assert.equal(client.multi(set('/app/one', -1, bytes('123456')), remove('/none')).at(-1), 'NO_NODE');
     assert.equal(use('/app'), 'count=2,bytes=8');
   });
 
+  it('go by what clients write into their nodes meanwhile', () => {
+    client.limit('/app', 'countHardLimit=3');
+    client.create('/app/a');
+    client.done(set('/zookeeper/quota/app/zookeeper_limits', -1, bytes('countHardLimit=9')));
+    client.done(set(STATS, -1, bytes('count=8,bytes=0')));
+    client.create('/app/b');
+    assert.equal(client.refused(create('/app/c')), 'QUOTA_EXCEEDED');
+  });
+
+  it('write into no node that has come in the place of their statistics', () => {
+    client.limit('/app', 'count=10');
+    client.done(remove(STATS));
+    client.create('/other');
+    client.create('/app/a');
+    assert.deepEqual(driver.machine.tree.get('/other')!.data, bytes('d'));
+  });
+
+  it('refuse nothing without statistics, also while their deletion waits for a cut', () => {
+    client.limit('/app', 'countHardLimit=0');
+    wholeCut(driver.machine, driver.index, driver.term);
+    client.done(remove(STATS));
+    for (const path of ['/app/a', '/app/b']) client.create(path);
+  });
+
+  it('take a count that has grown too long for none, as a member does that reads it for the first time', () => {
+    client.limit('/app', 'count=10');
+    client.done(set(STATS, -1, bytes(`count=${'9'.repeat(15)},bytes=0`)));
+    for (const path of ['/app/a', '/app/b']) client.create(path);
+    assert.equal(use('/app'), 'count=0,bytes=2');
+  });
+
+  it('on the root refuse nothing', () => {
+    client.limit('', 'countHardLimit=1');
+    client.create('/more');
+  });
+
   it('end with the node that sets them', () => {
-    limit('/app', 'count=-1,bytes=-1=;countHardLimit=2');
+    client.limit('/app', 'count=-1,bytes=-1=;countHardLimit=2');
     assert.equal(client.refused(create('/app/x')), 'QUOTA_EXCEEDED');
     client.done(remove('/zookeeper/quota/app/zookeeper_limits'));
     client.create('/app/x');
   });
 
   it('of text that cannot be read limit nothing', () => {
-    limit('/app', 'countHardLimit=many');
+    client.limit('/app', 'countHardLimit=many');
     client.create('/app/x');
   });
 
   it('that are the deepest at or above a node are the ones that count it', () => {
     client.create('/app/one/two');
-    for (const path of ['/app', '/app/one']) limit(path, 'count=-1,bytes=-1');
+    for (const path of ['/app', '/app/one']) client.limit(path, 'count=-1,bytes=-1');
     client.create('/app/one/two/three');
     assert.deepEqual([use('/app'), use('/app/one')], ['count=3,bytes=9', 'count=3,bytes=6']);
     client.done(remove('/zookeeper/quota/app/one/zookeeper_limits'));
@@ -115,7 +146,7 @@ describe('Quotas', () => {
   });
 
   it('judge writes at the deepest nodes that there may be as quickly as others', () => {
-    limit('/app', 'count=-1,bytes=-1');
+    client.limit('/app', 'count=-1,bytes=-1');
     const paths = Array.from({ length: 2000 }, (_, i) => '/a'.repeat(i + 1));
     const outcomes = client.multi(...paths.slice(0, 1000).map((path) => create(path)));
     outcomes.push(...client.multi(...paths.slice(1000, 1400).map((path) => create(path))));
@@ -123,7 +154,7 @@ describe('Quotas', () => {
   });
 
   it('of a text far longer than ZooKeeper writes limit nothing: each write would read all of it', () => {
-    limit('/app', `countHardLimit=1${','.repeat(1000)}`);
+    client.limit('/app', `countHardLimit=1${','.repeat(1000)}`);
     client.create('/app/x');
   });
 });

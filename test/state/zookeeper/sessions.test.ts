@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { SessionId } from '../../../lib/base/index.js';
 import { bytes, Driver, M2 } from '../support/driver.js';
+import { Durable, wholeCut } from '../support/durable.js';
 import { SAMPLES } from '../support/samples.js';
 import { Client, create, PASSWORD, remove } from './client.js';
 
@@ -97,6 +98,42 @@ describe('Coordination sessions', () => {
     assert.equal(client.refused(create('/3', 'ephemeral')), 'GROWTH_REFUSED');
     client.done(remove('/1'));
     client.create('/3', 'ephemeral');
+  });
+
+  describe('with long paths', () => {
+    /** Of 256 and of 257 bytes. */
+    const [single, double] = ['/'.padEnd(256, 'x'), `/${'ä'.repeat(128)}`];
+
+    beforeEach(() => {
+      driver = new Driver({ ephemeralsPerSession: 3 });
+      client = new Client(driver, 'a1');
+      for (const path of [single, double]) client.create(path, 'ephemeral');
+    });
+
+    it('own fewer nodes: each counts for every 256 bytes begun', () => {
+      assert.equal(client.refused(create('/1', 'ephemeral')), 'GROWTH_REFUSED');
+      client.done(remove(double));
+      client.create('/1', 'ephemeral');
+      assert.equal(client.refused(create(double, 'ephemeral')), 'GROWTH_REFUSED');
+      client.create('/2', 'ephemeral');
+    });
+
+    it('own as many as with short ones while a member knows no better', () => {
+      driver.done({ ...SAMPLES['member-info'], commandLevel: 10 });
+      client.create(`${double}2`, 'ephemeral');
+      assert.equal(client.refused(create('/1', 'ephemeral')), 'GROWTH_REFUSED');
+    });
+
+    it('weigh the same after a multi that is taken back, and after a load', () => {
+      assert.equal(
+        client.multi(remove(double), create('/1', 'ephemeral'), remove('/none')).at(-1),
+        'NO_NODE',
+      );
+      const durable = new Durable();
+      durable.take(wholeCut(driver.machine, driver.index, driver.term));
+      for (const { coordination } of [driver.machine, durable.load()])
+        assert.equal(coordination.ephemeralWeightOf(client.session), 3);
+    });
   });
 
   it('are not used within a session of another kind', () => {
