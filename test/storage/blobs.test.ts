@@ -270,6 +270,34 @@ describe('blob files', function () {
       await using(folder, work, { freeBytes: () => freeBytes });
     }));
 
+  it('are scanned with one read for values that lie side by side, although their keys alternate with others', () =>
+    withFolder((folder) =>
+      using(folder, async (kv) => {
+        const keysOf = (batch: string): string[] => tenKeys('k').map((key) => key + batch);
+        for (const batch of 'abcd') await kv.write(keysOf(batch).map(tenth));
+        const read = mock.method(await handles(), 'read');
+        const steps: KvOperation[][] = [];
+        for await (const entries of kv.scan(EVERYTHING, 1))
+          steps.push(entries.map(([key, value]) => put(utf8Decode(key), utf8Decode(value))));
+        const keys = ['a', 'b', 'c', 'd'].flatMap(keysOf).sort();
+        assert.deepEqual(
+          steps,
+          keys.map((key) => [tenth(key)]),
+        );
+        assert.equal(read.mock.callCount(), 12, 'each of four files, for 16, 16 and 8 steps');
+      }),
+    ));
+
+  it('are read each by itself where a value ends in one at the place where the next begins in another', () =>
+    withFolder((folder) =>
+      using(folder, async (kv) => {
+        await kv.write([tenth('k1'), put('k8', 'x'.repeat(FILE_BYTES))]);
+        await kv.write([tenth('k9'), tenth('k2')]);
+        const [, second] = await kv.read(EVERYTHING, 2, 1e9);
+        assert.match(utf8Decode(second![1]), /^k2/);
+      }),
+    ));
+
   it('stay readable for a snapshot and a scan that began before they went, and no longer', () =>
     withFolder((folder) =>
       using(folder, async (kv) => {

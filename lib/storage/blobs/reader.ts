@@ -3,6 +3,10 @@ import { ahead } from '../scan.js';
 import type { KvEntries, KvRange, KvSnapshot } from '../types.js';
 import type { HeldFiles } from './files.js';
 import { pointerIn, type Pointer } from './pointer.js';
+import { stretchesOf, type Piece, type Stretch } from './stretches.js';
+
+/** Groups that a scan reads together: what one batch wrote lies side by side, and a little of it belongs to each. */
+const GROUPS_AT_ONCE = 16;
 
 type Entry = [key: Uint8Array, value: Uint8Array];
 type Stored = Pick<KvSnapshot, 'get' | 'read'>;
@@ -48,29 +52,29 @@ export class BlobReader {
 
   /** The next values are read while these are taken in. */
   async *scan(scanned: AsyncIterable<KvEntries>, maxBytes: number): AsyncGenerator<KvEntries, void> {
-    let reading: Promise<Entry[]> | null = null;
+    let reading: Promise<Entry[][]> = Promise.resolve([]);
+    const gathered: KvEntries[] = [];
     for await (const group of this.groups(scanned, maxBytes)) {
+      if (gathered.push(group) < GROUPS_AT_ONCE) continue;
       const before = reading;
-      reading = ahead(this.resolve(group));
-      if (before !== null) yield await before;
+      reading = ahead(this.resolveTogether(gathered.splice(0)));
+      yield* await before;
     }
-    if (reading !== null) yield await reading;
+    yield* await reading;
+    yield* await this.resolveTogether(gathered);
   }
 
   /** All reads begin at once: one after the other, each would wait for a turn of a busy loop. */
   async resolve(entries: KvEntries): Promise<Entry[]> {
     this.host.check();
-    const reads: Promise<void>[] = [];
+    const resolved = entries.map(([key, stored]): Entry => [key, stored]);
+    const pieces: Piece<Entry>[] = [];
+    for (const owner of resolved) {
+      const pointer = this.pointerOf(owner);
+      if (pointer !== null) pieces.push({ owner, pointer });
+    }
     try {
-      const resolved = entries.map((entry): Entry => {
-        const pointer = this.pointerOf(entry);
-        if (pointer === null) return [entry[0], entry[1]];
-        const file = this.files.fileOf(pointer);
-        const value = Buffer.allocUnsafe(pointer.sizeBytes);
-        reads.push(ahead(file.read(pointer.at, value)));
-        return [entry[0], value];
-      });
-      await Promise.all(reads);
+      await Promise.all(stretchesOf(pieces).map((stretch) => this.fill(stretch)));
       return resolved;
     } catch (error) {
       throw this.host.failure(error);
@@ -79,6 +83,19 @@ export class BlobReader {
 
   release(): void {
     this.files.release();
+  }
+
+  private async resolveTogether(groups: readonly KvEntries[]): Promise<Entry[][]> {
+    const resolved = await this.resolve(groups.flat());
+    return groups.map(({ length }) => resolved.splice(0, length));
+  }
+
+  private async fill(stretch: Stretch<Entry>): Promise<void> {
+    const file = this.files.fileOf(stretch);
+    const bytes = Buffer.allocUnsafe(stretch.sizeBytes);
+    await file.read(stretch.at, bytes);
+    let at = 0;
+    for (const { owner, pointer } of stretch.pieces) owner[1] = bytes.subarray(at, (at += pointer.sizeBytes));
   }
 
   /** Each ends with the entry that makes it as large as `maxBytes` once it is resolved. */
