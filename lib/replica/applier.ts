@@ -1,4 +1,4 @@
-import { assert, type NodeId } from '../base/index.js';
+import { assert, type Clock, type NodeId } from '../base/index.js';
 import type { Entry } from '../raft/types.js';
 import type { ApplyObserver, Machine, StateEvent } from '../state/index.js';
 import type { Lane } from './lane.js';
@@ -7,6 +7,9 @@ export interface ApplierHost {
   readonly node: NodeId;
   /** Entry bytes applied in one turn; a larger entry is applied alone. */
   readonly turnBytes: number;
+  /** A turn that has taken so long begins no further entry. */
+  readonly turnMs: number;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly lane: Lane;
   /** No entry is to be applied for now; a later turn goes on. */
   readonly held: () => boolean;
@@ -39,6 +42,8 @@ export class Applier {
   private bytes = 0;
   /** What this turn may still apply. */
   private room: number;
+  /** When this turn began its first entry. */
+  private beganMs: number | null = null;
   private readonly observer: ApplyObserver;
   /** Of the entry that is being applied. */
   private applyingTerm = 0;
@@ -142,6 +147,7 @@ export class Applier {
     const { turnBytes } = this.host;
     const earned = Math.max(this.room, -turnBytes) + turnBytes / YIELDING_TURNS;
     this.room = yielding ? Math.min(turnBytes, earned) : turnBytes;
+    this.beganMs = null;
     if (!this.busy) return false;
     this.drain();
     return true;
@@ -153,13 +159,20 @@ export class Applier {
     this.waiting = [];
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i]!;
-      if (this.room <= 0 || this.breaks(entry) || this.host.held()) {
+      if (this.room <= 0 || this.breaks(entry) || this.host.held() || this.timeIsUp()) {
         this.waiting = entries.slice(i);
         return;
       }
       this.room -= entry.data.length;
       if (!this.apply(this.machine, entry)) return;
     }
+  }
+
+  /** Bytes say little of the work: a few of them end a session with thousands of nodes, and code that is not compiled yet is slow. */
+  private timeIsUp(): boolean {
+    const nowMs = this.host.clock.monotonicMs();
+    this.beganMs ??= nowMs;
+    return nowMs - this.beganMs >= this.host.turnMs;
   }
 
   private breaks(entry: Entry): boolean {

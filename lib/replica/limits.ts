@@ -19,6 +19,8 @@ export interface ReplicaLimits {
   readonly entryBytes: number;
   /** Entry bytes applied in one turn of the loop; clients are read and peers answered between two. */
   readonly applyBytes: number;
+  /** The same in time; an entry that was begun is finished. */
+  readonly applyMs: number;
   /** Without an end by then, a proposal is refused (never sent) or unknown (sent). */
   readonly proposalDeadlineMs: number;
   /** A member whose state is older serves nobody (`lag.ts`); a leader whose cut takes longer hands over before it refuses writes. */
@@ -70,6 +72,7 @@ export const REPLICA_LIMITS: ReplicaLimits = {
   laneSilenceMs: 1_000,
   entryBytes: 128 << 10,
   applyBytes: 128 << 10,
+  applyMs: 10,
   proposalDeadlineMs: 10_000,
   lagMs: 10_000,
   reads: 100_000,

@@ -243,6 +243,8 @@ export class StateInForce {
     const host = {
       node: identity.nodeId,
       turnBytes: options.limits.applyBytes,
+      turnMs: options.limits.applyMs,
+      clock: options.clock,
       lane,
       held: () => this.cuts.overflowing || this.host.listenerBehind(),
       event: (event: StateEvent) => this.host.event(event),

@@ -10,13 +10,14 @@ import { TepuiProcess } from '../support/tepui-process.js';
 const LIMIT_MS = 60_000;
 const TELLS = `
   const { pid, argv, env } = process;
-  console.error(JSON.stringify({ pid, args: argv.slice(2), arenas: env.MALLOC_ARENA_MAX ?? null }));
+  console.error(JSON.stringify({ pid, args: argv.slice(2), arenas: env.MALLOC_ARENA_MAX ?? null, options: env.NODE_OPTIONS }));
 `;
 
 interface Told {
   readonly pid: number;
   readonly args: readonly string[];
   readonly arenas: string | null;
+  readonly options: string;
 }
 
 function told(output: string): Told {
@@ -59,8 +60,13 @@ describe('bin/tepui', () => {
     assert.equal(run(['master', '--help'], { MALLOC_ARENA_MAX: '4' }).node.arenas, '4');
   });
 
-  it('leaves the allocator of an agent, and so of its tasks, alone', () => {
-    assert.equal(run(['agent', '--help']).node.arenas, null);
+  it('sizes the threads of a master’s V8 by the processors; the operator’s options come later, and win', () => {
+    assert.equal(run(['master', '--help']).node.options, `--v8-pool-size=0 ${env['NODE_OPTIONS']}`);
+  });
+
+  it('leaves the allocator and the options of an agent, and so of its tasks, alone', () => {
+    const { arenas, options } = run(['agent', '--help']).node;
+    assert.deepEqual([arenas, options], [null, env['NODE_OPTIONS']]);
   });
 
   it('does the same for the processes of dev', async () => {
@@ -69,8 +75,14 @@ describe('bin/tepui', () => {
     const dev = new TepuiProcess(['dev', ...flags, ...place], { env });
     try {
       await eventually(() => dev.stdout.includes('\n') || undefined, LIMIT_MS, 'its line');
-      const arenas = (id: string) => told(readFileSync(within('dev', id, 'output.log'), 'utf8')).arenas;
-      assert.deepEqual([arenas('m1'), arenas('a1')], ['1', null]);
+      for (const [id, command] of [
+        ['m1', 'master'],
+        ['a1', 'agent'],
+      ] as const) {
+        const { arenas, options } = told(readFileSync(within('dev', id, 'output.log'), 'utf8'));
+        const { node } = run([command, '--help']);
+        assert.deepEqual([arenas, options], [node.arenas, node.options]);
+      }
     } finally {
       await dev.end('SIGINT');
     }

@@ -7,11 +7,13 @@ import { DEFAULT_LIMITS, Machine } from '../../lib/state/index.js';
 
 const NOTHING = (): void => undefined;
 
-/** An applier that may take 100 bytes a turn, and has the empty state. */
-function applier(haltAt: number | null = null): Applier {
+/** An applier that may take 100 bytes or 10 ms a turn, and has the empty state. Each entry takes `entryMs`. */
+function applier(haltAt: number | null = null, entryMs: number = 0): Applier {
   const host = {
     node: nodeId('m1' as MemberId, '1'),
     turnBytes: 100,
+    turnMs: 10,
+    clock: { monotonicMs: (): number => entryMs * made.appliedIndex },
     lane: {} as Lane,
     held: () => false,
     event: NOTHING,
@@ -43,6 +45,19 @@ describe('replica: committed entries', () => {
     assert.deepEqual([one.appliedIndex, one.busy], [5, false]);
     assert(!one.turn(false));
   });
+
+  for (const [entryMs, reached] of [
+    [4, [3, 6]],
+    [500, [1, 2]],
+  ] as const) {
+    it(`of ${entryMs} ms each are left to the next turn once its time is up, however few their bytes are`, () => {
+      const one = applier(null, entryMs);
+      for (const entry of entries(1, 1, 1, 1, 1, 1, 1)) one.take([entry]);
+      const first = one.appliedIndex;
+      one.turn(false);
+      assert.deepEqual([first, one.appliedIndex, one.busy], [...reached, true]);
+    });
+  }
 
   it('leave three turns of four to a cut that lags, and none once it has caught up', () => {
     const one = applier();

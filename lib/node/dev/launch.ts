@@ -21,7 +21,9 @@ const KEPT: ReadonlySet<string> = new Set([
 ]);
 
 /** What `bin/tepui` gives a master where a shell reads it. Here this very Node does, whichever is on the path. */
-const OF_MASTERS: NodeJS.ProcessEnv = { MALLOC_ARENA_MAX: '1' };
+function ofMaster(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return { MALLOC_ARENA_MAX: '1', ...env, NODE_OPTIONS: `--v8-pool-size=0 ${env['NODE_OPTIONS'] ?? ''}` };
+}
 
 /**
  * What processes of a local cluster are surrounded by. Without the settings of a shell that is used for another cluster: they
@@ -41,11 +43,11 @@ const launchTepui: Launch = ({ folder, args }, onEnd) => {
   const file = outputFile(folder);
   const output = openSync(file, 'a');
   const before = fstatSync(output).size;
-  const defaults = args[0] === 'master' ? OF_MASTERS : {};
+  const env = { ...surroundings(process.env), TEPUI_LIFELINE_FD: '3' };
   const child = spawn(process.execPath, [BIN, ...args], {
     detached: true,
     stdio: ['ignore', output, output, 'pipe'],
-    env: { ...defaults, ...surroundings(process.env), TEPUI_LIFELINE_FD: '3' },
+    env: args[0] === 'master' ? ofMaster(env) : env,
   });
   closeSync(output);
   // The pipe carries nothing; an error on it only means that the process is gone.
