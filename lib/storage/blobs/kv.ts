@@ -94,7 +94,11 @@ class BlobKv implements Kv, ReaderHost {
   async *scan(range: KvRange, maxBytes: number): AsyncGenerator<KvEntries, void> {
     const reader = this.reader();
     try {
-      yield* reader.scan(this.stored.scan(range, maxBytes), maxBytes);
+      for await (const entries of reader.scan(this.stored.scan(range, maxBytes), maxBytes)) {
+        // They may have been read before it was closed.
+        this.check();
+        yield entries;
+      }
     } finally {
       reader.release();
     }

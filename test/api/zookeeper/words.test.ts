@@ -275,7 +275,9 @@ describe('four-letter words', () => {
     const paths = Array.from({ length: 4_000 }, (_, i) => `/${i}`.padEnd(4_096, 'n'));
     const node = { op: OP.create, data: null, acl: OPEN, flags: CREATE_FLAGS.ephemeral, ttlMs: -1 } as const;
     for (let at = 0; at < paths.length; at += 200) {
-      await client.ask({
+      // No single session may have so many.
+      const owner = await world.session();
+      await owner.ask({
         op: OP.multi,
         requests: paths.slice(at, at + 200).map((path) => ({ ...node, path })),
       });
