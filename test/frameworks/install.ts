@@ -1,0 +1,106 @@
+// Installs the third-party software that tests in this folder run. Each function installs on first use, into a cache
+// outside the repository, and throws with the installer's output when it cannot.
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import path from 'node:path';
+
+export const CACHE: string = path.join(
+  process.env['XDG_CACHE_HOME'] ?? path.join(homedir(), '.cache'),
+  'tepui-tests',
+);
+
+/** Runs a program to its end and returns its standard output. Throws if it is missing or fails. */
+export function runTool(command: string, args: readonly string[], env = process.env): string {
+  const result = spawnSync(command, args, { encoding: 'utf8', env, maxBuffer: 64 * 1024 * 1024 });
+  if (result.error !== undefined) {
+    throw new Error(`Cannot run ${command}; install it and put it on PATH`, { cause: result.error });
+  }
+  if (result.status !== 0) {
+    const output = (result.stdout + result.stderr).slice(-4000);
+    throw new Error(`${command} ${args.join(' ')} exited with ${result.status}:\n${output}`);
+  }
+  return result.stdout;
+}
+
+/** The cache directory `name`, filled by `install` unless an earlier call completed. */
+function cached(name: string, install: (directory: string) => void): string {
+  const directory = path.join(CACHE, name.replaceAll(/[^\w.-]+/g, '-'));
+  const marker = `${directory}.installed`;
+  if (existsSync(marker) && existsSync(directory)) return directory;
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(CACHE, { recursive: true });
+  install(directory);
+  writeFileSync(marker, '');
+  return directory;
+}
+
+function onPath(program: string): string | undefined {
+  return (process.env['PATH'] ?? '')
+    .split(path.delimiter)
+    .map((directory) => path.join(directory, program))
+    .find((file) => existsSync(file));
+}
+
+/** Installs `name=version` from conda-forge with micromamba. Returns the directory that holds its programs. */
+export function condaPackage(spec: string): string {
+  const prefix = cached(`conda-${spec}`, (directory) =>
+    runTool('micromamba', ['create', '--quiet', '--yes', '-p', directory, '-c', 'conda-forge', spec]),
+  );
+  return path.join(prefix, 'bin');
+}
+
+/** Installs `name@version` from npm, without install scripts. Returns the `node_modules` that holds it. */
+export function npmPackage(spec: string): string {
+  const flags = ['--no-audit', '--no-fund', '--ignore-scripts', '--no-save'];
+  const prefix = cached(`npm-${spec}`, (directory) =>
+    runTool('npm', ['install', '--prefix', directory, ...flags, spec]),
+  );
+  return path.join(prefix, 'node_modules');
+}
+
+/** The Python 3 on PATH, or else one from conda-forge. */
+export function python(): string {
+  const program = onPath('python3') ?? path.join(condaPackage('python=3.11'), 'python3');
+  // Tasks do not inherit the variables that a version manager's shim needs.
+  return runTool(program, ['-c', 'import sys; print(sys.executable)']).trim();
+}
+
+/** Installs `name==version` from PyPI, without its dependencies. Returns the directory for PYTHONPATH. */
+export function pipPackage(spec: string): string {
+  const flags = ['--quiet', '--disable-pip-version-check', '--no-deps', '--no-compile'];
+  return cached(`pip-${spec}`, (directory) =>
+    runTool(python(), ['-m', 'pip', 'install', ...flags, '--target', directory, spec]),
+  );
+}
+
+/** JAVA_HOME of a JDK from 8 to 17, which Spark 3.5 needs: the one on PATH, or else one from conda-forge. */
+export function javaHome(): string {
+  const found = onPath('javac');
+  const fits = found !== undefined && /^javac (1\.8|9|1[0-7])\b/.test(runTool(found, ['-version']));
+  const javac = fits ? found : path.join(condaPackage('openjdk=17'), 'javac');
+  return path.dirname(path.dirname(realpathSync(javac)));
+}
+
+/** Downloads `group:artifact:version[:jar:classifier]` from Maven Central. Returns the directory of the jars. */
+export function mavenJars(...artifacts: readonly [string, ...string[]]): string {
+  return cached(`maven-${artifacts.join('+')}`, (directory) => {
+    const mvn = onPath('mvn') ?? path.join(condaPackage('maven=3.9'), 'mvn');
+    for (const artifact of artifacts) {
+      const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy';
+      const args = [
+        '--batch-mode',
+        '--quiet',
+        goal,
+        `-Dartifact=${artifact}`,
+        `-DoutputDirectory=${directory}`,
+      ];
+      runTool(mvn, args, { ...process.env, JAVA_HOME: javaHome() });
+    }
+  });
+}
+
+/** SPARK_HOME of Apache Spark, as PyPI ships it. */
+export function sparkHome(): string {
+  return path.join(pipPackage('pyspark==3.5.10'), 'pyspark');
+}
