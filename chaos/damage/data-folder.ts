@@ -2,7 +2,7 @@ import { cpSync, existsSync, readFileSync, readdirSync, rmSync, statSync } from 
 import path from 'node:path';
 import type { Range } from './bit-flips.js';
 
-/** What of a master's folder is its data (`docs/data-on-disk.md`); configuration and logs of the process are not. */
+/** What of a master's folder is its data (`docs/internals/data-on-disk.md`); configuration and logs of the process are not. */
 const DATA = /^(identity\.json.*|witness|reserve|raft|state(-\d+)?|.+-damaged)$/;
 /** Of LevelDB, for people and for locking: nothing is ever read back from them. */
 const NOT_READ = new Set(['LOCK', 'LOG', 'LOG.old']);

@@ -1,6 +1,6 @@
 import { SeededRandom, below, between, chance, type Random } from '../../lib/base/index.js';
 
-/** Everything that can go wrong. Each is described in `docs/chaos.md`. */
+/** Everything that can go wrong. Each is described in `docs/internals/chaos.md`. */
 export const FAULT_KINDS = [
   'kill-leader',
   'kill-one',

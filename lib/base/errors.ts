@@ -91,7 +91,10 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   TOO_LARGE: { certainty: 'not-done', remedy: 'Send less at once; the message names the limit.' },
   INVALID_ARGUMENT: { certainty: 'not-done', remedy: 'Correct the named field.' },
   UNSUPPORTED: { certainty: 'not-done', remedy: 'Use a call this release knows, or upgrade.' },
-  CONFIG: { certainty: 'not-done', remedy: 'Correct the configuration; docs/cli.md lists every key.' },
+  CONFIG: {
+    certainty: 'not-done',
+    remedy: 'Correct the configuration; docs/reference/cli.md lists every key.',
+  },
   USAGE: { certainty: 'not-done', remedy: 'See --help.' },
   // Group
   NO_LEADER: { certainty: 'not-done', remedy: 'Retry; if it lasts, see `tepui status`.' },
@@ -210,7 +213,10 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   },
   PORT_IN_USE: { certainty: 'not-done', remedy: 'Stop the other program, or choose other ports.' },
   STORAGE: { certainty: 'unknown', remedy: 'Check the disk; the process has ended and can be restarted.' },
-  DAMAGED: { certainty: 'not-done', remedy: 'See docs/data-on-disk.md; the member stays out of votes.' },
+  DAMAGED: {
+    certainty: 'not-done',
+    remedy: 'See docs/internals/data-on-disk.md; the member stays out of votes.',
+  },
   SNAPSHOT_DAMAGED: { certainty: 'not-done', remedy: 'Use another snapshot file, or save a new one.' },
   TLS: { certainty: 'not-done', remedy: 'Check certificate, key and authority.' },
   UNAUTHENTICATED: { certainty: 'not-done', remedy: 'Present a certificate that the group trusts.' },

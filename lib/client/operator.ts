@@ -177,7 +177,7 @@ export class Operator {
 
   /**
    * The state of the cluster at one moment, as the bytes of a snapshot file, from whichever member serves. One that
-   * breaks off is begun anew. What has arrived says itself whether it is whole: see docs/backup.md.
+   * breaks off is begun anew. What has arrived says itself whether it is whole: see docs/operations/backup.md.
    */
   async saveSnapshot(sink: SnapshotSink, { consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<void> {
     const { clock } = this.ports.world;

@@ -42,7 +42,7 @@ export interface DataFolderOptions {
   readonly wait?: (delayMs: number) => Promise<void>;
 }
 
-/** One master's data folder, open and locked. `docs/data-on-disk.md` describes what is in it. */
+/** One master's data folder, open and locked. `docs/internals/data-on-disk.md` describes what is in it. */
 export class DataFolder {
   private readonly options: DataFolderOptions;
   private readonly disk: Disk;

@@ -12,7 +12,7 @@ import type { KvRange } from './types.js';
 
 /**
  * Keys of both databases. Numbers are big-endian, so that the order of bytes is the order of numbers.
- * docs/data-on-disk.md lists all of them; the first byte names the range and is never given a second meaning.
+ * docs/internals/data-on-disk.md lists all of them; the first byte names the range and is never given a second meaning.
  *
  *   raft/   'b' base   'c' configuration   'h' hard state   'i' owner   's' state folder in force
  *           'a' + node id: acknowledged point   'n' + name: note   'e' + index (8 bytes): entry

@@ -6,7 +6,7 @@ import { CATALOGUE, TepuiError, type ErrorCode } from '../../lib/base/index.js';
 import { exitCodeOf } from '../../lib/cli/index.js';
 import { GRPC_STATUS } from '../../lib/wire/status.js';
 
-const PAGE = fileURLToPath(new URL('../../../docs/errors.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../../docs/reference/errors.md', import.meta.url));
 
 /** Cells of the page's rows, without the one that says in words what happened. */
 function described(): string[][] {
@@ -30,7 +30,7 @@ function catalogued(): string[][] {
   });
 }
 
-describe('docs/errors.md', () => {
+describe('docs/reference/errors.md', () => {
   it('has one row per error, with its certainty, gRPC status, exit code and remedy', () => {
     assert.deepEqual(described(), catalogued());
   });

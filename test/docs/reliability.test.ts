@@ -6,7 +6,7 @@ import { tempFolder } from '../support/temp-folder.js';
 import { titlesIn } from './titles.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
-const PAGE = readFileSync(path.join(ROOT, 'docs/reliability.md'), 'utf8');
+const PAGE = readFileSync(path.join(ROOT, 'docs/reference/reliability.md'), 'utf8');
 const PROMISES = PAGE.slice(PAGE.indexOf('\n## Promises'), PAGE.indexOf('\n## Track record'));
 
 interface Proof {
@@ -18,14 +18,14 @@ interface Proof {
 function proofsIn(text: string): Proof[] {
   const items = text.replaceAll(/\n +/g, ' ').matchAll(/^- \[(test\/[^\]]+)\]\(([^)]+)\): (.*)$/gm);
   return [...items].flatMap(([, file, target, titles]) => {
-    assert.equal(target, `../${file}`, `the link of ${file}`);
+    assert.equal(target, `../../${file}`, `the link of ${file}`);
     const quoted = [...titles!.matchAll(/“([^”]*)”/g)].map(([, title]) => ({ file: file!, title: title! }));
     assert.ok(quoted.length > 0, `${file} is named without a title`);
     return quoted;
   });
 }
 
-describe('docs/reliability.md', () => {
+describe('docs/reference/reliability.md', () => {
   it('names only tests that exist, by file and title', () => {
     const missing = proofsIn(PAGE)
       .filter(({ file, title }) => {

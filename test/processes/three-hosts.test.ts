@@ -19,7 +19,7 @@ import { processesMentioning } from '../support/processes.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess, logTail } from '../support/tepui-process.js';
 
-const PAGE = 'docs/three-hosts.md';
+const PAGE = 'docs/guides/three-hosts.md';
 const LIMIT_MS = 60_000;
 /** What the commands of the page themselves are given. */
 const COMMAND_LIMIT_MS = 30_000;

@@ -4,7 +4,7 @@ import { HttpWorld } from './http-world.js';
 
 /**
  * What Debian's ZooKeeper 3.8.0 answers (the leader of three, one of them an observer; a client with a watch and an
- * ephemeral node), as paths of fields, without those that are not here: see docs/http.md.
+ * ephemeral node), as paths of fields, without those that are not here: see docs/reference/http.md.
  */
 const FIELDS: Readonly<Record<string, readonly string[]>> = {
   configuration: [

@@ -9,7 +9,7 @@ const ZOOKEEPER = [
   'max_client_response_size min_client_response_size synced_followers watch_count synced_observers',
   'auth_failed_count min_latency max_file_descriptor_count approximate_data_size open_file_descriptor_count',
   'local_sessions uptime max_latency learners quorum_size connection_rejected',
-  // Those are not here: docs/zookeeper.md.
+  // Those are not here: docs/reference/zookeeper.md.
   'synced_non_voting_followers pending_syncs leader_uptime min_proposal_size max_proposal_size last_proposal_size',
   'connection_drop_probability non_mtls_remote_conn_count non_mtls_local_conn_count outstanding_tls_handshake',
 ].flatMap((names) => names.split(' '));

@@ -20,7 +20,7 @@ export interface Loss {
 }
 
 /**
- * Whether the group promises to survive a loss (docs/reliability.md). A loss of what a member has said to others is
+ * Whether the group promises to survive a loss (docs/reference/reliability.md). A loss of what a member has said to others is
  * survived if the next start finds it, by the log itself or by the witness; or if any majority that the member asks after
  * its start includes somebody who has noted what it said; or if nothing of it is needed, since every quorum includes
  * another member that holds it. Only what is on disks counts: whoever knows more may end before it has told.
