@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { TlsFiles } from '../../wire/index.js';
+import { address, localPath, secret, target } from './fields.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { timeoutProblem, zookeeperSchema, type ZooKeeperConfig } from './zookeeper.js';
 import { HEARTBEATS_PER_ELECTION, type Timing } from './timing.js';
@@ -67,14 +68,6 @@ export interface AgentConfig {
   readonly logLevel: LogLevel;
 }
 
-const ADDRESS = /^(\[[0-9a-fA-F:]+\]|[^\s:]+):\d{1,5}$/;
-
-const address = z
-  .string()
-  .regex(ADDRESS, { error: 'must be host:port', abort: true })
-  .refine((text) => Number(text.slice(text.lastIndexOf(':') + 1)) <= 65_535, 'has a port above 65535');
-/** One that others connect to. */
-const target = address.refine((text) => !text.endsWith(':0'), 'has port 0, which nobody can connect to');
 const id = z
   .string()
   .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'must be letters, digits, ".", "_" or "-", at most 63');
@@ -84,56 +77,145 @@ export const OFF = 'off';
 /** Doors that a master can do without. */
 export const OPTIONAL_DOORS = ['zookeeper', 'http'] as const;
 
-const tls = z.strictObject({ cert: z.string(), key: z.string(), ca: z.string() });
+const dataDir = localPath.describe('The data directory. It also holds the log file, `log.jsonl`.');
+const logLevel = z
+  .enum(['debug', 'info', 'warn', 'error'])
+  .default('info')
+  .describe('The lowest level that is written to `log.jsonl` in the data directory.');
+
+const tls = z.strictObject({
+  cert: localPath.describe('The certificate of this process (PEM).'),
+  key: localPath.describe('The private key of that certificate (PEM).'),
+  ca: localPath.describe("The certificate authority (PEM) that signed the other processes' certificates."),
+});
 
 const listen = z.strictObject({
-  grpc: address.optional(),
-  peer: address.optional(),
-  zookeeper: z.literal(OFF).or(address).optional(),
-  http: z.literal(OFF).or(address).optional(),
+  grpc: address
+    .optional()
+    .describe('The gRPC listener, for frameworks, agents and commands. Default: 127.0.0.1:5060.'),
+  peer: address.optional().describe('The listener for other masters. Default: 127.0.0.1:5070.'),
+  zookeeper: z
+    .literal(OFF)
+    .or(address)
+    .optional()
+    .describe('The listener for ZooKeeper clients, or `off`. Default: 127.0.0.1:2181.'),
+  http: z
+    .literal(OFF)
+    .or(address)
+    .optional()
+    .describe('The HTTP listener, or `off`. Default: 127.0.0.1:5050.'),
 });
 const advertise = z.strictObject({
-  grpc: target.optional(),
-  peer: target.optional(),
-  zookeeper: target.optional(),
-  http: target.optional(),
+  grpc: target.optional().describe('The address at which clients and agents reach the gRPC listener.'),
+  peer: target.optional().describe('The address at which other masters reach this one.'),
+  zookeeper: target.optional().describe('The address at which ZooKeeper clients reach this master.'),
+  http: target.optional().describe('The address at which HTTP clients reach this master.'),
 });
 
 const masterKeys = z.strictObject({
-  id,
-  dataDir: z.string().min(1),
-  listen: listen.default({}),
-  advertise: advertise.default({}),
-  members: z.record(id, target).default({}),
-  join: z.strictObject({ token: z.string().min(1), masters: z.array(target).min(1) }).optional(),
-  membersOnly: z.boolean().default(false),
-  tls: tls.extend({ agentCa: z.string().min(1).optional() }).optional(),
-  insecure: z.boolean().default(false),
+  id: id.describe('The name of this master. It cannot change after the first start.'),
+  dataDir,
+  listen: listen.default({}).describe('The addresses to listen on, each as `host:port`.'),
+  advertise: advertise
+    .default({})
+    .describe('The addresses that others connect to, where they differ from the listen addresses.'),
+  members: z
+    .record(id, target)
+    .default({})
+    .describe(
+      'The peer addresses of the masters that form a new cluster, by id, including this one. A master that joins needs none.',
+    ),
+  join: z
+    .strictObject({
+      token: secret.describe('The token that `tepui members add` printed.'),
+      masters: z.array(target).min(1).describe('The peer addresses of masters of that cluster.'),
+    })
+    .optional()
+    .describe('Makes a new master join an existing cluster. Ignored once it has joined.'),
+  membersOnly: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Connect only to the peer addresses in `members`, and ignore those that other masters advertise.',
+    ),
+  tls: tls
+    .extend({
+      agentCa: localPath
+        .optional()
+        .describe(
+          "The certificate authority (PEM) for agents' certificates. Default: `tls.ca`, whose certificates are also accepted on the peer port.",
+        ),
+    })
+    .optional()
+    .describe('Turns TLS on for all listeners.'),
+  insecure: z
+    .boolean()
+    .default(false)
+    .describe('Allow listeners without TLS on addresses other than loopback.'),
   timing: z
     .strictObject({
-      tickMs: z.number().int().min(5).max(1000).default(20),
-      heartbeatMs: z.number().int().min(10).max(10_000).default(100),
-      electionMs: z.number().int().min(50).max(60_000).default(400),
-      agentTimeoutMs: z.number().int().min(1000).max(3_600_000).default(15_000),
-      leaseMs: z.number().int().min(0).optional(),
+      tickMs: z.number().int().min(5).max(1000).default(20).describe('The resolution of the Raft timers.'),
+      heartbeatMs: z
+        .number()
+        .int()
+        .min(10)
+        .max(10_000)
+        .default(100)
+        .describe('How often the leader sends heartbeats. At least `tickMs`.'),
+      electionMs: z
+        .number()
+        .int()
+        .min(50)
+        .max(60_000)
+        .default(400)
+        .describe('The election timeout. At least 3 times `heartbeatMs`.'),
+      agentTimeoutMs: z
+        .number()
+        .int()
+        .min(1000)
+        .max(3_600_000)
+        .default(15_000)
+        .describe('How long an agent may be silent before it is marked unreachable.'),
+      leaseMs: z
+        .number()
+        .int()
+        .min(0)
+        .optional()
+        .describe(
+          'The leader lease: how long the leader may answer reads without asking a quorum. At most `electionMs`; 0 turns leases off. If absent, the cluster keeps its current setting.',
+        ),
     })
-    .prefault({}),
-  zookeeper: zookeeperSchema.prefault({}),
+    .prefault({})
+    .describe('Timers for consensus and failure detection.'),
+  zookeeper: zookeeperSchema.prefault({}).describe('Settings of the ZooKeeper port.'),
   backup: z
     .strictObject({
-      dir: z.string().min(1),
-      everyMinutes: z.number().min(1).max(44_640).default(60),
-      keep: z.number().int().min(1).max(10_000).default(24),
-      by: z.enum(['leader', 'each']).default('leader'),
+      dir: localPath.describe('The directory that snapshot files are written to.'),
+      everyMinutes: z.number().min(1).max(44_640).default(60).describe('The time between two backups.'),
+      keep: z
+        .number()
+        .int()
+        .min(1)
+        .max(10_000)
+        .default(24)
+        .describe('How many of the newest backups are kept.'),
+      by: z
+        .enum(['leader', 'each'])
+        .default('leader')
+        .describe('Who takes backups: the current leader, or each master.'),
     })
-    .optional(),
+    .optional()
+    .describe('Turns scheduled backups on.'),
   memoryBudgetMb: z
     .number()
     .int()
     .min(LEAST_BUDGET_MB)
     .max(1_000_000)
-    .default(() => defaultBudgetMb()),
-  logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
+    .default(() => defaultBudgetMb())
+    .describe(
+      'The memory that the replicated state may use. The smallest budget of all masters applies to the cluster. Default: half of what the container or host has beyond 384 MiB, from 64 to 2048.',
+    ),
+  logLevel,
 });
 
 /** What each key alone cannot tell. */
@@ -176,10 +258,17 @@ export const masterSchema: z.ZodType<MasterConfig> = masterKeys.superRefine((con
 });
 
 export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
-  id,
-  dataDir: z.string().min(1),
-  masters: z.array(target).min(1),
-  hostname: z.string().min(1).optional(),
+  id: id.describe('The name of this agent, which `tepui agents` shows beside its id.'),
+  dataDir,
+  masters: z
+    .array(target)
+    .min(1)
+    .describe('The gRPC addresses of masters. List several, so that the agent survives the loss of one.'),
+  hostname: z
+    .string()
+    .min(1)
+    .optional()
+    .describe("The host name in this agent's offers. Default: the name of the host."),
   resources: z
     .strictObject({
       cpus: z.number().min(0.001).max(100_000).optional(),
@@ -188,6 +277,6 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     })
     .prefault({}),
   attributes: z.record(z.string().min(1), z.string()).default({}),
-  tls: tls.optional(),
-  logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
+  tls: tls.optional().describe('Turns TLS on for the connection to the masters.'),
+  logLevel,
 });

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { DEFAULT_WORDS, WORDS, type Word } from '../../api/index.js';
 import { TepuiError } from '../../base/index.js';
+import { localPath, secret } from './fields.js';
 import type { Timing } from './timing.js';
 
 /** Of the door for ZooKeeper clients. */
@@ -36,21 +37,46 @@ const timeout = z.number().int().min(LEAST_TIMEOUT_MS).max(MOST_TIMEOUT_MS);
 const connections = z.number().int().min(0).max(MOST_CONNECTIONS);
 
 const keys = z.strictObject({
-  minSessionTimeoutMs: timeout.default(4_000),
-  maxSessionTimeoutMs: timeout.default(40_000),
-  maxConnections: connections.default(0),
-  maxConnectionsPerAddress: connections.default(PER_ADDRESS),
-  readOnly: z.boolean().default(false),
-  words: z.array(z.enum([...WORDS, '*'])).default([...DEFAULT_WORDS]),
-  superDigest: z
-    .string()
+  minSessionTimeoutMs: timeout
+    .default(4_000)
+    .describe('The shortest session timeout that a client is granted. At least 4 times `timing.electionMs`.'),
+  maxSessionTimeoutMs: timeout
+    .default(40_000)
+    .describe('The longest session timeout that a client is granted.'),
+  maxConnections: connections
+    .default(0)
+    .describe('The limit on client connections to this master; 0 means no limit.'),
+  maxConnectionsPerAddress: connections
+    .default(PER_ADDRESS)
+    .describe('The limit on connections from one IP address; 0 means no limit.'),
+  readOnly: z
+    .boolean()
+    .default(false)
+    .describe('Serve reads without a quorum to clients that allow read-only mode.'),
+  words: z
+    .array(z.enum([...WORDS, '*']))
+    .default([...DEFAULT_WORDS])
+    .describe('The four-letter commands that are answered; `*` means all.'),
+  superDigest: secret
     .regex(/^[^:]+:[A-Za-z0-9+/]{27}=$/, 'must be a user, a colon and a SHA-1 in base64')
-    .optional(),
-  clientCa: z.string().min(1).optional(),
-  requireCertificate: z.boolean().default(false),
+    .optional()
+    .describe('The superuser, who passes every ACL check, as `user:base64(SHA-1 of user:password)`.'),
+  clientCa: localPath
+    .optional()
+    .describe(
+      "The certificate authority (PEM) for ZooKeeper clients' certificates. Default: `tls.ca`, whose certificates are also accepted on the peer port.",
+    ),
+  requireCertificate: z
+    .boolean()
+    .default(false)
+    .describe('Refuse clients that present no certificate. Needs `tls`.'),
   saslUsers: z
-    .record(z.string().min(1), z.union([z.string().min(1), z.strictObject({ file: z.string().min(1) })]))
-    .default({}),
+    .record(
+      z.string().min(1),
+      z.union([secret, z.strictObject({ file: localPath.describe('A file that contains the password.') })]),
+    )
+    .default({})
+    .describe('The users who may log in with SASL (DIGEST-MD5). Each has a password, or `{file: PATH}`.'),
 });
 
 export const zookeeperSchema: z.ZodType<ZooKeeperConfig> = keys.superRefine((config, context) => {
