@@ -102,6 +102,12 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
   }
 }
 
+/** Runs what a command does and keeps its exit code; called from commander's actions. */
+export type Run = <Flags extends ClientFlags>(
+  flags: Flags,
+  action: (context: Context<Flags>) => Promise<number>,
+) => Promise<void>;
+
 /** A flag's value as a number above 0. Throws USAGE. */
 export function positive(flag: string, text: string): number {
   const value = Number(text);

@@ -9,15 +9,9 @@ import { addSample } from './commands/sample.js';
 import { addStatus } from './commands/status.js';
 import { addTasks } from './commands/tasks.js';
 import { addZk } from './commands/zk.js';
-import { CLIENT_VARIABLES, Context, type ClientFlags } from './context.js';
+import { CLIENT_VARIABLES, Context, type Run } from './context.js';
 import { EXIT, describeError, errorJson, exitCodeOf } from './exit.js';
 import type { CliIo } from './io.js';
-
-/** Runs what a command does and keeps its exit code; called from commander's actions. */
-export type Run = <Flags extends ClientFlags>(
-  flags: Flags,
-  action: (context: Context<Flags>) => Promise<number>,
-) => Promise<void>;
 
 /** Commands that another room brings along. */
 export interface CommandModule {

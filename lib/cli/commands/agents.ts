@@ -1,8 +1,14 @@
 import type { Command } from 'commander';
 import type { AgentSummary } from '../../client/index.js';
-import { addClientFlags, consistencyOf, type ClientFlags, type Context, type ListFlags } from '../context.js';
+import {
+  addClientFlags,
+  consistencyOf,
+  type ClientFlags,
+  type Context,
+  type ListFlags,
+  type Run,
+} from '../context.js';
 import { EXIT } from '../exit.js';
-import type { Run } from '../program.js';
 import { agentJson, amounts } from '../shapes.js';
 import { share, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';

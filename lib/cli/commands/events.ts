@@ -1,9 +1,8 @@
 import type { Command } from 'commander';
 import type { TepuiError } from '../../base/index.js';
 import type { Operator, OperatorEvent } from '../../client/index.js';
-import { addClientFlags, wholeNumber, type ClientFlags, type Context } from '../context.js';
+import { addClientFlags, wholeNumber, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import type { Run } from '../program.js';
 import { agentJson, frameworkJson, taskJson } from '../shapes.js';
 import { unreachableError } from '../trouble.js';
 import { withOperator } from './with-operator.js';

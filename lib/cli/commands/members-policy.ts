@@ -1,9 +1,8 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { ChangeMembersReply } from '../../client/index.js';
-import { addClientFlags, type ClientFlags, type Context } from '../context.js';
+import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import type { Run } from '../program.js';
 import { withOperator } from './with-operator.js';
 
 type Policy = ChangeMembersReply['upkeep'];

@@ -1,9 +1,8 @@
 import type { Command } from 'commander';
 import type { MemberId } from '../../base/index.js';
 import type { ChangeMembersReply, ChangeMembersRequest } from '../../client/index.js';
-import { addClientFlags, type ClientFlags, type Context } from '../context.js';
+import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import type { Run } from '../program.js';
 import { memberJson } from '../shapes.js';
 import { unreachableError } from '../trouble.js';
 import { addPolicy } from './members-policy.js';

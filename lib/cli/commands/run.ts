@@ -1,7 +1,13 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import { addClientFlags, positive, wholeNumber, type ClientFlags, type Context } from '../context.js';
-import type { Run } from '../program.js';
+import {
+  addClientFlags,
+  positive,
+  wholeNumber,
+  type ClientFlags,
+  type Context,
+  type Run,
+} from '../context.js';
 import { TaskRunner, type RunSpec } from '../run/runner.js';
 
 interface RunFlags extends ClientFlags {

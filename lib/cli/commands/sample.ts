@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
-import { addClientFlags, type ClientFlags } from '../context.js';
-import type { Run } from '../program.js';
+import { addClientFlags, type ClientFlags, type Run } from '../context.js';
 import { Sample } from '../sample/sample.js';
 
 interface SampleFlags extends ClientFlags {

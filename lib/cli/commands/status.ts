@@ -1,8 +1,7 @@
 import type { Command } from 'commander';
 import type { Alarm, ClusterStatus, MemberStatus, Restored } from '../../client/index.js';
-import { addClientFlags, type ClientFlags, type Context } from '../context.js';
+import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import type { Run } from '../program.js';
 import { statusJson } from '../shapes.js';
 import { count, table, type Column } from '../table.js';
 import { describeVoters, unreachableError } from '../trouble.js';

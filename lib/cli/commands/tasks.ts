@@ -7,9 +7,9 @@ import {
   type ClientFlags,
   type Context,
   type ListFlags,
+  type Run,
 } from '../context.js';
 import { EXIT } from '../exit.js';
-import type { Run } from '../program.js';
 import { amounts, taskJson } from '../shapes.js';
 import { age, count, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Run } from '../program.js';
+import type { Run } from '../context.js';
 import { getAcl, setAcl } from '../zk/acl.js';
 import { addZkFlags, nodePath, type ZkFlags } from '../zk/context.js';
 import { get, ls, stat, sync, whoAmI, type LsFlags } from '../zk/read.js';
