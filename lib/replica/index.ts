@@ -1,5 +1,5 @@
-export { BackupSource, type Backup, type BackupOptions } from './backup.js';
-export { HALT_NOTE, decodeHalt, type Halt } from './halt.js';
+export { BackupSource, type Backup, type BackupOptions } from './snapshots/backup.js';
+export { HALT_NOTE, decodeHalt, type Halt } from './apply/halt.js';
 export { REPLICA_LIMITS, type ReplicaLimits } from './limits.js';
 export { Member } from './member.js';
 export type { MemberChange, MemberChangeAnswer, Membership } from './membership/changes.js';
@@ -23,5 +23,5 @@ export type {
   TooLate,
   Wanted,
 } from './types.js';
-export { GroupClock } from './group-clock.js';
-export { inThisTerm } from './wanted.js';
+export { GroupClock } from './leadership/group-clock.js';
+export { inThisTerm } from './proposals/wanted.js';

@@ -9,26 +9,26 @@ import type {
   Transport,
   TransportHandlers,
 } from '../transport/types.js';
-import { Acquaintance } from './acquaintance.js';
-import { Calls } from './calls.js';
-import { Formation } from './formation.js';
-import { Founders } from './founders.js';
-import { HandOver } from './hand-over.js';
-import { LeaseOption } from './lease-option.js';
+import { Acquaintance } from './peers/acquaintance.js';
+import { Calls } from './proposals/calls.js';
+import { Formation } from './startup/formation.js';
+import { Founders } from './startup/founders.js';
+import { HandOver } from './leadership/hand-over.js';
+import { LeaseOption } from './reads/lease-option.js';
 import { checkLimits, electionMs } from './limits.js';
 import type { MemberChange } from './membership/changes.js';
 import { Membership } from './membership/membership.js';
 import type { ChangeReply } from './membership/requests.js';
-import { News } from './news.js';
-import { PeerFrames } from './peer-frames.js';
+import { News } from './peers/news.js';
+import { PeerFrames } from './peers/peer-frames.js';
 import type { ReplicaOptions } from './ports.js';
-import { Requests } from './requests.js';
-import { RevisionWaiters } from './revisions.js';
-import { Roster } from './roster.js';
+import { Requests } from './proposals/requests.js';
+import { RevisionWaiters } from './reads/revisions.js';
+import { Roster } from './peers/roster.js';
 import { RunningMember } from './running.js';
-import { describeMember } from './status.js';
-import { Survey } from './survey.js';
-import { Ticker } from './ticker.js';
+import { describeMember } from './status/status.js';
+import { Survey } from './status/survey.js';
+import { Ticker } from './loop/ticker.js';
 import type {
   AnswerTime,
   CallHandler,
@@ -42,7 +42,7 @@ import type {
   ReplicaStatus,
   Wanted,
 } from './types.js';
-import { inThisTerm } from './wanted.js';
+import { inThisTerm } from './proposals/wanted.js';
 
 type Phase =
   | { readonly kind: 'new' }

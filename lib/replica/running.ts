@@ -1,7 +1,7 @@
 import { must, type MemberId, type NodeId } from '../base/index.js';
 import type { Configuration, ProposeResult, RaftNode, RaftStatus } from '../raft/index.js';
 import type { Machine, Refusal, StateEvent } from '../state/index.js';
-import { CommandLevels } from './command-levels.js';
+import { CommandLevels } from './peers/command-levels.js';
 import type { CutMeta, RaftLog } from '../storage/types.js';
 import type {
   Frame,
@@ -13,29 +13,29 @@ import type {
   Transport,
 } from '../transport/types.js';
 import { decodeMessages } from '../wire/raft-codec.js';
-import { Boots } from './boots.js';
-import { Condition } from './condition.js';
-import { makeConsensus } from './consensus.js';
-import { GroupClock } from './group-clock.js';
-import { Lag } from './lag.js';
-import { LaneTraffic } from './lane-traffic.js';
-import type { Lane } from './lane.js';
-import { LeaderStream } from './leader-stream.js';
-import { LeadershipTracker } from './leadership.js';
-import { tellOfView } from './leadership-log.js';
-import { Lease } from './lease.js';
+import { Boots } from './startup/boots.js';
+import { Condition } from './status/condition.js';
+import { makeConsensus } from './loop/consensus.js';
+import { GroupClock } from './leadership/group-clock.js';
+import { Lag } from './status/lag.js';
+import { LaneTraffic } from './proposals/lane-traffic.js';
+import type { Lane } from './proposals/lane.js';
+import { LeaderStream } from './leadership/leader-stream.js';
+import { LeadershipTracker } from './leadership/leadership.js';
+import { tellOfView } from './leadership/leadership-log.js';
+import { Lease } from './reads/lease.js';
 import { electionMs } from './limits.js';
-import { LoopGaps } from './loop-gaps.js';
+import { LoopGaps } from './loop/loop-gaps.js';
 import { whoApplies } from './membership/former.js';
-import { Outgoing } from './outgoing.js';
-import { PeerKnowledge } from './peer-knowledge.js';
-import { Persister } from './persist.js';
+import { Outgoing } from './peers/outgoing.js';
+import { PeerKnowledge } from './peers/peer-knowledge.js';
+import { Persister } from './loop/persist.js';
 import type { ReplicaOptions } from './ports.js';
-import { Reads } from './reads.js';
-import type { Roster } from './roster.js';
-import { Standing } from './standing.js';
-import { StateInForce } from './state-in-force.js';
-import { Turn } from './turn.js';
+import { Reads } from './reads/reads.js';
+import type { Roster } from './peers/roster.js';
+import { Standing } from './startup/standing.js';
+import { StateInForce } from './apply/state-in-force.js';
+import { Turn } from './loop/turn.js';
 import type { Interruptions, LeadershipView, LeaseStatus, PresentConfiguration } from './types.js';
 
 /** What the running member tells its owner. */

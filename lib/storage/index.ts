@@ -1,11 +1,11 @@
-export { DataFolder, openDataFolder, type DataFolderOptions } from './data-folder.js';
-export type { Disk, DiskSource, KvOptions, SlotFile } from './disk.js';
-export { FolderSource } from './folder-disk.js';
-export { FORMAT_VERSION } from './identity.js';
-export { comparePoints, decodeCutMeta, encodeCutMeta } from './log-records.js';
-export { MemoryDisk, type DiskAction, type MemoryDiskOptions } from './memory-disk.js';
-export type { Space, SpaceLimits, SpaceState } from './reserve.js';
-export { CHUNK_BYTES } from './state-snapshot.js';
+export { DataFolder, openDataFolder, type DataFolderOptions } from './directory/data-folder.js';
+export type { Disk, DiskSource, KvOptions, SlotFile } from './disk/disk.js';
+export { FolderSource } from './disk/folder-disk.js';
+export { FORMAT_VERSION } from './directory/identity.js';
+export { comparePoints, decodeCutMeta, encodeCutMeta } from './log/log-records.js';
+export { MemoryDisk, type DiskAction, type MemoryDiskOptions } from './disk/memory-disk.js';
+export type { Space, SpaceLimits, SpaceState } from './directory/reserve.js';
+export { CHUNK_BYTES } from './state-store/state-snapshot.js';
 export type {
   CutMeta,
   Identity,

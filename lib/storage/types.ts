@@ -107,7 +107,7 @@ export type LogHealth =
       readonly detail: string;
     };
 
-/** `lib/storage/raft-log.ts`: the durable log of one member, on a `Kv` and a witness file. */
+/** `lib/storage/log/raft-log.ts`: the durable log of one member, on a `Kv` and a witness file. */
 export interface RaftLog extends LogReader {
   readonly health: LogHealth;
   readonly hardState: HardState;
@@ -202,7 +202,7 @@ export interface LogSyncs {
 /** Where they lie in `runs` already, they are taken from there. */
 export type CutRecords = Iterable<StateRecord> & { readonly runs?: readonly RecordRun[] };
 
-/** `lib/storage/state-store.ts`: the durable records of the machine at one index, in the folder in force. */
+/** `lib/storage/state-store/state-store.ts`: the durable records of the machine at one index, in the folder in force. */
 export interface StateStore {
   /** Null when the folder is empty: the machine starts from nothing. */
   readonly meta: CutMeta | null;

@@ -4,7 +4,7 @@ import path from 'node:path';
 import type { NodeId } from '../../lib/base/index.js';
 import type { HardState } from '../../lib/raft/index.js';
 import { FolderSource } from '../../lib/storage/index.js';
-import { Witness } from '../../lib/storage/witness.js';
+import { Witness } from '../../lib/storage/log/witness.js';
 import { applyFlips } from '../../chaos/damage/bit-flips.js';
 import { witnessRecord } from '../../chaos/damage/data-folder.js';
 import { tempFolder } from '../support/temp-folder.js';

@@ -1,5 +1,5 @@
-import type { Disk } from '../../lib/storage/disk.js';
-import type { DurableState } from '../../lib/storage/state-store.js';
+import type { Disk } from '../../lib/storage/disk/disk.js';
+import type { DurableState } from '../../lib/storage/state-store/state-store.js';
 import assert from 'node:assert/strict';
 import { TepuiError, crc32c, utf8Encode, type SnapshotChunk } from '../../lib/base/index.js';
 import {

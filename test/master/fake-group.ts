@@ -1,5 +1,5 @@
 import { must, nodeId, type ClusterId, type MemberId, type NodeId } from '../../lib/base/index.js';
-import { Calls } from '../../lib/replica/calls.js';
+import { Calls } from '../../lib/replica/proposals/calls.js';
 import { GroupClock, REPLICA_LIMITS } from '../../lib/replica/index.js';
 import type {
   CallHandler,

@@ -4,7 +4,7 @@ import { SeededRandom, type MemberId, type NodeId } from '../../lib/base/index.j
 import { Operator, Tree } from '../../lib/client/index.js';
 import { release } from '../../lib/node/release.js';
 import type { Entry } from '../../lib/raft/index.js';
-import { writeHalt } from '../../lib/replica/halt.js';
+import { writeHalt } from '../../lib/replica/apply/halt.js';
 import { encodeEntry, encodeSubBatch } from '../../lib/state/index.js';
 import { FolderSource, openDataFolder, type DataFolder } from '../../lib/storage/index.js';
 import { DevCluster } from '../support/dev-cluster.js';

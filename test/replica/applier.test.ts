@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { nodeId, type MemberId } from '../../lib/base/index.js';
 import type { Entry } from '../../lib/raft/index.js';
-import { Applier } from '../../lib/replica/applier.js';
-import type { Lane } from '../../lib/replica/lane.js';
+import { Applier } from '../../lib/replica/apply/applier.js';
+import type { Lane } from '../../lib/replica/proposals/lane.js';
 import { DEFAULT_LIMITS, Machine } from '../../lib/state/index.js';
 
 const NOTHING = (): void => undefined;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { NodeId } from '../../lib/base/index.js';
-import { Boots } from '../../lib/replica/boots.js';
+import { Boots } from '../../lib/replica/startup/boots.js';
 import type { RaftLog } from '../../lib/storage/types.js';
 import type { PeerHello } from '../../lib/transport/index.js';
 

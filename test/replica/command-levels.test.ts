@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { MemberId, NodeId } from '../../lib/base/index.js';
-import { CommandLevels } from '../../lib/replica/command-levels.js';
+import { CommandLevels } from '../../lib/replica/peers/command-levels.js';
 import { COMMAND_LEVEL, encodeCommand, type ClusterView } from '../../lib/state/index.js';
 
 const NODE = 'm1@0000000000000001' as NodeId;

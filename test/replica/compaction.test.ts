@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { Compaction } from '../../lib/replica/compaction.js';
+import { Compaction } from '../../lib/replica/apply/compaction.js';
 import { REPLICA_LIMITS } from '../../lib/replica/index.js';
 import { MemoryDisk } from '../../lib/storage/index.js';
 import { appendTerm, group, logOf, openFormed, settle } from '../storage/helpers.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { nodeId, type MemberId } from '../../lib/base/index.js';
 import { simpleConfiguration } from '../../lib/raft/index.js';
-import { Cuts, TRICKLE_INTERVALS } from '../../lib/replica/cuts.js';
+import { Cuts, TRICKLE_INTERVALS } from '../../lib/replica/apply/cuts.js';
 import { REPLICA_LIMITS, type ReplicaLimits } from '../../lib/replica/index.js';
 import {
   DEFAULT_LIMITS,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { MemberId, NodeId } from '../../lib/base/index.js';
 import { REPLICA_LIMITS, type LeadershipView } from '../../lib/replica/index.js';
-import { LaneTraffic, type LaneTrafficHost } from '../../lib/replica/lane-traffic.js';
+import { LaneTraffic, type LaneTrafficHost } from '../../lib/replica/proposals/lane-traffic.js';
 import { DEFAULT_LIMITS, Machine, encodeEntry, encodeSubBatch } from '../../lib/state/index.js';
 
 const SELF = 'm1@00000000000000a1' as NodeId;

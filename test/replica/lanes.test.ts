@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { SeededRandom, below, chance, nodeId, type MemberId } from '../../lib/base/index.js';
-import { LaneIntake } from '../../lib/replica/intake.js';
-import type { Invitation, LaneReply } from '../../lib/replica/lane-frames.js';
-import { Lane } from '../../lib/replica/lane.js';
+import { LaneIntake } from '../../lib/replica/proposals/intake.js';
+import type { Invitation, LaneReply } from '../../lib/replica/proposals/lane-frames.js';
+import { Lane } from '../../lib/replica/proposals/lane.js';
 import { REPLICA_LIMITS, type Outcome, type ProposalOrder } from '../../lib/replica/index.js';
 import { DEFAULT_LIMITS, Machine, encodeCommand } from '../../lib/state/index.js';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { MemberId, NodeId } from '../../lib/base/index.js';
 import type { RaftNode } from '../../lib/raft/index.js';
-import { LeaderStream, type LeaderStreamHost } from '../../lib/replica/leader-stream.js';
+import { LeaderStream, type LeaderStreamHost } from '../../lib/replica/leadership/leader-stream.js';
 import type { PeerHello, Transport } from '../../lib/transport/index.js';
 import { quiet } from '../support/quiet.js';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { placeOf } from '../../lib/base/index.js';
-import { loadMachine } from '../../lib/replica/load.js';
-import { Loading } from '../../lib/replica/loading.js';
+import { loadMachine } from '../../lib/replica/apply/load.js';
+import { Loading } from '../../lib/replica/apply/loading.js';
 import type { ReplicaOptions } from '../../lib/replica/index.js';
 import { REPLICA_LIMITS } from '../../lib/replica/index.js';
 import { DEFAULT_LIMITS, Machine } from '../../lib/state/index.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { MemberId, NodeId } from '../../lib/base/index.js';
-import { Roster } from '../../lib/replica/roster.js';
+import { Roster } from '../../lib/replica/peers/roster.js';
 import type { PeerHello } from '../../lib/transport/index.js';
 
 const M1 = 'm1' as MemberId;

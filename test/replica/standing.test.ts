@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { nodeId, type MemberId, type NodeId } from '../../lib/base/index.js';
 import { simpleConfiguration, type Configuration } from '../../lib/raft/index.js';
-import { Standing } from '../../lib/replica/standing.js';
+import { Standing } from '../../lib/replica/startup/standing.js';
 import type { LogHealth, LogPoint, RaftLog } from '../../lib/storage/index.js';
 import type { Holdings } from '../../lib/transport/types.js';
 import { quiet } from '../support/quiet.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { TepuiError, memberOf, type MemberId, type NodeId } from '../../lib/base/index.js';
-import { SnapshotIntake } from '../../lib/replica/snapshot-receiver.js';
+import { SnapshotIntake } from '../../lib/replica/snapshots/snapshot-receiver.js';
 import type { Outcome, ReplicaLimits } from '../../lib/replica/index.js';
 import { COMMAND_LEVEL, encodeCommand, type Command, type PlainCommand } from '../../lib/state/index.js';
 import { MemoryTransport, type TransportHandlers } from '../../lib/transport/index.js';

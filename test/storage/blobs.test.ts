@@ -12,9 +12,9 @@ import {
   type TepuiError,
 } from '../../lib/base/index.js';
 import { SCARCE_BYTES, SPARE_BYTES, withBlobs } from '../../lib/storage/blobs/kv.js';
-import { FailureLatch } from '../../lib/storage/failure-latch.js';
-import { EVERYTHING } from '../../lib/storage/keys.js';
-import { openLevel } from '../../lib/storage/level.js';
+import { FailureLatch } from '../../lib/storage/directory/failure-latch.js';
+import { EVERYTHING } from '../../lib/storage/encoding/keys.js';
+import { openLevel } from '../../lib/storage/leveldb/level.js';
 import type { Kv, KvOperation, KvSnapshot } from '../../lib/storage/types.js';
 import { withFolder } from './helpers.js';
 

@@ -3,8 +3,8 @@ import { readFile, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TepuiError, utf8Decode, utf8Encode, type ClusterId, type MemberId } from '../../lib/base/index.js';
 import { FORMAT_VERSION, FolderSource, MemoryDisk } from '../../lib/storage/index.js';
-import { RAFT_KEYS } from '../../lib/storage/keys.js';
-import { encodeHardState } from '../../lib/storage/log-records.js';
+import { RAFT_KEYS } from '../../lib/storage/encoding/keys.js';
+import { encodeHardState } from '../../lib/storage/log/log-records.js';
 import {
   C1,
   LOOSE_FORMAT,

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { TepuiError, copyWithFront, crc32c, equalBytes } from '../../lib/base/index.js';
 import type { EntryKind } from '../../lib/raft/types.js';
-import { decodeEntry, encodeEntry } from '../../lib/storage/entry-codec.js';
-import { GENESIS_CHAIN } from '../../lib/storage/log-records.js';
+import { decodeEntry, encodeEntry } from '../../lib/storage/log/entry-codec.js';
+import { GENESIS_CHAIN } from '../../lib/storage/log/log-records.js';
 import { entry } from './helpers.js';
 
 const isDamaged = (e: unknown): boolean => e instanceof TepuiError && e.code === 'DAMAGED';

@@ -20,7 +20,7 @@ import {
   type LogPoint,
   type RaftLog,
 } from '../../lib/storage/index.js';
-import { writeIdentity } from '../../lib/storage/identity.js';
+import { writeIdentity } from '../../lib/storage/directory/identity.js';
 
 export const M1 = 'm1' as MemberId;
 export const C1 = 'c1' as ClusterId;

@@ -9,7 +9,7 @@ import {
   recordKey,
   splitRecordKey,
   textAfterPrefix,
-} from '../../lib/storage/keys.js';
+} from '../../lib/storage/encoding/keys.js';
 import { N1 } from './helpers.js';
 
 describe('database keys', () => {

@@ -4,7 +4,7 @@ import { mock } from 'node:test';
 import { Level } from 'level';
 import { utf8Encode } from '../../lib/base/index.js';
 import { FolderSource } from '../../lib/storage/index.js';
-import { writeBatch } from '../../lib/storage/level-batch.js';
+import { writeBatch } from '../../lib/storage/leveldb/level-batch.js';
 import type { Kv } from '../../lib/storage/types.js';
 import { withFolder } from './helpers.js';
 

@@ -5,7 +5,7 @@ import { between, type SeededRandom } from '../../lib/base/index.js';
 import { SeededRandom as Seeded } from '../../lib/base/index.js';
 import { encodeConfiguration } from '../../lib/raft/index.js';
 import { FolderSource, MemoryDisk, type DataFolder } from '../../lib/storage/index.js';
-import { RAFT_KEYS, STATE_META_KEY, acknowledgedKey, entryKey } from '../../lib/storage/keys.js';
+import { RAFT_KEYS, STATE_META_KEY, acknowledgedKey, entryKey } from '../../lib/storage/encoding/keys.js';
 import {
   C1,
   N1,

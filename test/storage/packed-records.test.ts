@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { SeededRandom, below, placeOf, utf8Encode, type RecordRun } from '../../lib/base/index.js';
 import { ChunkPool, RecordList } from '../../lib/state/record-list.js';
 import { MemoryDisk, type Kv, type KvOperation } from '../../lib/storage/index.js';
-import { ALL_PACKS, splitPackKey } from '../../lib/storage/keys.js';
+import { ALL_PACKS, splitPackKey } from '../../lib/storage/encoding/keys.js';
 import type { Change, Changes } from '../../lib/storage/records/index.js';
 import { PackedLayout } from '../../lib/storage/records/packed.js';
 

@@ -3,7 +3,7 @@ import { mkdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TepuiError } from '../../lib/base/index.js';
 import { FolderSource, MemoryDisk, type Disk } from '../../lib/storage/index.js';
-import { Space, type SpaceLimits } from '../../lib/storage/reserve.js';
+import { Space, type SpaceLimits } from '../../lib/storage/directory/reserve.js';
 import { appendTerm, contentsOf, logOf, open, openFormed, withFolder } from './helpers.js';
 
 const limits: SpaceLimits = { reserveBytes: 100, lowBytes: 1000, ampleBytes: 1500 };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { TepuiError, crc32c, utf8Encode, type SnapshotChunk } from '../../lib/base/index.js';
 import { FORMAT_VERSION, MemoryDisk, type DataFolder, type StateRecord } from '../../lib/storage/index.js';
-import { EVERYTHING, STATE_META_KEY, after } from '../../lib/storage/keys.js';
+import { EVERYTHING, STATE_META_KEY, after } from '../../lib/storage/encoding/keys.js';
 import {
   LOOSE_FORMAT,
   NOBODY,

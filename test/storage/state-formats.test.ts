@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { utf8Encode } from '../../lib/base/index.js';
 import { FORMAT_VERSION, FolderSource, type StateRecord } from '../../lib/storage/index.js';
-import { PACKED_FORMAT } from '../../lib/storage/identity.js';
+import { PACKED_FORMAT } from '../../lib/storage/directory/identity.js';
 import { readFolder } from '../../lib/storage/offline/index.js';
 import { LOOSE_FORMAT, appendTerm, group, logOf, ofFormat, open, openFormed, withFolder } from './helpers.js';
 

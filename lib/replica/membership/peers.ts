@@ -1,7 +1,7 @@
 import { memberOf, type MemberId } from '../../base/index.js';
 import { membersOf, type Configuration } from '../../raft/index.js';
 import type { Transport } from '../../transport/types.js';
-import type { Roster } from '../roster.js';
+import type { Roster } from '../peers/roster.js';
 import type { AddressBook } from './addresses.js';
 
 /** Who leaves the group is dialled a little longer: it gets the answers that are on their way, and the news. */

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { open, type FileHandle } from 'node:fs/promises';
 import { TepuiError, concatBytes, crc32c, equalBytes } from '../../base/index.js';
-import { STATE_META_KEY } from '../keys.js';
-import { decodeCutMeta } from '../log-records.js';
-import { FRAME_HEADER_BYTES, decodeRecord, frameLengths } from '../state-codec.js';
+import { STATE_META_KEY } from '../encoding/keys.js';
+import { decodeCutMeta } from '../log/log-records.js';
+import { FRAME_HEADER_BYTES, decodeRecord, frameLengths } from '../state-store/state-codec.js';
 import type { CutMeta, StateRecord } from '../types.js';
 import {
   ARCHIVE_FORMAT,

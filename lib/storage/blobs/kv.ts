@@ -1,7 +1,7 @@
 import { assert, TepuiError } from '../../base/index.js';
-import type { BlobOptions } from '../disk.js';
-import { closedError, type FailureLatch } from '../failure-latch.js';
-import { noteDamage } from '../level-marks.js';
+import type { BlobOptions } from '../disk/disk.js';
+import { closedError, type FailureLatch } from '../directory/failure-latch.js';
+import { noteDamage } from '../leveldb/level-marks.js';
 import type { Kv, KvEntries, KvOperation, KvRange, KvSnapshot } from '../types.js';
 import type { BlobFile } from './file.js';
 import { BlobFiles } from './files.js';

@@ -1,5 +1,5 @@
 import { compareBytes, wordsOf } from '../../base/index.js';
-import type { BlobOptions } from '../disk.js';
+import type { BlobOptions } from '../disk/disk.js';
 import type { KvRange } from '../types.js';
 
 /** Where a value lies. */

@@ -1,5 +1,5 @@
-import type { BlobOptions } from '../disk.js';
-import { ahead } from '../scan.js';
+import type { BlobOptions } from '../disk/disk.js';
+import { ahead } from '../disk/scan.js';
 import type { KvEntries, KvRange, KvSnapshot } from '../types.js';
 import type { HeldFiles } from './files.js';
 import { pointerIn, type Pointer } from './pointer.js';

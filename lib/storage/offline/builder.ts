@@ -1,15 +1,15 @@
 import { assert, TepuiError, nodeId, type ClusterId, type MemberId } from '../../base/index.js';
 import type { Term } from '../../raft/types.js';
-import type { Disk, DiskSource } from '../disk.js';
-import { FIRST_STATE_FOLDER, stateKvOf } from '../folders.js';
-import { FORMAT_VERSION, writeIdentity } from '../identity.js';
-import { STATE_META_KEY } from '../keys.js';
-import { encodeCutMeta } from '../log-records.js';
-import { WITNESS } from '../opening.js';
+import type { Disk, DiskSource } from '../disk/disk.js';
+import { FIRST_STATE_FOLDER, stateKvOf } from '../directory/folders.js';
+import { FORMAT_VERSION, writeIdentity } from '../directory/identity.js';
+import { STATE_META_KEY } from '../encoding/keys.js';
+import { encodeCutMeta } from '../log/log-records.js';
+import { WITNESS } from '../directory/opening.js';
 import { layoutOf, type Change, type Layout } from '../records/index.js';
-import { writeFreshLog } from '../repair.js';
+import { writeFreshLog } from '../log/repair.js';
 import type { CutMeta, Kv, KvOperation, StateDeletion, StateRecord } from '../types.js';
-import { Witness } from '../witness.js';
+import { Witness } from '../log/witness.js';
 
 const RAFT_KV = { writeBufferBytes: 4 << 20 };
 const BATCH_BYTES = 2 << 20;

@@ -1,4 +1,4 @@
-import { PACKED_FORMAT } from '../identity.js';
+import { PACKED_FORMAT } from '../directory/identity.js';
 import type { Kv } from '../types.js';
 import type { Layout } from './layout.js';
 import { LooseLayout } from './loose.js';

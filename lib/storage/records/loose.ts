@@ -1,11 +1,11 @@
 import { recordAt } from '../../base/index.js';
-import { ALL_RECORDS, recordKey } from '../keys.js';
-import { Scratch } from '../scratch.js';
-import { decodeRecord, encodeRecord } from '../state-codec.js';
+import { ALL_RECORDS, recordKey } from '../encoding/keys.js';
+import { Scratch } from '../encoding/scratch.js';
+import { decodeRecord, encodeRecord } from '../state-store/state-codec.js';
 import type { Kv, KvOperation } from '../types.js';
 import type { Change, Changes, Layout, Source } from './layout.js';
 import { PackWriter } from './pack.js';
-import { scan } from '../scan.js';
+import { scan } from '../disk/scan.js';
 import { Slice } from './slice.js';
 
 const LIST_BYTES = 256 << 10;

@@ -1,5 +1,5 @@
-import { ALL_PACKS, packKey } from '../keys.js';
-import { scan } from '../scan.js';
+import { ALL_PACKS, packKey } from '../encoding/keys.js';
+import { scan } from '../disk/scan.js';
 import type { Kv, KvOperation } from '../types.js';
 import type { Changes, Layout, Source } from './layout.js';
 import { Packer, type Packing } from './packer.js';

@@ -1,5 +1,5 @@
 import { NAME_AT, nameEnd } from '../../base/index.js';
-import { ahead } from '../scan.js';
+import { ahead } from '../disk/scan.js';
 import type { KvOperation } from '../types.js';
 import { chooseFolds, isLittle, planFolds, type FoldPlan } from './fold-choice.js';
 import type { Changes, Source } from './layout.js';

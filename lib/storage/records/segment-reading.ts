@@ -1,5 +1,5 @@
 import { NAME_AT, compareBytes, equalBytes, nameEnd } from '../../base/index.js';
-import { packKey, splitPackKey } from '../keys.js';
+import { packKey, splitPackKey } from '../encoding/keys.js';
 import type { KvEntries } from '../types.js';
 import type { Source } from './layout.js';
 import { damagedPack, unsealPack, type Pack } from './pack.js';

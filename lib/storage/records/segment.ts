@@ -1,5 +1,5 @@
 import { NAME_AT, crc32c, itemEnd, nameEnd, wordsOf } from '../../base/index.js';
-import { packKey } from '../keys.js';
+import { packKey } from '../encoding/keys.js';
 import type { KvOperation } from '../types.js';
 import { sealPack, type Pack } from './pack.js';
 

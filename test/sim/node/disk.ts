@@ -1,5 +1,5 @@
 import { MemoryDisk, type DiskAction } from '../../../lib/storage/index.js';
-import type { DiskSource } from '../../../lib/storage/disk.js';
+import type { DiskSource } from '../../../lib/storage/disk/disk.js';
 import type { Random } from '../../../lib/base/index.js';
 import { exponentialUs } from '../network.js';
 import type { Schedule } from '../schedule.js';

@@ -13,7 +13,7 @@ function mutant(
 
 const DURABILITY: readonly Mutant[] = [
   mutant('log-not-awaited', 'entries and votes count as durable while they are being written', [
-    'storage/raft-log',
+    'storage/log/raft-log',
     'const written = this.kv.write(operations);',
     'void this.kv.write(operations).catch(() => {}); const written = Promise.resolve();',
   ]),
@@ -21,18 +21,18 @@ const DURABILITY: readonly Mutant[] = [
     'goes-on-after-failed-write',
     'a write of the log that failed is taken for done (google/leveldb#1180)',
     [
-      'storage/failure-latch',
+      'storage/directory/failure-latch',
       'if (this.first === null) {',
       'if (this.first === null) { return storageError(what, cause, damaged);',
     ],
     [
-      'storage/raft-log',
+      'storage/log/raft-log',
       'const written = this.kv.write(operations);',
       'const written = this.kv.write(operations).catch(() => {});',
     ],
   ),
   mutant('log-compacted-above-cut', 'entries that no cut covers are dropped', [
-    'replica/compaction',
+    'replica/apply/compaction',
     'const index = Math.min(base, this.host.pinned() ?? Infinity);',
     'const index = log.lastIndex();',
   ]),
@@ -58,7 +58,7 @@ const CUTS: readonly Mutant[] = [
     'configuration-not-in-cut',
     'a cut is stamped with another configuration than the one in force (dragonboat, matrixone#23383)',
     [
-      'replica/cuts',
+      'replica/apply/cuts',
       'configuration: this.host.configurationAt(cut.index), chain',
       'configuration: { ...this.host.configurationAt(cut.index), learners: [], voters: this.host.configurationAt(cut.index).voters.slice(0, 1), outgoing: [] }, chain',
     ],
@@ -70,14 +70,14 @@ const DAMAGE: readonly Mutant[] = [
     'damaged-log-is-intact',
     'a log that lost or spoiled entries is opened as if it were whole (Alagappan et al., FAST 2018)',
     [
-      'storage/log-opening',
+      'storage/log/log-opening',
       "health = { kind: 'log-damaged', found: contents.table.lastPoint, promised, detail };",
       '',
     ],
-    ['storage/log-opening', 'await witness.markRecovering(promised);', ''],
-    ['replica/standing', 'if (point.term > term) {', 'if (false) {'],
+    ['storage/log/log-opening', 'await witness.markRecovering(promised);', ''],
+    ['replica/startup/standing', 'if (point.term > term) {', 'if (false) {'],
     [
-      'replica/standing',
+      'replica/startup/standing',
       'const short = !this.isRecovering && comparePoints(promised, last) > 0;',
       'const short = false;',
     ],
@@ -95,14 +95,14 @@ const DAMAGE: readonly Mutant[] = [
   mutant(
     'stale-copy-accepted',
     'a folder from an older copy goes on with votes forgotten',
-    ['replica/boots', 'if (last === undefined)', 'if (true)'],
-    ['replica/standing', 'if (point.term > term) {', 'if (false) {'],
+    ['replica/startup/boots', 'if (last === undefined)', 'if (true)'],
+    ['replica/startup/standing', 'if (point.term > term) {', 'if (false) {'],
   ),
   mutant(
     'boot-not-raised',
     'a restart uses the numbers of the life before again',
-    ['storage/opening', 'boot: before.boot + 1', 'boot: Math.max(1, before.boot)'],
-    ['replica/boots', 'if (last === undefined)', 'if (true)'],
+    ['storage/directory/opening', 'boot: before.boot + 1', 'boot: Math.max(1, before.boot)'],
+    ['replica/startup/boots', 'if (last === undefined)', 'if (true)'],
   ),
 ];
 
@@ -116,13 +116,13 @@ const LANES: readonly Mutant[] = [
     'unknown-called-refused',
     'a proposal that was sent and not answered in time is reported as surely not done',
     [
-      'replica/lane',
+      'replica/proposals/lane',
       "done({ kind: 'unknown', message: `${message}: ${this.host.trouble()}` });",
       "done({ kind: 'refused', code: 'NO_LEADER', message });",
     ],
   ),
   mutant('covered-called-refused', 'a proposal that a received state covers is reported as surely not done', [
-    'replica/lane',
+    'replica/proposals/lane',
     "this.end(batch, { kind: 'unknown', message: 'this member received the state past the proposal' });",
     "this.end(batch, { kind: 'refused', code: 'NO_LEADER', message: '' });",
   ]),
@@ -135,12 +135,12 @@ const LANES: readonly Mutant[] = [
 
 const READS: readonly Mutant[] = [
   mutant('read-before-applied', 'a read is answered at its index from a state that has not reached it', [
-    'replica/reads',
+    'replica/reads/reads',
     'const applied = this.host.appliedIndex();',
     'const applied = Infinity;',
   ]),
   mutant('read-without-asking', 'a read is answered from what is at hand', [
-    'replica/reads',
+    'replica/reads/reads',
     'const index = this.host.leasedIndex();',
     'const index = 0;',
   ]),
@@ -150,7 +150,7 @@ const FOLDERS: readonly Mutant[] = [
   mutant(
     'late-hello-is-a-copy',
     'a founder whose first words arrive late is taken for a copy from the past',
-    ['replica/boots', 'if (boot === last.boot && start === last.start)', 'if (false)'],
+    ['replica/startup/boots', 'if (boot === last.boot && start === last.start)', 'if (false)'],
   ),
 ];
 
@@ -159,23 +159,23 @@ const PROMISES: readonly Mutant[] = [
     'lost-votes-are-none',
     'a folder whose witness is lost goes on as if it had never voted',
     [
-      'storage/witness',
+      'storage/log/witness',
       'if (best === null)\n            return null;',
       'if (best === null) return new Witness(file, anchor, 0, { instance, hard: { term: 0, vote: null }, promised: { term: 0, index: 0 }, recovering: false });',
     ],
-    ['storage/log-opening', 'if (lastTerm > hard.term) {', 'if (false) {'],
+    ['storage/log/log-opening', 'if (lastTerm > hard.term) {', 'if (false) {'],
   ),
   mutant(
     'asks-nobody-after-restart',
     'a restarted member takes part before anybody has told it what it had acknowledged',
-    ['replica/acknowledged-gate', 'return halves.every(', 'return true || halves.every('],
+    ['replica/startup/acknowledged-gate', 'return halves.every(', 'return true || halves.every('],
   ),
   mutant(
     'recovered-at-once',
     'a member whose log is being refilled calls it whole before it has asked what it lacks',
-    ['replica/standing', 'if (!this.isRecovering || target === null)', 'if (!this.isRecovering)'],
+    ['replica/startup/standing', 'if (!this.isRecovering || target === null)', 'if (!this.isRecovering)'],
     [
-      'replica/standing',
+      'replica/startup/standing',
       'if (last.index < target || host.commit() < target || comparePoints(last, this.gate.promised) < 0)',
       'if (false)',
     ],
@@ -184,7 +184,7 @@ const PROMISES: readonly Mutant[] = [
 
 const LEASES: readonly Mutant[] = [
   mutant('lease-too-long', 'a leader counts on a hundred times what it was promised', [
-    'replica/lease-clock',
+    'replica/reads/lease-clock',
     'leaseMs * (1 - LEASE_CLOCK_BOUND)',
     'leaseMs * 100',
   ]),
@@ -197,7 +197,7 @@ const LEASES: readonly Mutant[] = [
 
 const LASTING: readonly Mutant[] = [
   mutant('followers-relay-nothing', 'what is proposed at a member that does not lead never leaves it', [
-    'replica/lane-traffic',
+    'replica/proposals/lane-traffic',
     "if (view.kind !== 'following')\n            return false;",
     "if (view.kind !== 'leading')\n            return false;",
   ]),
@@ -207,12 +207,12 @@ const LASTING: readonly Mutant[] = [
     "else if (core.electionElapsed >= core.electionTimeout)\n        campaign(core, 'election');",
   ]),
   mutant('reads-without-limit', 'any number of reads may wait at a member', [
-    'replica/reads',
+    'replica/reads/reads',
     'if (this.waitingCount >= this.host.limits.reads)',
     'if (false)',
   ]),
   mutant('log-kept-for-ever', 'what a cut covers stays in the log', [
-    'replica/compaction',
+    'replica/apply/compaction',
     'log.compact({ index, term, configuration }).then(this.ended, fatal);',
     '',
   ]),
@@ -258,7 +258,7 @@ const MEMBERS: readonly Mutant[] = [
       'return this.members.has(member) || this.leaving.has(member) || this.vouched.has(member);',
       'return true;',
     ],
-    ['replica/acquaintance', 'return this.host.membership.retirementOf(nodeId);', 'return null;'],
+    ['replica/peers/acquaintance', 'return this.host.membership.retirementOf(nodeId);', 'return null;'],
   ),
   mutant('demoted-is-promoted', 'a learner that an operator wants held gets its vote back by itself', [
     'replica/membership/plan',
@@ -276,7 +276,7 @@ const NUMBERS: readonly Mutant[] = [
   mutant(
     'sub-batch-runs-twice',
     'what a member sends again is appended and executed again',
-    ['replica/intake', 'if (number < tail.next)\n            return;', ''],
+    ['replica/proposals/intake', 'if (number < tail.next)\n            return;', ''],
     ['state/lanes', 'head.number === last.number + 1', 'head.number <= last.number + 1'],
   ),
   mutant('offer-outlives-its-leader', 'a launch with offers of an earlier leader is done in a later term', [
@@ -288,7 +288,7 @@ const NUMBERS: readonly Mutant[] = [
 
 const SESSIONS: readonly Mutant[] = [
   mutant('gap-in-a-connection', 'a write runs although one that its client sent before it was refused', [
-    'replica/lane',
+    'replica/proposals/lane',
     'const behind = this.pending.filter(',
     'const behind = [].filter(',
   ]),
@@ -360,28 +360,28 @@ const REVIEWED: readonly Mutant[] = [
     'late-answers-thrown-away',
     'a read takes the answer to the last question only, and asks again soon',
     [
-      'replica/reads',
+      'replica/reads/reads',
       'this.rounds.set(context, { waiting: alive, askedMs: now });',
       'this.rounds.delete(context); const next = this.context + 1; this.rounds.set(next, { waiting: [...(this.rounds.get(next)?.waiting ?? []), ...alive], askedMs: now });',
     ],
   ),
   mutant('hand-over-to-the-same', 'a leader that is to go asks the same voter again, who cannot lead', [
-    'replica/hand-over',
+    'replica/leadership/hand-over',
     '!this.tried.has(peer)',
     'true',
   ]),
   mutant('one-transfer-per-member', 'a new folder waits for the transfer of the state to the one before it', [
-    'replica/snapshot-sender',
+    'replica/snapshots/snapshot-sender',
     'if (this.active.has(peer))',
     'if ([...this.active.keys()].some((one) => memberOf(one) === memberOf(peer)))',
   ]),
   mutant('movers-unheard', 'who looks for somebody else here is refused, and not asked where it is itself', [
-    'replica/acquaintance',
+    'replica/peers/acquaintance',
     'this.host.membership.heard(hello);',
     'if (hello.acknowledged.node === null || memberOf(hello.acknowledged.node) === this.options.memberId) this.host.membership.heard(hello);',
   ]),
   mutant('taken-for-another', 'a stream for somebody else takes the place of the one for this member', [
-    'replica/acquaintance',
+    'replica/peers/acquaintance',
     'if (meant === null || memberOf(meant) === this.options.memberId)',
     'if (true)',
   ]),

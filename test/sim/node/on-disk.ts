@@ -1,9 +1,9 @@
 import { ByteReader, TepuiError, type NodeId } from '../../../lib/base/index.js';
 import type { Configuration } from '../../../lib/raft/index.js';
 import { comparePoints, type LogPoint, type MemoryDisk } from '../../../lib/storage/index.js';
-import { SLOT_BYTES, type SlotFile } from '../../../lib/storage/disk.js';
-import { decodeEntry } from '../../../lib/storage/entry-codec.js';
-import { parseIdentity } from '../../../lib/storage/identity.js';
+import { SLOT_BYTES, type SlotFile } from '../../../lib/storage/disk/disk.js';
+import { decodeEntry } from '../../../lib/storage/log/entry-codec.js';
+import { parseIdentity } from '../../../lib/storage/directory/identity.js';
 import {
   ACKNOWLEDGED_RANGE,
   ALL_ENTRIES,
@@ -12,11 +12,11 @@ import {
   indexOfKey,
   noteKey,
   textAfterPrefix,
-} from '../../../lib/storage/keys.js';
-import { LogIndexTable } from '../../../lib/storage/log-index.js';
-import { decodeBase, decodePoint, unsealConfiguration } from '../../../lib/storage/log-records.js';
-import { decodeNote } from '../../../lib/storage/log-scan.js';
-import { Witness } from '../../../lib/storage/witness.js';
+} from '../../../lib/storage/encoding/keys.js';
+import { LogIndexTable } from '../../../lib/storage/log/log-index.js';
+import { decodeBase, decodePoint, unsealConfiguration } from '../../../lib/storage/log/log-records.js';
+import { decodeNote } from '../../../lib/storage/log/log-scan.js';
+import { Witness } from '../../../lib/storage/log/witness.js';
 
 const ALL = 1 << 30;
 const NOWHERE: LogPoint = { term: 0, index: 0 };

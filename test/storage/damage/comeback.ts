@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TepuiError, type MemberId } from '../../../lib/base/index.js';
 import { FolderSource, MemoryDisk } from '../../../lib/storage/index.js';
-import { SortedBytes } from '../../../lib/storage/sorted-bytes.js';
+import { SortedBytes } from '../../../lib/storage/disk/sorted-bytes.js';
 import { Group } from '../../replica/group.js';
 import { open } from '../helpers.js';
 import { contentsOf } from './contents.js';

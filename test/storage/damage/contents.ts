@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
-import { FailureLatch } from '../../../lib/storage/failure-latch.js';
-import { ALL_PACKS, EVERYTHING } from '../../../lib/storage/keys.js';
-import { openLevel } from '../../../lib/storage/level.js';
+import { FailureLatch } from '../../../lib/storage/directory/failure-latch.js';
+import { ALL_PACKS, EVERYTHING } from '../../../lib/storage/encoding/keys.js';
+import { openLevel } from '../../../lib/storage/leveldb/level.js';
 import type { Kv } from '../../../lib/storage/types.js';
 
 export type Contents = [Uint8Array, Uint8Array][];

@@ -1,5 +1,5 @@
 import { MemoryDisk, type KvOperation } from '../../../lib/storage/index.js';
-import { SortedBytes } from '../../../lib/storage/sorted-bytes.js';
+import { SortedBytes } from '../../../lib/storage/disk/sorted-bytes.js';
 
 /** A disk in memory, as JSON: keys, values and files in base64. */
 export interface DiskImage {

@@ -1,5 +1,5 @@
 import { TepuiError } from '../../../lib/base/index.js';
-import { loadMachine } from '../../../lib/replica/load.js';
+import { loadMachine } from '../../../lib/replica/apply/load.js';
 import { DEFAULT_LIMITS } from '../../../lib/state/index.js';
 import {
   comparePoints,
