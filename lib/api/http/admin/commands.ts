@@ -5,8 +5,8 @@ import {
   type Word,
   type WordSource,
 } from '../../zookeeper/words/index.js';
+import type { Answer } from './answer.js';
 import { connections, resetConnections } from './connections.js';
-import type { Json } from './jackson.js';
 import { isLeader, observers, votingView, zabState } from './members.js';
 import {
   configuration,
@@ -19,9 +19,6 @@ import {
   serverStats,
 } from './server.js';
 import { dump, watches, watchesByPath, watchSummary } from './watches.js';
-
-/** What a command answers, without its name and the error. */
-export type Answer = Readonly<Record<string, Json>>;
 
 interface AdminCommand {
   /** The first one is that of the answer. */

@@ -1,6 +1,6 @@
 import type { ConnectionView, WordSource } from '../../zookeeper/words/index.js';
 import { nameOfOp } from '../../zookeeper/op-names.js';
-import type { Answer } from './commands.js';
+import type { Answer } from './answer.js';
 import type { Json } from './jackson.js';
 
 /** `secure_connections` are those of a door with TLS. */

@@ -1,7 +1,7 @@
 import type { MemberId } from '../../../base/index.js';
 import { serverNumber, type MemberView } from '../../../state/index.js';
 import type { WordSource } from '../../zookeeper/words/index.js';
-import type { Answer } from './commands.js';
+import type { Answer } from './answer.js';
 import type { Json } from './jackson.js';
 
 export function isLeader({ replica }: WordSource): Answer {

@@ -10,7 +10,7 @@ import {
   version,
   type WordSource,
 } from '../../zookeeper/words/index.js';
-import type { Answer } from './commands.js';
+import type { Answer } from './answer.js';
 
 export function configuration({ settings, port: portOf, dataDir, replica }: WordSource): Answer {
   const { secure, minTimeoutMs, maxTimeoutMs, perAddress } = settings;

@@ -5,7 +5,7 @@ import {
   watchesBySession,
   type WordSource,
 } from '../../zookeeper/words/index.js';
-import type { Answer } from './commands.js';
+import type { Answer } from './answer.js';
 import { sessionNumber } from './connections.js';
 import { LongObject, type Json } from './jackson.js';
 
