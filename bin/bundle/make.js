@@ -27,7 +27,7 @@ async function make() {
     input: path.join(root, 'dist', 'lib', 'node', 'master-main.js'),
     platform: 'node',
     // It has native code.
-    external: ['level'],
+    external: ['classic-level'],
     preserveEntrySignatures: 'allow-extension',
     plugins: [{ name: 'sources', load }],
     checks: { eval: false, ineffectiveDynamicImport: false, pluginTimings: false },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { mock } from 'node:test';
-import { Level } from 'level';
+import { ClassicLevel } from 'classic-level';
 import { utf8Encode } from '../../lib/base/index.js';
 import { FolderSource } from '../../lib/storage/index.js';
 import { writeBatch } from '../../lib/storage/leveldb/level-batch.js';
@@ -16,7 +16,7 @@ interface Binding {
 describe('LevelDB behind the port', () => {
   it('is told to sync every batch: unsynced ones would be lost with a full log file (LevelDB 1.20)', () =>
     withFolder(async (path) => {
-      const database = new Level<Uint8Array, Uint8Array>(path, {
+      const database = new ClassicLevel<Uint8Array, Uint8Array>(path, {
         keyEncoding: 'view',
         valueEncoding: 'view',
       });

@@ -1,4 +1,4 @@
-import type { Level } from 'level';
+import type { ClassicLevel } from 'classic-level';
 import type { KvOperation } from '../types.js';
 
 /** To hand an operation to the binding takes as long as to hand it so many bytes. */
@@ -8,7 +8,6 @@ const AT_ONCE_BYTES = 24 << 20;
 /** Of a larger batch, handed over before the loop is given a turn. */
 const SLICE_BYTES = 2 << 20;
 
-/** The declared options of `level` leave out those of classic-level, which it passes through. */
 const SYNCED: object = { sync: true };
 
 /**
@@ -24,7 +23,7 @@ const OF_LIST: object = {
   valueEncoding: 'view',
 };
 
-type Database = Level<Uint8Array, Uint8Array>;
+type Database = ClassicLevel<Uint8Array, Uint8Array>;
 
 /**
  * One synced batch. A list that is small enough goes in one call, whose memory is freed when it is written. That of a batch

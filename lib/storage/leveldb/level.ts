@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import { Level } from 'level';
+import { ClassicLevel } from 'classic-level';
 import { TepuiError, assert } from '../../base/index.js';
 import { withBlobs } from '../blobs/index.js';
 import type { KvOptions } from '../disk/disk.js';
@@ -18,7 +18,7 @@ const CACHE_BYTES = 256 << 10;
 /** LevelDB's own choice. The binding would take an option that is undefined for any number. */
 const BLOCK_BYTES = 4 << 10;
 
-type Database = Level<Uint8Array, Uint8Array>;
+type Database = ClassicLevel<Uint8Array, Uint8Array>;
 type Snapshot = ReturnType<Database['snapshot']>;
 
 function openError(folder: string, error: unknown): TepuiError {
@@ -34,13 +34,16 @@ function openError(folder: string, error: unknown): TepuiError {
 /** Opens or makes the LevelDB database in `folder`. Compression stays on: it makes damaged tables fail loudly. */
 export async function openLevel(folder: string, options: KvOptions, latch: FailureLatch): Promise<Kv> {
   const attempts = await beginAttempt(folder, options.onProbe);
-  // The declared options of `level` leave out those of classic-level, which it passes through.
   const sizes: object = {
     writeBufferSize: options.writeBufferBytes,
     blockSize: options.blockBytes ?? BLOCK_BYTES,
     cacheSize: CACHE_BYTES,
   };
-  const database: Database = new Level(folder, { keyEncoding: 'view', valueEncoding: 'view', ...sizes });
+  const database: Database = new ClassicLevel(folder, {
+    keyEncoding: 'view',
+    valueEncoding: 'view',
+    ...sizes,
+  });
   try {
     await database.open();
   } catch (error) {
