@@ -17,6 +17,7 @@ export type ClusterId = Brand<string, 'ClusterId'>;
 export type FrameworkId = Brand<string, 'FrameworkId'>;
 export type AgentId = Brand<string, 'AgentId'>;
 export type TaskId = Brand<string, 'TaskId'>;
+export type ExecutorId = Brand<string, 'ExecutorId'>;
 export type OfferId = Brand<string, 'OfferId'>;
 /** A client session: 16 hexadecimal digits. */
 export type SessionId = Brand<string, 'SessionId'>;

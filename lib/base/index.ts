@@ -23,6 +23,7 @@ export {
   type AgentId,
   type Brand,
   type ClusterId,
+  type ExecutorId,
   type FrameworkId,
   type MemberId,
   type NodeId,

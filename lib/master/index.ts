@@ -5,3 +5,4 @@ export { createMaster, type Master, type MasterOptions } from './master.js';
 export type { VerdictListener } from './checkpoints/checkpoints.js';
 export { encodeReport, type LivenessReporter, type LivenessSink } from './liveness/index.js';
 export type { SchedulerConnection, SchedulerService, SchedulerSink } from './scheduler/types.js';
+export type { MesosRefusal, MesosScheduler, MesosSink, MesosStream } from './scheduler/mesos-types.js';

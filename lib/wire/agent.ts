@@ -1,16 +1,16 @@
-import type { AgentId, ClusterId, FrameworkId, TaskId } from '../base/index.js';
+import type { AgentId, ClusterId, ExecutorId, FrameworkId, TaskId } from '../base/index.js';
 import { messageCodec } from './codec.js';
 import { refusal, type Refusal } from './common.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
 import { taskStatus } from './mesos-codecs.js';
-import type { AgentInfo } from './mesos/cluster.js';
-import type { TaskInfo, TaskStatus } from './mesos/tasks.js';
+import type { AgentInfo, FrameworkInfo, Resource, TaskInfo, TaskStatus } from './mesos/index.js';
 import { serviceOf, type Bidi, type Service } from './methods.js';
 import {
   bare,
   bool,
   branded,
   brandedOrNull,
+  bytes,
   embedded,
   foreign,
   int32,
@@ -25,12 +25,37 @@ import {
   type Codec,
 } from './struct.js';
 
+/** What agents of this release understand: see `Register.protocol` in agent.proto. */
+export const AGENT_PROTOCOL = 1;
+
+/** One life of an executor on an agent. */
+export interface ExecutorRun {
+  readonly frameworkId: FrameworkId;
+  readonly executorId: ExecutorId;
+  /** Revision of the launch that brought the run about. */
+  readonly revision: number;
+}
+
+export interface ExecutorMessage {
+  readonly frameworkId: FrameworkId;
+  readonly executorId: ExecutorId;
+  readonly data: Uint8Array;
+}
+
+export interface ExecutorExit {
+  readonly run: ExecutorRun;
+  /** As waitpid(2) reports it; null if the process never started, or its exit is unknown. */
+  readonly waitStatus: number | null;
+}
+
 export interface TaskReport {
   readonly frameworkId: FrameworkId;
   readonly taskId: TaskId;
   /** Sequence of the last status update made for the task; 0: accepted, no update yet. */
   readonly lastSequence: number;
   readonly terminal: boolean;
+  /** Revision of the task's launch; 0: not recorded. */
+  readonly launchRevision: number;
 }
 
 export interface RegisterAgent {
@@ -44,6 +69,10 @@ export interface RegisterAgent {
   readonly incarnation: string;
   /** Null at the very first registration. */
   readonly clusterId: ClusterId | null;
+  readonly protocol: number;
+  /** Resources that are not plain scalars. */
+  readonly moreResources: readonly Resource[];
+  readonly executors: readonly ExecutorRun[];
 }
 
 /** How a task's process ended. */
@@ -60,12 +89,16 @@ export interface StatusUpdate {
   readonly sequence: number;
   readonly status: TaskStatus;
   readonly exit: TaskExit | null;
+  /** Revision of the task's launch; 0: not recorded. */
+  readonly launchRevision: number;
 }
 
 export type AgentMessage =
   | ({ readonly kind: 'register' } & RegisterAgent)
   | ({ readonly kind: 'update' } & StatusUpdate)
-  | { readonly kind: 'heartbeat'; readonly sentAtMs: number };
+  | { readonly kind: 'heartbeat'; readonly sentAtMs: number }
+  | ({ readonly kind: 'executorExit' } & ExecutorExit)
+  | ({ readonly kind: 'executorMessage' } & ExecutorMessage);
 
 export interface TaskRef {
   readonly frameworkId: FrameworkId;
@@ -90,15 +123,40 @@ export type MasterMessage =
       readonly task: TaskInfo;
       readonly revision: number;
       readonly frameworkUser: string;
+      /** Null from masters of release 0.1.0. */
+      readonly framework: FrameworkInfo | null;
+      readonly reportStarting: boolean;
+      /** Of the executor run that is to get the task; 0 for a command task. */
+      readonly executorRevision: number;
     }
   | ({ readonly kind: 'kill'; readonly graceMs: number | null; readonly revision: number } & TaskRef)
-  | ({ readonly kind: 'updateCommitted'; readonly sequence: number; readonly revision: number } & TaskRef)
+  | ({
+      readonly kind: 'updateCommitted';
+      readonly sequence: number;
+      readonly revision: number;
+      readonly launchRevision: number;
+    } & TaskRef)
   | ({ readonly kind: 'refused' } & Refusal)
-  | { readonly kind: 'heartbeat'; readonly revision: number };
+  | { readonly kind: 'heartbeat'; readonly revision: number }
+  | ({ readonly kind: 'shutdownExecutor' } & ExecutorRun)
+  | { readonly kind: 'executorExitCommitted'; readonly run: ExecutorRun; readonly revision: number }
+  | ({ readonly kind: 'executorMessage' } & ExecutorMessage);
 
 export interface AgentMethods {
   readonly connect: Bidi<AgentMessage, MasterMessage>;
 }
+
+const executorRun: Codec<ExecutorRun> = struct<ExecutorRun>({
+  frameworkId: branded(),
+  executorId: branded(),
+  revision: uint64,
+});
+
+const executorMessage: Codec<ExecutorMessage> = struct<ExecutorMessage>({
+  frameworkId: branded(),
+  executorId: branded(),
+  data: bytes,
+});
 
 const statusUpdate: Codec<StatusUpdate> = struct<StatusUpdate>({
   frameworkId: branded(),
@@ -111,6 +169,7 @@ const statusUpdate: Codec<StatusUpdate> = struct<StatusUpdate>({
       atMs: uint64,
     }),
   ),
+  launchRevision: uint64,
 });
 
 const register: Codec<RegisterAgent> = struct<RegisterAgent>({
@@ -119,16 +178,27 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
   bootId: text,
   knownRevision: uint64,
   tasks: repeated(
-    struct<TaskReport>({ frameworkId: branded(), taskId: branded(), lastSequence: uint64, terminal: bool }),
+    struct<TaskReport>({
+      frameworkId: branded(),
+      taskId: branded(),
+      lastSequence: uint64,
+      terminal: bool,
+      launchRevision: uint64,
+    }),
   ),
   incarnation: text,
   clusterId: brandedOrNull(),
+  protocol: int32,
+  moreResources: repeated(foreign<Resource>()),
+  executors: repeated(executorRun),
 });
 
 const agentMessage: Codec<AgentMessage> = union<AgentMessage>('message', {
   register: nested(register),
   update: nested(statusUpdate),
   heartbeat: nested(struct({ sentAtMs: uint64 })),
+  executorExit: nested(struct<ExecutorExit>({ run: nested(executorRun), waitStatus: uint64OrNull })),
+  executorMessage: nested(executorMessage),
 });
 
 const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
@@ -148,6 +218,9 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       task: nested(foreign<TaskInfo>()),
       revision: uint64,
       frameworkUser: text,
+      framework: nestedOrNull(foreign<FrameworkInfo>()),
+      reportStarting: bool,
+      executorRevision: uint64,
     }),
   ),
   kill: nested(
@@ -164,10 +237,14 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       taskId: branded<TaskId>(),
       sequence: uint64,
       revision: uint64,
+      launchRevision: uint64,
     }),
   ),
   refused: nested(refusal),
   heartbeat: nested(struct({ revision: uint64 })),
+  shutdownExecutor: nested(executorRun),
+  executorExitCommitted: nested(struct({ run: nested(executorRun), revision: uint64 })),
+  executorMessage: nested(executorMessage),
 });
 
 export const agentService: Service<AgentMethods> = serviceOf<AgentMethods>('tepui.v1.Agent', {

@@ -1,9 +1,13 @@
 export { parseAddress } from './address.js';
 export {
+  AGENT_PROTOCOL,
   agentService,
   type AgentMessage,
   type AgentMethods,
   type AgentRegistered,
+  type ExecutorExit,
+  type ExecutorMessage,
+  type ExecutorRun,
   type MasterMessage,
   type RegisterAgent,
   type StatusUpdate,

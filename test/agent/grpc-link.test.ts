@@ -89,7 +89,16 @@ describe('stream of an agent over gRPC', () => {
 
   function launch(changes: Partial<mesos.TaskInfo>, frameworkUser: string = ''): Promise<MasterMessage> {
     const task = { ...COMMAND_TASK, ...changes };
-    return tell({ kind: 'launch', frameworkId: 'F1' as FrameworkId, task, revision: 9, frameworkUser });
+    return tell({
+      kind: 'launch',
+      frameworkId: 'F1' as FrameworkId,
+      task,
+      revision: 9,
+      frameworkUser,
+      framework: null,
+      reportStarting: false,
+      executorRevision: 0,
+    });
   }
 
   it('begins with the registration', () => {
@@ -101,7 +110,10 @@ describe('stream of an agent over gRPC', () => {
       bootId,
       incarnation,
       knownRevision,
-      tasks,
+      tasks: tasks.map((task) => ({ ...task, launchRevision: 0 })),
+      protocol: 0,
+      moreResources: [],
+      executors: [],
       info: {
         hostname: 'h',
         resources: [
@@ -129,7 +141,7 @@ describe('stream of an agent over gRPC', () => {
       revision: 3,
     });
     const committed = { ...ref, sequence: 2, revision: 4 };
-    assert.deepEqual(await tell({ kind: 'updateCommitted', ...committed }), {
+    assert.deepEqual(await tell({ kind: 'updateCommitted', ...committed, launchRevision: 0 }), {
       kind: 'update-committed',
       ...committed,
     });

@@ -142,6 +142,9 @@ describe('the gRPC door', () => {
         knownRevision: 0,
         tasks: [],
         incarnation: '00000000000000b7',
+        protocol: 0,
+        moreResources: [],
+        executors: [],
         clusterId: null,
       };
     }

@@ -132,6 +132,9 @@ export class FakeAgent {
       tasks: [],
       incarnation: '00000000000000a1',
       clusterId: null,
+      protocol: 0,
+      moreResources: [],
+      executors: [],
       ...request,
     });
   }
@@ -170,6 +173,7 @@ export class FakeAgent {
         ...status,
       },
       exit,
+      launchRevision: 0,
     });
   }
 
@@ -209,7 +213,7 @@ export function agentInfo(): mesos.AgentInfo {
 }
 
 export function report(frameworkId: FrameworkId, task: string, lastSequence: number): TaskReport {
-  return { frameworkId, taskId: task as TaskId, lastSequence, terminal: false };
+  return { frameworkId, taskId: task as TaskId, lastSequence, terminal: false, launchRevision: 0 };
 }
 
 export const CLUSTER = 'cluster-1' as ClusterId;

@@ -191,6 +191,7 @@ describe('messages that carry Mesos', () => {
 
   it('bring an agent with everything it holds', () => {
     const codec = agentService.methods.connect.request;
+    const run = { frameworkId, executorId: 'e' as never, revision: 4 };
     const messages: AgentMessage[] = [
       {
         kind: 'register',
@@ -203,8 +204,11 @@ describe('messages that carry Mesos', () => {
         },
         bootId: 'b',
         knownRevision: 5,
-        tasks: [{ frameworkId, taskId, lastSequence: 3, terminal: true }],
+        tasks: [{ frameworkId, taskId, lastSequence: 3, terminal: true, launchRevision: 4 }],
         incarnation: 'i',
+        protocol: 1,
+        moreResources: [{ name: 'gpus', type: 'SET', set: { item: ['a'] } }],
+        executors: [run],
       },
       {
         kind: 'update',
@@ -213,7 +217,10 @@ describe('messages that carry Mesos', () => {
         sequence: 1,
         status: { task_id: { value: 't' }, state: 'TASK_FAILED' },
         exit: { how: { kind: 'code', value: 0 }, atMs: 12 },
+        launchRevision: 4,
       },
+      { kind: 'executorExit', run, waitStatus: 0 },
+      { kind: 'executorExit', run, waitStatus: null },
       { kind: 'heartbeat', sentAtMs: 1_763_900_000_000 },
     ];
     for (const message of messages) assert.deepEqual(codec.decode(codec.encode(message)), message);

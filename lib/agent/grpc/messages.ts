@@ -19,7 +19,10 @@ export function registerMessage(registration: Registration): wire.AgentMessage {
     bootId,
     incarnation,
     knownRevision,
-    tasks,
+    tasks: tasks.map((task) => ({ ...task, launchRevision: 0 })),
+    protocol: 0,
+    moreResources: [],
+    executors: [],
   };
 }
 
@@ -61,6 +64,7 @@ function updateMessage(update: StatusUpdate): wire.AgentMessage {
       ...(update.reason === undefined ? {} : { reason: `REASON_${update.reason}` as const }),
     },
     exit: exit === undefined ? null : wireExit(exit),
+    launchRevision: 0,
   };
 }
 
@@ -96,8 +100,14 @@ export function masterMessage(message: wire.MasterMessage): MasterMessage {
       const grace = graceMs === null ? {} : { graceMs: clampGrace(graceMs) };
       return { kind: 'kill', frameworkId, taskId, ...grace, revision };
     }
-    case 'updateCommitted':
-      return { ...message, kind: 'update-committed' };
+    case 'updateCommitted': {
+      const { frameworkId, taskId, sequence, revision } = message;
+      return { kind: 'update-committed', frameworkId, taskId, sequence, revision };
+    }
+    case 'shutdownExecutor':
+    case 'executorExitCommitted':
+    case 'executorMessage':
+      return { kind: 'refused', code: 'UNSUPPORTED', message: `${message.kind} needs agent protocol 1` };
     case 'refused':
       return { kind: 'refused', code: message.code, message: message.message };
   }

@@ -216,7 +216,7 @@ export class AgentService {
       unknownTasks: unknown,
     });
     for (const update of committed)
-      stream.write({ kind: 'updateCommitted', ...update, revision: machine.revision });
+      stream.write({ kind: 'updateCommitted', ...update, revision: machine.revision, launchRevision: 0 });
     for (const task of launches) this.launch(stream, task);
     for (const { frameworkId, taskId, kill } of kills) {
       const graceMs = kill!.graceMs < 0 ? null : kill!.graceMs;
@@ -246,7 +246,16 @@ export class AgentService {
   private launch(stream: AgentStream, { frameworkId, spec, launchedRevision }: TaskView): void {
     const task = mesosCodecs.taskInfo.decode(spec);
     const frameworkUser = this.machine.frameworks.get(frameworkId)?.user ?? '';
-    stream.write({ kind: 'launch', frameworkId, task, revision: launchedRevision, frameworkUser });
+    stream.write({
+      kind: 'launch',
+      frameworkId,
+      task,
+      revision: launchedRevision,
+      frameworkUser,
+      framework: null,
+      reportStarting: false,
+      executorRevision: 0,
+    });
   }
 
   private update(stream: AgentStream, agentId: AgentId, attachment: number, update: StatusUpdate): void {
@@ -262,7 +271,14 @@ export class AgentService {
       if (!result.ok && (result.code === 'OVERLOADED' || result.code === 'DIVERGED')) return;
       if (result.ok || result.code === 'UNKNOWN_TASK') {
         const { frameworkId, taskId, sequence } = update;
-        stream.write({ kind: 'updateCommitted', frameworkId, taskId, sequence, revision: result.revision });
+        stream.write({
+          kind: 'updateCommitted',
+          frameworkId,
+          taskId,
+          sequence,
+          revision: result.revision,
+          launchRevision: update.launchRevision,
+        });
       } else stream.refuse(result.code, result.message);
     });
   }

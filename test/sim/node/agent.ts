@@ -126,10 +126,13 @@ export class SimAgent {
       bootId: 'boot-1',
       knownRevision: this.knownRevision,
       tasks: [...this.tasks.values()].map(({ frameworkId, taskId, updates, ended }) => {
-        return { frameworkId, taskId, lastSequence: updates.length, terminal: ended };
+        return { frameworkId, taskId, lastSequence: updates.length, terminal: ended, launchRevision: 0 };
       }),
       incarnation: (this.machine * 4096 + this.incarnation).toString(16).padStart(16, '0'),
       clusterId: this.clusterId,
+      protocol: 0,
+      moreResources: [],
+      executors: [],
     });
   }
 
@@ -149,6 +152,10 @@ export class SimAgent {
   private message(message: MasterMessage): void {
     this.heardUs = this.ports.calls.schedule.now;
     switch (message.kind) {
+      case 'shutdownExecutor':
+      case 'executorExitCommitted':
+      case 'executorMessage':
+        throw new Error(`${message.kind} for an agent that runs no executor`);
       case 'registered':
         this.agentId = message.agentId;
         this.clusterId = message.clusterId;
@@ -203,7 +210,14 @@ export class SimAgent {
       timestamp: 1,
       source: 'SOURCE_EXECUTOR' as const,
     };
-    updates.push({ frameworkId, taskId, sequence: updates.length + 1, status, exit: null });
+    updates.push({
+      frameworkId,
+      taskId,
+      sequence: updates.length + 1,
+      status,
+      exit: null,
+      launchRevision: 0,
+    });
     if (updates.length === task.committed + 1) this.send(updates.at(-1)!);
   }
 
