@@ -1,0 +1,34 @@
+export {
+  add,
+  contains,
+  dominantShare,
+  equal,
+  isPlainScalar,
+  normalize,
+  overlaps,
+  quantities,
+  quantityOf,
+  scalars,
+  subtract,
+} from './algebra.js';
+export { readResources, writeResources } from './codec.js';
+export { RESOURCE_LIMITS, fromMesos } from './from-mesos.js';
+export type { MesosAttribute, MesosResource } from './mesos-types.js';
+export {
+  NO_RESOURCES,
+  makeResource,
+  type Amount,
+  type Range,
+  type Resource,
+  type Resources,
+} from './resource.js';
+export {
+  formatAmount,
+  formatResources,
+  formatValue,
+  parseAttributes,
+  parseMesosResources,
+  parseResources,
+  parseValue,
+} from './text.js';
+export { inUsualOrder, toMesos } from './to-mesos.js';
