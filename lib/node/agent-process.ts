@@ -12,9 +12,14 @@ const MEGABYTE = 2 ** 20;
 /** Left to the machine itself when an agent offers all there is. */
 const SPARE_MEMORY_MB = 512;
 
+/** The checks that need neither the masters nor the data directory; `tepui config check` makes them too. */
+export function checkAgent(config: AgentConfig): void {
+  if (config.tls !== undefined) loadTls(config.tls);
+}
+
 /** Runs an agent as the business of this process; see `runAgentProcess` for signals and exit codes. */
 export async function runAgent(config: AgentConfig): Promise<void> {
-  if (config.tls !== undefined) loadTls(config.tls);
+  checkAgent(config);
   openProcessFolder(config.dataDir);
   const logger = fileLogger(config.dataDir, config.logLevel, { agent: config.id });
   dieOnUncaught(logger);

@@ -1,8 +1,9 @@
 import path from 'node:path';
-import { Option, type Command } from 'commander';
+import { Command, Option } from 'commander';
 import { TepuiError } from '../base/index.js';
-import { EXIT, describeError, exitCodeOf, type CliIo, type CommandModule } from '../cli/index.js';
-import { loadConfig, type Overrides } from './config/load.js';
+import { EXIT, describeError, errorJson, exitCodeOf, type CliIo, type CommandModule } from '../cli/index.js';
+import type { ProcessKind } from './config/inspect.js';
+import { loadConfig, surroundingsOf, type Overrides } from './config/load.js';
 import { agentSchema, masterSchema } from './config/schema.js';
 
 interface ProcessFlags {
@@ -43,6 +44,12 @@ interface DevFlags {
   readonly respawn?: boolean;
   readonly json?: boolean;
   readonly fresh?: boolean;
+}
+
+interface ConfigFlags {
+  readonly as?: ProcessKind;
+  readonly withEnv?: boolean;
+  readonly json?: boolean;
 }
 
 const SHARED_FLAGS: readonly (readonly [flag: string, variable: string, text: string])[] = [
@@ -87,7 +94,7 @@ export const processCommands: CommandModule = {
       (flags: MasterFlags) =>
         run(async () => {
           const { runMaster } = await import('./master-process.js');
-          await runMaster(loadConfig(masterSchema, flags.config, masterOverrides(flags)));
+          await runMaster(loadConfig(masterSchema, flags.config, masterOverrides(flags), surroundingsOf(io)));
           return EXIT.done;
         }),
     );
@@ -95,11 +102,12 @@ export const processCommands: CommandModule = {
       (flags: AgentFlags) =>
         run(async () => {
           const { runAgent } = await import('./agent-process.js');
-          await runAgent(loadConfig(agentSchema, flags.config, agentOverrides(flags)));
+          await runAgent(loadConfig(agentSchema, flags.config, agentOverrides(flags), surroundingsOf(io)));
           return EXIT.done;
         }),
     );
     addDev(program, run, io);
+    addConfig(program, io, finish);
   },
 };
 
@@ -135,6 +143,50 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
     );
 }
 
+function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => void): void {
+  const config = program
+    .command('config')
+    .description('Check or print the configuration of a master or agent');
+  const verbs = [
+    [
+      'check',
+      'checkConfig',
+      'Check a configuration file and the certificates and password files that it names',
+    ],
+    ['show', 'showConfig', 'Print a configuration with its defaults filled in and its secrets hidden'],
+  ] as const;
+  for (const [verb, action, description] of verbs) {
+    config
+      .command(verb)
+      .description(description)
+      .argument('<file>', 'the YAML or JSON file')
+      .addOption(
+        new Option('--as <kind>', 'whose file it is (default: guessed from its keys)').choices([
+          'master',
+          'agent',
+        ]),
+      )
+      .option('--with-env', 'apply the TEPUI_* variables too, as `tepui master` and `tepui agent` do')
+      .option('--json', 'print JSON')
+      .action((file: string, { as: kind, withEnv = false, json = false }: ConfigFlags) => {
+        const overridesFor = withEnv ? environmentOverrides : () => ({});
+        const inspect = async (): Promise<number> => {
+          (await import('./config/inspect.js'))[action]({ file, kind, json, overridesFor }, io);
+          return EXIT.done;
+        };
+        return guarded(io, finish, inspect, json);
+      });
+  }
+}
+
+/** What a master or agent that is started without flags takes from its variables. */
+function environmentOverrides(kind: ProcessKind): Overrides {
+  const command = withFlags(new Command(), kind === 'master' ? MASTER_FLAGS : AGENT_FLAGS).parse([], {
+    from: 'user',
+  });
+  return kind === 'master' ? masterOverrides(command.opts()) : agentOverrides(command.opts());
+}
+
 function wholeNumber(flag: string, low: number, high: number): (text: string) => number {
   return (text) => {
     const value = /^\d+$/.test(text) ? Number(text) : NaN;
@@ -154,11 +206,12 @@ async function guarded(
   io: CliIo,
   finish: (exitCode: number) => void,
   action: () => Promise<number>,
+  json = false,
 ): Promise<void> {
   try {
     finish(await action());
   } catch (error) {
-    io.err(`${describeError(error)}\n`);
+    io.err(`${json ? errorJson(error) : describeError(error)}\n`);
     finish(exitCodeOf(error));
   }
 }
@@ -166,9 +219,6 @@ async function guarded(
 function sharedOverrides({ id, dataDir, logLevel, tlsCert, tlsKey, tlsCa }: ProcessFlags): Overrides {
   return { id, dataDir, logLevel, tls: { cert: tlsCert, key: tlsKey, ca: tlsCa } };
 }
-
-/** Of a variable: any other text is left for the schema to refuse. */
-const TRUTHS: Readonly<Record<string, boolean>> = { true: true, 1: true, false: false, 0: false };
 
 function masterOverrides(flags: MasterFlags): Overrides {
   const { listenGrpc, listenPeer, listenZookeeper, listenHttp, insecure, join, masters } = flags;
@@ -182,8 +232,8 @@ function masterOverrides(flags: MasterFlags): Overrides {
       zookeeper: advertiseZookeeper,
       http: advertiseHttp,
     },
-    insecure: typeof insecure === 'string' ? (TRUTHS[insecure] ?? insecure) : insecure,
-    join: { token: join, masters: masters?.split(',').map((address) => address.trim()) },
+    insecure,
+    join: { token: join, masters },
   };
 }
 
@@ -191,6 +241,6 @@ function agentOverrides(flags: AgentFlags): Overrides {
   return {
     ...sharedOverrides(flags),
     hostname: flags.hostname,
-    masters: flags.masters?.split(',').map((address) => address.trim()),
+    masters: flags.masters,
   };
 }

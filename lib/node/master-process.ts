@@ -50,16 +50,26 @@ function every(ms: number, callback: () => void): () => void {
   return () => clearInterval(timer);
 }
 
+const LISTENERS = ['grpc', 'peer', 'zookeeper', 'http'] as const;
+
+/** The checks that need neither the ports nor the data directory; `tepui config check` makes them too. */
+export function checkMaster(config: MasterConfig): {
+  readonly warnings: string[];
+  readonly secrets: Secrets;
+} {
+  const listen = listenOf(config);
+  const doors = LISTENERS.map((key) => listen[key]).filter((address) => address !== null);
+  checkApart(doors);
+  const warnings = checkExposure(doors, config.tls !== undefined, config.insecure);
+  return { warnings, secrets: readSecrets(config) };
+}
+
 /** Runs a master as the business of this process, until a signal or the end of the lifeline. */
 export async function runMaster(config: MasterConfig): Promise<void> {
   const listen = listenOf(config);
-  const keys = ['grpc', 'peer', 'zookeeper', 'http'] as const;
-  const doors = keys.map((key) => listen[key]).filter((address) => address !== null);
-  checkApart(doors);
-  const warnings = checkExposure(doors, config.tls !== undefined, config.insecure);
   // Whatever can be known to be wrong is, before the folder is touched.
-  const secrets = readSecrets(config);
-  for (const key of keys) {
+  const { warnings, secrets } = checkMaster(config);
+  for (const key of LISTENERS) {
     const address = listen[key];
     const other = `let \`listen.${key}\` in the configuration name another one`;
     const optional = OPTIONAL_DOORS.some((one) => one === key);

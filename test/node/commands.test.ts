@@ -60,7 +60,7 @@ describe('settings of a process', () => {
     }
     for (const text of ['', 'nein']) {
       variable('TEPUI_INSECURE', text);
-      assert.match(await refusal('master', ...listen), / insecure: .*expected boolean/, text);
+      assert.match(await refusal('master', ...listen), / insecure: must be true or false/, text);
     }
   });
 

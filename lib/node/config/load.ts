@@ -1,43 +1,65 @@
-import { readFileSync } from 'node:fs';
-import { parse } from 'yaml';
 import type { z } from 'zod';
 import { TepuiError } from '../../base/index.js';
+import type { CliIo } from '../../cli/index.js';
+import { coerce, isBlank, withListenersOff } from './coerce.js';
+import { readConfigFile, type ConfigFile } from './file.js';
+import type { Environment } from './paths.js';
+import { problemsOf, type Problem } from './problems.js';
+import { isRecord, shapeOf, type KeyPath } from './shape.js';
 
 /** Nested settings from flags and environment; they win over the file. */
 export type Overrides = {
   readonly [key: string]: string | number | boolean | readonly string[] | Overrides | undefined;
 };
 
+export interface Surroundings {
+  /** The variables that paths may name. */
+  readonly env: Environment;
+  warn(text: string): void;
+}
+
+export function surroundingsOf(io: CliIo): Surroundings {
+  return { env: io.env, warn: (text) => io.err(`tepui: warning: ${text}\n`) };
+}
+
+const MAX_PROBLEMS_SHOWN = 20;
+
 /** Reads `file` (YAML), lays `overrides` over it and checks the whole. Throws CONFIG naming every bad key. */
 export function loadConfig<T extends z.ZodType>(
   schema: T,
-  file: string | undefined,
+  file: string | ConfigFile | undefined,
   overrides: Overrides,
+  surroundings: Surroundings = { env: process.env, warn: (text) => process.emitWarning(text) },
 ): z.output<T> {
-  const base = file === undefined ? {} : readYaml(file);
-  const result = schema.safeParse(merge(base, overrides));
-  if (result.success) return result.data;
-  const where = file ?? 'flags and environment';
-  const problems = result.error.issues.map((issue) => `${issue.path.join('.') || '(top)'}: ${issue.message}`);
-  throw new TepuiError('CONFIG', `${where}: ${problems.join('; ')}`, { fields: { problems } });
+  const source = typeof file === 'string' ? readConfigFile(file) : file;
+  const shape = shapeOf(schema);
+  const content = withListenersOff(source?.content ?? {}, shape);
+  const coerced = coerce(merge(content, overrides), shape, surroundings.env);
+  const result = schema.safeParse(coerced.value, { reportInput: true });
+  const found = [...coerced.problems, ...problemsOf(result.error?.issues ?? [], shape)];
+
+  const where = source?.name ?? 'flags and environment';
+  const located = (problem: Problem): string => {
+    if (source === undefined) return keyed(problem);
+    if (isOverridden(overrides, problem.path)) return `${keyed(problem)} (set by a flag or variable)`;
+    const line = source.lineOf(problem.at ?? problem.path);
+    return line === undefined ? keyed(problem) : `line ${line}: ${keyed(problem)}`;
+  };
+  for (const warning of coerced.warnings) surroundings.warn(`${where}: ${located(warning)}`);
+  if (result.success && found.length === 0) return result.data;
+
+  const shown = found.slice(0, MAX_PROBLEMS_SHOWN).map(located);
+  if (found.length > shown.length) shown.push(`and ${found.length - shown.length} more`);
+  throw new TepuiError('CONFIG', `${where}: ${shown.join('; ')}`, { fields: { problems: found.map(keyed) } });
 }
 
-function readYaml(file: string): unknown {
-  let text;
-  try {
-    text = readFileSync(file, 'utf8');
-  } catch (error) {
-    throw new TepuiError('CONFIG', `${file} cannot be read: ${String(error)}`, { cause: error });
-  }
-  try {
-    return parse(text) ?? {};
-  } catch (error) {
-    throw new TepuiError('CONFIG', `${file} is not YAML: ${String(error)}`, { cause: error });
-  }
+function keyed({ path, text }: Problem): string {
+  return path.length === 0 ? text : `${path.join('.').replaceAll(/\p{Cc}/gu, '\u{fffd}')}: ${text}`;
 }
 
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+function isOverridden(overrides: unknown, [key, ...rest]: KeyPath): boolean {
+  if (!isRecord(overrides)) return overrides !== undefined;
+  return key !== undefined && Object.hasOwn(overrides, key) && isOverridden(overrides[key], rest);
 }
 
 function merge(base: unknown, overrides: Overrides): unknown {
@@ -45,7 +67,7 @@ function merge(base: unknown, overrides: Overrides): unknown {
   const merged: Record<string, unknown> = { ...base };
   for (const [key, value] of Object.entries(overrides)) {
     if (value === undefined) continue;
-    const inner = isRecord(value) ? merge(merged[key] ?? {}, value) : value;
+    const inner = isRecord(value) ? merge(isBlank(merged[key]) ? {} : (merged[key] ?? {}), value) : value;
     if (isRecord(inner) && Object.keys(inner).length === 0) continue;
     merged[key] = inner;
   }

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { literalPath } from '../config/paths.js';
 import { TepuiError } from '../../base/index.js';
 import { OFF } from '../config/schema.js';
 import type { ChildSpec } from './children.js';
@@ -90,13 +91,13 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
   const files = new Map<string, unknown>();
   for (const { id, folder, grpc, peer, zookeeper, http } of plan.masters) {
     const listen = { grpc, peer, zookeeper, http: http ?? OFF };
-    files.set(configFile(folder), { id, dataDir: folder, listen, members, zookeeper: LOCAL });
+    files.set(configFile(folder), { id, dataDir: literalPath(folder), listen, members, zookeeper: LOCAL });
   }
   const masters = plan.masters.map(({ grpc }) => grpc);
   for (const { id, folder } of plan.agents) {
     // Declared, not measured: the sample must fit whatever the machine has.
     const resources = { cpus: 4, mem: 4096, disk: 10_240 };
-    files.set(configFile(folder), { id, dataDir: folder, masters, resources });
+    files.set(configFile(folder), { id, dataDir: literalPath(folder), masters, resources });
   }
   return files;
 }

@@ -48,7 +48,7 @@ describe('a configuration', () => {
 
   it('names every bad key at once, with the file', () => {
     assert.throws(
-      () => from('id: 7\ntls: { cert: a.pem, kye: b.pem }'),
+      () => from('id: [7]\ntls: { cert: a.pem, kye: b.pem }'),
       (error: Error & { fields: unknown }) => {
         const { problems } = error.fields as { problems: string[] };
         assert.ok(error.message.startsWith(`${file}: `), error.message);
@@ -74,7 +74,7 @@ describe('a configuration', () => {
     for (const yaml of ['[id, m1]', 'm1']) {
       assert.throws(() => from(yaml, { id: 'm1' }), {
         code: 'CONFIG',
-        message: /: \(top\): .*expected object/,
+        message: /config\.yaml: must be a section of `key: value` lines/,
       });
     }
   });
