@@ -9,6 +9,8 @@ export type Certainty = 'not-done' | 'unknown';
 
 export interface CatalogueEntry {
   readonly certainty: Certainty;
+  /** What happened, for the reference page. */
+  readonly meaning: string;
   /** What the reader can do about it. */
   readonly remedy: string;
 }
@@ -87,140 +89,365 @@ export type ErrorCode =
 
 export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   // Input
-  MALFORMED: { certainty: 'not-done', remedy: 'Send a message that fits the schema.' },
-  TOO_LARGE: { certainty: 'not-done', remedy: 'Send less at once; the message names the limit.' },
-  INVALID_ARGUMENT: { certainty: 'not-done', remedy: 'Correct the named field.' },
-  UNSUPPORTED: { certainty: 'not-done', remedy: 'Use a call this release knows, or upgrade.' },
+  MALFORMED: {
+    certainty: 'not-done',
+    meaning: 'The message cannot be decoded, or its fields contradict each other.',
+    remedy: 'Send a message that fits the schema.',
+  },
+  TOO_LARGE: {
+    certainty: 'not-done',
+    meaning: 'A message, value or list exceeds its size limit.',
+    remedy: 'Send less at once; the error names the limit.',
+  },
+  INVALID_ARGUMENT: {
+    certainty: 'not-done',
+    meaning: 'A field has an invalid value.',
+    remedy: 'Correct the named field.',
+  },
+  UNSUPPORTED: {
+    certainty: 'not-done',
+    meaning: 'This release does not support the call, command or resource type.',
+    remedy: 'Use a call that this release supports, or upgrade.',
+  },
   CONFIG: {
     certainty: 'not-done',
-    remedy: 'Correct the configuration; docs/reference/cli.md lists every key.',
+    meaning: 'A configuration key, file or address is invalid.',
+    remedy: 'Correct the configuration; docs/reference/configuration.md lists every key.',
   },
-  USAGE: { certainty: 'not-done', remedy: 'See --help.' },
+  USAGE: {
+    certainty: 'not-done',
+    meaning: 'A flag or argument is unknown, missing or invalid.',
+    remedy: 'See --help.',
+  },
   // Group
-  NO_LEADER: { certainty: 'not-done', remedy: 'Retry; if it lasts, see `tepui status`.' },
-  NOT_LEADER: { certainty: 'not-done', remedy: 'Retry; the request finds the new leader.' },
-  OVERLOADED: { certainty: 'not-done', remedy: 'Retry later, slower.' },
-  GROWTH_REFUSED: { certainty: 'not-done', remedy: 'Delete what is not needed, or add memory or disk.' },
+  NO_LEADER: {
+    certainty: 'not-done',
+    meaning: 'No leader was found before the deadline. Nothing was sent.',
+    remedy: 'Retry. If the error persists, run `tepui status`.',
+  },
+  NOT_LEADER: {
+    certainty: 'not-done',
+    meaning: 'A request that needs the leader reached another master.',
+    remedy: 'Retry; the request will go to the new leader.',
+  },
+  OVERLOADED: {
+    certainty: 'not-done',
+    meaning: 'A queue is full, or the disk cannot keep up.',
+    remedy: 'Retry later, at a lower rate.',
+  },
+  GROWTH_REFUSED: {
+    certainty: 'not-done',
+    meaning: 'A master is low on memory or disk space. Writes that add data are refused; deletes still work.',
+    remedy: 'Delete data that you do not need, or add memory or disk space.',
+  },
   DIVERGED: {
     certainty: 'not-done',
-    remedy: 'Let `tepui status` name the members; wipe those that are wrong, and repeat when it has cleared.',
+    meaning: "The masters' copies of the state differ, and no copy has a majority.",
+    remedy:
+      'Run `tepui status` to see which masters differ. Wipe the wrong ones, and retry when the alarm has cleared.',
   },
-  TRANSFERRING: { certainty: 'not-done', remedy: 'Retry; leadership is moving.' },
+  TRANSFERRING: {
+    certainty: 'not-done',
+    meaning: 'Leadership is being transferred to another master.',
+    remedy: 'Retry in a moment.',
+  },
   OUTCOME_UNKNOWN: {
     certainty: 'unknown',
-    remedy: 'Repeat with the same session and sequence, or read back.',
+    meaning: 'The request was sent, but its result was lost. It may have been applied.',
+    remedy: 'Retry with the same session and sequence number, or read the state to check.',
   },
-  DEADLINE: { certainty: 'unknown', remedy: 'Repeat with the same session and sequence, or read back.' },
-  OUT_OF_RANGE: { certainty: 'not-done', remedy: 'List anew and resume from the index of that list.' },
-  UNREACHABLE: { certainty: 'not-done', remedy: 'Check the addresses and that the masters run.' },
-  SHUTTING_DOWN: { certainty: 'not-done', remedy: 'Use another master.' },
+  DEADLINE: {
+    certainty: 'unknown',
+    meaning: 'The request was sent, but no response arrived in time. It may have been applied.',
+    remedy: 'Retry with the same session and sequence number, or read the state to check.',
+  },
+  OUT_OF_RANGE: {
+    certainty: 'not-done',
+    meaning: 'The events after the given index are no longer kept. The error names the oldest one.',
+    remedy: 'List again, and resume from the index of that list.',
+  },
+  UNREACHABLE: {
+    certainty: 'not-done',
+    meaning: 'No master could be reached.',
+    remedy: 'Check the addresses, and that the masters are running.',
+  },
+  SHUTTING_DOWN: {
+    certainty: 'not-done',
+    meaning: 'The process is shutting down.',
+    remedy: 'Use another master.',
+  },
   // Sessions
-  SESSION_EXPIRED: { certainty: 'unknown', remedy: 'Open a new session and read back what was unanswered.' },
-  SEQUENCE_STALE: { certainty: 'unknown', remedy: 'The answer was acknowledged and dropped; read back.' },
-  SESSION_LIMIT: { certainty: 'not-done', remedy: 'Acknowledge answers, or keep fewer requests in flight.' },
+  SESSION_EXPIRED: {
+    certainty: 'unknown',
+    meaning: 'The session has expired or is unknown. Its unanswered requests may have been applied.',
+    remedy: 'Open a new session, and check the result of each unanswered request.',
+  },
+  SEQUENCE_STALE: {
+    certainty: 'unknown',
+    meaning: 'The client has already acknowledged the response to this sequence number.',
+    remedy: 'The response is no longer kept; read the state to check the result.',
+  },
+  SESSION_LIMIT: {
+    certainty: 'not-done',
+    meaning: 'The session has too many unacknowledged responses.',
+    remedy: 'Acknowledge responses, or keep fewer requests in flight.',
+  },
   // Tree
-  NODE_EXISTS: { certainty: 'not-done', remedy: 'Use set, or another path.' },
-  NO_NODE: { certainty: 'not-done', remedy: 'Create it first.' },
-  BAD_VERSION: { certainty: 'not-done', remedy: 'Read the current version and repeat.' },
-  NOT_EMPTY: { certainty: 'not-done', remedy: 'Delete the children first.' },
-  BAD_PATH: { certainty: 'not-done', remedy: 'Paths are absolute, without empty, `.` or `..` parts.' },
-  BAD_ARGUMENTS: { certainty: 'not-done', remedy: 'Correct the path, the flags or the time to live.' },
-  NO_AUTH: { certainty: 'not-done', remedy: 'Authenticate as somebody whom the ACL of the node names.' },
-  INVALID_ACL: { certainty: 'not-done', remedy: 'Give an ACL that names somebody, by a scheme that exists.' },
+  NODE_EXISTS: {
+    certainty: 'not-done',
+    meaning: 'The znode already exists.',
+    remedy: 'Use set, or choose another path.',
+  },
+  NO_NODE: {
+    certainty: 'not-done',
+    meaning: 'The znode or its parent does not exist.',
+    remedy: 'Check the path, or create the znode first.',
+  },
+  BAD_VERSION: {
+    certainty: 'not-done',
+    meaning: 'The version is not the expected one.',
+    remedy: 'Read the current version and retry.',
+  },
+  NOT_EMPTY: {
+    certainty: 'not-done',
+    meaning: 'A znode that has children cannot be deleted.',
+    remedy: 'Delete the children first.',
+  },
+  BAD_PATH: {
+    certainty: 'not-done',
+    meaning: 'The znode path is invalid.',
+    remedy: 'Use an absolute path without empty, `.` or `..` parts.',
+  },
+  BAD_ARGUMENTS: {
+    certainty: 'not-done',
+    meaning: 'The path, flags or TTL of a coordination request are invalid.',
+    remedy: 'Correct the path, the flags or the TTL.',
+  },
+  NO_AUTH: {
+    certainty: 'not-done',
+    meaning: 'The ACL of the znode or of its parent denies the operation.',
+    remedy: 'Authenticate as an identity that the ACL allows.',
+  },
+  INVALID_ACL: {
+    certainty: 'not-done',
+    meaning: 'The ACL is empty, or contains an invalid identity.',
+    remedy: 'Give an ACL with at least one valid identity of a supported scheme.',
+  },
   NO_CHILDREN_FOR_EPHEMERALS: {
     certainty: 'not-done',
-    remedy: 'Put the node below one that is not ephemeral.',
+    meaning: 'An ephemeral znode cannot have children.',
+    remedy: 'Choose a parent that is not ephemeral.',
   },
-  QUOTA_EXCEEDED: { certainty: 'not-done', remedy: 'Delete nodes or data below the quota, or raise it.' },
-  SESSION_EXISTS: { certainty: 'not-done', remedy: 'Draw another session id.' },
-  SESSION_MOVED: { certainty: 'not-done', remedy: 'Use the connection to which the session has moved.' },
-  AUTH_FAILED: { certainty: 'not-done', remedy: 'Correct the credentials.' },
+  QUOTA_EXCEEDED: {
+    certainty: 'not-done',
+    meaning: 'The write would exceed a hard quota on the path or on an ancestor.',
+    remedy: 'Delete znodes or data under that path, or raise the quota.',
+  },
+  SESSION_EXISTS: {
+    certainty: 'not-done',
+    meaning: 'A coordination session with this id is already open.',
+    remedy: 'Choose another session id.',
+  },
+  SESSION_MOVED: {
+    certainty: 'not-done',
+    meaning: 'The session moved to another connection after the write was sent.',
+    remedy: 'Use the connection to which the session has moved.',
+  },
+  AUTH_FAILED: {
+    certainty: 'not-done',
+    meaning: 'A password or other credential is wrong.',
+    remedy: 'Correct the credentials.',
+  },
   // Cluster
-  UNKNOWN_FRAMEWORK: { certainty: 'not-done', remedy: 'Subscribe first.' },
-  FRAMEWORK_REMOVED: { certainty: 'not-done', remedy: 'Subscribe without an id to get a new one.' },
-  FRAMEWORK_DISCONNECTED: { certainty: 'not-done', remedy: 'Subscribe again.' },
-  UNKNOWN_AGENT: { certainty: 'not-done', remedy: 'Register without an id to get a new one.' },
-  AGENT_REMOVED: { certainty: 'not-done', remedy: 'Register without an id to get a new one.' },
-  AGENT_UNREACHABLE: { certainty: 'not-done', remedy: 'Use an offer of another agent.' },
+  UNKNOWN_FRAMEWORK: {
+    certainty: 'not-done',
+    meaning: 'No framework has this id.',
+    remedy: 'Check the framework id. A new framework must subscribe first.',
+  },
+  FRAMEWORK_REMOVED: {
+    certainty: 'not-done',
+    meaning: 'The framework was torn down by itself, by an operator or by its failover timeout.',
+    remedy: 'Subscribe without an id to get a new one.',
+  },
+  FRAMEWORK_DISCONNECTED: {
+    certainty: 'not-done',
+    meaning: 'The call needs a subscription, and the framework has none.',
+    remedy: 'Subscribe again.',
+  },
+  UNKNOWN_AGENT: {
+    certainty: 'not-done',
+    meaning: 'No agent has this id.',
+    remedy: 'Check the agent id. A new agent must register without one.',
+  },
+  AGENT_REMOVED: {
+    certainty: 'not-done',
+    meaning: 'The agent was removed from the cluster.',
+    remedy: 'Register without an id to get a new one.',
+  },
+  AGENT_UNREACHABLE: {
+    certainty: 'not-done',
+    meaning: 'The agent has not been heard from for too long, and gets no new tasks.',
+    remedy: 'Use an offer from another agent.',
+  },
   AGENT_IN_USE: {
     certainty: 'not-done',
-    remedy: 'If its folder was copied, empty that of the copy; else wait.',
+    meaning: 'Another host with the same agent id was active a moment ago.',
+    remedy: 'If the data directory of the agent was copied, empty the copy. Otherwise wait.',
   },
   STALE_CONNECTION: {
     certainty: 'not-done',
-    remedy: 'A newer stream of the same id took over; attach again.',
+    meaning: 'A newer connection of the same framework or agent has replaced this one.',
+    remedy: 'Use the newer connection, or connect again.',
   },
   SEQUENCE_GAP: {
     certainty: 'not-done',
-    remedy: 'Send the updates of a task in order, from the last answered.',
+    meaning: 'A status update does not follow the previous one of its task.',
+    remedy: 'Send the updates of a task in order, starting after the last confirmed one.',
   },
   UNKNOWN_UPDATE: {
     certainty: 'not-done',
-    remedy: 'Acknowledge the oldest update that was not acknowledged.',
+    meaning: 'The acknowledgement is not for the oldest unacknowledged status update.',
+    remedy: 'Acknowledge the oldest unacknowledged update first.',
   },
-  INVALID_OFFER: { certainty: 'not-done', remedy: 'Wait for a fresh offer.' },
-  INSUFFICIENT_RESOURCES: { certainty: 'not-done', remedy: 'Ask for no more than the offers hold.' },
-  TASK_EXISTS: { certainty: 'not-done', remedy: 'Give every task an id of its own.' },
-  UNKNOWN_TASK: { certainty: 'not-done', remedy: 'Reconcile to learn which tasks exist.' },
+  INVALID_OFFER: {
+    certainty: 'not-done',
+    meaning:
+      'The offer was used, declined, rescinded or made by an earlier leader, or cannot be combined with the others.',
+    remedy: 'Wait for a new offer.',
+  },
+  INSUFFICIENT_RESOURCES: {
+    certainty: 'not-done',
+    meaning: 'The request needs more resources than the offers contain, or than the agent has left.',
+    remedy: 'Ask for no more than the offers contain.',
+  },
+  TASK_EXISTS: {
+    certainty: 'not-done',
+    meaning: 'The framework already has a task with this id.',
+    remedy: 'Give every task a unique id.',
+  },
+  UNKNOWN_TASK: {
+    certainty: 'not-done',
+    meaning: 'The framework has no task with this id.',
+    remedy: 'Reconcile to learn which tasks exist.',
+  },
   // Identity and disk
-  FOREIGN_CLUSTER: { certainty: 'not-done', remedy: 'Point the member at its own data folder or masters.' },
-  FOREIGN_MEMBER: { certainty: 'not-done', remedy: 'Use the folder of this member, or an empty one.' },
-  UNKNOWN_MEMBER: { certainty: 'not-done', remedy: '`tepui members` lists those that exist.' },
-  TOKEN_REFUSED: { certainty: 'not-done', remedy: 'Get a new token with `tepui members add`.' },
-  CHANGE_PENDING: { certainty: 'not-done', remedy: 'Repeat it when the change under way has ended.' },
+  FOREIGN_CLUSTER: {
+    certainty: 'not-done',
+    meaning: 'A data directory, master or agent belongs to another cluster.',
+    remedy: 'Check the data directory and the addresses of the masters.',
+  },
+  FOREIGN_MEMBER: {
+    certainty: 'not-done',
+    meaning: 'The data directory belongs to another member, or a peer is not a member.',
+    remedy: "Use this member's own data directory, or an empty one.",
+  },
+  UNKNOWN_MEMBER: {
+    certainty: 'not-done',
+    meaning: 'The cluster has no such member, or the change does not apply to it.',
+    remedy: 'Run `tepui members` to list the members.',
+  },
+  TOKEN_REFUSED: {
+    certainty: 'not-done',
+    meaning: 'The join token is used, expired or from another cluster.',
+    remedy: 'Get a new token with `tepui members add`.',
+  },
+  CHANGE_PENDING: {
+    certainty: 'not-done',
+    meaning: 'Another membership change is in progress.',
+    remedy: 'Retry when that change has finished.',
+  },
   RESTORING: {
     certainty: 'not-done',
-    remedy: 'Wait for the restore under way, or for ten minutes if nobody goes on.',
+    meaning: 'Another restore of the cluster is in progress.',
+    remedy: 'Wait for that restore to finish. An abandoned one expires after ten minutes.',
   },
   RESTORE_LOST: {
     certainty: 'not-done',
-    remedy: 'Begin the restore anew; `tepui status` tells of the last one.',
+    meaning: 'The restore that this request continues is no longer in progress.',
+    remedy: 'Start the restore again; `tepui status` shows the last one.',
   },
   RESTORED: {
     certainty: 'not-done',
-    remedy: 'The cluster was taken back to a snapshot meanwhile: read what is there, then repeat it.',
+    meaning: 'The cluster was restored from a snapshot while the request waited.',
+    remedy: 'Read the restored state, then retry if the request still applies.',
   },
   QUORUM_AT_RISK: {
     certainty: 'not-done',
-    remedy: 'Bring back the voters that the message names, then repeat it.',
+    meaning: 'The change would leave too few reachable voters.',
+    remedy: 'Bring back the voters that the error names, then retry.',
   },
   NEWER_FORMAT: {
     certainty: 'not-done',
-    remedy: 'Start a release at least as new as the one that wrote it.',
+    meaning: 'The data was written by a newer release.',
+    remedy: 'Run a release at least as new as the one that wrote the data.',
   },
   FORMER_GENERATION: {
     certainty: 'not-done',
-    remedy: 'Start it again: its data is set aside, and it joins the recovered group as a new instance.',
+    meaning: 'The member has data from before the cluster was recovered or restored.',
+    remedy:
+      'Restart the master. It moves its old data aside and joins the recovered cluster as a new instance.',
   },
   RETIRED: {
     certainty: 'not-done',
+    meaning: 'Another data directory of the same member has replaced this one.',
     remedy:
-      'Start it again: its data is set aside, and it comes back with a new folder if the one that replaced it is gone; ' +
-      'if that one is alive, stop this process.',
+      'If the replacement is running, leave this master stopped. Otherwise restart it: it moves its old data aside and joins again.',
   },
   REMOVED: {
     certainty: 'not-done',
-    remedy: 'Nothing is left to do here. To take it in again, empty its folder and use `tepui members add`.',
+    meaning: 'The member was removed from the cluster.',
+    remedy: 'To add it again, empty its data directory and run `tepui members add`.',
   },
-  FOLDER_IN_USE: { certainty: 'not-done', remedy: 'Stop the process that holds the folder.' },
+  FOLDER_IN_USE: {
+    certainty: 'not-done',
+    meaning: 'Another process is using the data directory.',
+    remedy: 'Stop the process that uses the data directory.',
+  },
   FOLDER_OCCUPIED: {
     certainty: 'not-done',
-    remedy: 'Name an empty folder, or set this one aside with --replace.',
+    meaning: 'The directory must be empty, but contains data.',
+    remedy: 'Choose an empty directory, or pass --replace to move this one aside.',
   },
   RECOVERY_NOT_NEEDED: {
     certainty: 'not-done',
-    remedy: 'Start all members that are left: they elect a leader, and nothing is lost.',
+    meaning: 'The cluster has a leader or can elect one, so `tepui recover` could only lose data.',
+    remedy: 'Start all remaining masters. They will elect a leader, and no data is lost.',
   },
-  PORT_IN_USE: { certainty: 'not-done', remedy: 'Stop the other program, or choose other ports.' },
-  STORAGE: { certainty: 'unknown', remedy: 'Check the disk; the process has ended and can be restarted.' },
+  PORT_IN_USE: {
+    certainty: 'not-done',
+    meaning: 'Another program is listening on the address.',
+    remedy: 'Stop the other program, or choose other ports.',
+  },
+  STORAGE: {
+    certainty: 'unknown',
+    meaning: 'Opening, writing or syncing a file failed. A master exits after this error.',
+    remedy: 'Check the disk, then restart the process.',
+  },
   DAMAGED: {
     certainty: 'not-done',
-    remedy: 'See docs/internals/data-on-disk.md; the member stays out of votes.',
+    meaning: 'Data on disk is corrupt or missing.',
+    remedy: 'See docs/operations/damaged-data.md. The master does not vote until it is repaired.',
   },
-  SNAPSHOT_DAMAGED: { certainty: 'not-done', remedy: 'Use another snapshot file, or save a new one.' },
-  TLS: { certainty: 'not-done', remedy: 'Check certificate, key and authority.' },
-  UNAUTHENTICATED: { certainty: 'not-done', remedy: 'Present a certificate that the group trusts.' },
-  INTERNAL: { certainty: 'unknown', remedy: 'This is a defect; please report it with the log.' },
+  SNAPSHOT_DAMAGED: {
+    certainty: 'not-done',
+    meaning: 'The snapshot file is corrupt, or is not a snapshot file.',
+    remedy: 'Use another snapshot file, or save a new one.',
+  },
+  TLS: {
+    certainty: 'not-done',
+    meaning: 'A certificate or key is unreadable, mismatched or untrusted.',
+    remedy: 'Check the certificate, the key and the CA certificate.',
+  },
+  UNAUTHENTICATED: {
+    certainty: 'not-done',
+    meaning: "A master or agent connected without a certificate from the cluster's CA.",
+    remedy: 'Present a certificate that the cluster trusts.',
+  },
+  INTERNAL: {
+    certainty: 'unknown',
+    meaning: 'Tepui has a bug.',
+    remedy: 'Please report this bug, with the log.',
+  },
 };
 
 /** An error with a code of the catalogue. `message` says what happened in numbers; `fields` carry them. */

@@ -195,7 +195,7 @@ describe('bad input', function () {
         start('a1', folder('a1'), { masters: cluster.grpcAddresses }),
       ]);
       for (const { code, stderr } of [master, agent]) {
-        assert.match(stderr, /\[FOLDER_IN_USE\]\n {2}Stop the process that holds the folder/);
+        assert.match(stderr, /\[FOLDER_IN_USE\]\n {2}Stop the process that uses the data directory/);
         assert.equal(code, 2);
       }
       assert.equal(cluster.pid('m1'), cluster.master('m1').pid);
