@@ -1,5 +1,6 @@
 export type { OfferExplanation } from './allocator/explain.js';
 export type { MasterContext } from './context.js';
+export { httpAddressOf, schedulerMasters } from './discovery/index.js';
 export { MASTER_LIMITS, type MasterLimits } from './limits.js';
 export { createMaster, type Master, type MasterOptions } from './master.js';
 export type { VerdictListener } from './checkpoints/checkpoints.js';

@@ -5,6 +5,7 @@ import type { OfferExplanation } from './allocator/explain.js';
 import { Checkpoints, type VerdictListener } from './checkpoints/checkpoints.js';
 import { Announcements } from './cluster/announcements.js';
 import type { MasterContext } from './context.js';
+import { MasterPublisher } from './discovery/index.js';
 import { LeaderOffice } from './leader-office.js';
 import { MASTER_LIMITS, checkMasterLimits, type MasterLimits } from './limits.js';
 import { BatchingReporter, type LivenessReporter } from './liveness/index.js';
@@ -18,6 +19,8 @@ export interface MasterOptions extends MasterContext {
   readonly limits?: MasterLimits;
   /** On every member: the verdict on a checkpoint, as soon as there is one. */
   readonly verdict?: VerdictListener;
+  /** The znode under which the masters are published for Mesos clients. */
+  readonly zkPath?: string | undefined;
 }
 
 /** Everything between the replica and the doors that is about frameworks, and the loops of the leader. */
@@ -44,6 +47,7 @@ class MemberMaster implements Master {
   private readonly office: LeaderOffice;
   private readonly checkpoints: Checkpoints;
   private readonly announcements: Announcements;
+  private readonly publisher: MasterPublisher | null;
   private forget: (() => void) | null = null;
   private served = false;
 
@@ -70,6 +74,7 @@ class MemberMaster implements Master {
       retryMs: limits.announceRetryMs,
       lookMs: limits.announceLookMs,
     });
+    this.publisher = options.zkPath === undefined ? null : new MasterPublisher(this.context, options.zkPath);
   }
 
   start(): void {
@@ -84,6 +89,7 @@ class MemberMaster implements Master {
         this.office.applied(events);
         this.checkpoints.applied(events);
         this.announcements.applied(events);
+        this.publisher?.applied(events);
         this.scheduler.applied(events);
       },
       leadership: (view) => this.leadership(view),
@@ -101,6 +107,7 @@ class MemberMaster implements Master {
     this.liveness.start();
     this.scheduler.start();
     this.announcements.start();
+    this.publisher?.start();
     this.leadership(replica.leadership());
   }
 
@@ -110,6 +117,7 @@ class MemberMaster implements Master {
     this.scheduler.stop();
     this.liveness.stop();
     this.announcements.stop();
+    this.publisher?.stop();
     this.office.stop();
   }
 
@@ -124,6 +132,7 @@ class MemberMaster implements Master {
     this.office.leadership(view);
     this.scheduler.leadership(view);
     this.announcements.check();
+    this.publisher?.leadershipChanged();
   }
 
   /** News of another member that cannot be read is dropped: it is soft, and its sender may be of another release. */

@@ -19,7 +19,7 @@ import { FolderSource, openDataFolder, type DataFolder } from '../storage/index.
 import { NetworkTransport } from '../transport/index.js';
 import { startBackups } from './backups/index.js';
 import type { BackupSchedule } from './backups/schedule.js';
-import { checkApart, checkExposure, checkReachable, parseAddress } from './addresses.js';
+import { checkApart, checkExposure, checkReachable, isLoopback, parseAddress } from './addresses.js';
 import { CertificateWatch, type LoadedTls, type RenewingDoor } from './certificates.js';
 import { listenOf, type Listen } from './config/doors.js';
 import { OFF, OPTIONAL_DOORS, type MasterConfig } from './config/schema.js';
@@ -145,10 +145,11 @@ class MasterProcess {
     const machineLimits = { ...DEFAULT_LIMITS, memoryBudgetBytes: this.budgetBytes() };
     const { agentTimeoutMs, electionMs } = config.timing;
     const liveness = { ...MASTER_LIMITS.liveness, agentTimeoutMs, pauseMs: electionMs / 2 };
-    const limits = { ...MASTER_LIMITS, liveness };
+    const { offerTimeoutMs, zkPath } = config.mesos;
+    const limits = { ...MASTER_LIMITS, liveness, offers: { ...MASTER_LIMITS.offers, offerTimeoutMs } };
     const guard = this.makeGuard(disk, replica);
     const verdict: VerdictListener = (one, measured) => guard.judged(one, measured);
-    const master = createMaster({ ...context, replica, machineLimits, limits, verdict });
+    const master = createMaster({ ...context, replica, machineLimits, limits, verdict, zkPath });
     const agents = new AgentService(
       { ...context, replica },
       { ...AGENT_SERVICE_LIMITS, agentTimeoutMs },
@@ -323,6 +324,7 @@ class MasterProcess {
       ...parseAddress(listen),
       replica,
       zookeeper: zookeeper?.source ?? null,
+      access: { ...this.config.http, loopback: isLoopback(listen) },
       tls,
       logger,
     });

@@ -121,3 +121,5 @@ export {
   type TlsMaterial,
 } from './tls.js';
 export { Places } from './places.js';
+export { accessRefusal, type HttpAccess } from './http-access.js';
+export { MESOS_VERSION } from './mesos-version.js';

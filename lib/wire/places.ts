@@ -6,6 +6,8 @@ import type { Socket } from 'node:net';
  */
 export class Places {
   private readonly count: number;
+  /** Frees the place of each connection, by its far end. */
+  private readonly releases: Map<string, () => void> = new Map();
   private taken = 0;
   /** By their far end, in the order in which they came. */
   private readonly strangers: Map<string, Socket> = new Map();
@@ -20,10 +22,21 @@ export class Places {
     const end = farEnd(socket);
     this.taken++;
     this.strangers.set(end, socket);
-    socket.once('close', () => {
+    const release = (): void => {
+      socket.off('close', release);
       this.taken--;
       if (this.strangers.get(end) === socket) this.strangers.delete(end);
-    });
+      if (this.releases.get(end) === release) this.releases.delete(end);
+    };
+    this.releases.set(end, release);
+    socket.once('close', release);
+  }
+
+  /** Frees the place of a socket that stays open. Returns false if it has none here. */
+  release(socket: Socket): boolean {
+    const release = this.releases.get(farEnd(socket));
+    release?.();
+    return release !== undefined;
   }
 
   /** `socket`: one that was taken, or that of TLS around it. */

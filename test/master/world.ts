@@ -42,6 +42,7 @@ export interface SchedulerWorldOptions {
   readonly seed?: number;
   readonly logger?: Logger;
   readonly verdict?: VerdictListener;
+  readonly zkPath?: string;
 }
 
 /** A group of masters in virtual time, with agents and frameworks that the tests play. */
@@ -63,6 +64,7 @@ export class World {
         logger: options.logger ?? quiet,
         machineLimits: DEFAULT_LIMITS,
         limits,
+        zkPath: options.zkPath,
         ...(options.verdict === undefined ? {} : { verdict: options.verdict }),
       }),
     );

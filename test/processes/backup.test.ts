@@ -3,12 +3,15 @@ import { existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Operator, Tree } from '../../lib/client/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
+import { publishedMasters } from '../support/published-masters.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { eventually } from '../support/eventually.js';
 import { isAlive } from '../support/processes.js';
 import { TepuiProcess, tepui } from '../support/tepui-process.js';
 
 const LIMIT_MS = 90_000;
+/** `/mesos` and one child per master. */
+const MESOS_ZNODES = 4;
 
 interface Saved {
   readonly clusterId: string;
@@ -35,6 +38,7 @@ describe('tepui snapshot', function () {
     cluster = await DevCluster.start({ masters: 3, agents: 0 });
     tree = new Tree({ addresses: cluster.grpcAddresses });
     for (let i = 0; i < 50; i++) await tree.create(`/n${i}`, Buffer.alloc(10_000, i));
+    await eventually(async () => (await publishedMasters(cluster.grpcAddresses)).length === 3, LIMIT_MS);
   });
 
   after(async () => {
@@ -61,7 +65,7 @@ describe('tepui snapshot', function () {
       assert.equal(saved.member, id);
       // The root is a node too, and so are those of `/zookeeper`.
       const system = ['/', '/zookeeper', '/zookeeper/config', '/zookeeper/quota'];
-      assert.equal(saved.tables['tree'], 50 + i + 1 + system.length);
+      assert.equal(saved.tables['tree'], 50 + i + 1 + system.length + MESOS_ZNODES);
       const inspected = await tepui(['snapshot', 'inspect', file(id), '--json']);
       assert.deepEqual(JSON.parse(inspected.stdout), saved);
     }

@@ -130,7 +130,7 @@ describe('An entry that breaks apply, with real processes', function () {
     await eventually(allVote, LIMIT_MS, 'all three vote again');
     await write('/after');
     const tree = new Tree({ addresses });
-    const ours = (await tree.children('/')).children.filter((name) => name !== 'zookeeper');
+    const ours = (await tree.children('/')).children.filter((name) => !['zookeeper', 'mesos'].includes(name));
     assert.equal(ours.length, 11);
     await tree.close();
   });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { must } from '../../lib/base/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { publishedMasters } from '../support/published-masters.js';
 
 const LIMIT_MS = 20_000;
 
@@ -51,6 +52,22 @@ describe('The doors for HTTP of three real masters', function () {
     await eventually(agree, LIMIT_MS, 'all are ready and name one leader');
   });
 
+  it('redirect to the leader, which is also the first of the masters published in ZooKeeper', async () => {
+    const agree = async (): Promise<true> => {
+      const { http } = cluster.master(await leaderBy('m1'));
+      const published = await publishedMasters(cluster.grpcAddresses);
+      assert.deepEqual([published[0], published.length], [http, 3]);
+      for (const master of cluster.announcement.masters) {
+        const { status, headers } = await fetch(`http://${master.http}/master/redirect`, {
+          redirect: 'manual',
+        });
+        assert.deepEqual([status, headers.get('location')], [307, `//${http}`]);
+      }
+      return true;
+    };
+    await eventually(agree, LIMIT_MS, 'all redirect to the published leader');
+  });
+
   it('call a master that two others are missing to alive, and not ready', async () => {
     const { masters, leader } = cluster.announcement;
     for (const { id } of masters) if (id !== leader) cluster.signal(id, 'SIGKILL');
@@ -62,5 +79,6 @@ describe('The doors for HTTP of three real masters', function () {
     assert.match(text, /1 of 3 voters reachable/);
     assert.deepEqual(await get(leader, '/livez'), { status: 200, text: 'ok\n' });
     assert.equal(await metric(leader, 'tepui_serving'), 0);
+    assert.deepEqual(await get(leader, '/redirect'), { status: 503, text: 'No leader elected\n' });
   });
 });

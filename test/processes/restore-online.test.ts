@@ -3,6 +3,7 @@ import path from 'node:path';
 import { Operator, Tree } from '../../lib/client/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { publishedMasters } from '../support/published-masters.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { tepui } from '../support/tepui-process.js';
 
@@ -51,7 +52,8 @@ describe('tepui snapshot restore --online', function () {
   async function names(): Promise<number> {
     const reader = new Tree({ addresses: cluster.grpcAddresses });
     try {
-      return (await reader.children('/')).children.filter((name) => name !== 'zookeeper').length;
+      return (await reader.children('/')).children.filter((name) => !['zookeeper', 'mesos'].includes(name))
+        .length;
     } finally {
       await reader.close();
     }
@@ -106,6 +108,9 @@ describe('tepui snapshot restore --online', function () {
       assert.equal((await tepui(forced)).code, 0);
       const told = JSON.parse((await tepui(['status', '--json', ...flags])).stdout) as Status;
       assert.ok(told.restored !== null);
+      const publishesItself = async (): Promise<boolean> =>
+        (await publishedMasters(other.grpcAddresses)).join() === other.master('m1').http;
+      await eventually(publishesItself, LIMIT_MS, 'the masters of the snapshot are no longer published');
     } finally {
       await other.stop();
     }

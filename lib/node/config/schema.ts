@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
+import { httpSchema, type HttpConfig } from './http.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
+import { mesosSchema, type MesosConfig } from './mesos.js';
 import { timeoutProblem, zookeeperSchema, type ZooKeeperConfig } from './zookeeper.js';
 import { HEARTBEATS_PER_ELECTION, type Timing } from './timing.js';
 
@@ -44,6 +46,8 @@ export interface MasterConfig {
   readonly insecure: boolean;
   readonly timing: Timing;
   readonly zookeeper: ZooKeeperConfig;
+  readonly http: HttpConfig;
+  readonly mesos: MesosConfig;
   /** Scheduled backups: snapshot files in a folder. */
   readonly backup?: BackupConfig | undefined;
   /** Memory that the replicated state may take on this member. */
@@ -188,6 +192,8 @@ const masterKeys = z.strictObject({
     .prefault({})
     .describe('Timers for consensus and failure detection.'),
   zookeeper: zookeeperSchema.prefault({}).describe('Settings of the ZooKeeper port.'),
+  http: httpSchema.prefault({}).describe('Who may use the scheduler API on the HTTP listener.'),
+  mesos: mesosSchema.prefault({}).describe('Settings for Mesos frameworks.'),
   backup: z
     .strictObject({
       dir: localPath.describe('The directory that snapshot files are written to.'),

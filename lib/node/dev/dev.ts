@@ -10,7 +10,15 @@ import { prepareFolder } from './folder.js';
 import { tepuiChildren } from './launch.js';
 import { Observer } from './observe.js';
 import { drawPicture } from './picture.js';
-import { childSpecs, configFile, makePlan, outputFile, type DevOptions, type DevPlan } from './plan.js';
+import {
+  childSpecs,
+  configFile,
+  makePlan,
+  mesosAddresses,
+  outputFile,
+  type DevOptions,
+  type DevPlan,
+} from './plan.js';
 import { shutDown } from './shutdown.js';
 import { Vacancy } from './vacancy.js';
 import { JsonView, LinesView, TableView, type View } from './views.js';
@@ -39,15 +47,16 @@ function viewOf({ json }: DevOptions, plan: DevPlan, io: CliIo, children: Childr
   const planned = [...plan.masters, ...plan.agents];
   const started = () => new Map(planned.map(({ id }) => [id, children.pid(id)]));
   if (json) return new JsonView(io, (id) => master(id) ?? null, started);
-  if (!process.stdout.isTTY) return new LinesView(io);
+  if (!process.stdout.isTTY) return new LinesView(io, mesosAddresses(plan));
   // A terminal that does not know its size says 0.
   const size = () => ({ columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 });
   const command = fromHere(process.argv[1] ?? 'tepui');
-  return new TableView(io, size, SYSTEM.clock, (id) => {
+  const restart = (id: string): string | null => {
     const folder = planned.find((one) => one.id === id)?.folder;
     const kind = master(id) === undefined ? 'agent' : 'master';
     return folder === undefined ? null : `${command} ${kind} --config ${fromHere(configFile(folder))}`;
-  });
+  };
+  return new TableView(io, size, SYSTEM.clock, restart, mesosAddresses(plan));
 }
 
 /** The path as short as it can be typed. */

@@ -45,6 +45,7 @@ const PEER = 5070;
 const ZOOKEEPER = 2181;
 /** Whoever comes to a cluster of one machine comes from one address, and may look at everything. */
 const LOCAL = { maxConnectionsPerAddress: 0, words: ['*'] };
+const MESOS_ZK_PATH = '/mesos';
 const STEP = 100;
 const LAST_PORT = 65_535;
 
@@ -75,6 +76,14 @@ export function makePlan({ dir, masters, agents, portOffset }: DevOptions): DevP
   };
 }
 
+/** The two ways to name this cluster to a Mesos framework, as lines to show. */
+export function mesosAddresses({ masters }: DevPlan): string[] {
+  const http = masters[0]?.http;
+  if (http === undefined) return [];
+  const ensemble = masters.map(({ zookeeper }) => zookeeper).join(',');
+  return [`Mesos API:    http://${http}`, `Mesos master: zk://${ensemble}${MESOS_ZK_PATH}`];
+}
+
 /** Where the configuration of a process of the plan is. */
 export function configFile(folder: string): string {
   return path.join(folder, 'config.yaml');
@@ -91,7 +100,15 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
   const files = new Map<string, unknown>();
   for (const { id, folder, grpc, peer, zookeeper, http } of plan.masters) {
     const listen = { grpc, peer, zookeeper, http: http ?? OFF };
-    files.set(configFile(folder), { id, dataDir: literalPath(folder), listen, members, zookeeper: LOCAL });
+    const mesos = http === undefined ? {} : { zkPath: MESOS_ZK_PATH };
+    files.set(configFile(folder), {
+      id,
+      dataDir: literalPath(folder),
+      listen,
+      members,
+      zookeeper: LOCAL,
+      mesos,
+    });
   }
   const masters = plan.masters.map(({ grpc }) => grpc);
   for (const { id, folder } of plan.agents) {

@@ -13,6 +13,8 @@ export interface TableContext extends TableSize {
   readonly recent: readonly string[];
   /** The command line that starts a master or agent of this id again; null: not known. */
   readonly restart: (id: string) => string | null;
+  /** Lines with the addresses to pass to a Mesos framework. */
+  readonly addresses?: readonly string[];
 }
 
 /**
@@ -32,9 +34,10 @@ export function renderTable(picture: Picture, context: TableContext): string[] {
   return [...indented(body).map((line) => clipped(line, columns)), ...foot];
 }
 
-function footer(picture: Picture, { recent, rows, restart }: TableContext): string[] {
+function footer(picture: Picture, { recent, rows, restart, addresses = [] }: TableContext): string[] {
   const shown = recent.slice(rows < ROWS_FOR_ALL ? -1 : -recent.length);
-  return ['', ...shown, ...(shown.length === 0 ? [] : ['']), ...hints(picture, restart)];
+  const where = rows < ROWS_FOR_ALL ? [] : addresses;
+  return ['', ...shown, ...(shown.length === 0 ? [] : ['']), ...where, ...hints(picture, restart)];
 }
 
 function indented(lines: readonly string[]): string[] {

@@ -49,15 +49,17 @@ export class JsonView implements View {
 export class LinesView implements View {
   readonly wantsPictures = true;
   private readonly io: CliIo;
+  private readonly addresses: readonly string[];
   private last: Picture | null = null;
 
-  constructor(io: CliIo) {
+  constructor(io: CliIo, addresses: readonly string[] = []) {
     this.io = io;
+    this.addresses = addresses;
   }
 
   show(picture: Picture, withoutMs: number | null): void {
     const lines = [...describeLeader(this.last, picture, withoutMs), ...describeChanges(this.last, picture)];
-    for (const line of lines) this.note(line);
+    for (const line of this.last === null ? [...this.addresses, ...lines] : lines) this.note(line);
     this.last = picture;
   }
 
@@ -82,15 +84,23 @@ export class TableView implements View {
   private readonly size: () => TableSize;
   private readonly clock: Clock;
   private readonly restart: TableContext['restart'];
+  private readonly addresses: readonly string[];
   private readonly recent: string[] = [];
   private closed = false;
   private last: Picture | null = null;
 
-  constructor(io: CliIo, size: () => TableSize, clock: Clock, restart: TableContext['restart']) {
+  constructor(
+    io: CliIo,
+    size: () => TableSize,
+    clock: Clock,
+    restart: TableContext['restart'],
+    addresses: readonly string[] = [],
+  ) {
     this.io = io;
     this.size = size;
     this.clock = clock;
     this.restart = restart;
+    this.addresses = addresses;
   }
 
   show(picture: Picture, withoutMs: number | null): void {
@@ -103,7 +113,8 @@ export class TableView implements View {
     if (this.last === null) this.io.out('\n'.repeat(size.rows));
     this.last = picture;
     const wallMs = this.clock.wallMs();
-    const lines = renderTable(picture, { ...size, wallMs, recent: this.recent, restart: this.restart });
+    const { recent, restart, addresses } = this;
+    const lines = renderTable(picture, { ...size, wallMs, recent, restart, addresses });
     this.io.out(`${HOME}${lines.map((line) => `${line}${CLEAR_LINE}`).join('\n')}${CLEAR_TO_END}`);
   }
 

@@ -222,6 +222,6 @@ describe('commands of the AdminServer that are not answered', () => {
   it('are all where there is no door for ZooKeeper clients', async () => {
     world = await DoorWorld.open();
     http = await HttpWorld.open(world, { zookeeper: null });
-    assert.match(String((await http.command('ruok'))['error']), /no door for ZooKeeper clients/);
+    assert.match(String((await http.command('ruok'))['error']), /ZooKeeper listener of this master is off/);
   });
 });

@@ -50,6 +50,25 @@ describe('the door for HTTP', () => {
     assert.equal((await http.get('/livez?verbose')).status, 200);
   });
 
+  it('serves the Mesos routes under /master and with extra slashes or segments, and the older routes only as they are', async () => {
+    await open(DoorWorld.open());
+    const statuses = (paths: string[]): Promise<number[]> =>
+      Promise.all(paths.map(async (path) => (await http.get(path)).status));
+    const found = ['/health', '/health/', '/master/health', '//health', '/master/health/more?x=/y'];
+    assert.deepEqual(await statuses(found), [200, 200, 200, 200, 200]);
+    const missing = ['/healthz', '/masterhealth', '/livez/', '/master/livez', '/redirect/more'];
+    assert.deepEqual(await statuses(missing), [404, 404, 404, 404, 404]);
+  });
+
+  it('reports the version of the Mesos API as `version`, and its own release beside it', async () => {
+    await open(DoorWorld.open());
+    const { version, tepui_version } = JSON.parse((await http.get('/version')).text) as Record<
+      string,
+      unknown
+    >;
+    assert.deepEqual([version, tepui_version], ['1.11.0', world.process.member.status().self.release]);
+  });
+
   it('survives a page that cannot be made', async () => {
     world = await DoorWorld.open();
     const status = (): never => {

@@ -24,7 +24,8 @@ export class HttpWorld {
     const { member: replica } = world.process;
     const sources = { replica, zookeeper: world.door.source };
     const place = { host: '127.0.0.1', port: 0, tls: null, logger: quiet };
-    const http = new HttpWorld(new HttpDoor({ ...place, ...sources, ...options }));
+    const access = { loopback: true, open: false, allowedHosts: [] };
+    const http = new HttpWorld(new HttpDoor({ ...place, ...sources, access, ...options }));
     http.port = await http.door.start();
     return http;
   }

@@ -23,7 +23,7 @@ export async function startTepui(): Promise<Servers> {
     const { zookeeper, ...others } = config as { readonly zookeeper: object };
     mkdirSync(path.dirname(file), { recursive: true });
     const saslUsers = Object.fromEntries(SASL_USERS);
-    writeFileSync(file, stringify({ ...others, zookeeper: { ...zookeeper, saslUsers } }));
+    writeFileSync(file, stringify({ ...others, mesos: {}, zookeeper: { ...zookeeper, saslUsers } }));
   }
   const masters = plan.masters.map(({ folder: own }) => {
     return new TepuiProcess(['master', '--config', configFile(own)]);

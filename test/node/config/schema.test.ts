@@ -35,9 +35,29 @@ describe("a master's configuration", () => {
         words: ['conf', 'envi', 'isro', 'mntr', 'ruok', 'srvr'],
         saslUsers: {},
       },
+      http: { open: false, allowedHosts: [] },
+      mesos: { offerTimeoutMs: 30_000 },
       memoryBudgetMb: defaultBudgetMb(),
       logLevel: 'info',
     });
+  });
+
+  it('takes a znode path as mesos.zkPath, and no URL, root or reserved path', () => {
+    assert.deepEqual(wrong({ mesos: { zkPath: '/clusters/one' } }), []);
+    for (const zkPath of ['zk://h1:2181/mesos', 'mesos', '/mesos/', '/', '/zookeeper/quota']) {
+      assert.match(wrong({ mesos: { zkPath } }).join('\n'), /^mesos\.zkPath: must [^\n]*$/, zkPath);
+    }
+  });
+
+  it('takes bare host names as http.allowedHosts', () => {
+    assert.deepEqual(wrong({ http: { allowedHosts: ['mesos.example.org', '10.0.0.1', '[::1]'] } }), []);
+    for (const name of ['http://h1', 'h1:5050', '*']) {
+      assert.match(
+        wrong({ http: { allowedHosts: [name] } }).join(),
+        /without scheme, port or wildcard/,
+        name,
+      );
+    }
   });
 
   it('keeps the other values of a group of which it names one', () => {

@@ -41,6 +41,11 @@ describe('the live table', () => {
     ]);
   });
 
+  it('shows the Mesos addresses whole, even if they are wider than the terminal', () => {
+    const addresses = [`Mesos master: zk://${'127.0.0.1:2181,'.repeat(6)}/mesos`];
+    assert.equal(rendered({}, { addresses }).at(-3), `  ${addresses[0]}`);
+  });
+
   it('has no numbers for what does not answer', () => {
     const masters = [masterRow('m1'), silentRow('m2', 'unreachable'), silentRow('m3', 'down')];
     const lines = rendered({ masters, agents: [agentRow('a1', { state: 'not registered', use: null })] });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { makePlan, mesosAddresses } from '../../../lib/node/dev/plan.js';
 import { JsonView, LinesView, TableView } from '../../../lib/node/dev/views.js';
 import { Harness } from '../../cli/harness.js';
 import { VirtualTime } from '../../support/virtual-time.js';
@@ -39,6 +40,23 @@ describe('dev for scripts', () => {
 });
 
 describe('dev without a terminal', () => {
+  it('prints the Mesos addresses once, before everything else', () => {
+    const harness = new Harness();
+    const options = { dir: '/dev', agents: 0, sample: false, respawn: false, json: false, fresh: false };
+    const view = new LinesView(
+      harness.io,
+      mesosAddresses(makePlan({ ...options, masters: 2, portOffset: 10 })),
+    );
+    view.show(picture(), null);
+    view.show(picture(), null);
+    assert.deepEqual(harness.out.split('\n').slice(0, 3), [
+      'Mesos API:    http://127.0.0.1:5060',
+      'Mesos master: zk://127.0.0.1:2191,127.0.0.1:2192/mesos',
+      'leader m1, term 4',
+    ]);
+    assert.equal(harness.out.match(/Mesos API/g)?.length, 1);
+  });
+
   it('prints a line per change, the leader first, and nothing while nothing changes', () => {
     const harness = new Harness();
     const view = new LinesView(harness.io);

@@ -1,0 +1,72 @@
+import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { Logger } from '../../base/index.js';
+import { endWith, type Text } from '../long-text.js';
+import type { Bodies } from './bodies.js';
+import type { EventStream, EventStreams, StreamListener } from './event-streams.js';
+import type { HttpLimits } from './limits.js';
+
+/** What all exchanges of a listener share. */
+export interface ExchangeContext {
+  readonly limits: HttpLimits;
+  readonly bodies: Bodies;
+  readonly streams: EventStreams;
+  readonly logger: Logger;
+}
+
+const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
+
+/** One request and its response, as a route sees them. */
+export class Exchange {
+  readonly headers: IncomingHttpHeaders;
+  /** The part of the path after the route's own: empty, or starting with a slash. */
+  readonly rest: string;
+  private readonly request: IncomingMessage;
+  private readonly response: ServerResponse;
+  private readonly context: ExchangeContext;
+
+  constructor(request: IncomingMessage, response: ServerResponse, rest: string, context: ExchangeContext) {
+    this.headers = request.headers;
+    this.rest = rest;
+    this.request = request;
+    this.response = response;
+    this.context = context;
+  }
+
+  /** Resolves with null if the body was refused; the response is then sent already. */
+  async readBody(): Promise<Buffer | null> {
+    const body = await this.context.bodies.read(this.request);
+    if (Buffer.isBuffer(body)) return body;
+    this.sendText(body.status, body.message);
+    return null;
+  }
+
+  send(status: number, headers: OutgoingHttpHeaders = {}, body: Text = ''): void {
+    const { request, response } = this;
+    if (request.socket.destroyed) return;
+    request.socket.setTimeout(this.context.limits.stuckMs);
+    const length = typeof body === 'string' ? { 'content-length': Buffer.byteLength(body) } : {};
+    response.writeHead(status, { ...headers, ...length, ...COMMON_HEADERS });
+    endWith(response, request.method === 'HEAD' ? '' : body, (error) => this.fail(error));
+  }
+
+  sendText(status: number, line: string, headers: OutgoingHttpHeaders = {}): void {
+    this.send(status, { 'content-type': 'text/plain; charset=utf-8', ...headers }, `${line}\n`);
+  }
+
+  /** Prepares a response that stays open. Until `EventStream.open` is called, `send` may be used instead. */
+  stream(listener: StreamListener): EventStream {
+    return this.context.streams.create(this.request.socket, this.response, COMMON_HEADERS, listener);
+  }
+
+  /** A defect in a route ends its request, never the master. */
+  fail(error: unknown): void {
+    const path = pathOf(this.request);
+    this.context.logger.error({ err: error, path }, 'an HTTP request failed');
+    if (this.response.headersSent) this.request.socket.destroy();
+    else this.sendText(500, 'see the log of this member');
+  }
+}
+
+export function pathOf({ url = '' }: IncomingMessage): string {
+  return url.replace(/\?.*$/, '');
+}

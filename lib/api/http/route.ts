@@ -1,0 +1,34 @@
+import type { Replica } from '../../replica/index.js';
+import type { WordSource } from '../zookeeper/words/index.js';
+import type { Exchange } from './exchange.js';
+
+/** The parts of a master that routes work with. */
+export interface HttpSource {
+  readonly replica: Replica;
+  /** Null if the ZooKeeper listener is off. */
+  readonly zookeeper: WordSource | null;
+}
+
+/** What a route does, as `subject.verb`. */
+export type Action = 'health.read' | 'metrics.read' | 'cluster.read' | 'zookeeper.admin' | 'framework.call';
+
+export interface Route {
+  readonly path: string;
+  /**
+   * - `exact`: only this path.
+   * - `prefix`: also every path below it, unless a longer route matches.
+   * - `mesos`: as `prefix`, and also under `/master` and with repeated slashes, as in Mesos.
+   */
+  readonly match: 'exact' | 'prefix' | 'mesos';
+  readonly methods: readonly string[];
+  readonly action: Action;
+  /** `guarded` is for routes that change the cluster or show specs, logs or files. See `accessRefusal`. */
+  readonly access: 'public' | 'guarded';
+  /**
+   * - `visitor`: requests take turns in the event loop, and the connection may time out or be displaced.
+   * - `framework`: requests are served at once, and the connection stays open until the client closes it.
+   */
+  readonly client: 'visitor' | 'framework';
+  /** Must answer through the exchange, now or later. An exception becomes status 500. */
+  readonly serve: (exchange: Exchange, source: HttpSource) => void | Promise<void>;
+}

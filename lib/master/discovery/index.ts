@@ -1,0 +1,2 @@
+export { httpAddressOf, mesosMasterInfo, schedulerMasters } from './masters.js';
+export { MasterPublisher } from './publisher.js';

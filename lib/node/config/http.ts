@@ -1,0 +1,30 @@
+import { z } from 'zod';
+
+/** Who may use the HTTP endpoints that change the cluster or show task data. */
+export interface HttpConfig {
+  readonly open: boolean;
+  readonly allowedHosts: readonly string[];
+}
+
+const hostName = z
+  .string()
+  .regex(
+    /^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9_][A-Za-z0-9._-]{0,252})$/,
+    'must be a host name or IP address without scheme, port or wildcard, such as mesos.example.org',
+  );
+
+export const httpSchema: z.ZodType<HttpConfig> = z.strictObject({
+  open: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Serve the endpoints that change the cluster or show task data without authentication. On a master this is needed only if `listen.http` is not a loopback address.',
+    ),
+  allowedHosts: z
+    .array(hostName)
+    .max(1_000)
+    .default([])
+    .describe(
+      "Host names, besides the cluster's own, that those endpoints accept in the `Host` and `Origin` headers, such as that of a reverse proxy.",
+    ),
+});

@@ -1,0 +1,70 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { isIPv4 } from 'node:net';
+
+/** Who may use the routes of an HTTP listener that change the cluster or show task data. */
+export interface HttpAccess {
+  /** The listener is bound to a loopback address. */
+  readonly loopback: boolean;
+  /** The configuration key `http.open`. */
+  readonly open: boolean;
+  /** The configuration key `http.allowedHosts`: host names, valid with any port. */
+  readonly allowedHosts: readonly string[];
+  /** The HTTP addresses of the cluster's own processes, as `host:port`. Called only for an unfamiliar name. */
+  readonly members: () => readonly string[];
+}
+
+const CLOSED =
+  'This endpoint is off because the HTTP listener is not on a loopback address and has no authentication. ' +
+  'To let everyone who can reach the listener use it, set `http.open: true` in the configuration.';
+const REMEDY = 'If the name is yours, add it to `http.allowedHosts` in the configuration.';
+const MAX_QUOTED_LENGTH = 100;
+
+/**
+ * Why a request must be answered with 403, or null if it may proceed.
+ *
+ * A web page can make the operator's browser send requests to loopback. The `Origin` header reveals such a page, and the
+ * `Host` header reveals one that has pointed its own DNS name at 127.0.0.1. Other clients send no `Origin`.
+ */
+export function accessRefusal({ host, origin }: IncomingHttpHeaders, access: HttpAccess): string | null {
+  if (!access.loopback && !access.open) return CLOSED;
+  if (access.loopback && host !== undefined && !isOwnHost(parseUrl(`http://${host}`), access)) {
+    return `The Host header ${quote(host)} does not name this cluster. ${REMEDY}`;
+  }
+  if (origin !== undefined && !isOwnOrigin(parseUrl(origin), host, access)) {
+    return `The Origin header ${quote(origin)} does not name this cluster. ${REMEDY}`;
+  }
+  return null;
+}
+
+/** The port is ignored, so that tunnels and port mappings work. */
+function isOwnHost(url: URL | null, access: HttpAccess): boolean {
+  if (url === null) return false;
+  if (isLoopbackName(url.hostname) || isAllowed(url, access)) return true;
+  return access.members().some((member) => parseUrl(`http://${member}`)?.hostname === url.hostname);
+}
+
+/** Here the port counts: a page that another server on the same host serves is foreign. */
+function isOwnOrigin(url: URL | null, host: string | undefined, access: HttpAccess): boolean {
+  if (url === null) return false;
+  if (isAllowed(url, access)) return true;
+  const isAt = (address: string): boolean => parseUrl(`${url.protocol}//${address}`)?.host === url.host;
+  return (host !== undefined && isAt(host) && isOwnHost(url, access)) || access.members().some(isAt);
+}
+
+function isAllowed({ hostname }: URL, { allowedHosts }: HttpAccess): boolean {
+  return allowedHosts.some((name) => parseUrl(`http://${name}`)?.hostname === hostname);
+}
+
+function isLoopbackName(hostname: string): boolean {
+  return (
+    hostname === 'localhost' || hostname === '[::1]' || (isIPv4(hostname) && hostname.startsWith('127.'))
+  );
+}
+
+function parseUrl(text: string): URL | null {
+  return URL.canParse(text) ? new URL(text) : null;
+}
+
+function quote(header: string): string {
+  return JSON.stringify(header.slice(0, MAX_QUOTED_LENGTH));
+}

@@ -1,0 +1,16 @@
+import { Tree } from '../../lib/client/index.js';
+
+/** The HTTP addresses that a dev cluster publishes for `zk://` discovery, lowest sequence first. */
+export async function publishedMasters(grpcAddresses: readonly string[]): Promise<string[]> {
+  const tree = new Tree({ addresses: grpcAddresses });
+  try {
+    const { children } = await tree.children('/mesos');
+    const nodes = await Promise.all(children.toSorted().map((name) => tree.get(`/mesos/${name}`)));
+    return nodes.map(({ data }) => {
+      const { hostname, port } = JSON.parse(data.toString()) as { hostname: string; port: number };
+      return `${hostname}:${port}`;
+    });
+  } finally {
+    await tree.close();
+  }
+}
