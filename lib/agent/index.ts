@@ -1,4 +1,5 @@
 export type { AgentStatus, StopMode } from './agent.js';
+export type { FetcherLimits } from './fetcher/index.js';
 export { lifelineFd, type Lifeline } from './lifeline.js';
 export type { MasterConnector } from './link.js';
 export type { AgentLimits, AgentOptions, AgentTiming } from './options.js';

@@ -1,5 +1,6 @@
 import type { BackoffOptions, Clock, Logger, Random, Timers } from '../base/index.js';
 import type { HostEnvironment } from './environment.js';
+import type { FetcherLimits } from './fetcher/index.js';
 import type { Holder } from './holder/port.js';
 import type { MasterConnector } from './link.js';
 import type { Platform } from './platform/index.js';
@@ -72,6 +73,7 @@ export interface AgentOptions {
   /** What tasks get as PATH, HOME and LANG. Default: that of this process. */
   readonly host?: HostEnvironment;
   readonly limits?: Partial<AgentLimits>;
+  readonly fetcher?: Partial<FetcherLimits>;
   readonly timing?: Partial<AgentTiming>;
   /** The holder's program; default: `holder/main.js`. */
   readonly holderMain?: string;

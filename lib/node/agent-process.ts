@@ -31,6 +31,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     // The name that its operator gave it: lists show it beside the id that the group gave it.
     attributes: { name: config.id, ...config.attributes },
     masters: config.masters,
+    fetcher: config.fetcher,
     tls: config.tls ?? null,
     logger,
     ...SYSTEM,

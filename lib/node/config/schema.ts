@@ -1,7 +1,9 @@
 import { z } from 'zod';
+import type { FetcherLimits } from '../../agent/index.js';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import { httpSchema, type HttpConfig } from './http.js';
+import { fetcherSchema } from './fetcher.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { mesosSchema, type MesosConfig } from './mesos.js';
 import { timeoutProblem, zookeeperSchema, type ZooKeeperConfig } from './zookeeper.js';
@@ -68,6 +70,7 @@ export interface AgentConfig {
     readonly disk?: number | undefined;
   };
   readonly attributes: Readonly<Record<string, string>>;
+  readonly fetcher: FetcherLimits;
   readonly tls?: TlsFiles | undefined;
   readonly logLevel: LogLevel;
 }
@@ -283,6 +286,7 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     })
     .prefault({}),
   attributes: z.record(z.string().min(1), z.string()).default({}),
+  fetcher: fetcherSchema.prefault({}).describe('Limits on downloading and unpacking the `uris` of tasks.'),
   tls: tls.optional().describe('Turns TLS on for the connection to the masters.'),
   logLevel,
 });

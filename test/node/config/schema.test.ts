@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { NodeId } from '../../../lib/base/index.js';
+import { FETCHER_LIMITS } from '../../../lib/agent/fetcher/limits.js';
 import { defaultBudgetMb } from '../../../lib/node/config/memory.js';
 import { agentSchema, masterSchema } from '../../../lib/node/config/schema.js';
 import { ticksOf } from '../../../lib/node/config/timing.js';
@@ -146,7 +147,13 @@ describe('an election timeout', () => {
 
 describe("an agent's configuration", () => {
   it('needs an id, a folder and a master; what it offers is the machine itself', () => {
-    assert.deepEqual(agentSchema.parse(AGENT), { ...AGENT, resources: {}, attributes: {}, logLevel: 'info' });
+    assert.deepEqual(agentSchema.parse(AGENT), {
+      ...AGENT,
+      resources: {},
+      attributes: {},
+      fetcher: FETCHER_LIMITS,
+      logLevel: 'info',
+    });
   });
 
   it('may offer no disk, but no CPU or memory it may not', () => {

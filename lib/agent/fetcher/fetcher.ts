@@ -1,0 +1,129 @@
+import { createHash } from 'node:crypto';
+import fs from 'node:fs/promises';
+import type { Logger } from '../../base/index.js';
+import { Cache, type CachedFile } from './cache.js';
+import { fetchError, itemOf, type Item, type Uri } from './item.js';
+import { FIRST_CACHE_FD, type Placement, type User } from './job.js';
+import { FETCHER_LIMITS, MEGABYTE, type FetcherLimits } from './limits.js';
+import { Workers } from './workers.js';
+
+/** Per command. Each cached one takes a descriptor while the command's files are fetched. */
+const MAX_URIS = 256;
+
+export interface FetcherOptions {
+  /** Belongs to the fetcher alone, which deletes what it finds there. */
+  readonly cacheDir: string;
+  readonly limits?: Partial<FetcherLimits> | undefined;
+  readonly logger: Logger;
+}
+
+export interface FetchRequest {
+  readonly uris: readonly Uri[] | undefined;
+  /** Created if it is missing, and given to `user`. */
+  readonly sandbox: string;
+  /** Whose permissions apply and who owns the files; default: the agent's user. */
+  readonly user?: User | undefined;
+  readonly signal: AbortSignal;
+}
+
+export interface Fetcher {
+  /**
+   * Puts the URIs into the sandbox, in order. Rejects with an error that names the URI and the cause, or with the
+   * reason of `signal`. Nothing writes to the sandbox once the promise has settled.
+   */
+  fetch(request: FetchRequest): Promise<void>;
+}
+
+/**
+ * Downloading and unpacking happen in worker processes that run as the task's user. The kernel therefore decides
+ * what may be read, and the agent's event loop only waits.
+ */
+export function createFetcher(options: FetcherOptions): Fetcher {
+  return new ProcessFetcher(options);
+}
+
+class ProcessFetcher implements Fetcher {
+  private readonly limits: FetcherLimits;
+  private readonly logger: Logger;
+  private readonly cache: Cache;
+  private readonly workers: Workers;
+
+  constructor({ cacheDir, limits, logger }: FetcherOptions) {
+    this.limits = { ...FETCHER_LIMITS, ...limits };
+    this.logger = logger;
+    this.cache = new Cache(cacheDir, this.limits.cacheMb * MEGABYTE, logger);
+    this.workers = new Workers(this.limits.concurrency);
+  }
+
+  async fetch(request: FetchRequest): Promise<void> {
+    const { uris = [], sandbox } = request;
+    request.signal.throwIfAborted();
+    if (uris.length === 0) return;
+    if (uris.length > MAX_URIS) throw new Error(`Cannot fetch ${uris.length} URIs: the limit is ${MAX_URIS}`);
+    const items = uris.map(itemOf);
+    const { signal, dispose } = withDeadline(request.signal, this.limits.timeoutMs);
+    let current = items[0]!.label;
+    try {
+      await this.fetchItems(items, { ...request, signal }, (label) => (current = label));
+      this.logger.debug({ sandbox, uris: items.map(({ label }) => label) }, 'fetched');
+    } catch (error) {
+      request.signal.throwIfAborted();
+      throw fetchError(current, error);
+    } finally {
+      dispose();
+    }
+  }
+
+  private async fetchItems(
+    items: readonly Item[],
+    { sandbox, user, signal }: FetchRequest,
+    onStarted: (label: string) => void,
+  ): Promise<void> {
+    const { limits } = this;
+    await fs.mkdir(sandbox, { recursive: true, mode: 0o755 });
+    if (user !== undefined) await fs.lchown(sandbox, user.uid, user.gid);
+    const files: CachedFile[] = [];
+    try {
+      const placements: Placement[] = [];
+      for (const item of items) {
+        if (!item.cache || limits.cacheMb === 0) {
+          placements.push({ item, cached: null });
+          continue;
+        }
+        onStarted(item.label);
+        const file = await this.openCached(item, user ?? null, signal);
+        placements.push({ item, cached: { fd: FIRST_CACHE_FD + files.length, mode: file.mode } });
+        files.push(file);
+      }
+      const job = { work: { kind: 'sandbox', placements }, user: user ?? null, limits } as const;
+      await this.workers.run({ job, cwd: sandbox, fds: files.map(({ fd }) => fd), signal, onStarted });
+    } finally {
+      await Promise.all(files.map((file) => file.release()));
+    }
+  }
+
+  private openCached(item: Item, user: User | null, signal: AbortSignal): Promise<CachedFile> {
+    const identity = JSON.stringify([user?.uid, user?.gid, item.source]);
+    const job = { work: { kind: 'cache', item }, user, limits: this.limits } as const;
+    return this.cache.open(
+      createHash('sha256').update(identity).digest('base64'),
+      async (fd, signal) => (await this.workers.run({ job, cwd: '/', fds: [fd], signal })).mode!,
+      signal,
+    );
+  }
+}
+
+function withDeadline(outer: AbortSignal, timeoutMs: number): { signal: AbortSignal; dispose: () => void } {
+  const inner = new AbortController();
+  const forward = (): void => inner.abort(outer.reason);
+  outer.addEventListener('abort', forward, { once: true });
+  const timer = setTimeout(
+    () => inner.abort(new Error(`fetching took longer than ${timeoutMs} ms (fetcher.timeoutMs)`)),
+    timeoutMs,
+  );
+  const dispose = (): void => {
+    clearTimeout(timer);
+    outer.removeEventListener('abort', forward);
+  };
+  return { signal: inner.signal, dispose };
+}

@@ -1,0 +1,99 @@
+import path from 'node:path';
+import type { mesos } from '../../wire/index.js';
+
+export type Uri = NonNullable<mesos.CommandInfo['uris']>[number];
+
+export type Source =
+  { readonly kind: 'file'; readonly path: string } | { readonly kind: 'http'; readonly url: string };
+
+/** `tar` may be compressed; a `gzip` file holds a single file. */
+export type Archive =
+  { readonly kind: 'tar' } | { readonly kind: 'zip' } | { readonly kind: 'gzip'; readonly output: string };
+
+/** A URI of a command, validated. */
+export interface Item {
+  /** The URI as messages and logs show it. */
+  readonly label: string;
+  readonly source: Source;
+  /** Relative to the sandbox. */
+  readonly output: string;
+  readonly executable: boolean;
+  readonly cache: boolean;
+  /** How to unpack it; null if it stays as it is. */
+  readonly archive: Archive | null;
+}
+
+const LONGEST_LABEL = 300;
+
+export function fetchError(label: string, cause: unknown): Error {
+  return new Error(`Cannot fetch ${label}: ${messageOf(cause)}`, { cause });
+}
+
+export function messageOf(error: unknown): string {
+  // Node reports a host whose addresses all failed as an AggregateError without a message.
+  if (error instanceof AggregateError) return error.errors.map(messageOf).join('; ');
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Reads a URI as Mesos does. Throws an error that names the URI if it cannot be fetched whatever it holds. */
+export function itemOf(uri: Uri): Item {
+  const value = uri.value.trimStart();
+  const label = labelOf(value);
+  try {
+    const source = sourceOf(value);
+    const basename = value.slice(value.lastIndexOf('/') + 1);
+    const output = uri.output_file === undefined ? defaultOutput(value, basename) : outputOf(uri.output_file);
+    const executable = uri.executable === true;
+    const cache = uri.cache === true;
+    // Mesos unpacks a cached file by the name in its URI.
+    const archive = archiveOf(path.basename(output)) ?? (cache ? archiveOf(basename) : null);
+    const extract = !executable && uri.extract !== false;
+    return { label, source, output, executable, cache, archive: extract ? archive : null };
+  } catch (error) {
+    throw fetchError(label, error);
+  }
+}
+
+/** Passwords and signed query strings stay out of status updates and logs. */
+function labelOf(value: string): string {
+  const shown = value.includes('://') ? value.replace(/:\/\/[^/]*@/, '://…@').replace(/\?.*/s, '?…') : value;
+  return JSON.stringify(shown.length > LONGEST_LABEL ? `${shown.slice(0, LONGEST_LABEL)}…` : shown);
+}
+
+function sourceOf(value: string): Source {
+  if (value.includes('\0')) throw new Error('it contains a NUL character');
+  if (/^https?:\/\//i.test(value)) {
+    if (!URL.canParse(value)) throw new Error('it is not a valid URL');
+    return { kind: 'http', url: value };
+  }
+  const file = value.replace(/^file:(\/\/(localhost)?)?/i, '');
+  if (file.startsWith('/')) return { kind: 'file', path: file };
+  const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(file)?.[1];
+  if (scheme === undefined) throw new Error('a local file needs an absolute path');
+  throw new Error(`the scheme ${scheme} is not supported; use http, https, file or an absolute path`);
+}
+
+function defaultOutput(value: string, basename: string): string {
+  if (['', '.', '..'].includes(basename) || /^https?:\/\/[^/]*$/i.test(value)) {
+    throw new Error('it does not end in a file name; set output_file');
+  }
+  return basename;
+}
+
+function outputOf(file: string): string {
+  const parts = file.split('/');
+  if (file.startsWith('/') || parts.includes('..')) {
+    throw new Error(`output_file ${JSON.stringify(file)} must be a relative path without ".."`);
+  }
+  if (['', '.'].includes(parts.at(-1)!) || file.includes('\0')) {
+    throw new Error(`output_file ${JSON.stringify(file)} is not the name of a file`);
+  }
+  return path.normalize(file);
+}
+
+function archiveOf(name: string): Archive | null {
+  if (/\.(tar(\.(gz|bz2|xz))?|tgz|tbz2|txz)$/.test(name)) return { kind: 'tar' };
+  if (name.endsWith('.zip')) return { kind: 'zip' };
+  if (/.\.gz$/.test(name)) return { kind: 'gzip', output: name.slice(0, -'.gz'.length) };
+  return null;
+}

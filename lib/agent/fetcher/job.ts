@@ -1,0 +1,36 @@
+import type { Item } from './item.js';
+import type { FetcherLimits } from './limits.js';
+
+/** The messages between the agent and a worker process. */
+
+export interface User {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** Cache files reach a worker as open descriptors, numbered from here: the task's user cannot open the cache. */
+export const FIRST_CACHE_FD = 4;
+
+export interface Placement {
+  readonly item: Item;
+  /** Where the content is, if it has been downloaded already. */
+  readonly cached: { readonly fd: number; readonly mode: number } | null;
+}
+
+export type Work =
+  /** Writes the item's content to `FIRST_CACHE_FD`. */
+  | { readonly kind: 'cache'; readonly item: Item }
+  /** Puts the items into the working directory, in order. */
+  | { readonly kind: 'sandbox'; readonly placements: readonly Placement[] };
+
+export interface Job {
+  readonly work: Work;
+  readonly user: User | null;
+  readonly limits: FetcherLimits;
+}
+
+export type Report =
+  | { readonly kind: 'started'; readonly label: string }
+  /** `mode`: the permissions for a copy of what was written to the cache. */
+  | { readonly kind: 'done'; readonly mode?: number }
+  | { readonly kind: 'failed'; readonly cause: string };

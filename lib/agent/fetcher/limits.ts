@@ -1,0 +1,28 @@
+export interface FetcherLimits {
+  /** Size of one URI's content. */
+  readonly maxDownloadMb: number;
+  /** Size of everything that the archives of one task unpack to. */
+  readonly maxExtractedMb: number;
+  /** Files, directories and links in the archives of one task. */
+  readonly maxEntries: number;
+  /** Time for all URIs of one task, including the wait for a free worker. */
+  readonly timeoutMs: number;
+  /** Time for which a server may send nothing. */
+  readonly stallTimeoutMs: number;
+  /** Size of the cache; 0 turns it off. */
+  readonly cacheMb: number;
+  /** Worker processes at once. */
+  readonly concurrency: number;
+}
+
+export const FETCHER_LIMITS: FetcherLimits = {
+  maxDownloadMb: 8192,
+  maxExtractedMb: 16_384,
+  maxEntries: 500_000,
+  timeoutMs: 1_800_000,
+  stallTimeoutMs: 60_000,
+  cacheMb: 2048,
+  concurrency: 8,
+};
+
+export const MEGABYTE: number = 2 ** 20;

@@ -1,0 +1,70 @@
+import fs from 'node:fs';
+import { messageOf } from '../item.js';
+import { FIRST_CACHE_FD, type Job, type Placement, type Report, type User } from '../job.js';
+import { download } from './download.js';
+import type { extract as Extract } from './extract.js';
+import { SandboxWriter } from './sandbox-writer.js';
+import { chunksOf } from './chunks.js';
+
+/** The worker process: does one job for the agent, in the sandbox as its working directory, and exits. */
+
+const EXECUTABLE = 0o755;
+
+process.on('disconnect', () => process.exit(1));
+process.on('uncaughtException', fail);
+process.once('message', (job: Job) => void run(job).then(finish, fail));
+
+function fail(error: unknown): void {
+  finish({ kind: 'failed', cause: messageOf(error) });
+}
+
+function finish(report: Report): void {
+  process.send!(report, () => process.exit(0));
+}
+
+async function run({ work, user, limits }: Job): Promise<Report> {
+  // Loaded first, because the task's user may be unable to read the installation.
+  const unpacks = work.kind === 'sandbox' && work.placements.some(({ item }) => item.archive !== null);
+  const extract = unpacks ? (await import('./extract.js')).extract : undefined;
+  if (user !== null) become(user);
+  if (work.kind === 'cache') {
+    const { mode, chunks } = await download(work.item.source, limits);
+    for await (const chunk of chunks) fs.writeFileSync(FIRST_CACHE_FD, chunk);
+    return { kind: 'done', mode };
+  }
+  const writer = new SandboxWriter();
+  const context = { writer, limits, extracted: { bytes: 0, entries: 0 } };
+  for (const placement of work.placements) {
+    // Awaited, so that the agent knows the URI even if this process is killed in synchronous code.
+    await new Promise((sent) => process.send!({ kind: 'started', label: placement.item.label }, sent));
+    await place(placement, context, extract);
+  }
+  return { kind: 'done' };
+}
+
+/** Like a task's process, the worker keeps no supplementary groups. */
+function become({ uid, gid }: User): void {
+  if (process.getuid!() === uid && process.getgid!() === gid) return;
+  process.setgroups!([]);
+  process.setgid!(gid);
+  process.setuid!(uid);
+}
+
+async function place(
+  { item, cached }: Placement,
+  context: Parameters<typeof Extract>[2],
+  extract: typeof Extract | undefined,
+): Promise<void> {
+  const { writer, limits } = context;
+  // As in Mesos, a cached archive is unpacked without being copied.
+  if (cached !== null && item.archive !== null) return extract!(cached.fd, item.archive, context);
+  const { mode, chunks } =
+    cached === null
+      ? await download(item.source, limits)
+      : { mode: cached.mode, chunks: chunksOf(cached.fd) };
+  const fd = writer.createFile(item.output, mode);
+  for await (const chunk of chunks) fs.writeFileSync(fd, chunk);
+  if (item.executable) fs.fchmodSync(fd, EXECUTABLE);
+  if (item.archive !== null) await extract!(fd, item.archive, context);
+  fs.closeSync(fd);
+}
