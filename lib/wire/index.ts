@@ -44,8 +44,17 @@ export {
   PEER_MESSAGE_LIMIT_BYTES,
   PEER_WINDOW_BYTES,
 } from './limits.js';
-export { mesosCodecs, type MesosCodecs } from './mesos-codecs.js';
+export { mesosCodecs, mesosJson, type MesosCodecs, type MesosMessages } from './mesos-codecs.js';
+export {
+  decodeMesos,
+  encodeMesos,
+  negotiateRequest,
+  negotiateResponse,
+  type MesosMediaType,
+  type Negotiation,
+} from './mesos-http.js';
 export { millisecondsOf, nanosecondsOf } from './mesos-time.js';
+export type * as executor from './mesos/executor.js';
 export type * as mesos from './mesos/index.js';
 export type { Bidi, Method, ServerStreaming, Service, Shape, Unary } from './methods.js';
 export {
@@ -100,6 +109,7 @@ export {
 } from './peer.js';
 export { clientSchemas } from './protos.js';
 export { decodeMessages, encodeMessages } from './raft-codec.js';
+export { RecordIoReader, recordIo } from './record-io.js';
 export {
   schedulerService,
   type SchedulerMethods,

@@ -1,26 +1,28 @@
 import { MalformedError } from '../base/index.js';
-import { messageCodec, type MessageCodec } from './codec.js';
+import { jsonCodec, messageCodec, type JsonCodec, type MessageCodec } from './codec.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
-import type { AgentInfo, FrameworkInfo, Offer } from './mesos/cluster.js';
-import type { Call, Event } from './mesos/scheduler.js';
-import type { TaskInfo, TaskStatus } from './mesos/tasks.js';
-import { foreign, type Codec, type WireObject } from './struct.js';
+import type * as executor from './mesos/executor.js';
+import type * as mesos from './mesos/index.js';
+import type { SchemaFile } from './protos.js';
+import { foreign, type Codec } from './struct.js';
 
-function mesosMessage<T extends object>(name: string, codec: Codec<T> = foreign<T>()): MessageCodec<T> {
-  return messageCodec('mesos', `mesos.v1.${name}`, codec, AGENT_MESSAGE_LIMIT_BYTES);
-}
-
-/** Types of calls and events that stand for themselves, or whose field older clients leave out. */
-const WITHOUT_BODY = new Set(['UNKNOWN', 'TEARDOWN', 'HEARTBEAT', 'REVIVE', 'SUPPRESS']);
-
-/** A Mesos union: `type` names the field that must be set. Types of a newer release become UNKNOWN. */
-function typed<T extends { readonly type: string }>(what: string): Codec<T> {
+/**
+ * A Mesos union: `type` names the field that must be set, unless the type is in `withoutBody`. The protobuf decoder leaves
+ * a type of a newer release unset; `whenUnset` says what becomes of that.
+ */
+function typed<T extends { readonly type: string }>(
+  withoutBody: readonly T['type'][],
+  whenUnset: 'UNKNOWN' | 'refuse',
+): Codec<T> {
   return {
     fromWire(raw) {
-      const { type } = raw as { type?: unknown };
-      if (typeof type !== 'string') return { ...raw, type: 'UNKNOWN' } as unknown as T;
-      if (!WITHOUT_BODY.has(type) && typeof raw[type.toLowerCase()] !== 'object') {
-        throw new MalformedError(`${what} of type ${type} without ${type.toLowerCase()}`);
+      const { type } = raw as { type?: string };
+      if (type === undefined) {
+        if (whenUnset === 'refuse') throw new MalformedError(`'type' is missing, or unknown to this release`);
+        return { ...raw, type: 'UNKNOWN' } as unknown as T;
+      }
+      if (!withoutBody.includes(type) && raw[type.toLowerCase()] === undefined) {
+        throw new MalformedError(`'${type.toLowerCase()}' is required when 'type' is ${type}, but missing`);
       }
       return raw as unknown as T;
     },
@@ -28,42 +30,65 @@ function typed<T extends { readonly type: string }>(what: string): Codec<T> {
   };
 }
 
-/** Inside our own messages. */
-export const call: Codec<Call> = typed<Call>('call');
-export const event: Codec<Event> = typed<Event>('event');
+const CALLS_WITHOUT_BODY = ['UNKNOWN', 'TEARDOWN', 'REVIVE', 'SUPPRESS'] as const;
 
-/**
- * The state name of a status must be one we know: a number is a state of a newer release, and taking it for
- * another one would end a task.
- */
-export const taskStatus: Codec<TaskStatus> = {
-  fromWire(raw) {
-    const status = raw as unknown as TaskStatus;
-    if (typeof status.state !== 'string') {
-      throw new MalformedError(`task state ${String(status.state)} is unknown to this release`);
-    }
-    return status;
-  },
-  toWire: (value) => value as unknown as WireObject,
-};
+/** Inside our gRPC messages, where a call of a newer release is refused in the reply. */
+export const call: Codec<mesos.Call> = typed<mesos.Call>(CALLS_WITHOUT_BODY, 'UNKNOWN');
+export const event: Codec<mesos.Event> = typed<mesos.Event>(['UNKNOWN', 'HEARTBEAT'], 'UNKNOWN');
+export const taskStatus: Codec<mesos.TaskStatus> = foreign();
 
-/** Mesos messages as bytes of their own: what the log and the state keep as opaque specs. */
-export interface MesosCodecs {
-  readonly frameworkInfo: MessageCodec<FrameworkInfo>;
-  readonly agentInfo: MessageCodec<AgentInfo>;
-  readonly taskInfo: MessageCodec<TaskInfo>;
-  readonly taskStatus: MessageCodec<TaskStatus>;
-  readonly offer: MessageCodec<Offer>;
-  readonly call: MessageCodec<Call>;
-  readonly event: MessageCodec<Event>;
+/** The Mesos messages that are coded on their own: as HTTP bodies, or as the specs that the state keeps. */
+export interface MesosMessages {
+  readonly frameworkInfo: mesos.FrameworkInfo;
+  readonly agentInfo: mesos.AgentInfo;
+  readonly masterInfo: mesos.MasterInfo;
+  readonly versionInfo: mesos.VersionInfo;
+  readonly executorInfo: mesos.ExecutorInfo;
+  readonly taskInfo: mesos.TaskInfo;
+  readonly taskStatus: mesos.TaskStatus;
+  readonly resource: mesos.Resource;
+  readonly offer: mesos.Offer;
+  readonly call: mesos.Call;
+  readonly event: mesos.Event;
+  readonly executorCall: executor.Call;
+  readonly executorEvent: executor.Event;
 }
 
-export const mesosCodecs: MesosCodecs = {
-  frameworkInfo: mesosMessage('FrameworkInfo'),
-  agentInfo: mesosMessage('AgentInfo'),
-  taskInfo: mesosMessage('TaskInfo'),
-  taskStatus: mesosMessage('TaskStatus', taskStatus),
-  offer: mesosMessage('Offer'),
-  call: mesosMessage('scheduler.Call', call),
-  event: mesosMessage('scheduler.Event', event),
+type Definition<T> = readonly [file: SchemaFile, name: string, codec: Codec<T>];
+
+const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessages[K]> } = {
+  frameworkInfo: ['mesos', 'FrameworkInfo', foreign()],
+  agentInfo: ['mesos', 'AgentInfo', foreign()],
+  masterInfo: ['mesos', 'MasterInfo', foreign()],
+  versionInfo: ['mesos', 'VersionInfo', foreign()],
+  executorInfo: ['mesos', 'ExecutorInfo', foreign()],
+  taskInfo: ['mesos', 'TaskInfo', foreign()],
+  taskStatus: ['mesos', 'TaskStatus', taskStatus],
+  resource: ['mesos', 'Resource', foreign()],
+  offer: ['mesos', 'Offer', foreign()],
+  call: ['mesos', 'scheduler.Call', typed<mesos.Call>(CALLS_WITHOUT_BODY, 'refuse')],
+  event: ['mesos', 'scheduler.Event', event],
+  executorCall: ['executor', 'executor.Call', typed<executor.Call>(['UNKNOWN', 'HEARTBEAT'], 'refuse')],
+  executorEvent: [
+    'executor',
+    'executor.Event',
+    typed<executor.Event>(['UNKNOWN', 'HEARTBEAT', 'SHUTDOWN'], 'UNKNOWN'),
+  ],
 };
+
+function codecsBy(make: typeof messageCodec | typeof jsonCodec): object {
+  const codecs = Object.entries<Definition<unknown>>(DEFINITIONS).map(([key, [file, name, codec]]) => [
+    key,
+    make(file, `mesos.v1.${name}`, codec, AGENT_MESSAGE_LIMIT_BYTES),
+  ]);
+  return Object.fromEntries(codecs) as object;
+}
+
+export type MesosCodecs = { readonly [K in keyof MesosMessages]: MessageCodec<MesosMessages[K]> };
+export type MesosJsonCodecs = { readonly [K in keyof MesosMessages]: JsonCodec<MesosMessages[K]> };
+
+/** Protobuf. Unknown fields survive decoding and encoding, also through an object spread. */
+export const mesosCodecs: MesosCodecs = codecsBy(messageCodec) as MesosCodecs;
+
+/** Mesos's JSON, to and from the same plain objects. */
+export const mesosJson: MesosJsonCodecs = codecsBy(jsonCodec) as MesosJsonCodecs;

@@ -1,6 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import { loadSync, type MessageTypeDefinition, type PackageDefinition } from '@grpc/proto-loader';
 import protobuf, { type IConversionOptions, type Root } from 'protobufjs';
+import { layoutOf, type MessageLayout } from './message/layout.js';
+import { decodeProtobuf, encodeProtobuf } from './message/protobuf.js';
 
 /** The folder of schemas: at the package's root, in a checkout and in an installed package alike. */
 const PROTOS = fileURLToPath(new URL('../../../protos/', import.meta.url));
@@ -14,7 +16,7 @@ const PROTOS = fileURLToPath(new URL('../../../protos/', import.meta.url));
 const NUMBERS: IConversionOptions = { longs: Number, enums: String, oneofs: true };
 const MESOS: IConversionOptions = { ...NUMBERS, longs: String };
 
-export type SchemaFile = 'coordination' | 'operator' | 'peer' | 'scheduler' | 'agent' | 'mesos';
+export type SchemaFile = 'coordination' | 'operator' | 'peer' | 'scheduler' | 'agent' | 'mesos' | 'executor';
 
 const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly reading: IConversionOptions }>> = {
   coordination: { path: 'tepui/v1/coordination.proto', reading: NUMBERS },
@@ -23,6 +25,7 @@ const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly readi
   scheduler: { path: 'tepui/v1/scheduler.proto', reading: MESOS },
   agent: { path: 'tepui/v1/agent.proto', reading: MESOS },
   mesos: { path: 'mesos/v1/scheduler/scheduler.proto', reading: MESOS },
+  executor: { path: 'mesos/v1/executor/executor.proto', reading: MESOS },
 };
 
 const root = new protobuf.Root();
@@ -36,14 +39,25 @@ function rootWith(file: SchemaFile): Root {
 
 /** A message as a plain object, to and from its bytes. */
 export interface MessageType {
-  serialize(message: object): Buffer;
-  deserialize(bytes: Buffer): object;
+  readonly serialize: (message: object) => Buffer;
+  readonly deserialize: (bytes: Buffer) => object;
+}
+
+export function messageLayout(file: SchemaFile, name: string): MessageLayout {
+  return layoutOf(rootWith(file).lookupType(name));
 }
 
 /** A message of a schema file, by its full name. */
 export function messageType(file: SchemaFile, name: string): MessageType {
   const type = rootWith(file).lookupType(name);
   const { reading } = FILES[file];
+  if (reading === MESOS) {
+    const layout = layoutOf(type);
+    return {
+      serialize: (message) => encodeProtobuf(layout, message),
+      deserialize: (bytes) => decodeProtobuf(layout, bytes),
+    };
+  }
   return {
     serialize: (message) => type.encode(type.fromObject(message)).finish() as Buffer,
     deserialize: (bytes) => type.toObject(type.decode(bytes), reading),

@@ -167,7 +167,8 @@ describe('messages that carry Mesos', () => {
   });
 
   it('give a call of a newer release the type UNKNOWN', () => {
-    assert.equal(mesosCodecs.call.decode(Buffer.from('1063', 'hex')).type, 'UNKNOWN');
+    const { request } = schedulerService.methods.call;
+    assert.equal(request.decode(Buffer.from('1a021063', 'hex')).call.type, 'UNKNOWN');
   });
 
   it('refuse a task state of a newer release instead of taking it for another', () => {
