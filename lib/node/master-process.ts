@@ -11,6 +11,7 @@ import {
   createMaster,
   encodeReport,
   type Master,
+  type MesosScheduler,
   type VerdictListener,
 } from '../master/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
@@ -171,7 +172,7 @@ class MasterProcess {
       await zookeeper.start();
       this.stops.push(() => zookeeper.stop());
     }
-    const http = this.makeHttpDoor(replica, zookeeper);
+    const http = this.makeHttpDoor(replica, master, zookeeper);
     if (http !== null) {
       await http.start();
       this.stops.push(() => http.stop());
@@ -315,7 +316,7 @@ class MasterProcess {
     });
   }
 
-  private makeHttpDoor(replica: Member, zookeeper: ZooKeeperDoor | null): HttpDoor | null {
+  private makeHttpDoor(replica: Member, master: Master, zookeeper: ZooKeeperDoor | null): HttpDoor | null {
     const { logger } = this;
     const tls = this.secrets.tls?.material ?? null;
     const listen = this.listen.http;
@@ -324,6 +325,7 @@ class MasterProcess {
       ...parseAddress(listen),
       replica,
       zookeeper: zookeeper?.source ?? null,
+      mesos: (master as Master & { mesos: MesosScheduler }).mesos,
       access: { ...this.config.http, loopback: isLoopback(listen) },
       tls,
       logger,

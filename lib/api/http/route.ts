@@ -1,3 +1,4 @@
+import type { MesosScheduler } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { WordSource } from '../zookeeper/words/index.js';
 import type { Exchange } from './exchange.js';
@@ -7,6 +8,7 @@ export interface HttpSource {
   readonly replica: Replica;
   /** Null if the ZooKeeper listener is off. */
   readonly zookeeper: WordSource | null;
+  readonly mesos: MesosScheduler;
 }
 
 /** What a route does, as `subject.verb`. */

@@ -1,9 +1,11 @@
 import { serveCommands } from './admin/page.js';
 import { serveLiveness, serveMetrics, serveReadiness } from './health.js';
 import { serveHealth, serveRedirect, serveVersion } from './mesos/pages.js';
+import { serveScheduler } from './mesos/scheduler.js';
 import type { Route } from './route.js';
 
 const PUBLIC_PAGE = { methods: ['GET', 'HEAD'], access: 'public', client: 'visitor' } as const;
+const FRAMEWORK_API = { methods: ['POST'], access: 'guarded', client: 'framework' } as const;
 
 /** Every route of a master's HTTP listener. Rows may share a path if their methods differ. */
 export const ROUTES: readonly Route[] = [
@@ -14,4 +16,11 @@ export const ROUTES: readonly Route[] = [
   { ...PUBLIC_PAGE, path: '/health', match: 'mesos', action: 'health.read', serve: serveHealth },
   { ...PUBLIC_PAGE, path: '/version', match: 'mesos', action: 'cluster.read', serve: serveVersion },
   { ...PUBLIC_PAGE, path: '/redirect', match: 'mesos', action: 'cluster.read', serve: serveRedirect },
+  {
+    ...FRAMEWORK_API,
+    path: '/api/v1/scheduler',
+    match: 'mesos',
+    action: 'framework.call',
+    serve: serveScheduler,
+  },
 ];
