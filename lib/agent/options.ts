@@ -1,11 +1,11 @@
 import type { BackoffOptions, Clock, Logger, Random, Timers } from '../base/index.js';
+import type { MesosAttribute, Resources } from '../resources/index.js';
 import type { HostEnvironment } from './environment.js';
 import type { FetcherLimits } from './fetcher/index.js';
 import type { Holder } from './holder/port.js';
 import type { MasterConnector } from './link.js';
 import type { Platform } from './platform/index.js';
 import { SESSION_TIMING, type SessionTiming } from './session/timing.js';
-import type { ResourceAmounts } from './types.js';
 
 export interface AgentLimits {
   /** Tasks at once; further launches fail. */
@@ -54,8 +54,8 @@ export interface AgentOptions {
   /** The agent's data folder; holds `meta/` and `tasks/`. One live agent process per folder. */
   readonly folder: string;
   readonly hostname: string;
-  readonly resources: ResourceAmounts;
-  readonly attributes: Readonly<Record<string, string>>;
+  readonly resources: Resources;
+  readonly attributes: readonly MesosAttribute[];
   /** host:port of the agent doors of masters, tried in turn. */
   readonly masters: readonly string[];
   readonly connector: MasterConnector;

@@ -1,4 +1,5 @@
 import type { AgentId, ClusterId, FrameworkId, TaskId } from '../base/index.js';
+import type { MesosAttribute, Resources } from '../resources/index.js';
 
 /** What names a task: its id is unique within its framework only. */
 export interface TaskRef {
@@ -96,8 +97,8 @@ export interface TaskReport extends TaskRef {
 /** What an agent has and is, as operators see it. */
 export interface AgentDescription {
   readonly hostname: string;
-  readonly resources: ResourceAmounts;
-  readonly attributes: Readonly<Record<string, string>>;
+  readonly resources: Resources;
+  readonly attributes: readonly MesosAttribute[];
 }
 
 /** The first message of every stream to a master. */

@@ -3,6 +3,7 @@ import { statfsSync } from 'node:fs';
 import { lifelineFd, runAgentProcess } from '../agent/index.js';
 import { SYSTEM } from '../client/internal.js';
 import { loadTls } from '../wire/index.js';
+import { attributesOf, resourcesOf } from './config/resources.js';
 import type { AgentConfig } from './config/schema.js';
 import { dieOnUncaught } from './fatal.js';
 import { fileLogger } from './logging.js';
@@ -27,9 +28,9 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   await runAgentProcess({
     folder: config.dataDir,
     hostname: config.hostname ?? hostname(),
-    resources: resourcesOf(config),
+    resources: resourcesOf(config.resources, hostAmounts(config.dataDir)),
     // The name that its operator gave it: lists show it beside the id that the group gave it.
-    attributes: { name: config.id, ...config.attributes },
+    attributes: attributesOf({ name: config.id, ...config.attributes }),
     masters: config.masters,
     fetcher: config.fetcher,
     tls: config.tls ?? null,
@@ -40,11 +41,11 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   writePid(config.dataDir);
 }
 
-function resourcesOf({ resources, dataDir }: AgentConfig): { cpus: number; memMb: number; diskMb: number } {
+function hostAmounts(dataDir: string): Record<string, number> {
   const { bavail, bsize } = statfsSync(dataDir);
   return {
-    cpus: resources.cpus ?? availableParallelism(),
-    memMb: resources.mem ?? Math.max(SPARE_MEMORY_MB, Math.floor(totalmem() / MEGABYTE) - SPARE_MEMORY_MB),
-    diskMb: resources.disk ?? Math.floor((bavail * bsize) / MEGABYTE / 2),
+    cpus: availableParallelism(),
+    mem: Math.max(SPARE_MEMORY_MB, Math.floor(totalmem() / MEGABYTE) - SPARE_MEMORY_MB),
+    disk: Math.floor((bavail * bsize) / MEGABYTE / 2),
   };
 }

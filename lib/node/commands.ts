@@ -4,6 +4,7 @@ import { TepuiError } from '../base/index.js';
 import { EXIT, describeError, errorJson, exitCodeOf, type CliIo, type CommandModule } from '../cli/index.js';
 import type { ProcessKind } from './config/inspect.js';
 import { loadConfig, surroundingsOf, type Overrides } from './config/load.js';
+import { attributesFlag, resourcesFlag } from './config/resources.js';
 import { agentSchema, masterSchema } from './config/schema.js';
 
 interface ProcessFlags {
@@ -33,6 +34,8 @@ interface MasterFlags extends ProcessFlags {
 interface AgentFlags extends ProcessFlags {
   readonly masters?: string;
   readonly hostname?: string;
+  readonly resources?: string;
+  readonly attributes?: string;
 }
 
 interface DevFlags {
@@ -83,6 +86,16 @@ const MASTER_FLAGS: typeof SHARED_FLAGS = [
 const AGENT_FLAGS: typeof SHARED_FLAGS = [
   ['--masters <addresses>', 'TEPUI_MASTERS', 'gRPC addresses of masters, separated by commas'],
   ['--hostname <name>', 'TEPUI_HOSTNAME', 'how the machine is called in offers'],
+  [
+    '--resources <list>',
+    'TEPUI_RESOURCES',
+    "what to offer, in Mesos's syntax: 'cpus:4;mem:8192;ports:[31000-32000];gpus:2'",
+  ],
+  [
+    '--attributes <list>',
+    'TEPUI_ATTRIBUTES',
+    "labels for placing tasks, in Mesos's syntax: 'rack:r1;level:2'",
+  ],
 ];
 
 /** The commands that are processes: masters, agents, and a local cluster of both. Each reads its own code only. */
@@ -241,6 +254,8 @@ function agentOverrides(flags: AgentFlags): Overrides {
   return {
     ...sharedOverrides(flags),
     hostname: flags.hostname,
+    resources: resourcesFlag(flags.resources ?? ''),
+    attributes: attributesFlag(flags.attributes ?? ''),
     masters: flags.masters,
   };
 }

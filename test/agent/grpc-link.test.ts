@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { parseAttributes, parseResources } from '../../lib/resources/index.js';
 import { grpcConnector } from '../../lib/agent/grpc/connector.js';
 import type { MasterLink, MasterMessage } from '../../lib/agent/link.js';
 import type { Registration, StatusUpdate } from '../../lib/agent/types.js';
@@ -21,7 +22,11 @@ const LIMIT_MS = 5000;
 const REGISTRATION: Registration = {
   agentId: null,
   clusterId: null,
-  description: { hostname: 'h', resources: { cpus: 1.5, memMb: 64, diskMb: 0 }, attributes: { rack: 'r1' } },
+  description: {
+    hostname: 'h',
+    resources: parseResources('cpus:1.5;mem:64;ports:[80-81]'),
+    attributes: parseAttributes('rack:r1'),
+  },
   bootId: 'boot',
   incarnation: 'i',
   knownRevision: 7,
@@ -112,7 +117,7 @@ describe('stream of an agent over gRPC', () => {
       knownRevision,
       tasks: tasks.map((task) => ({ ...task, launchRevision: 0 })),
       protocol: 0,
-      moreResources: [],
+      moreResources: [{ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: '80', end: '81' }] } }],
       executors: [],
       info: {
         hostname: 'h',

@@ -1,7 +1,8 @@
 import type { ErrorCode, TepuiError } from '../../base/index.js';
 import type * as wire from '../../wire/index.js';
 import type { AgentMessage, MasterMessage } from '../link.js';
-import type { AgentDescription, Exit, Registration, StatusUpdate } from '../types.js';
+import type { Exit, Registration, StatusUpdate } from '../types.js';
+import { agentInfo } from './agent-info.js';
 import { clampGrace, taskOf } from './task-of.js';
 
 /** Characters, of up to four bytes. */
@@ -15,31 +16,13 @@ export function registerMessage(registration: Registration): wire.AgentMessage {
     kind: 'register',
     agentId,
     clusterId,
-    info: agentInfo(description),
+    ...agentInfo(description),
     bootId,
     incarnation,
     knownRevision,
     tasks: tasks.map((task) => ({ ...task, launchRevision: 0 })),
     protocol: 0,
-    moreResources: [],
     executors: [],
-  };
-}
-
-function agentInfo({ hostname, resources, attributes }: AgentDescription): wire.mesos.AgentInfo {
-  const scalar = (name: string, value: number): wire.mesos.Resource => ({
-    name,
-    type: 'SCALAR',
-    scalar: { value },
-  });
-  return {
-    hostname,
-    resources: [
-      scalar('cpus', resources.cpus),
-      scalar('mem', resources.memMb),
-      scalar('disk', resources.diskMb),
-    ].filter((resource) => resource.scalar?.value !== 0),
-    attributes: Object.entries(attributes).map(([name, value]) => ({ name, type: 'TEXT', text: { value } })),
   };
 }
 

@@ -104,6 +104,8 @@ function scalar(value: unknown, text: string, shape: Shape, key: string): unknow
   const takesNumber = alternativeOf(shape, 'number', 'integer') !== undefined;
   const takesBoolean = alternativeOf(shape, 'boolean') !== undefined;
   const takesText = alternativeOf(shape, 'string') !== undefined;
+  // Where both are allowed, `007` and `1.10` keep their spelling.
+  if (typeof value === 'number' && takesText && String(value) !== text) return text;
   if (typeof value === 'number' ? takesNumber : typeof value === 'boolean' && takesBoolean) return value;
   const lower = text.trim().toLowerCase();
   const word = wordsIn(shape).find((one) => [lower, SYNONYMS.get(lower)].includes(one.toLowerCase()));

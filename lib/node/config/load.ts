@@ -9,7 +9,7 @@ import { isRecord, shapeOf, type KeyPath } from './shape.js';
 
 /** Nested settings from flags and environment; they win over the file. */
 export type Overrides = {
-  readonly [key: string]: string | number | boolean | readonly string[] | Overrides | undefined;
+  readonly [key: string]: string | number | boolean | readonly string[] | Overrides | null | undefined;
 };
 
 export interface Surroundings {
@@ -67,7 +67,9 @@ function merge(base: unknown, overrides: Overrides): unknown {
   const merged: Record<string, unknown> = { ...base };
   for (const [key, value] of Object.entries(overrides)) {
     if (value === undefined) continue;
-    const inner = isRecord(value) ? merge(isBlank(merged[key]) ? {} : (merged[key] ?? {}), value) : value;
+    // A set, `{a, b}`, is one value and not a section.
+    const isSection = isRecord(value) && !Object.values(value).includes(null);
+    const inner = isSection ? merge(isBlank(merged[key]) ? {} : (merged[key] ?? {}), value) : value;
     if (isRecord(inner) && Object.keys(inner).length === 0) continue;
     merged[key] = inner;
   }

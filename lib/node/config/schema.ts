@@ -6,6 +6,12 @@ import { httpSchema, type HttpConfig } from './http.js';
 import { fetcherSchema } from './fetcher.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { mesosSchema, type MesosConfig } from './mesos.js';
+import {
+  attributesSchema,
+  resourcesSchema,
+  type AttributesConfig,
+  type ResourcesConfig,
+} from './resources.js';
 import { timeoutProblem, zookeeperSchema, type ZooKeeperConfig } from './zookeeper.js';
 import { HEARTBEATS_PER_ELECTION, type Timing } from './timing.js';
 
@@ -63,13 +69,8 @@ export interface AgentConfig {
   /** gRPC addresses of masters; several, to survive the loss of a host. */
   readonly masters: readonly string[];
   readonly hostname?: string | undefined;
-  /** What the agent offers; the machine's own size where absent. `mem` and `disk` in megabytes. */
-  readonly resources: {
-    readonly cpus?: number | undefined;
-    readonly mem?: number | undefined;
-    readonly disk?: number | undefined;
-  };
-  readonly attributes: Readonly<Record<string, string>>;
+  readonly resources: ResourcesConfig;
+  readonly attributes: AttributesConfig;
   readonly fetcher: FetcherLimits;
   readonly tls?: TlsFiles | undefined;
   readonly logLevel: LogLevel;
@@ -278,14 +279,16 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .min(1)
     .optional()
     .describe("The host name in this agent's offers. Default: the name of the host."),
-  resources: z
-    .strictObject({
-      cpus: z.number().min(0.001).max(100_000).optional(),
-      mem: z.number().min(1).optional(),
-      disk: z.number().min(0).optional(),
-    })
-    .prefault({}),
-  attributes: z.record(z.string().min(1), z.string()).default({}),
+  resources: resourcesSchema
+    .prefault({})
+    .describe(
+      'What the agent offers. Any other key is a named resource: `gpus: 2`, `slots: [1-4]`, `cards: {a, b}`.',
+    ),
+  attributes: attributesSchema
+    .default({})
+    .describe(
+      'Labels that frameworks place tasks by: `rack: r1`, `level: 2`, `slots: [1-4]`, `zones: {a, b}`.',
+    ),
   fetcher: fetcherSchema.prefault({}).describe('Limits on downloading and unpacking the `uris` of tasks.'),
   tls: tls.optional().describe('Turns TLS on for the connection to the masters.'),
   logLevel,

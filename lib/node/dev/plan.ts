@@ -35,6 +35,8 @@ export interface DevPlan {
   readonly masters: readonly MasterPlan[];
   readonly agents: readonly AgentPlan[];
   readonly sampleFolder: string;
+  /** Where the ports begin that the agents share out; default 31000. */
+  readonly firstTaskPort?: number;
 }
 
 export const HOST = '127.0.0.1';
@@ -48,6 +50,7 @@ const LOCAL = { maxConnectionsPerAddress: 0, words: ['*'] };
 const MESOS_ZK_PATH = '/mesos';
 const STEP = 100;
 const LAST_PORT = 65_535;
+const TASK_PORTS = { first: 31_000, count: 1000 };
 
 function range(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i);
@@ -73,7 +76,21 @@ export function makePlan({ dir, masters, agents, portOffset }: DevOptions): DevP
     }),
     agents: range(agents).map((i) => ({ id: `a${i + 1}`, folder: path.join(dir, `a${i + 1}`) })),
     sampleFolder: path.join(dir, 'sample'),
+    firstTaskPort: firstTaskPort(portOffset),
   };
+}
+
+/** With an offset too large for the usual place, the ports of tasks lie below those of the masters. */
+function firstTaskPort(portOffset: number): number {
+  const { first, count } = TASK_PORTS;
+  return first + portOffset + count - 1 <= LAST_PORT ? first + portOffset : portOffset;
+}
+
+/** The agents run on one host, so each offers a share of its own. */
+function taskPorts({ agents, firstTaskPort = TASK_PORTS.first }: DevPlan, agent: number): string {
+  const share = Math.floor(TASK_PORTS.count / agents.length);
+  const first = firstTaskPort + agent * share;
+  return `${first}-${first + share - 1}`;
 }
 
 /** The two ways to name this cluster to a Mesos framework, as lines to show. */
@@ -111,9 +128,9 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
     });
   }
   const masters = plan.masters.map(({ grpc }) => grpc);
-  for (const { id, folder } of plan.agents) {
+  for (const [i, { id, folder }] of plan.agents.entries()) {
     // Declared, not measured: the sample must fit whatever the machine has.
-    const resources = { cpus: 4, mem: 4096, disk: 10_240 };
+    const resources = { cpus: 4, mem: 4096, disk: 10_240, ports: taskPorts(plan, i) };
     files.set(configFile(folder), { id, dataDir: literalPath(folder), masters, resources });
   }
   return files;

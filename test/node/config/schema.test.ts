@@ -164,9 +164,4 @@ describe("an agent's configuration", () => {
       ['resources.cpus', 'resources.mem'],
     );
   });
-
-  it('names attributes that are words', () => {
-    assert.deepEqual(wrong({ attributes: { rack: 'r7' } }, agentSchema), []);
-    assert.equal(wrong({ attributes: { rack: 7 } }, agentSchema).length, 1);
-  });
 });

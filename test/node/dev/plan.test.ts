@@ -71,7 +71,18 @@ describe('the plan of dev', () => {
 
   it('declares the resources of its agents: the sample fits whatever the machine has', () => {
     const { resources } = agentSchema.parse(configFiles(PLAN).get('/dev/a1/config.yaml'));
-    assert.deepEqual(resources, { cpus: 4, mem: 4096, disk: 10_240 });
+    assert.deepEqual(resources, { cpus: 4, mem: 4096, disk: 10_240, ports: '31000-31499' });
+  });
+
+  it('gives its agents disjoint ports, which move with the port offset', () => {
+    const ports = (portOffset: number): unknown[] => {
+      const files = configFiles(makePlan({ ...OPTIONS, dir: '/dev', agents: 3, portOffset }));
+      return ['a1', 'a2', 'a3'].map(
+        (id) => agentSchema.parse(files.get(`/dev/${id}/config.yaml`)).resources.ports,
+      );
+    };
+    assert.deepEqual(ports(1000), ['32000-32332', '32333-32665', '32666-32998']);
+    assert.deepEqual(ports(60_000), ['60000-60332', '60333-60665', '60666-60998']);
   });
 
   it('starts masters, agents, and last the sample, which may be left out', () => {

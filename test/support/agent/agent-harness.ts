@@ -1,3 +1,4 @@
+import { parseAttributes, parseResources } from '../../../lib/resources/index.js';
 import { Agent } from '../../../lib/agent/agent.js';
 import type { AgentOptions } from '../../../lib/agent/options.js';
 import { thisPlatform } from '../../../lib/agent/platform/index.js';
@@ -44,8 +45,8 @@ export class AgentHarness {
     return new Agent({
       folder: this.folder.path,
       hostname: 'test',
-      resources: { cpus: 4, memMb: 4096, diskMb: 0 },
-      attributes: { rack: 'r1' },
+      resources: parseResources('cpus:4;mem:4096'),
+      attributes: parseAttributes('rack:r1'),
       masters: ['m1', 'm2'],
       connector: new MemoryConnector(this.master),
       holder: this.holder,

@@ -1,3 +1,4 @@
+import { parseResources } from '../../../lib/resources/index.js';
 import { randomBytes } from 'node:crypto';
 import { lifelineFd, runAgentProcess } from '../../../lib/agent/index.js';
 import type { LinkEvents, MasterConnector } from '../../../lib/agent/link.js';
@@ -41,8 +42,8 @@ const [folder, holderMain] = process.argv.slice(2);
 await runAgentProcess({
   folder: folder!,
   hostname: 'test',
-  resources: { cpus: 4, memMb: 4096, diskMb: 1024 },
-  attributes: {},
+  resources: parseResources('cpus:4;mem:4096;disk:1024'),
+  attributes: [],
   masters: ['m1', 'm2', 'm3'],
   connector,
   logger: lineLogger({ pid: process.pid }),
