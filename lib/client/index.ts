@@ -43,4 +43,13 @@ export type {
 export { Operator, type ListOptions, type ListTasksOptions, type OperatorOptions } from './operator.js';
 export type { Found } from './reads.js';
 export type { SnapshotSink } from './snapshot.js';
-export { amount, hasEnded, scalar, taskInfo, timesFitting, type Demand, type TaskSpec } from './tasks.js';
+export {
+  amount,
+  hasEnded,
+  offeredPorts,
+  scalar,
+  taskInfo,
+  timesFitting,
+  type Demand,
+  type TaskSpec,
+} from './tasks.js';

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { formatResources, fromMesos, parseMesosResources } from '../../lib/resources/index.js';
 import type { mesos } from '../../lib/wire/index.js';
 import { Harness } from './harness.js';
 
@@ -35,10 +36,11 @@ describe('tepui run', () => {
     await harness.world.advance(100);
   }
 
-  async function offer(cpus: number = 4, memMb: number = 4096): Promise<void> {
+  async function offer(cpus: number = 4, memMb: number = 4096, more: string = ''): Promise<void> {
     const resources: mesos.Resource[] = [
       { name: 'cpus', type: 'SCALAR', scalar: { value: cpus } },
       { name: 'mem', type: 'SCALAR', scalar: { value: memMb } },
+      ...parseMesosResources(more),
     ];
     const made: mesos.Offer = {
       id: { value: `offer-${harness.group.calls.length}` },
@@ -74,6 +76,60 @@ describe('tepui run', () => {
     await start('--user', 'batch');
     assert.equal(harness.group.user, 'batch');
   });
+
+  it('subscribes in the role of --role', async () => {
+    await start('--role', 'web');
+    assert.deepEqual(harness.group.roles, ['web']);
+  });
+
+  it('gives each instance ports of its own, named resources and variables', async () => {
+    await start(
+      '--instances',
+      '3',
+      '--ports',
+      '2',
+      '--resource',
+      'gpus=1',
+      '--env',
+      'A=x=y',
+      '--env',
+      'PORT=',
+    );
+    await offer(4, 4096, 'gpus:4;ports:[80-82,90-91]');
+    const accept = harness.group.calls.find((call) => call.type === 'ACCEPT');
+    const tasks = accept?.accept.operations?.[0]?.launch?.task_infos ?? [];
+    assert.deepEqual(
+      tasks.map(({ resources }) => formatResources(fromMesos(resources))),
+      ['cpus:0.1;mem:32;gpus:1;ports:[80-81]', 'cpus:0.1;mem:32;gpus:1;ports:[82-82,90-90]'],
+    );
+    assert.deepEqual(
+      tasks[1]?.command?.environment?.variables?.map(({ name, value }) => `${name}=${value}`),
+      ['PORT0=82', 'PORT1=90', 'PORT=', 'PORTS=82,90', 'A=x=y'],
+    );
+  });
+
+  it('waits while offers lack a named resource, and says what they had', async () => {
+    await start('--ports', '1', '--resource', 'gpus=2');
+    await offer(4, 4096, 'gpus:1;ports:[80-82]');
+    await harness.world.advance(12_000);
+    assert.deepEqual(launches(), []);
+    assert.match(harness.err, /2 gpus and 1 ports; the largest so far had .* 1 gpus and 1 ports/);
+  });
+
+  for (const flags of [
+    '--env A',
+    '--env =x',
+    '--ports 1.5',
+    '--ports 1001',
+    '--resource gpus=x',
+    '--resource mem=1',
+  ]) {
+    it(`refuses ${flags} and names the flag`, async () => {
+      await start(...flags.split(' '));
+      assert.equal(exitCode, 2);
+      assert.ok(harness.err.includes(flags.split(' ')[0]!), harness.err);
+    });
+  }
 
   it('launches NAME-0, NAME-1, … and exits 0 when all have finished', async () => {
     await start('--instances', '2');

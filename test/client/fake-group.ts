@@ -49,6 +49,7 @@ export class FakeGroup implements Behind {
   readonly subscribed: { readonly id: string; readonly address: string }[] = [];
   /** That of the last subscription. */
   user = '';
+  roles: readonly string[] = [];
   /** Roles without offers, as the last subscription named them. */
   suppressed: readonly string[] = [];
   /**
@@ -169,6 +170,7 @@ export class FakeGroup implements Behind {
     const { call, sequence } = request;
     if (call.type === 'SUBSCRIBE') {
       this.user = call.subscribe.framework_info.user;
+      this.roles = call.subscribe.framework_info.roles ?? [];
       this.suppressed = call.subscribe.suppressed_roles ?? [];
       this.subscribe(stream, request, call.framework_id?.value ?? '');
       return;

@@ -15,6 +15,10 @@ interface RunFlags extends ClientFlags {
   readonly instances: string;
   readonly cpus: string;
   readonly mem: string;
+  readonly ports: string;
+  readonly resource?: readonly string[];
+  readonly env?: readonly string[];
+  readonly role: string;
   readonly retry: string;
   readonly user?: string;
 }
@@ -28,6 +32,14 @@ export function addRun(program: Command, run: Run): void {
     .option('--instances <count>', 'how many', '1')
     .option('--cpus <number>', 'CPUs of each instance', '0.1')
     .option('--mem <megabytes>', 'memory of each instance', '32')
+    .option('--ports <count>', 'ports for each instance, which finds them in $PORT0, $PORT1, …', '0')
+    .option(
+      '--resource <name=amount>',
+      'another scalar resource for each instance, such as gpus=1; repeatable',
+      collect,
+    )
+    .option('--env <name=value>', 'an environment variable of each instance; repeatable', collect)
+    .option('--role <role>', 'the role to which the resources are allocated', '*')
     .option('--retry <count>', 'launches an instance again if it did not finish well, so many times', '0')
     .option('--user <name>', 'whom agents that are root run it as (default: you)');
   addClientFlags(command).action((argv: string[], flags: RunFlags) =>
@@ -38,6 +50,28 @@ export function addRun(program: Command, run: Run): void {
 /** What ids may hold, with room for the number behind the name. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,199}$/;
 const MOST_INSTANCES = 10_000;
+const MOST_PORTS = 1000;
+const OWN_FLAGS = new Set(['cpus', 'mem', 'ports']);
+
+function collect(value: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, value];
+}
+
+function pairsOf(flag: string, texts: readonly string[] = []): [name: string, value: string][] {
+  return texts.map((text) => {
+    const equals = text.indexOf('=');
+    if (equals < 1) throw new TepuiError('USAGE', `${flag} "${text}" must have the form name=value`);
+    return [text.slice(0, equals), text.slice(equals + 1)];
+  });
+}
+
+function scalarsOf({ resource }: RunFlags): Record<string, number> {
+  const scalars = pairsOf('--resource', resource).map(([name, value]) => {
+    if (OWN_FLAGS.has(name)) throw new TepuiError('USAGE', `--resource cannot set ${name}: use --${name}`);
+    return [name, positive(`--resource ${name}`, value)] as const;
+  });
+  return Object.fromEntries(scalars);
+}
 
 function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec {
   const [program, ...args] = argv;
@@ -52,11 +86,18 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
   if (instances > MOST_INSTANCES) {
     throw new TepuiError('USAGE', `--instances ${instances} is above ${MOST_INSTANCES}`);
   }
+  const portCount = wholeNumber('--ports', flags.ports, 0);
+  if (portCount > MOST_PORTS) throw new TepuiError('USAGE', `--ports ${portCount} is above ${MOST_PORTS}`);
+  if (flags.role === '') throw new TepuiError('USAGE', '--role must not be empty');
   return {
     name: flags.name,
     instances,
     cpus: positive('--cpus', flags.cpus),
     memMb: positive('--mem', flags.mem),
+    scalars: scalarsOf(flags),
+    portCount,
+    env: Object.fromEntries(pairsOf('--env', flags.env)),
+    role: flags.role,
     retries: wholeNumber('--retry', flags.retry, 0),
     ...(flags.user === undefined ? {} : { user: flags.user }),
     command: [program, ...args],

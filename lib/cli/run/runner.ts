@@ -2,8 +2,10 @@ import { TepuiError, type ErrorCode, type TimerHandle } from '../../base/index.j
 import {
   Framework,
   amount,
+  offeredPorts,
   taskInfo,
   timesFitting,
+  type Demand,
   type Offer,
   type TaskStatus,
 } from '../../client/index.js';
@@ -19,6 +21,11 @@ export interface RunSpec {
   readonly instances: number;
   readonly cpus: number;
   readonly memMb: number;
+  /** Other scalar resources of each instance. */
+  readonly scalars: Readonly<Record<string, number>>;
+  readonly portCount: number;
+  readonly env: Readonly<Record<string, string>>;
+  readonly role: string;
   readonly retries: number;
   /** Absent: that of this process. */
   readonly user?: string;
@@ -35,6 +42,8 @@ const NOT_WANTED_S = 3600;
 const TOO_SMALL_S = 2;
 /** Half of what masters take in one call; each task brings its command along, and less than a KiB besides. */
 const LAUNCH_BYTES = 1 << 20;
+/** A port's range and variables. */
+const PORT_BYTES = 40;
 
 /** Refusals of a launch that another offer will not cure. */
 const HOPELESS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -63,14 +72,18 @@ export class TaskRunner {
   private refusingOffers = false;
   private subscribed = false;
   private stage: 'running' | 'finishing' | 'interrupted' = 'running';
-  private largest = { cpus: 0, memMb: 0 };
+  /** The most of each wanted resource that an offer had. */
+  private largest: Demand = { cpus: 0, memMb: 0 };
   private readonly mostAtOnce: number;
 
   constructor(context: Context, spec: RunSpec) {
     this.context = context;
     this.spec = spec;
     this.ports = context.io.ports(context.connection);
-    const taskBytes = 1024 + Buffer.byteLength(spec.command.join(' '));
+    const taskBytes =
+      1024 +
+      PORT_BYTES * spec.portCount +
+      Buffer.byteLength(JSON.stringify([spec.command, spec.env, spec.scalars]));
     this.mostAtOnce = Math.max(1, Math.floor(LAUNCH_BYTES / taskBytes));
     this.instances = new Instances(spec.name, spec.instances, spec.retries);
     this.startedAtMs = this.now();
@@ -78,6 +91,7 @@ export class TaskRunner {
       {
         ...context.connection,
         name: spec.name,
+        roles: [spec.role],
         ...(spec.user === undefined ? {} : { user: spec.user }),
         failoverTimeoutMs: FAILOVER_TIMEOUT_MS,
         callTimeoutMs: FAILOVER_TIMEOUT_MS,
@@ -130,9 +144,12 @@ export class TaskRunner {
   }
 
   private use(offer: Offer): void {
+    const most = (name: string): number => Math.max(this.largest.scalars?.[name] ?? 0, amount(offer, name));
     this.largest = {
       cpus: Math.max(this.largest.cpus, amount(offer, 'cpus')),
       memMb: Math.max(this.largest.memMb, amount(offer, 'mem')),
+      scalars: Object.fromEntries(Object.keys(this.spec.scalars).map((name) => [name, most(name)])),
+      portCount: Math.max(this.largest.portCount ?? 0, offeredPorts(offer, this.spec.portCount).length),
     };
     const waiting = this.stage === 'running' ? this.instances.at('waiting') : [];
     const chosen = waiting.slice(0, Math.min(this.mostAtOnce, timesFitting(offer, this.spec)));
@@ -148,11 +165,14 @@ export class TaskRunner {
     chosen: readonly Instance[],
     filters: { readonly refuse_seconds: number },
   ): Promise<void> {
-    const { cpus, memMb, command } = this.spec;
+    const { cpus, memMb, scalars, portCount, env, command } = this.spec;
+    const ports = offeredPorts(offer, chosen.length * portCount);
     const taskIds = chosen.map(({ taskId }) => taskId);
     for (const instance of chosen) instance.stage = { kind: 'launching' };
     try {
-      const tasks = taskIds.map((id) => taskInfo(offer, { id, cpus, memMb, command }));
+      const tasks = taskIds.map((id) =>
+        taskInfo(offer, { id, cpus, memMb, scalars, ports: ports.splice(0, portCount), env, command }),
+      );
       await this.framework.accept([offer.id.value], tasks, filters);
       this.instances.accepted(taskIds);
     } catch (error) {
@@ -231,10 +251,17 @@ export class TaskRunner {
     const waiting = this.instances.at('waiting').length;
     if (this.noted || waiting === 0 || this.now() - this.startedAtMs < NO_OFFER_NOTE_MS) return;
     this.noted = true;
-    const { cpus, memMb } = this.spec;
-    const wanted = `${count(cpus)} CPUs and ${count(memMb)} MB`;
-    const seen = `${count(this.largest.cpus)} CPUs and ${count(this.largest.memMb)} MB`;
+    const [wanted, seen] = [this.describe(this.spec), this.describe(this.largest)];
     this.note(`${waiting} instances wait for an offer of ${wanted}; the largest so far had ${seen}`);
+  }
+
+  private describe({ cpus, memMb, scalars, portCount = 0 }: Demand): string {
+    return [
+      `${count(cpus)} CPUs`,
+      `${count(memMb)} MB`,
+      ...Object.keys(this.spec.scalars).map((name) => `${count(scalars?.[name] ?? 0)} ${name}`),
+      ...(this.spec.portCount === 0 ? [] : [`${portCount} ports`]),
+    ].join(' and ');
   }
 
   private async finish(): Promise<void> {
