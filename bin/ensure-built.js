@@ -20,9 +20,10 @@ function run(...args) {
   return spawnSync(process.execPath, args, { cwd: root, stdio: ['ignore', 2, 2] }).status ?? 1;
 }
 
-/** Compiles what has changed, and bundles it; returns the compiler's exit status. */
+/** Generates the types of the schemas, compiles what has changed, and bundles it; returns the compiler's exit status. */
 function build() {
-  const status = run(compiler(), '-b', path.join(root, 'tsconfig.json'));
+  const status =
+    run(path.join(__dirname, 'generate-types.js')) || run(compiler(), '-b', path.join(root, 'tsconfig.json'));
   if (status === 0 && !isCurrent()) run(path.join(__dirname, 'bundle', 'make.js'));
   return status;
 }

@@ -54,7 +54,12 @@ export {
   type Negotiation,
 } from './mesos-http.js';
 export { millisecondsOf, nanosecondsOf } from './mesos-time.js';
-export type * as executor from './mesos/executor.js';
+export type * as executor from './mesos/generated/executor.js';
+export {
+  TASK_STATE_NUMBERS,
+  TASK_STATUS_REASON_NUMBERS,
+  TASK_STATUS_SOURCE_NUMBERS,
+} from './mesos/generated/numbers.js';
 export type * as mesos from './mesos/index.js';
 export type { Bidi, Method, ServerStreaming, Service, Shape, Unary } from './methods.js';
 export {
@@ -107,7 +112,7 @@ export {
   type SnapshotPart,
   type SnapshotProgress,
 } from './peer.js';
-export { clientSchemas } from './protos.js';
+export { clientDescriptors } from './protos.js';
 export { decodeMessages, encodeMessages } from './raft-codec.js';
 export { RecordIoReader, recordIo } from './record-io.js';
 export {

@@ -1,7 +1,7 @@
 import { MalformedError } from '../base/index.js';
 import { jsonCodec, messageCodec, type JsonCodec, type MessageCodec } from './codec.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
-import type * as executor from './mesos/executor.js';
+import type * as executor from './mesos/generated/executor.js';
 import type * as mesos from './mesos/index.js';
 import type { SchemaFile } from './protos.js';
 import { foreign, type Codec } from './struct.js';

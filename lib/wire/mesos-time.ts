@@ -1,5 +1,5 @@
 import { MalformedError } from '../base/index.js';
-import type { DurationInfo, TimeInfo } from './mesos/base.js';
+import type { DurationInfo, TimeInfo } from './mesos/index.js';
 
 const NANOSECONDS_PER_MS = 1_000_000n;
 

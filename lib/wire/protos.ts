@@ -1,11 +1,12 @@
+import { basename, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { loadSync, type MessageTypeDefinition, type PackageDefinition } from '@grpc/proto-loader';
 import protobuf, { type IConversionOptions, type Root } from 'protobufjs';
+import { fileDescriptors } from './file-descriptors.js';
 import { layoutOf, type MessageLayout } from './message/layout.js';
 import { decodeProtobuf, encodeProtobuf } from './message/protobuf.js';
 
 /** The folder of schemas: at the package's root, in a checkout and in an installed package alike. */
-const PROTOS = fileURLToPath(new URL('../../../protos/', import.meta.url));
+export const PROTOS: string = fileURLToPath(new URL('../../../protos/', import.meta.url));
 
 /**
  * The two ways to read a message. `NUMBERS` is for our own messages: their 64-bit fields are counters below
@@ -28,8 +29,13 @@ const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly readi
   executor: { path: 'mesos/v1/executor/executor.proto', reading: MESOS },
 };
 
-const root = new protobuf.Root();
-root.resolvePath = (_importer, path) => PROTOS + path;
+function newRoot(): Root {
+  const created = new protobuf.Root();
+  created.resolvePath = (_importer, path) => resolve(PROTOS, path);
+  return created;
+}
+
+const root = newRoot();
 
 /** Knows this file and what it imports, each of which is read once. */
 function rootWith(file: SchemaFile): Root {
@@ -64,48 +70,12 @@ export function messageType(file: SchemaFile, name: string): MessageType {
   };
 }
 
-/** With descriptors of all that is in them, which take as long to make as the files take to read: no start waits for that. */
-export function describedSchemas(files: readonly SchemaFile[]): PackageDefinition {
-  const paths = files.map((file) => FILES[file].path);
-  return loadSync(paths, { ...MESOS, keepCase: true, includeDirs: [PROTOS] });
-}
-
-/** All schema files that hold services for clients, for the reflection service. */
-export function clientSchemas(): PackageDefinition {
-  const schemas = describedSchemas(['scheduler', 'agent', 'coordination', 'operator']);
-  // All definitions share one list of files.
-  linkFiles((schemas['tepui.v1.Refusal'] as MessageTypeDefinition<object, object>).fileDescriptorProtos);
-  return schemas;
-}
-
-interface FileDescription {
-  readonly package: string;
-  readonly syntax: string;
-  readonly dependency?: readonly string[];
-}
-
-/** Each uses those before it. */
-const DESCRIBED = ['mesos.v1', 'mesos.v1.scheduler', 'tepui.v1'];
-
-/**
- * proto-loader describes each package as one file, without saying which others it uses, and Mesos' proto2 as proto3
- * (grpc/grpc-node#2595): tools refuse such files.
- */
-function linkFiles(files: Buffer[]): void {
-  const descriptors = loadSync('google/protobuf/descriptor.proto', {
-    longs: String,
-    enums: String,
-    keepCase: true,
-  });
-  const type = descriptors['google.protobuf.FileDescriptorProto'] as MessageTypeDefinition<
-    FileDescription,
-    FileDescription
-  >;
-  for (const [i, bytes] of files.entries()) {
-    const file = type.deserialize(bytes);
-    const used = DESCRIBED.slice(0, DESCRIBED.indexOf(file.package));
-    const dependency = used.map((name) => `${name.replaceAll('.', '_')}.proto`);
-    const syntax = file.package.startsWith('mesos.') ? 'proto2' : file.syntax;
-    files[i] = type.serialize({ ...file, dependency, syntax });
-  }
+/** Encoded descriptors of the services for clients, of the files `others`, and of all that they import. */
+export function clientDescriptors(others: readonly string[]): Buffer[] {
+  const described = newRoot();
+  const files = (['scheduler', 'agent', 'coordination', 'operator'] as const).map((file) => FILES[file].path);
+  described.loadSync([...files, ...others], { keepCase: true });
+  return fileDescriptors(described, (path) =>
+    path.startsWith(PROTOS) ? path.slice(PROTOS.length) : basename(path),
+  );
 }

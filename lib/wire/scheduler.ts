@@ -3,7 +3,7 @@ import { messageCodec, type MessageCodec } from './codec.js';
 import { refusal, type Refusal } from './common.js';
 import { CLIENT_MESSAGE_LIMIT_BYTES } from './limits.js';
 import { call, event } from './mesos-codecs.js';
-import type { Call, Event } from './mesos/scheduler.js';
+import type { Call, Event } from './mesos/index.js';
 import { serviceOf, type Bidi, type Service, type Unary } from './methods.js';
 import { branded, nested, struct, uint64, union, type Codec } from './struct.js';
 

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { Duplex, PassThrough } from 'node:stream';
 import type { UntypedServiceImplementation } from '@grpc/grpc-js';
-import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
-import { addReflection } from '../../lib/api/grpc/reflection.js';
-import { clientSchemas } from '../../lib/wire/index.js';
+import descriptor, {
+  type IDescriptorProto,
+  type IFileDescriptorProto,
+} from 'protobufjs/ext/descriptor/index.js';
+import { addReflection, servedDescriptors } from '../../lib/api/grpc/reflection.js';
 
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
@@ -15,7 +17,7 @@ describe('the services that describe the others', () => {
     let asked = 0;
     addReflection({ addService: (_, implementation) => void added.push(implementation) }, () => {
       asked++;
-      return clientSchemas();
+      return servedDescriptors();
     });
     assert.deepEqual([added.length, asked], [2, 0]);
     for (const { ServerReflectionInfo: open } of [...added, ...added]) {
@@ -28,7 +30,7 @@ describe('the services that describe the others', () => {
 
   it('read no more from a tool that does not take their answers', async () => {
     const added: UntypedServiceImplementation[] = [];
-    addReflection({ addService: (_, implementation) => void added.push(implementation) }, clientSchemas);
+    addReflection({ addService: (_, implementation) => void added.push(implementation) }, servedDescriptors);
     const answers: unknown[] = [];
     let take = (): void => undefined;
     const stream = new Duplex({
@@ -49,22 +51,35 @@ describe('the services that describe the others', () => {
     }
   });
 
-  it('name the files that each file uses, and its syntax: tools put no others together', () => {
-    const { fileDescriptorProtos } = clientSchemas()['tepui.v1.Refusal'] as MessageTypeDefinition<
-      object,
-      object
-    >;
-    const descriptors = loadSync('google/protobuf/descriptor.proto', { keepCase: true });
-    const type = descriptors['google.protobuf.FileDescriptorProto'] as MessageTypeDefinition<object, object>;
-    const files = fileDescriptorProtos.map((bytes) => {
-      const { name, syntax, dependency = [] } = type.deserialize(bytes) as Record<string, unknown>;
-      return { name, syntax, dependency };
-    });
-    const mesos = ['mesos_v1.proto', 'mesos_v1_scheduler.proto'];
-    assert.deepEqual(files, [
-      { name: 'tepui_v1.proto', syntax: 'proto3', dependency: mesos },
-      { name: 'mesos_v1_scheduler.proto', syntax: 'proto2', dependency: ['mesos_v1.proto'] },
-      { name: 'mesos_v1.proto', syntax: 'proto2', dependency: [] },
+  it('give each file its name, its syntax and the files that it uses, and include health', () => {
+    const outlines = new Map(files().map(({ name, syntax, dependency }) => [name, [syntax, dependency]]));
+    assert.deepEqual(outlines.get('mesos/v1/mesos.proto'), ['proto2', []]);
+    assert.deepEqual(outlines.get('tepui/v1/scheduler.proto'), [
+      'proto3',
+      ['mesos/v1/scheduler/scheduler.proto', 'tepui/v1/common.proto'],
     ]);
+    assert.ok(
+      files().some((file) => file.package === 'grpc.health.v1' && file.service![0]!.name === 'Health'),
+    );
+  });
+
+  it('name the entry type of a map after its field, as protobuf libraries demand', () => {
+    const types = files().find(({ name }) => name === 'mesos/v1/mesos.proto')!.messageType!;
+    const { field, nestedType } = types.find(({ name }) => name === 'FrameworkInfo')!;
+    const entries = nestedType!.filter(({ options }: IDescriptorProto) => options?.mapEntry === true);
+    assert.deepEqual(
+      entries.map(({ name }) => name),
+      ['OfferFiltersEntry'],
+    );
+    assert.equal(
+      field!.find(({ name }) => name === 'offer_filters')!.typeName,
+      '.mesos.v1.FrameworkInfo.OfferFiltersEntry',
+    );
   });
 });
+
+function files(): IFileDescriptorProto[] {
+  return servedDescriptors().map(
+    (bytes) => descriptor.FileDescriptorProto.decode(bytes) as IFileDescriptorProto,
+  );
+}

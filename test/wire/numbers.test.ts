@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { AnyDefinition } from '@grpc/proto-loader';
-import { describedSchemas, type SchemaFile } from '../../lib/wire/protos.js';
+import { PROTOS } from '../../lib/wire/protos.js';
+import { describedSchemas } from '../support/described-schemas.js';
 
 interface FieldShape {
   readonly name: string;
@@ -25,7 +26,9 @@ interface MessageShape {
 }
 
 const GOLDEN = fileURLToPath(new URL('../../../test/wire/golden/numbers.txt', import.meta.url));
-const FILES: readonly SchemaFile[] = ['coordination', 'operator', 'peer', 'scheduler', 'agent', 'mesos'];
+const FILES = readdirSync(PROTOS, { recursive: true, encoding: 'utf8' }).filter((name) =>
+  name.endsWith('.proto'),
+);
 
 function enumLines(path: string, shape: EnumShape): string[] {
   return shape.value.map(({ name, number }) => `${path} ${name} = ${number}`);
@@ -56,11 +59,9 @@ function lines(name: string, definition: AnyDefinition): string[] {
 /** Every number that is on the wire, one per line, sorted. */
 function numbersOnTheWire(): string[] {
   const all = new Set<string>();
-  for (const file of FILES) {
-    for (const [name, definition] of Object.entries(describedSchemas([file]))) {
-      if (name.startsWith('google.')) continue;
-      for (const line of lines(name, definition)) all.add(line);
-    }
+  for (const [name, definition] of Object.entries(describedSchemas(FILES))) {
+    if (name.startsWith('google.')) continue;
+    for (const line of lines(name, definition)) all.add(line);
   }
   return [...all].sort();
 }

@@ -8,14 +8,14 @@ import {
   schedulerService,
 } from '../../lib/wire/index.js';
 import type { Service, Shape } from '../../lib/wire/methods.js';
-import { describedSchemas, type SchemaFile } from '../../lib/wire/protos.js';
+import { describedSchemas } from '../support/described-schemas.js';
 
-const SERVICES: readonly (readonly [SchemaFile, Service<object>])[] = [
-  ['agent', agentService],
-  ['coordination', coordinationService],
-  ['operator', operatorService],
-  ['peer', peerService],
-  ['scheduler', schedulerService],
+const SERVICES: readonly (readonly [string, Service<object>])[] = [
+  ['tepui/v1/agent.proto', agentService],
+  ['tepui/v1/coordination.proto', coordinationService],
+  ['tepui/v1/operator.proto', operatorService],
+  ['tepui/peer/v1/peer.proto', peerService],
+  ['tepui/v1/scheduler.proto', schedulerService],
 ];
 
 function shapeOf({ requestStream, responseStream }: ServiceDefinition[string]): Shape {

@@ -5,7 +5,6 @@ import {
   CLIENT_MESSAGE_LIMIT_BYTES,
   GrpcServer,
   agentService,
-  clientSchemas,
   coordinationService,
   operatorService,
   schedulerService,
@@ -19,7 +18,7 @@ import {
 import { ChangeRecord } from '../events.js';
 import { coordinationHandlers } from './coordination.js';
 import { operatorHandlers } from './operator.js';
-import { addReflection } from './reflection.js';
+import { addReflection, servedDescriptors } from './reflection.js';
 import type { Backups } from './snapshot.js';
 
 export interface GrpcDoorOptions {
@@ -73,7 +72,7 @@ export class GrpcDoor {
     );
     this.health = new HealthImplementation();
     this.health.addToServer(this.server.raw);
-    addReflection(this.server.raw, clientSchemas);
+    addReflection(this.server.raw, servedDescriptors);
   }
 
   /** Resolves to the port. Rejects with PORT_IN_USE or TLS. */

@@ -5,6 +5,8 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
+import { protoPath as healthSchema } from 'grpc-health-check';
+import { clientDescriptors } from '../../wire/index.js';
 
 type Schemas = ConstructorParameters<typeof ReflectionService>[0];
 
@@ -15,13 +17,18 @@ interface Part {
   readonly implementation: UntypedServiceImplementation;
 }
 
+/** The encoded file descriptors of all services that the listener has. */
+export function servedDescriptors(): Buffer[] {
+  return clientDescriptors([healthSchema]);
+}
+
 /**
  * Adds the services through which tools ask for all others. Taking the schemas apart costs a starting master a fifth of
  * a second of processor time, in which it could serve: so `schemas` are asked for when the first tool asks.
  */
-export function addReflection(server: Pick<Server, 'addService'>, schemas: () => Schemas): void {
+export function addReflection(server: Pick<Server, 'addService'>, schemas: () => Buffer[]): void {
   let parts: Part[] | null = null;
-  for (const [number, { definition, implementation }] of partsOf({}).entries()) {
+  for (const [number, { definition, implementation }] of partsOf([]).entries()) {
     const late = Object.keys(implementation).map((method) => {
       const handler = (call: Call): void => {
         parts ??= partsOf(schemas());
@@ -42,7 +49,9 @@ function waitForReader(call: Call): void {
 }
 
 /** The same services in the same order, whatever the schemas are. */
-function partsOf(schemas: Schemas): Part[] {
+function partsOf(fileDescriptorProtos: Buffer[]): Part[] {
+  // The library reads nothing of a package definition but the descriptors.
+  const schemas = { all: { fileDescriptorProtos } } as unknown as Schemas;
   const parts: Part[] = [];
   new ReflectionService(schemas).addToServer({
     addService: (definition, implementation) => void parts.push({ definition, implementation }),

@@ -1,6 +1,5 @@
-// The vocabulary of Mesos v1: every name of these files is public.
-export type * from './base.js';
-export type * from './cluster.js';
-export type * from './containers.js';
-export type * from './scheduler.js';
-export type * from './tasks.js';
+// The types of mesos.v1 and of its scheduler API. The build writes generated/ from protos/mesos.
+export type * from './generated/mesos.js';
+export type * from './generated/scheduler.js';
+export type { FrameworkInfoCapabilityType as FrameworkCapabilityType } from './generated/mesos.js';
+export type { CallRevive as CallRoles } from './generated/scheduler.js';

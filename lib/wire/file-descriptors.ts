@@ -1,0 +1,125 @@
+// Describes schema files for gRPC reflection as protoc would. The descriptors of protobufjs merge files, mark proto2 as
+// proto3 and misname map entries, and tools such as grpcurl refuse them.
+import protobuf, {
+  type Enum,
+  type Field,
+  type MapField,
+  type Namespace,
+  type ReflectionObject,
+  type Root,
+  type Service,
+  type Type,
+} from 'protobufjs';
+import descriptor from 'protobufjs/ext/descriptor/index.js';
+
+/**
+ * One encoded FileDescriptorProto for each file that `root` has loaded. `nameOf` gives the name under which a file is
+ * imported.
+ */
+export function fileDescriptors(root: Root, nameOf: (path: string) => string): Buffer[] {
+  root.resolveAll();
+  const definitions = topLevel(root);
+  return root.files.map((path) => {
+    const own = definitions.filter(({ filename }) => filename === path);
+    const used = new Set(own.flatMap(referencesOf).map(({ filename }) => filename!));
+    const packageName = own[0]!.parent!.fullName.slice(1);
+    const file = descriptor.FileDescriptorProto.fromObject({
+      name: nameOf(path),
+      package: packageName,
+      syntax: packageName.startsWith('mesos.') ? 'proto2' : 'proto3',
+      dependency: [...used].filter((other) => other !== path).map(nameOf),
+      messageType: own.filter(isType).map(messageDescriptor),
+      enumType: own.filter(isEnum).map(enumDescriptor),
+      service: own.filter(isService).map(serviceDescriptor),
+    });
+    return Buffer.from(descriptor.FileDescriptorProto.encode(file).finish());
+  });
+}
+
+const isType = (node: ReflectionObject): node is Type => node instanceof protobuf.Type;
+const isEnum = (node: ReflectionObject): node is Enum => node instanceof protobuf.Enum;
+const isService = (node: ReflectionObject): node is Service => node instanceof protobuf.Service;
+
+function topLevel(namespace: Namespace): ReflectionObject[] {
+  return namespace.nestedArray.flatMap((node) =>
+    isType(node) || isEnum(node) || isService(node) ? [node] : topLevel(node as Namespace),
+  );
+}
+
+function referencesOf(node: ReflectionObject): ReflectionObject[] {
+  if (isService(node))
+    return node.methodsArray.flatMap((method) => [method.resolvedRequestType!, method.resolvedResponseType!]);
+  if (!isType(node)) return [];
+  return [
+    ...node.fieldsArray.flatMap(({ resolvedType }) => resolvedType ?? []),
+    ...node.nestedArray.flatMap(referencesOf),
+  ];
+}
+
+function camelCase(name: string): string {
+  return name.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+/** The entries of the map `role_constraints` are of the type `RoleConstraintsEntry`. */
+function entryName({ name }: Field): string {
+  return `${camelCase(`_${name}`)}Entry`;
+}
+
+function typeOf({ type, resolvedType }: Field): object {
+  if (resolvedType === null) return { type: `TYPE_${type.toUpperCase()}` };
+  return { type: isEnum(resolvedType) ? 'TYPE_ENUM' : 'TYPE_MESSAGE', typeName: resolvedType.fullName };
+}
+
+function messageDescriptor(type: Type): object {
+  // The oneofs that stand for `optional` in proto3 must follow the declared ones.
+  const oneofs = type.oneofsArray.toSorted((a, b) => Number(a.isProto3Optional) - Number(b.isProto3Optional));
+  const maps = type.fieldsArray.filter(({ map }) => map);
+  return {
+    name: type.name,
+    field: type.fieldsArray.map((field) => ({
+      name: field.name,
+      jsonName: camelCase(field.name),
+      number: field.id,
+      label:
+        field.map || field.repeated ? 'LABEL_REPEATED' : field.required ? 'LABEL_REQUIRED' : 'LABEL_OPTIONAL',
+      ...(field.map
+        ? { type: 'TYPE_MESSAGE', typeName: `${type.fullName}.${entryName(field)}` }
+        : typeOf(field)),
+      defaultValue: (field.options?.['default'] as string | number | boolean | undefined)?.toString(),
+      oneofIndex: field.partOf === null ? undefined : oneofs.indexOf(field.partOf),
+      proto3Optional: field.partOf?.isProto3Optional === true ? true : undefined,
+    })),
+    oneofDecl: oneofs.map(({ name }) => ({ name })),
+    nestedType: [...type.nestedArray.filter(isType).map(messageDescriptor), ...maps.map(entryDescriptor)],
+    enumType: type.nestedArray.filter(isEnum).map(enumDescriptor),
+  };
+}
+
+function entryDescriptor(map: Field): object {
+  const keyType = `TYPE_${(map as unknown as MapField).keyType.toUpperCase()}`;
+  return {
+    name: entryName(map),
+    field: [
+      { name: 'key', jsonName: 'key', number: 1, label: 'LABEL_OPTIONAL', type: keyType },
+      { name: 'value', jsonName: 'value', number: 2, label: 'LABEL_OPTIONAL', ...typeOf(map) },
+    ],
+    options: { mapEntry: true },
+  };
+}
+
+function enumDescriptor({ name, values }: Enum): object {
+  return { name, value: Object.entries(values).map(([key, number]) => ({ name: key, number })) };
+}
+
+function serviceDescriptor({ name, methodsArray }: Service): object {
+  return {
+    name,
+    method: methodsArray.map((method) => ({
+      name: method.name,
+      inputType: method.resolvedRequestType!.fullName,
+      outputType: method.resolvedResponseType!.fullName,
+      clientStreaming: method.requestStream,
+      serverStreaming: method.responseStream,
+    })),
+  };
+}

@@ -1,0 +1,13 @@
+import { loadSync, type PackageDefinition } from '@grpc/proto-loader';
+import { PROTOS } from '../../lib/wire/protos.js';
+
+/** Files of protos/ as another program would load them. */
+export function describedSchemas(paths: readonly string[]): PackageDefinition {
+  return loadSync([...paths], {
+    longs: String,
+    enums: String,
+    oneofs: true,
+    keepCase: true,
+    includeDirs: [PROTOS],
+  });
+}
