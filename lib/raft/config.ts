@@ -41,7 +41,7 @@ export function checkConfig(config: RaftConfig): void {
   assert(heartbeatTicks >= 1, `heartbeatTicks ${heartbeatTicks} < 1`);
   assert(
     electionTicks >= 3 * heartbeatTicks,
-    `electionTicks ${electionTicks} < 3 heartbeats of ${heartbeatTicks} ticks: one lost heartbeat would elect`,
+    `electionTicks ${electionTicks} < 3 heartbeats of ${heartbeatTicks} ticks: one lost heartbeat would start an election`,
   );
   assert(config.maxInflightMessages >= 1, `maxInflightMessages ${config.maxInflightMessages} < 1`);
   assert(config.maxAppendBytes <= config.maxInflightBytes, 'maxAppendBytes > maxInflightBytes');

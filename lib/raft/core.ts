@@ -153,7 +153,7 @@ export class Core {
     assert(
       this.commit <= this.log.lastIndex,
       () =>
-        `state is at ${this.commit} but the log ends at ${this.log.lastIndex}: the log was cut or replaced`,
+        `state is at ${this.commit} but the log ends at ${this.log.lastIndex}: the log was truncated or replaced`,
     );
     assert(
       this.log.firstIndex <= config.applied + 1,

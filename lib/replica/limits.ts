@@ -104,7 +104,7 @@ export function electionMs({ tickMs, electionTicks }: ReplicaLimits): number {
 export function checkLimits(limits: ReplicaLimits): void {
   assert(limits.subBatchBytes <= limits.entryBytes, 'a sub-batch must fit an entry');
   assert(limits.laneBytes >= limits.subBatchBytes, 'a lane must hold a sub-batch');
-  assert(limits.replayBytes > limits.cutBytes, 'the replay limit must leave room for a cut');
-  assert(limits.transferRate > 0 && limits.loadRate > 0, 'a transfer at rate 0 never ends');
+  assert(limits.replayBytes > limits.cutBytes, 'the replay limit must be large enough for a state flush');
+  assert(limits.transferRate > 0 && limits.loadRate > 0, 'the snapshot transfer rate must be above 0');
   assert(limits.readRetryMs < limits.readDeadlineMs, 'a read must be repeated before it is given up');
 }

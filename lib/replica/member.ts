@@ -301,7 +301,7 @@ export class Member implements Replica {
   /** Called by whoever finds that this member cannot go on. What waits is not answered: the process ends. */
   private fail(error: unknown): void {
     if (this.ended) {
-      this.options.logger.warn({ err: error }, 'after the end');
+      this.options.logger.warn({ err: error }, 'error after shutdown');
       return;
     }
     this.ticker.stop();
@@ -490,6 +490,9 @@ export class Member implements Replica {
   private form(request: FormRequest): Promise<FormReply> {
     if (this.phase.kind === 'forming') return this.phase.formation.told(request);
     const formed = this.options.disk.identity.clusterId === request.clusterId;
-    return Promise.resolve({ formed, message: formed ? '' : 'this folder belongs to a group already' });
+    return Promise.resolve({
+      formed,
+      message: formed ? '' : 'this data directory already belongs to a cluster',
+    });
   }
 }

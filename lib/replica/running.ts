@@ -90,7 +90,7 @@ export class RunningMember {
 
   constructor(options: ReplicaOptions, transport: Transport, roster: Roster, hooks: RunningHooks) {
     const { disk, limits, clock, timers, logger } = options;
-    const log = must(disk.log, 'a running member needs a formed folder');
+    const log = must(disk.log, 'a running member needs a data directory that belongs to a cluster');
     this.options = options;
     this.transport = transport;
     this.roster = roster;
@@ -342,7 +342,7 @@ export class RunningMember {
 
   /** A pause this long may have cost the leadership without anybody here noticing. */
   private paused(gapMs: number): void {
-    this.options.logger.warn({ gapMs: Math.round(gapMs) }, 'this process stood still');
+    this.options.logger.warn({ gapMs: Math.round(gapMs) }, 'the event loop stalled');
     this.raft.stalled(gapMs / this.options.limits.tickMs);
   }
 

@@ -88,7 +88,8 @@ export class Acceptor {
   }
 
   private greet(stream: PeerStream, message: Outbound): Accepted | null {
-    if (message.kind !== 'hello') throw new TepuiError('MALFORMED', 'a peer stream begins with a hello');
+    if (message.kind !== 'hello')
+      throw new TepuiError('MALFORMED', 'a peer stream must begin with a handshake');
     const rejection = judge(this.env.handlers, message);
     if (rejection !== null) {
       stream.write({ kind: 'refused', ...rejection });
@@ -112,7 +113,8 @@ export class Acceptor {
 
   private receive(accepted: Accepted, message: Outbound): void {
     accepted.heardMs = this.env.clock.monotonicMs();
-    if (message.kind !== 'frames') throw new TepuiError('MALFORMED', 'a second hello on one stream');
+    if (message.kind !== 'frames')
+      throw new TepuiError('MALFORMED', 'the peer sent a second handshake on one stream');
     if (message.value.length === 0) return;
     this.env.handlers.frames(
       accepted.hello,

@@ -81,7 +81,7 @@ export class Dialer {
     if (state.kind !== 'open') return;
     const silentMs = nowMs - state.heardMs;
     if (silentMs > this.env.timings.silenceMs) {
-      this.close({ kind: 'closed-here', why: `nothing heard for ${Math.round(silentMs)} ms` });
+      this.close({ kind: 'closed-here', why: `nothing received for ${Math.round(silentMs)} ms` });
     } else if (state.outbox.idle && nowMs - state.sentMs >= this.env.timings.silenceMs) {
       this.write(state, new Uint8Array(0), () => {});
     }

@@ -75,7 +75,7 @@ export class Greeting {
     this.channel = this.env.wire.channel(this.address);
     this.within(
       this.deadlineMs,
-      `${this.address} took the connection and said nothing for ${this.deadlineMs} ms`,
+      `${this.address} accepted the connection but sent nothing for ${this.deadlineMs} ms`,
     );
     const stream = this.channel.stream();
     stream.listen({
@@ -132,7 +132,7 @@ export class Greeting {
     if (rejection !== null) this.fail({ kind: 'rejected', ...rejection });
     // A dying process may take the bare connection and refuse the next: its sockets close one by one.
     else if (error?.message.includes('ECONNREFUSED') === true) this.fail({ kind: 'refused' });
-    else this.fail({ kind: 'unreachable', why: error?.message ?? `${this.address} ended the stream` });
+    else this.fail({ kind: 'unreachable', why: error?.message ?? `${this.address} closed the stream` });
   }
 
   private fail(down: PeerDown): void {

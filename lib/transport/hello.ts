@@ -62,7 +62,10 @@ export function judgeForm(hello: Hello): Rejection | null {
     return { code: 'UNSUPPORTED', message };
   }
   if (hello.memberId === '' || !hello.nodeId.startsWith(`${hello.memberId}@`)) {
-    return { code: 'MALFORMED', message: `node '${hello.nodeId}' is not of member '${hello.memberId}'` };
+    return {
+      code: 'MALFORMED',
+      message: `node '${hello.nodeId}' does not belong to member '${hello.memberId}'`,
+    };
   }
   return null;
 }

@@ -75,7 +75,10 @@ export class SnapshotArrival {
   private async add(chunk: SnapshotChunk): Promise<void> {
     const { sink } = this;
     if (sink === null || chunk.number !== this.next) {
-      throw new TepuiError('MALFORMED', `chunk ${chunk.number} of a snapshot where ${this.next} follows`);
+      throw new TepuiError(
+        'MALFORMED',
+        `chunk ${chunk.number} of a snapshot arrived, but chunk ${this.next} was expected`,
+      );
     }
     const { number, bytes, crc, last } = chunk;
     await sink.add({ number, bytes, crc, last });
@@ -98,9 +101,7 @@ export class SnapshotArrival {
     const { transferSilenceMs } = this.env.timings;
     this.sign = this.env.timers.after(transferSilenceMs / SIGNS, () => {
       if (!this.busy && this.signs++ === SIGNS) {
-        this.fail(
-          new TepuiError('UNREACHABLE', `nothing more of the snapshot came within ${transferSilenceMs} ms`),
-        );
+        this.fail(new TepuiError('UNREACHABLE', `no snapshot data arrived for ${transferSilenceMs} ms`));
         return;
       }
       // A sink whose disk hangs would otherwise keep the sender's log from being compacted, until that refuses all writes.

@@ -78,7 +78,7 @@ export class SnapshotTransfer {
       },
       closed: (error) => {
         if (this.progress?.installed === true) return;
-        this.abort(error ?? brokenBy(`${this.address} ended the transfer`));
+        this.abort(error ?? brokenBy(`${this.address} closed the transfer`));
       },
     });
   }
@@ -116,9 +116,9 @@ export class SnapshotTransfer {
 }
 
 function brokenBy(why: string): TepuiError {
-  return new TepuiError('UNREACHABLE', `snapshot transfer broke: ${why}`);
+  return new TepuiError('UNREACHABLE', `snapshot transfer failed: ${why}`);
 }
 
 function refusedBy(address: string, why: string): TepuiError {
-  return new TepuiError('INTERNAL', `${address} did not take the snapshot: ${why}`);
+  return new TepuiError('INTERNAL', `${address} refused the snapshot: ${why}`);
 }

@@ -64,7 +64,7 @@ const identity = (bytes: Buffer): Buffer => bytes;
  */
 const refuseCompressed: ServerInterceptor = (_, call) => {
   const raw = call as unknown as ServerInterceptingCall & { incomingEncoding: string };
-  if (raw.incomingEncoding !== 'identity') raw.incomingEncoding += ': requests are not unpacked here';
+  if (raw.incomingEncoding !== 'identity') raw.incomingEncoding += ': compressed requests are not supported';
   return raw;
 };
 

@@ -216,7 +216,7 @@ export function union<T extends { readonly kind: string }>(name: string, members
       const kind = typeof chosen === 'string' ? camelCase(chosen) : '';
       const member = byName[kind];
       if (member === undefined) {
-        throw new TepuiError('UNSUPPORTED', `${name}: nothing set that this release knows`);
+        throw new TepuiError('UNSUPPORTED', `${name}: no field that this release knows is set`);
       }
       return { kind, ...member.read(raw, chosen as string) } as unknown as T;
     },

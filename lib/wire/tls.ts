@@ -29,7 +29,7 @@ export function loadTls(files: TlsFiles, caSetting: string = 'tls.ca'): TlsMater
     createSecureContext(material);
     // A context compares them only if both are of one algorithm.
     if (!new X509Certificate(material.cert).checkPrivateKey(createPrivateKey(material.key))) {
-      throw new Error('they are of different algorithms');
+      throw new Error('they use different algorithms');
     }
   } catch (error) {
     throw new TepuiError(
@@ -61,10 +61,7 @@ function checkAuthorities(file: string, pem: Buffer): void {
       }
     });
   if (roots.length === 0) {
-    throw new TepuiError(
-      'TLS',
-      `${file} holds no certificate of a root authority: one that has signed itself`,
-    );
+    throw new TepuiError('TLS', `${file} contains no self-signed root CA certificate`);
   }
 }
 

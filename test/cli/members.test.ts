@@ -88,7 +88,7 @@ describe('tepui members', () => {
     reply = (request, address) => {
       if (request.kind === 'show') return answer();
       if (address === addresses[0]) throw new TepuiError('OUTCOME_UNKNOWN', 'the leader was lost');
-      throw new TepuiError('UNKNOWN_MEMBER', 'm1 is none of m2, m3');
+      throw new TepuiError('UNKNOWN_MEMBER', 'm1 is not one of m2, m3');
     };
     const { exitCode, out } = await harness.run('members', 'remove', 'm1');
     assert.equal(exitCode, 0);
@@ -102,7 +102,7 @@ describe('tepui members', () => {
 
   it('a member that was unknown from the beginning is refused', async () => {
     reply = () => {
-      throw new TepuiError('UNKNOWN_MEMBER', 'm9 is none of m1, m2');
+      throw new TepuiError('UNKNOWN_MEMBER', 'm9 is not one of m1, m2');
     };
     assert.equal((await harness.run('members', 'remove', 'm9')).exitCode, 3);
   });

@@ -114,7 +114,7 @@ describe('tepui status', () => {
 
   it('says what a group waits for that has not formed, and so does every other command', async () => {
     const { group } = harness;
-    const trouble = 'forming the group: m3 did not answer yet';
+    const trouble = 'forming the cluster: m3 did not answer yet';
     answerStatus(group, null);
     const answer = group.answers.get('status')!;
     group.answers.set('status', (address, request) => {

@@ -285,7 +285,7 @@ for (const twin of twins) {
           /entry 4 where 3/,
         );
         const meta = { index: 9, term: 1, configuration: group };
-        await assert.rejects(log.append(persist({ snapshot: meta }), NOBODY, null), /come together/);
+        await assert.rejects(log.append(persist({ snapshot: meta }), NOBODY, null), /given together/);
         const first = appendTerm(log, 1, 1);
         await assert.rejects(appendTerm(log, 1, 1), /two appends at once/);
         await first;

@@ -160,7 +160,7 @@ for (const twin of [...twins, ...looseTwins]) {
         await first;
         await assert.rejects(
           folder.state.writeCut(metaAt(folder, 11), [], []),
-          /a cut at 11 after one at 12/,
+          /a state flush at 11 after one at 12/,
         );
       }));
 
@@ -310,7 +310,7 @@ for (const twin of [...twins, ...looseTwins]) {
         const installed = await again.finish();
         const { index, term, configuration } = again.meta;
         await logOf(to).append(persist({ snapshot: { index, term, configuration } }), NOBODY, installed);
-        await assert.rejects(again.abandon(), /named by the log/);
+        await assert.rejects(again.abandon(), /referenced by the log/);
       }));
 
     it('survives a shutdown between the batch that names a state and the switch to it', () =>

@@ -436,7 +436,7 @@ export function transportContract(kind: TransportKind): void {
         m2.offered = async () => sink;
         await meet(m1, m2);
         const transfer = m1.transport.sendSnapshot(m2.id, start, () => stuckAfter(chunksFrom(0, 3)));
-        const broke = assert.rejects(transfer, /nothing more of the snapshot came/);
+        const broke = assert.rejects(transfer, /no snapshot data arrived/);
         await kind.until('broken', () => sink.wasBroken);
         await settled(broke);
         assert.equal(sink.chunks.length, 2);

@@ -339,7 +339,7 @@ describe('tepui recover', () => {
     rmSync(path.join(at('m2'), 'raft'), { recursive: true });
     rmSync(path.join(at('m2'), 'state'), { recursive: true });
     assert.match(await refusal(recover(options(['m2']))), /^DAMAGED: none of these folders/);
-    assert.match(await refusal(recover(options(['nowhere']))), /^CONFIG: .* is no data folder/);
+    assert.match(await refusal(recover(options(['nowhere']))), /^CONFIG: .* is not a data directory/);
   });
 
   it('a damaged end of a log is gone on from as far as it is sound, and counts as away', async () => {

@@ -227,7 +227,7 @@ describe('bad input', function () {
         writeFileSync(file, text.replace(/"format": \d+/, '"format": 99'));
         const was = fingerprint(folder('m1'));
         const { code, stderr } = await start('m1', folder('m1'), { members });
-        assert.match(stderr, /has data format 99, this release knows up to \d+ \[NEWER_FORMAT\]/);
+        assert.match(stderr, /has data format 99, this release reads up to \d+ \[NEWER_FORMAT\]/);
         assert.equal(code, 2);
         assert.deepEqual(fingerprint(folder('m1')), was);
         writeFileSync(file, text);
@@ -248,7 +248,10 @@ describe('bad input', function () {
             http: 'off',
           },
         });
-        assert.match(stderr, /belongs to group .*; so say m2 and m3, of 3 members \[FOREIGN_CLUSTER\]/);
+        assert.match(
+          stderr,
+          /belongs to cluster .*; reported by m2 and m3, out of 3 members \[FOREIGN_CLUSTER\]/,
+        );
         assert.equal(code, 2);
         const clusterOf = (json: string): unknown => (JSON.parse(json) as { clusterId: unknown }).clusterId;
         assert.equal(

@@ -118,7 +118,7 @@ describe('An entry that breaks apply, with real processes', function () {
       return broken.size === IDS.length;
     };
     await eventually(restartEnded, LIMIT_MS, 'every master ended once');
-    const halted = new RegExp(`halted before entry ${index}, which broke this release`);
+    const halted = new RegExp(`halted before entry ${index}, which this release failed to apply`);
     await eventually(async () => halted.test((await status()).trouble), LIMIT_MS, 'the status says so');
     assert.equal((await status()).leader, null);
     for (const id of IDS) await masters.get(id)!.end();

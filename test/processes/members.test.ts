@@ -82,7 +82,7 @@ describe('processes: who is in the group', function () {
     cpSync(`${folder}-aside`, folder, { recursive: true });
     const { code, stderr } = await group.startWith('m2', 'used.up', 'm3').whenEnded;
     assert.equal(code, 6, stderr);
-    assert.match(stderr, /the folder m2@\w+ left the group .*m2 is in it with the folder m2@\w+ \[RETIRED\]/);
+    assert.match(stderr, /instance m2@\w+ left the cluster .*m2 now runs as instance m2@\w+ \[RETIRED\]/);
     group.startWith('m2', 'used.up', 'm3');
     await group.untilVoters('m1', 'm2', 'm3');
   });
@@ -116,7 +116,7 @@ describe('processes: who is in the group', function () {
     );
     const unknown = await group.members('promote', 'm9');
     assert.equal(unknown.code, 3);
-    assert.match(unknown.stderr, /m9 is none of m1, m2, m3/);
+    assert.match(unknown.stderr, /m9 is not one of m1, m2, m3/);
   });
 
   it('a token that is used up or not one ends the new master with exit code 3', async () => {

@@ -68,6 +68,6 @@ describe('tepui recover, after the loss of a quorum', function () {
     await eventually(async () => (await voters()).length === 3, LIMIT_MS, 'all three vote again');
     await again.tree.create('/after', Buffer.from('x'));
     const fenced = logTail(dir('m3'), 200);
-    assert.match(fenced, /m3 belongs to the group as it was before m1 was recovered or restored/);
+    assert.match(fenced, /m3 belongs to the cluster as it was before m1 was recovered or restored/);
   });
 });

@@ -19,10 +19,10 @@ describe('replica: starts of folders that peers remember', () => {
   it('a lower number, the same one of another process, and none of a group are of a copy from the past', () => {
     const seen = boots();
     seen.saw(hello(3, 'a'));
-    assert.match(seen.pastOf(hello(2, 'b'))!.shown, /start 2/);
-    assert.match(seen.pastOf(hello(3, 'b'))!.seen, /another start 3/);
-    assert.match(seen.pastOf(hello(3, 'b', true))!.shown, /before the group was formed/);
-    assert.match(seen.pastOf(hello(4, 'b', true))!.shown, /before the group was formed/);
+    assert.match(seen.pastOf(hello(2, 'b'))!.shown, /start number 2/);
+    assert.match(seen.pastOf(hello(3, 'b'))!.seen, /another process with start number 3/);
+    assert.match(seen.pastOf(hello(3, 'b', true))!.shown, /before the cluster was formed/);
+    assert.match(seen.pastOf(hello(4, 'b', true))!.shown, /before the cluster was formed/);
     assert.equal(seen.pastOf(hello(4, 'b')), null);
   });
 

@@ -92,8 +92,8 @@ describe('replica: more than a minority damaged', () => {
     assert.equal(group.leader?.id, undefined);
     const remains = [
       '2 of 3 voters lost data and cannot vote, 2 votes are needed. What is left: ',
-      `m1 holds entries up to ${lastIndex} of term ${term}; `,
-      `m2 holds entries up to 4 of term ${term}, and had more; m3 holds entries up to 6 of term ${term}, and had more`,
+      `m1 has entries up to ${lastIndex} of term ${term}; `,
+      `m2 has entries up to 4 of term ${term}, and lost later ones; m3 has entries up to 6 of term ${term}, and lost later ones`,
     ].join('');
     for (const id of group.ids) {
       const trouble = group.at(id).member.status().trouble!;
@@ -117,7 +117,7 @@ describe('replica: more than a minority damaged', () => {
     assert.equal(group.leader, null);
     assert.match(
       group.at(M1).member.status().trouble!,
-      /2 of 3 voters lost data .*m2 holds entries up to 1 of term 1, and had more; m3 has a new folder, which holds nothing$/,
+      /2 of 3 voters lost data .*m2 has entries up to 1 of term 1, and lost later ones; m3 has a new, empty data directory$/,
     );
   });
 

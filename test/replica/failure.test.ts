@@ -135,7 +135,7 @@ describe('replica: failures', () => {
     assert.equal(status.revision, before);
     assert.match(
       status.trouble!,
-      /^halted before entry \d+, which broke this release: a defect of this release$/,
+      /^halted before entry \d+, which this release failed to apply: a defect of this release$/,
     );
     assert.equal(status.lastIndex, group.leader!.member.status().lastIndex, 'it replicates');
     // It votes, and does not stand.

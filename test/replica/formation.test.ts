@@ -44,7 +44,7 @@ describe('replica: formation', () => {
     await group.start(M2);
     await group.pass(5000);
     assert.deepEqual(clusters(group), [null, null]);
-    assert.equal(group.at(M1).member.status().trouble, 'forming the group: m3 did not answer yet');
+    assert.equal(group.at(M1).member.status().trouble, 'forming the cluster: m3 did not answer yet');
   });
 
   it('tells founders later that were not told because the one that founded stopped in between', async () => {
@@ -90,12 +90,12 @@ describe('replica: formation', () => {
     assert.equal(wiped.member.status().clusterId, null);
     assert.match(
       wiped.member.status().trouble!,
-      new RegExp(`this folder is new, m2 belongs to group ${clusterId}, and it waits to be let in there`),
+      new RegExp(`is new: waiting to join cluster ${clusterId}, to which m2 belongs`),
     );
     assert.equal(group.leader, null);
     assert.match(
       group.at(M2).member.status().trouble!,
-      /1 of 3 voters reachable \(m2; m1 answers with another folder, which has no vote, m3 refused\)/,
+      /1 of 3 voters reachable \(m2; m1 has a new data directory and cannot vote yet, m3 refused\)/,
     );
     assert.equal(
       group
@@ -118,9 +118,9 @@ describe('replica: formation', () => {
     assert.deepEqual(clusters(group), [null, null, null]);
     assert.match(
       group.at(M1).member.status().trouble!,
-      new RegExp(`the former folder of this member in group ${clusterId} counts no more`),
+      new RegExp(`data directory of this member in cluster ${clusterId} is no longer valid`),
     );
-    assert.match(group.at(M2).member.status().trouble!, /m1 was in group .*no other group is founded/);
+    assert.match(group.at(M2).member.status().trouble!, /m1 was in cluster .*refusing to form a second/);
     assert.deepEqual(group.ends, []);
   });
 
@@ -155,7 +155,7 @@ describe('replica: formation', () => {
     const { member } = await group.start(M1);
     await group.pass(10_000);
     assert.equal(member.status().clusterId, null);
-    assert.match(member.status().trouble!, /m2 of group \w+ looks for this member/);
+    assert.match(member.status().trouble!, /cluster \w+, whose member m2 has contacted this one/);
   });
 
   it('no member speaks with a master that is no founder and has no token', async () => {

@@ -29,7 +29,7 @@ describe('replica: generations of a cluster', () => {
       assert.equal(error.code, 'FORMER_GENERATION');
       assert.equal(
         error.message,
-        `${id} belongs to the group as it was before m1 was recovered or restored ` +
+        `${id} belongs to the cluster as it was before m1 was recovered or restored ` +
           '(the first generation, now generation of 2023-11-14T22:13:20.000Z)',
       );
     }

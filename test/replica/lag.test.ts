@@ -20,7 +20,7 @@ describe('replica: a member that hears its leader', () => {
     await work(group, 7);
     assert.equal(trouble(hung!), 'none');
     await work(group, 6);
-    assert.match(trouble(hung!), /not level with the leader for 1\d s/);
+    assert.match(trouble(hung!), /behind the leader for 1\d s/);
     assert.deepEqual([hung!.member.stale, well!.member.stale], [true, false]);
     group.resumeDisk(hung!.id);
     await work(group, 1);

@@ -4,7 +4,7 @@ import type { TestProcess } from './process.js';
 
 function stepDowns({ log }: TestProcess): object[] {
   return log.lines
-    .filter(({ message }) => message.startsWith('this member leads no more'))
+    .filter(({ message }) => message.startsWith('this member is no longer the leader'))
     .map(({ level, fields }) => ({ level, ...fields }));
 }
 

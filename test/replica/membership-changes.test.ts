@@ -97,7 +97,7 @@ describe('replica: a member that is added', () => {
     const foreign = await (await Group.serving({ seed: 2 })).token(M1);
     await group.join(M4, foreign, M1);
     await group.until('it ends', () => group.ends.length > 0);
-    assert.match(String(group.ends[0]?.error), /the token is of group/);
+    assert.match(String(group.ends[0]?.error), /the token is for cluster/);
   });
 
   it('gets in although the leader dies at any moment on the way', async () => {
@@ -136,7 +136,7 @@ describe('replica: a member that is added', () => {
     await group.until('m2 knows that it is out, and ends', () => !group.at(M2).alive);
     assert.match(
       String(group.ends[0]?.error),
-      /m2@\w+ left the group .* m2 is not a member any more; the members are m1, m3, m4/,
+      /m2@\w+ left the cluster .* m2 is not a member any more; the members are m1, m3, m4/,
     );
   });
 
@@ -214,7 +214,7 @@ describe('replica: changes of members', () => {
     const group = await Group.serving();
     await assert.rejects(group.change(M2, { kind: 'demote', member: 'm9' as MemberId }), {
       code: 'UNKNOWN_MEMBER',
-      message: 'm9 is none of m1, m2, m3',
+      message: 'm9 is not one of m1, m2, m3',
     });
   });
 

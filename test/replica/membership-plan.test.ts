@@ -46,7 +46,7 @@ describe('a change that an operator wants', () => {
     assert.deepEqual(verdict, {
       kind: 'refused',
       code: 'INVALID_ARGUMENT',
-      message: 'm2 has a vote already',
+      message: 'm2 is already a voter',
     });
     const swap = judgeChange(renewed, { kind: 'replace', member: memberOf(B), by: memberOf(B) });
     assert.deepEqual(swap.kind === 'configure' && swap.next.voters, [A, B2, C]);

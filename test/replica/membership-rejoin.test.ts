@@ -144,7 +144,7 @@ describe('replica: a member whose folder was lost', () => {
     assert.equal(group.at(M3).disk.log, null, 'nobody can let m3 in');
     assert.match(
       group.at(m4).member.status().trouble!,
-      /2 of 5 voters reachable .*m3 answers with another folder/,
+      /2 of 5 voters reachable .*m3 has a new data directory/,
     );
     await group.start(M2);
     await group.untilLeader(20_000);
@@ -174,9 +174,9 @@ describe('replica: a member whose folder was lost', () => {
     assert.equal(group.leader, null);
     assert.match(
       group.at(M3).member.status().trouble!,
-      /1 of 3 voters reachable \(m3; m1 answers with another folder, which has no vote, m2 answers with/,
+      /1 of 3 voters reachable \(m3; m1 has a new data directory and cannot vote yet, m2 has a new/,
     );
-    assert.match(group.at(M1).member.status().trouble!, /m3 belongs to group .*waits to be let in/);
+    assert.match(group.at(M1).member.status().trouble!, /waiting to join cluster .*m3 belongs/);
     assert.deepEqual(group.ends, []);
   });
 
@@ -208,9 +208,7 @@ describe('replica: a member whose folder was lost', () => {
     const { transport, hello } = impostor(group, node);
     await assert.rejects(settled(group.time, transport.joinVia('m1:1', '', 1)), {
       code: 'FOREIGN_MEMBER',
-      message: new RegExp(
-        `m2 is in the group with the folder ${group.at(M2).disk.identity.nodeId}, which is alive`,
-      ),
+      message: new RegExp(`m2 is already running as instance ${group.at(M2).disk.identity.nodeId}`),
     });
     assert.equal(hello.nodeId, node);
   });
@@ -226,7 +224,7 @@ describe('replica: a member whose folder was lost', () => {
     group.move(M2, 'elsewhere:1');
     const second = await group.start(M2);
     await group.pass(10_000);
-    assert.match(second.member.status().trouble!, /which is alive/);
+    assert.match(second.member.status().trouble!, /is already running/);
     assert.deepEqual(downs(), before);
     assert.deepEqual([first.leads, first.member.leadership().term], [true, term]);
   });

@@ -37,7 +37,7 @@ describe('replica: recovery', () => {
     // One sound vote and one that does not count: no majority.
     assert.equal(group.leader, null);
     assert.equal(group.at(victim).member.status().role, 'recovering');
-    assert.match(group.at(victim).member.status().trouble!, /being refilled: 2 of 3 voters reachable/);
+    assert.match(group.at(victim).member.status().trouble!, /fetching them again: 2 of 3 voters reachable/);
     await group.startAll();
     await group.untilServing();
     await group.until('it is whole', () => group.at(victim).member.status().role === 'follower');

@@ -85,7 +85,7 @@ describe('replica: a folder that another one replaced', () => {
     assert.equal(code, 'RETIRED');
     assert.match(
       message,
-      new RegExp(`${node} left the group \\(entry \\d+\\): m2 is in it with .* ${successor}`),
+      new RegExp(`${node} left the cluster \\(entry \\d+\\): m2 now runs as .* ${successor}`),
     );
     await comesBack(group, node);
     assert.equal(group.leader!.configuration.voters.includes(successor), false);
@@ -130,7 +130,7 @@ describe('replica: a folder that another one replaced', () => {
     assert.equal(third.disk.log, null, 'nobody lets it in');
     assert.match(
       third.member.status().trouble!,
-      new RegExp(`the former folder of this member in group .* counts no more .*${heir}, which is alive`),
+      new RegExp(`of this member in cluster .* is no longer valid .*already running as instance ${heir}`),
     );
     assert(group.leader!.configuration.voters.includes(heir));
     assert(heirLife.alive && heirLife.member.status().trouble === null);
@@ -182,7 +182,7 @@ describe('replica: a member that was removed', () => {
     assert.equal(code, 'REMOVED');
     assert.match(
       message,
-      new RegExp(`${node} left the group .*, and m3 is not a member any more; the members are m1, m2`),
+      new RegExp(`${node} left the cluster .*, and m3 is not a member any more; the members are m1, m2`),
     );
     await group.create(M1);
     await group.untilLevel();

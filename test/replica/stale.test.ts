@@ -57,7 +57,7 @@ describe('replica: a folder restored from an older copy', () => {
     group.at(M2).crash();
     group.putBack(M2, past);
     const { nodeId } = (await group.start(M2)).disk.identity;
-    await untilFoundOut(group, M2, /m2 comes with start 2 of its folder, m\d has seen start 3/);
+    await untilFoundOut(group, M2, /m2 reports start number 2, but m\d has seen start number 3/);
     await untilVoter(group, M2, nodeId);
   });
 
@@ -74,7 +74,11 @@ describe('replica: a folder restored from an older copy', () => {
     group.putBack(M2, past);
     const { nodeId, boot } = (await group.start(M2)).disk.identity;
     assert.equal(boot, 2);
-    await untilFoundOut(group, M2, /m2 comes with start 2 of its folder, m\d has seen another start 2/);
+    await untilFoundOut(
+      group,
+      M2,
+      /m2 reports start number 2, but m\d has seen another process with start number 2/,
+    );
     await untilVoter(group, M2, nodeId);
   });
 
@@ -108,7 +112,11 @@ describe('replica: a folder restored from an older copy', () => {
     group.putBack(M3, past);
     for (const far of [M4, M5]) group.rejoin(far);
     const { nodeId } = (await group.start(M3)).disk.identity;
-    await untilFoundOut(group, M3, /m3 comes with from before the group was formed, m\d has seen start 1/);
+    await untilFoundOut(
+      group,
+      M3,
+      /m3 reports data from before the cluster was formed, but m\d has seen start number 1/,
+    );
     await group.start(M3);
     await group.pass(10_000);
     assert.equal(group.leader, null, 'm3, m4 and m5 elected somebody without what was committed');

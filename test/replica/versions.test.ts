@@ -156,7 +156,7 @@ describe('replica: what a newer release wrote', () => {
     await group.pass(2000);
     assert.match(
       again.member.status().trouble ?? '',
-      /^halted before entry \d+, which broke this release: command 99/,
+      /^halted before entry \d+, which this release failed to apply: command 99/,
     );
     assert.match(again.member.status().trouble ?? '', needed);
     assert.equal(again.member.status().lastIndex, group.leader!.member.status().lastIndex, 'it replicates');

@@ -93,7 +93,7 @@ describe('a snapshot file', () => {
     await assert.rejects(read(file), (error: unknown) => {
       assert(error instanceof TepuiError);
       assert.equal(error.code, 'NEWER_FORMAT');
-      assert.match(error.message, /snapshot format 2, this release knows up to 1/);
+      assert.match(error.message, /snapshot format 2, this release reads up to 1/);
       return true;
     });
   });

@@ -278,7 +278,7 @@ describe('a folder whose votes are lost', () => {
       assert.equal(folder.identity.clusterId, null);
       assert.equal(folder.identity.formerCluster, C1);
       assert.ok(disk.databases.has('raft-damaged'), 'what it held is kept for inspection');
-      await assert.rejects(folder.form(C1, group), refused('FOREIGN_CLUSTER', 'only join'));
+      await assert.rejects(folder.form(C1, group), refused('FOREIGN_CLUSTER', 'only rejoin'));
       await assert.rejects(folder.join('c2' as ClusterId), refused('FOREIGN_CLUSTER', 'c1', 'c2'));
       const log = await folder.join(C1);
       assert.deepEqual(log.hardState, { term: 0, vote: null });
@@ -303,7 +303,7 @@ describe('a folder whose votes are lost', () => {
     disk.tamper('raft', [
       { type: 'put', key: RAFT_KEYS.hardState, value: encodeHardState({ term: 1, vote: null }) },
     ]);
-    assert.match((await open(disk)).renewed ?? '', /entries of term 2, the term is 1/);
+    assert.match((await open(disk)).renewed ?? '', /entries of term 2, but the stored term is 1/);
   });
 
   for (const [name, lose] of Object.entries(losses)) {

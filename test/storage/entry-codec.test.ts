@@ -75,7 +75,7 @@ describe('a stored log entry', () => {
     const other = decodeEntry(encodeEntry(entry(1, 1, 'b'), GENESIS_CHAIN), 1, null);
     const two = encodeEntry(entry(1, 2), one.chain);
     assert.ok(decodeEntry(two, 2, one.chain));
-    assert.throws(() => decodeEntry(two, 2, other.chain), /does not build on/);
+    assert.throws(() => decodeEntry(two, 2, other.chain), /does not continue from/);
   });
 
   it('has a chain that depends on term, index, kind, data and everything before', () => {

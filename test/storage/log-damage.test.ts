@@ -190,7 +190,7 @@ describe('a damaged log', () => {
     const disk = await tenEntries();
     disk.databases.delete('raft');
     const folder = await open(disk);
-    assert.match(folder.renewed ?? '', /raft\/ is gone .*nobody here knows who votes/);
+    assert.match(folder.renewed ?? '', /raft\/ is gone .*the list of voters is unknown/);
     assert.equal(folder.log, null);
   });
 
@@ -198,7 +198,7 @@ describe('a damaged log', () => {
     const disk = await withCut(4);
     disk.databases.delete('raft');
     const folder = await open(disk);
-    assert.match(folder.renewed ?? '', /state\/ was made in term 4, the term is 3/);
+    assert.match(folder.renewed ?? '', /state\/ was written in term 4, but the stored term is 3/);
     assert.equal(folder.log, null);
   });
 
@@ -270,7 +270,7 @@ describe('a damaged log', () => {
     await folder.discardState();
     for (let start = 0; start < 2; start++) {
       disk.kill();
-      await assert.rejects(open(disk), /the log starts above 8, and no other member votes/);
+      await assert.rejects(open(disk), /the log starts above 8, and there is no other voter/);
     }
     disk.databases.set('state', disk.databases.get('state-damaged')!);
     const again = await open(disk);
@@ -366,7 +366,7 @@ describe('a damaged log', () => {
         await damageLevelDb(join(path, 'raft'), random);
         const folder = await open(source);
         if (folder.renewed !== null) {
-          assert.match(folder.renewed, /nobody here knows who votes/, `round ${round}`);
+          assert.match(folder.renewed, /the list of voters is unknown/, `round ${round}`);
           return folder.close();
         }
         const log = logOf(folder);

@@ -261,7 +261,7 @@ describe('packs that are sound in themselves', () => {
     );
     for (const [key, value] of packs.slice(0, 3)) {
       await one.kv.write([{ type: 'delete', key }]);
-      await assert.rejects(one.check(), { code: 'DAMAGED', message: /one before it is missing/ });
+      await assert.rejects(one.check(), { code: 'DAMAGED', message: /an earlier pack is missing/ });
       await one.kv.write([{ type: 'put', key, value }]);
     }
     await one.check();
@@ -273,7 +273,7 @@ describe('packs that are sound in themselves', () => {
     const former = (await one.packs()).map(([key, value]): KvOperation => ({ type: 'put', key, value }));
     await one.write(many(999, (n) => numbered(n, 100)));
     await one.kv.write(former);
-    await assert.rejects(one.check(), { code: 'DAMAGED', message: /reaches into it/ });
+    await assert.rejects(one.check(), { code: 'DAMAGED', message: /overlaps the previous segment/ });
   });
 
   it('are not folded into a new base when the last one has gone meanwhile', async () => {

@@ -116,7 +116,7 @@ describe('the peer door', () => {
     await until('four attempts', () => taken >= 8);
     const [first] = m1.downs;
     assert.ok(first?.down.kind === 'unreachable');
-    assert.match(first.down.why, /took the connection and said nothing for 100 ms/);
+    assert.match(first.down.why, /accepted the connection but sent nothing for 100 ms/);
     assert.equal(m1.downs.length, 1);
     transport.setPeers(new Map());
     await until('no connection is left', () => sockets.size === 0);

@@ -137,7 +137,10 @@ describe('TLS', () => {
     assert.deepEqual(loadTls(files), server1);
     for (const text of ['', 'no certificate']) {
       writeFileSync(files.ca, text);
-      assert.throws(() => loadTls(files), { code: 'TLS', message: /ca\.pem holds no certificate/ });
+      assert.throws(() => loadTls(files), {
+        code: 'TLS',
+        message: /ca\.pem contains no self-signed root CA/,
+      });
     }
     writeFileSync(files.ca, Buffer.concat([theirs.cert, ours.cert.subarray(0, 300)]));
     assert.throws(() => loadTls(files), {
@@ -145,7 +148,10 @@ describe('TLS', () => {
       message: /certificate 2 of .*ca\.pem cannot be read/,
     });
     writeFileSync(files.ca, server1.cert);
-    assert.throws(() => loadTls(files), { code: 'TLS', message: /ca\.pem holds no certificate of a root/ });
+    assert.throws(() => loadTls(files), {
+      code: 'TLS',
+      message: /ca\.pem contains no self-signed root CA of a root/,
+    });
     writeFileSync(files.ca, Buffer.concat([Buffer.from('# Ours\n'), server1.cert, ours.key, ours.cert]));
     loadTls(files);
   });

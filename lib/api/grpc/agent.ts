@@ -9,7 +9,7 @@ export function agentHandlers(service: AgentService, certificateRequired: boolea
       if (certificateRequired && stream.caller.certificate === null) {
         throw new TepuiError(
           'UNAUTHENTICATED',
-          `agent ${stream.caller.peer} showed no certificate of our authority`,
+          `agent ${stream.caller.peer} presented no certificate from the CA of this cluster`,
         );
       }
       const write = (message: MasterMessage): void => {

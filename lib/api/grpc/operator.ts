@@ -62,7 +62,7 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
       if (graceMs > LONGEST_GRACE_MS) {
         throw new TepuiError(
           'INVALID_ARGUMENT',
-          `a grace of ${graceMs} ms; at most ${LONGEST_GRACE_MS} are given`,
+          `a grace period of ${graceMs} ms is too long; the limit is ${LONGEST_GRACE_MS} ms`,
         );
       }
       return change(replica, {

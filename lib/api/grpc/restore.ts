@@ -15,7 +15,10 @@ export async function restoreStep(replica: Replica, request: RestoreRequest): Pr
   const command = encodeCommand(commandOf(request));
   const { commandBytes } = replica.machine.limits;
   if (command.length > commandBytes) {
-    throw new TepuiError('TOO_LARGE', `a step of ${command.length} bytes; the limit is ${commandBytes}`);
+    throw new TepuiError(
+      'TOO_LARGE',
+      `a restore step of ${command.length} bytes; the limit is ${commandBytes}`,
+    );
   }
   return await new Promise((resolve, reject) => {
     replica.propose(command, (outcome) => {

@@ -54,7 +54,7 @@ class Transfer {
   private drained(): Promise<void> {
     return new Promise((resolve, reject) => {
       const stalled = setTimeout(() => {
-        reject(new TepuiError('OVERLOADED', `the client took nothing for ${STALL_MS / 1000} s`));
+        reject(new TepuiError('OVERLOADED', `the client read nothing for ${STALL_MS / 1000} s`));
       }, STALL_MS);
       this.wake = () => {
         clearTimeout(stalled);

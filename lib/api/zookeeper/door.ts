@@ -327,7 +327,7 @@ export class ZooKeeperDoor {
       const { remote, session, watchBytes } = connection;
       this.options.logger.warn(
         { remote, session, watchBytes, limitBytes },
-        'watches take a quarter of the heap: a client with most of them is closed; it is to watch less, or masters need a larger --max-old-space-size',
+        'watches use a quarter of the heap: disconnecting the client with the most watches. Set fewer watches, or raise --max-old-space-size on the masters',
       );
       connection.drop();
     }

@@ -59,12 +59,12 @@ export class DigestMd5Exchange {
     const user = sent.get('username') ?? '';
     const password = this.users.get(user);
     const uri = sent.get('digest-uri') ?? '';
-    if (sent.get('nonce') !== this.nonce) return failed('another nonce');
+    if (sent.get('nonce') !== this.nonce) return failed('the nonce does not match');
     if (sent.get('nc') !== FIRST_USE) return failed('the nonce was used before');
     if ((sent.get('qop') ?? QOP) !== QOP) return failed('only authentication is offered');
     const authzid = sent.get('authzid');
     if (authzid !== undefined && authzid !== '' && authzid !== user) {
-      return failed(`${user} may not act for another`);
+      return failed(`${user} may not act as another user`);
     }
     // An unknown user costs what a wrong password does.
     const secret = secretOf({

@@ -11,7 +11,7 @@ export function readDirectives(text: string): ReadonlyMap<string, string> {
     const match = DIRECTIVE.exec(text);
     if (match === null) throw new MalformedError(`no directive at ${at}`);
     const name = match[1]!.toLowerCase();
-    if (found.has(name)) throw new MalformedError(`${name} comes twice`);
+    if (found.has(name)) throw new MalformedError(`${name} appears twice`);
     found.set(name, match[2]?.replaceAll(/\\(.)/g, '$1') ?? match[3]!);
   }
   return found;

@@ -140,7 +140,7 @@ export class Cuts {
    * counts what it froze as written.
    */
   suspend(done: () => void): void {
-    assert(this.afterCut === null && this.state.kind !== 'suspended', 'cuts are suspended already');
+    assert(this.afterCut === null && this.state.kind !== 'suspended', 'state flushes are already suspended');
     if (this.state.kind === 'idle') {
       this.state = { kind: 'suspended' };
       done();
@@ -155,7 +155,7 @@ export class Cuts {
 
   resume(): void {
     if (this.stopped) return;
-    assert(this.state.kind === 'suspended', `cuts resumed while ${this.state.kind}`);
+    assert(this.state.kind === 'suspended', `state flushes resumed while ${this.state.kind}`);
     this.state = { kind: 'idle' };
     this.lastMs = this.host.clock.monotonicMs();
   }
@@ -172,7 +172,10 @@ export class Cuts {
     this.wanted = false;
     this.frozenAt = this.host.appliedBytes();
     const chain = this.host.chainAt(cut.index);
-    assert(chain !== null, () => `no chain hash at ${cut.index}: the log was compacted above the last cut`);
+    assert(
+      chain !== null,
+      () => `no chain hash at ${cut.index}: the log was compacted above the last state flush`,
+    );
     this.host.begins(cut.index);
     return { cut, configuration: this.host.configurationAt(cut.index), chain };
   }
@@ -210,7 +213,7 @@ export class Cuts {
 
   private finish(meta: CutMeta): void {
     if (this.stopped) return;
-    assert(this.state.kind === 'writing', `a cut was written while ${this.state.kind}`);
+    assert(this.state.kind === 'writing', `a state flush was written while ${this.state.kind}`);
     if (this.state.next !== null) {
       this.state = { kind: 'encoding', frozen: this.state.next };
       this.host.written(meta);

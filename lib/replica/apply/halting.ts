@@ -30,13 +30,13 @@ export class Halting {
     this.at = applies ? null : halt.index;
     this.why = halt === null || halt.reason === '' ? '' : `: ${halt.reason}`;
     if (halt !== null && applies)
-      logger.warn({ halt, release }, 'another release: the entry is applied again');
+      logger.warn({ halt, release }, 'the release has changed: retrying the entry that failed to apply');
   }
 
   broke(index: number, error: unknown): void {
     const { log, release, logger, stop, fatal } = this.host;
     stop();
-    logger.error({ index, err: error }, 'apply broke: the member halts before this entry');
+    logger.error({ index, err: error }, 'applying an entry failed: this member halts before that entry');
     writeHalt(log, { index, release, reason: reasonOf(error) }).then(() => fatal(error), fatal);
   }
 

@@ -138,7 +138,7 @@ export class StateInForce {
   }
 
   private halts(index: number): string {
-    return `halted before entry ${index}, which broke this release${this.halting.why}`;
+    return `halted before entry ${index}, which this release failed to apply${this.halting.why}`;
   }
 
   /** Whether proposals have to wait until a cut has caught up with the log. */
@@ -214,7 +214,7 @@ export class StateInForce {
   private restored(): void {
     const { options, lane, reset, restored } = this.host;
     const { restores } = this.machineNow;
-    options.logger.warn({ restored: restores.last }, 'the group was taken back to a snapshot');
+    options.logger.warn({ restored: restores.last }, 'the cluster was restored from a snapshot');
     lane.enter(restores.history);
     reset(this.machineNow);
     restored();

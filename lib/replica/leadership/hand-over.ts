@@ -39,7 +39,7 @@ export class HandOver {
     const { memberId, leader, soon } = this.host;
     const running = leader();
     if (running === null)
-      return soon(() => done({ code: 'NOT_LEADER', message: `${memberId} does not lead` }));
+      return soon(() => done({ code: 'NOT_LEADER', message: `${memberId} is not the leader` }));
     // Asked again after an answer was lost, or by somebody who does not know: it is as they want it.
     if (to === memberId) return soon(() => done(null));
     const target = to === null ? this.choose(running) : targetOf(running, (peer) => memberOf(peer) === to);

@@ -48,7 +48,7 @@ export class LeaderStream {
     if (now.kind !== 'following' || now.leader !== member) return false;
     if (down.kind === 'ended-by-peer') transport.redial(member);
     if (down.kind !== 'refused') return false;
-    logger.info({ leader: member }, 'the leader process is gone: campaigning soon');
+    logger.info({ leader: member }, 'the leader process is gone: starting an election soon');
     raft.campaignHint();
     return true;
   }

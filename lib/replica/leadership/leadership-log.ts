@@ -4,13 +4,19 @@ import type { LeadershipView } from '../types.js';
 
 /** What nobody asked for is a warning. */
 const STEP_DOWNS: Readonly<Record<StepDownCause, readonly ['info' | 'warn', string]>> = {
-  'no-quorum': ['warn', 'no majority answered for an election timeout: look at the network and the others'],
-  'slow-disk': ['warn', 'a write to its disk took an election timeout'],
-  'later-term': ['warn', 'others began a later term: they did not hear it, or it stood still'],
-  recovering: ['warn', 'its log lacks what it had acknowledged'],
-  'no-vote': ['info', 'it has no vote any more'],
-  transfer: ['info', 'it handed over'],
-  renewal: ['info', 'a restore begins a new term'],
+  'no-quorum': [
+    'warn',
+    'no majority responded within an election timeout; check the network and the other masters',
+  ],
+  'slow-disk': ['warn', 'a disk write took longer than an election timeout'],
+  'later-term': [
+    'warn',
+    'other members started a later term, because they could not reach it or its event loop stalled',
+  ],
+  recovering: ['warn', 'its log is missing entries that it had acknowledged'],
+  'no-vote': ['info', 'it is no longer a voter'],
+  transfer: ['info', 'it transferred leadership'],
+  renewal: ['info', 'a restore starts a new term'],
 };
 
 /** Writes a change of the view into the log, and before it why this member does not lead any more, if that is what changed. */
@@ -25,7 +31,7 @@ export function tellOfView(
     const { term, cause, peer } = stepDown;
     const [level, why] = STEP_DOWNS[cause];
     const told = peer === null ? {} : { peer: memberOf(peer) };
-    logger[level]({ term, cause, ...told }, `this member leads no more: ${why}`);
+    logger[level]({ term, cause, ...told }, `this member is no longer the leader: ${why}`);
   }
   logger.info({ view }, 'leadership');
 }

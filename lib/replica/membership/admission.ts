@@ -26,18 +26,22 @@ export function judgeApplicant(situation: Situation, applicant: Applicant): Verd
   if (learners.includes(node)) return { kind: 'present' };
   if (voters.includes(node)) {
     // Founders are told by those who know of the group already, with the configuration that they voted for.
-    return { kind: 'refused', code: 'NO_LEADER', message: `${node} is a founder: it is about to be told` };
+    return {
+      kind: 'refused',
+      code: 'NO_LEADER',
+      message: `${node} is a founding member and will be notified shortly`,
+    };
   }
   const others = nodesOf(configuration, member);
   const alive = others.find(isActive);
   if (alive !== undefined) {
-    const message = `${member} is in the group with the folder ${alive}, which is alive: ${node} cannot be ${member} too`;
+    const message = `${member} is already running as instance ${alive}, so ${node} cannot join as ${member}`;
     return { kind: 'refused', code: 'FOREIGN_MEMBER', message };
   }
   if (others.length > 0) return renewed(situation, applicant);
   if (applicant.tokenHash !== '') return { kind: 'redeem' };
   const known = [...new Set([...voters, ...learners].map(memberOf))].sort().join(', ');
-  const message = `${member} is not a member; the members are ${known}. \`tepui members add\` lets another one in`;
+  const message = `${member} is not a member; the members are ${known}. \`tepui members add\` adds a member`;
   return { kind: 'refused', code: 'UNKNOWN_MEMBER', message };
 }
 
@@ -46,7 +50,7 @@ export function welcomed({ configuration }: Situation, { node, member }: Applica
   return {
     kind: 'let-in',
     next: edited(configuration, { learner: node }),
-    why: `${member} came with a token, as ${node}`,
+    why: `${member} joined with a token, as ${node}`,
     mark: null,
   };
 }
@@ -55,7 +59,7 @@ export function welcomed({ configuration }: Situation, { node, member }: Applica
 function renewed({ configuration, isHeld, replaces }: Situation, { node, member }: Applicant): Verdict {
   const stale = configuration.learners.filter((one) => memberOf(one) === member);
   const cleared = stale.reduce((sum, one) => edited(sum, { without: one }), configuration);
-  const why = `${member} came with a new folder, ${node}`;
+  const why = `${member} rejoined with a new data directory, as ${node}`;
   const held = stale.some(isHeld);
   const place = stale.map(replaces).find((one) => one !== null) ?? null;
   const mark: MarkView | null = held || place !== null ? { node, held, replaces: place ?? '' } : null;

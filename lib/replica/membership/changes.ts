@@ -101,7 +101,7 @@ function promotion(situation: Situation, member: MemberId): ChangeVerdict {
   if (learner === undefined) return { kind: 'nothing' };
   const old = predecessorOf(situation, learner);
   if (old !== null && memberOf(old) === member) {
-    const message = `the new folder of ${member} gets the vote of the former one by itself once it has caught up`;
+    const message = `${member} has a new data directory and becomes a voter automatically once it has caught up`;
     return { kind: 'refused', code: 'CHANGE_PENDING', message };
   }
   if (keptUpMs(learner) === null) return notReady(member, behind(learner));
@@ -129,7 +129,7 @@ function replacement(situation: Situation, member: MemberId, by: MemberId): Chan
   const votes = configuration.voters.some((node) => memberOf(node) === by);
   const learner = configuration.learners.find((node) => memberOf(node) === by);
   if (votes && (by !== member || learner === undefined)) {
-    return refusal('INVALID_ARGUMENT', `${by} has a vote already`);
+    return refusal('INVALID_ARGUMENT', `${by} is already a voter`);
   }
   if (learner === undefined) return unknownMember(situation, by);
   if (keptUpMs(learner) === null) return notReady(by, behind(learner));
@@ -145,7 +145,7 @@ function reconfiguration(situation: Situation, { from, voters, learners }: Recon
   const { configuration, keptUpMs, behind } = situation;
   if (consistsOf(configuration, { voters, learners })) return { kind: 'nothing' };
   if (!consistsOf(configuration, from)) {
-    return refusal('BAD_VERSION', 'the members are others by now');
+    return refusal('BAD_VERSION', 'the membership has changed in the meantime');
   }
   const stranger = [...voters, ...learners].find((member) => nodesOf(configuration, member).length === 0);
   if (stranger !== undefined) return unknownMember(situation, stranger);
@@ -207,12 +207,12 @@ function settle(
 }
 
 function notReady(member: MemberId, behind: number): ChangeVerdict {
-  return refusal('QUORUM_AT_RISK', `${member} has not kept up with the log: it lacks ${behind} entries`);
+  return refusal('QUORUM_AT_RISK', `${member} has not caught up: it is ${behind} entries behind`);
 }
 
 function unknownMember({ configuration }: Situation, member: MemberId): ChangeVerdict {
   const known = [...configuration.voters, ...configuration.learners].map(memberOf);
-  return refusal('UNKNOWN_MEMBER', `${member} is none of ${[...new Set(known)].sort().join(', ')}`);
+  return refusal('UNKNOWN_MEMBER', `${member} is not one of ${[...new Set(known)].sort().join(', ')}`);
 }
 
 function refusal(code: ErrorCode, message: string): ChangeVerdict {
@@ -241,6 +241,6 @@ function parse(body: Uint8Array): unknown {
   try {
     return JSON.parse(utf8Decode(body));
   } catch (error) {
-    throw new MalformedError(`a change of members: ${String(error)}`);
+    throw new MalformedError(`the membership change failed: ${String(error)}`);
   }
 }

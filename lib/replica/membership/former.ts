@@ -20,10 +20,10 @@ export function retirementOf(machine: Machine, configuration: Configuration, nod
   const present = membersOf(configuration);
   if (present.includes(node)) return null;
   const member = memberOf(node);
-  const left = `the folder ${node} left the group (entry ${record.index})`;
+  const left = `instance ${node} left the cluster (entry ${record.index})`;
   const successor = present.find((one) => memberOf(one) === member);
   if (successor !== undefined) {
-    return { code: 'RETIRED', message: `${left}: ${member} is in it with the folder ${successor}` };
+    return { code: 'RETIRED', message: `${left}: ${member} now runs as instance ${successor}` };
   }
   const members = [...new Set(present.map(memberOf))].sort().join(', ');
   return {

@@ -7,7 +7,7 @@ export class Joining {
   private readonly transport: Transport;
   private readonly token: string;
   /** Why nobody has let us in yet, for people. */
-  refusal = 'no member of the group was asked yet';
+  refusal = 'no member of the cluster has been contacted yet';
 
   constructor(transport: Transport, token: string) {
     this.transport = transport;
@@ -23,7 +23,7 @@ export class Joining {
       try {
         const reply = await this.transport.joinVia(address, this.token, COMMAND_LEVEL);
         if (expected === null || reply.clusterId === expected) return reply;
-        this.refusal = `${address} is of group ${reply.clusterId}, not ${expected}`;
+        this.refusal = `${address} belongs to cluster ${reply.clusterId}, not ${expected}`;
       } catch (error) {
         // Waiting does not make a token better.
         if (error instanceof TepuiError && error.code === 'TOKEN_REFUSED') throw error;

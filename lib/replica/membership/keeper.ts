@@ -122,7 +122,7 @@ export class Keeper {
     if (applicant.commandLevel < level) {
       // Nothing that it does not know could be proposed any more, by anybody.
       const { member, release, commandLevel } = applicant;
-      const message = `${member} runs release ${release}, which knows commands up to level ${commandLevel}, and all members up to ${level}: start it with their release`;
+      const message = `${member} runs release ${release}, which supports command level ${commandLevel}, but the cluster is at level ${level}: upgrade it to the release of the other members`;
       return refuse(reply, 'UNSUPPORTED', message);
     }
     // What was seen last may be from before this member led.
@@ -242,7 +242,7 @@ export class Keeper {
     const { configuration } = this.host.present();
     const has = (id: MemberId | null): boolean =>
       membersOf(configuration).some((node) => memberOf(node) === id);
-    if (has(member)) return refuse(reply, 'INVALID_ARGUMENT', `${member} is in the group already`);
+    if (has(member)) return refuse(reply, 'INVALID_ARGUMENT', `${member} is already a member`);
     if (replaces !== null && !configuration.voters.some((node) => memberOf(node) === replaces)) {
       return refuse(reply, 'UNKNOWN_MEMBER', `no voter is called ${replaces}`);
     }
@@ -281,9 +281,13 @@ export class Keeper {
       case 'mark':
         return noteFirst(verdict.mark);
       case 'hand-over':
-        this.host.logger.info({}, `membership: another voter leads first, for the ${verdict.why}`);
+        this.host.logger.info({}, `membership: transferring leadership before the ${verdict.why}`);
         this.host.handOver();
-        return refuse(reply, 'TRANSFERRING', `another voter has to lead before the ${verdict.why}`);
+        return refuse(
+          reply,
+          'TRANSFERRING',
+          `leadership must move to another voter before the ${verdict.why}`,
+        );
       case 'configure': {
         const { next, what, marks } = verdict;
         const hold = marks.find((mark) => mark.held && !held.includes(mark.node));

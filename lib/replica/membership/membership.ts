@@ -147,7 +147,7 @@ export class Membership {
   change(change: MemberChange, done: (reply: ChangeReply) => void): void {
     const level = this.host.machine().cluster.lowestCommandLevel;
     if (change.kind === 'reconfigure' && level < RECONFIGURE_LEVEL) {
-      const message = `reconfigure needs command level ${RECONFIGURE_LEVEL}, and a member knows level ${level}`;
+      const message = `reconfigure needs command level ${RECONFIGURE_LEVEL}, but a member supports only level ${level}`;
       const refusal = { ok: false, code: 'UNSUPPORTED', message, unknown: false } as const;
       this.host.options.timers.soon(() => done(refusal));
       return;
@@ -250,10 +250,10 @@ export class Membership {
     const { clusterId, generation } = this.host.options.disk.identity;
     const { hello } = request;
     if (clusterId === null || this.host.running() === null) {
-      throw new TepuiError('NO_LEADER', `${this.host.options.memberId} belongs to no group itself`);
+      throw new TepuiError('NO_LEADER', `${this.host.options.memberId} does not belong to a cluster yet`);
     }
     if (hello.clusterId !== null && hello.clusterId !== clusterId) {
-      const message = `${hello.memberId} belongs to group ${hello.clusterId}, this is ${clusterId}`;
+      const message = `${hello.memberId} belongs to cluster ${hello.clusterId}, but this is cluster ${clusterId}`;
       throw new TepuiError('FOREIGN_CLUSTER', message);
     }
     // The new folder of a member needs none: that it was started with an old one does not matter.
@@ -313,5 +313,8 @@ export class Membership {
 function hashOfToken(text: string, own: ClusterId): string {
   const token = parseToken(text);
   if (token.clusterId === own) return hashOf(token);
-  throw new TepuiError('TOKEN_REFUSED', `the token is of group ${token.clusterId}, this is ${own}`);
+  throw new TepuiError(
+    'TOKEN_REFUSED',
+    `the token is for cluster ${token.clusterId}, but this is cluster ${own}`,
+  );
 }

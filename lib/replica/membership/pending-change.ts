@@ -36,7 +36,7 @@ export class PendingChange {
   get what(): string | null {
     if (this.pending !== null) return this.pending.what;
     const { configuration, committed } = this.host.present();
-    return committed && !isJoint(configuration) ? null : 'a change begun earlier';
+    return committed && !isJoint(configuration) ? null : 'an earlier change';
   }
 
   begin(next: Configuration, what: string, done: ChangeDone): void {
@@ -54,7 +54,12 @@ export class PendingChange {
   settled(what: string, done: ChangeDone): void {
     if (this.what === null) return done(null);
     if (this.waiting.length < WAITING) this.waiting.push({ what, done });
-    else done({ code: 'OVERLOADED', message: `${WAITING} others wait for ${this.what}`, unknown: false });
+    else
+      done({
+        code: 'OVERLOADED',
+        message: `${WAITING} other requests are waiting for ${this.what}`,
+        unknown: false,
+      });
   }
 
   /** Called on each tick of a leader. */
@@ -104,15 +109,15 @@ function refusalOf(reason: Extract<ProposeResult, { ok: false }>['reason']): {
 } {
   switch (reason) {
     case 'not-leader':
-      return { code: 'NOT_LEADER', message: 'this member does not lead' };
+      return { code: 'NOT_LEADER', message: 'this member is not the leader' };
     case 'transferring':
-      return { code: 'TRANSFERRING', message: 'leadership is being handed over' };
+      return { code: 'TRANSFERRING', message: 'leadership is being transferred' };
     case 'overloaded':
-      return { code: 'OVERLOADED', message: 'too much is on its way' };
+      return { code: 'OVERLOADED', message: 'too many entries are waiting to be committed' };
     case 'pending-configuration':
       return {
         code: 'CHANGE_PENDING',
-        message: 'one change at a time: the leader is new, or one is under way',
+        message: 'one change at a time: the leader is new, or another change is under way',
       };
   }
 }

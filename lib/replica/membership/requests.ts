@@ -53,7 +53,7 @@ export class ChangeRequests {
   make(change: MemberChange, done: (reply: ChangeReply) => void): void {
     const clusterId = this.host.clusterId();
     if (clusterId === null) {
-      const message = `${this.host.memberId} belongs to no group yet`;
+      const message = `${this.host.memberId} does not belong to a cluster yet`;
       this.host.timers.soon(() => done({ ok: false, code: 'NO_LEADER', message, unknown: false }));
       return;
     }
@@ -107,7 +107,7 @@ function inferred(wanted: MemberChange, answer: MemberChangeAnswer): ChangeReply
   const { voters } = answer;
   if (wanted.kind !== 'replace' || (voters.includes(wanted.by) && !voters.includes(wanted.member)))
     return { ok: true, answer };
-  const message = `the leader was lost before it answered, and ${wanted.by} is not in the place of ${wanted.member}: ${voters.join(', ')} vote`;
+  const message = `the leader was lost before it answered, and ${wanted.by} has not replaced ${wanted.member}: the voters are ${voters.join(', ')}`;
   return { ok: false, code: 'OUTCOME_UNKNOWN', message, unknown: true };
 }
 

@@ -19,7 +19,7 @@ export function makeToken(clusterId: ClusterId, random: Random): string {
 export function parseToken(text: string): JoinToken {
   const [clusterId, secret, ...rest] = text.split('.');
   if (clusterId === undefined || clusterId === '' || secret?.length !== 2 * SECRET_BYTES || rest.length > 0) {
-    throw new TepuiError('TOKEN_REFUSED', 'this is no join token: `tepui members add` prints one');
+    throw new TepuiError('TOKEN_REFUSED', 'this is not a join token: `tepui members add` prints one');
   }
   return { clusterId: clusterId as ClusterId, secret };
 }

@@ -70,7 +70,7 @@ export class Acquaintance {
       };
     }
     if (clusterId !== null && hello.clusterId !== null && hello.clusterId !== clusterId) {
-      const message = `${hello.memberId} belongs to group ${hello.clusterId}, ${this.options.memberId} to ${clusterId}`;
+      const message = `${hello.memberId} belongs to cluster ${hello.clusterId}, ${this.options.memberId} to ${clusterId}`;
       return { code: 'FOREIGN_CLUSTER', message };
     }
     const lives = compareGenerations(this.options.disk.identity, hello);
@@ -84,14 +84,14 @@ export class Acquaintance {
     const past = this.host.running()?.boots.pastOf(hello) ?? null;
     if (past !== null) {
       const message =
-        `${hello.memberId} comes with ${past.shown}, ${this.options.memberId} has seen ${past.seen}: ` +
-        'it is a copy from the past that has forgotten votes';
+        `${hello.memberId} reports ${past.shown}, but ${this.options.memberId} has seen ${past.seen}: ` +
+        'its data directory is an old copy, which may be missing votes';
       return { code: 'DAMAGED', message };
     }
     const rival = hello.unbound ? this.host.membership.presentFolderOf(hello.memberId) : null;
     if (rival !== null && rival !== hello.nodeId) {
       // Taken in, its stream would end that of the other one, which would come back and end this one, without end.
-      const message = `${hello.memberId} is here with the folder ${rival}: ${hello.nodeId} cannot be ${hello.memberId} too`;
+      const message = `${hello.memberId} is already running as instance ${rival}, so ${hello.nodeId} cannot join as ${hello.memberId}`;
       return { code: 'FOREIGN_MEMBER', message };
     }
     // Also of who looks for somebody else here: all may have moved, and nobody be where another one looks.
@@ -99,7 +99,7 @@ export class Acquaintance {
     const { node: meant } = hello.acknowledged;
     if (meant === null || memberOf(meant) === this.options.memberId) return null;
     // Taken in, its stream would end the one by which the same member speaks with this one.
-    const message = `this is ${this.options.memberId}, not ${memberOf(meant)}, for whom ${hello.memberId} looks here`;
+    const message = `this is ${this.options.memberId}, not ${memberOf(meant)}, which ${hello.memberId} expects at this address`;
     return { code: 'FOREIGN_MEMBER', message };
   }
 
@@ -138,7 +138,7 @@ export class Acquaintance {
     const size = new Set([...this.host.membership.others, ...this.options.peers.keys()]).size + 1;
     if (2 * this.strangers.size <= size) return;
     const who = [...this.strangers].sort().join(' and ');
-    const error = new TepuiError('FOREIGN_CLUSTER', `${message}; so say ${who}, of ${size} members`);
+    const error = new TepuiError('FOREIGN_CLUSTER', `${message}; reported by ${who}, out of ${size} members`);
     this.options.fatal(error);
   }
 

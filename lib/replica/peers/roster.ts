@@ -110,7 +110,7 @@ export class Roster {
 
   private whyNot(node: NodeId): string {
     const member = memberOf(node);
-    return this.connected(member) ? 'answers with another folder, which has no vote' : this.why(member);
+    return this.connected(member) ? 'has a new data directory and cannot vote yet' : this.why(member);
   }
 
   private why(id: MemberId): string {
@@ -120,11 +120,11 @@ export class Roster {
       case 'refused':
         return 'refused';
       case 'ended-by-peer':
-        return 'ended the stream';
+        return 'closed the stream';
       case 'rejected':
         return `rejected us: ${down.message}`;
       case 'rejected-here':
-        return `is not let in: ${down.message}`;
+        return `was rejected: ${down.message}`;
       case 'closed-here':
       case 'unreachable':
         return down.why;

@@ -149,11 +149,16 @@ export class Calls {
       reply({
         ok: false,
         code: 'NOT_LEADER',
-        message: `${this.host.memberId} does not lead`,
+        message: `${this.host.memberId} is not the leader`,
         unknown: false,
       });
     } else if (handler === undefined) {
-      reply({ ok: false, code: 'UNSUPPORTED', message: `call ${method} is not known here`, unknown: false });
+      reply({
+        ok: false,
+        code: 'UNSUPPORTED',
+        message: `call ${method} is unknown to this member`,
+        unknown: false,
+      });
     } else handler(from, body, reply);
   }
 

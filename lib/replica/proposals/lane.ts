@@ -9,7 +9,7 @@ type Done = (outcome: Outcome) => void;
 const NOTHING = new Uint8Array(0);
 /** In the place of a waiter who was told that its command is withdrawn. */
 const TOLD: Done = () => {};
-const UNWANTED = 'it was no longer wanted when there was a leader to send it to';
+const UNWANTED = 'the request was withdrawn before a leader was available';
 
 interface Waiting {
   /** Empty once it is part of a sub-batch. */
@@ -195,7 +195,7 @@ export class Lane {
     while (this.numbered.length > 0 && this.numbered[0]!.number <= lane.number) {
       const batch = this.numbered.shift()!;
       this.numberedCommands -= batch.waiters.length;
-      this.end(batch, { kind: 'unknown', message: 'this member received the state past the proposal' });
+      this.end(batch, { kind: 'unknown', message: 'result lost: caught up from a snapshot' });
     }
   }
 
@@ -213,7 +213,7 @@ export class Lane {
     this.numberedCommands = 0;
     this.nextNumber = 1;
     this.target = { kind: 'none' };
-    const message = 'the group was taken back to a snapshot';
+    const message = 'the cluster was restored from a snapshot';
     this.breakOff(pending);
     for (const batch of numbered) this.end(batch, { kind: 'unknown', message });
     this.refuse(pending, 'RESTORED', message);

@@ -32,7 +32,10 @@ export class Requests {
       return this.refuse(done, { code, message: this.host.trouble() }, order);
     }
     if (order?.broken === true) {
-      return this.refuse(done, { code: 'OVERLOADED', message: 'what was asked for before it was refused' });
+      return this.refuse(done, {
+        code: 'OVERLOADED',
+        message: 'an earlier request that it depends on was refused',
+      });
     }
     const fault = running.proposalFault(command);
     if (fault !== null) return this.refuse(done, fault, order);

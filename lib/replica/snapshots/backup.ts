@@ -47,7 +47,8 @@ export class BackupSource {
    * backups are under way already, or no cut gets written.
    */
   async begin({ linearizable }: BackupOptions): Promise<Backup> {
-    if (this.open >= MOST) throw new TepuiError('OVERLOADED', `${MOST} backups are being read here already`);
+    if (this.open >= MOST)
+      throw new TepuiError('OVERLOADED', `${MOST} backups are already in progress on this master`);
     this.open++;
     try {
       if (linearizable) await this.fresh();
@@ -79,7 +80,7 @@ export class BackupSource {
     return new Promise((resolve, reject) => {
       const limit = this.host.timers.after(CUT_LIMIT_MS, () => {
         remove();
-        const message = `no cut of the state reached revision ${revision} within ${CUT_LIMIT_MS / 1000} s`;
+        const message = `no state flush reached revision ${revision} within ${CUT_LIMIT_MS / 1000} s`;
         reject(new TepuiError('OVERLOADED', message));
       });
       const remove = this.host.replica.listen({
@@ -100,7 +101,7 @@ export class BackupSource {
       const { trouble } = this.host.replica.status();
       throw new TepuiError(
         'NO_LEADER',
-        `${member} has no state to back up: ${trouble ?? 'none was cut yet'}`,
+        `${member} has no state to back up: ${trouble ?? 'no state has been flushed yet'}`,
       );
     }
     const createdAtMs = Math.floor(this.host.clock.wallMs());

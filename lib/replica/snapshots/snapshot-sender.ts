@@ -140,7 +140,7 @@ export class SnapshotSender {
       version: SNAPSHOT_VERSION,
       release: this.host.release,
     };
-    logger.info({ peer, snapshot: snapshot.id, index: snapshot.meta.index }, 'snapshot transfer begins');
+    logger.info({ peer, snapshot: snapshot.id, index: snapshot.meta.index }, 'snapshot transfer started');
     let taken = false as boolean;
     try {
       await transport.sendSnapshot(memberOf(peer), start, (offset) => {
@@ -149,7 +149,7 @@ export class SnapshotSender {
       });
       return 'sent';
     } catch (error) {
-      logger.warn({ peer, snapshot: snapshot.id, err: error }, 'snapshot transfer broke; it is tried again');
+      logger.warn({ peer, snapshot: snapshot.id, err: error }, 'snapshot transfer failed; retrying');
       const code = error instanceof TepuiError ? error.code : 'INTERNAL';
       if (code === 'DAMAGED') this.host.unreadable(peer);
       if (!taken) return 'refused';

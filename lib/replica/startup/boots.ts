@@ -38,10 +38,10 @@ export class Boots {
     if (last === undefined) return null;
     // Of the same process: on another stream, where its first words were still on their way when the group was formed.
     if (boot === last.boot && start === last.start) return null;
-    const seen = `start ${last.boot}`;
-    if (unbound) return { shown: 'from before the group was formed', seen };
-    if (boot < last.boot) return { shown: `start ${boot} of its folder`, seen };
-    if (boot === last.boot) return { shown: `start ${boot} of its folder`, seen: `another ${seen}` };
+    const seen = `start number ${last.boot}`;
+    if (unbound) return { shown: 'data from before the cluster was formed', seen };
+    if (boot < last.boot) return { shown: `start number ${boot}`, seen };
+    if (boot === last.boot) return { shown: `start number ${boot}`, seen: `another process with ${seen}` };
     return null;
   }
 

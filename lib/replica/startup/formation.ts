@@ -150,20 +150,20 @@ export class Formation {
       this.writing = false;
     });
     if (!entered || this.stopped) return;
-    this.host.logger.info({ clusterId: reply.clusterId }, 'let into the group, without a vote');
+    this.host.logger.info({ clusterId: reply.clusterId }, 'joined the cluster as a learner');
     this.stop();
     this.host.formed(false);
   }
 
   /** `first`: this member founds the group itself. One that is told may be a copy from before that, so it asks. */
   private async found(request: FormRequest, first: boolean): Promise<FormReply> {
-    if (this.writing) return { formed: false, message: 'founding is under way' };
+    if (this.writing) return { formed: false, message: 'the cluster is being formed' };
     this.writing = true;
     const formed = await this.host.found(request).finally(() => {
       this.writing = false;
     });
-    if (!formed) return { formed: false, message: 'this folder belongs to a group already' };
-    this.host.logger.info({ clusterId: request.clusterId, voters: request.voters }, 'group formed');
+    if (!formed) return { formed: false, message: 'this data directory already belongs to a cluster' };
+    this.host.logger.info({ clusterId: request.clusterId, voters: request.voters }, 'cluster formed');
     this.stop();
     this.host.formed(first);
     return { formed: true, message: '' };
@@ -191,17 +191,17 @@ export class Formation {
       this.trouble = `the address of ${stranger.id} answers as ${stranger.hello!.memberId}`;
     } else if (member !== undefined) {
       const clusterId = member.hello!.clusterId!;
-      const why = `this folder is new, ${member.id} belongs to group ${clusterId}, and it waits to be let in there`;
+      const why = `this data directory is new: waiting to join cluster ${clusterId}, to which ${member.id} belongs`;
       const addresses = answers.flatMap(({ address, hello }) =>
         hello?.clusterId === clusterId && !hello.unbound ? [address] : [],
       );
       return { kind: 'group', addresses, clusterId, why };
     } else if (former !== undefined) {
       this.trouble =
-        `this folder is new, and ${former.id} was in group ${former.hello!.clusterId}, of which no member answers: ` +
-        'no other group is founded';
+        `this data directory is new, and ${former.id} was in cluster ${former.hello!.clusterId}, of which no member answers: ` +
+        'refusing to form a second cluster';
     } else if (silent.length > 0) {
-      this.trouble = `forming the group: ${silent.join(', ')} did not answer yet`;
+      this.trouble = `forming the cluster: ${silent.join(', ')} did not answer yet`;
     } else return this.beyondFounders() ?? { kind: 'new', hellos: answers.map(({ hello }) => hello!) };
     return { kind: 'wait' };
   }
@@ -211,11 +211,12 @@ export class Formation {
     const [seeker] = this.seekers;
     if (seeker !== undefined) {
       const [id, { clusterId }] = seeker;
-      const why = `this folder is new, ${id} of group ${clusterId} looks for this member, and it waits to be let in there`;
+      const why = `this data directory is new: waiting to join cluster ${clusterId}, whose member ${id} has contacted this one`;
       return { kind: 'group', addresses: this.seekersOf(clusterId), clusterId, why };
     }
     if (this.host.peers.size > 0 || this.listened++ >= LISTENING_ATTEMPTS) return null;
-    this.trouble = 'forming the group: listening first whether one exists that looks for this member';
+    this.trouble =
+      'forming the cluster: first waiting to see whether an existing cluster contacts this member';
     return { kind: 'wait' };
   }
 
@@ -226,11 +227,11 @@ export class Formation {
   }
 }
 
-const WITH_TOKEN = 'this member is new, and waits to be let in with its token';
+const WITH_TOKEN = 'this member is new: waiting to join with its token';
 
 function lostVotes(formerCluster: ClusterId): string {
   return (
-    `the former folder of this member in group ${formerCluster} counts no more (its term and vote were lost, or another ` +
-    'folder took its place): this new folder has no vote there, founds no other group, and waits to be let in'
+    `the previous data directory of this member in cluster ${formerCluster} is no longer valid (its term and vote were lost, or ` +
+    'it was replaced): waiting to rejoin that cluster as a learner'
   );
 }

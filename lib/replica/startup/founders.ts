@@ -45,14 +45,14 @@ export class Founders {
       .then(({ formed, message }) => {
         this.untold.delete(member);
         if (formed) this.host.bound(hello!);
-        else this.host.logger.warn({ member, message }, 'a founder does not join the group');
+        else this.host.logger.warn({ member, message }, 'a founding member refused to join the cluster');
       })
       .catch((error: unknown) => {
         // Last in the queue now, so that one that is away does not keep the others waiting.
         const still = this.untold.get(member);
         this.untold.delete(member);
         if (still !== undefined) this.untold.set(member, still);
-        this.host.logger.debug({ member, err: error }, 'a founder could not be told yet');
+        this.host.logger.debug({ member, err: error }, 'a founding member could not be notified yet');
       })
       .finally(() => {
         this.busy = false;

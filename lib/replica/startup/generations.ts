@@ -19,7 +19,7 @@ export function compareGenerations(
   const selfIsFormer = generation < peer.generation;
   const [former, newer] = selfIsFormer ? [memberId, peer.memberId] : [peer.memberId, memberId];
   const message =
-    `${former} belongs to the group as it was before ${newer} was recovered or restored ` +
+    `${former} belongs to the cluster as it was before ${newer} was recovered or restored ` +
     `(${describe(Math.min(generation, peer.generation))}, now ${describe(Math.max(generation, peer.generation))})`;
   return { former: selfIsFormer ? 'self' : 'peer', message };
 }

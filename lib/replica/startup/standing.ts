@@ -93,8 +93,8 @@ export class Standing {
     const { term } = this.host.log.hardState;
     if (point.term > term) {
       const message =
-        `${memberOf(peer)} knows that this member held entry ${point.index} of term ${point.term}, and this folder ` +
-        `knows no term above ${term}: it is a copy from the past that has forgotten votes`;
+        `${memberOf(peer)} knows that this member held entry ${point.index} of term ${point.term}, but this data directory ` +
+        `has no term above ${term}: it is an old copy, which may be missing votes`;
       return this.host.forgot(message);
     }
     this.gate.heard(peer, point);
@@ -104,7 +104,7 @@ export class Standing {
   /** A member of the group writes to us about the log. */
   addressed(): void {
     if (!this.waiting || this.host.nowMs() - this.begunMs < PATIENCE_MS) return;
-    this.host.logger.warn({}, 'too few of those whom this log names have answered: recovering');
+    this.host.logger.warn({}, 'too few of the voters in the local log have responded: recovering');
     this.waiting = false;
     this.unheard = !this.isRecovering;
     this.isRecovering = true;
@@ -123,7 +123,10 @@ export class Standing {
     const short = !this.isRecovering && comparePoints(promised, last) > 0;
     if (short) {
       this.isRecovering = true;
-      this.host.logger.error({ promised, last }, 'peers know the log to have been longer: recovering');
+      this.host.logger.error(
+        { promised, last },
+        'peers report acknowledged entries that the local log is missing: recovering',
+      );
       // After the next start whoever knows that may be away, and the others would take this member for whole.
       this.host.log.markRecovering(promised).catch((error: unknown) => this.host.fatal(error));
     }
@@ -158,7 +161,7 @@ export class Standing {
     this.unheard = false;
     this.target = null;
     this.asked = null;
-    host.logger.info({ last }, 'recovered: the log holds everything the group had committed');
+    host.logger.info({ last }, 'recovered: the log has every committed entry again');
     host.log.markRecovered().catch((error: unknown) => host.fatal(error));
     host.changed();
   }

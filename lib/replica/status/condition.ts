@@ -41,11 +41,11 @@ export class Condition {
   trouble(): string {
     const { node, roster, standing, state, configuration, view, lag } = this.host;
     const group = configuration();
-    if (group.voters.length === 0) return 'let into the group: waiting for its log from the leader';
+    if (group.voters.length === 0) return 'joined the cluster: waiting for the log from the leader';
     const reach = roster.reach(node, group);
     if (!standing.open) return `waiting to hear from a majority after the restart: ${reach}`;
     if (standing.recovering)
-      return `the log of this member lacks what it once acknowledged and is being refilled: ${reach}`;
+      return `this member lost log entries that it had acknowledged and is fetching them again: ${reach}`;
     if (state.halt !== null) return state.halt;
     if (!state.ready) return 'the state is being loaded';
     // Nobody who halts leads: if all do, nobody learns that the entries before it are committed.

@@ -40,7 +40,7 @@ export class Lag {
   trouble(): string {
     if (!this.caughtUp) return 'catching up with the leader';
     const seconds = ((this.host.nowMs() - this.currentAtMs) / 1000).toFixed(0);
-    return `not level with the leader for ${seconds} s (a disk that hangs, or a link that works one way?)`;
+    return `behind the leader for ${seconds} s (check for a hung disk or a one-way network failure)`;
   }
 
   viewChanged(led: boolean): void {

@@ -52,10 +52,10 @@ export class Survey {
 
   private remains(node: NodeId, hello: PeerHello | null): string[] {
     const member = memberOf(node);
-    if (this.isReplaced(node)) return [`${member} has a new folder, which holds nothing`];
+    if (this.isReplaced(node)) return [`${member} has a new, empty data directory`];
     if (hello === null) return [];
     const { index, term, damaged } = hello.holds;
-    return [`${member} holds entries up to ${index} of term ${term}${damaged ? ', and had more' : ''}`];
+    return [`${member} has entries up to ${index} of term ${term}${damaged ? ', and lost later ones' : ''}`];
   }
 
   private isReplaced(node: NodeId): boolean {

@@ -125,13 +125,13 @@ function parse(what: string, bytes: Uint8Array): Record<string, unknown> {
 function numberIn(what: string, fields: Record<string, unknown>, name: string): number {
   const value = fields[name];
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw damaged(`the ${what} has no whole number ${name}`);
+  throw damaged(`the ${what} has no integer field ${name}`);
 }
 
 function stringIn(what: string, fields: Record<string, unknown>, name: string): string {
   const value = fields[name];
   if (typeof value === 'string') return value;
-  throw damaged(`the ${what} has no text ${name}`);
+  throw damaged(`the ${what} has no string field ${name}`);
 }
 
 function nodesIn(fields: Record<string, unknown>, name: string): NodeId[] {

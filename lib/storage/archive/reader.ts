@@ -95,29 +95,29 @@ class ArchiveReader {
     }
     const footer = decodeFooter(await this.section());
     const digest = this.stream.digest('hex');
-    if (this.rest.length > 0) throw damaged(`the records end ${this.rest.length} bytes into one`);
+    if (this.rest.length > 0) throw damaged(`the last record is truncated after ${this.rest.length} bytes`);
     if (footer.chunks !== chunks || footer.records !== this.found) {
       const said = `${footer.records} records in ${footer.chunks} chunks were written`;
-      throw damaged(`${this.found} records in ${chunks} chunks are here, ${said}`);
+      throw damaged(`${this.found} records in ${chunks} chunks were found, but ${said}`);
     }
     if (footer.digest !== digest) throw damaged(`the records have digest ${digest}, not ${footer.digest}`);
     const sum = await this.checkSum();
-    if (this.meta === null) throw damaged('there is no state in it');
+    if (this.meta === null) throw damaged('it contains no state');
     return { header, meta: this.meta, records: this.found, chunks, bytes: this.at, sum };
   }
 
   private async readHeader(): Promise<ArchiveHeader> {
     const { size } = await this.file.stat();
-    if (size < MAGIC.length) throw damaged('this is no snapshot file');
+    if (size < MAGIC.length) throw damaged('this is not a snapshot file');
     const magic = await this.exactly(MAGIC.length);
     const text = Buffer.from(magic).toString('latin1');
     const version = /^TEPUI SNAPSHOT (\d+)/.exec(text)?.[1];
-    if (version === undefined) throw damaged('this is no snapshot file');
+    if (version === undefined) throw damaged('this is not a snapshot file');
     if (Number(version) > ARCHIVE_FORMAT) {
-      const message = `snapshot format ${version}, this release knows up to ${ARCHIVE_FORMAT}`;
+      const message = `snapshot format ${version}, this release reads up to ${ARCHIVE_FORMAT}`;
       throw new TepuiError('NEWER_FORMAT', message);
     }
-    if (!equalBytes(magic, MAGIC)) throw damaged('this is no snapshot file');
+    if (!equalBytes(magic, MAGIC)) throw damaged('this is not a snapshot file');
     return decodeHeader(await this.section());
   }
 
@@ -143,7 +143,8 @@ class ArchiveReader {
   }
 
   private begin(header: ArchiveHeader, key: Uint8Array, value: Uint8Array): void {
-    if (!equalBytes(key, STATE_META_KEY)) throw damaged('its records do not begin with what they are of');
+    if (!equalBytes(key, STATE_META_KEY))
+      throw damaged('its records do not begin with the snapshot metadata');
     const meta = decodeCutMeta(value);
     const { index, term, revision, digest } = header;
     if (meta.index !== index || meta.term !== term || meta.revision !== revision || meta.digest !== digest) {
@@ -159,7 +160,8 @@ class ArchiveReader {
     const head = await this.exactly(SECTION_HEAD_BYTES);
     const view = new DataView(head.buffer, head.byteOffset, head.length);
     const size = view.getUint32(0, true);
-    if (size > SECTION_LIMIT_BYTES) throw damaged(`a section of ${size} bytes at ${this.at}`);
+    if (size > SECTION_LIMIT_BYTES)
+      throw damaged(`the section at byte ${this.at} has an invalid size of ${size} bytes`);
     const bytes = await this.exactly(size);
     if (crc32c(bytes) !== view.getUint32(4, true)) {
       throw damaged(`wrong checksum of the ${size} bytes before ${this.at}`);
@@ -172,7 +174,7 @@ class ArchiveReader {
     const found = await this.read(SUM_BYTES);
     if (!equalBytes(expected, found)) throw damaged('its SHA-256 is wrong');
     const { bytesRead } = await this.file.read(new Uint8Array(1), 0, 1, this.at);
-    if (bytesRead > 0) throw damaged(`bytes follow after its end at ${this.at}`);
+    if (bytesRead > 0) throw damaged(`it has extra data after its end at byte ${this.at}`);
     return expected.toString('hex');
   }
 
@@ -186,7 +188,7 @@ class ArchiveReader {
     const bytes = new Uint8Array(size);
     for (let done = 0; done < size;) {
       const { bytesRead } = await this.file.read(bytes, done, size - done, this.at + done);
-      if (bytesRead === 0) throw damaged(`it ends after ${this.at + done} bytes, in the middle of a part`);
+      if (bytesRead === 0) throw damaged(`it is truncated after ${this.at + done} bytes`);
       done += bytesRead;
     }
     this.at += size;

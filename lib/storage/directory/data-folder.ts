@@ -92,7 +92,7 @@ export class DataFolder {
   async form(clusterId: ClusterId, configuration: Configuration): Promise<RaftLog> {
     const { formerCluster } = this.owner;
     if (formerCluster !== null) {
-      const message = `this member lost its votes in cluster ${formerCluster} and can only join it again`;
+      const message = `this member lost its vote record in cluster ${formerCluster}, so it can only rejoin that cluster`;
       throw new TepuiError('FOREIGN_CLUSTER', message, { fields: { found: formerCluster } });
     }
     return this.begin(clusterId, configuration, 0);
@@ -132,7 +132,7 @@ export class DataFolder {
   /** After the batch that names `folder` is durable: opens it and deletes the state it replaces. */
   async switchState(folder: string): Promise<StateStore> {
     const former = this.durableState;
-    assert(folder !== former.folder, () => `${folder} is in force already`);
+    assert(folder !== former.folder, () => `${folder} is already the active state directory`);
     await former.close();
     this.durableState = await openState(this.disk, folder, this.opened.stateOptions, this.options.logger);
     await this.disk.removeKv(former.folder);
@@ -209,7 +209,7 @@ export class DataFolder {
     this.owner = { ...this.owner, clusterId, formerCluster: null };
     await writeIdentity(this.disk, this.owner);
     const contents = await scanLog(raft, this.options.tailBytes ?? TAIL_BYTES, () => this.disk.pause());
-    assert(contents !== null, 'a log was written and is not there');
+    assert(contents !== null, 'the log is missing right after it was written');
     this.durableLog = new DurableLog(raft, witness, contents, hard, { kind: 'intact' });
     return this.durableLog;
   }
@@ -236,7 +236,10 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     if (error.code !== 'STORAGE' || error.fields['noSpace'] !== true) throw error;
     const spare = new Space(options.source.attach(ignoreFailure), limits);
     if (!(await spare.release())) throw error;
-    options.logger.warn({ detail: error.message }, 'disk full at start: the reserve was given up');
+    options.logger.warn(
+      { detail: error.message },
+      'disk full at start: the reserve file was deleted to free space',
+    );
   }
   const folder = await attempt(options, limits);
   await folder.reclaim();

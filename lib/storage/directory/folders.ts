@@ -66,10 +66,7 @@ async function cutIndex(disk: Disk, name: string): Promise<number | null> {
 
 /** Or nobody knows what a start waits for. */
 export function tellProbe(logger: Logger, folder: string): void {
-  logger.warn(
-    { folder },
-    'the last processes ended soon after their start: another one reads the folder first',
-  );
+  logger.warn({ folder }, 'the last starts crashed early: checking the database in a separate process first');
 }
 
 /** Opens a state folder. One that cannot be read is set aside, and an empty one takes its place. */
@@ -86,7 +83,10 @@ export async function openState(
   } catch (error) {
     await kv?.close();
     if (!isDamaged(error)) throw error;
-    logger.error({ folder: name, detail: error.message }, 'state folder damaged: set aside');
+    logger.error(
+      { folder: name, detail: error.message },
+      'the state directory is damaged and was moved aside',
+    );
     await setStateAside(disk, name);
     return new DurableState(name, await disk.openKv(name, options.kv), options);
   }

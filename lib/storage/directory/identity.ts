@@ -106,7 +106,7 @@ export function parseIdentity(where: string, bytes: Uint8Array): Identity {
   if (typeof format === 'number' && format > FORMAT_VERSION) {
     throw new TepuiError(
       'NEWER_FORMAT',
-      `${where} has data format ${format}, this release knows up to ${FORMAT_VERSION}`,
+      `${where} has data format ${format}, this release reads up to ${FORMAT_VERSION}`,
       { fields: { found: format, known: FORMAT_VERSION } },
     );
   }
@@ -126,7 +126,7 @@ export function parseIdentity(where: string, bytes: Uint8Array): Identity {
     !isClusterId(formerCluster) ||
     !isGeneration(generation)
   ) {
-    throw new TepuiError('DAMAGED', `${where}/${FILE} lacks a field or has one of the wrong kind`);
+    throw new TepuiError('DAMAGED', `${where}/${FILE} has a missing field or a field of the wrong type`);
   }
   const member = memberId as MemberId;
   return {

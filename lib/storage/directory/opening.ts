@@ -107,7 +107,7 @@ class Opening {
     const verdict = judgeHardState(witness, found.contents);
     if (verdict.kind === 'vote-lost' || witness === null) {
       await witness?.close();
-      const detail = verdict.kind === 'vote-lost' ? verdict.detail : 'no witness';
+      const detail = verdict.kind === 'vote-lost' ? verdict.detail : 'the vote file is not open';
       return this.renew(identity, found, detail);
     }
     return this.openMember(identity, identity.clusterId, found, witness, verdict.hard);
@@ -150,7 +150,10 @@ class Opening {
     checkOwner(this.disk.where, owner, { ...former, instance: owner.instance });
     if (clusterId !== null) expectCluster(this.disk.where, former, clusterId);
     const detail = lost?.message ?? `${this.disk.where} has a log but no identity.json`;
-    logger.error({ memberId, instance: owner.instance, detail }, 'identity lost: a new instance takes over');
+    logger.error(
+      { memberId, instance: owner.instance, detail },
+      'identity.json is lost: continuing as a new instance',
+    );
     await found.kv.close();
     await writeIdentity(this.disk, former);
     const { kv } = await this.findLog(former);
@@ -256,7 +259,10 @@ class Opening {
    */
   private async renew(identity: Identity, found: FoundLog, detail: string): Promise<OpenedFolder> {
     const { memberId, instance } = identity;
-    this.options.logger.error({ memberId, instance, detail }, 'votes lost: a new instance takes over');
+    this.options.logger.error(
+      { memberId, instance, detail },
+      'the term and vote are lost: continuing as a new instance',
+    );
     await this.disk.removeFile(WITNESS);
     await found.kv.close();
     if (found.contents !== null) await this.disk.setAsideKv('raft');
@@ -289,11 +295,11 @@ class Opening {
 /** What this member can know from nobody else: why it cannot be refilled under its name. Null: it can, or need not be. */
 function unknownOf(found: FoundLog, meta: CutMeta | null, hard: HardState): string | null {
   if (meta !== null && meta.term > hard.term) {
-    return `state/ was made in term ${meta.term}, the term is ${hard.term}`;
+    return `state/ was written in term ${meta.term}, but the stored term is ${hard.term}`;
   }
   if (found.contents !== null || meta !== null) return null;
   // A leader that still has the first entry sends no snapshot, and the founders are named in no entry.
-  return `raft/ is gone (${found.lost ?? 'it is empty'}), and with no cut in state/ nobody here knows who votes`;
+  return `raft/ is gone (${found.lost ?? 'it is empty'}), and state/ is empty, so the list of voters is unknown`;
 }
 
 /** Whether this member votes alone, by a log that reaches as far as it ever did: nobody else can lead and refill it. */
@@ -307,8 +313,8 @@ function isAlone({ contents }: FoundLog, witness: Witness, { nodeId }: Identity)
 /** The log is all that is left of what came after the state: it is kept for whoever can put that back. */
 function unrefillable(where: string, detail: string): TepuiError {
   const message =
-    `${where}: ${detail}, and no other member votes, so nobody can refill it. The log is kept: ` +
-    'put back the state that was set aside (state…-damaged/), or restore a snapshot file';
+    `${where}: ${detail}, and there is no other voter to copy the data from. The log is kept: ` +
+    'put back the state that was moved aside (state…-damaged/), or restore a snapshot file';
   return new TepuiError('DAMAGED', message);
 }
 

@@ -61,7 +61,7 @@ async function probe(folder: string): Promise<void> {
   const child = spawn(process.execPath, [program, folder], { stdio: 'ignore' });
   const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
   if (!FAULTS.includes(signal) && code !== EXIT_DAMAGED) return;
-  const message = `another process read and compacted it, and ended with ${signal ?? 'an error of LevelDB'}`;
+  const message = `the process that checked the database exited with ${signal ?? 'a LevelDB error'}`;
   noteDamage(folder, message);
   throw new TepuiError('DAMAGED', `${folder}: ${message}`);
 }

@@ -23,7 +23,7 @@ type Snapshot = ReturnType<Database['snapshot']>;
 
 function openError(folder: string, error: unknown): TepuiError {
   if (codeOf(error) === 'LEVEL_LOCKED') {
-    return new TepuiError('FOLDER_IN_USE', `${folder} is held by another process`, { cause: error });
+    return new TepuiError('FOLDER_IN_USE', `${folder} is in use by another process`, { cause: error });
   }
   if (isCorruption(error) || /does not exist|invalid argument|no such file/i.test(messageOf(error))) {
     return new TepuiError('DAMAGED', `${folder} cannot be opened: ${messageOf(error)}`, { cause: error });

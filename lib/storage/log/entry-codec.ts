@@ -77,7 +77,7 @@ export function decodeEntry(value: Uint8Array, index: LogIndex, previous: Uint8A
   const found = getInteger(view, INDEX_AT);
   if (found !== index) throw damaged(index, `the record of entry ${found} is in its place`);
   if (previous !== null && !equalBytes(previous, value.subarray(PREVIOUS_AT, SIZE_AT))) {
-    throw damaged(index, 'it does not build on the entry before it');
+    throw damaged(index, 'its hash chain does not continue from the previous entry');
   }
   const kind = KINDS[value[KIND_AT]!];
   if (kind === undefined) throw damaged(index, `unknown kind ${value[KIND_AT]}`);

@@ -71,7 +71,10 @@ export function planBatch(
 
 function planBase(log: LogView, persist: Persist, installed: InstalledState | null): BaseRecord | null {
   const { snapshot } = persist;
-  assert((snapshot === null) === (installed === null), 'a snapshot and its state folder come together');
+  assert(
+    (snapshot === null) === (installed === null),
+    'a snapshot and its state directory must be given together',
+  );
   if (snapshot === null || installed === null) return null;
   const { index } = log.base;
   assert(snapshot.index > index, () => `snapshot at ${snapshot.index} is not above the base ${index}`);

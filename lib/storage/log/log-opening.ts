@@ -50,7 +50,7 @@ export async function findLog(search: LogSearch): Promise<FoundLog> {
   } catch (error) {
     await kv?.close();
     if (!isDamaged(error) || identity === null) throw error;
-    search.logger.error({ detail: error.message }, 'raft/ damaged beyond reading: set aside');
+    search.logger.error({ detail: error.message }, 'raft/ is unreadable and was moved aside');
     await disk.setAsideKv('raft');
     return { kv: await disk.openKv('raft', kvOptions), contents: null, lost: error.message };
   }
@@ -72,7 +72,10 @@ export function checkOwner(where: string, owner: Owner, identity: Identity): voi
     throw mismatch('FOREIGN_CLUSTER', owner.clusterId, clusterId);
   }
   if (owner.instance !== instance) {
-    throw new TepuiError('DAMAGED', `raft/ is of instance ${owner.instance}, this folder is ${instance}`);
+    throw new TepuiError(
+      'DAMAGED',
+      `raft/ belongs to instance ${owner.instance}, but this data directory is instance ${instance}`,
+    );
   }
 }
 
@@ -86,19 +89,22 @@ export type HardStateVerdict =
  */
 export function judgeHardState(witness: Witness | null, contents: LogContents | null): HardStateVerdict {
   if (witness === null) {
-    return { kind: 'vote-lost', detail: 'both slots of the witness are missing or damaged' };
+    return { kind: 'vote-lost', detail: 'both slots of the vote file are missing or damaged' };
   }
   const a = witness.hard;
   const b = contents?.hard ?? a;
   if (a.term === b.term && a.vote !== null && b.vote !== null && a.vote !== b.vote) {
-    const detail = `term ${a.term}: the witness says a vote for ${a.vote}, raft/ one for ${b.vote}`;
+    const detail = `term ${a.term}: the vote file records a vote for ${a.vote}, but raft/ records one for ${b.vote}`;
     return { kind: 'vote-lost', detail };
   }
   const sameTerm = { term: a.term, vote: a.vote ?? b.vote };
   const hard = a.term === b.term ? sameTerm : a.term > b.term ? a : b;
   const lastTerm = contents?.table.lastPoint.term ?? 0;
   if (lastTerm > hard.term) {
-    return { kind: 'vote-lost', detail: `the log has entries of term ${lastTerm}, the term is ${hard.term}` };
+    return {
+      kind: 'vote-lost',
+      detail: `the log has entries of term ${lastTerm}, but the stored term is ${hard.term}`,
+    };
   }
   return { kind: 'known', hard };
 }
@@ -106,7 +112,7 @@ export function judgeHardState(witness: Witness | null, contents: LogContents | 
 /** Why the log is not what this member promised to hold, or null. */
 function problemOf(found: FoundLog, witness: Witness, fit: Fit): string | null {
   const { contents, lost } = found;
-  if (contents === null) return lost ?? 'raft/ is empty, although this member belongs to a group';
+  if (contents === null) return lost ?? 'raft/ is empty, although this member belongs to a cluster';
   if (contents.problem !== null) return contents.problem;
   if (fit.kind !== 'fits') return fit.detail;
   const last = contents.table.lastPoint;
@@ -147,7 +153,7 @@ export async function openFoundLog(found: FoundLog, fit: Fit, opening: LogOpenin
     }
     health = { kind: 'log-damaged', found: contents.table.lastPoint, promised, detail };
   }
-  if (contents === null) throw new TepuiError('INTERNAL', 'raft/ was judged intact and is empty');
+  if (contents === null) throw new TepuiError('INTERNAL', 'raft/ passed its checks but is empty');
   await dropBelow(found.kv, contents.base.index);
   await level(found.kv, witness, contents, hard);
   return new DurableLog(found.kv, witness, contents, hard, health);

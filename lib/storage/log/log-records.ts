@@ -100,7 +100,7 @@ export function decodePoint(bytes: Uint8Array, peer: string): LogPoint {
     const point = { term: r.uint(), index: r.uint() };
     // The first folders did not name the peer.
     const named = r.remaining === 0 ? peer : r.text();
-    if (named !== peer) throw new TepuiError('DAMAGED', `${what}: that of ${named} is in its place`);
+    if (named !== peer) throw new TepuiError('DAMAGED', `${what}: found the record of ${named} instead`);
     return point;
   });
 }
@@ -110,7 +110,7 @@ export function encodeFolderName(name: string): Uint8Array {
 }
 
 export function decodeFolderName(bytes: Uint8Array): string {
-  return unseal('name of the state folder', bytes, (r) => r.text());
+  return unseal('name of the state directory', bytes, (r) => r.text());
 }
 
 /** What raft/ says about whom it belongs to: a copy put into another folder is recognised. */
@@ -142,7 +142,7 @@ export function encodeCutMeta(meta: CutMeta): Uint8Array {
 
 /** Throws DAMAGED. */
 export function decodeCutMeta(bytes: Uint8Array): CutMeta {
-  return unseal('meta of a cut', bytes, (r) => ({
+  return unseal('metadata of a state flush', bytes, (r) => ({
     index: r.uint(),
     term: r.uint(),
     revision: r.uint(),

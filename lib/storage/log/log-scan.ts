@@ -70,7 +70,7 @@ export async function scanLog(
   return {
     owner: decodeOwner(need(kv, RAFT_KEYS.owner, 'owner')),
     base,
-    stateFolder: decodeFolderName(need(kv, RAFT_KEYS.stateFolder, 'state folder')),
+    stateFolder: decodeFolderName(need(kv, RAFT_KEYS.stateFolder, 'state directory')),
     hard: tolerate(problems, () => decodeHardState(need(kv, RAFT_KEYS.hardState, 'term and vote')), null),
     acknowledged: await readMap(kv, ACKNOWLEDGED_RANGE, problems, decodePoint),
     notes: await readMap(kv, NOTE_RANGE, problems, decodeNote),

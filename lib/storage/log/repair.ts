@@ -53,7 +53,11 @@ export function fitOf(
   if (table.termAt(index) === meta.term && chain !== null && equalBytes(chain, meta.chain)) {
     return { kind: 'fits' };
   }
-  return { kind: 'state-ahead', meta, detail: `state/ was made at ${index} from another log; ${range}` };
+  return {
+    kind: 'state-ahead',
+    meta,
+    detail: `state/ was written at ${index} from a different log; ${range}`,
+  };
 }
 
 /** Everything raft/ needs to be opened as a log without entries. */

@@ -40,7 +40,10 @@ function encodeSlot(writer: ByteWriter, sequence: number, record: WitnessRecord)
   writeHardState(writer, record.hard);
   writer.uint(record.promised.term).uint(record.promised.index).bool(record.recovering);
   const bytes = writer.view();
-  assert(bytes.length <= SLOT_BYTES, () => `a witness record of ${bytes.length} bytes, ${SLOT_BYTES} fit`);
+  assert(
+    bytes.length <= SLOT_BYTES,
+    () => `a vote file record has ${bytes.length} bytes; the limit is ${SLOT_BYTES}`,
+  );
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   view.setUint16(8, bytes.length - HEADER_BYTES, true);
   view.setUint32(4, crc32c(bytes, 0, 8), true);
@@ -63,7 +66,7 @@ function decodeSlot(
     const hard = readHardState(reader);
     const promised = { term: reader.uint(), index: reader.uint() };
     const record = { instance: owner, hard, promised, recovering: reader.bool() };
-    reader.expectEnd('witness slot');
+    reader.expectEnd('vote file slot');
     return owner === instance ? { sequence, record } : null;
   } catch (error) {
     if (error instanceof MalformedError) return null;

@@ -45,7 +45,7 @@ export class FolderBuilder {
     const present = await disk.listKv();
     if ((await disk.readFile('identity.json')) !== null) present.push('identity.json');
     if (present.length > 0) {
-      throw new TepuiError('FOLDER_OCCUPIED', `${disk.where} holds ${present.join(', ')}`);
+      throw new TepuiError('FOLDER_OCCUPIED', `${disk.where} already contains ${present.join(', ')}`);
     }
     return new FolderBuilder(disk, await disk.openKv(FIRST_STATE_FOLDER, stateKvOf(FORMAT_VERSION)));
   }

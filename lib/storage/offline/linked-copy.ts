@@ -32,13 +32,21 @@ export async function linkedCopy(database: string, into: string): Promise<void> 
 function explained(database: string, name: string, cause: unknown): TepuiError {
   const { code, message } = cause as NodeJS.ErrnoException;
   if (code === 'ENOENT') {
-    return new TepuiError('FOLDER_IN_USE', `${database} changes while it is read: ${name} went away`, {
-      cause,
-    });
+    return new TepuiError(
+      'FOLDER_IN_USE',
+      `${database} changed while it was being read: ${name} disappeared`,
+      {
+        cause,
+      },
+    );
   }
   if (code === 'EXDEV') {
-    const where = `${database} is on another file system than its data folder`;
-    return new TepuiError('CONFIG', `${where}: copy all of it to one place, and name that`, { cause });
+    const where = `${database} is on another file system than its data directory`;
+    return new TepuiError(
+      'CONFIG',
+      `${where}: copy the whole data directory to one file system and use the copy`,
+      { cause },
+    );
   }
   return new TepuiError('STORAGE', `${database}/${name} cannot be read: ${message}`, { cause });
 }

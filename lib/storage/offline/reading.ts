@@ -106,7 +106,7 @@ async function identityBytes(path: string): Promise<Uint8Array> {
   try {
     return await readFile(join(path, 'identity.json'));
   } catch (cause) {
-    throw new TepuiError('CONFIG', `${path} is no data folder: ${(cause as Error).message}`, { cause });
+    throw new TepuiError('CONFIG', `${path} is not a data directory: ${(cause as Error).message}`, { cause });
   }
 }
 

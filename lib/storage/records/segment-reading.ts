@@ -35,12 +35,12 @@ export async function* scanSegments(
       const { first, number } = splitPackKey(key);
       if (number === 0 && segment.packs.length > 0) {
         if (segment.packs.some((one) => reaches(one, first)))
-          throw damagedPack(key, 'the segment before reaches into it');
+          throw damagedPack(key, 'it overlaps the previous segment');
         yield segment;
         segment = { first, packs: [] };
       }
       if (number !== segment.packs.length || !equalBytes(first, segment.first))
-        throw damagedPack(key, 'one before it is missing');
+        throw damagedPack(key, 'an earlier pack is missing');
       segment.packs.push(pack);
     }
   }

@@ -84,7 +84,10 @@ export class StateReceiver implements SnapshotReceiver {
    * sound in itself and yet wrong (a record's checksum, the digest, the count) spoils the transfer for good.
    */
   async add(chunk: SnapshotChunk): Promise<void> {
-    assert(this.adding === null, () => `chunk ${chunk.number} added while another is`);
+    assert(
+      this.adding === null,
+      () => `chunk ${chunk.number} was added while another chunk was being written`,
+    );
     if (chunk.number < this.wanted && this.phase === 'receiving') return;
     this.check(chunk);
     this.adding = this.accept(chunk);
@@ -115,7 +118,7 @@ export class StateReceiver implements SnapshotReceiver {
 
   /** Also allowed after `finish`, as long as no batch of the log has named the folder. */
   async abandon(): Promise<void> {
-    assert(!this.isNamed(), `state folder ${this.folder} is named by the log and cannot be deleted`);
+    assert(!this.isNamed(), `state directory ${this.folder} is referenced by the log and cannot be deleted`);
     await this.release();
     await this.disk.removeKv(this.folder);
   }

@@ -63,9 +63,9 @@ export class DurableState implements StateStore {
     deletions: readonly StateDeletion[],
     whole = false,
   ): Promise<void> {
-    assert(this.cutting === null, () => `a cut at ${meta.index} while another is being written`);
+    assert(this.cutting === null, () => `a state flush at ${meta.index} while another is being written`);
     const last = this.current?.index ?? 0;
-    assert(meta.index >= last, () => `a cut at ${meta.index} after one at ${last}`);
+    assert(meta.index >= last, () => `a state flush at ${meta.index} after one at ${last}`);
     this.cutting = this.cut(meta, records, deletions, whole);
     try {
       await this.cutting;
@@ -77,7 +77,7 @@ export class DurableState implements StateStore {
   openSnapshot(): StateSnapshot {
     const view = this.kv.snapshot();
     const stored = view.get(STATE_META_KEY);
-    assert(stored !== undefined, `snapshot of ${this.folder}, which holds no cut yet`);
+    assert(stored !== undefined, `snapshot of ${this.folder}, to which no state was flushed yet`);
     const id = randomHex(this.options.random, 8);
     const pinned: PinnedState = new PinnedState(id, stored, view, this.layout, () => {
       this.pinned.delete(pinned);

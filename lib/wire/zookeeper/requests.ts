@@ -232,7 +232,7 @@ function readWriteOfMulti(r: JuteReader, type: number): MultiWrite {
 
 function readReadOfMulti(r: JuteReader, type: number): WatchableRead {
   if (type !== OP.getData && type !== OP.getChildren) {
-    throw new MalformedError(`an operation of type ${type} in a multi of reads`);
+    throw new MalformedError(`an operation of type ${type} in a read-only multi`);
   }
   return { op: type, path: path(r), watch: r.boolean() };
 }

@@ -123,7 +123,7 @@ const LANES: readonly Mutant[] = [
   ),
   mutant('covered-called-refused', 'a proposal that a received state covers is reported as surely not done', [
     'replica/proposals/lane',
-    "this.end(batch, { kind: 'unknown', message: 'this member received the state past the proposal' });",
+    "this.end(batch, { kind: 'unknown', message: 'result lost: caught up from a snapshot' });",
     "this.end(batch, { kind: 'refused', code: 'NO_LEADER', message: '' });",
   ]),
   mutant('expiry-of-used-session', 'a session that was used meanwhile expires', [

@@ -372,7 +372,7 @@ export class World {
     if (error.code === 'REMOVED') return this.learntOfRemoval(node);
     if (error.code === 'RETIRED') return this.atlas.isWounded(node);
     if (error.code !== 'DAMAGED' || !this.atlas.isWounded(node)) return false;
-    if (error.message.includes('copy from the past')) this.marks.see('copy from the past found out');
+    if (error.message.includes('is an old copy')) this.marks.see('copy from the past found out');
     return true;
   }
 
