@@ -49,10 +49,10 @@ export const PLANTED: readonly PlantedBug[] = [
       },
       {
         file: 'lib/agent/tasks/table.js',
-        find: 'if (this.ledger.get(launched) !== undefined)\n            return this.seen(revision);',
+        find: 'this.seen(order.revision);',
         replace:
-          'if (this.ledger.get(launched) !== undefined) return void this.options.holder.run(' +
-          'this.options.orderOf(this.options.checkpoint.model.agentId, launched));',
+          'if (order.executor === undefined) this.options.holder.holder.run(' +
+          'this.options.taskOrder(this.options.checkpoint.model.agentId, order.task));',
       },
       {
         file: 'lib/agent/holder/task-holder.js',

@@ -1,10 +1,11 @@
 import { TepuiError, assert, randomHex, type Timers } from '../base/index.js';
+import { wholeAgentInfo } from './grpc/agent-info.js';
 import type { HolderEvents } from './holder/port.js';
-import type { Kill, Launch, Registered, UpdateCommitted } from './link.js';
+import type { AgentMessage, Order, Registered } from './link.js';
 import { AGENT_TIMING, type AgentOptions, type AgentTiming } from './options.js';
 import { openParts, type AgentParts } from './parts.js';
 import { Session } from './session/session.js';
-import type { Registration, StatusUpdate } from './types.js';
+import type { AgentDescription, Registration } from './types.js';
 
 /**
  * - `leave-tasks`: the agent ends, its tasks run on with their holder, and the next agent process finds them.
@@ -43,7 +44,7 @@ export class Agent {
 
   /**
    * Resolves once the tasks of an earlier process are found again and the way to the masters is being sought.
-   * Errors: FOLDER_IN_USE, NEWER_FORMAT, DAMAGED, STORAGE.
+   * Errors: FOLDER_IN_USE, NEWER_FORMAT, DAMAGED, STORAGE, PORT_IN_USE, CONFIG.
    */
   start(): Promise<void> {
     assert(this.state.kind === 'new', () => `an agent starts once; it is ${this.state.kind}`);
@@ -51,7 +52,12 @@ export class Agent {
       this.settleStart = { resolve, reject };
       const parts = openParts(this.options, (error) => this.fail(error));
       this.state = { kind: 'starting', parts, session: this.makeSession(parts) };
-      parts.holder.start(this.holderEvents(parts));
+      this.listen(parts).then(
+        () => {
+          if (this.state.kind === 'starting') parts.holder.start(this.holderEvents(parts));
+        },
+        (error: Error) => this.fail(error),
+      );
     });
   }
 
@@ -68,8 +74,7 @@ export class Agent {
     this.state = { kind: 'stopping' };
     const { parts, session } = state;
     if (mode === 'end-tasks') await this.endTasks(parts, session);
-    session.stop();
-    parts.holder.close();
+    letGo(parts, session);
     await parts.checkpoint.close();
     parts.lock.release();
     this.options.connector.close();
@@ -105,8 +110,7 @@ export class Agent {
     if (state.kind === 'stopping' || state.kind === 'stopped') return;
     this.state = { kind: 'stopped' };
     if (state.kind === 'running' || state.kind === 'starting') {
-      state.session.stop();
-      state.parts.holder.close();
+      letGo(state.parts, state.session);
       state.parts.lock.release();
     }
     this.options.connector.close();
@@ -114,15 +118,28 @@ export class Agent {
     else this.settleStart?.reject(error);
   }
 
-  private holderEvents({ table }: AgentParts): HolderEvents {
+  private async listen(parts: AgentParts): Promise<void> {
+    const { http, clock } = this.options;
+    if (http === undefined) return;
+    await parts.listener.start({
+      release: http.release,
+      executors: parts.table.executors,
+      platform: parts.platform,
+      clock,
+      agentId: () => parts.checkpoint.model.agentId,
+      agentInfo: () => wholeAgentInfo(this.description(parts)),
+    });
+  }
+
+  private holderEvents({ table: { processes } }: AgentParts): HolderEvents {
     return {
       onTasks: (tasks) => {
-        table.holderTasks(tasks);
+        processes.holderTasks(tasks);
         this.recovered();
       },
-      onStarted: (ref) => table.started(ref),
-      onEnded: (ref, outcome) => table.ended(ref, outcome),
-      onDown: () => table.holderDown(),
+      onStarted: (ref, pid) => processes.started(ref, pid),
+      onEnded: (ref, outcome) => processes.ended(ref, outcome),
+      onDown: () => processes.holderDown(),
       onFatal: (error) => this.fail(error),
     };
   }
@@ -151,7 +168,10 @@ export class Agent {
       logger,
       events: {
         onRegistered: (registered, send) => onRegistered(parts, registered, send),
-        onDisconnected: () => parts.outbox.disconnected(),
+        onDisconnected: () => {
+          parts.outbox.disconnected();
+          parts.table.executors.disconnected();
+        },
         onOrder: (order) => onOrder(parts, order),
         onRemoved: (code, message) => this.removed(parts, code, message),
         onForeign: (message) => this.fail(new TepuiError('FOREIGN_CLUSTER', message)),
@@ -159,17 +179,23 @@ export class Agent {
     });
   }
 
-  private registration({ checkpoint, platform, table }: AgentParts): Registration {
+  private description({ listener }: AgentParts): AgentDescription {
     const { hostname, resources, attributes } = this.options;
+    return { hostname, port: listener.port, resources, attributes };
+  }
+
+  private registration(parts: AgentParts): Registration {
+    const { checkpoint, platform, table } = parts;
     const { agentId, clusterId, knownRevision } = checkpoint.model;
     return {
       agentId,
       clusterId,
-      description: { hostname, resources, attributes },
+      description: this.description(parts),
       bootId: platform.bootId,
       incarnation: this.incarnation,
       knownRevision,
       tasks: table.reports(),
+      executors: table.executors.reports(),
     };
   }
 
@@ -191,25 +217,40 @@ export class Agent {
 function onRegistered(
   { checkpoint, table, outbox }: AgentParts,
   registered: Registered,
-  send: (update: StatusUpdate) => void,
+  send: (message: AgentMessage) => void,
 ): void {
   const { agentId, clusterId, revision } = registered;
   if (checkpoint.model.agentId === null) checkpoint.write({ op: 'identity', agentId, clusterId });
   table.seen(revision);
   table.abandon(registered.unknownTasks);
   table.allowStarts();
-  outbox.connected(send);
+  outbox.connected((update) => send({ kind: 'update', update }));
+  table.executors.connected(send);
 }
 
-function onOrder({ table }: AgentParts, order: Launch | Kill | UpdateCommitted): void {
+function onOrder({ table }: AgentParts, order: Order): void {
   switch (order.kind) {
     case 'launch':
-      return table.launch(order.task, order.revision);
+      return table.launch(order);
     case 'kill':
-      return table.kill(order, order.graceMs, order.revision);
+      return table.kill(order);
     case 'update-committed':
-      return table.committed(order, order.sequence, order.revision);
+      return table.committed(order);
+    case 'shutdown-executor':
+      return table.executors.shutDown(order.run);
+    case 'executor-exit-committed':
+      return table.executors.exitCommitted(order.run, order.revision);
+    case 'executor-message':
+      return table.executors.toExecutor(order, order.data);
   }
+}
+
+/** Closes every connection. Tasks and executors run on. */
+function letGo({ listener, table, holder }: AgentParts, session: Session): void {
+  session.stop();
+  table.close();
+  listener.close();
+  holder.close();
 }
 
 /** Resolves when `register`'s callback is called, at the latest after `limitMs`. */

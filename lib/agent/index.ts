@@ -1,4 +1,5 @@
 export type { AgentStatus, StopMode } from './agent.js';
+export type { ExecutorTiming } from './executors/types.js';
 export type { FetcherLimits } from './fetcher/index.js';
 export { lifelineFd, type Lifeline } from './lifeline.js';
 export type { MasterConnector } from './link.js';

@@ -1,5 +1,13 @@
 import type { AgentId, ClusterId } from '../base/index.js';
-import type { Registration, StatusUpdate, TaskRef, TaskToRun } from './types.js';
+import type {
+  ExecutorRef,
+  ExecutorToRun,
+  Registration,
+  RunRef,
+  StatusUpdate,
+  TaskRef,
+  TaskToRun,
+} from './types.js';
 
 export interface Registered {
   readonly kind: 'registered';
@@ -16,6 +24,8 @@ export interface Registered {
 export interface Launch {
   readonly kind: 'launch';
   readonly task: TaskToRun;
+  /** What to start if the task names an executor run that is new to the agent. */
+  readonly executor?: ExecutorToRun;
   readonly revision: number;
 }
 
@@ -30,7 +40,23 @@ export interface UpdateCommitted extends TaskRef {
   readonly kind: 'update-committed';
   readonly sequence: number;
   readonly revision: number;
+  /** Absent: whichever launch the agent has. */
+  readonly launchRevision?: number;
 }
+
+export interface ExecutorMessage extends ExecutorRef {
+  readonly kind: 'executor-message';
+  readonly data: Uint8Array;
+}
+
+/** What a master may send to an agent that is registered. */
+export type Order =
+  | Launch
+  | Kill
+  | UpdateCommitted
+  | ExecutorMessage
+  | { readonly kind: 'shutdown-executor'; readonly run: RunRef }
+  | { readonly kind: 'executor-exit-committed'; readonly run: RunRef; readonly revision: number };
 
 export interface Refused {
   readonly kind: 'refused';
@@ -44,10 +70,12 @@ export interface MasterHeartbeat {
   readonly revision: number;
 }
 
-export type MasterMessage = Registered | Launch | Kill | UpdateCommitted | Refused | MasterHeartbeat;
+export type MasterMessage = Registered | Order | Refused | MasterHeartbeat;
 
 export type AgentMessage =
   | { readonly kind: 'update'; readonly update: StatusUpdate }
+  | { readonly kind: 'executor-exit'; readonly run: RunRef; readonly waitStatus: number | null }
+  | ExecutorMessage
   | { readonly kind: 'heartbeat'; readonly sentAtMs: number };
 
 export interface LinkEvents {

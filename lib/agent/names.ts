@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import type { TaskRef } from './types.js';
+import type { RunRef, TaskRef } from './types.js';
 
 const PLAIN = /^[A-Za-z0-9_-]$/;
 /** File systems take 255 bytes; the rest is left for suffixes. */
@@ -40,6 +40,8 @@ export interface AgentFolder {
   readonly holderJournal: string;
   readonly holderSocket: string;
   readonly holderOutput: string;
+  readonly httpAddress: string;
+  readonly fetcherCache: string;
   readonly tasks: string;
 }
 
@@ -54,12 +56,19 @@ export function agentFolder(root: string): AgentFolder {
     holderJournal: path.join(meta, 'holder.log'),
     holderSocket: path.join(meta, 'holder.sock'),
     holderOutput: path.join(meta, 'holder.out'),
+    httpAddress: path.join(meta, 'http-address'),
+    fetcherCache: path.join(meta, 'fetcher-cache'),
     tasks: path.join(root, 'tasks'),
   };
 }
 
 export function sandboxOf(folder: AgentFolder, ref: TaskRef): string {
   return path.join(folder.tasks, fileName(ref.frameworkId), fileName(ref.taskId));
+}
+
+/** Beside the sandboxes of the framework's tasks, whose names never contain an `@`. */
+export function executorSandboxOf(folder: AgentFolder, run: RunRef): string {
+  return path.join(folder.tasks, fileName(run.frameworkId), `${fileName(run.executorId)}@${run.revision}`);
 }
 
 /** Those that are there, of tasks that run or ran. */

@@ -1,7 +1,8 @@
 import type { BackoffOptions, Clock, Logger, Random, Timers } from '../base/index.js';
 import type { MesosAttribute, Resources } from '../resources/index.js';
 import type { HostEnvironment } from './environment.js';
-import type { FetcherLimits } from './fetcher/index.js';
+import type { ExecutorTiming } from './executors/types.js';
+import type { Fetcher, FetcherLimits } from './fetcher/index.js';
 import type { Holder } from './holder/port.js';
 import type { MasterConnector } from './link.js';
 import type { Platform } from './platform/index.js';
@@ -74,10 +75,19 @@ export interface AgentOptions {
   readonly host?: HostEnvironment;
   readonly limits?: Partial<AgentLimits>;
   readonly fetcher?: Partial<FetcherLimits>;
+  readonly executors?: Partial<ExecutorTiming>;
+  /** Absent: no HTTP listener, and so no executors. */
+  readonly http?: {
+    /** host:port. Port 0: any free one, the same after a restart. Undefined: 127.0.0.1:5051, or a free port. */
+    readonly listen: string | undefined;
+    /** The release of this package, for `/version`. */
+    readonly release: string;
+  };
   readonly timing?: Partial<AgentTiming>;
   /** The holder's program; default: `holder/main.js`. */
   readonly holderMain?: string;
   /** Ports that are normally made from the folder and the system. */
   readonly holder?: Holder;
   readonly platform?: Platform;
+  readonly uriFetcher?: Fetcher;
 }

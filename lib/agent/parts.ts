@@ -1,16 +1,20 @@
 import fs from 'node:fs';
 import type { TepuiError } from '../base/index.js';
+import { AgentListener } from './api/listener.js';
 import { Checkpoint } from './checkpoint/checkpoint.js';
 import { hostEnvironment } from './environment.js';
+import { EXECUTOR_TIMING } from './executors/types.js';
+import { createFetcher } from './fetcher/index.js';
 import { HolderClient } from './holder/client.js';
 import { holderLauncher } from './holder/launcher.js';
 import type { Holder } from './holder/port.js';
 import { acquireLock, type FolderLock } from './lock.js';
-import { agentFolder, type AgentFolder } from './names.js';
+import { agentFolder, executorSandboxOf, sandboxOf, type AgentFolder } from './names.js';
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
 import { thisPlatform, type Platform } from './platform/index.js';
-import { spawnOrder } from './tasks/order.js';
-import { Sandboxes } from './tasks/sandboxes.js';
+import { executorOrder, taskOrder } from './processes/order.js';
+import { PreparingHolder } from './processes/preparing-holder.js';
+import { Sandboxes } from './processes/sandboxes.js';
 import { TaskTable } from './tasks/table.js';
 import { Outbox } from './updates/outbox.js';
 
@@ -22,6 +26,8 @@ export interface AgentParts {
   readonly holder: Holder;
   readonly outbox: Outbox;
   readonly table: TaskTable;
+  /** Started only if the options ask for it. */
+  readonly listener: AgentListener;
 }
 
 /** Takes the folder and loads what is in it. Throws FOLDER_IN_USE, NEWER_FORMAT, DAMAGED or STORAGE. */
@@ -33,11 +39,16 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
   try {
     const { timers, logger } = options;
     const checkpoint = new Checkpoint({ file: folder.checkpoint, timers, logger, onFatal });
-    const holder = options.holder ?? makeHolder(options, folder, platform);
+    const sandboxes = loadSandboxes(options, folder, checkpoint);
+    const fetcher =
+      options.uriFetcher ?? createFetcher({ cacheDir: folder.fetcherCache, limits: options.fetcher, logger });
+    const supervisor = options.holder ?? makeHolder(options, folder, platform);
+    const holder = new PreparingHolder(supervisor, sandboxes, fetcher);
+    const listener = new AgentListener({ listen: options.http?.listen, folder, logger });
     const outbox = makeOutbox(options);
-    const table = makeTable(options, { folder, platform, checkpoint, holder, outbox });
+    const table = makeTable(options, { folder, platform, checkpoint, holder, outbox, listener, sandboxes });
     load(options, platform, checkpoint, table);
-    return { platform, lock, checkpoint, holder, outbox, table };
+    return { platform, lock, checkpoint, holder, outbox, table, listener };
   } catch (error) {
     lock.release();
     throw error;
@@ -74,30 +85,46 @@ function makeOutbox(options: AgentOptions): Outbox {
   });
 }
 
+function loadSandboxes(options: AgentOptions, folder: AgentFolder, { model }: Checkpoint): Sandboxes {
+  const { keptSandboxes } = { ...AGENT_LIMITS, ...options.limits };
+  const sandboxes = new Sandboxes(folder, keptSandboxes, options.logger);
+  sandboxes.load([
+    ...[...model.tasks.values()].map(({ task }) => sandboxOf(folder, task)),
+    ...[...model.executors.values()].map(({ executor }) => executorSandboxOf(folder, executor)),
+  ]);
+  return sandboxes;
+}
+
 function makeTable(
   options: AgentOptions,
-  parts: Omit<AgentParts, 'lock' | 'table'> & { readonly folder: AgentFolder },
+  parts: Omit<AgentParts, 'lock' | 'table'> & { readonly folder: AgentFolder; readonly sandboxes: Sandboxes },
 ): TaskTable {
-  const { maxTasks, maxStarts, keptSandboxes } = { ...AGENT_LIMITS, ...options.limits };
-  const { clock, random, logger } = options;
-  const { folder, platform, checkpoint, holder, outbox } = parts;
-  const sandboxes = new Sandboxes(folder, keptSandboxes, logger);
-  sandboxes.load([...checkpoint.model.tasks.values()].map(({ task }) => task));
-  const context = { folder, platform, host: options.host ?? hostEnvironment() };
+  const { maxTasks, maxStarts } = { ...AGENT_LIMITS, ...options.limits };
+  const executorTiming = { ...EXECUTOR_TIMING, ...options.executors };
+  const { clock, timers, random, logger } = options;
+  const { folder, platform, checkpoint, holder, outbox, listener, sandboxes } = parts;
+  const context = {
+    folder,
+    platform,
+    host: options.host ?? hostEnvironment(),
+    endpoint: () => listener.address,
+    shutdownGraceMs: executorTiming.shutdownGraceMs,
+  };
   return new TaskTable({
     checkpoint,
     holder,
     outbox,
     clock,
+    timers,
     random,
     logger,
     maxTasks,
     maxStarts,
-    orderOf: (agentId, task) => {
-      sandboxes.taskStarts(task);
-      return spawnOrder(context, agentId, task);
-    },
-    onRemoved: (ref) => sandboxes.taskEnded(ref),
+    executorTiming,
+    taskOrder: (agentId, task) => taskOrder(context, agentId, task),
+    executorOrder: (agentId, executor, token) => executorOrder(context, agentId, executor, token),
+    onTaskRemoved: (task) => sandboxes.retire(sandboxOf(folder, task)),
+    onExecutorRemoved: (run) => sandboxes.retire(executorSandboxOf(folder, run)),
   });
 }
 

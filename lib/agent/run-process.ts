@@ -10,6 +10,7 @@ const EXIT_CODES: Partial<Record<ErrorCode, number>> = {
   FOLDER_IN_USE: 2,
   FOREIGN_CLUSTER: 2,
   CONFIG: 2,
+  PORT_IN_USE: 2,
   NEWER_FORMAT: 2,
   TLS: 2,
 };

@@ -1,5 +1,6 @@
-import type { AgentId, ClusterId, FrameworkId, TaskId } from '../base/index.js';
+import type { AgentId, ClusterId, ExecutorId, FrameworkId, TaskId } from '../base/index.js';
 import type { MesosAttribute, Resources } from '../resources/index.js';
+import type { mesos } from '../wire/index.js';
 
 /** What names a task: its id is unique within its framework only. */
 export interface TaskRef {
@@ -7,13 +8,32 @@ export interface TaskRef {
   readonly taskId: TaskId;
 }
 
-/** One text per task, for maps. Ids never hold a NUL (`specProblem` refuses them). */
+/** One text per task, for maps. Ids never hold a NUL (`processes/order.ts` refuses them). */
 export function taskKey(ref: TaskRef): string {
   return `${ref.frameworkId}\0${ref.taskId}`;
 }
 
 export function refOf(ref: TaskRef): TaskRef {
   return { frameworkId: ref.frameworkId, taskId: ref.taskId };
+}
+
+export interface ExecutorRef {
+  readonly frameworkId: FrameworkId;
+  readonly executorId: ExecutorId;
+}
+
+/** One run of an executor. The executor's id may be used again after it. */
+export interface RunRef extends ExecutorRef {
+  /** Revision of the launch that brought the run about. */
+  readonly revision: number;
+}
+
+export function runKey({ frameworkId, executorId, revision }: RunRef): string {
+  return `${frameworkId}\0${executorId}\0${revision}`;
+}
+
+export function runOf({ frameworkId, executorId, revision }: RunRef): RunRef {
+  return { frameworkId, executorId, revision };
 }
 
 /** A command as Mesos's `CommandInfo` describes it. */
@@ -25,6 +45,8 @@ export interface CommandToRun {
   readonly environment: Readonly<Record<string, string>>;
   /** Absent: `frameworkUser` of its task, or else the user of the agent. */
   readonly user?: string;
+  /** Fetched into the sandbox before the start. Absent if there are none. */
+  readonly uris?: NonNullable<mesos.CommandInfo['uris']>;
 }
 
 /** A specification that this release cannot run, with the reason for people. */
@@ -46,6 +68,25 @@ export interface TaskToRun extends TaskRef {
   readonly killGraceMs: number;
   /** Counts where the agent can switch users. */
   readonly frameworkUser?: string;
+  /** `FrameworkInfo.checkpoint`. */
+  readonly checkpoint?: boolean;
+  /** Tells tasks of one id apart. Absent in records of release 0.1.0, and if a kill came first. */
+  readonly launchRevision?: number;
+  /** Revision of a kill that came before any launch. */
+  readonly killRevision?: number;
+  /** Whether a command task reports TASK_STARTING, and TASK_KILLING. */
+  readonly reportsStarting?: boolean;
+  readonly reportsKilling?: boolean;
+  /** The run that gets the task instead of a command, and the TaskInfo for it: protobuf as base64. */
+  readonly executor?: { readonly run: RunRef; readonly taskInfo: string };
+}
+
+export interface ExecutorToRun extends RunRef, Pick<TaskToRun, 'command' | 'frameworkUser' | 'checkpoint'> {
+  /** Absent: the agent's default. */
+  readonly shutdownGraceMs?: number;
+  /** For the SUBSCRIBED event: protobuf as base64. */
+  readonly executorInfo: string;
+  readonly frameworkInfo: string;
 }
 
 /** How a process ended. 137 and SIGKILL are different: one was chosen by the program, the other was done to it. */
@@ -54,12 +95,28 @@ export type Exit = ({ readonly exitCode: number } | { readonly signal: string })
   readonly atMs: number;
 };
 
-export type TaskState = 'RUNNING' | 'FINISHED' | 'FAILED' | 'KILLED' | 'ERROR';
+/** The states that an agent may report: names of `mesos.v1.TaskState` without their prefix. */
+export const TASK_STATES = [
+  'STARTING',
+  'RUNNING',
+  'KILLING',
+  'FINISHED',
+  'FAILED',
+  'KILLED',
+  'ERROR',
+  'LOST',
+  'DROPPED',
+  'GONE',
+] as const;
+
+export type TaskState = (typeof TASK_STATES)[number];
 
 /** Names of `mesos.v1.TaskStatus.Reason` without their prefix. */
 export type Reason =
   | 'COMMAND_EXECUTOR_FAILED'
   | 'EXECUTOR_TERMINATED'
+  | 'EXECUTOR_REGISTRATION_TIMEOUT'
+  | 'EXECUTOR_REREGISTRATION_TIMEOUT'
   | 'AGENT_RESTARTED'
   | 'CONTAINER_LAUNCH_FAILED'
   | 'TASK_INVALID'
@@ -72,6 +129,10 @@ export interface Status {
   readonly message: string;
   readonly reason?: Reason;
   readonly exit?: Exit;
+  /** Chosen by an executor; otherwise the agent draws one. */
+  readonly uuid?: string;
+  /** An executor's whole TaskStatus, which goes to the masters as it is: protobuf as base64. */
+  readonly encoded?: string;
 }
 
 /** One status update of a task, written ahead before it is sent. */
@@ -82,21 +143,28 @@ export interface StatusUpdate extends TaskRef, Status {
   readonly uuid: string;
   /** Unix time in milliseconds. */
   readonly timestampMs: number;
+  readonly launchRevision?: number;
+  /** Absent for a command task. */
+  readonly executorId?: ExecutorId;
 }
 
 export function isTerminal(state: TaskState): boolean {
-  return state !== 'RUNNING';
+  return state !== 'STARTING' && state !== 'RUNNING' && state !== 'KILLING';
 }
 
 export interface TaskReport extends TaskRef {
   /** Sequence of the last update made; 0: accepted, no update yet. */
   readonly lastSequence: number;
   readonly terminal: boolean;
+  /** 0: not recorded. */
+  readonly launchRevision: number;
 }
 
 /** What an agent has and is, as operators see it. */
 export interface AgentDescription {
   readonly hostname: string;
+  /** Of the HTTP listener, if there is one. */
+  readonly port?: number | undefined;
   readonly resources: Resources;
   readonly attributes: readonly MesosAttribute[];
 }
@@ -113,4 +181,5 @@ export interface Registration {
   /** Highest revision seen on any member: one that has applied less would take new tasks for unknown. */
   readonly knownRevision: number;
   readonly tasks: readonly TaskReport[];
+  readonly executors: readonly RunRef[];
 }

@@ -4,10 +4,11 @@ import { lifelineFd, runAgentProcess } from '../agent/index.js';
 import { SYSTEM } from '../client/internal.js';
 import { loadTls } from '../wire/index.js';
 import { attributesOf, resourcesOf } from './config/resources.js';
-import type { AgentConfig } from './config/schema.js';
+import { OFF, type AgentConfig } from './config/schema.js';
 import { dieOnUncaught } from './fatal.js';
 import { fileLogger } from './logging.js';
 import { openProcessFolder, writePid } from './process-folder.js';
+import { release } from './release.js';
 
 const MEGABYTE = 2 ** 20;
 /** Left to the machine itself when an agent offers all there is. */
@@ -33,6 +34,8 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     attributes: attributesOf({ name: config.id, ...config.attributes }),
     masters: config.masters,
     fetcher: config.fetcher,
+    executors: config.executors,
+    ...(config.listen.http === OFF ? {} : { http: { listen: config.listen.http, release: release() } }),
     tls: config.tls ?? null,
     logger,
     ...SYSTEM,

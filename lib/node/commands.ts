@@ -36,6 +36,7 @@ interface AgentFlags extends ProcessFlags {
   readonly hostname?: string;
   readonly resources?: string;
   readonly attributes?: string;
+  readonly listenHttp?: string;
 }
 
 interface DevFlags {
@@ -85,6 +86,11 @@ const MASTER_FLAGS: typeof SHARED_FLAGS = [
 
 const AGENT_FLAGS: typeof SHARED_FLAGS = [
   ['--masters <addresses>', 'TEPUI_MASTERS', 'gRPC addresses of masters, separated by commas'],
+  [
+    '--listen-http <address>',
+    'TEPUI_AGENT_LISTEN_HTTP',
+    'address of the HTTP listener for executors, or off (default: 127.0.0.1:5051, or a free port if that is taken)',
+  ],
   ['--hostname <name>', 'TEPUI_HOSTNAME', 'how the machine is called in offers'],
   [
     '--resources <list>',
@@ -256,6 +262,7 @@ function agentOverrides(flags: AgentFlags): Overrides {
     hostname: flags.hostname,
     resources: resourcesFlag(flags.resources ?? ''),
     attributes: attributesFlag(flags.attributes ?? ''),
+    listen: { http: flags.listenHttp },
     masters: flags.masters,
   };
 }

@@ -137,4 +137,4 @@ export {
 } from './tls.js';
 export { Places } from './places.js';
 export { accessRefusal, type HttpAccess } from './http-access.js';
-export { MESOS_VERSION } from './mesos-version.js';
+export { MESOS_VERSION, mesosVersion } from './mesos-version.js';

@@ -68,7 +68,11 @@ const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessag
   offer: ['mesos', 'Offer', foreign()],
   call: ['mesos', 'scheduler.Call', typed<mesos.Call>(CALLS_WITHOUT_BODY, 'refuse')],
   event: ['mesos', 'scheduler.Event', event],
-  executorCall: ['executor', 'executor.Call', typed<executor.Call>(['UNKNOWN', 'HEARTBEAT'], 'refuse')],
+  executorCall: [
+    'executor',
+    'executor.Call',
+    typed<executor.Call>(['UNKNOWN', 'HEARTBEAT', 'SUBSCRIBE'], 'refuse'),
+  ],
   executorEvent: [
     'executor',
     'executor.Event',

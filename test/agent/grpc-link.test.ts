@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { parseAttributes, parseResources } from '../../lib/resources/index.js';
 import { grpcConnector } from '../../lib/agent/grpc/connector.js';
 import type { MasterLink, MasterMessage } from '../../lib/agent/link.js';
-import type { Registration, StatusUpdate } from '../../lib/agent/types.js';
+import { refOf, type Registration, type StatusUpdate } from '../../lib/agent/types.js';
 import { TepuiError, type AgentId, type ClusterId, type FrameworkId } from '../../lib/base/index.js';
 import { DEFAULT_LIMITS } from '../../lib/state/index.js';
 import {
@@ -30,9 +30,8 @@ const REGISTRATION: Registration = {
   bootId: 'boot',
   incarnation: 'i',
   knownRevision: 7,
-  tasks: [{ ...shellTask('t', ''), lastSequence: 2, terminal: true }].map(
-    ({ frameworkId, taskId, lastSequence, terminal }) => ({ frameworkId, taskId, lastSequence, terminal }),
-  ),
+  tasks: [{ ...refOf(shellTask('t', '')), lastSequence: 2, terminal: true, launchRevision: 5 }],
+  executors: [],
 };
 
 const COMMAND_TASK: mesos.TaskInfo = {
@@ -115,8 +114,8 @@ describe('stream of an agent over gRPC', () => {
       bootId,
       incarnation,
       knownRevision,
-      tasks: tasks.map((task) => ({ ...task, launchRevision: 0 })),
-      protocol: 0,
+      tasks,
+      protocol: 1,
       moreResources: [{ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: '80', end: '81' }] } }],
       executors: [],
       info: {
@@ -166,17 +165,26 @@ describe('stream of an agent over gRPC', () => {
         command: { shell: true, value: 'echo hi', arguments: [], environment: { A: 'b' } },
         resources: { cpus: 0.5, memMb: 32, diskMb: 0 },
         killGraceMs: 1500,
+        launchRevision: 9,
+        checkpoint: false,
+        reportsStarting: false,
+        reportsKilling: false,
       }),
     });
   });
 
+  it('runs a task with a MESOS container that asks for nothing like a task without one', async () => {
+    assert.deepEqual(await launch({ container: { type: 'MESOS', mesos: {} } }), await launch({}));
+  });
+
   it('calls what this release cannot honour unrunnable, by name', async () => {
     const cases: [Partial<mesos.TaskInfo>, RegExp][] = [
-      [{ executor: { executor_id: { value: 'e' } } }, /executors/],
-      [{ container: { type: 'MESOS' } }, /containers/],
+      [{ container: { type: 'DOCKER' } }, /Docker/],
+      [{ container: { type: 'MESOS', mesos: { image: { type: 'DOCKER' } } } }, /images/],
+      [{ container: { type: 'MESOS', hostname: 'h' } }, /container.hostname/],
+      [{ container: { type: 'MESOS', network_infos: [{ name: 'n' }] } }, /container.network_infos/],
       [{ health_check: {} }, /checks/],
       [{ max_completion_time: { nanoseconds: '1' } }, /completion time/],
-      [{ command: { value: 'x', uris: [{ value: 'http://x' }] } }, /URIs/],
       [{ command: { environment: { variables: [{ name: 'S', type: 'SECRET' }] } } }, /variable S/],
     ];
     for (const [changes, problem] of cases) {

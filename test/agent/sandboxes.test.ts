@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import path from 'node:path';
 import { agentFolder, sandboxOf } from '../../lib/agent/names.js';
-import { Sandboxes } from '../../lib/agent/tasks/sandboxes.js';
+import { Sandboxes } from '../../lib/agent/processes/sandboxes.js';
 import { shellTask } from '../support/agent/master-double.js';
 import { eventually } from '../support/eventually.js';
 import { quiet } from '../support/quiet.js';
@@ -16,8 +17,9 @@ describe('sandboxes of ended tasks', () => {
   afterEach(() => fs.rmSync(folder.tasks, { recursive: true, force: true }));
   after(() => temporary.remove());
 
+  const sandboxFor = (id: string): string => sandboxOf(folder, shellTask(id, ''));
   const make = (id: string, changedMs: number): void => {
-    const sandbox = sandboxOf(folder, shellTask(id, ''));
+    const sandbox = sandboxFor(id);
     fs.mkdirSync(sandbox, { recursive: true });
     fs.writeFileSync(`${sandbox}/stdout`, 'x');
     fs.utimesSync(sandbox, changedMs / 1000, changedMs / 1000);
@@ -26,10 +28,10 @@ describe('sandboxes of ended tasks', () => {
   it('are deleted, the oldest first, when there are more than are kept; those of living tasks never', async () => {
     ['new', 'oldest', 'old', 'living'].forEach((id, i) => make(id, [4000, 1000, 2000, 500][i]!));
     const sandboxes = new Sandboxes(folder, 2, quiet);
-    sandboxes.load([shellTask('living', '')]);
+    sandboxes.load([sandboxFor('living')]);
     await eventually(() => left().length === 3, 5000);
     assert.deepEqual(left(), ['living', 'new', 'old']);
-    sandboxes.taskEnded(shellTask('living', ''));
+    sandboxes.retire(sandboxFor('living'));
     await eventually(() => left().length === 2, 5000);
     assert.deepEqual(left(), ['living', 'new']);
   });
@@ -39,10 +41,11 @@ describe('sandboxes of ended tasks', () => {
     make('other', 2000);
     const sandboxes = new Sandboxes(folder, 2, quiet);
     sandboxes.load([]);
-    sandboxes.taskStarts(shellTask('again', ''));
+    sandboxes.renew(sandboxFor('again'));
+    make('again', 1000);
     for (const id of ['x', 'y']) {
       make(id, 3000);
-      sandboxes.taskEnded(shellTask(id, ''));
+      sandboxes.retire(sandboxFor(id));
     }
     await eventually(() => left().length === 3, 5000);
     assert.deepEqual(left(), ['again', 'x', 'y']);
@@ -59,8 +62,8 @@ describe('sandboxes of ended tasks', () => {
       fs.mkdirSync(cache, { recursive: true });
       fs.writeFileSync(`${cache}/file`, 'x');
       for (const folderOfCache of [cache, `${sandbox}/cache`]) fs.chmodSync(folderOfCache, 0o555);
-      new Sandboxes(agentFolder(own.path), 0, quiet).taskEnded(shellTask('t', ''));
-      await eventually(() => !fs.existsSync(sandbox), 5000);
+      new Sandboxes(agentFolder(own.path), 0, quiet).retire(sandbox);
+      await eventually(() => fs.readdirSync(path.dirname(sandbox)).length === 0, 5000);
     } finally {
       if (asRoot) process.seteuid!(0);
       own.remove();

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { Checkpoint } from '../../lib/agent/checkpoint/checkpoint.js';
 import { diskIo, type FileIo } from '../../lib/agent/checkpoint/file-io.js';
+import { EXECUTOR_TIMING } from '../../lib/agent/executors/types.js';
 import { TaskTable } from '../../lib/agent/tasks/table.js';
 import { refOf, taskKey } from '../../lib/agent/types.js';
 import { Outbox } from '../../lib/agent/updates/outbox.js';
@@ -74,18 +75,22 @@ describe('what an agent does before its disk has answered', () => {
       logger: quiet,
       maxTasks: 10,
       maxStarts: 10,
-      orderOf: () => ({ ...refOf(task), sandbox: '/x', file: 'x', argv: ['x'], env: {} }),
-      onRemoved: () => {},
+      timers: time,
+      executorTiming: EXECUTOR_TIMING,
+      executorOrder: () => ({ problem: 'no executors here' }),
+      taskOrder: () => ({ ...refOf(task), sandbox: '/x', file: 'x', argv: ['x'], env: {} }),
+      onTaskRemoved: () => {},
+      onExecutorRemoved: () => {},
     });
     let connected = false;
     holder.start({
       onTasks: (tasks) => {
-        table.holderTasks(tasks);
+        table.processes.holderTasks(tasks);
         connected = true;
       },
-      onStarted: (ref) => table.started(ref),
-      onEnded: (ref, outcome) => table.ended(ref, outcome),
-      onDown: () => table.holderDown(),
+      onStarted: (ref, pid) => table.processes.started(ref, pid),
+      onEnded: (ref, outcome) => table.processes.ended(ref, outcome),
+      onDown: () => table.processes.holderDown(),
       onFatal: () => {},
     });
     table.allowStarts();
@@ -110,7 +115,7 @@ describe('what an agent does before its disk has answered', () => {
 
   it('is not to start a task', async () => {
     disk = 'stalls';
-    table.launch(task, 1);
+    table.launch({ kind: 'launch', task, revision: 1 });
     await settle();
     assert.deepEqual(holder.orders, []);
     await diskAnswers();
@@ -119,7 +124,7 @@ describe('what an agent does before its disk has answered', () => {
 
   it('is not to send an update', async () => {
     holder.startsAtOnce = false;
-    table.launch(task, 1);
+    table.launch({ kind: 'launch', task, revision: 1 });
     await eventually(() => holder.orders.length === 1, LIMIT_MS);
     disk = 'stalls';
     holder.begin(task);
@@ -130,14 +135,14 @@ describe('what an agent does before its disk has answered', () => {
   });
 
   it('is not to forget a task whose last update is committed', async () => {
-    table.launch(task, 1);
+    table.launch({ kind: 'launch', task, revision: 1 });
     await eventually(() => sent.length === 1, LIMIT_MS);
-    table.committed(task, 1, 2);
+    table.committed({ kind: 'update-committed', ...refOf(task), sequence: 1, revision: 2 });
     holder.exit(task, 0);
     await eventually(() => sent.length === 2, LIMIT_MS);
     await new Promise<void>((resolve) => checkpoint.flushed(resolve));
     disk = 'stalls';
-    table.committed(task, 2, 3);
+    table.committed({ kind: 'update-committed', ...refOf(task), sequence: 2, revision: 3 });
     await settle();
     assert.equal(table.size, 1);
     assert.deepEqual(holder.forgotten, []);
@@ -148,7 +153,7 @@ describe('what an agent does before its disk has answered', () => {
 
   it('is not done at all when the disk fails, which is fatal', async () => {
     disk = 'fails';
-    table.launch(task, 1);
+    table.launch({ kind: 'launch', task, revision: 1 });
     await eventually(() => fatal.length > 0, LIMIT_MS);
     assert.match(fatal[0]!.message, /EIO/);
     assert.deepEqual([holder.orders, sent], [[], []]);
@@ -162,7 +167,7 @@ describe('what an agent does before its disk has answered', () => {
 
   it('waits while the disk is full, which is not fatal, and is done once there is room', async () => {
     disk = 'full';
-    table.launch(task, 1);
+    table.launch({ kind: 'launch', task, revision: 1 });
     for (let i = 0; i < 3; i++) await aSecondLater();
     assert.deepEqual([fatal, holder.orders], [[], []]);
     disk = 'works';
@@ -183,28 +188,28 @@ describe('what an agent does before its disk has answered', () => {
 
   it('leaves no timer behind when the agent stops on a full disk', async () => {
     disk = 'full';
-    table.launch(task, 1);
+    table.launch({ kind: 'launch', task, revision: 1 });
     await checkpoint.close();
     assert.equal(time.timerCount, 0);
   });
 
   it('takes the acknowledgement of an update for that of all before it', async () => {
-    table.launch(task, 1);
+    table.launch({ kind: 'launch', task, revision: 1 });
     await eventually(() => sent.length === 1, LIMIT_MS);
     holder.exit(task, 0);
     await new Promise<void>((resolve) => checkpoint.flushed(resolve));
-    table.committed(task, 2, 3);
+    table.committed({ kind: 'update-committed', ...refOf(task), sequence: 2, revision: 3 });
     await eventually(() => table.size === 0, LIMIT_MS);
     assert.deepEqual(sent, ['RUNNING']);
   });
 
   it('ignores acknowledgements of updates that were never made', async () => {
-    table.launch(task, 1);
+    table.launch({ kind: 'launch', task, revision: 1 });
     await eventually(() => sent.length === 1, LIMIT_MS);
-    table.committed(task, 7, 2);
-    table.committed(task, 1, 3);
-    table.committed(task, 1, 4);
-    table.committed(shellTask('other', ''), 1, 5);
+    table.committed({ kind: 'update-committed', ...refOf(task), sequence: 7, revision: 2 });
+    table.committed({ kind: 'update-committed', ...refOf(task), sequence: 1, revision: 3 });
+    table.committed({ kind: 'update-committed', ...refOf(task), sequence: 1, revision: 4 });
+    table.committed({ kind: 'update-committed', ...refOf(shellTask('other', '')), sequence: 1, revision: 5 });
     assert.equal(table.reports()[0]!.lastSequence, 1);
   });
 });

@@ -89,7 +89,13 @@ describe('an agent that dies', () => {
     assert.notEqual(second!.incarnation, first!.incarnation);
     assert.ok(second!.knownRevision > first!.knownRevision);
     assert.deepEqual(second!.tasks, [
-      { frameworkId: task.frameworkId, taskId: task.taskId, lastSequence: 1, terminal: false },
+      {
+        frameworkId: task.frameworkId,
+        taskId: task.taskId,
+        lastSequence: 1,
+        terminal: false,
+        launchRevision: 0,
+      },
     ]);
   });
 
@@ -229,7 +235,7 @@ describe('a holder that dies', () => {
     assert.equal(last.state, 'FAILED');
     assert.equal(last.reason, 'EXECUTOR_TERMINATED');
     assert.equal(last.exit, undefined);
-    assert.match(last.message, /held the task died/);
+    assert.match(last.message, /supervisor died/);
     assert.deepEqual(pids.map(isRunning), [false, false]);
     assert.equal(fs.existsSync(rig.sandbox('t', 'exit.json')), false);
     assert.notEqual(rig.holderPid(), before);

@@ -12,7 +12,8 @@ export interface CheckpointOptions {
   readonly io?: FileIo;
 }
 
-const FORMAT = 1;
+/** 2 added executors, launch revisions and more task states. A log of format 1 is a valid log of format 2. */
+const FORMAT = 2;
 const RETRY_MS = 1000;
 
 /** The disk is full. */
@@ -60,6 +61,12 @@ export class Checkpoint {
     });
   }
 
+  /** Calls back when every change made so far is durable. */
+  barrier(onDurable?: () => void): void {
+    // This change has no effect.
+    this.write({ op: 'known', revision: 0 }, onDurable);
+  }
+
   /** Calls back when every change made so far is durable, or has failed. */
   flushed(callback: () => void): void {
     this.log.flushed(callback);
@@ -89,8 +96,8 @@ export class Checkpoint {
     this.shortage?.retry.cancel();
     const waiting = this.shortage?.waiting ?? [];
     if (onDurable !== undefined) waiting.push(onDurable);
-    // Any change will do for another attempt; this one changes nothing.
-    const retry = timers.after(RETRY_MS, () => this.write({ op: 'known', revision: 0 }));
+    // Any change will do for another attempt.
+    const retry = timers.after(RETRY_MS, () => this.barrier());
     this.shortage = { waiting, retry };
   }
 }

@@ -1,19 +1,62 @@
 import { assert, type AgentId, type ClusterId } from '../../base/index.js';
-import { isTerminal, taskKey, type StatusUpdate, type TaskRef, type TaskToRun } from '../types.js';
+import {
+  isTerminal,
+  runKey,
+  runOf,
+  taskKey,
+  type ExecutorToRun,
+  type RunRef,
+  type Status,
+  type StatusUpdate,
+  type TaskRef,
+  type TaskState,
+  type TaskToRun,
+} from '../types.js';
 
 /** What the agent must not forget about a task. */
 export interface TaskRecord {
   readonly task: TaskToRun;
   /** The grace period of the kill that was asked for; null: none was. */
   killGraceMs: number | null;
-  /** Updates made and not yet known to be committed, in order: at most two, RUNNING and a terminal one. */
+  /** Updates made and not yet known to be committed, in order. */
   readonly pending: StatusUpdate[];
   /** 0 ≤ committedSequence ≤ lastSequence. */
   lastSequence: number;
   committedSequence: number;
   /** The last update made is terminal. */
   terminal: boolean;
+  /** State of the last update made. Records of format 1 lack it, as they do the fields below. */
+  lastState?: TaskState;
+  /** The kill came with a grace period of its own. */
+  killOverridesPolicy?: boolean;
+  /** The task may have been sent to its executor. */
+  delivered?: boolean;
+  /** Of the latest updates from its executor, to recognise repeats. */
+  uuids?: string[];
 }
+
+export interface ExecutorProgress {
+  started: boolean;
+  /** A task may have been sent to it. */
+  used: boolean;
+  shuttingDown: boolean;
+  /** For the tasks that are left when it exits. Set before the exit if the agent has a reason to end it. */
+  taskStatus: Status | null;
+  exit: { readonly waitStatus: number | null } | null;
+}
+
+interface ExecutorIdentity {
+  readonly executor: ExecutorToRun;
+  /** The secret with which it authenticates. */
+  readonly token: string;
+  readonly containerId: string;
+}
+
+/** What the agent must not forget about an executor run. */
+export interface ExecutorRecord extends ExecutorIdentity, ExecutorProgress {}
+
+/** An executor sends again only what was not acknowledged, which is the last few updates. */
+const UUIDS_KEPT = 256;
 
 export interface AgentModel {
   agentId: AgentId | null;
@@ -22,6 +65,7 @@ export interface AgentModel {
   /** Highest revision seen on any member. */
   knownRevision: number;
   readonly tasks: Map<string, TaskRecord>;
+  readonly executors: Map<string, ExecutorRecord>;
 }
 
 export type Change =
@@ -29,7 +73,13 @@ export type Change =
   | { readonly op: 'boot'; readonly bootId: string }
   | { readonly op: 'known'; readonly revision: number }
   | { readonly op: 'launch'; readonly task: TaskToRun; readonly revision: number }
-  | { readonly op: 'kill'; readonly ref: TaskRef; readonly graceMs: number; readonly revision: number }
+  | {
+      readonly op: 'kill';
+      readonly ref: TaskRef;
+      readonly graceMs: number;
+      readonly overrides?: boolean;
+      readonly revision: number;
+    }
   | { readonly op: 'update'; readonly update: StatusUpdate }
   | {
       readonly op: 'committed';
@@ -38,11 +88,22 @@ export type Change =
       readonly revision: number;
     }
   | { readonly op: 'removed'; readonly ref: TaskRef }
+  | { readonly op: 'delivered'; readonly ref: TaskRef }
+  | ({ readonly op: 'executor'; readonly revision: number } & ExecutorIdentity)
+  | { readonly op: 'executor-progress'; readonly run: RunRef; readonly progress: Partial<ExecutorProgress> }
+  | { readonly op: 'executor-removed'; readonly run: RunRef; readonly revision: number }
   /** The whole record of a task, in a rewritten file. */
   | { readonly op: 'task'; readonly record: TaskRecord };
 
 export function emptyModel(): AgentModel {
-  return { agentId: null, clusterId: null, bootId: null, knownRevision: 0, tasks: new Map() };
+  return {
+    agentId: null,
+    clusterId: null,
+    bootId: null,
+    knownRevision: 0,
+    tasks: new Map(),
+    executors: new Map(),
+  };
 }
 
 /** Takes one change in. Changes of a task without a record, and repeated ones, have no effect. */
@@ -63,7 +124,9 @@ export function applyChange(model: AgentModel, change: Change): void {
       break;
     case 'kill': {
       const record = model.tasks.get(taskKey(change.ref));
-      if (record !== undefined) record.killGraceMs = change.graceMs;
+      if (record === undefined) break;
+      record.killGraceMs = change.graceMs;
+      record.killOverridesPolicy = change.overrides === true;
       break;
     }
     case 'update':
@@ -78,7 +141,38 @@ export function applyChange(model: AgentModel, change: Change): void {
     case 'removed':
       model.tasks.delete(taskKey(change.ref));
       break;
+    case 'delivered':
+      deliverTask(model, change.ref);
+      break;
+    case 'executor':
+      addExecutor(model, change);
+      break;
+    case 'executor-progress':
+      advanceExecutor(model, change.run, change.progress);
+      break;
+    case 'executor-removed':
+      model.executors.delete(runKey(change.run));
+      break;
   }
+}
+
+function addExecutor(model: AgentModel, { executor, token, containerId }: ExecutorIdentity): void {
+  const key = runKey(executor);
+  if (model.executors.has(key)) return;
+  const progress = { started: false, used: false, shuttingDown: false, taskStatus: null, exit: null };
+  model.executors.set(key, { executor, token, containerId, ...progress });
+}
+
+function advanceExecutor(model: AgentModel, run: RunRef, progress: Partial<ExecutorProgress>): void {
+  const record = model.executors.get(runKey(run));
+  if (record !== undefined) Object.assign(record, progress);
+}
+
+function deliverTask(model: AgentModel, ref: TaskRef): void {
+  const record = model.tasks.get(taskKey(ref));
+  if (record?.task.executor === undefined) return;
+  record.delivered = true;
+  advanceExecutor(model, record.task.executor.run, { used: true });
 }
 
 function addTask(model: AgentModel, task: TaskToRun): void {
@@ -106,6 +200,8 @@ function addUpdate(model: AgentModel, update: StatusUpdate): void {
   record.pending.push(update);
   record.lastSequence = update.sequence;
   record.terminal = isTerminal(update.state);
+  record.lastState = update.state;
+  if (update.encoded !== undefined) record.uuids = [...(record.uuids ?? []), update.uuid].slice(-UUIDS_KEPT);
 }
 
 function commitUpdate(model: AgentModel, ref: TaskRef, sequence: number): void {
@@ -128,6 +224,10 @@ export function changesOf(model: AgentModel): Change[] {
     { op: 'known', revision: model.knownRevision },
   ];
   if (model.bootId !== null) changes.push({ op: 'boot', bootId: model.bootId });
+  for (const { executor, token, containerId, ...progress } of model.executors.values()) {
+    changes.push({ op: 'executor', executor, token, containerId, revision: 0 });
+    changes.push({ op: 'executor-progress', run: runOf(executor), progress });
+  }
   for (const record of model.tasks.values()) changes.push({ op: 'task', record });
   return changes;
 }

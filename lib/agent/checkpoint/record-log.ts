@@ -6,6 +6,7 @@ export interface RecordLogOptions {
   readonly file: string;
   /** What the file is for; a file of another kind is refused. */
   readonly kind: string;
+  /** A file of an older format is read, and rewritten in this one before anything is appended. */
   readonly format: number;
   /**
    * All records that rebuild the present state, those of unfinished appends included: what is rewritten on
@@ -48,19 +49,19 @@ export class RecordLog {
   private broken = false;
   private whenIdle: (() => void)[] = [];
 
-  private constructor(options: RecordLogOptions, fd: number, sizeBytes: number) {
+  private constructor(options: RecordLogOptions, fd: number, sizeBytes: number, format: number) {
     this.options = options;
     this.io = options.io ?? diskIo;
     this.fd = fd;
     this.sizeBytes = sizeBytes;
     // Not by its present size: nobody knows how much of that is state, and each start would put the rewrite off.
-    this.compactAtBytes = nextCompaction(options, 0);
+    this.compactAtBytes = format < options.format ? 0 : nextCompaction(options, 0);
   }
 
   /** Opens or creates the file. Errors: NEWER_FORMAT, DAMAGED, STORAGE. */
   static open(options: RecordLogOptions): { log: RecordLog; records: unknown[]; tornBytes: number } {
     try {
-      return openLog(options, (fd, size) => new RecordLog(options, fd, size));
+      return openLog(options, (fd, size, format) => new RecordLog(options, fd, size, format));
     } catch (error) {
       throw error instanceof TepuiError ? error : storageError(options.file, error);
     }
@@ -138,24 +139,24 @@ function nextCompaction(options: RecordLogOptions, sizeBytes: number): number {
 
 function openLog(
   options: RecordLogOptions,
-  make: (fd: number, sizeBytes: number) => RecordLog,
+  make: (fd: number, sizeBytes: number, format: number) => RecordLog,
 ): { log: RecordLog; records: unknown[]; tornBytes: number } {
   const io = options.io ?? diskIo;
   const fd = openExisting(io, options.file);
   if (fd === undefined) {
     const [fresh, size] = writeWhole(io, options, []);
-    return { log: make(fresh, size), records: [], tornBytes: 0 };
+    return { log: make(fresh, size, options.format), records: [], tornBytes: 0 };
   }
   const bytes = io.readAll(fd);
   const { records, goodBytes, tail } = scanFrames(bytes);
-  checkHeader(options, records.shift() as Header | undefined);
+  const { format } = checkHeader(options, records.shift() as Header | undefined);
   if (tail === 'damaged') {
     throw new TepuiError('DAMAGED', `${options.file} is damaged at byte ${goodBytes} of ${bytes.length}`);
   }
   if (tail === 'torn') io.truncate(fd, goodBytes);
   // The last frame may be whole without having been synced; what is read is acted upon, so sync it first.
   io.syncNow(fd);
-  return { log: make(fd, goodBytes), records, tornBytes: bytes.length - goodBytes };
+  return { log: make(fd, goodBytes, format), records, tornBytes: bytes.length - goodBytes };
 }
 
 function openExisting(io: FileIo, file: string): number | undefined {
@@ -167,7 +168,7 @@ function openExisting(io: FileIo, file: string): number | undefined {
   }
 }
 
-function checkHeader(options: RecordLogOptions, header: Header | undefined): void {
+function checkHeader(options: RecordLogOptions, header: Header | undefined): Header {
   if (header?.kind !== options.kind) {
     throw new TepuiError('DAMAGED', `${options.file} does not begin as a ${options.kind} log`);
   }
@@ -177,6 +178,7 @@ function checkHeader(options: RecordLogOptions, header: Header | undefined): voi
       `${options.file} has format ${header.format}; this release reads up to ${options.format}`,
     );
   }
+  return header;
 }
 
 function writeWhole(

@@ -14,6 +14,10 @@ import { agentMessage, masterMessage, refusalOfClosing, registerMessage } from '
 
 type Stream = ClientStream<wire.AgentMessage, wire.MasterMessage>;
 
+/** Framework messages beyond this are dropped: heartbeats and updates wait behind them. */
+const MESSAGES_LIMIT_BYTES = 8 << 20;
+const MESSAGE_OVERHEAD_BYTES = 512;
+
 /**
  * Streams to the masters' agent doors. With `tls` the agent shows its own certificate. Throws TLS when the files
  * are of no use.
@@ -41,6 +45,8 @@ class GrpcLink implements MasterLink {
   private readonly events: LinkEvents;
   private readonly onEnded: () => void;
   private open = true;
+  /** Of framework messages that wait to be sent. */
+  private messageBytes = 0;
 
   constructor(channel: GrpcChannel, events: LinkEvents, onEnded: () => void) {
     this.channel = channel;
@@ -60,7 +66,11 @@ class GrpcLink implements MasterLink {
   }
 
   send(message: AgentMessage): void {
-    this.write(agentMessage(message));
+    if (message.kind !== 'executor-message') return this.write(agentMessage(message));
+    const bytes = message.data.length + MESSAGE_OVERHEAD_BYTES;
+    if (this.messageBytes + bytes > MESSAGES_LIMIT_BYTES) return;
+    this.messageBytes += bytes;
+    this.stream.writeThen(agentMessage(message), () => (this.messageBytes -= bytes));
   }
 
   close(): void {

@@ -1,9 +1,10 @@
 import type { ErrorCode, TepuiError } from '../../base/index.js';
+import { AGENT_PROTOCOL, mesosCodecs } from '../../wire/index.js';
 import type * as wire from '../../wire/index.js';
 import type { AgentMessage, MasterMessage } from '../link.js';
-import type { Exit, Registration, StatusUpdate } from '../types.js';
+import { runOf, type Exit, type Registration, type StatusUpdate } from '../types.js';
 import { agentInfo } from './agent-info.js';
-import { clampGrace, taskOf } from './task-of.js';
+import { clampGrace, launchOf } from './launch-of.js';
 
 /** Characters, of up to four bytes. */
 const LONGEST_MESSAGE = 1000;
@@ -20,34 +21,51 @@ export function registerMessage(registration: Registration): wire.AgentMessage {
     bootId,
     incarnation,
     knownRevision,
-    tasks: tasks.map((task) => ({ ...task, launchRevision: 0 })),
-    protocol: 0,
-    executors: [],
+    tasks,
+    protocol: AGENT_PROTOCOL,
+    executors: registration.executors,
   };
 }
 
 export function agentMessage(message: AgentMessage): wire.AgentMessage {
-  return message.kind === 'update' ? updateMessage(message.update) : message;
+  switch (message.kind) {
+    case 'update':
+      return updateMessage(message.update);
+    case 'executor-exit':
+      return { ...message, kind: 'executorExit' };
+    case 'executor-message':
+      return { ...message, kind: 'executorMessage' };
+    case 'heartbeat':
+      return message;
+  }
 }
 
 function updateMessage(update: StatusUpdate): wire.AgentMessage {
-  const { frameworkId, taskId, sequence, exit } = update;
+  const { frameworkId, taskId, sequence, exit, launchRevision = 0 } = update;
   return {
     kind: 'update',
     frameworkId,
     taskId,
     sequence,
-    status: {
-      task_id: { value: taskId },
-      state: `TASK_${update.state}`,
-      message: shortened(update.message),
-      source: `SOURCE_${update.source}`,
-      uuid: Buffer.from(update.uuid, 'hex'),
-      timestamp: update.timestampMs / 1000,
-      ...(update.reason === undefined ? {} : { reason: `REASON_${update.reason}` as const }),
-    },
+    status: statusOf(update),
     exit: exit === undefined ? null : wireExit(exit),
-    launchRevision: 0,
+    launchRevision,
+  };
+}
+
+function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
+  if (update.encoded !== undefined)
+    return mesosCodecs.taskStatus.decode(Buffer.from(update.encoded, 'base64'));
+  return {
+    task_id: { value: update.taskId },
+    state: `TASK_${update.state}`,
+    message: shortened(update.message),
+    source: `SOURCE_${update.source}`,
+    // Mesos runs a command task in an executor that has the task's id.
+    executor_id: { value: update.executorId ?? update.taskId },
+    uuid: Buffer.from(update.uuid, 'hex'),
+    timestamp: update.timestampMs / 1000,
+    ...(update.reason === undefined ? {} : { reason: `REASON_${update.reason}` as const }),
   };
 }
 
@@ -73,24 +91,22 @@ export function masterMessage(message: wire.MasterMessage): MasterMessage {
     case 'heartbeat':
       return message;
     case 'launch':
-      return {
-        kind: 'launch',
-        task: taskOf(message.frameworkId, message.task, message.frameworkUser),
-        revision: message.revision,
-      };
+      return launchOf(message);
     case 'kill': {
       const { frameworkId, taskId, graceMs, revision } = message;
       const grace = graceMs === null ? {} : { graceMs: clampGrace(graceMs) };
       return { kind: 'kill', frameworkId, taskId, ...grace, revision };
     }
     case 'updateCommitted': {
-      const { frameworkId, taskId, sequence, revision } = message;
-      return { kind: 'update-committed', frameworkId, taskId, sequence, revision };
+      const { launchRevision, ...rest } = message;
+      return { ...rest, kind: 'update-committed', ...(launchRevision === 0 ? {} : { launchRevision }) };
     }
     case 'shutdownExecutor':
+      return { kind: 'shutdown-executor', run: runOf(message) };
     case 'executorExitCommitted':
+      return { ...message, kind: 'executor-exit-committed' };
     case 'executorMessage':
-      return { kind: 'refused', code: 'UNSUPPORTED', message: `${message.kind} needs agent protocol 1` };
+      return { ...message, kind: 'executor-message' };
     case 'refused':
       return { kind: 'refused', code: message.code, message: message.message };
   }

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import os from 'node:os';
-import type { Kinship, Platform, TaskMark } from './types.js';
+import type { Connection, Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
 /**
@@ -13,6 +13,7 @@ export function genericPlatform(): Platform {
     startTime,
     membersOf,
     liveProcesses,
+    holdsOtherEnd,
     switchesUsers: process.getuid?.() === 0,
     userIds: unixUser,
   };
@@ -41,6 +42,19 @@ function membersOf(tasks: readonly TaskMark[]): number[] {
   return liveProcesses()
     .filter(({ group }) => ours.has(group))
     .map(({ pid }) => pid);
+}
+
+/** By the leader's process group. Without `lsof`, executors must send their tokens. */
+function holdsOtherEnd(leader: number, connection: Connection): boolean {
+  const client = lsofAddress(connection.remoteAddress, connection.remotePort);
+  const server = lsofAddress(connection.localAddress, connection.localPort);
+  const names = run('lsof', ['-nP', '-a', '-g', String(leader), '-iTCP', '-Fn']) ?? '';
+  return names.split('\n').includes(`n${client}->${server}`);
+}
+
+function lsofAddress(address = '', port = 0): string {
+  const plain = address.replace(/^::ffff:(?=\d+\.)/, '');
+  return plain.includes(':') ? `[${plain}]:${port}` : `${plain}:${port}`;
 }
 
 function liveProcesses(): Kinship[] {

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
-import type { Kinship, Platform, TaskMark } from './types.js';
+import { clientSocket, holdsSocket } from './linux-sockets.js';
+import type { Connection, Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
 interface ProcessStat extends Kinship {
@@ -18,6 +19,7 @@ export function linuxPlatform(): Platform {
     },
     membersOf,
     liveProcesses,
+    holdsOtherEnd,
     switchesUsers: process.getuid?.() === 0,
     userIds: unixUser,
   };
@@ -63,6 +65,16 @@ function membersOf(tasks: readonly TaskMark[]): number[] {
         ours.has(group) || ours.has(session) || (Number(startTime) >= earliest && carriesMark(pid)),
     )
     .map(({ pid }) => pid);
+}
+
+function holdsOtherEnd(leader: number, connection: Connection): boolean {
+  const socket = clientSocket(connection);
+  if (socket === undefined) return false;
+  if (holdsSocket(leader, socket)) return true;
+  const all = liveProcesses();
+  const family = new Set(all.filter(({ session }) => session === leader).map(({ pid }) => pid));
+  for (const member of family) for (const { pid, parent } of all) if (parent === member) family.add(pid);
+  return [...family].some((pid) => holdsSocket(pid, socket));
 }
 
 function liveProcesses(): ProcessStat[] {

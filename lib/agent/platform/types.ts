@@ -1,3 +1,5 @@
+import type { Socket } from 'node:net';
+
 /**
  * A process as more than a number: the pid alone may have been given to another one. `startTime` is opaque, and
  * the same for one process as long as it lives.
@@ -27,6 +29,9 @@ export interface TaskMark {
   readonly variable: string;
 }
 
+/** A TCP connection that this process accepted. */
+export type Connection = Pick<Socket, 'localAddress' | 'localPort' | 'remoteAddress' | 'remotePort'>;
+
 /** All knowledge of /proc, cgroups and their likes. */
 export interface Platform {
   /** Changes when the machine restarts. */
@@ -37,6 +42,11 @@ export interface Platform {
   membersOf(tasks: readonly TaskMark[]): number[];
   /** All but zombies. */
   liveProcesses(): readonly Kinship[];
+  /**
+   * Whether the client's end of the connection is open in the task that `leader` began. That is decided by what an
+   * outsider cannot join: the leader's session and its descendants.
+   */
+  holdsOtherEnd(leader: number, connection: Connection): boolean;
   /** Whether this process may start others as another user. */
   readonly switchesUsers: boolean;
   /** Ids of a user by name or number, undefined when there is no such user. */

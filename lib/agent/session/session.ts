@@ -8,23 +8,15 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../base/index.js';
-import type {
-  Kill,
-  Launch,
-  MasterConnector,
-  MasterLink,
-  MasterMessage,
-  Registered,
-  UpdateCommitted,
-} from '../link.js';
-import type { Registration, StatusUpdate } from '../types.js';
+import type { AgentMessage, MasterConnector, MasterLink, MasterMessage, Order, Registered } from '../link.js';
+import type { Registration } from '../types.js';
 import { silenceLimitMs, type SessionTiming } from './timing.js';
 
 export interface SessionEvents {
   /** Taken up by the group; `send` works until `onDisconnected`. */
-  onRegistered(registered: Registered, send: (update: StatusUpdate) => void): void;
+  onRegistered(registered: Registered, send: (message: AgentMessage) => void): void;
   onDisconnected(): void;
-  onOrder(order: Launch | Kill | UpdateCommitted): void;
+  onOrder(order: Order): void;
   /** The group has given this agent up for good. The session has stopped; `start()` begins anew. */
   onRemoved(code: string, message: string): void;
   /** The masters belong to another group. The session has stopped. */
@@ -142,16 +134,7 @@ export class Session {
     }
     if (state.kind !== 'registered') return;
     state.heardAtMs = this.options.clock.monotonicMs();
-    switch (message.kind) {
-      case 'launch':
-      case 'kill':
-      case 'update-committed':
-        this.options.events.onOrder(message);
-        break;
-      case 'registered':
-      case 'heartbeat':
-        break;
-    }
+    if (message.kind !== 'registered' && message.kind !== 'heartbeat') this.options.events.onOrder(message);
   }
 
   private registered(link: MasterLink, message: Registered): void {
@@ -174,7 +157,7 @@ export class Session {
       timer: this.armHeartbeat(message),
     };
     logger.info({ address: this.address, agentId: message.agentId }, 'registered');
-    events.onRegistered(message, (update) => link.send({ kind: 'update', update }));
+    events.onRegistered(message, (outgoing) => link.send(outgoing));
   }
 
   private armHeartbeat(terms: Registered): TimerHandle {

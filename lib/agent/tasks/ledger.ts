@@ -1,4 +1,4 @@
-import { must, randomHex, type Clock, type Random } from '../../base/index.js';
+import { assert, must, randomHex, type Clock, type Random } from '../../base/index.js';
 import type { Checkpoint } from '../checkpoint/checkpoint.js';
 import type { TaskRecord } from '../checkpoint/model.js';
 import { refOf, taskKey, type Status, type TaskRef, type TaskReport, type TaskToRun } from '../types.js';
@@ -7,12 +7,9 @@ import type { Outbox } from '../updates/outbox.js';
 export type Phase =
   /** The launch is on its way to the disk. */
   | 'recording'
-  /** Waits for its turn, for the holder, or for the masters' word that it is still wanted. */
-  | 'queued'
-  /** The holder was asked to start it. */
-  | 'starting'
-  | 'running'
-  /** No process is left; the terminal update is made, unless nobody wants it. */
+  /** Its runner has it. */
+  | 'active'
+  /** The terminal update is made, unless nobody wants it. */
   | 'ended';
 
 export interface AgentTask {
@@ -38,11 +35,13 @@ interface Watcher {
 /** The tasks of the agent, in memory and on disk, and the updates made about them. */
 export class TaskLedger {
   private readonly options: LedgerOptions;
+  private readonly onRemoved: (task: AgentTask) => void;
   private readonly tasks: Map<string, AgentTask> = new Map<string, AgentTask>();
   private watchers: Watcher[] = [];
 
-  constructor(options: LedgerOptions) {
+  constructor(options: LedgerOptions, onRemoved: (task: AgentTask) => void) {
     this.options = options;
+    this.onRemoved = onRemoved;
   }
 
   get size(): number {
@@ -63,23 +62,28 @@ export class TaskLedger {
       ...ref,
       lastSequence: record.lastSequence,
       terminal: record.terminal,
+      launchRevision: record.task.launchRevision ?? 0,
     }));
   }
 
   /** Takes up the records of an earlier process of this agent, and sends their updates on. */
   load(): void {
     for (const record of this.options.checkpoint.model.tasks.values()) {
-      const phase = record.terminal ? 'ended' : 'queued';
+      const phase = record.terminal ? 'ended' : 'active';
       this.tasks.set(taskKey(record.task), { ref: refOf(record.task), record, phase, unwanted: false });
       for (const update of record.pending) this.options.outbox.add(update);
     }
   }
 
-  /** A new task, whose launch is durable when it is called back. */
+  /** A new task. Calls back when its launch is durable, unless it has ended by then. */
   add(launched: TaskToRun, revision: number, onDurable: () => void): AgentTask {
     const { checkpoint } = this.options;
     const key = taskKey(launched);
-    checkpoint.write({ op: 'launch', task: launched, revision }, onDurable);
+    checkpoint.write({ op: 'launch', task: launched, revision }, () => {
+      if (task.phase !== 'recording') return;
+      task.phase = 'active';
+      onDurable();
+    });
     const record = must(checkpoint.model.tasks.get(key), 'a launch makes a record');
     const task: AgentTask = { ref: refOf(launched), record, phase: 'recording', unwanted: false };
     this.tasks.set(key, task);
@@ -87,24 +91,39 @@ export class TaskLedger {
   }
 
   /** Makes the next status update of the task; it is sent once it is durable. */
-  update(task: AgentTask, status: Status): void {
-    if (task.unwanted) return;
+  update(task: AgentTask, status: Status, onDurable?: () => void): void {
+    if (task.unwanted) return onDurable?.();
     const { checkpoint, outbox, clock, random } = this.options;
+    const { launchRevision, executor } = task.record.task;
     const update = {
       ...task.ref,
       ...status,
       sequence: task.record.lastSequence + 1,
-      uuid: randomHex(random, 16),
+      uuid: status.uuid ?? randomHex(random, 16),
       timestampMs: clock.wallMs(),
+      ...(launchRevision === undefined ? {} : { launchRevision }),
+      ...(executor === undefined ? {} : { executorId: executor.run.executorId }),
     };
     checkpoint.write({ op: 'update', update }, () => {
       if (!task.unwanted) outbox.add(update);
+      onDurable?.();
     });
   }
 
+  /** Makes the terminal update of the task. A task that nobody wants is removed instead. */
+  end(task: AgentTask, status: Status, onDurable?: () => void): void {
+    assert(task.phase !== 'ended', () => `task ${task.ref.taskId} ends twice`);
+    task.phase = 'ended';
+    this.update(task, status, onDurable);
+    if (task.unwanted) this.remove(task);
+    this.changed();
+  }
+
   remove(task: AgentTask): void {
+    if (this.get(task.ref) !== task) return;
     this.options.checkpoint.write({ op: 'removed', ref: task.ref });
     this.tasks.delete(taskKey(task.ref));
+    this.onRemoved(task);
     this.changed();
   }
 
@@ -118,8 +137,7 @@ export class TaskLedger {
     this.watch({ holds: () => this.tasks.size === 0, callback });
   }
 
-  /** To be called when a task has ended. */
-  changed(): void {
+  private changed(): void {
     if (this.watchers.length === 0) return;
     const due = this.watchers.filter(({ holds }) => holds());
     this.watchers = this.watchers.filter((watcher) => !due.includes(watcher));

@@ -1,13 +1,22 @@
-import type { LossReason, Outcome } from '../holder/port.js';
+import type { LossReason } from '../holder/port.js';
+import type { Ending } from '../processes/processes.js';
 import type { Exit, Status } from '../types.js';
 
 /** What the agent tells the masters about a task: states and reasons as Mesos pairs them. */
+
+export function startingStatus(): Status {
+  return { state: 'STARTING', source: 'EXECUTOR', message: 'Starting the command' };
+}
+
+export function killingStatus(): Status {
+  return { state: 'KILLING', source: 'EXECUTOR', message: 'Killing the command' };
+}
 
 export function runningStatus(): Status {
   return { state: 'RUNNING', source: 'EXECUTOR', message: 'Command started' };
 }
 
-export function unrunnableStatus(problem: string): Status {
+function unrunnableStatus(problem: string): Status {
   return { state: 'ERROR', source: 'AGENT', reason: 'TASK_INVALID', message: problem };
 }
 
@@ -16,7 +25,7 @@ export function overLimitStatus(limit: number): Status {
     state: 'FAILED',
     source: 'AGENT',
     reason: 'CONTAINER_LAUNCH_FAILED',
-    message: `The agent already holds ${limit} tasks, its limit`,
+    message: `The agent already has ${limit} tasks, its limit`,
   };
 }
 
@@ -29,21 +38,17 @@ export function killedUnstartedStatus(): Status {
   };
 }
 
-export function rebootedStatus(): Status {
-  return lostStatus('rebooted');
-}
-
 /** The holder should know the task, and does not: its journal was tampered with. */
-export function unheldStatus(): Status {
+function unheldStatus(): Status {
   return {
     state: 'FAILED',
     source: 'AGENT',
     reason: 'EXECUTOR_TERMINATED',
-    message: 'The process that held the task has no record of it; how it ended is unknown',
+    message: 'The task supervisor has no record of the task; how it ended is unknown',
   };
 }
 
-export function outcomeStatus(outcome: Outcome): Status {
+export function endingStatus(outcome: Ending): Status {
   switch (outcome.kind) {
     case 'exited':
       return exitedStatus(outcome.exit, outcome.killed);
@@ -53,6 +58,10 @@ export function outcomeStatus(outcome: Outcome): Status {
       return killedUnstartedStatus();
     case 'lost':
       return lostStatus(outcome.reason);
+    case 'unrunnable':
+      return unrunnableStatus(outcome.problem);
+    case 'unrecorded':
+      return unheldStatus();
   }
 }
 
@@ -91,7 +100,7 @@ function notStartedStatus(code: string, detail: string): Status {
 const LOSSES: Readonly<Record<LossReason, Pick<Status, 'reason' | 'message'>>> = {
   'holder-died': {
     reason: 'EXECUTOR_TERMINATED',
-    message: 'The process that held the task died; the task was killed and its exit is unknown',
+    message: 'The task supervisor died; the task was killed and its exit is unknown',
   },
   rebooted: {
     reason: 'AGENT_RESTARTED',

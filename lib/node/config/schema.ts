@@ -1,8 +1,9 @@
 import { z } from 'zod';
-import type { FetcherLimits } from '../../agent/index.js';
+import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import { httpSchema, type HttpConfig } from './http.js';
+import { executorsSchema } from './executors.js';
 import { fetcherSchema } from './fetcher.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { mesosSchema, type MesosConfig } from './mesos.js';
@@ -71,6 +72,8 @@ export interface AgentConfig {
   readonly hostname?: string | undefined;
   readonly resources: ResourcesConfig;
   readonly attributes: AttributesConfig;
+  readonly listen: { readonly http?: string | undefined };
+  readonly executors: ExecutorTiming;
   readonly fetcher: FetcherLimits;
   readonly tls?: TlsFiles | undefined;
   readonly logLevel: LogLevel;
@@ -289,6 +292,19 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .describe(
       'Labels that frameworks place tasks by: `rack: r1`, `level: 2`, `slots: [1-4]`, `zones: {a, b}`.',
     ),
+  listen: z
+    .strictObject({
+      http: z
+        .literal(OFF)
+        .or(address)
+        .optional()
+        .describe(
+          'The HTTP listener, which executors need, or `off`. Port 0 picks a free port and keeps it across restarts. Default: 127.0.0.1:5051, or a free port if that is taken.',
+        ),
+    })
+    .default({})
+    .describe('The address to listen on, as `host:port`.'),
+  executors: executorsSchema.prefault({}).describe('Time limits for the executors of frameworks.'),
   fetcher: fetcherSchema.prefault({}).describe('Limits on downloading and unpacking the `uris` of tasks.'),
   tls: tls.optional().describe('Turns TLS on for the connection to the masters.'),
   logLevel,

@@ -45,13 +45,14 @@ export interface DoorPlan {
 export function announce(
   { masters, agents, leader }: Picture,
   planOf: (id: string) => DoorPlan | null,
+  agentHttp: (id: string) => string | null = () => null,
 ): Announcement {
   return {
     masters: masters.flatMap(({ id, pid, grpc }) => {
       const { http = null, peer = '', zookeeper: zk = null } = planOf(id) ?? {};
       return pid === null ? [] : [{ id, pid, http, grpc, peer, zk }];
     }),
-    agents: agents.flatMap(({ id, pid }) => (pid === null ? [] : [{ id, pid, http: null }])),
+    agents: agents.flatMap(({ id, pid }) => (pid === null ? [] : [{ id, pid, http: agentHttp(id) }])),
     leader: leader ?? '',
   };
 }

@@ -1,4 +1,6 @@
 import path from 'node:path';
+import { rememberedAddress } from '../../agent/api/address.js';
+import { agentFolder } from '../../agent/names.js';
 import type { CliIo } from '../../cli/index.js';
 import { EXIT } from '../../cli/index.js';
 import { Operator } from '../../client/index.js';
@@ -46,7 +48,11 @@ function viewOf({ json }: DevOptions, plan: DevPlan, io: CliIo, children: Childr
   const master = (id: string) => plan.masters.find((one) => one.id === id);
   const planned = [...plan.masters, ...plan.agents];
   const started = () => new Map(planned.map(({ id }) => [id, children.pid(id)]));
-  if (json) return new JsonView(io, (id) => master(id) ?? null, started);
+  const agentHttp = (id: string): string | null => {
+    const folder = plan.agents.find((one) => one.id === id)?.folder;
+    return folder === undefined ? null : rememberedAddress(agentFolder(folder));
+  };
+  if (json) return new JsonView(io, (id) => master(id) ?? null, started, agentHttp);
   if (!process.stdout.isTTY) return new LinesView(io, mesosAddresses(plan));
   // A terminal that does not know its size says 0.
   const size = () => ({ columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 });

@@ -131,7 +131,9 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
   for (const [i, { id, folder }] of plan.agents.entries()) {
     // Declared, not measured: the sample must fit whatever the machine has.
     const resources = { cpus: 4, mem: 4096, disk: 10_240, ports: taskPorts(plan, i) };
-    files.set(configFile(folder), { id, dataDir: literalPath(folder), masters, resources });
+    // Only a cluster without an offset has a claim to 5051, the agent's default. Port 0 stays the same across restarts.
+    const listen = id === 'a1' && plan.masters[0]?.http === `${HOST}:${HTTP}` ? {} : { http: `${HOST}:0` };
+    files.set(configFile(folder), { id, dataDir: literalPath(folder), masters, listen, resources });
   }
   return files;
 }

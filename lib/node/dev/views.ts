@@ -22,9 +22,16 @@ export class JsonView implements View {
   private readonly io: CliIo;
   private readonly planOf: (id: string) => DoorPlan | null;
   private readonly started: () => Started;
+  private readonly agentHttp: (id: string) => string | null;
   wantsPictures = true;
 
-  constructor(io: CliIo, planOf: (id: string) => DoorPlan | null, started: () => Started) {
+  constructor(
+    io: CliIo,
+    planOf: (id: string) => DoorPlan | null,
+    started: () => Started,
+    agentHttp: (id: string) => string | null = () => null,
+  ) {
+    this.agentHttp = agentHttp;
     this.io = io;
     this.planOf = planOf;
     this.started = started;
@@ -33,7 +40,7 @@ export class JsonView implements View {
   show(picture: Picture): void {
     if (!this.wantsPictures || !serves(picture, this.started())) return;
     this.wantsPictures = false;
-    this.io.out(`${JSON.stringify(announce(picture, this.planOf))}\n`);
+    this.io.out(`${JSON.stringify(announce(picture, this.planOf, this.agentHttp))}\n`);
   }
 
   note(text: string): void {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { NodeId } from '../../../lib/base/index.js';
+import { EXECUTOR_TIMING } from '../../../lib/agent/executors/types.js';
 import { FETCHER_LIMITS } from '../../../lib/agent/fetcher/limits.js';
 import { defaultBudgetMb } from '../../../lib/node/config/memory.js';
 import { agentSchema, masterSchema } from '../../../lib/node/config/schema.js';
@@ -151,6 +152,8 @@ describe("an agent's configuration", () => {
       ...AGENT,
       resources: {},
       attributes: {},
+      listen: {},
+      executors: EXECUTOR_TIMING,
       fetcher: FETCHER_LIMITS,
       logLevel: 'info',
     });

@@ -1,5 +1,5 @@
 import type { AgentId, ClusterId, FrameworkId, TaskId } from '../../../lib/base/index.js';
-import type { AgentMessage, MasterMessage, Registered } from '../../../lib/agent/link.js';
+import type { AgentMessage, ExecutorMessage, MasterMessage, Registered } from '../../../lib/agent/link.js';
 import {
   isTerminal,
   type Registration,
@@ -16,6 +16,8 @@ export interface Connection {
   end(reason: string): void;
 }
 
+type ExecutorExit = Extract<AgentMessage, { kind: 'executor-exit' }>;
+
 type Answer = (registration: Registration) => MasterMessage | undefined;
 
 /**
@@ -26,6 +28,9 @@ export class MasterDouble {
   readonly connections: Connection[] = [];
   /** Everything received, repeats included. */
   readonly received: StatusUpdate[] = [];
+  readonly messages: ExecutorMessage[] = [];
+  /** Repeats included. */
+  readonly exits: ExecutorExit[] = [];
   heartbeats = 0;
   revision = 100;
   commits = true;
@@ -64,13 +69,15 @@ export class MasterDouble {
       connection.deliver({ kind: 'heartbeat', revision: this.revision });
       return;
     }
+    if (message.kind === 'executor-message') return void this.messages.push(message);
+    if (message.kind === 'executor-exit') return this.exited(connection, message);
     this.received.push(message.update);
     if (this.commits) this.commit(message.update, connection);
     this.onReceived(message.update);
   }
 
   commit(update: StatusUpdate, connection = this.connection): void {
-    const { frameworkId, taskId, sequence, uuid } = update;
+    const { frameworkId, taskId, sequence, uuid, launchRevision } = update;
     this.committed.add(uuid);
     connection?.deliver({
       kind: 'update-committed',
@@ -78,7 +85,14 @@ export class MasterDouble {
       taskId,
       sequence,
       revision: ++this.revision,
+      ...(launchRevision === undefined ? {} : { launchRevision }),
     });
+  }
+
+  private exited(connection: Connection, exit: ExecutorExit): void {
+    this.exits.push(exit);
+    if (this.commits)
+      connection.deliver({ kind: 'executor-exit-committed', run: exit.run, revision: ++this.revision });
   }
 
   /** Whether a terminal update of the task is committed. */

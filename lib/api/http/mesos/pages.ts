@@ -1,5 +1,5 @@
 import { schedulerMasters } from '../../../master/index.js';
-import { MESOS_VERSION } from '../../../wire/index.js';
+import { mesosVersion } from '../../../wire/index.js';
 import type { Exchange } from '../exchange.js';
 import type { HttpSource } from '../route.js';
 
@@ -8,15 +8,8 @@ export function serveHealth(exchange: Exchange): void {
   exchange.send(200);
 }
 
-/** Mesos always sends the three build fields, and clients with a fixed schema expect them. */
 export function serveVersion(exchange: Exchange, { replica }: HttpSource): void {
-  const version = {
-    version: MESOS_VERSION,
-    build_date: '1970-01-01 00:00:00',
-    build_time: 0,
-    build_user: 'tepui',
-    tepui_version: replica.status().self.release,
-  };
+  const version = mesosVersion(replica.status().self.release);
   exchange.send(200, { 'content-type': 'application/json' }, JSON.stringify(version));
 }
 

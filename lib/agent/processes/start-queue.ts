@@ -13,11 +13,6 @@ export class StartQueue<T> {
     this.waiting.add(task);
   }
 
-  /** Whether the task waits and no start was asked for. */
-  has(task: T): boolean {
-    return this.waiting.has(task);
-  }
-
   /** Takes the first that waits; undefined when none does, or too many starts are unanswered. */
   next(): T | undefined {
     if (this.unanswered.size >= this.limit) return undefined;

@@ -1,8 +1,8 @@
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Logger } from '../../base/index.js';
-import { foldersIn, listSandboxes, sandboxOf, type AgentFolder } from '../names.js';
-import type { TaskRef } from '../types.js';
+import { foldersIn, listSandboxes, type AgentFolder } from '../names.js';
 
 /**
  * Keeps the sandboxes of the tasks that ended last, for people to look into, and deletes older ones, so that an
@@ -23,8 +23,8 @@ export class Sandboxes {
   }
 
   /** Finds what earlier processes left, and removes folders of frameworks without a sandbox. To be called before any task is started. */
-  load(living: Iterable<TaskRef>): void {
-    const used = new Set([...living].map((ref) => sandboxOf(this.folder, ref)));
+  load(inUse: Iterable<string>): void {
+    const used = new Set(inUse);
     for (const framework of foldersIn(this.folder.tasks))
       if (foldersIn(framework).length === 0) fs.rmSync(framework, { recursive: true, force: true });
     const found = listSandboxes(this.folder)
@@ -34,12 +34,15 @@ export class Sandboxes {
     this.trim();
   }
 
-  taskStarts(ref: TaskRef): void {
-    this.ended.delete(sandboxOf(this.folder, ref));
+  /** Makes way for a new process. What an earlier task of that id, or an interrupted fetch, left there is kept beside it. */
+  renew(sandbox: string): void {
+    this.ended.delete(sandbox);
+    if (fs.existsSync(sandbox)) this.retire(moveAside(sandbox));
   }
 
-  taskEnded(ref: TaskRef): void {
-    this.ended.add(sandboxOf(this.folder, ref));
+  /** Its task or executor is gone. */
+  retire(sandbox: string): void {
+    this.ended.add(sandbox);
     this.trim();
   }
 
@@ -48,7 +51,7 @@ export class Sandboxes {
     const [oldest] = this.ended;
     this.ended.delete(oldest!);
     this.deleting = true;
-    void deleteFolder(oldest!)
+    void deleteSandbox(oldest!)
       .catch((error: unknown) =>
         this.logger.warn({ sandbox: oldest, error: String(error) }, 'cannot delete a sandbox'),
       )
@@ -57,6 +60,25 @@ export class Sandboxes {
         this.trim();
       });
   }
+}
+
+/** Returns the new path. The suffix is one that `fileName` never yields. */
+function moveAside(sandbox: string): string {
+  const aside = `${sandbox.replace(/~[0-9a-f]{12}$/, '')}~${randomBytes(6).toString('hex')}`;
+  fs.renameSync(sandbox, aside);
+  return aside;
+}
+
+/** Frees the path at once, since a new task may need it while the deletion goes on. */
+async function deleteSandbox(sandbox: string): Promise<void> {
+  if (!fs.existsSync(sandbox)) return;
+  let folder = sandbox;
+  try {
+    folder = moveAside(sandbox);
+  } catch {
+    // A full disk may refuse the new name, and that is when deleting matters most.
+  }
+  await deleteFolder(folder);
 }
 
 /** Also with folders in it that may not be written, as caches of packages have them; root deletes them anyway. */

@@ -1,0 +1,49 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+
+/** One HTTP request with its whole body. */
+export interface Exchange {
+  readonly request: IncomingMessage;
+  readonly body: Buffer;
+  readonly response: ServerResponse;
+  /** The client is authenticated: its connection is never closed to make room for another. */
+  keepConnection(): void;
+}
+
+/** Thrown by a route to refuse a request. Nothing has changed. */
+export class HttpRefusal extends Error {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+
+  constructor(status: number, message: string, headers: Readonly<Record<string, string>> = {}) {
+    super(message);
+    this.status = status;
+    this.headers = headers;
+  }
+}
+
+export const COMMON_HEADERS = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
+
+export function respond(
+  response: ServerResponse,
+  status: number,
+  body: string = '',
+  headers: Readonly<Record<string, string>> = {},
+): void {
+  response.writeHead(status, {
+    ...COMMON_HEADERS,
+    ...(body === '' ? {} : { 'Content-Type': 'text/plain; charset=utf-8' }),
+    'Content-Length': Buffer.byteLength(body),
+    ...headers,
+  });
+  response.end(body);
+}
+
+/** Answers with the refusal that `serve` throws, if any. */
+export function guarded(response: ServerResponse, serve: () => void): void {
+  try {
+    serve();
+  } catch (error) {
+    if (!(error instanceof HttpRefusal)) throw error;
+    respond(response, error.status, error.message, error.headers);
+  }
+}

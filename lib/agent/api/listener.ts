@@ -1,0 +1,139 @@
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import type { Logger } from '../../base/index.js';
+import { Places, listenError } from '../../wire/index.js';
+import type { AgentFolder } from '../names.js';
+import { candidates, localAddress, rememberAddress, rememberedAddress } from './address.js';
+import { guarded, respond } from './exchange.js';
+import { routeOf, type RouteContext } from './routes.js';
+
+export interface ListenerOptions {
+  /** See `AgentOptions.http`. */
+  readonly listen: string | undefined;
+  readonly folder: AgentFolder;
+  readonly logger: Logger;
+}
+
+const LIMITS = {
+  /** One more takes the place of the oldest that has not authenticated. */
+  connections: 4096,
+  /** A SUBSCRIBE repeats every task that is not acknowledged. */
+  bodyBytes: 16 << 20,
+  /** Of all requests that are being read. */
+  bufferedBytes: 64 << 20,
+  /** Pipelined requests of one connection that wait for their answers. */
+  pipelined: 1024,
+  headersMs: 10_000,
+  requestMs: 30_000,
+} as const;
+
+/** The agent's HTTP listener. It serves `routes.ts`. */
+export class AgentListener {
+  /** Where processes on this host reach it; null until it listens. */
+  address: string | null = null;
+  port: number | undefined;
+  private readonly options: ListenerOptions;
+  private readonly server: Server = createServer({
+    headersTimeout: LIMITS.headersMs,
+    requestTimeout: LIMITS.requestMs,
+    // Mesos never closes an idle connection, and pymesos loses an update that it sends on a closed one.
+    keepAliveTimeout: 0,
+  });
+  private readonly places: Places = new Places(LIMITS.connections);
+  private readonly unanswered: WeakMap<Socket, number> = new WeakMap();
+  private bufferedBytes = 0;
+  private closed = false;
+
+  constructor(options: ListenerOptions) {
+    this.options = options;
+  }
+
+  /** Rejects with PORT_IN_USE or CONFIG. */
+  async start(context: RouteContext): Promise<void> {
+    const { listen, folder, logger } = this.options;
+    this.server.on('connection', (socket: Socket) => this.places.take(socket));
+    this.server.on('request', (request, response) => this.accept(request, response, context));
+    const remembered = rememberedAddress(folder);
+    const hasExecutors = context.executors.reports().length > 0;
+    const bound = await this.bind(candidates(listen, remembered, hasExecutors));
+    if (this.closed) return this.close();
+    this.server.on('error', (error) => logger.warn({ error: error.message }, 'cannot accept a connection'));
+    this.port = bound.port;
+    this.address = localAddress(bound);
+    logger.info({ address: this.address }, 'listening for HTTP');
+    if (this.address === remembered) return;
+    if (hasExecutors)
+      logger.warn({ remembered }, 'the HTTP address has changed: running executors cannot reconnect');
+    try {
+      rememberAddress(folder, this.address);
+    } catch (error) {
+      logger.warn(
+        { error: String(error) },
+        'cannot record the HTTP address: it may change at the next start',
+      );
+    }
+  }
+
+  close(): void {
+    this.closed = true;
+    if (this.server.listening) this.server.close();
+    this.server.closeAllConnections();
+  }
+
+  private async bind({ host, ports }: ReturnType<typeof candidates>): Promise<AddressInfo> {
+    for (let i = 0; ; i++) {
+      try {
+        await once(this.server.listen({ host, port: ports[i], exclusive: true }), 'listening');
+        return this.server.address() as AddressInfo;
+      } catch (error) {
+        if (i === ports.length - 1) throw listenError(`${host}:${ports[i]} (listen.http)`, error as Error);
+      }
+    }
+  }
+
+  private accept(request: IncomingMessage, response: ServerResponse, context: RouteContext): void {
+    const { socket } = request;
+    if (this.countUnanswered(socket, 1) > LIMITS.pipelined) return void socket.destroy();
+    response.once('close', () => this.countUnanswered(socket, -1));
+    guarded(response, () => {
+      const route = routeOf(request.method ?? '', request.url ?? '');
+      const keepConnection = (): void => this.places.known(socket);
+      this.readBody(request, response, (body) =>
+        guarded(response, () => route.serve({ request, body, response, keepConnection }, context)),
+      );
+    });
+  }
+
+  private countUnanswered(socket: Socket, more: number): number {
+    const count = (this.unanswered.get(socket) ?? 0) + more;
+    this.unanswered.set(socket, count);
+    return count;
+  }
+
+  private readBody(request: IncomingMessage, response: ServerResponse, onBody: (body: Buffer) => void): void {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    const release = (): void => {
+      this.bufferedBytes -= bytes;
+      bytes = chunks.length = 0;
+    };
+    const refuse = (status: number, message: string): void => {
+      release();
+      respond(response, status, message);
+    };
+    request.on('data', (chunk: Buffer) => {
+      // The rest of a refused body is read and dropped, so that its sender gets to see the answer.
+      if (response.headersSent) return;
+      chunks.push(chunk);
+      bytes += chunk.length;
+      this.bufferedBytes += chunk.length;
+      if (bytes > LIMITS.bodyBytes) refuse(413, `The body is larger than ${LIMITS.bodyBytes} bytes`);
+      else if (this.bufferedBytes > LIMITS.bufferedBytes) refuse(503, 'Too many large requests: try again');
+    });
+    request.once('end', () => {
+      if (!response.headersSent) onBody(Buffer.concat(chunks));
+    });
+    request.once('close', release);
+  }
+}

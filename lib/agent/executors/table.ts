@@ -1,0 +1,227 @@
+import { must, randomHex, type Random, type TimerHandle } from '../../base/index.js';
+import type { ExecutorRecord } from '../checkpoint/model.js';
+import type { AgentMessage, Launch } from '../link.js';
+import type { Processes } from '../processes/processes.js';
+import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
+import type { TaskRunner } from '../tasks/runner.js';
+import { runKey, runOf, type ExecutorRef, type ExecutorToRun, type RunRef } from '../types.js';
+import { Executor, type ExecutorContext, type ExecutorOptions } from './executor.js';
+import { agentStoppedStatus, executorGoneStatus } from './statuses.js';
+
+export interface ExecutorTableOptions extends ExecutorOptions {
+  /** Must be unpredictable: it draws the executors' tokens. */
+  readonly random: Random;
+  /** The records of a run are gone; its sandbox is only of interest to people. */
+  readonly onExecutorRemoved: (run: RunRef) => void;
+}
+
+const EXIT_RETRY_MS = 2000;
+const TOKEN_BYTES = 32;
+
+/** The executor runs of the agent, from the first launch that names one until the masters have committed its exit. */
+export class ExecutorTable implements TaskRunner {
+  private readonly options: ExecutorTableOptions;
+  private readonly context: ExecutorContext;
+  private readonly runs: Map<string, Executor> = new Map();
+  /** Runs whose exit is durable. */
+  private readonly exited: Set<Executor> = new Set();
+  private send: ((message: AgentMessage) => void) | null = null;
+  private retry: TimerHandle | null = null;
+  private deliveriesAllowed = false;
+  private whenAllExited: (() => void)[] = [];
+
+  constructor(options: ExecutorTableOptions, ledger: TaskLedger, processes: Processes) {
+    this.options = options;
+    this.context = {
+      ...options,
+      ledger,
+      processes,
+      deliveriesAllowed: () => this.deliveriesAllowed,
+      onExited: (executor) => this.onExited(executor),
+    };
+  }
+
+  has(run: RunRef): boolean {
+    return this.runs.has(runKey(run));
+  }
+
+  reports(): RunRef[] {
+    return [...this.runs.values()].map(({ ref }) => ref);
+  }
+
+  /** Runs that have not exited. There are two only while one that the masters do not know is shutting down. */
+  live({ frameworkId, executorId }: ExecutorRef): Executor[] {
+    return [...this.runs.values()].filter(
+      ({ ref, record }) =>
+        ref.executorId === executorId && ref.frameworkId === frameworkId && record.exit === null,
+    );
+  }
+
+  /** Takes up the runs of an earlier agent process. To be called before their tasks are recovered. */
+  load(): void {
+    for (const record of this.options.checkpoint.model.executors.values()) {
+      const executor = this.track(record);
+      executor.recover();
+      if (record.exit !== null) this.exited.add(executor);
+    }
+  }
+
+  close(): void {
+    this.disconnected();
+    for (const executor of this.runs.values()) executor.close();
+  }
+
+  // -------------------------------------------------------------------------------------------------------
+  // Tasks
+
+  /** Records the run that a launch names, if it is new. */
+  admit({ executor, revision }: Launch): void {
+    if (executor !== undefined && !this.has(executor)) this.add(executor, revision);
+  }
+
+  /** Gives a task that was just launched to its run, if it names one. */
+  assign(task: AgentTask): void {
+    if (task.record.task.executor === undefined) return;
+    const executor = this.executorOf(task);
+    if (executor?.acceptsTasks === true) executor.tasks.add(task, false);
+    else this.context.ledger.end(task, executorGoneStatus());
+  }
+
+  recover(task: AgentTask): void {
+    const executor = this.executorOf(task);
+    // Damage to the last record of the log looks like a torn write, and that record may have been a delivery.
+    executor?.tasks.add(task, task.record.delivered === true || this.options.checkpoint.tornBytes > 0);
+    if (task.phase === 'ended') return;
+    if (executor?.record.exit !== null) {
+      this.context.ledger.end(task, executor?.record.taskStatus ?? executorGoneStatus());
+    } else if (task.record.killGraceMs !== null) executor.tasks.kill(task);
+  }
+
+  start(task: AgentTask): void {
+    this.executorOf(task)?.advance();
+  }
+
+  kill(task: AgentTask): void {
+    const executor = this.executorOf(task);
+    executor?.tasks.kill(task);
+    executor?.advance();
+  }
+
+  removed(task: AgentTask): void {
+    const executor = this.executorOf(task);
+    if (executor === undefined) return;
+    executor.tasks.remove(task);
+    if (executor.tasks.isEmpty) this.reportExit(executor);
+  }
+
+  allowDeliveries(allowed: boolean): void {
+    this.deliveriesAllowed = allowed;
+    for (const executor of this.runs.values()) executor.advance();
+  }
+
+  // -------------------------------------------------------------------------------------------------------
+  // Masters
+
+  connected(send: (message: AgentMessage) => void): void {
+    this.send = send;
+    this.reportExits();
+  }
+
+  disconnected(): void {
+    this.send = null;
+    this.retry?.cancel();
+    this.retry = null;
+  }
+
+  shutDown(run: RunRef): void {
+    // A run that never reached the agent is reported as exited too, and a late launch cannot start it.
+    const unseen = {
+      ...runOf(run),
+      command: { problem: 'never launched' },
+      executorInfo: '',
+      frameworkInfo: '',
+    };
+    (this.runs.get(runKey(run)) ?? this.add(unseen, 0)).shutDown();
+  }
+
+  exitCommitted(run: RunRef, revision: number): void {
+    const executor = this.runs.get(runKey(run));
+    if (executor !== undefined && this.exited.has(executor)) this.remove(executor, revision);
+  }
+
+  toExecutor(ref: ExecutorRef, data: Uint8Array): void {
+    for (const executor of this.live(ref)) executor.message(data);
+  }
+
+  /** Best effort: dropped while the agent has no master. */
+  toScheduler({ frameworkId, executorId }: ExecutorRef, data: Uint8Array): void {
+    this.send?.({ kind: 'executor-message', frameworkId, executorId, data });
+  }
+
+  /** The agent stops with its tasks. */
+  shutDownAll(graceMs: number): void {
+    for (const executor of this.runs.values()) executor.shutDown(agentStoppedStatus(), graceMs);
+  }
+
+  /** The masters have removed the agent, so no exit is reported. Calls back when no run is left. */
+  abandonAll(onEmpty: () => void): void {
+    for (const executor of this.runs.values()) executor.shutDown();
+    this.allExited(() => {
+      for (const executor of this.exited) this.remove(executor, 0);
+      onEmpty();
+    });
+  }
+
+  allExited(callback: () => void): void {
+    if (this.exited.size === this.runs.size) callback();
+    else this.whenAllExited.push(callback);
+  }
+
+  private add(run: ExecutorToRun, revision: number): Executor {
+    const { checkpoint, random } = this.options;
+    const identity = { token: randomHex(random, TOKEN_BYTES), containerId: randomHex(random, 16) };
+    checkpoint.write({ op: 'executor', executor: run, ...identity, revision }, () => executor.start());
+    const executor = this.track(must(checkpoint.model.executors.get(runKey(run)), 'a run has a record'));
+    return executor;
+  }
+
+  private track(record: ExecutorRecord): Executor {
+    const executor = new Executor(record, this.context);
+    this.runs.set(runKey(executor.ref), executor);
+    return executor;
+  }
+
+  private executorOf({ record }: AgentTask): Executor | undefined {
+    const { executor } = record.task;
+    return executor === undefined ? undefined : this.runs.get(runKey(executor.run));
+  }
+
+  private onExited(executor: Executor): void {
+    this.exited.add(executor);
+    this.reportExit(executor);
+    if (this.exited.size === this.runs.size) for (const callback of this.whenAllExited.splice(0)) callback();
+  }
+
+  private reportExits(): void {
+    for (const executor of this.exited) this.reportExit(executor);
+  }
+
+  private reportExit(executor: Executor): void {
+    const { ref, record, tasks } = executor;
+    if (this.send === null || !this.exited.has(executor) || !tasks.isEmpty) return;
+    this.send({ kind: 'executor-exit', run: ref, waitStatus: record.exit?.waitStatus ?? null });
+    this.retry ??= this.options.timers.after(EXIT_RETRY_MS, () => {
+      this.retry = null;
+      this.reportExits();
+    });
+  }
+
+  /** One record drops the run and raises the known revision, so no older member can launch the run again. */
+  private remove(executor: Executor, revision: number): void {
+    this.exited.delete(executor);
+    this.runs.delete(runKey(executor.ref));
+    this.options.checkpoint.write({ op: 'executor-removed', run: executor.ref, revision });
+    this.context.processes.release(executor.processName);
+    this.options.onExecutorRemoved(executor.ref);
+  }
+}

@@ -1,0 +1,120 @@
+import type { ExecutorId, TaskId } from '../../base/index.js';
+import { mesosCodecs, millisecondsOf, type MasterMessage, type mesos } from '../../wire/index.js';
+import type { Launch } from '../link.js';
+import type { CommandToRun, ExecutorToRun, ResourceAmounts, TaskToRun, Unrunnable } from '../types.js';
+
+type WireLaunch = Extract<MasterMessage, { kind: 'launch' }>;
+
+/** Mesos's default from SIGTERM to SIGKILL (`KillPolicy` of mesos.proto). */
+const KILL_GRACE_MS = 3000;
+/** Longer periods do not fit a timer. */
+const LONGEST_GRACE_MS = 24 * 3_600_000;
+
+/** A launch as the agent runs it. What this release cannot honour makes a command unrunnable, rather than ignored. */
+export function launchOf(message: WireLaunch): Launch {
+  const { task: info, framework, revision } = message;
+  const task = taskOf(message);
+  // Masters of release 0.1.0 send no framework, and know no executor runs.
+  if (info.executor === undefined || framework === null) return { kind: 'launch', task, revision };
+  const executor = executorOf(message, info.executor, framework);
+  const run = { frameworkId: task.frameworkId, executorId: executor.executorId, revision: executor.revision };
+  const taskInfo = mesosCodecs.taskInfo.encode(info).toString('base64');
+  return { kind: 'launch', task: { ...task, executor: { run, taskInfo } }, executor, revision };
+}
+
+export function clampGrace(graceMs: number): number {
+  return Math.min(Math.max(0, graceMs), LONGEST_GRACE_MS);
+}
+
+function taskOf(message: WireLaunch): TaskToRun {
+  const { task: info, framework } = message;
+  const grace = info.kill_policy?.grace_period;
+  return {
+    ...frameworkPart(message),
+    taskId: info.task_id.value as TaskId,
+    name: info.name,
+    command: unsupported(unsupportedOfTask(info)) ?? commandOf(info, 'task'),
+    resources: amountsOf(info.resources ?? []),
+    killGraceMs: grace === undefined ? KILL_GRACE_MS : clampGrace(millisecondsOf(grace)),
+    launchRevision: message.revision,
+    reportsStarting: message.reportStarting,
+    reportsKilling: framework?.capabilities?.some(({ type }) => type === 'TASK_KILLING_STATE') ?? false,
+  };
+}
+
+function executorOf(
+  message: WireLaunch,
+  info: mesos.ExecutorInfo,
+  framework: mesos.FrameworkInfo,
+): ExecutorToRun {
+  const id = { value: message.frameworkId };
+  const grace = info.shutdown_grace_period;
+  return {
+    ...frameworkPart(message),
+    executorId: info.executor_id.value as ExecutorId,
+    revision: message.executorRevision,
+    command: commandOf(info, 'executor'),
+    ...(grace === undefined ? {} : { shutdownGraceMs: clampGrace(millisecondsOf(grace)) }),
+    executorInfo: mesosCodecs.executorInfo.encode({ ...info, framework_id: id }).toString('base64'),
+    frameworkInfo: mesosCodecs.frameworkInfo.encode({ ...framework, id }).toString('base64'),
+  };
+}
+
+function frameworkPart({
+  frameworkId,
+  frameworkUser,
+  framework,
+}: WireLaunch): Pick<TaskToRun, 'frameworkId' | 'frameworkUser' | 'checkpoint'> {
+  const checkpoint = framework?.checkpoint ?? false;
+  return { frameworkId, checkpoint, ...(frameworkUser === '' ? {} : { frameworkUser }) };
+}
+
+function commandOf(
+  { command, container }: Pick<mesos.TaskInfo, 'command' | 'container'>,
+  owner: 'task' | 'executor',
+): CommandToRun | Unrunnable {
+  const refusal = container === undefined ? undefined : unsupported(unsupportedOfContainer(container));
+  if (refusal !== undefined) return refusal;
+  if (command === undefined) return { problem: `the ${owner} has no command` };
+  const variables = command.environment?.variables ?? [];
+  const odd = variables.find(({ type, value }) => type === 'SECRET' || value === undefined);
+  if (odd !== undefined) return { problem: `environment variable ${odd.name} has no plain value` };
+  const uris = command.uris ?? [];
+  return {
+    shell: command.shell ?? true,
+    value: command.value ?? '',
+    arguments: command.arguments ?? [],
+    environment: Object.fromEntries(variables.map(({ name, value }) => [name, value ?? ''])),
+    ...(command.user === undefined ? {} : { user: command.user }),
+    ...(uris.length === 0 ? {} : { uris }),
+  };
+}
+
+function unsupported(part: string | undefined): Unrunnable | undefined {
+  return part === undefined ? undefined : { problem: `this release does not support ${part}` };
+}
+
+function unsupportedOfTask(info: mesos.TaskInfo): string | undefined {
+  if (info.health_check !== undefined || info.check !== undefined) return 'checks';
+  if (info.max_completion_time !== undefined) return 'a maximum completion time';
+  return undefined;
+}
+
+/** A MESOS container that asks for nothing is a plain process. Spark gives one to every task. */
+function unsupportedOfContainer(container: mesos.ContainerInfo): string | undefined {
+  if (container.type !== 'MESOS') return 'Docker containers';
+  if (container.mesos?.image !== undefined) return 'container images';
+  for (const field of ['volumes', 'network_infos'] as const) {
+    if ((container[field] ?? []).length > 0) return `container.${field}`;
+  }
+  for (const field of ['hostname', 'linux_info', 'rlimit_info', 'tty_info'] as const) {
+    if (Object.keys(container[field] ?? {}).length > 0) return `container.${field}`;
+  }
+  return undefined;
+}
+
+function amountsOf(resources: readonly mesos.Resource[]): ResourceAmounts {
+  const sum = (name: string): number =>
+    resources.reduce((total, one) => total + (one.name === name ? (one.scalar?.value ?? 0) : 0), 0);
+  return { cpus: sum('cpus'), memMb: sum('mem'), diskMb: sum('disk') };
+}

@@ -1,0 +1,22 @@
+import type { TaskId } from '../../base/index.js';
+import { refOf, taskKey, type RunRef, type TaskRef, type TaskToRun } from '../types.js';
+
+/**
+ * The task supervisor knows a process by a framework id and one opaque string, and starts each such name once. Ids
+ * contain no NUL, so the names below never collide, and a supervisor of release 0.1.0 runs executors too.
+ */
+
+/** A task that release 0.1.0 recorded has no launch revision, and keeps its plain id. */
+export function taskProcess(task: TaskToRun): TaskRef {
+  if (task.launchRevision === undefined) return refOf(task);
+  return { frameworkId: task.frameworkId, taskId: `${task.taskId}\0${task.launchRevision}` as TaskId };
+}
+
+export function executorProcess({ frameworkId, executorId, revision }: RunRef): TaskRef {
+  return { frameworkId, taskId: `\0${executorId}\0${revision}` as TaskId };
+}
+
+/** The key under which release 0.1.0 would have started the same task. */
+export function keyWithoutRevision({ frameworkId, taskId }: TaskRef): string {
+  return taskKey({ frameworkId, taskId: taskId.split('\0')[0] as TaskId });
+}

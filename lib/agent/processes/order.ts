@@ -1,0 +1,120 @@
+import type { AgentId } from '../../base/index.js';
+import {
+  executorEnvironment,
+  taskEnvironment,
+  type HostEnvironment,
+  type ProcessSetting,
+} from '../environment.js';
+import type { SpawnOrder } from '../holder/port.js';
+import { executorSandboxOf, sandboxOf, type AgentFolder } from '../names.js';
+import type { Platform } from '../platform/index.js';
+import type { CommandToRun, ExecutorToRun, TaskRef, TaskToRun, Unrunnable } from '../types.js';
+import { executorProcess, taskProcess } from './names.js';
+
+/** An order for the task supervisor, and what to fetch into the sandbox first. */
+export type StartOrder = SpawnOrder & Pick<CommandToRun, 'uris'>;
+
+export interface OrderContext {
+  readonly folder: AgentFolder;
+  readonly host: HostEnvironment;
+  readonly platform: Pick<Platform, 'userIds' | 'switchesUsers'>;
+  /** host:port at which local processes reach the agent's HTTP listener; null if it has none. */
+  readonly endpoint: () => string | null;
+  readonly shutdownGraceMs: number;
+}
+
+interface Program {
+  readonly name: TaskRef;
+  readonly sandbox: string;
+  readonly command: CommandToRun;
+  readonly frameworkUser: string | undefined;
+  readonly environment: (setting: ProcessSetting) => Record<string, string>;
+}
+
+const ID_LIMIT_BYTES = 1024;
+
+/** What to execute for a command task, or what is wrong with its specification. */
+export function taskOrder(context: OrderContext, agentId: AgentId, task: TaskToRun): StartOrder | Unrunnable {
+  const { command, frameworkUser } = task;
+  if ('problem' in command) return command;
+  return (
+    idProblem([task.frameworkId, task.taskId]) ??
+    startOrder(context, agentId, {
+      name: taskProcess(task),
+      sandbox: sandboxOf(context.folder, task),
+      command,
+      frameworkUser,
+      environment: (setting) => taskEnvironment(setting, task),
+    })
+  );
+}
+
+/** What to execute for an executor, or why it cannot run here. */
+export function executorOrder(
+  context: OrderContext,
+  agentId: AgentId,
+  executor: ExecutorToRun,
+  token: string,
+): StartOrder | Unrunnable {
+  const { command, frameworkUser } = executor;
+  if ('problem' in command) return command;
+  if (context.endpoint() === null) {
+    return { problem: "executors need the agent's HTTP listener, but listen.http is off" };
+  }
+  return (
+    idProblem([executor.frameworkId, executor.executorId]) ??
+    startOrder(context, agentId, {
+      name: executorProcess(executor),
+      sandbox: executorSandboxOf(context.folder, executor),
+      command,
+      frameworkUser,
+      environment: (setting) => executorEnvironment(setting, executor, token),
+    })
+  );
+}
+
+function startOrder(context: OrderContext, agentId: AgentId, program: Program): StartOrder | Unrunnable {
+  const { command, sandbox } = program;
+  const problem = commandProblem(command);
+  if (problem !== undefined) return { problem };
+  const { platform, shutdownGraceMs } = context;
+  // As in Mesos: what a framework did not ask to run as root does not, only because its agent does.
+  const name = command.user ?? (platform.switchesUsers ? program.frameworkUser : undefined);
+  const user = name === undefined ? undefined : platform.userIds(name);
+  if (name !== undefined && user === undefined) return { problem: `no user ${name} on this host` };
+  const host = user === undefined ? context.host : { ...context.host, home: user.home };
+  const endpoint = context.endpoint();
+  const declared = command.environment;
+  return {
+    ...program.name,
+    sandbox,
+    ...argvOf(command),
+    env: program.environment({ host, agentId, endpoint, sandbox, declared, shutdownGraceMs }),
+    ...(user === undefined ? {} : { uid: user.uid, gid: user.gid }),
+    ...(command.uris === undefined ? {} : { uris: command.uris }),
+  };
+}
+
+/** The meaning of `CommandInfo.shell`, `value` and `arguments` is Mesos's. */
+function argvOf(command: CommandToRun): { file: string; argv: readonly string[] } {
+  if (command.shell) return { file: '/bin/sh', argv: ['sh', '-c', command.value] };
+  return { file: command.value, argv: command.arguments.length > 0 ? command.arguments : [command.value] };
+}
+
+function idProblem(ids: readonly string[]): Unrunnable | undefined {
+  const bad = ids.some((id) => id === '' || Buffer.byteLength(id) > ID_LIMIT_BYTES || id.includes('\0'));
+  return bad ? { problem: `ids have 1 to ${ID_LIMIT_BYTES} bytes and no NUL` } : undefined;
+}
+
+/** What execve(2) could only answer with EINVAL, or not at all. */
+function commandProblem(command: CommandToRun): string | undefined {
+  if (command.value === '') return 'the command is empty';
+  if ([command.value, ...command.arguments].some((text) => text.includes('\0')))
+    return 'the command contains a NUL';
+  for (const [name, value] of Object.entries(command.environment)) {
+    if (name === '' || name.includes('=') || name.includes('\0') || value.includes('\0')) {
+      return `environment variable ${JSON.stringify(name)} cannot be set`;
+    }
+  }
+  return undefined;
+}

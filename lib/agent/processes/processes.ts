@@ -1,0 +1,195 @@
+import type { AgentId } from '../../base/index.js';
+import type { Checkpoint } from '../checkpoint/checkpoint.js';
+import type { HeldTask, Holder, Outcome } from '../holder/port.js';
+import { taskKey, type TaskRef, type Unrunnable } from '../types.js';
+import { keyWithoutRevision } from './names.js';
+import type { StartOrder } from './order.js';
+import { StartQueue } from './start-queue.js';
+
+/** Why a process is gone, or never came to be. */
+export type Ending =
+  | Outcome
+  | ({ readonly kind: 'unrunnable' } & Unrunnable)
+  /** It ran, and the task supervisor has no record of it. */
+  | { readonly kind: 'unrecorded' };
+
+/** A command task or an executor. */
+export interface ProcessOwner {
+  /** See `names.ts`. */
+  readonly processName: TaskRef;
+  /** Whether the agent's own records show that the process was started. */
+  hasRun(): boolean;
+  /** Called right before each attempt to start the process. */
+  order(agentId: AgentId): StartOrder | Unrunnable;
+  /** Called once per agent process. */
+  onStarted(pid: number): void;
+  /** The last call. */
+  onEnded(ending: Ending): void;
+}
+
+export interface ProcessesOptions {
+  readonly checkpoint: Checkpoint;
+  readonly holder: Holder;
+  /** Starts asked of the supervisor and not yet answered. */
+  readonly maxStarts: number;
+}
+
+interface Process {
+  readonly owner: ProcessOwner;
+  /** `recovered`: recorded by an earlier agent process; only the supervisor knows whether it runs. */
+  phase: 'recovered' | 'queued' | 'starting' | 'running' | 'ended';
+  /** Null while it is to run. */
+  killGraceMs: number | null;
+}
+
+/**
+ * Starts each process at most once, through the task supervisor. Every step follows from what is recorded here and
+ * what the supervisor reports, never from what was asked before, so a repeated or lost message is harmless.
+ *
+ *     queued ─► starting ─► running ─► ended ─► released
+ */
+export class Processes {
+  private readonly options: ProcessesOptions;
+  private readonly processes: Map<string, Process> = new Map();
+  private readonly starts: StartQueue<Process>;
+  /** Keys that the supervisor had and whose launch may have been cut off the agent's log. They never start again. */
+  private readonly doubtful: Set<string> = new Set();
+  private holderUp = false;
+  private startsAllowed = false;
+  private rebooted = false;
+
+  constructor(options: ProcessesOptions) {
+    this.options = options;
+    this.starts = new StartQueue(options.maxStarts);
+  }
+
+  /** The host has restarted since the recovered processes were recorded. */
+  hostRebooted(): void {
+    this.rebooted = true;
+  }
+
+  /** To be called before the supervisor is connected. */
+  recover(owner: ProcessOwner, ended: boolean): void {
+    this.track(owner, ended ? 'ended' : 'recovered');
+  }
+
+  /** The owner's launch must be durable. */
+  start(owner: ProcessOwner): void {
+    const name = owner.processName;
+    const process = this.track(owner, 'queued');
+    if (this.doubtful.delete(taskKey(name)) || this.doubtful.delete(keyWithoutRevision(name))) {
+      return this.end(process, { kind: 'lost', reason: 'start-unknown' });
+    }
+    this.starts.add(process);
+    this.startNext();
+  }
+
+  /** A repeat can only shorten the grace period. */
+  kill(name: TaskRef, graceMs: number): void {
+    const process = this.processes.get(taskKey(name));
+    if (process === undefined) return;
+    process.killGraceMs = Math.min(graceMs, process.killGraceMs ?? Infinity);
+    if (process.phase === 'queued') this.end(process, { kind: 'cancelled' });
+    else if (process.phase === 'starting' || process.phase === 'running')
+      this.options.holder.kill(name, graceMs);
+  }
+
+  /** The agent's own record is gone, so the supervisor may drop its record too. */
+  release(name: TaskRef): void {
+    this.processes.delete(taskKey(name));
+    this.options.holder.forget(name);
+  }
+
+  /** Nothing starts until the masters have confirmed what they still want. */
+  allowStarts(allowed: boolean): void {
+    this.startsAllowed = allowed;
+    this.startNext();
+  }
+
+  holderDown(): void {
+    this.holderUp = false;
+  }
+
+  /** A supervisor is connected, and this is all it knows. */
+  holderTasks(held: readonly HeldTask[]): void {
+    this.starts.clear();
+    const known = new Map(held.map((one) => [taskKey(one), one]));
+    for (const [key, one] of known) if (!this.processes.has(key)) this.dropUnrecorded(one);
+    for (const [key, process] of this.processes) this.align(process, known.get(key));
+    this.rebooted = false;
+    this.holderUp = true;
+    this.startNext();
+  }
+
+  started(name: TaskRef, pid: number): void {
+    const process = this.processes.get(taskKey(name));
+    if (process === undefined || process.phase === 'ended' || process.phase === 'running') return;
+    this.starts.remove(process);
+    process.phase = 'running';
+    process.owner.onStarted(pid);
+    this.startNext();
+  }
+
+  ended(name: TaskRef, outcome: Outcome): void {
+    const process = this.processes.get(taskKey(name));
+    if (process === undefined) return this.options.holder.forget(name);
+    if (process.phase === 'ended') return;
+    this.end(process, outcome);
+    this.startNext();
+  }
+
+  private track(owner: ProcessOwner, phase: Process['phase']): Process {
+    const process: Process = { owner, phase, killGraceMs: null };
+    this.processes.set(taskKey(owner.processName), process);
+    return process;
+  }
+
+  private align(process: Process, held: HeldTask | undefined): void {
+    if (process.phase === 'ended') return;
+    if (held === undefined) return this.alignUnheld(process);
+    const name = process.owner.processName;
+    if (held.state.kind === 'ended') return this.end(process, held.state.outcome);
+    if (held.state.kind === 'running') this.started(name, held.state.pid);
+    else process.phase = 'starting';
+    if (process.killGraceMs !== null) this.options.holder.kill(name, process.killGraceMs);
+  }
+
+  private alignUnheld(process: Process): void {
+    if (this.rebooted) return this.end(process, { kind: 'lost', reason: 'rebooted' });
+    if (process.phase === 'running' || process.owner.hasRun())
+      return this.end(process, { kind: 'unrecorded' });
+    if (process.killGraceMs !== null) return this.end(process, { kind: 'cancelled' });
+    process.phase = 'queued';
+    this.starts.add(process);
+  }
+
+  /** The agent dropped its record first, so the end was committed; unless damage to its log looked like a torn write. */
+  private dropUnrecorded(held: HeldTask): void {
+    if (this.options.checkpoint.tornBytes > 0) this.doubtful.add(taskKey(held));
+    if (held.state.kind === 'ended') this.options.holder.forget(held);
+    else this.options.holder.kill(held, 0);
+  }
+
+  private startNext(): void {
+    const { checkpoint, holder } = this.options;
+    const { agentId } = checkpoint.model;
+    if (agentId === null || !this.holderUp || !this.startsAllowed) return;
+    for (let process = this.starts.next(); process !== undefined; process = this.starts.next()) {
+      const order = process.owner.order(agentId);
+      if ('problem' in order) {
+        this.end(process, { kind: 'unrunnable', ...order });
+        continue;
+      }
+      process.phase = 'starting';
+      // A fetch may take minutes and must not hold up other starts. The fetcher has a limit of its own.
+      if (order.uris === undefined) this.starts.asked(process);
+      holder.run(order);
+    }
+  }
+
+  private end(process: Process, ending: Ending): void {
+    process.phase = 'ended';
+    this.starts.remove(process);
+    process.owner.onEnded(ending);
+  }
+}
