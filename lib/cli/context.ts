@@ -1,12 +1,21 @@
 import { readFileSync } from 'node:fs';
+import path from 'node:path';
 import type { Command } from 'commander';
 import { TepuiError } from '../base/index.js';
 import { Operator, type ConnectionOptions, type ReadConsistency, type TlsOptions } from '../client/index.js';
 import { checkAddresses } from '../client/internal.js';
+import { findDevClusters, type AddressKind, type DevRecord } from './dev-clusters.js';
 import type { CliIo } from './io.js';
 
 /** The masters of the cluster that `tepui dev` starts. */
 export const DEV_MASTERS = '127.0.0.1:5060,127.0.0.1:5160,127.0.0.1:5260';
+/** Their ZooKeeper ports. */
+export const DEV_SERVERS = '127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183';
+
+const ADDRESSES = {
+  masters: { variable: 'TEPUI_MASTERS', fallback: DEV_MASTERS },
+  servers: { variable: 'TEPUI_ZK_SERVERS', fallback: DEV_SERVERS },
+} as const;
 
 /** Variables that the client commands read. */
 export const CLIENT_VARIABLES = [
@@ -29,6 +38,8 @@ export interface TlsFlags {
 /** What every command that talks to masters takes. */
 export interface ClientFlags extends TlsFlags {
   readonly masters?: string;
+  /** `zk` has this instead of `masters`. */
+  readonly servers?: string;
   readonly json?: boolean;
   readonly timeout?: string;
 }
@@ -68,6 +79,7 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
   readonly flags: Flags;
   readonly tls: TlsOptions | null;
   readonly timeoutMs: number;
+  private devCluster: DevRecord | undefined;
 
   constructor(io: CliIo, flags: Flags) {
     this.io = io;
@@ -79,12 +91,38 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
 
   /** Throws USAGE. Not before it is asked for: `zk` has no use for the addresses of masters. */
   get connection(): ConnectionOptions {
-    const { flags, io, tls } = this;
-    const addresses = (flags.masters ?? io.env['TEPUI_MASTERS'] ?? DEV_MASTERS)
-      .split(',')
-      .map((a) => a.trim());
-    asUsage('--masters', () => checkAddresses(addresses));
-    return { addresses, ...(tls === null ? {} : { tls }) };
+    const { tls } = this;
+    return { addresses: this.addresses('masters'), ...(tls === null ? {} : { tls }) };
+  }
+
+  /** From the flag, the variable, the cluster that `findCluster` found, or the defaults. Throws USAGE. */
+  addresses(kind: AddressKind): readonly string[] {
+    const text = this.given(kind) ?? this.devCluster?.[kind].join(',') ?? ADDRESSES[kind].fallback;
+    const addresses = text.split(',').map((address) => address.trim());
+    asUsage(`--${kind}`, () => checkAddresses(addresses));
+    return addresses;
+  }
+
+  /** Without addresses, looks for a cluster of `tepui dev` that has a port offset. Call it before connecting. */
+  async findCluster(kind: AddressKind): Promise<void> {
+    if (this.given(kind) !== undefined) return;
+    const { io } = this;
+    const defaults = ADDRESSES[kind].fallback.split(',');
+    const found = await findDevClusters({ env: io.env, cwd: path.resolve(), kind, defaults });
+    if (found.length > 1) {
+      const each = found.map((record) => `--${kind} ${record[kind].join(',')} for ${record.dir}`);
+      throw new TepuiError(
+        'UNREACHABLE',
+        `${found.length} dev clusters run, none on the default ports: give ${each.join(', or ')}`,
+      );
+    }
+    [this.devCluster] = found;
+    if (this.devCluster !== undefined && !this.json)
+      io.err(`tepui: using the dev cluster in ${this.devCluster.dir}\n`);
+  }
+
+  private given(kind: AddressKind): string | undefined {
+    return this.flags[kind] ?? this.io.env[ADDRESSES[kind].variable];
   }
 
   get json(): boolean {

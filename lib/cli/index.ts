@@ -1,3 +1,4 @@
+export { DEFAULT_DEV_DIR, recordDevCluster } from './dev-clusters.js';
 export { EXIT, describeError, errorJson, exitCodeOf } from './exit.js';
 export { processIo, type CliIo } from './io.js';
 export { main, type CommandModule, type ModuleLoader } from './program.js';

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { Command, CommanderError } from 'commander';
 import { addAgents } from './commands/agents.js';
+import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
 import { addEvents } from './commands/events.js';
 import { addFrameworks } from './commands/frameworks.js';
 import { addMembers } from './commands/members.js';
@@ -68,6 +69,7 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
   ]) {
     add(command, run);
   }
+  addCompletion(command, io);
   inheritSettings(command);
   return { command, exitCode: () => exitCode };
 }
@@ -105,7 +107,7 @@ async function loadFor(
   const modules: CommandModule[] = [];
   for (const load of loaders) {
     const { command } = buildProgram(io, modules);
-    const found = command.commands.some((one) => one.name() === name);
+    const found = command.commands.some((one) => one.name() === name && !COMPLETION_COMMANDS.includes(name));
     if (found && unknownVariables(io, modules).length === 0) break;
     modules.push(await load());
   }

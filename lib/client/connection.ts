@@ -30,8 +30,9 @@ export function systemPorts(options: ConnectionOptions): Ports {
 export function checkAddresses(addresses: readonly string[]): void {
   if (addresses.length === 0) throw new TepuiError('INVALID_ARGUMENT', 'no address of a master given');
   for (const address of addresses) {
-    const port = Number(/^(?:\[[0-9a-fA-F:.]+\]|[^:\s]+):(\d{1,5})$/.exec(address)?.[1] ?? Number.NaN);
+    const port = Number(/^(?:\[[0-9a-fA-F:.]+\]|[^:,\s]+):(\d{1,5})$/.exec(address)?.[1] ?? Number.NaN);
     if (port >= 1 && port <= 65_535) continue;
-    throw new TepuiError('INVALID_ARGUMENT', `"${address}" is not an address of the form host:port`);
+    const comma = address.includes(',') ? ': it contains a comma, so pass each address on its own' : '';
+    throw new TepuiError('INVALID_ARGUMENT', `"${address}" is not an address of the form host:port${comma}`);
   }
 }

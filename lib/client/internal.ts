@@ -6,3 +6,4 @@ export { Endpoints } from './endpoints.js';
 export type { StreamTypes, UnaryTypes } from './messages.js';
 export { duration } from './refusals.js';
 export { SYSTEM, type World } from './system.js';
+export { probeTcp } from './tcp-probe.js';

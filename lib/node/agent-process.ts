@@ -6,7 +6,7 @@ import { loadTls } from '../wire/index.js';
 import { attributesOf, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
 import { dieOnUncaught } from './fatal.js';
-import { fileLogger } from './logging.js';
+import { echoWarnings, fileLogger } from './logging.js';
 import { openProcessFolder, writePid } from './process-folder.js';
 import { release } from './release.js';
 
@@ -23,7 +23,7 @@ export function checkAgent(config: AgentConfig): void {
 export async function runAgent(config: AgentConfig): Promise<void> {
   checkAgent(config);
   openProcessFolder(config.dataDir);
-  const logger = fileLogger(config.dataDir, config.logLevel, { agent: config.id });
+  const logger = echoWarnings(fileLogger(config.dataDir, config.logLevel, { agent: config.id }));
   dieOnUncaught(logger);
   const fd = lifelineFd(process.env);
   await runAgentProcess({

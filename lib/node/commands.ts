@@ -1,7 +1,15 @@
 import path from 'node:path';
 import { Command, Option } from 'commander';
 import { TepuiError } from '../base/index.js';
-import { EXIT, describeError, errorJson, exitCodeOf, type CliIo, type CommandModule } from '../cli/index.js';
+import {
+  DEFAULT_DEV_DIR,
+  EXIT,
+  describeError,
+  errorJson,
+  exitCodeOf,
+  type CliIo,
+  type CommandModule,
+} from '../cli/index.js';
 import type { ProcessKind } from './config/inspect.js';
 import { loadConfig, surroundingsOf, type Overrides } from './config/load.js';
 import { attributesFlag, resourcesFlag } from './config/resources.js';
@@ -134,7 +142,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
   program
     .command('dev')
     .description('Runs a local cluster: masters, agents and a sample framework as separate processes.')
-    .option('--dir <folder>', 'where everything is kept; a second start resumes it', '.tepui/dev')
+    .option('--dir <folder>', 'where everything is kept; a second start resumes it', DEFAULT_DEV_DIR)
     .option('--masters <n>', 'number of masters', wholeNumber('--masters', 1, 7), 3)
     .option('--agents <n>', 'number of agents', wholeNumber('--agents', 0, 100), 2)
     .option('--port-offset <n>', 'added to every port', wholeNumber('--port-offset', 0, 60_000), 0)

@@ -17,3 +17,18 @@ export function fileLogger(folder: string, level: string, fields: object): Logge
   lines.on('error', () => undefined);
   return pino({ level, base: { pid: process.pid, ...fields } }, lines);
 }
+
+/** Also writes warnings to standard error, for the person who started the process or reads its journal. */
+export function echoWarnings(logger: Logger): Logger {
+  return {
+    debug: (fields, message) => logger.debug(fields, message),
+    info: (fields, message) => logger.info(fields, message),
+    warn: (fields, message) => {
+      logger.warn(fields, message);
+      const details = Object.keys(fields).length === 0 ? '' : ` ${JSON.stringify(fields)}`;
+      process.stderr.write(`tepui: warning: ${message}${details}\n`);
+    },
+    error: (fields, message) => logger.error(fields, message),
+    child: (fields) => echoWarnings(logger.child(fields)),
+  };
+}

@@ -178,6 +178,8 @@ describe('tepui tasks kill, frameworks teardown, members transfer', () => {
 
   beforeEach(() => {
     harness = new Harness();
+    harness.group.answers.set('listFrameworks', () => ({ index: 9, items: [{ ...FRAMEWORK, id: 'f' }] }));
+    harness.group.answers.set('listTasks', () => ({ index: 9, items: [] }));
   });
 
   it('print the index at which the change took effect', async () => {

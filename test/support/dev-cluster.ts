@@ -8,6 +8,9 @@ import { fileURLToPath } from 'node:url';
 
 export const TEPUI = path.join(path.dirname(fileURLToPath(import.meta.url)), '../../../bin/tepui');
 
+/** Where `dev` records its clusters in tests: commands of the person who runs them must not find those. */
+export const STATE_HOME = path.join(TEPUI, '../../dist/test-state');
+
 export interface MasterProcess {
   readonly id: string;
   readonly pid: number;
@@ -60,7 +63,8 @@ export class DevCluster {
     args.push('--masters', String(masters), '--agents', String(options.agents ?? 0));
     if (options.sample !== true) args.push('--no-sample');
     if (options.respawn === true) args.push('--respawn');
-    const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const env = { ...process.env, XDG_STATE_HOME: STATE_HOME };
+    const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     let errors = '';
     child.stderr.on('data', (data: Buffer) => (errors = (errors + data.toString()).slice(-4000)));
     const first = new Promise<string>((resolve, reject) => {

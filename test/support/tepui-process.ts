@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { TEPUI } from './dev-cluster.js';
+import { STATE_HOME, TEPUI } from './dev-cluster.js';
 
 export interface Ending {
   readonly code: number | null;
@@ -32,7 +32,7 @@ export class TepuiProcess {
     const command = before === undefined ? argv : ['bash', '-c', `${before}; exec "$@"`, 'bash', ...argv];
     this.child = spawn(command[0]!, command.slice(1), {
       cwd: cwd ?? process.cwd(),
-      env: { ...process.env, TEPUI_LIFELINE_FD: '3', ...env },
+      env: { ...process.env, TEPUI_LIFELINE_FD: '3', XDG_STATE_HOME: STATE_HOME, ...env },
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
     });
     this.child.stdout!.on('data', (data: Buffer) => (this.out += data.toString()));

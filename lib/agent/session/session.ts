@@ -10,6 +10,7 @@ import {
 } from '../../base/index.js';
 import type { AgentMessage, MasterConnector, MasterLink, MasterMessage, Order, Registered } from '../link.js';
 import type { Registration } from '../types.js';
+import { OutageWarnings } from './outage.js';
 import { silenceLimitMs, type SessionTiming } from './timing.js';
 
 export interface SessionEvents {
@@ -48,6 +49,7 @@ const MOST_PATIENCE = 4;
 /** Keeps one registered stream to any of the masters, and finds the next when it ends or falls silent. */
 export class Session {
   private readonly options: SessionOptions;
+  private readonly outage: OutageWarnings;
   private state: State = { kind: 'stopped' };
   /** Many agents of one list should not all begin with its first master. */
   private addressIndex: number;
@@ -64,6 +66,7 @@ export class Session {
   constructor(options: SessionOptions) {
     assert(options.addresses.length > 0, 'an agent needs the address of a master');
     this.options = options;
+    this.outage = new OutageWarnings(options.clock, options.logger);
     this.addressIndex = below(options.random, options.addresses.length);
   }
 
@@ -120,6 +123,7 @@ export class Session {
     const delayMs = backoffMs(timing.reconnect, this.attempt, random);
     logger.info({ address, reason, delayMs: Math.round(delayMs) }, 'no stream to a master');
     this.attempt++;
+    this.outage.failed(address, reason);
     this.state = { kind: 'waiting', timer: timers.after(delayMs, () => this.dial()) };
   }
 
@@ -150,6 +154,7 @@ export class Session {
     }
     if (this.state.kind === 'registering') this.state.timer.cancel();
     this.attempt = 0;
+    this.outage.registered(this.address);
     this.state = {
       kind: 'registered',
       link,

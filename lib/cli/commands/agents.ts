@@ -9,6 +9,7 @@ import {
   type Run,
 } from '../context.js';
 import { EXIT } from '../exit.js';
+import { agentId, byIdOrName } from '../names.js';
 import { agentJson, amounts } from '../shapes.js';
 import { share, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
@@ -21,7 +22,7 @@ export function addAgents(program: Command, run: Run): void {
   const verb = command
     .command('remove')
     .description('ends the tasks of an agent that is gone for good, and forgets it')
-    .argument('<agent>', 'its id');
+    .argument('<agent>', 'its id, name or host name');
   addClientFlags(verb).action((id: string) =>
     run(verb.optsWithGlobals<ClientFlags>(), (context) => remove(context, id)),
   );
@@ -37,7 +38,11 @@ function listAgents(context: Context<ListFlags>): Promise<number> {
 
 function remove(context: Context, id: string): Promise<number> {
   return withOperator(context, async (operator) => {
-    const { index } = await operator.removeAgent(id);
+    const { index } = await byIdOrName(
+      [id],
+      async () => [await agentId(operator, id)],
+      (one) => operator.removeAgent(one),
+    );
     context.print({ index }, () => `agent ${id} is removed\n`);
     return EXIT.done;
   });

@@ -9,6 +9,7 @@ import {
   type Run,
 } from '../context.js';
 import { EXIT } from '../exit.js';
+import { byIdOrName, frameworkId } from '../names.js';
 import { amounts, frameworkJson } from '../shapes.js';
 import { age, count, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
@@ -26,7 +27,7 @@ export function addFrameworks(program: Command, run: Run): void {
   const verb = command
     .command('teardown')
     .description('kills all tasks of a framework and removes it')
-    .argument('<framework>', 'its id');
+    .argument('<framework>', 'its id or name');
   addClientFlags(verb).action((id: string) =>
     run(verb.optsWithGlobals<ClientFlags>(), (context) => teardown(context, id)),
   );
@@ -43,7 +44,11 @@ function listFrameworks(context: Context<FrameworksFlags>): Promise<number> {
 
 function teardown(context: Context, id: string): Promise<number> {
   return withOperator(context, async (operator) => {
-    const { index } = await operator.teardownFramework(id);
+    const { index } = await byIdOrName(
+      [id],
+      async () => [await frameworkId(operator, id)],
+      (one) => operator.teardownFramework(one),
+    );
     context.print({ index }, () => `framework ${id} is being removed\n`);
     return EXIT.done;
   });

@@ -43,7 +43,11 @@ export function addRun(program: Command, run: Run): void {
     .option('--retry <count>', 'launches an instance again if it did not finish well, so many times', '0')
     .option('--user <name>', 'whom agents that are root run it as (default: you)');
   addClientFlags(command).action((argv: string[], flags: RunFlags) =>
-    run(flags, (context) => new TaskRunner(context, specOf(context, argv)).run()),
+    run(flags, async (context) => {
+      const spec = specOf(context, argv);
+      await context.findCluster('masters');
+      return new TaskRunner(context, spec).run();
+    }),
   );
 }
 

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { TaskSummary } from '../../client/index.js';
+import type { Operator, TaskSummary } from '../../client/index.js';
 import {
   addClientFlags,
   consistencyOf,
@@ -10,6 +10,7 @@ import {
   type Run,
 } from '../context.js';
 import { EXIT } from '../exit.js';
+import * as names from '../names.js';
 import { amounts, taskJson } from '../shapes.js';
 import { age, count, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
@@ -27,16 +28,16 @@ interface KillFlags extends ClientFlags {
 export function addTasks(program: Command, run: Run): void {
   const command = program.command('tasks').description('the tasks that have not ended');
   addClientFlags(command)
-    .option('--framework <id>', 'only of this framework')
-    .option('--agent <id>', 'only on this agent')
+    .option('--framework <framework>', 'only tasks of the frameworks with this id or name')
+    .option('--agent <agent>', 'only tasks on the agents with this id, name or host name')
     .option('--all', 'also tasks that have ended and are still kept')
     .option('--local', 'what the asked master knows; needs no leader, may be old')
     .action((flags: TasksFlags) => run(flags, listTasks));
   const verb = command
     .command('kill')
     .description('ends a task: SIGTERM, then SIGKILL after its grace period')
-    .argument('<framework>', 'id of its framework')
-    .argument('<task>', 'its id')
+    .argument('<framework>', 'the id or name of its framework')
+    .argument('<task>', 'its id or name')
     .option('--grace <seconds>', "time between the signals (default: the task's own)");
   addClientFlags(verb).action((framework: string, task: string) =>
     run(verb.optsWithGlobals<KillFlags>(), (context) => killTask(context, framework, task)),
@@ -44,14 +45,8 @@ export function addTasks(program: Command, run: Run): void {
 }
 
 function listTasks(context: Context<TasksFlags>): Promise<number> {
-  const { framework, agent, all } = context.flags;
   return withOperator(context, async (operator) => {
-    const { index, items } = await operator.tasks({
-      ...consistencyOf(context.flags),
-      ...(framework === undefined ? {} : { frameworkId: framework }),
-      ...(agent === undefined ? {} : { agentId: agent }),
-      completed: all === true,
-    });
+    const { index, items } = await findTasks(operator, context.flags);
     const nowMs = context.io.ports(context.connection).world.clock.wallMs();
     context.print({ index, items: items.map(taskJson) }, () =>
       table(
@@ -63,11 +58,41 @@ function listTasks(context: Context<TasksFlags>): Promise<number> {
   });
 }
 
+/** Takes the filters as ids first: if that finds tasks, they were. A name may stand for several frameworks or agents. */
+async function findTasks(operator: Operator, flags: TasksFlags): ReturnType<Operator['tasks']> {
+  const { framework, agent, all } = flags;
+  const read = consistencyOf(flags);
+  const list = (frameworkId: string | undefined, agentId: string | undefined) =>
+    operator.tasks({
+      ...read,
+      ...(frameworkId === undefined ? {} : { frameworkId }),
+      ...(agentId === undefined ? {} : { agentId }),
+      completed: all === true,
+    });
+  const byId = await list(framework, agent);
+  if (byId.items.length > 0 || (framework === undefined && agent === undefined)) return byId;
+  const ids = (found: readonly names.Named[]): string[] => found.map(({ id }) => id);
+  const frameworks =
+    framework === undefined ? undefined : ids(await names.frameworksCalled(operator, framework, read));
+  const agents = agent === undefined ? undefined : ids(await names.agentsCalled(operator, agent, read));
+  const only = (some: readonly string[] | undefined) => (some?.length === 1 ? some[0] : undefined);
+  const { index, items } = await list(only(frameworks), only(agents));
+  const wanted = ({ frameworkId, agentId }: TaskSummary): boolean =>
+    frameworks?.includes(frameworkId) !== false && agents?.includes(agentId) !== false;
+  return { index, items: items.filter(wanted) };
+}
+
 function killTask(context: Context<KillFlags>, framework: string, task: string): Promise<number> {
   const { grace } = context.flags;
   const graceMs = grace === undefined ? undefined : Math.round(positive('--grace', grace) * 1000);
   return withOperator(context, async (operator) => {
-    const { index } = await operator.killTask(framework, task, graceMs);
+    const resolve = async (): Promise<readonly [string, string]> => {
+      const frameworkId = await names.frameworkId(operator, framework);
+      return [frameworkId, await names.taskId(operator, frameworkId, task)];
+    };
+    const { index } = await names.byIdOrName([framework, task], resolve, (frameworkId, taskId) =>
+      operator.killTask(frameworkId, taskId, graceMs),
+    );
     context.print({ index }, () => `task ${task} is being killed\n`);
     return EXIT.done;
   });

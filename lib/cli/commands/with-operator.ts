@@ -7,6 +7,7 @@ export async function withOperator<T>(
   context: Context,
   action: (operator: Operator) => Promise<T>,
 ): Promise<T> {
+  await context.findCluster('masters');
   const operator = context.operator();
   try {
     return await action(operator);

@@ -11,7 +11,12 @@ const FILE = 'data from a file; - is standard input';
 const VERSION = 'only while the node has this version';
 
 /** `tepui zk`: nodes of the coordination tree, by ZooKeeper's protocol. */
-export function addZk(program: Command, run: Run): void {
+export function addZk(program: Command, runCommand: Run): void {
+  const run: Run = (flags, action) =>
+    runCommand(flags, async (context) => {
+      await context.findCluster('servers');
+      return action(context);
+    });
   const zk = program
     .command('zk')
     .description('nodes of the tree, on the door for ZooKeeper clients; on a ZooKeeper too');

@@ -1,12 +1,8 @@
 import type { Command } from 'commander';
 import { TepuiError, pathFault } from '../../base/index.js';
-import { checkAddresses } from '../../client/internal.js';
 import { ZooKeeper, type Credentials, type ZooKeeperListener } from '../../client/zookeeper/index.js';
-import { addSharedFlags, asUsage, read, type ClientFlags, type Context } from '../context.js';
+import { DEV_SERVERS, addSharedFlags, read, type ClientFlags, type Context } from '../context.js';
 import type { CliIo } from '../io.js';
-
-/** The masters' doors for ZooKeeper clients, in the cluster that `tepui dev` starts. */
-const DEV_SERVERS = '127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183';
 
 /** A server that says nothing is left after two thirds of this, in time for another one to be asked. */
 const SHORT_SESSION_MS = 4_000;
@@ -14,7 +10,6 @@ const SHORT_SESSION_MS = 4_000;
 export const LONG_SESSION_MS = 10_000;
 
 export interface ZkFlags extends ClientFlags {
-  readonly servers?: string;
   readonly auth?: readonly string[];
   readonly authFile?: string;
 }
@@ -51,10 +46,7 @@ export interface Holding {
 /** A client as the flags and the environment say. Throws USAGE. */
 export function zooKeeperOf(context: Context<ZkFlags>, holding: Holding = {}): ZooKeeper {
   const { io, flags, tls, timeoutMs } = context;
-  const servers = (flags.servers ?? io.env['TEPUI_ZK_SERVERS'] ?? DEV_SERVERS)
-    .split(',')
-    .map((a) => a.trim());
-  asUsage('--servers', () => checkAddresses(servers));
+  const servers = context.addresses('servers');
   const { sessionTimeoutMs = SHORT_SESSION_MS, listener } = holding;
   const options = { servers, timeoutMs, sessionTimeoutMs, credentials: credentialsOf(flags, io) };
   return new ZooKeeper(options, io.zooKeeper(tls), listener);

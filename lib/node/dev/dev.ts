@@ -2,7 +2,7 @@ import path from 'node:path';
 import { rememberedAddress } from '../../agent/api/address.js';
 import { agentFolder } from '../../agent/names.js';
 import type { CliIo } from '../../cli/index.js';
-import { EXIT } from '../../cli/index.js';
+import { EXIT, recordDevCluster } from '../../cli/index.js';
 import { Operator } from '../../client/index.js';
 import { SYSTEM } from '../../client/internal.js';
 import { checkPortsFree } from '../ports.js';
@@ -41,7 +41,25 @@ export async function runDev(options: DevOptions, io: CliIo): Promise<number> {
   );
   await checkPortsFree(doors, 'move all ports with --port-offset');
   const lock = await prepareFolder(options, plan);
-  return new Dev(options, plan, io).run().finally(() => lock.release());
+  const forget = record(options, plan, io);
+  return new Dev(options, plan, io).run().finally(() => {
+    forget();
+    lock.release();
+  });
+}
+
+/** Lets commands find the cluster. It runs without that too, as under a read-only home directory. */
+function record({ dir, portOffset }: DevOptions, plan: DevPlan, io: CliIo): () => void {
+  const masters = plan.masters.map(({ grpc }) => grpc);
+  const servers = plan.masters.map(({ zookeeper }) => zookeeper);
+  try {
+    return recordDevCluster(io.env, { pid: process.pid, dir, masters, servers });
+  } catch (error) {
+    const remedy = `export TEPUI_MASTERS=${masters.join(',')}`;
+    if (portOffset > 0)
+      io.err(`tepui: warning: commands cannot find this cluster (${(error as Error).message}): ${remedy}\n`);
+    return () => undefined;
+  }
 }
 
 function viewOf({ json }: DevOptions, plan: DevPlan, io: CliIo, children: Children): View {

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { main } from '../../lib/cli/index.js';
+import { processCommands } from '../../lib/node/commands.js';
+import { Harness } from './harness.js';
+
+/** test/frameworks/shell-completion.test.ts runs the scripts in real shells. */
+describe('completion', () => {
+  for (const [line, expected] of [
+    ['a', ['agent', 'agents']],
+    ['sam', []],
+    ['tasks k', ['kill']],
+    ['tasks --a', ['--agent', '--all']],
+    ['tasks --agent kill --a', ['--agent', '--all']],
+    ['tasks --agent = kill --a', ['--agent', '--all']],
+    ['tasks --json kill --gr', ['--grace']],
+    ['config check --as ', ['master', 'agent']],
+    ['config check ', []],
+    ['completion ', ['bash', 'zsh', 'fish']],
+    ['completion zsh ', []],
+    ['run -- ls --', []],
+  ] as const) {
+    it(`of "tepui ${line}" offers [${expected.join(', ')}]`, async () => {
+      const harness = new Harness();
+      const argv = ['__complete', '--', ...line.split(' ')];
+      assert.equal(await main(argv, harness.io, [() => Promise.resolve(processCommands)]), 0, harness.err);
+      assert.deepEqual(harness.out.match(/^\S+/gm) ?? [], expected);
+    });
+  }
+});
