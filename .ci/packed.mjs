@@ -1,37 +1,77 @@
-// The published package: packed, installed without development dependencies into an empty folder, run, imported.
+// Installs Tepui outside the checkout in each documented way, and runs `tepui dev` and `tepui run` from there.
+// The git URL installs the last commit, without uncommitted changes.
+import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
+import { pathToFileURL } from 'node:url';
 
 const root = mkdtempSync(path.join(tmpdir(), 'tepui-packed-'));
-try {
-  const run = (command, args, cwd) =>
-    execFileSync(command, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
-  const name = run('npm', ['pack', '--silent', '--pack-destination', root], '.').trim().split('\n').at(-1);
-  writeFileSync(
-    path.join(root, 'package.json'),
-    JSON.stringify({ name: 'user', private: true, type: 'module' }),
-  );
-  run('npm', ['install', '--omit=dev', '--no-audit', '--no-fund', path.join(root, name)], root);
-  writeFileSync(
-    path.join(root, 'sdk.mjs'),
-    "const sdk = await import('tepui');\nif (typeof sdk.Framework !== 'function') throw new Error('no SDK');\nconsole.log(Object.keys(sdk).join(' '));\n",
-  );
-  console.log(run(process.execPath, ['sdk.mjs'], root));
-  const bin = path.join(root, 'node_modules/.bin/tepui');
-  const dev = spawn(bin, ['dev', '--json', '--dir', path.join(root, 'dev'), '--port-offset', '22000'], {
+// `npm run` sets npm_* variables that would steer the installs, and TEPUI_* could name another cluster.
+const env = {
+  ...Object.fromEntries(
+    Object.entries(process.env).filter(
+      ([name]) => !/^(?:TEPUI_|npm_config_(?:(?:local_|global_)?prefix)$)/.test(name),
+    ),
+  ),
+  XDG_STATE_HOME: path.join(root, 'state'),
+};
+
+function run(command, args, cwd) {
+  return execFileSync(command, args, { cwd, env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+}
+
+function pack(source) {
+  const name = run('npm', ['pack', '--silent', source], root).trim().split('\n').at(-1);
+  return path.join(root, name);
+}
+
+function install(cwd, ...args) {
+  run('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', ...args], cwd);
+}
+
+function directory(name) {
+  mkdirSync(path.join(root, name));
+  return path.join(root, name);
+}
+
+/** Starts a dev cluster, runs two tasks on it without naming its addresses, and stops it. */
+async function tryCluster(how, tepui, cwd) {
+  const dev = spawn(tepui, ['dev', '--json', '--port-offset', '22000'], {
+    cwd,
+    env,
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const ended = new Promise((resolve) => dev.once('exit', resolve));
-  const first = await Promise.race([
-    new Promise((resolve) => createInterface({ input: dev.stdout }).once('line', resolve)),
-    ended.then((code) => Promise.reject(new Error(`dev ended with ${code}`))),
-  ]);
-  console.log(`serves: ${JSON.parse(first).leader} leads`);
-  dev.kill('SIGINT');
-  await ended;
+  const exited = once(dev, 'exit');
+  try {
+    await Promise.race([
+      once(createInterface({ input: dev.stdout }), 'line'),
+      exited.then(([code]) => assert.fail(`tepui dev exited with ${code}`)),
+    ]);
+    const output = run(tepui, ['run', '--name', 'hello', '--instances', '2', '--', 'echo', 'hello'], cwd);
+    for (const task of ['hello-0', 'hello-1']) assert.match(output, new RegExp(`${task}.*finished`, 'i'));
+    console.log(`${how}: tepui dev and tepui run work`);
+  } finally {
+    dev.kill('SIGINT');
+    await exited;
+  }
+}
+
+try {
+  const project = directory('project');
+  writeFileSync(path.join(project, 'package.json'), JSON.stringify({ name: 'user', private: true }));
+  install(project, '--omit=dev', pack(process.cwd()));
+  const sdk = "console.log(typeof (await import('tepui')).Framework)";
+  assert.equal(run(process.execPath, ['--input-type=module', '--eval', sdk], project), 'function\n');
+  await tryCluster('from npm pack, as a dependency', path.join(project, 'node_modules/.bin/tepui'), project);
+
+  // `npm install -g GIT_URL` cannot build a package: npm passes -g on to the install of its build tools.
+  const prefix = directory('global');
+  install(root, '--global', '--prefix', prefix, pack(`git+${pathToFileURL(process.cwd()).href}`));
+  await tryCluster('from a git URL, globally', path.join(prefix, 'bin/tepui'), directory('elsewhere'));
 } finally {
   rmSync(root, { recursive: true, force: true });
 }
