@@ -1,17 +1,17 @@
 import { memberOf, type MemberId } from '../base/index.js';
 import { bootOfStream } from '../master/numbers.js';
+import { NO_RESOURCES, add, quantities, quantityOf, type Resources } from '../resources/index.js';
 import {
   TASK_STATE,
   type AgentView,
   type Connection,
   type FrameworkView,
   type Machine,
-  type Resources,
   type TaskView,
 } from '../state/index.js';
 import type { AgentSummary, FrameworkSummary, NamedAmount, TaskSummary } from '../wire/index.js';
 
-const MEGABYTE = 1 << 20;
+const ALWAYS_LISTED = ['cpus', 'mem', 'disk'];
 
 const STATE_NAMES = new Map<number, string>(
   Object.entries(TASK_STATE).map(([name, number]) => [number, `TASK_${name}`]),
@@ -19,13 +19,8 @@ const STATE_NAMES = new Map<number, string>(
 
 /** Resources in the units of people: processors, and megabytes of memory and disk. */
 export function amounts(resources: Resources): NamedAmount[] {
-  const { cpuMilli, memoryBytes, diskBytes, others } = resources;
-  return [
-    { name: 'cpus', value: cpuMilli / 1000 },
-    { name: 'mem', value: memoryBytes / MEGABYTE },
-    { name: 'disk', value: diskBytes / MEGABYTE },
-    ...others.map(({ name, milli }) => ({ name, value: milli / 1000 })),
-  ];
+  const names = new Set([...ALWAYS_LISTED, ...quantities(resources).map(({ name }) => name)]);
+  return [...names].map((name) => ({ name, value: quantityOf(resources, name) / 1000 }));
 }
 
 /** Boot counters of members, by id. */
@@ -66,20 +61,15 @@ const FRAMEWORK_STATES = {
 
 export function summarizeFramework(machine: Machine, framework: FrameworkView): FrameworkSummary {
   const { frameworkId, name, status, roles, failoverTimeoutMs } = framework;
-  const used = machine.frameworks.allocated(frameworkId).reduce(
-    (sum, { allocated }) => ({
-      cpuMilli: sum.cpuMilli + allocated.cpuMilli,
-      memoryBytes: sum.memoryBytes + allocated.memoryBytes,
-      diskBytes: sum.diskBytes + allocated.diskBytes,
-    }),
-    { cpuMilli: 0, memoryBytes: 0, diskBytes: 0 },
-  );
+  const used = machine.frameworks
+    .allocated(frameworkId)
+    .reduce((sum, { allocated }) => add(sum, allocated), NO_RESOURCES);
   return {
     id: frameworkId,
     name,
     state: FRAMEWORK_STATES[status.kind],
     roles,
-    used: amounts({ ...used, others: [] }),
+    used: amounts(used),
     activeTasks: machine.tasks.countOfFramework(frameworkId),
     failoverTimeoutMs,
     master: status.kind === 'connected' ? memberOf(status.connection.member) : '',

@@ -53,3 +53,4 @@ export {
   type RecordRun,
 } from './record-run.js';
 export { bytesOf, compareWords, copyWords, wordsOf } from './words.js';
+export { index, unindex } from './set-index.js';

@@ -10,6 +10,8 @@ import { LeaderOffice } from './leader-office.js';
 import { MASTER_LIMITS, checkMasterLimits, type MasterLimits } from './limits.js';
 import { BatchingReporter, type LivenessReporter } from './liveness/index.js';
 import { CALL_METHODS, StreamNumbers } from './numbers.js';
+import { MesosCalls } from './scheduler/mesos-scheduler.js';
+import type { MesosScheduler } from './scheduler/mesos-types.js';
 import { MemberScheduler } from './scheduler/service.js';
 import type { SchedulerService } from './scheduler/types.js';
 
@@ -28,6 +30,7 @@ export interface Master {
   start(): void;
   stop(): void;
   readonly scheduler: SchedulerService;
+  readonly mesos: MesosScheduler;
   readonly liveness: LivenessReporter;
   /** Numbers for every stream that this member accepts and names in the log. */
   readonly streams: StreamNumbers;
@@ -41,6 +44,7 @@ export function createMaster(options: MasterOptions): Master {
 
 class MemberMaster implements Master {
   readonly scheduler: MemberScheduler;
+  readonly mesos: MesosScheduler;
   readonly liveness: BatchingReporter;
   readonly streams: StreamNumbers;
   private readonly context: MasterContext;
@@ -62,7 +66,14 @@ class MemberMaster implements Master {
       limits: limits.liveness,
       send: (body) => replica.reportLiveness(body),
     });
-    this.scheduler = new MemberScheduler(this.context, limits.scheduler, this.streams, this.liveness);
+    const { offerTimeoutMs } = limits.offers;
+    this.scheduler = new MemberScheduler(
+      this.context,
+      { ...limits.scheduler, offerTimeoutMs },
+      this.streams,
+      this.liveness,
+    );
+    this.mesos = new MesosCalls(this.context, this.scheduler);
     this.checkpoints = new Checkpoints(this.context, {
       intervalMs: limits.checkpointIntervalMs,
       retryMs: limits.announceRetryMs,

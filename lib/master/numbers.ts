@@ -14,13 +14,17 @@ export const CALL_METHODS: {
   agentSilence: 4,
 };
 
-/** Soft news from the leader, by number. Append only. */
-export const PUSH_TOPICS: { readonly offers: 1; readonly rescind: 2; readonly offersVoid: 3 } = {
-  offers: 1,
+/** Soft news for another member, by number. Append only. */
+export const PUSH_TOPICS = {
+  /** Offers with plain scalars, for as long as some member knows no others. */
+  scalarOffers: 1,
   rescind: 2,
   /** All offers of a term and before that the member was given so far are void. */
   offersVoid: 3,
-};
+  offers: 4,
+  toFramework: 5,
+  toExecutor: 6,
+} as const;
 
 const STREAMS_PER_BOOT = 2 ** 32;
 const LARGEST_BOOT = 2 ** 20;

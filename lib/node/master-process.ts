@@ -11,7 +11,6 @@ import {
   createMaster,
   encodeReport,
   type Master,
-  type MesosScheduler,
   type VerdictListener,
 } from '../master/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
@@ -325,7 +324,7 @@ class MasterProcess {
       ...parseAddress(listen),
       replica,
       zookeeper: zookeeper?.source ?? null,
-      mesos: (master as Master & { mesos: MesosScheduler }).mesos,
+      mesos: master.mesos,
       access: { ...this.config.http, loopback: isLoopback(listen) },
       tls,
       logger,

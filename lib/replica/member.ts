@@ -260,6 +260,10 @@ export class Member implements Replica {
     this.calls.call(method, body, done);
   }
 
+  allKnow(level: number): boolean {
+    return this.running()?.allKnow(level) ?? false;
+  }
+
   handleCalls(method: CallMethod, handler: CallHandler): void {
     this.calls.handle(method, handler);
   }

@@ -315,6 +315,10 @@ export class RunningMember {
     return result;
   }
 
+  allKnow(level: number): boolean {
+    return this.levels.allKnow(level);
+  }
+
   /** Why not every member could apply the command; asked where it is proposed. */
   proposalFault(command: Uint8Array): Refusal | null {
     const fault = this.levels.fault(command);

@@ -212,6 +212,8 @@ export interface Replica {
 
   /** Has the leader (perhaps this member) run a call; `done` after this member has applied the answer's revision. */
   callLeader(method: CallMethod, body: Uint8Array, done: (reply: CallReply) => void): void;
+  /** Whether every member knows this command level, so that its commands may be proposed. */
+  allKnow(level: number): boolean;
   /** Installs the handler that runs while this member leads. */
   handleCalls(method: CallMethod, handler: CallHandler): void;
   /** Soft news for the clients behind `member` (itself included). Lost when the member is not reachable. */

@@ -1,4 +1,5 @@
 import { utf8Length } from '../base/index.js';
+import type { Resources } from '../resources/index.js';
 import type { MachineLimits } from './limits.js';
 import type { Refusal } from './turn.js';
 
@@ -13,6 +14,36 @@ export function idFault(what: string, id: string, limits: MachineLimits): Refusa
     return { code: 'INVALID_ARGUMENT', message: `${what} with the character ${c} at ${i}` };
   }
   return null;
+}
+
+/** Mesos's rule for ids, which allows spaces. `field` names the id in the message. */
+export function mesosIdFault(field: string, id: string, limits: MachineLimits): Refusal | null {
+  const long = textFault(field, id, limits.idBytes);
+  if (long !== null) return long;
+  if (id === '' || id === '.' || id === '..')
+    return { code: 'INVALID_ARGUMENT', message: `${field} must not be empty, "." or ".."` };
+  for (let i = 0; i < id.length; i++) {
+    const c = id.charCodeAt(i);
+    if (c >= 0x20 && c !== 0x7f && c !== SLASH && c !== BACKSLASH) continue;
+    const what = c === SLASH ? 'a slash' : c === BACKSLASH ? 'a backslash' : 'a control character';
+    const message = `${field} ${JSON.stringify(id)} contains ${what} at position ${i + 1}; remove it`;
+    return { code: 'INVALID_ARGUMENT', message };
+  }
+  return null;
+}
+
+/** `cpus`, `mem`, `disk` and `ports` come on top of the limit for named resources. */
+export function resourceKindsFault(
+  owner: string,
+  resources: Resources,
+  limits: MachineLimits,
+): Refusal | null {
+  const limit = limits.namedResources + 4;
+  if (resources.length <= limit) return null;
+  return {
+    code: 'TOO_LARGE',
+    message: `${owner} has ${resources.length} kinds of resources; the limit is ${limit}`,
+  };
 }
 
 const SLASH = 0x2f;

@@ -1,14 +1,16 @@
 import { MalformedError, type ByteReader, type ByteWriter, type NodeId } from '../base/index.js';
 import type { Connection } from './agents/types.js';
-import type { NamedAmount, Resources } from './resources.js';
 
-/** How one kind of command is written and read. Fields are never reordered: a new shape is a new version. */
+/**
+ * How one kind of command is written and read. Fields are never reordered: a new shape is a new version, which the
+ * command names in `commandVersion`.
+ */
 export interface CommandCodec<C> {
   /** Refused when the machine is over its budget. */
   readonly grows: boolean;
   readonly write: (w: ByteWriter, command: C) => void;
   /** Byte fields are views into the entry: apply copies what it keeps. */
-  readonly read: (r: ByteReader) => C;
+  readonly read: (r: ByteReader, version: number) => C;
 }
 
 /** One codec for each kind of a union of commands. */
@@ -56,20 +58,6 @@ export function readChoice<T extends string>(r: ByteReader, choices: readonly T[
   const choice = choices[position];
   if (choice === undefined) throw new MalformedError(`choice ${position} of ${choices.length}`);
   return choice;
-}
-
-export function writeResources(w: ByteWriter, resources: Resources): void {
-  w.uint(resources.cpuMilli).uint(resources.memoryBytes).uint(resources.diskBytes);
-  writeList(w, resources.others, (w, other) => w.text(other.name).uint(other.milli));
-}
-
-export function readResources(r: ByteReader): Resources {
-  return {
-    cpuMilli: r.uint(),
-    memoryBytes: r.uint(),
-    diskBytes: r.uint(),
-    others: readList(r, (r): NamedAmount => ({ name: r.text(), milli: r.uint() })),
-  };
 }
 
 export function writeConnection(w: ByteWriter, connection: Connection): void {

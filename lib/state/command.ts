@@ -1,6 +1,8 @@
+import type { Accept } from './accept/types.js';
 import type { AgentCommand } from './agents/types.js';
 import type { ClusterCommand } from './cluster/types.js';
 import type { CoordinationCommand } from './zookeeper/types.js';
+import type { ExecutorCommand } from './executors/types.js';
 import type { FrameworkCommand } from './frameworks/types.js';
 import type { MembershipCommand } from './membership/types.js';
 import type { OperationCommand } from './operations/types.js';
@@ -12,9 +14,11 @@ import type { TreeCommand } from './tree/types.js';
 
 /** A command as it changes the machine. */
 export type PlainCommand =
+  | Accept
   | AgentCommand
   | ClusterCommand
   | CoordinationCommand
+  | ExecutorCommand
   | FrameworkCommand
   | MembershipCommand
   | OperationCommand

@@ -1,4 +1,5 @@
 import { unreachable } from '../base/index.js';
+import { applyAccept } from './accept/apply.js';
 import { growthFault, isGrowth } from './admission.js';
 import * as agents from './agents/apply.js';
 import * as cluster from './cluster/apply.js';
@@ -7,6 +8,7 @@ import type { Command, PlainCommand } from './command.js';
 import * as coordination from './zookeeper/apply.js';
 import { COORDINATION_CODECS } from './zookeeper/codec.js';
 import { applyMembers } from './zookeeper/members.js';
+import * as executors from './executors/apply.js';
 import * as frameworks from './frameworks/apply.js';
 import * as membership from './membership/apply.js';
 import { MEMBERSHIP_CODECS } from './membership/codec.js';
@@ -88,6 +90,8 @@ function executePlain(state: State, turn: Turn, command: PlainCommand, sizeBytes
       return sessions.applyClose(state.sessions, turn, command);
     case 'session-expire':
       return sessions.applyExpire(state.sessions, turn, command);
+    case 'accept':
+      return applyAccept(state, turn, command);
     case 'task-launch':
       return tasks.applyLaunch(state, turn, command);
     case 'task-kill':
@@ -100,6 +104,10 @@ function executePlain(state: State, turn: Turn, command: PlainCommand, sizeBytes
       return tasks.applyAcknowledge(state, turn, command);
     case 'sweep':
       return applySweep(state, turn, command);
+    case 'executor-shutdown':
+      return executors.applyShutdown(state, turn, command);
+    case 'executor-exit':
+      return executors.applyExit(state, turn, command);
     case 'agent-register':
     case 'agent-reregister':
     case 'agent-reregister-smaller':
@@ -112,6 +120,8 @@ function executePlain(state: State, turn: Turn, command: PlainCommand, sizeBytes
       return agents.applyRemove(state, turn, command);
     case 'framework-subscribe':
       return frameworks.applySubscribe(state, turn, command);
+    case 'framework-update':
+      return frameworks.applyUpdate(state, turn, command);
     case 'framework-disconnect':
       return frameworks.applyDisconnect(state, turn, command);
     case 'framework-failover-remaining':

@@ -1,4 +1,4 @@
-import type { AgentId, FrameworkId, NodeId, SessionId, TaskId } from '../base/index.js';
+import type { AgentId, ExecutorId, FrameworkId, NodeId, SessionId, TaskId } from '../base/index.js';
 import type { Connection } from './agents/types.js';
 import type { SweepKind, TaskState } from './tasks/types.js';
 import type { AclEntry } from './tree/types.js';
@@ -83,6 +83,28 @@ export type StateEvent =
       readonly change: 'suppressed' | 'revived';
       readonly roles: readonly string[];
     }
+  /** Offers for these roles must be withdrawn. */
+  | {
+      readonly kind: 'framework-updated';
+      readonly revision: number;
+      readonly frameworkId: FrameworkId;
+      readonly removedRoles: readonly string[];
+    }
+  | {
+      readonly kind: 'shutdown-requested';
+      readonly revision: number;
+      readonly agentId: AgentId;
+      readonly frameworkId: FrameworkId;
+      readonly executorId: ExecutorId;
+    }
+  | {
+      readonly kind: 'executor-exited';
+      readonly revision: number;
+      readonly agentId: AgentId;
+      readonly frameworkId: FrameworkId;
+      readonly executorId: ExecutorId;
+      readonly waitStatus: number | null;
+    }
   | { readonly kind: 'role-weight-changed'; readonly revision: number; readonly role: string }
   | {
       readonly kind: 'task-launched';
@@ -124,7 +146,7 @@ export type StateEvent =
       readonly frameworkId: FrameworkId;
       readonly taskId: TaskId;
     }
-  /** A terminal task gave its resources back to its agent. */
+  /** A terminal task or an executor gave its resources back to its agent. */
   | {
       readonly kind: 'resources-freed';
       readonly revision: number;

@@ -1,3 +1,5 @@
+export type { Accept, AcceptExecutor, AcceptTask, RejectedTask } from './accept/types.js';
+export type { ExecutorExit, ExecutorName, ExecutorView } from './executors/types.js';
 export type {
   AgentAttach,
   AgentCommand,
@@ -68,12 +70,14 @@ export {
   FRAMEWORK_CAPABILITY,
   type FrameworkCommand,
   type FrameworkDisconnect,
+  type FrameworkFacts,
   type FrameworkFailoverRemaining,
   type FrameworkRevive,
   type FrameworkStatus,
   type FrameworkSubscribe,
   type FrameworkSuppress,
   type FrameworkTeardown,
+  type FrameworkUpdate,
   type FrameworkView,
   type FrameworksView,
   type RoleShare,
@@ -101,17 +105,24 @@ export type {
   MemberDigest,
   OperationCommand,
 } from './operations/types.js';
-export { COMMAND_LEVEL, UnknownCommandError, commandNeed, decodeCommand, encodeCommand } from './registry.js';
 export {
-  makeResources,
-  NO_RESOURCES,
-  resourceShortage,
-  sumResources,
-  type NamedAmount,
-  type Resources,
-} from './resources.js';
+  COMMAND_LEVEL,
+  LEVEL_OF_ACCEPT,
+  UnknownCommandError,
+  commandNeed,
+  decodeCommand,
+  encodeCommand,
+} from './registry.js';
+export {
+  amountsOfResources,
+  amountsShortage,
+  readAmounts,
+  resourcesOfAmounts,
+  writeAmounts,
+  type ScalarAmounts,
+} from './scalar-amounts.js';
 export type { CommandResult, ResultValue } from './results.js';
-export { expectKnownRecord } from './state.js';
+export { expectKnownRecord, needsAcceptLevel } from './state.js';
 export type { RoleCommand, RoleWeight, RolesView } from './roles/types.js';
 export type {
   InSession,
@@ -181,4 +192,4 @@ export type {
   StagingView,
 } from './restores/types.js';
 export type { Refusal } from './turn.js';
-export { proposalFault } from './versions.js';
+export { membersBelow, proposalFault } from './versions.js';

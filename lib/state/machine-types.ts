@@ -5,6 +5,7 @@ import type { Cut, LoadMeta, StateRecord } from './cut.js';
 import type { CoordinationView } from './zookeeper/types.js';
 import type { SubBatchHead } from './entry.js';
 import type { StateEvent } from './events.js';
+import type { ExecutorsView } from './executors/types.js';
 import type { FrameworksView } from './frameworks/types.js';
 import type { MachineLimits } from './limits.js';
 import type { MembershipView } from './membership/types.js';
@@ -88,6 +89,7 @@ export interface StateMachine {
   readonly agents: AgentsView;
   readonly frameworks: FrameworksView;
   readonly tasks: TasksView;
+  readonly executors: ExecutorsView;
   readonly roles: RolesView;
   readonly checkpoints: CheckpointsView;
   /** Stands while the members' copies differ and nobody can tell who is right; null: all is well. */

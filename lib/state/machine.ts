@@ -19,6 +19,7 @@ import type { Cut, LoadMeta, StateRecord } from './cut.js';
 import { decodeEntry, type SubBatch } from './entry.js';
 import { execute } from './dispatch.js';
 import type { StateEvent } from './events.js';
+import type { ExecutorsView } from './executors/types.js';
 import type { FrameworksView } from './frameworks/types.js';
 import { FrameworkStateView } from './frameworks/view.js';
 import type { MachineLimits } from './limits.js';
@@ -66,6 +67,7 @@ export class Machine implements StateMachine {
   agents!: AgentsView;
   frameworks!: FrameworksView;
   tasks!: TasksView;
+  executors!: ExecutorsView;
   roles!: RolesView;
   checkpoints!: CheckpointsView;
   cluster!: ClusterView;
@@ -193,6 +195,7 @@ export class Machine implements StateMachine {
     this.agents = new AgentStateView(state);
     this.frameworks = new FrameworkStateView(state);
     this.tasks = new TaskTableView(state.tasks);
+    this.executors = state.executors;
     this.roles = state.roles;
     this.checkpoints = state.checkpoints;
     this.cluster = state.cluster;

@@ -1,9 +1,11 @@
 import { ByteReader, ByteWriter, MalformedError, TepuiError, type SessionId } from '../base/index.js';
+import { ACCEPT_CODECS } from './accept/codec.js';
 import { AGENT_CODECS } from './agents/codec.js';
 import { CLUSTER_CODECS } from './cluster/codec.js';
 import type { CodecsOf, CommandCodec } from './codec.js';
 import type { Command, PlainCommand } from './command.js';
 import { COORDINATION_CODECS } from './zookeeper/codec.js';
+import { EXECUTOR_CODECS } from './executors/codec.js';
 import { FRAMEWORK_CODECS } from './frameworks/codec.js';
 import { MEMBERSHIP_CODECS } from './membership/codec.js';
 import { OPERATION_CODECS } from './operations/codec.js';
@@ -17,7 +19,10 @@ import { TREE_CODECS } from './tree/codec.js';
  * Which commands this release understands: raised whenever a command, a version of one or a rule of apply is added. Members
  * tell it (`member-info`), and a command is proposed only when the lowest member knows it.
  */
-export const COMMAND_LEVEL = 11;
+export const COMMAND_LEVEL = 12;
+
+/** The level of `accept`, executors, resources of every type, and frameworks that subscribe over HTTP. */
+export const LEVEL_OF_ACCEPT = 12;
 
 /** What every release understands, and members that never told a level are taken to. */
 export const FIRST_LEVEL = 1;
@@ -104,12 +109,15 @@ export const COMMAND_NUMBERS: Readonly<Record<Command['kind'], number>> = {
   'coordination-members': 52,
   'agent-reregister-smaller': 53,
   'coordination-delete-container': 54,
+  accept: 55,
+  'executor-shutdown': 56,
+  'executor-exit': 57,
+  'framework-update': 58,
 };
 
-/** The only version there is of any command so far. */
-const VERSION = 1;
+const FIRST_VERSION = 1;
 
-/** Levels of the versions of a command, the first one's first. Those of the first release are not listed. */
+/** Levels of the versions of a command, the first one's first. Not listed: one version, which every release knows. */
 const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   'alarm-raise': [2],
   'alarm-clear': [2],
@@ -121,7 +129,7 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   'member-retired': [4],
   'restore-begin': [5],
   // Carries records: whoever adds a table, a version of a record or a limit adds a version of this command at that level.
-  'restore-chunk': [6],
+  'restore-chunk': [6, 12],
   'restore-settle': [5],
   'restore-commit': [5],
   'restore-abandon': [5],
@@ -135,6 +143,15 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   'coordination-members': [7],
   'agent-reregister-smaller': [8],
   'coordination-delete-container': [10],
+  'agent-register': [1, 12],
+  'agent-reregister': [1, 12],
+  'framework-subscribe': [1, 12],
+  'framework-disconnect': [1, 12],
+  'task-update': [1, 12],
+  accept: [12],
+  'executor-shutdown': [12],
+  'executor-exit': [12],
+  'framework-update': [12],
 };
 
 const CODECS: CodecsOf<PlainCommand> = {
@@ -143,6 +160,8 @@ const CODECS: CodecsOf<PlainCommand> = {
   ...AGENT_CODECS,
   ...FRAMEWORK_CODECS,
   ...TASK_CODECS,
+  ...ACCEPT_CODECS,
+  ...EXECUTOR_CODECS,
   ...OPERATION_CODECS,
   ...CLUSTER_CODECS,
   ...COORDINATION_CODECS,
@@ -229,7 +248,7 @@ const writer = new ByteWriter(1024);
 export function encodeCommand(command: Command): Uint8Array {
   writer.reset();
   if (command.kind === 'in-session') {
-    writer.u8(IN_SESSION).u8(VERSION);
+    writer.u8(IN_SESSION).u8(FIRST_VERSION);
     writer.text(command.session).uint(command.sequence).uint(command.acknowledgedBelow);
     writePlain(command.command);
   } else writePlain(command);
@@ -237,7 +256,8 @@ export function encodeCommand(command: Command): Uint8Array {
 }
 
 function writePlain(command: PlainCommand): void {
-  writer.u8(COMMAND_NUMBERS[command.kind]).u8(VERSION);
+  const { commandVersion = FIRST_VERSION } = command as { readonly commandVersion?: number };
+  writer.u8(COMMAND_NUMBERS[command.kind]).u8(commandVersion);
   codecOf(command.kind).write(writer, command);
 }
 
@@ -256,7 +276,7 @@ export function readCommand(r: ByteReader): Command {
 }
 
 function readInSession(r: ByteReader, version: number): Command {
-  if (version !== VERSION) throw new UnknownCommandError(IN_SESSION, version);
+  if (version !== FIRST_VERSION) throw new UnknownCommandError(IN_SESSION, version);
   const session = r.text() as SessionId;
   const sequence = r.uint();
   const acknowledgedBelow = r.uint();
@@ -267,6 +287,7 @@ function readInSession(r: ByteReader, version: number): Command {
 
 function readPlain(r: ByteReader, number: number, version: number): PlainCommand {
   const codec = BY_NUMBER[number];
-  if (codec === undefined || version !== VERSION) throw new UnknownCommandError(number, version);
-  return codec.read(r);
+  if (codec === undefined || NEEDS[number]?.[version - 1] === undefined)
+    throw new UnknownCommandError(number, version);
+  return codec.read(r, version);
 }

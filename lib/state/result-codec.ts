@@ -2,12 +2,15 @@ import {
   type AgentId,
   ByteReader,
   ByteWriter,
+  type ErrorCode,
   type FrameworkId,
   isErrorCode,
   newerFormat,
   type SessionId,
   TepuiError,
 } from '../base/index.js';
+import { readResources, writeResources } from '../resources/index.js';
+import { readList, writeList } from './codec.js';
 import type { CommandResult, ResultValue } from './results.js';
 import type { NodeStat } from './tree/types.js';
 
@@ -21,6 +24,7 @@ const FRAMEWORK = 5;
 const SWEPT = 6;
 /** A node that belongs to a session. */
 const OWNED_NODE = 7;
+const ACCEPTED = 8;
 
 export function writeResult(w: ByteWriter, result: CommandResult): void {
   if (result.ok) {
@@ -52,6 +56,11 @@ function writeValue(w: ByteWriter, value: ResultValue, revision: number): void {
     case 'framework':
       w.u8(FRAMEWORK).uint(revision).text(value.frameworkId).uint(value.subscription);
       break;
+    case 'accepted':
+      w.u8(ACCEPTED).uint(revision);
+      writeList(w, value.rejected, (w, { index, code, message }) => w.uint(index).text(code).text(message));
+      writeResources(w, value.left);
+      break;
     case 'swept':
       w.u8(SWEPT).uint(revision).uint(value.touched).uint(value.remaining);
       break;
@@ -80,9 +89,13 @@ export function decodeResult(bytes: Uint8Array): CommandResult {
 }
 
 function readRefusal(r: ByteReader, revision: number): CommandResult {
+  return { ok: false, revision, code: readCode(r), message: r.text() };
+}
+
+function readCode(r: ByteReader): ErrorCode {
   const code = r.text();
   if (!isErrorCode(code)) throw new TepuiError('NEWER_FORMAT', `a result has the unknown code ${code}`);
-  return { ok: false, revision, code, message: r.text() };
+  return code;
 }
 
 function readValue(r: ByteReader, kind: number): ResultValue {
@@ -98,10 +111,14 @@ function readValue(r: ByteReader, kind: number): ResultValue {
       return { kind: 'agent', agentId: r.text() as AgentId, attachment: r.uint() };
     case FRAMEWORK:
       return { kind: 'framework', frameworkId: r.text() as FrameworkId, subscription: r.uint() };
+    case ACCEPTED: {
+      const rejected = readList(r, (r) => ({ index: r.uint(), code: readCode(r), message: r.text() }));
+      return { kind: 'accepted', rejected, left: readResources(r) };
+    }
     case SWEPT:
       return { kind: 'swept', touched: r.uint(), remaining: r.uint() };
     default:
-      throw newerFormat('a result', kind, OWNED_NODE);
+      throw newerFormat('a result', kind, ACCEPTED);
   }
 }
 

@@ -4,6 +4,8 @@ import { ClusterTable } from './cluster/table.js';
 import { CoordinationTable } from './zookeeper/table.js';
 import { CoreTable, expectKnownLimits } from './core.js';
 import type { LoadMeta, StateRecord } from './cut.js';
+import { ExecutorTable } from './executors/table.js';
+import { Holdings } from './holdings.js';
 import { FrameworkTable } from './frameworks/table.js';
 import { LaneTable } from './lanes.js';
 import { DEFAULT_LIMITS, type MachineLimits } from './limits.js';
@@ -49,6 +51,7 @@ export const TABLE = {
   staged: 20,
   acls: 21,
   coordination: 22,
+  executors: 23,
 } as const;
 
 let versions: ReadonlyMap<number, { readonly name: string; readonly version: number }> | null = null;
@@ -60,6 +63,12 @@ let versions: ReadonlyMap<number, { readonly name: string; readonly version: num
 export function expectKnownRecord({ table, value }: Pick<StateRecord, 'table' | 'value'>): void {
   expectKnown(table, value[0] ?? 0);
   if (table === TABLE.core) expectKnownLimits(value);
+}
+
+/** Whether only members that know `accept` can read the record. */
+export function needsAcceptLevel({ table, value }: Pick<StateRecord, 'table' | 'value'>): boolean {
+  const versioned = table === TABLE.agents || table === TABLE.frameworks || table === TABLE.tasks;
+  return table === TABLE.executors || (versioned && (value[0] ?? 0) > 1);
 }
 
 function expectKnown(table: number, version: number): void {
@@ -77,6 +86,7 @@ type Loader = (record: RecordPlace) => void;
 export class State {
   readonly digest: Digest = new Digest();
   readonly sweeps: SweepSet = new SweepSet();
+  readonly holdings: Holdings = new Holdings();
   readonly core: CoreTable;
   readonly lanes: LaneTable = new LaneTable(TABLE.lanes, this.digest);
   readonly cluster: ClusterTable;
@@ -92,7 +102,8 @@ export class State {
   };
   readonly agents: AgentTable = new AgentTable(TABLE.agents, this.digest, this.sweeps);
   readonly frameworks: FrameworkTable = new FrameworkTable(TABLE.frameworks, this.digest, this.sweeps);
-  readonly tasks: TaskTable = new TaskTable(TABLE.tasks, TABLE.updates, this.digest);
+  readonly tasks: TaskTable = new TaskTable(TABLE.tasks, TABLE.updates, this.digest, this.holdings);
+  readonly executors: ExecutorTable = new ExecutorTable(TABLE.executors, this.digest, this.holdings);
   readonly checkpoints: CheckpointTable = new CheckpointTable(TABLE.checkpoints, this.digest);
   readonly roles: RoleTable = new RoleTable(TABLE.roles, this.digest);
   readonly membership: MembershipTable = new MembershipTable(
@@ -142,6 +153,7 @@ export class State {
       this.restores.chunks,
       this.acls.table,
       this.coordination.table,
+      this.executors.table,
     ];
     this.loaders = new Map<number, Loader>([
       ...this.tables.map((table): [number, Loader] => [table.number, (record) => table.load(record)]),
@@ -205,6 +217,7 @@ export class State {
     this.cluster.finishLoad();
     this.agents.finishLoad();
     this.frameworks.finishLoad();
+    this.executors.finishLoad();
     yield;
     this.tasks.finishLoad(isTerminal);
     yield;

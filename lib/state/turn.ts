@@ -41,7 +41,7 @@ export function refuse(turn: Turn, code: ErrorCode, message: string): CommandRes
 }
 
 /** Never within a letter: half of one is kept as something else, and a repetition would be answered differently. */
-function shortened(message: string, length: number): string {
+export function shortened(message: string, length: number): string {
   return message.length <= length ? message : message.slice(0, length).replace(/[\ud800-\udbff]$/, '');
 }
 

@@ -21,11 +21,16 @@ export function proposalFault(
       message: `${what} is unknown to this release (command level ${COMMAND_LEVEL})`,
     };
   }
-  const behind = [...new Set(nodes())]
-    .map((node) => levelFault(cluster, node, level))
-    .filter((fault) => fault !== null);
+  const behind = membersBelow(cluster, nodes(), level);
   if (behind.length === 0) return null;
   return { code: 'UNSUPPORTED', message: `${what} needs command level ${level}, and ${behind.join('; ')}` };
+}
+
+/** One sentence for each of `nodes` that does not know the command level. */
+export function membersBelow(cluster: ClusterView, nodes: Iterable<NodeId>, level: number): string[] {
+  return [...new Set(nodes)]
+    .map((node) => levelFault(cluster, node, level))
+    .filter((fault) => fault !== null);
 }
 
 function levelFault(cluster: ClusterView, node: NodeId, level: number): string | null {

@@ -200,6 +200,7 @@ describe('the gRPC door', () => {
         sequence: 1,
         status,
         exit: null,
+        launchRevision: 0,
       } as never);
       assert.equal(await received.end(), 'INVALID_ARGUMENT');
     });

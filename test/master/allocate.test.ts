@@ -8,14 +8,13 @@ import type {
   OfferableAgent,
   OfferableFramework,
 } from '../../lib/master/allocator/types.js';
-import { NOTHING, add, covers, dominantShare } from '../../lib/master/resources/quantities.js';
-import type { Resources } from '../../lib/state/index.js';
-import { MIB, resources } from './world.js';
+import { NO_RESOURCES, add, contains, dominantShare, type Resources } from '../../lib/resources/index.js';
+import { resources } from './world.js';
 
 function framework(
   id: string,
   roles: readonly string[] = ['*'],
-  held: Resources = NOTHING,
+  held: Resources = NO_RESOURCES,
 ): OfferableFramework {
   return {
     frameworkId: id as FrameworkId,
@@ -33,17 +32,18 @@ function input(facts: Partial<AllocationInput>): AllocationInput {
   const agents = facts.agents ?? [];
   const heldByRole = new Map<string, Resources>();
   for (const { held } of facts.frameworks ?? []) {
-    for (const [role, amount] of held) heldByRole.set(role, add(heldByRole.get(role) ?? NOTHING, amount));
+    for (const [role, amount] of held)
+      heldByRole.set(role, add(heldByRole.get(role) ?? NO_RESOURCES, amount));
   }
   return {
-    total: agents.reduce((sum, one) => add(sum, one.free), NOTHING),
+    total: agents.reduce((sum, one) => add(sum, one.free), NO_RESOURCES),
     agents,
     frameworks: [],
     heldByRole,
     weightMilli: () => 1000,
     refused: () => false,
     silent: new Set(),
-    minimum: { cpuMilli: 10, memoryBytes: 32 * MIB },
+    minimum: { cpuMilli: 10, memoryMilli: 32_000 },
     ...facts,
   };
 }
@@ -55,13 +55,13 @@ function fill(
   demands: ReadonlyMap<string, Resources>,
 ): Map<string, number> {
   const tasks = new Map<string, number>();
-  let used = NOTHING;
+  let used = NO_RESOURCES;
   for (;;) {
     const next = shares.roles
       .flatMap(({ frameworks }, roleAt) =>
         frameworks.map(({ framework: one }, at) => ({ roleAt, at, id: one.frameworkId })),
       )
-      .find(({ id }) => covers(total, add(used, demands.get(id)!)));
+      .find(({ id }) => contains(total, add(used, demands.get(id)!)));
     if (next === undefined) return tasks;
     used = add(used, demands.get(next.id)!);
     shares.charge(next.roleAt, next.at, demands.get(next.id)!);
@@ -163,7 +163,7 @@ describe('dominant resource fairness', () => {
         const shares = frameworks.map(({ frameworkId }) => {
           const own = grants.filter((grant) => grant.frameworkId === frameworkId);
           return dominantShare(
-            own.reduce((sum, { resources: r }) => add(sum, r), NOTHING),
+            own.reduce((sum, { resources: r }) => add(sum, r), NO_RESOURCES),
             facts.total,
           );
         });

@@ -17,6 +17,7 @@ import {
   encodeEntry,
   encodeSubBatch,
   proposalFault,
+  COMMAND_LEVEL,
   type StateEvent,
 } from '../../lib/state/index.js';
 import type { PeerHello } from '../../lib/transport/types.js';
@@ -45,6 +46,8 @@ export class FakeGroup {
   zk: string | null = null;
   /** Who is in the group; null: everybody, with a vote. */
   configured: GroupMembers | null = null;
+  /** What the member that knows least knows. */
+  commandLevel: number = COMMAND_LEVEL;
   /** Proposals wait while this is true. */
   holding = false;
   private index = 0;
@@ -276,6 +279,10 @@ export class FakeReplica implements Replica {
 
   callLeader(method: number, body: Uint8Array, done: (reply: CallReply) => void): void {
     this.calls.call(method, body, done);
+  }
+
+  allKnow(level: number): boolean {
+    return level <= this.group.commandLevel;
   }
 
   handleCalls(method: number, handler: CallHandler): void {

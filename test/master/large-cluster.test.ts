@@ -59,7 +59,7 @@ describe('In a large and old cluster', () => {
       const feeds = Array.from({ length: streams }, () => new UpdateFeed(() => driver.machine, F1));
       for (const [i, id] of ids.entries()) {
         feeds[i % streams]!.changed(id);
-        feeds[i % streams]!.reconcile(id, null);
+        feeds[i % streams]!.reconcile([{ taskId: id, agentId: null }], false);
       }
       let count = 0;
       const ms = cost(() => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { SeededRandom, below, chance, pick, type FrameworkId, type TaskId } from '../../lib/base/index.js';
 import { TASK_STATE } from '../../lib/state/index.js';
-import { covers } from '../../lib/master/resources/quantities.js';
+import { contains } from '../../lib/resources/index.js';
 import { World, acceptCall, keepAlive, resources, taskInfo, type FakeScheduler } from './world.js';
 
 const STEPS = 120;
@@ -120,7 +120,7 @@ class Schedule {
   private checkResources(): void {
     const { agents } = this.world.machine;
     for (const { agentId, resources: total } of agents.list()) {
-      assert.ok(covers(total, agents.allocated(agentId)), `${agentId} is over-committed`);
+      assert.ok(contains(total, agents.allocated(agentId)), `${agentId} is over-committed`);
     }
   }
 }

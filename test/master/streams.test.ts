@@ -224,8 +224,6 @@ describe('every request gets exactly one answer', () => {
     const scheduler = world.subscribe('F');
     const calls: mesos.Call[] = [
       { type: 'UNKNOWN' },
-      { type: 'UPDATE_FRAMEWORK', update_framework: { framework_info: { user: 'u', name: 'n' } } },
-      { type: 'SHUTDOWN', shutdown: { executor_id: { value: 'e' }, agent_id: { value: 'a' } } },
       { type: 'RECONCILE_OPERATIONS', reconcile_operations: {} },
       { type: 'ACCEPT_INVERSE_OFFERS', accept_inverse_offers: {} },
     ];
@@ -332,15 +330,15 @@ describe('a restarted master', () => {
     assert.equal(restarted(60_000).status(), 'disconnected');
   });
 
-  it('leaves frameworks without failover time as long to subscribe again as one that is down', () => {
+  it('gives frameworks without failover time 60 s to subscribe again', () => {
     const { world, status } = restarted(0);
-    world.advance(4_000);
-    assert.equal(status(), 'connected');
+    world.advance(59_000);
+    assert.equal(status(), 'disconnected');
     world.subscribe('F', { id: F, at: 2, failoverSeconds: 0 });
     world.advance(10_000);
     assert.equal(status(), 'connected');
     const gone = restarted(0);
-    gone.world.advance(15_200);
+    gone.world.advance(61_000);
     assert.equal(gone.status(), 'completed');
   });
 });

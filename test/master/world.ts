@@ -16,6 +16,7 @@ import {
   type MasterLimits,
   type VerdictListener,
 } from '../../lib/master/index.js';
+import { scalars, type Resources } from '../../lib/resources/index.js';
 import {
   DEFAULT_LIMITS,
   TASK_STATE,
@@ -23,17 +24,14 @@ import {
   type Attribute,
   type CommandResult,
   type PlainCommand,
-  type Resources,
   type TaskState,
 } from '../../lib/state/index.js';
 import type { SchedulerReply, mesos } from '../../lib/wire/index.js';
 import { quiet } from '../support/quiet.js';
 import { FakeGroup, type FakeReplica } from './fake-group.js';
 
-export const MIB = 1024 * 1024;
-
 export function resources(cpus: number, memMib: number): Resources {
-  return { cpuMilli: cpus * 1000, memoryBytes: memMib * MIB, diskBytes: 0, others: [] };
+  return scalars({ cpus, mem: memMib });
 }
 
 export interface SchedulerWorldOptions {
@@ -119,6 +117,8 @@ export class World {
     const facts = { hostname: `${name}.test`, bootId: 'boot', resources: amount, attributes };
     const result = this.commit({
       kind: 'agent-register',
+      commandVersion: 2,
+      protocol: 1,
       agentId,
       ...facts,
       spec: new Uint8Array(0),

@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
 import type { AgentId, TaskId } from '../../lib/base/index.js';
+import { type AgentReregister, type ResultValue, TASK_STATE, type TaskState } from '../../lib/state/index.js';
 import {
-  type AgentReregister,
-  makeResources,
-  type ResultValue,
-  TASK_STATE,
-  type TaskState,
-} from '../../lib/state/index.js';
-import {
+  makeAmounts,
+  type FirstVersion,
   A1,
   agent,
   Driver,
@@ -24,7 +20,10 @@ import {
 } from './support/driver.js';
 import { SAMPLES } from './support/samples.js';
 
-function again(stream: number, over: Partial<AgentReregister> = {}): AgentReregister {
+function again(
+  stream: number,
+  over: Partial<FirstVersion<AgentReregister>> = {},
+): FirstVersion<AgentReregister> {
   return { ...agent(A1, stream), kind: 'agent-reregister', ...over };
 }
 
@@ -76,16 +75,16 @@ describe('An agent', () => {
 
   it('cannot come back with less than its tasks hold', () => {
     const driver = running('t1');
-    const less = again(2, { resources: makeResources(99, 4096 * MIB, 0) });
+    const less = again(2, { resources: makeAmounts(99, 4096 * MIB, 0) });
     assert.equal(driver.refused(less), 'INSUFFICIENT_RESOURCES');
   });
 
   it('that has less than its tasks hold can come back: what is short is not given out until enough have ended', () => {
     const driver = running('t1');
-    const less = again(2, { resources: makeResources(99, 4096 * MIB, 0) });
+    const less = again(2, { resources: makeAmounts(99, 4096 * MIB, 0) });
     driver.done({ ...less, kind: 'agent-reregister-smaller' });
     assert.deepEqual(driver.kinds(), ['agent-registered', 'agent-offers-invalid']);
-    const memory = { ...task('t2'), resources: makeResources(0, MIB, 0) };
+    const memory = { ...task('t2'), resources: makeAmounts(0, MIB, 0) };
     assert.equal(driver.refused(launch([task('t2')])), 'INSUFFICIENT_RESOURCES');
     driver.done(launch([memory]));
   });
@@ -94,7 +93,7 @@ describe('An agent', () => {
     const driver = running();
     driver.done(again(2));
     assert.deepEqual(driver.kinds(), ['agent-registered']);
-    driver.done(again(3, { resources: makeResources(1, MIB, 0) }));
+    driver.done(again(3, { resources: makeAmounts(1, MIB, 0) }));
     assert.deepEqual(driver.kinds(), ['agent-registered', 'agent-offers-invalid']);
   });
 
@@ -105,7 +104,7 @@ describe('An agent', () => {
       { name: 'a', milli: 1 },
     ];
     assert.equal(
-      driver.refused({ ...agent(), resources: { ...makeResources(1, 1, 1), others } }),
+      driver.refused({ ...agent(), resources: { ...makeAmounts(1, 1, 1), others } }),
       'INVALID_ARGUMENT',
     );
     const attributes = others.map(({ name }) => ({ name, value: '' }));
@@ -130,7 +129,7 @@ describe('An unreachable agent', () => {
     sweep(driver);
     assert.deepEqual(driver.machine.sweeps, []);
     assert.equal(taskOf(driver, 't1').state, TASK_STATE.UNREACHABLE);
-    assert.equal(driver.machine.agents.allocated(A1).cpuMilli, 300);
+    assert.equal(driver.machine.agents.allocatedAmounts(A1).cpuMilli, 300);
 
     driver.done(again(2));
     sweep(driver);
@@ -164,7 +163,7 @@ describe('An unreachable agent', () => {
     assert.deepEqual(told, [TASK_STATE.RUNNING, TASK_STATE.UNREACHABLE]);
     driver.done(again(202));
     driver.done(update('t1', 2, TASK_STATE.FINISHED, { attachment: 202 }));
-    assert.equal(driver.machine.agents.allocated(A1).cpuMilli, 0);
+    assert.equal(driver.machine.agents.allocatedAmounts(A1).cpuMilli, 0);
     const last = driver.machine.tasks.updates(F1, 't1' as TaskId).at(-1)!;
     assert.deepEqual([last.state, last.sequence, last.exit], [TASK_STATE.FINISHED, 2, { code: 0 }]);
   });
@@ -222,7 +221,7 @@ describe('A removed agent', () => {
     driver.done({ kind: 'agent-remove', agentId: A1, cause: 'gone' });
     sweep(driver);
     assert.equal(taskOf(driver, 't1').state, TASK_STATE.GONE_BY_OPERATOR);
-    assert.equal(driver.machine.agents.allocated(A1).cpuMilli, 0);
+    assert.equal(driver.machine.agents.allocatedAmounts(A1).cpuMilli, 0);
     assert.equal(driver.refused(again(2)), 'AGENT_REMOVED');
     assert.equal(driver.refused(launch([task('t3')])), 'AGENT_REMOVED');
     assert.equal(driver.refused(update('t1', 1, TASK_STATE.RUNNING)), 'AGENT_REMOVED');

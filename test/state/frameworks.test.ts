@@ -139,9 +139,9 @@ describe('The teardown of a framework', () => {
     driver.done(update('t1', 1, TASK_STATE.RUNNING));
     teardown(driver);
     sweep(driver);
-    assert.equal(driver.machine.agents.allocated(A1).cpuMilli, 100);
+    assert.equal(driver.machine.agents.allocatedAmounts(A1).cpuMilli, 100);
     driver.done(update('t1', 2, TASK_STATE.KILLED));
-    assert.equal(driver.machine.agents.allocated(A1).cpuMilli, 0);
+    assert.equal(driver.machine.agents.allocatedAmounts(A1).cpuMilli, 0);
     assert.deepEqual(driver.kinds(), ['task-updated', 'resources-freed', 'task-completed']);
     assert.equal(taskOf(driver, 't1').completed, true);
   });

@@ -1,14 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import {
-  type Applied,
-  isTerminal,
-  type Machine,
-  NO_RESOURCES,
-  resourceShortage,
-  sumResources,
-  type TaskState,
-} from '../../lib/state/index.js';
+import { contains, normalize, overlaps } from '../../lib/resources/index.js';
+import { type Applied, isTerminal, type Machine, type TaskState } from '../../lib/state/index.js';
 import { makeHistory } from './support/history.js';
 
 const ENTRIES = 150;
@@ -32,10 +25,20 @@ function checkAgents(machine: Machine, seen: Map<string, Seen>): number {
   let held = 0;
   for (const agent of machine.agents.list()) {
     const tasks = machine.tasks.ofAgent(agent.agentId).filter((task) => !isTerminal(task.state));
-    const sum = sumResources(tasks.map((task) => task.resources));
-    assert.deepEqual(machine.agents.allocated(agent.agentId), tasks.length === 0 ? NO_RESOURCES : sum);
+    const parts = [...tasks, ...machine.executors.ofAgent(agent.agentId)].map(({ resources }) => resources);
+    for (const [i, part] of parts.entries())
+      assert.ok(!parts.slice(0, i).some((other) => overlaps(part, other)), 'a port is held twice');
+    const sum = normalize(parts.flat());
+    for (const { frameworkId, executorId } of tasks) {
+      if (executorId === null || agent.status.kind === 'removed') continue;
+      assert.ok(
+        machine.executors.get({ agentId: agent.agentId, frameworkId, executorId }),
+        'a task outlives its executor',
+      );
+    }
+    assert.deepEqual(machine.agents.allocated(agent.agentId), sum);
     const { agentId, attachment } = agent;
-    const short = resourceShortage(agent.resources, sum) !== null;
+    const short = !contains(agent.resources, sum);
     const before = seen.get(agentId) ?? { attachment: 1, short: false };
     const cameBack = before.short || before.attachment < attachment;
     assert.ok(!short || cameBack, `agent ${agentId} is over-committed`);
@@ -76,7 +79,7 @@ describe('Whatever commands come', function () {
   // Long sequences on a computer that may be busy with other things.
   this.timeout(120_000);
 
-  it('no agent is over-committed, and what it holds is the sum of its tasks', () => {
+  it('no agent is over-committed, and what it holds is the sum of its tasks and executors', () => {
     let held = 0;
     fc.assert(
       fc.property(SEED, (seed) => {

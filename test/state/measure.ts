@@ -10,10 +10,9 @@ import {
   encodeEntry,
   encodeSubBatch,
   Machine,
-  makeResources,
   type SweepKind,
 } from '../../lib/state/index.js';
-import { A1, agent, F1, framework, launch, SESSION, task, uuid } from './support/driver.js';
+import { makeAmounts, A1, agent, F1, framework, launch, SESSION, task, uuid } from './support/driver.js';
 
 const LANE = 'm1@0000000000000001' as NodeId;
 const BATCH = 64;
@@ -167,7 +166,7 @@ function heaviest(): void {
   const worst = (count: number, make: (n: number) => Command): number =>
     Math.max(...Array.from({ length: count }, (_, n) => ms(make(n))));
   feed.apply(feed.entry([framework()]));
-  const resources = makeResources(10_000_000, 2 ** 45, 0);
+  const resources = makeAmounts(10_000_000, 2 ** 45, 0);
   feed.apply(feed.entry([{ ...agent(), resources }]));
   const launches = worst(20, (n) => launch(Array.from({ length: 500 }, (_, i) => task(`t${n}-${i}`, 1))));
   feed.apply(feed.entry([{ kind: 'agent-unreachable', agentId: A1, attachment: 1 }]));

@@ -3,12 +3,16 @@ import { readFileSync } from 'node:fs';
 import { MalformedError } from '../../lib/base/index.js';
 import { type Command, decodeCommand, encodeCommand } from '../../lib/state/index.js';
 import { COMMAND_NUMBERS } from '../../lib/state/registry.js';
-import { SAMPLES } from './support/samples.js';
+import { SAMPLES, SECOND_VERSIONS } from './support/samples.js';
 
 /** `kind hex` per line, as they stand in logs of released versions: never edited, only added to. */
 const GOLDEN = new URL('../../../test/state/golden/commands.txt', import.meta.url);
 
-const ALL: readonly Command[] = Object.values(SAMPLES);
+const ALL: readonly Command[] = [...Object.values(SAMPLES), ...SECOND_VERSIONS];
+
+function nameOf(command: Command): string {
+  return 'commandVersion' in command ? `${command.kind}@${command.commandVersion}` : command.kind;
+}
 
 function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex');
@@ -23,7 +27,7 @@ describe('The codec of commands', () => {
     const lines = readFileSync(GOLDEN, 'utf8').trim().split('\n');
     const golden = new Map(lines.map((line) => line.split(' ') as [string, string]));
     for (const command of ALL)
-      assert.equal(hex(encodeCommand(command)), golden.get(command.kind), command.kind);
+      assert.equal(hex(encodeCommand(command)), golden.get(nameOf(command)), nameOf(command));
     assert.equal(golden.size, ALL.length);
   });
 

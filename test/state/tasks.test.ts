@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import type { FrameworkId, TaskId } from '../../lib/base/index.js';
-import { makeResources, TASK_STATE, type TaskAcknowledge, type TaskState } from '../../lib/state/index.js';
+import { scalars } from '../../lib/resources/index.js';
+import { TASK_STATE, type TaskAcknowledge, type TaskState } from '../../lib/state/index.js';
 import {
+  makeAmounts,
   A1,
   agent,
   Driver,
@@ -36,7 +38,7 @@ describe('A launch', () => {
       Array.from({ length: 64 }, (_, i) => ({ name: `${1e6 + 64 * n + i}`, milli: 1 }));
     const tasks = Array.from({ length: 500 }, (_, n) => ({
       ...task(`t${n}`),
-      resources: makeResources(1, 0, 0, others(n)),
+      resources: makeAmounts(1, 0, 0, others(n)),
     }));
     assert.equal(driver.refused(launch(tasks)), 'INSUFFICIENT_RESOURCES');
   });
@@ -45,9 +47,9 @@ describe('A launch', () => {
     const driver = running();
     driver.done(launch([task('t1', 1000), task('t2', 500)]));
     assert.equal(taskOf(driver, 't1').state, STAGING);
-    assert.deepEqual(driver.machine.agents.allocated(A1), makeResources(1500, 128 * MIB, 0));
+    assert.deepEqual(driver.machine.agents.allocated(A1), scalars({ cpus: 1.5, mem: 128 }));
     assert.deepEqual(driver.machine.frameworks.allocated(F1), [
-      { role: 'batch', allocated: makeResources(1500, 128 * MIB, 0) },
+      { role: 'batch', allocated: scalars({ cpus: 1.5, mem: 128 }) },
     ]);
     assert.deepEqual(driver.kinds(), ['task-launched', 'task-launched']);
   });
@@ -57,17 +59,17 @@ describe('A launch', () => {
     driver.done(launch([task('t1', 3000)]));
     assert.equal(driver.refused(launch([task('t2', 500), task('t3', 501)])), 'INSUFFICIENT_RESOURCES');
     assert.equal(driver.machine.tasks.get(F1, 't2' as TaskId), null);
-    assert.equal(driver.machine.agents.allocated(A1).cpuMilli, 3000);
+    assert.equal(driver.machine.agents.allocatedAmounts(A1).cpuMilli, 3000);
   });
 
   it('counts every resource, named ones too', () => {
     const driver = new Driver();
     const gpus = [{ name: 'gpus', milli: 1000 }];
-    driver.done({ ...agent(), resources: makeResources(4000, 1024 * MIB, 0, gpus) });
+    driver.done({ ...agent(), resources: makeAmounts(4000, 1024 * MIB, 0, gpus) });
     driver.done(framework());
     const wants = (id: string): ReturnType<typeof task> => ({
       ...task(id),
-      resources: makeResources(1, 1, 0, [{ name: 'gpus', milli: 600 }]),
+      resources: makeAmounts(1, 1, 0, [{ name: 'gpus', milli: 600 }]),
     });
     driver.done(launch([wants('t1')]));
     assert.equal(driver.refused(launch([wants('t2')])), 'INSUFFICIENT_RESOURCES');
@@ -128,7 +130,7 @@ describe('A launch', () => {
     const driver = running();
     assert.equal(driver.refused(launch([])), 'INVALID_ARGUMENT');
     assert.equal(
-      driver.refused(launch([task('t1', 0)].map((one) => ({ ...one, resources: makeResources(0, 0, 0) })))),
+      driver.refused(launch([task('t1', 0)].map((one) => ({ ...one, resources: makeAmounts(0, 0, 0) })))),
       'INVALID_ARGUMENT',
     );
     assert.equal(
@@ -170,7 +172,7 @@ describe('A task', () => {
   it('frees its resources the moment it ends', () => {
     const driver = running('t1');
     report(driver, FINISHED);
-    assert.equal(driver.machine.agents.allocated(A1).cpuMilli, 0);
+    assert.equal(driver.machine.agents.allocatedAmounts(A1).cpuMilli, 0);
     assert.deepEqual(driver.machine.frameworks.allocated(F1), []);
     assert.deepEqual(driver.kinds(), ['task-updated', 'resources-freed']);
   });
@@ -261,7 +263,7 @@ describe('Status updates', () => {
   it('that tell the end of a task are always taken: it gives back what it holds', () => {
     const driver = full(8);
     driver.done(update('t1', 3, FINISHED));
-    assert.equal(driver.machine.agents.allocated(A1).cpuMilli, 0);
+    assert.equal(driver.machine.agents.allocatedAmounts(A1).cpuMilli, 0);
     assert.equal(taskOf(driver, 't1').pendingUpdates, 3);
   });
 

@@ -17,6 +17,7 @@ import { decodeResult } from '../../lib/state/result-codec.js';
 import { State, TABLE as TABLE_NUMBERS } from '../../lib/state/state.js';
 import { Driver, M1, M2, M3, MIB, SESSION, running, update } from './support/driver.js';
 import { Durable, wholeCut } from './support/durable.js';
+import { accept, acceptTask, executor } from './support/accepts.js';
 import { SAMPLES } from './support/samples.js';
 
 function info(node: NodeId, commandLevel: number, release: string): MemberInfo {
@@ -229,6 +230,7 @@ describe('What a newer release wrote', () => {
     driver.done({ kind: 'session-open', session: SESSION, timeoutMs: 60_000 });
     driver.run({ kind: 'in-session', session: SESSION, sequence: 1, acknowledgedBelow: 1, command: SET });
     driver.done(update('t1', 1, 1));
+    driver.done(accept([acceptTask('t2', 'cpus:1', executor('e'))]));
     driver.done(info(M1, 2, '0.2.0'));
     driver.done({ kind: 'role-weight', role: 'batch', weightMilli: 2500 });
     driver.done(SAMPLES['join-token-issue']);

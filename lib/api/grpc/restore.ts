@@ -5,6 +5,7 @@ import {
   encodeCommand,
   encodeRecords,
   expectKnownRecord,
+  needsAcceptLevel,
   type RestoreCommand,
   type RestoredView,
 } from '../../state/index.js';
@@ -43,7 +44,13 @@ function commandOf({ restore, step }: RestoreRequest): RestoreCommand {
     case 'chunk':
       // Asked here: what this release cannot read would break every member of it once it is in the log.
       for (const record of step.records) expectKnownRecord(record);
-      return { kind: 'restore-chunk', restore, number: step.number, records: encodeRecords(step.records) };
+      return {
+        kind: 'restore-chunk',
+        ...(step.records.some(needsAcceptLevel) ? { commandVersion: 2 } : {}),
+        restore,
+        number: step.number,
+        records: encodeRecords(step.records),
+      };
     case 'settle':
       return { kind: 'restore-settle', restore };
     case 'commit':

@@ -1,10 +1,14 @@
 import { constants } from 'node:os';
 import { TepuiError, randomHex, type AgentId, type Random } from '../../base/index.js';
+import type { Replica } from '../../replica/index.js';
+import { formatValue } from '../../resources/index.js';
 import {
+  LEVEL_OF_ACCEPT,
   NO_REASON,
   TASK_SOURCE,
   TASK_STATE,
-  resourceShortage,
+  amountsOfResources,
+  amountsShortage,
   type AgentAttach,
   type Attribute,
   type Connection,
@@ -29,42 +33,51 @@ export function firstAgentId({ incarnation }: RegisterAgent, machine: Machine, r
   return (INCARNATION.test(incarnation) && !taken ? incarnation : randomHex(random, 8)) as AgentId;
 }
 
-/** Throws INVALID_ARGUMENT for resources that cannot be expressed. */
+/** Throws INVALID_ARGUMENT or UNSUPPORTED for resources that cannot be accounted for. */
 export function registerCommand(
   request: RegisterAgent,
   agentId: AgentId,
   connection: Connection,
-  machine: Machine,
+  replica: Replica,
 ): AgentAttach {
-  const { info, bootId } = request;
-  const resources = resourcesOf(info.resources);
-  // Its operator gave it less, or its machine has less: the tasks are there all the same.
-  const smaller = resourceShortage(resources, machine.agents.allocated(agentId)) !== null;
-  const again = smaller ? 'agent-reregister-smaller' : 'agent-reregister';
-  return {
-    kind: request.agentId === null ? 'agent-register' : again,
+  const { info, bootId, protocol, moreResources } = request;
+  const listed = [...(info.resources ?? []), ...moreResources];
+  const resources = resourcesOf(listed, 'resources of the agent');
+  const kind = request.agentId === null ? 'agent-register' : 'agent-reregister';
+  const facts = {
     agentId,
     hostname: info.hostname,
     bootId,
-    resources,
     attributes: (info.attributes ?? []).map(textAttribute).sort((a, b) => (a.name < b.name ? -1 : 1)),
-    spec: mesosCodecs.agentInfo.encode({ ...info, id: { value: agentId } }),
+    spec: mesosCodecs.agentInfo.encode({ ...info, resources: listed, id: { value: agentId } }),
     connection,
   };
+  if (replica.allKnow(LEVEL_OF_ACCEPT)) return { kind, commandVersion: 2, ...facts, resources, protocol };
+  const amounts = amountsOfResources(resources);
+  // Its operator gave it less, or its host has less: the tasks are there all the same.
+  const smaller = amountsShortage(amounts, replica.machine.agents.allocatedAmounts(agentId)) !== null;
+  const scalar = { ...facts, resources: amounts };
+  if (kind === 'agent-register') return { kind, ...scalar };
+  return smaller ? { kind: 'agent-reregister-smaller', ...scalar } : { kind, ...scalar };
 }
 
-function textAttribute({ name, text, scalar }: mesos.Attribute): Attribute {
-  return { name, value: text?.value ?? (scalar === undefined ? '' : String(scalar.value)) };
+function textAttribute(attribute: mesos.Attribute): Attribute {
+  return { name: attribute.name, value: formatValue(attribute) };
 }
 
 /** Throws INVALID_ARGUMENT when the update has no uuid of 16 bytes, or numbers that are none. */
-export function updateCommand(update: StatusUpdate, agentId: AgentId, attachment: number): TaskUpdate {
-  const { frameworkId, taskId, sequence, status, exit } = update;
+export function updateCommand(
+  update: StatusUpdate,
+  agentId: AgentId,
+  attachment: number,
+  replica: Replica,
+): TaskUpdate {
+  const { frameworkId, taskId, sequence, status, exit, launchRevision } = update;
   if (status.uuid?.length !== 16) {
     const message = `update ${sequence} of ${taskId} has a uuid of ${status.uuid?.length ?? 0} bytes; 16 are needed`;
     throw new TepuiError('INVALID_ARGUMENT', message);
   }
-  return {
+  const command: TaskUpdate = {
     kind: 'task-update',
     agentId,
     attachment,
@@ -80,6 +93,8 @@ export function updateCommand(update: StatusUpdate, agentId: AgentId, attachment
     exit: exit === null ? null : exitOf(exit.how),
     timeMs: timeOf(status),
   };
+  const names = launchRevision !== 0 && replica.allKnow(LEVEL_OF_ACCEPT);
+  return names ? { ...command, commandVersion: 2, launchRevision } : command;
 }
 
 function timeOf({ timestamp = 0 }: mesos.TaskStatus): number {

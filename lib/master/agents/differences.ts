@@ -2,12 +2,14 @@ import type { AgentId } from '../../base/index.js';
 import { isOfFormerHistory, isTerminal, type Machine, type TaskView } from '../../state/index.js';
 import type { RegisterAgent, TaskRef } from '../../wire/index.js';
 
+type CommittedUpdate = TaskRef & { readonly sequence: number; readonly launchRevision: number };
+
 /** What an agent must be told, and the group must learn, when a stream begins. */
 export interface Differences {
   /** Reported, but not known or no longer wanted: the agent ends them and says nothing more. */
   readonly unknown: readonly TaskRef[];
   /** Reported updates that are committed already. */
-  readonly committed: readonly (TaskRef & { readonly sequence: number })[];
+  readonly committed: readonly CommittedUpdate[];
   /** Launched and not reported: they never reached the agent. */
   readonly launches: readonly TaskView[];
   readonly kills: readonly TaskView[];
@@ -28,21 +30,22 @@ export function compareReport(
 ): Differences {
   const reported = new Set<string>();
   const unknown: TaskRef[] = [];
-  const committed: (TaskRef & { sequence: number })[] = [];
+  const committed: CommittedUpdate[] = [];
   // A message has room for one task a million times.
   const once = new Map(report.map((one) => [keyOf(one), one]));
-  for (const { frameworkId, taskId, lastSequence, terminal } of once.values()) {
+  for (const { frameworkId, taskId, lastSequence, terminal, launchRevision } of once.values()) {
     const task = machine.tasks.get(frameworkId, taskId);
     // An agent's folder that was put back: updates that it numbered anew would pass for those it made before. So would the
     // one that says that its machine restarted, which it makes before it registers.
     const known = terminal ? lastSequence - 1 : lastSequence;
     const older = task !== null && known < task.sequence;
-    if (task === null || task.agentId !== agentId || isTerminal(task.state) || older) {
+    const another = launchRevision !== 0 && launchRevision !== task?.launchedRevision;
+    if (task === null || task.agentId !== agentId || isTerminal(task.state) || older || another) {
       unknown.push({ frameworkId, taskId });
       continue;
     }
     reported.add(keyOf(task));
-    if (task.sequence > 0) committed.push({ frameworkId, taskId, sequence: task.sequence });
+    if (task.sequence > 0) committed.push({ frameworkId, taskId, sequence: task.sequence, launchRevision });
   }
   const expected = machine.tasks.ofAgent(agentId, (state) => !isTerminal(state));
   const absent = expected.filter((task) => !reported.has(keyOf(task)));

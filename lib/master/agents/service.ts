@@ -6,7 +6,13 @@ import {
   type TimerHandle,
 } from '../../base/index.js';
 import type { Outcome } from '../../replica/index.js';
-import { isOfFormerHistory, isTerminal, type StateEvent, type TaskView } from '../../state/index.js';
+import {
+  LEVEL_OF_ACCEPT,
+  isOfFormerHistory,
+  isTerminal,
+  type StateEvent,
+  type TaskView,
+} from '../../state/index.js';
 import {
   asTepuiError,
   mesosCodecs,
@@ -17,9 +23,11 @@ import {
 import { proposeCommand, proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import type { LivenessReporter } from '../liveness/index.js';
-import type { StreamNumbers } from '../numbers.js';
+import { frameworkInfoOf } from '../mesos/index.js';
+import { PUSH_TOPICS, type StreamNumbers } from '../numbers.js';
 import { firstAgentId, registerCommand, updateCommand } from './commands.js';
 import { compareReport } from './differences.js';
+import { AgentExecutors } from './executors.js';
 import { LostTasks } from './lost-tasks.js';
 import { findRival } from './rival.js';
 import { AgentStream } from './stream.js';
@@ -27,6 +35,7 @@ import type { AgentConnection, AgentServiceLimits, AgentSink } from './types.js'
 
 /** A heartbeat takes some 50 µs, so thousands at once would keep this member from all else: they go in so many parts. */
 const HEARTBEAT_PARTS = 20;
+const REGISTRATIONS_PER_BEAT = 25;
 
 /**
  * Serves the agents' streams of this member, from what this member has applied: launches and kills are told
@@ -40,6 +49,9 @@ export class AgentService {
   private readonly all = new Set<AgentStream>();
   private readonly attached = new Map<AgentId, AgentStream>();
   private readonly lost: LostTasks;
+  private readonly executors: AgentExecutors;
+  /** Streams of newer agents that registered with their plain scalars alone, since some member knew no more. */
+  private readonly reduced = new Set<AgentStream>();
   private timer: TimerHandle | null = null;
   /** Parts of all heartbeats that went, or were due, since the clock began. */
   private parts = 0;
@@ -58,6 +70,8 @@ export class AgentService {
       const grace = graceMs < 0 ? null : graceMs;
       this.attached.get(agentId)?.write({ kind: 'kill', frameworkId, taskId, graceMs: grace, revision });
     },
+    'shutdown-requested': (name) => this.executors.shutdownRequested(name),
+    'framework-tearing-down': ({ frameworkId }) => this.executors.frameworkRemoved(frameworkId),
     'agent-registered': ({ agentId }) => this.reviewAttachment(agentId),
     'agent-unreachable': ({ agentId }) => this.reviewAttachment(agentId),
     'agent-removed': ({ agentId }) => this.reviewAttachment(agentId),
@@ -74,12 +88,16 @@ export class AgentService {
     this.numbers = numbers;
     this.liveness = liveness;
     this.lost = new LostTasks(context, limits.retryMs);
+    this.executors = new AgentExecutors(context, this.attached, limits.retryMs);
   }
 
   start(): void {
     this.stopListening = this.context.replica.listen({
       applied: (events) => this.applied(events),
       reset: () => this.dismissAll('NO_LEADER', 'this member received the state anew'),
+      push: (from, topic, body) => {
+        if (topic === PUSH_TOPICS.toExecutor) this.executors.toExecutor(from, body);
+      },
       livenessAcknowledged: (sentAtMs) => {
         if (this.unheardSinceMs !== null && this.unheardSinceMs <= sentAtMs) this.unheardSinceMs = null;
       },
@@ -130,12 +148,14 @@ export class AgentService {
     }
     if (state.kind !== 'attached') {
       // Heartbeats may overtake the answer to the registration; updates wait for it.
-      if (message.kind === 'update')
+      if (message.kind !== 'heartbeat')
         stream.refuse('INVALID_ARGUMENT', 'the first message must be a registration');
       return;
     }
     this.alive(state.agentId);
     if (message.kind === 'update') this.update(stream, state.agentId, state.attachment, message);
+    else if (message.kind === 'executorExit') this.executors.exited(stream, message);
+    else if (message.kind === 'executorMessage') this.executors.fromExecutor(state.agentId, message);
   }
 
   private register(stream: AgentStream, request: RegisterAgent): void {
@@ -171,7 +191,8 @@ export class AgentService {
   private attach(stream: AgentStream, agentId: AgentId, request: RegisterAgent): void {
     const connection = { member: this.node, stream: stream.number };
     try {
-      const command = registerCommand(request, agentId, connection, this.machine);
+      const command = registerCommand(request, agentId, connection, this.context.replica);
+      if (command.commandVersion !== 2 && request.protocol > 0) this.reduced.add(stream);
       const waits = (): boolean => stream.state.kind === 'registering';
       proposeWhile(this.context, waits, command, (outcome) => this.registered(stream, request, outcome));
     } catch (error) {
@@ -216,12 +237,13 @@ export class AgentService {
       unknownTasks: unknown,
     });
     for (const update of committed)
-      stream.write({ kind: 'updateCommitted', ...update, revision: machine.revision, launchRevision: 0 });
+      stream.write({ kind: 'updateCommitted', ...update, revision: machine.revision });
     for (const task of launches) this.launch(stream, task);
     for (const { frameworkId, taskId, kill } of kills) {
       const graceMs = kill!.graceMs < 0 ? null : kill!.graceMs;
       stream.write({ kind: 'kill', frameworkId, taskId, graceMs, revision: kill!.revision });
     }
+    this.executors.compare(stream, agentId, request.executors, launches);
     for (const task of lost) this.lost.report(task, () => this.attached.get(agentId) === stream);
   }
 
@@ -243,23 +265,28 @@ export class AgentService {
     return false;
   }
 
-  private launch(stream: AgentStream, { frameworkId, spec, launchedRevision }: TaskView): void {
-    const task = mesosCodecs.taskInfo.decode(spec);
-    const frameworkUser = this.machine.frameworks.get(frameworkId)?.user ?? '';
+  private launch(
+    stream: AgentStream,
+    { frameworkId, agentId, executorId, spec, launchedRevision }: TaskView,
+  ): void {
+    const { frameworks, executors } = this.machine;
+    const framework = frameworks.get(frameworkId);
+    const executor = executorId === null ? null : executors.get({ agentId, frameworkId, executorId });
     stream.write({
       kind: 'launch',
       frameworkId,
-      task,
+      task: mesosCodecs.taskInfo.decode(spec),
       revision: launchedRevision,
-      frameworkUser,
-      framework: null,
-      reportStarting: false,
-      executorRevision: 0,
+      frameworkUser: framework?.user ?? '',
+      framework: framework && frameworkInfoOf(framework),
+      // Programs that use gRPC have never seen that state.
+      reportStarting: framework !== null && framework.streamId !== '',
+      executorRevision: executor?.launchedRevision ?? 0,
     });
   }
 
   private update(stream: AgentStream, agentId: AgentId, attachment: number, update: StatusUpdate): void {
-    const command = updateCommand(this.closeGap(update), agentId, attachment);
+    const command = updateCommand(this.closeGap(update), agentId, attachment, this.context.replica);
     // It stays with the agent, which sends it again: an entry of the log for each time would gain nothing.
     if (this.machine.alarm !== null) return;
     if (!stream.beginUpdate()) return;
@@ -306,6 +333,7 @@ export class AgentService {
         this.dismissAll('NO_LEADER', `no leader heard for ${Math.round(silentMs)} ms here`);
       return;
     }
+    this.completeRegistrations();
     const { revision } = this.machine;
     // By the clock: a timer that is late, as under load, delays none of them further.
     const parts = Math.floor((now * HEARTBEAT_PARTS) / heartbeatMs);
@@ -316,6 +344,15 @@ export class AgentService {
       if (behind < due) stream.write({ kind: 'heartbeat', revision });
     }
     for (const stream of Array.from(this.all)) this.dismissMute(stream, now);
+  }
+
+  /** Some at a time: in a large cluster they would all register at once. */
+  private completeRegistrations(): void {
+    if (this.reduced.size === 0 || !this.context.replica.allKnow(LEVEL_OF_ACCEPT)) return;
+    for (const stream of [...this.reduced].slice(0, REGISTRATIONS_PER_BEAT)) {
+      this.reduced.delete(stream);
+      stream.refuse('STALE_CONNECTION', 'all masters are upgraded: register again, with all resources');
+    }
   }
 
   private alive(agentId: AgentId): void {
@@ -339,6 +376,7 @@ export class AgentService {
     const { state } = stream;
     stream.become({ kind: 'closed' });
     this.all.delete(stream);
+    this.reduced.delete(stream);
     if (state.kind !== 'attached') return;
     if (this.attached.get(state.agentId) === stream) this.attached.delete(state.agentId);
     this.disconnect(state.agentId, state.attachment);

@@ -1,5 +1,5 @@
 import type { FrameworkId } from '../../base/index.js';
-import { isNothing } from '../resources/quantities.js';
+import { quantities, quantityOf } from '../../resources/index.js';
 import { FairShares } from './fair-shares.js';
 import type { AllocationInput, Grant, NoOfferReason, OfferableAgent, OfferableFramework } from './types.js';
 
@@ -11,9 +11,10 @@ export function noOffer(
   agent: OfferableAgent,
 ): NoOfferReason | null {
   const { free, hasGpus, agentId } = agent;
-  if (isNothing(free)) return 'nothing free';
-  const { cpuMilli, memoryBytes } = input.minimum;
-  if (free.cpuMilli < cpuMilli && free.memoryBytes < memoryBytes) return 'below the minimum';
+  if (free.length === 0) return 'nothing free';
+  const { cpuMilli, memoryMilli } = input.minimum;
+  if (quantityOf(free, 'cpus') < cpuMilli && quantityOf(free, 'mem') < memoryMilli)
+    return 'below the minimum';
   if (hasGpus && !framework.gpus) return 'GPUs need the capability';
   return input.refused(framework.frameworkId, role, agentId, free) ? 'refused before' : null;
 }
@@ -46,7 +47,7 @@ export class Allocation {
         if (only !== null && !only.has(framework.frameworkId)) continue;
         if (this.input.silent.has(framework.frameworkId) !== silent) continue;
         if (noOffer(this.input, framework, role, agent) !== null) continue;
-        this.shares.charge(roleAt, at, free);
+        this.shares.charge(roleAt, at, quantities(free));
         return { frameworkId: framework.frameworkId, role, agentId, resources: free };
       }
     }

@@ -1,5 +1,6 @@
 import { below, type AgentId, type FrameworkId, type MemberId, type Random } from '../../base/index.js';
-import type { Machine, Resources } from '../../state/index.js';
+import type { Resources } from '../../resources/index.js';
+import type { Machine } from '../../state/index.js';
 import type { MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { Allocation } from './allocate.js';
@@ -18,7 +19,7 @@ export interface AllocatorLimits {
 export const ALLOCATOR_LIMITS: AllocatorLimits = {
   sliceMs: 5,
   grantsPerRound: 256,
-  minimum: { cpuMilli: 10, memoryBytes: 32 * 1024 * 1024 },
+  minimum: { cpuMilli: 10, memoryMilli: 32_000 },
 };
 
 export interface AllocatorHost {

@@ -1,6 +1,5 @@
 import { must } from '../../base/index.js';
-import type { Resources } from '../../state/index.js';
-import { NOTHING, add, dominantShare } from '../resources/quantities.js';
+import { NO_RESOURCES, add, dominantShare, type Resources } from '../../resources/index.js';
 import type { AllocationInput, OfferableFramework } from './types.js';
 
 export interface FrameworkShare {
@@ -35,7 +34,7 @@ export class FairShares {
       for (const role of framework.roles) {
         let entry = roles.get(role);
         if (entry === undefined) roles.set(role, (entry = this.roleShare(role, input)));
-        const held = framework.held.get(role) ?? NOTHING;
+        const held = framework.held.get(role) ?? NO_RESOURCES;
         entry.frameworks.push({ framework, held, share: dominantShare(held, this.total) });
       }
     }
@@ -62,7 +61,7 @@ export class FairShares {
   }
 
   private roleShare(role: string, input: Pick<AllocationInput, 'heldByRole' | 'weightMilli'>): RoleShare {
-    const held = input.heldByRole.get(role) ?? NOTHING;
+    const held = input.heldByRole.get(role) ?? NO_RESOURCES;
     const weight = input.weightMilli(role) / 1000;
     return { role, weight, held, share: dominantShare(held, this.total) / weight, frameworks: [] };
   }

@@ -1,6 +1,5 @@
 import type { AgentId, FrameworkId } from '../../base/index.js';
-import type { Resources } from '../../state/index.js';
-import { covers } from '../resources/quantities.js';
+import { contains, type Resources } from '../../resources/index.js';
 import { Deadlines } from '../time/deadlines.js';
 
 interface Silence {
@@ -78,7 +77,7 @@ export class Filters {
     if (filters === undefined) this.byAgent.set(agentId, (filters = new Map()));
     const name = key(frameworkId, role);
     const others = (filters.get(name) ?? []).filter(
-      (one) => one.untilMs > untilMs || !covers(resources, one.resources),
+      (one) => one.untilMs > untilMs || !contains(resources, one.resources),
     );
     filters.set(name, [...others, { resources, untilMs }].slice(-MOST_PIECES));
     const roles = this.rolesOf.get(frameworkId);
@@ -90,7 +89,7 @@ export class Filters {
   /** Whether `offered` is no more than what the framework refused. */
   refused(frameworkId: FrameworkId, role: string, agentId: AgentId, offered: Resources): boolean {
     const filters = this.byAgent.get(agentId)?.get(key(frameworkId, role));
-    return filters !== undefined && filters.some(({ resources }) => covers(resources, offered));
+    return filters !== undefined && filters.some(({ resources }) => contains(resources, offered));
   }
 
   /** The agent changed: what was refused is no longer what is there. */

@@ -1,6 +1,13 @@
 import { memberOf, type AgentId, type FrameworkId, type MemberId } from '../../base/index.js';
-import { FRAMEWORK_CAPABILITY, type Machine, type Resources } from '../../state/index.js';
-import { NOTHING, add, amountOf, isNothing, subtract } from '../resources/quantities.js';
+import {
+  NO_RESOURCES,
+  add,
+  quantities,
+  quantityOf,
+  subtract,
+  type Resources,
+} from '../../resources/index.js';
+import { FRAMEWORK_CAPABILITY, type Machine } from '../../state/index.js';
 import type { Grant, OfferableAgent, OfferableFramework } from './types.js';
 
 export interface AgentStock extends OfferableAgent {
@@ -29,13 +36,13 @@ export class Inventory {
   readonly withFree: Set<AgentId> = new Set();
   private readonly machine: () => Machine;
   private readonly offeredOf: Map<FrameworkId, Map<string, Resources>> = new Map();
-  private connectedTotal: Resources = NOTHING;
+  private connectedTotal: Resources = NO_RESOURCES;
 
   constructor(machine: () => Machine) {
     this.machine = machine;
   }
 
-  /** Resources of all connected agents. */
+  /** The quantities of all connected agents. */
   get total(): Resources {
     return this.connectedTotal;
   }
@@ -52,28 +59,29 @@ export class Inventory {
     this.heldByRole.clear();
     this.withFree.clear();
     this.offeredOf.clear();
-    this.connectedTotal = NOTHING;
+    this.connectedTotal = NO_RESOURCES;
   }
 
   /** Takes an agent's resources and use from the machine again. */
   refreshAgent(agentId: AgentId): void {
     const former = this.agents.get(agentId);
     const view = this.machine().agents.get(agentId);
-    if (former?.connected === true) this.connectedTotal = subtract(this.connectedTotal, former.total);
+    if (former?.connected === true)
+      this.connectedTotal = subtract(this.connectedTotal, quantities(former.total));
     if (view === null || view.status.kind === 'removed') {
       this.agents.delete(agentId);
       this.withFree.delete(agentId);
       return;
     }
     const connected = view.status.kind === 'connected';
-    if (connected) this.connectedTotal = add(this.connectedTotal, view.resources);
+    if (connected) this.connectedTotal = add(this.connectedTotal, quantities(view.resources));
     this.setAgent({
       agentId,
       connected,
       total: view.resources,
-      hasGpus: amountOf(view.resources, 'gpus') > 0,
+      hasGpus: quantityOf(view.resources, 'gpus') > 0,
       allocated: this.machine().agents.allocated(agentId),
-      offered: former?.offered ?? NOTHING,
+      offered: former?.offered ?? NO_RESOURCES,
     });
   }
 
@@ -114,8 +122,8 @@ export class Inventory {
     if (agent !== undefined) this.setAgent({ ...agent, offered: change(agent.offered, resources) });
     let byRole = this.offeredOf.get(frameworkId);
     if (byRole === undefined) this.offeredOf.set(frameworkId, (byRole = new Map()));
-    const offered = change(byRole.get(role) ?? NOTHING, resources);
-    if (isNothing(offered)) byRole.delete(role);
+    const offered = change(byRole.get(role) ?? NO_RESOURCES, quantities(resources));
+    if (offered.length === 0) byRole.delete(role);
     else byRole.set(role, offered);
     if (byRole.size === 0) this.offeredOf.delete(frameworkId);
     this.refreshFramework(frameworkId);
@@ -124,22 +132,22 @@ export class Inventory {
   private setAgent(agent: Omit<AgentStock, 'free'>): void {
     const free = subtract(agent.total, add(agent.allocated, agent.offered));
     this.agents.set(agent.agentId, { ...agent, free });
-    if (agent.connected && !isNothing(free)) this.withFree.add(agent.agentId);
+    if (agent.connected && free.length > 0) this.withFree.add(agent.agentId);
     else this.withFree.delete(agent.agentId);
   }
 
   private heldBy(frameworkId: FrameworkId): ReadonlyMap<string, Resources> {
     const held = new Map<string, Resources>(this.offeredOf.get(frameworkId));
     for (const { role, allocated } of this.machine().frameworks.allocated(frameworkId)) {
-      held.set(role, add(held.get(role) ?? NOTHING, allocated));
+      held.set(role, add(held.get(role) ?? NO_RESOURCES, allocated));
     }
     return held;
   }
 
   private countHeld(frameworkId: FrameworkId, change: (a: Resources, b: Resources) => Resources): void {
     for (const [role, held] of this.frameworks.get(frameworkId)?.held ?? []) {
-      const sum = change(this.heldByRole.get(role) ?? NOTHING, held);
-      if (isNothing(sum)) this.heldByRole.delete(role);
+      const sum = change(this.heldByRole.get(role) ?? NO_RESOURCES, held);
+      if (sum.length === 0) this.heldByRole.delete(role);
       else this.heldByRole.set(role, sum);
     }
   }

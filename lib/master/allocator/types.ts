@@ -1,5 +1,5 @@
 import type { AgentId, FrameworkId } from '../../base/index.js';
-import type { Resources } from '../../state/index.js';
+import type { Resources } from '../../resources/index.js';
 
 /** Free resources of one agent for one framework in one role: all of them, or none (coarse-grained offers). */
 export interface Grant {
@@ -24,19 +24,19 @@ export interface OfferableFramework {
   readonly roles: readonly string[];
   /** May use agents with GPUs. */
   readonly gpus: boolean;
-  /** What its tasks use and its outstanding offers hold, by role. */
+  /** The quantities of its tasks, executors and outstanding offers, by role. */
   readonly held: ReadonlyMap<string, Resources>;
 }
 
 export interface MinimumOffer {
   /** Less of both than this is not worth an offer. */
   readonly cpuMilli: number;
-  readonly memoryBytes: number;
+  readonly memoryMilli: number;
 }
 
 /** Everything the decision depends on, as of one moment. */
 export interface AllocationInput {
-  /** All resources of the connected agents: what shares are shares of. */
+  /** The quantities of all connected agents: what shares are shares of. */
   readonly total: Resources;
   /** In the order in which they are given out. */
   readonly agents: readonly OfferableAgent[];

@@ -1,12 +1,10 @@
 import { isIP, isIPv4 } from 'node:net';
 import type { NodeId } from '../../base/index.js';
 import type { Replica } from '../../replica/types.js';
-import { COMMAND_LEVEL } from '../../state/index.js';
+import { LEVEL_OF_ACCEPT } from '../../state/index.js';
 import type { Doors } from '../../transport/types.js';
 import { MESOS_VERSION, parseAddress, type mesos } from '../../wire/index.js';
 
-/** Masters with a lower command level answer 405 on `/api/v1/scheduler`. */
-const SCHEDULER_API_LEVEL = Math.min(12, COMMAND_LEVEL);
 const WILDCARD_HOST = /^(0\.0\.0\.0|\[::\]):/;
 
 export interface SchedulerMaster {
@@ -23,7 +21,7 @@ export function schedulerMasters(replica: Replica): SchedulerMaster[] {
     if (hello === null || !connected) return [];
     const level = replica.machine.cluster.member(hello.nodeId)?.commandLevel ?? 0;
     const address = httpAddressOf(hello.doors);
-    if (address === null || level < SCHEDULER_API_LEVEL) return [];
+    if (address === null || level < LEVEL_OF_ACCEPT) return [];
     return [{ node: hello.nodeId, address, leads: id === leader }];
   });
 }

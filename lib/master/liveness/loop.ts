@@ -3,6 +3,7 @@ import { inThisTerm } from '../../replica/index.js';
 import type { PlainCommand, StateEvent } from '../../state/index.js';
 import { proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
+import { disconnectCommand } from '../failover/disconnect-command.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { Deadlines } from '../time/deadlines.js';
 import { CoordinationDeadlines } from './coordination-deadlines.js';
@@ -153,10 +154,14 @@ export class LivenessLoop implements LeaderLoop {
     const framework = this.context.replica.machine.frameworks.get(frameworkId);
     if (framework?.status.kind !== 'connected') return;
     const { subscription } = framework;
-    this.propose(frameworkId, { kind: 'framework-disconnect', frameworkId, subscription }, () => {
-      if (this.context.replica.machine.frameworks.get(frameworkId)?.subscription !== subscription) return;
-      this.frameworks.set(frameworkId, nowMs + this.limits.retryMs);
-    });
+    this.propose(
+      frameworkId,
+      disconnectCommand(this.context.replica, frameworkId, subscription, 'master'),
+      () => {
+        if (this.context.replica.machine.frameworks.get(frameworkId)?.subscription !== subscription) return;
+        this.frameworks.set(frameworkId, nowMs + this.limits.retryMs);
+      },
+    );
   }
 
   /** `again` re-arms the deadline when the proposal came to nothing, or when too many are under way. */

@@ -1,2 +1,3 @@
 export { reasonName, reasonNumber, sourceName, taskStateName, taskStateNumber } from './names.js';
-export { mesosResources, resourcesOf } from './resources.js';
+export { resourcesOf } from './resources.js';
+export { agentInfoOf, frameworkInfoOf } from './specs.js';

@@ -1,4 +1,12 @@
-import { assert, type AgentId, type FrameworkId, type MemberId, type OfferId } from '../../base/index.js';
+import {
+  assert,
+  index,
+  unindex,
+  type AgentId,
+  type FrameworkId,
+  type MemberId,
+  type OfferId,
+} from '../../base/index.js';
 import { Deadlines } from '../time/deadlines.js';
 import type { Offer } from './types.js';
 
@@ -51,8 +59,11 @@ export class OfferBook {
     return [...(this.byAgent.get(agentId) ?? [])].map((offer) => this.remove(offer));
   }
 
-  takeOfFramework(frameworkId: FrameworkId): Offer[] {
-    return [...(this.byFramework.get(frameworkId) ?? [])].map((offer) => this.remove(offer));
+  /** `roles`: null for all. */
+  takeOfFramework(frameworkId: FrameworkId, roles: readonly string[] | null): Offer[] {
+    return [...(this.byFramework.get(frameworkId) ?? [])]
+      .filter(({ role }) => roles?.includes(role) ?? true)
+      .map((offer) => this.remove(offer));
   }
 
   takeAll(): Offer[] {
@@ -92,15 +103,3 @@ export class OfferBook {
 }
 
 const NO_OFFERS: ReadonlySet<Offer> = new Set();
-
-function index<K>(map: Map<K, Set<Offer>>, key: K, offer: Offer): void {
-  const offers = map.get(key);
-  if (offers === undefined) map.set(key, new Set([offer]));
-  else offers.add(offer);
-}
-
-function unindex<K>(map: Map<K, Set<Offer>>, key: K, offer: Offer): void {
-  const offers = map.get(key);
-  offers?.delete(offer);
-  if (offers?.size === 0) map.delete(key);
-}

@@ -1,12 +1,19 @@
 import { ByteReader, ByteWriter, MalformedError, type FrameworkId, type OfferId } from '../../base/index.js';
-import { decodeCommand, encodeCommand, type InSession, type TaskLaunch } from '../../state/index.js';
+import {
+  decodeCommand,
+  encodeCommand,
+  type Accept,
+  type InSession,
+  type RejectedTask,
+  type TaskLaunch,
+} from '../../state/index.js';
 
-/** An ACCEPT as it goes to the leader. `role` and `term` of the launch are the leader's to fill in. */
+/** An ACCEPT as it goes to the leader. What the offers say is the leader's to fill in. */
 export interface AcceptCall {
   readonly offerIds: readonly OfferId[];
   /** For what the launch leaves of the offers; 0: offered again at once. */
   readonly refuseMs: number;
-  readonly launch: InSession<TaskLaunch>;
+  readonly launch: InSession<Accept | TaskLaunch>;
 }
 
 /** A DECLINE, or an ACCEPT without operations. */
@@ -30,10 +37,28 @@ export function decodeAcceptCall(body: Uint8Array): AcceptCall {
   const refuseMs = r.uint();
   const command = decodeCommand(r.bytes());
   r.expectEnd('accept call');
-  if (command.kind !== 'in-session' || command.command.kind !== 'task-launch') {
+  if (
+    command.kind !== 'in-session' ||
+    (command.command.kind !== 'accept' && command.command.kind !== 'task-launch')
+  ) {
     throw new MalformedError(`accept call with a command of kind ${command.kind}`);
   }
-  return { offerIds, refuseMs, launch: command as InSession<TaskLaunch> };
+  return { offerIds, refuseMs, launch: command as AcceptCall['launch'] };
+}
+
+/** The leader's reply to an ACCEPT. It is empty when every task started. */
+export function encodeRejected(rejected: readonly RejectedTask[]): Uint8Array {
+  const w = new ByteWriter(64);
+  for (const { index, message } of rejected) w.uint(index).text(message);
+  return w.finish();
+}
+
+/** Throws `MalformedError`. */
+export function decodeRejected(body: Uint8Array): Omit<RejectedTask, 'code'>[] {
+  const r = new ByteReader(body);
+  const rejected = [];
+  while (r.remaining > 0) rejected.push({ index: r.uint(), message: r.text() });
+  return rejected;
 }
 
 export function encodeDeclineCall(call: DeclineCall): Uint8Array {

@@ -1,23 +1,24 @@
 import { CATALOGUE, type ErrorCode, type OfferId, type SessionId } from '../../base/index.js';
 import type { CallReply, Outcome } from '../../replica/types.js';
+import { NO_RESOURCES, add, subtract, type Resources } from '../../resources/index.js';
 import {
+  amountsOfResources,
   encodeCommand,
+  resourcesOfAmounts,
   validateLaunch,
   type CommandResult,
-  type InSession,
   type Refusal,
-  type Resources,
   type TaskLaunch,
 } from '../../state/index.js';
 import type { MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
-import { NOTHING, add, subtract } from '../resources/quantities.js';
-import type { AcceptCall, DeclineCall } from './call-codec.js';
+import { encodeRejected, type AcceptCall, type DeclineCall } from './call-codec.js';
 import type { OfferDesk } from './offer-desk.js';
 import { termOf } from './offer-id.js';
 import type { Offer, OfferLimits } from './types.js';
 
 type Reply = (reply: CallReply) => void;
+type Launch = AcceptCall['launch']['command'];
 
 /** A launch that is proposed and whose result is not known. */
 interface Open {
@@ -26,6 +27,7 @@ interface Open {
   readonly command: Uint8Array;
   /** Reserved until the outcome is known, or given up. */
   offers: readonly Offer[];
+  /** What a `task-launch` leaves of the offers. An `accept` says so in its result. */
   readonly rest: Resources;
   readonly refuseMs: number;
   /** Empty after an unknown outcome: the next repetition of the call proposes the command again. */
@@ -97,7 +99,7 @@ export class Launches implements LeaderLoop {
   }
 
   /** The machine is complete: what it does not know of a sequence never happened and, in older terms, never will. */
-  private knownOutcome({ launch: { session, sequence } }: AcceptCall): CallReply | null {
+  private knownOutcome({ launch: { session, sequence, command } }: AcceptCall): CallReply | null {
     const lookup = this.context.replica.machine.sessions.lookup(session, sequence);
     switch (lookup.kind) {
       case 'answered':
@@ -105,6 +107,8 @@ export class Launches implements LeaderLoop {
       case 'stale':
         return refusal('SEQUENCE_STALE', `the answer to ${sequence} was acknowledged and dropped`);
       case 'no-session':
+        // A member may have applied the opening of its own session before the leader has.
+        if (isMesos(command)) return null;
         return refusal('SESSION_EXPIRED', `session ${session} is not known; it may have expired`);
       case 'new':
         return null;
@@ -120,21 +124,27 @@ export class Launches implements LeaderLoop {
     const { frameworkId } = call.launch.command;
     this.desk.filters.answered(frameworkId);
     const offers = this.desk.take(frameworkId, call.offerIds);
-    const held = offers.reduce((sum, offer) => add(sum, offer.resources), NOTHING);
-    const launch = this.complete(call.launch, offers);
-    const fault =
-      this.offersFault(call.offerIds, offers, launch.command) ?? this.launchFault(launch.command, held);
-    if (fault !== null) {
+    const held = offers.reduce((sum, offer) => add(sum, offer.resources), NO_RESOURCES);
+    const refuse = (fault: Refusal): void => {
       this.giveBack(offers);
-      return reply(refusal(fault.code, fault.message));
+      reply(refusal(fault.code, fault.message));
+    };
+    const invalid = this.offersFault(call.offerIds, offers, call.launch.command);
+    if (invalid !== null) return refuse(invalid);
+    const command = this.complete(call.launch.command, offers[0]!, held);
+    const fault = command.kind === 'task-launch' ? this.launchFault(command, held) : null;
+    if (fault !== null) return refuse(fault);
+    if (command.kind === 'accept' && command.operations.every(({ tasks }) => tasks.length === 0)) {
+      // Every task was invalid. A framework that repeats its mistake must not spin.
+      this.desk.decline(offers, () => held, Math.max(call.refuseMs, this.limits.shortestRefuseMs));
+      return reply({ ok: true, revision: 0, body: DONE });
     }
-    const asked = launch.command.tasks.reduce((sum, task) => add(sum, task.resources), NOTHING);
     const open: Open = {
-      session: launch.session,
-      sequence: launch.sequence,
-      command: encodeCommand(launch),
+      session: call.launch.session,
+      sequence: call.launch.sequence,
+      command: encodeCommand({ ...call.launch, command }),
       offers,
-      rest: subtract(held, asked),
+      rest: restOf(held, command),
       refuseMs: call.refuseMs,
       waiters: [reply],
       proposed: false,
@@ -143,15 +153,17 @@ export class Launches implements LeaderLoop {
     this.propose(key, open);
   }
 
-  private complete(launch: InSession<TaskLaunch>, offers: readonly Offer[]): InSession<TaskLaunch> {
-    const role = offers[0]?.role ?? launch.command.role;
-    return { ...launch, command: { ...launch.command, role, term: this.term! } };
+  private complete(launch: Launch, { agentId, role, subscription }: Offer, offered: Resources): Launch {
+    const term = this.term!;
+    return launch.kind === 'accept'
+      ? { ...launch, agentId, role, term, subscription, offered }
+      : { ...launch, role, term };
   }
 
   private offersFault(
     offerIds: readonly OfferId[],
     offers: readonly Offer[],
-    launch: TaskLaunch,
+    launch: Launch,
   ): Refusal | null {
     if (offerIds.length === 0) return { code: 'INVALID_OFFER', message: 'a launch without an offer' };
     if (new Set(offerIds).size !== offerIds.length)
@@ -164,7 +176,7 @@ export class Launches implements LeaderLoop {
       const message = `offers of one agent and role only: ${agentId} as ${role}, ${other.agentId} as ${other.role}`;
       return { code: 'INVALID_OFFER', message };
     }
-    if (launch.agentId === agentId) return null;
+    if (isMesos(launch) || launch.agentId === agentId) return null;
     return { code: 'INVALID_OFFER', message: `tasks for agent ${launch.agentId}, offers of ${agentId}` };
   }
 
@@ -183,7 +195,7 @@ export class Launches implements LeaderLoop {
       term: this.term!,
       framework: machine.frameworks.get(launch.frameworkId),
       agent: machine.agents.get(launch.agentId),
-      available,
+      available: amountsOfResources(available),
       // Left to apply, which knows whether all members count alike.
       tasksOnAgent: 0,
       unheard: 0,
@@ -217,12 +229,26 @@ export class Launches implements LeaderLoop {
     }
     this.open.delete(key);
     if (outcome.kind === 'applied' && outcome.result.ok) {
-      this.desk.decline(open.offers, () => open.rest, open.refuseMs);
+      const { value } = outcome.result;
+      this.desk.decline(
+        open.offers,
+        () => (value.kind === 'accepted' ? value.left : open.rest),
+        open.refuseMs,
+      );
     } else this.giveBack(open.offers);
     const answer =
       outcome.kind === 'applied' ? replyOf(outcome.result) : refusal(outcome.code, outcome.message);
     for (const reply of waiters) reply(answer);
   }
+}
+
+function isMesos(launch: Launch): boolean {
+  return launch.kind === 'accept' && launch.rules === 'mesos';
+}
+
+function restOf(held: Resources, launch: Launch): Resources {
+  if (launch.kind === 'accept') return held;
+  return launch.tasks.reduce((rest, task) => subtract(rest, resourcesOfAmounts(task.resources)), held);
 }
 
 function refusal(code: ErrorCode, message: string): CallReply {
@@ -234,7 +260,7 @@ function lost(message: string): CallReply {
 }
 
 function replyOf(result: CommandResult): CallReply {
-  return result.ok
-    ? { ok: true, revision: result.revision, body: DONE }
-    : refusal(result.code, result.message);
+  if (!result.ok) return refusal(result.code, result.message);
+  const { revision, value } = result;
+  return { ok: true, revision, body: value.kind === 'accepted' ? encodeRejected(value.rejected) : DONE };
 }

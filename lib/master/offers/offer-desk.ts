@@ -1,4 +1,5 @@
 import { assert, type AgentId, type FrameworkId, type MemberId } from '../../base/index.js';
+import { LEVEL_OF_ACCEPT } from '../../state/index.js';
 import { Allocator, type AllocatorLimits } from '../allocator/allocator.js';
 import { explainOffers, type OfferExplanation } from '../allocator/explain.js';
 import { Filters } from '../allocator/filters.js';
@@ -143,8 +144,8 @@ export class OfferDesk implements LeaderLoop {
     this.withdraw(this.book.takeOfAgent(agentId));
   }
 
-  withdrawFramework(frameworkId: FrameworkId): void {
-    this.withdraw(this.book.takeOfFramework(frameworkId));
+  withdrawFramework(frameworkId: FrameworkId, roles: readonly string[] | null = null): void {
+    this.withdraw(this.book.takeOfFramework(frameworkId, roles));
   }
 
   explain(frameworkId: FrameworkId): OfferExplanation {
@@ -173,8 +174,10 @@ export class OfferDesk implements LeaderLoop {
       group(byMember, offer);
     }
     const { revision } = this.context.replica.machine;
+    const scalar = !this.context.replica.allKnow(LEVEL_OF_ACCEPT);
+    const topic = scalar ? PUSH_TOPICS.scalarOffers : PUSH_TOPICS.offers;
     for (const [member, offers] of byMember) {
-      this.context.replica.push(member, PUSH_TOPICS.offers, encodeOfferNews({ revision, offers }));
+      this.context.replica.push(member, topic, encodeOfferNews({ revision, offers }, scalar));
     }
   }
 

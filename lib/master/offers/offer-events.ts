@@ -34,6 +34,8 @@ export class OfferEvents {
       'agent-offers-invalid': ({ agentId }) => this.desk.withdrawAgent(agentId),
       'framework-offers-invalid': ({ frameworkId }) => this.desk.withdrawFramework(frameworkId),
       'framework-subscribed': ({ frameworkId }) => this.revived(frameworkId, null),
+      'framework-updated': ({ frameworkId, removedRoles }) =>
+        this.desk.withdrawFramework(frameworkId, removedRoles),
       'framework-disconnected': framework,
       'framework-tearing-down': (event) => {
         // Else what it declined would be kept for as long as it said, a year at most.

@@ -6,10 +6,12 @@ import {
   type MemberId,
   type OfferId,
 } from '../../base/index.js';
-import { readResources, writeResources } from '../resources/resources-codec.js';
+import { readResources, writeResources } from '../../resources/index.js';
+import { amountsOfResources, readAmounts, resourcesOfAmounts, writeAmounts } from '../../state/index.js';
 import type { Offer, OfferNews, RescindNews } from './types.js';
 
-export function encodeOfferNews(news: OfferNews): Uint8Array {
+/** `scalar`: in the form that members without `accept` read. */
+export function encodeOfferNews(news: OfferNews, scalar: boolean): Uint8Array {
   const w = new ByteWriter(64 + 128 * news.offers.length);
   w.uint(news.revision).uint(news.offers.length);
   for (const offer of news.offers) {
@@ -18,13 +20,14 @@ export function encodeOfferNews(news: OfferNews): Uint8Array {
       .uint(offer.subscription)
       .text(offer.role)
       .text(offer.agentId);
-    writeResources(w, offer.resources);
+    if (scalar) writeAmounts(w, amountsOfResources(offer.resources));
+    else writeResources(w, offer.resources);
   }
   return w.finish();
 }
 
 /** `member` is the receiver. Throws `MalformedError`. */
-export function decodeOfferNews(body: Uint8Array, member: MemberId): OfferNews {
+export function decodeOfferNews(body: Uint8Array, member: MemberId, scalar: boolean): OfferNews {
   const r = new ByteReader(body);
   const revision = r.uint();
   const offers: Offer[] = [];
@@ -34,7 +37,8 @@ export function decodeOfferNews(body: Uint8Array, member: MemberId): OfferNews {
     const subscription = r.uint();
     const role = r.text();
     const agentId = r.text() as AgentId;
-    offers.push({ offerId, frameworkId, subscription, role, agentId, member, resources: readResources(r) });
+    const resources = scalar ? resourcesOfAmounts(readAmounts(r)) : readResources(r);
+    offers.push({ offerId, frameworkId, subscription, role, agentId, member, resources });
   }
   r.expectEnd('offers');
   return { revision, offers };

@@ -1,38 +1,43 @@
-import { TepuiError, type AgentId, type FrameworkId, type OfferId, type TaskId } from '../../base/index.js';
-import { TASK_STATE, encodeCommand, type PlainCommand, type TaskState } from '../../state/index.js';
-import type { SchedulerRequest, mesos } from '../../wire/index.js';
-import { refuseMsOf } from '../allocator/filters.js';
+import {
+  TepuiError,
+  memberOf,
+  type AgentId,
+  type ExecutorId,
+  type FrameworkId,
+  type TaskId,
+} from '../../base/index.js';
+import { LEVEL_OF_ACCEPT, encodeCommand, type PlainCommand } from '../../state/index.js';
+import type { mesos } from '../../wire/index.js';
+import { encodeForExecutor } from '../agents/messages.js';
 import type { MasterContext } from '../context.js';
-import { CALL_METHODS } from '../numbers.js';
-import { encodeAcceptCall, encodeDeclineCall } from '../offers/call-codec.js';
-import { termOf } from '../offers/offer-id.js';
-import type { FrameworkStream } from './framework-stream.js';
-import { killGraceMsOf, launchOrderOf } from './launch-tasks.js';
+import { PUSH_TOPICS } from '../numbers.js';
+import { Accepts } from './accepts.js';
+import { checkCallSize, checkedStamp, type CallOf, type Job } from './job.js';
 import { LaunchesUnderWay } from './launches-under-way.js';
 import { LeaderCalls } from './leader-calls.js';
+import type { Notice } from './notices.js';
+import type { OwnSession } from './own-session.js';
 import { accepted, answerOfOutcome, refused, refusedBy, type Answered } from './replies.js';
+import { updateCommand } from './subscribe-command.js';
+import { killGraceMsOf } from './task-specs.js';
 import type { SchedulerLimits } from './types.js';
+import type { AskedTask } from './update-feed.js';
 
-/** One request of a framework that is subscribed somewhere. */
-interface Job {
-  readonly request: SchedulerRequest;
-  readonly frameworkId: FrameworkId;
-  /** Where its events go, if this member holds the framework's stream. */
-  readonly stream: FrameworkStream | null;
-  readonly answered: Answered;
-}
+type Notify = (frameworkId: FrameworkId, notice: Notice) => void;
 
-type CallOf<T extends mesos.CallType> = Extract<mesos.Call, { readonly type: T }>;
-
-/** Runs every call but SUBSCRIBE. What changes replicated state needs a session; it is then done at most once. */
+/** Runs every call but SUBSCRIBE, whichever protocol it came by. */
 export class SchedulerCalls {
   private readonly context: MasterContext;
+  private readonly notify: Notify;
   private readonly leader: LeaderCalls;
   private readonly launches = new LaunchesUnderWay();
+  private readonly accepts: Accepts;
 
-  constructor(context: MasterContext, limits: SchedulerLimits) {
+  constructor(context: MasterContext, limits: SchedulerLimits, session: OwnSession, notify: Notify) {
     this.context = context;
+    this.notify = notify;
     this.leader = new LeaderCalls(context, limits);
+    this.accepts = new Accepts({ context, leader: this.leader, launches: this.launches, session, notify });
   }
 
   stop(): void {
@@ -40,16 +45,15 @@ export class SchedulerCalls {
   }
 
   run(job: Job): void {
-    const { call } = job.request;
-    // SUPPRESS waits only so that it does not pass a REVIVE that does.
-    if (call.type !== 'KILL' && call.type !== 'REVIVE' && call.type !== 'SUPPRESS') return this.attempt(job);
+    const { call } = job;
+    if (!WAITING.has(call.type)) return this.attempt(job);
     const taskId = call.type === 'KILL' ? (call.kill.task_id.value as TaskId) : null;
     this.launches.after(job.frameworkId, taskId, () => this.attempt(job));
   }
 
   private attempt(job: Job): void {
     try {
-      this.dispatch(job, job.request.call);
+      this.dispatch(job, job.call);
     } catch (error) {
       job.answered(refusedBy(error));
     }
@@ -59,184 +63,136 @@ export class SchedulerCalls {
     const { frameworkId } = job;
     switch (call.type) {
       case 'ACCEPT':
-        return this.accept(job, call);
+        return this.accepts.accept(job, call.accept);
       case 'DECLINE':
-        return this.decline(job, idsOf(call.decline.offer_ids), call.decline.filters);
+        return this.accepts.decline(job, call.decline);
       case 'KILL':
         return this.kill(job, call);
       case 'ACKNOWLEDGE': {
         const { task_id, uuid } = call.acknowledge;
         const taskId = task_id.value as TaskId;
-        return this.inSession(job, { kind: 'task-acknowledge', frameworkId, taskId, uuid });
+        return this.propose(job, { kind: 'task-acknowledge', frameworkId, taskId, uuid });
       }
       case 'SUPPRESS':
-        return this.inSession(job, {
+        return this.propose(job, {
           kind: 'framework-suppress',
           frameworkId,
-          roles: rolesOf(call.suppress),
+          roles: call.suppress?.roles ?? [],
         });
       case 'REVIVE':
-        return this.inSession(job, { kind: 'framework-revive', frameworkId, roles: rolesOf(call.revive) });
+        return this.propose(job, { kind: 'framework-revive', frameworkId, roles: call.revive?.roles ?? [] });
       case 'TEARDOWN':
         return this.teardown(job);
       case 'RECONCILE':
         return this.reconcile(job, call);
+      case 'SHUTDOWN':
+        return this.propose(job, { kind: 'executor-shutdown', frameworkId, ...executorOf(call.shutdown) });
+      case 'MESSAGE':
+        return this.message(job, call);
+      case 'UPDATE_FRAMEWORK':
+        return this.propose(
+          job,
+          updateCommand(this.context.replica.machine, frameworkId, call.update_framework, job.stamp === null),
+        );
       case 'REQUEST':
         return job.answered(accepted(0));
       case 'SUBSCRIBE':
         return job.answered(refused('UNSUPPORTED', 'SUBSCRIBE needs a stream: use Connect'));
       case 'UNKNOWN':
         return job.answered(refused('UNSUPPORTED', 'a call of a type that this release does not know'));
-      case 'SHUTDOWN':
-      case 'MESSAGE':
       case 'ACCEPT_INVERSE_OFFERS':
       case 'DECLINE_INVERSE_OFFERS':
       case 'ACKNOWLEDGE_OPERATION_STATUS':
       case 'RECONCILE_OPERATIONS':
-      case 'UPDATE_FRAMEWORK':
         return job.answered(refused('UNSUPPORTED', `${call.type} is not supported by this release`));
     }
   }
 
-  private accept(job: Job, { accept }: CallOf<'ACCEPT'>): void {
-    const { frameworkId, stream } = job;
-    const offerIds = idsOf(accept.offer_ids);
-    const { tasksPerLaunch } = this.context.replica.machine.limits;
-    const { agentId, tasks } = launchOrderOf(accept.operations ?? [], tasksPerLaunch);
-    if (agentId === null) return this.decline(job, offerIds, accept.filters);
-    const launch = { kind: 'task-launch', frameworkId, agentId, role: '*', term: 0, tasks } as const;
-    const term = termOf(offerIds[0] ?? '') ?? 0;
-    const body = encodeAcceptCall({
-      offerIds,
-      refuseMs: refuseMsOf(accept.filters?.refuse_seconds),
-      launch: { ...sessionOf(job.request), command: { ...launch, term } },
-    });
-    this.checkSize(body);
-    stream?.used(offerIds);
-    const end = this.launches.begin(
-      frameworkId,
-      tasks.map(({ taskId }) => taskId),
-    );
-    this.leader.call(CALL_METHODS.accept, body, (answer) => {
-      job.answered(answer);
-      end();
-    });
-  }
-
-  private decline(job: Job, offerIds: readonly OfferId[], filters: mesos.Filters | undefined): void {
-    const { frameworkId, stream } = job;
-    stream?.used(offerIds);
-    const body = encodeDeclineCall({ frameworkId, offerIds, refuseMs: refuseMsOf(filters?.refuse_seconds) });
-    this.leader.call(CALL_METHODS.decline, body, job.answered);
-  }
-
   private kill(job: Job, { kill }: CallOf<'KILL'>): void {
-    const { frameworkId, stream } = job;
-    const taskId = kill.task_id.value as TaskId;
+    const { frameworkId } = job;
+    const asked = askedTask(kill);
     const graceMs = killGraceMsOf(kill.kill_policy) ?? -1;
-    this.inSession(job, { kind: 'task-kill', frameworkId, taskId, graceMs }, (answer) => {
+    this.propose(job, { kind: 'task-kill', frameworkId, taskId: asked.taskId, graceMs }, (answer) => {
       job.answered(answer);
-      // As in Mesos, where the caller learns of it by an update alone.
-      if (answer.kind === 'refused' && answer.code === 'UNKNOWN_TASK') {
-        reconcile(stream, [{ taskId, agentId: (kill.agent_id?.value ?? null) as AgentId | null }]);
-      }
+      // As in Mesos, where the caller learns of it by an update alone. Mesos does not know a completed task either.
+      const completed = this.context.replica.machine.tasks.get(frameworkId, asked.taskId)?.completed === true;
+      const unknown =
+        answer.kind === 'refused' ? answer.code === 'UNKNOWN_TASK' : completed && job.stamp === null;
+      if (unknown) this.notify(frameworkId, { kind: 'reconcile', tasks: [asked] });
     });
   }
 
   private teardown(job: Job): void {
     const { frameworkId, stream } = job;
     const subscription = this.context.replica.machine.frameworks.get(frameworkId)?.subscription ?? 0;
-    this.inSession(job, { kind: 'framework-teardown', frameworkId, cause: 'asked', subscription });
+    this.propose(job, { kind: 'framework-teardown', frameworkId, cause: 'asked', subscription });
     if (stream !== null) stream.teardownAsked = true;
   }
 
-  /** Answered from this member's machine after a linearizable read: authoritative, and complete at once. */
-  private reconcile(job: Job, { reconcile: asked }: CallOf<'RECONCILE'>): void {
-    const { frameworkId, stream } = job;
-    if (stream === null) {
+  /** Answered from the state machine after a linearizable read: authoritative, and complete at once. */
+  private reconcile(job: Job, { reconcile }: CallOf<'RECONCILE'>): void {
+    const { frameworkId } = job;
+    if (job.stream === null && job.stamp !== null) {
       const message = `the stream of ${frameworkId} is not at this master: ask there`;
       return job.answered(refused('FRAMEWORK_DISCONNECTED', message));
     }
+    const report = (tasks: readonly AskedTask[]): void =>
+      this.notify(frameworkId, { kind: 'reconcile', tasks });
     this.context.replica.read((refusal) => {
       if (refusal !== null) return job.answered(refused(refusal.code, refusal.message));
-      const named = (asked.tasks ?? []).map(({ task_id, agent_id }) => ({
-        taskId: task_id.value as TaskId,
-        agentId: (agent_id?.value ?? null) as AgentId | null,
-      }));
-      const { machine } = this.context.replica;
-      job.answered(accepted(machine.revision));
-      if (named.length === 0) return reconcile(stream, machine.tasks.namesOf(frameworkId, isActive));
+      job.answered(accepted(this.context.replica.machine.revision));
+      const named = (reconcile.tasks ?? []).map(askedTask);
       const underWay = this.launches.tasks(frameworkId);
-      const isDecided = ({ taskId }: { readonly taskId: TaskId }): boolean => !underWay.has(taskId);
-      reconcile(stream, named.filter(isDecided));
+      const decided = named.filter(({ taskId }) => !underWay.has(taskId));
+      if (named.length === 0 || decided.length > 0) report(decided);
       for (const task of named) {
-        if (isDecided(task)) continue;
-        this.launches.after(frameworkId, task.taskId, () => reconcile(stream, [task]));
+        if (underWay.has(task.taskId)) this.launches.after(frameworkId, task.taskId, () => report([task]));
       }
     });
   }
 
-  private inSession(job: Job, command: PlainCommand, answered: Answered = job.answered): void {
-    const bytes = encodeCommand({ ...sessionOf(job.request), command });
-    this.checkSize(bytes);
-    // Its successor elsewhere would be suppressed or torn down by a scheduler that is gone. One that lives asks again.
-    const waits = (): boolean => job.stream?.speaks !== false;
-    this.context.replica.proposeWhile(waits, bytes, (outcome) => answered(answerOfOutcome(outcome)));
+  /** Best effort, as in Mesos: without a connected agent the message is dropped. */
+  private message({ frameworkId, answered }: Job, { message }: CallOf<'MESSAGE'>): void {
+    const { replica } = this.context;
+    if (!replica.allKnow(LEVEL_OF_ACCEPT))
+      throw new TepuiError('UNSUPPORTED', 'MESSAGE needs executors; upgrade all masters to use them');
+    const { agentId, executorId } = executorOf(message);
+    const status = replica.machine.agents.get(agentId)?.status;
+    if (status?.kind === 'connected') {
+      const body = encodeForExecutor(agentId, { frameworkId, executorId, data: message.data });
+      replica.push(memberOf(status.connection.member), PUSH_TOPICS.toExecutor, body);
+    }
+    answered(accepted(0));
   }
 
-  private checkSize(bytes: Uint8Array): void {
-    const { commandBytes } = this.context.replica.machine.limits;
-    if (bytes.length <= commandBytes) return;
-    throw new TepuiError('TOO_LARGE', `a call of ${bytes.length} bytes; the limit is ${commandBytes}`);
-  }
-}
-
-function sessionOf({ session, sequence, acknowledgedBelow }: SchedulerRequest): {
-  readonly kind: 'in-session';
-  readonly session: SchedulerRequest['session'];
-  readonly sequence: number;
-  readonly acknowledgedBelow: number;
-} {
-  if (session === '') {
-    throw new TepuiError(
-      'INVALID_ARGUMENT',
-      'this call needs a session (Coordination.OpenSession) and a sequence',
+  /** Without a session the command is proposed once, and its caller may repeat it: none of these does harm twice. */
+  private propose(job: Job, command: PlainCommand, answered: Answered = job.answered): void {
+    const { replica } = this.context;
+    const bytes = encodeCommand(
+      job.stamp === null ? command : { kind: 'in-session', ...checkedStamp(job.stamp), command },
     );
+    checkCallSize(replica.machine, bytes);
+    // Its successor elsewhere would be suppressed or torn down by a scheduler that is gone. One that lives asks again.
+    replica.proposeWhile(job.counts, bytes, (outcome) => answered(answerOfOutcome(outcome)));
   }
-  if (sequence < 1) throw new TepuiError('INVALID_ARGUMENT', `sequence ${sequence}: sequences start at 1`);
-  if (acknowledgedBelow > sequence) {
-    const message = `acknowledged_below ${acknowledgedBelow} is above the call's own sequence ${sequence}`;
-    throw new TepuiError('INVALID_ARGUMENT', message);
-  }
-  return { kind: 'in-session', session, sequence, acknowledgedBelow };
 }
 
-function idsOf(ids: readonly mesos.OfferID[] | undefined): OfferId[] {
-  return (ids ?? []).map(({ value }) => value as OfferId);
-}
-
-function rolesOf(call: mesos.CallRoles | undefined): readonly string[] {
-  return call?.roles ?? [];
-}
-
-const FINAL_STATES: ReadonlySet<TaskState> = new Set([
-  TASK_STATE.FINISHED,
-  TASK_STATE.FAILED,
-  TASK_STATE.KILLED,
-  TASK_STATE.ERROR,
-  TASK_STATE.LOST,
-  TASK_STATE.DROPPED,
-  TASK_STATE.GONE,
+/** They must not overtake an ACCEPT. SUPPRESS and UPDATE_FRAMEWORK wait so that they do not pass a REVIVE that does. */
+const WAITING: ReadonlySet<mesos.CallType> = new Set([
+  'KILL',
+  'SHUTDOWN',
+  'REVIVE',
+  'SUPPRESS',
+  'UPDATE_FRAMEWORK',
 ]);
 
-function isActive(state: TaskState): boolean {
-  return !FINAL_STATES.has(state);
+function askedTask({ task_id, agent_id }: Pick<mesos.CallKill, 'task_id' | 'agent_id'>): AskedTask {
+  return { taskId: task_id.value as TaskId, agentId: (agent_id?.value ?? null) as AgentId | null };
 }
 
-function reconcile(
-  stream: FrameworkStream | null,
-  tasks: readonly { readonly taskId: TaskId; readonly agentId: AgentId | null }[],
-): void {
-  if (stream?.state.kind !== 'subscribed') return;
-  stream.reconcile(tasks);
+function executorOf({ agent_id, executor_id }: mesos.CallShutdown): {
+  readonly agentId: AgentId;
+  readonly executorId: ExecutorId;
+} {
+  return { agentId: agent_id.value as AgentId, executorId: executor_id.value as ExecutorId };
 }

@@ -1,4 +1,5 @@
 import type { FrameworkId } from '../../base/index.js';
+import { disconnectCommand, type EndedBy } from '../failover/disconnect-command.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 
 /**
@@ -25,22 +26,26 @@ export class Disconnects {
     this.underWay.clear();
   }
 
-  ended(frameworkId: FrameworkId, subscription: number): void {
+  ended(frameworkId: FrameworkId, subscription: number, by: EndedBy): void {
     if (!this.running || (this.underWay.get(frameworkId) ?? 0) >= subscription) return;
     this.underWay.set(frameworkId, subscription);
-    this.propose(frameworkId, subscription);
+    this.propose(frameworkId, subscription, by);
   }
 
-  private propose(frameworkId: FrameworkId, subscription: number): void {
+  private propose(frameworkId: FrameworkId, subscription: number, by: EndedBy): void {
     const current = (): boolean => this.running && this.underWay.get(frameworkId) === subscription;
-    proposeCommand(this.context, { kind: 'framework-disconnect', frameworkId, subscription }, (outcome) => {
-      if (!current()) return;
-      if (outcome.kind === 'applied') this.underWay.delete(frameworkId);
-      else {
-        this.context.timers.after(this.retryMs, () => {
-          if (current()) this.propose(frameworkId, subscription);
-        });
-      }
-    });
+    proposeCommand(
+      this.context,
+      disconnectCommand(this.context.replica, frameworkId, subscription, by),
+      (outcome) => {
+        if (!current()) return;
+        if (outcome.kind === 'applied') this.underWay.delete(frameworkId);
+        else {
+          this.context.timers.after(this.retryMs, () => {
+            if (current()) this.propose(frameworkId, subscription, by);
+          });
+        }
+      },
+    );
   }
 }

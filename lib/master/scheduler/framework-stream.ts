@@ -1,18 +1,11 @@
-import {
-  TepuiError,
-  assert,
-  type AgentId,
-  type FrameworkId,
-  type OfferId,
-  type TaskId,
-} from '../../base/index.js';
+import { TepuiError, assert, type FrameworkId, type OfferId } from '../../base/index.js';
 import type { Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { termOf } from '../offers/offer-id.js';
 import { Outbox } from './outbox.js';
 import { replyOf, type Answer } from './replies.js';
 import type { SchedulerLimits, SchedulerSink } from './types.js';
-import { UpdateFeed } from './update-feed.js';
+import { UpdateFeed, type AskedTask } from './update-feed.js';
 
 export interface Subscribed {
   readonly kind: 'subscribed';
@@ -34,18 +27,21 @@ export interface StreamHost {
   readonly machine: () => Machine;
   readonly nowMs: () => number;
   readonly limits: SchedulerLimits;
+  /** The leader withdraws an offer that nobody uses long before. */
+  readonly longestOfferMs: number;
   /** The stream speaks for its framework no more; told once, if it ever did. */
   readonly retired: (stream: FrameworkStream, subscribed: Subscribed) => void;
   /** The stream is over; told once. */
   readonly closed: (stream: FrameworkStream) => void;
 }
 
-/** The leader withdraws an offer that nobody uses long before. */
-const LONGEST_OFFER_MS = 120_000;
-
 /** One open stream of a framework (or of one that has yet to subscribe). */
 export class FrameworkStream {
   readonly number: number;
+  /** `Mesos-Stream-Id`; empty for a stream of gRPC. */
+  readonly streamId: string;
+  /** This master ended it, not its client. */
+  endedHere = false;
   /** TEARDOWN was asked for here: its end surprises nobody. */
   teardownAsked = false;
   /** Ended for want of a leader. Not told to the next one, whose deadline leaves time to subscribe elsewhere. */
@@ -60,7 +56,8 @@ export class FrameworkStream {
   /** Offers that the framework holds, as far as this member knows, and when each came: oldest first. */
   private readonly offers: Map<OfferId, number> = new Map();
 
-  constructor(number: number, sink: SchedulerSink, host: StreamHost) {
+  constructor(number: number, streamId: string, sink: SchedulerSink, host: StreamHost) {
+    this.streamId = streamId;
     this.number = number;
     this.sink = sink;
     this.host = host;
@@ -75,6 +72,10 @@ export class FrameworkStream {
 
   get state(): StreamState {
     return this.current;
+  }
+
+  get overHttp(): boolean {
+    return this.streamId !== '';
   }
 
   get stalledMs(): number {
@@ -122,11 +123,11 @@ export class FrameworkStream {
     this.event(greeting);
   }
 
-  /** Tells the state of these tasks, as it is when the stream has room for it. */
-  reconcile(tasks: readonly { readonly taskId: TaskId; readonly agentId: AgentId | null }[]): void {
+  /** Tells the state of these tasks (of none: of all), as it is when the stream has room for it. */
+  reconcile(tasks: readonly AskedTask[]): void {
     if (this.current.kind !== 'subscribed') return;
     const { updates } = this.current;
-    for (const { taskId, agentId } of tasks) updates.reconcile(taskId, agentId);
+    updates.reconcile(tasks, this.overHttp);
     const { reconciliationsPerStream: limit } = this.host.limits;
     if (updates.asked > limit) this.fail('OVERLOADED', `${updates.asked} reconciled states wait to be read`);
     else this.flush();
@@ -167,7 +168,7 @@ export class FrameworkStream {
 
   /** What was used by calls at another master is not told here. */
   private forgetOffers(): void {
-    const beforeMs = this.host.nowMs() - LONGEST_OFFER_MS;
+    const beforeMs = this.host.nowMs() - this.host.longestOfferMs;
     for (const [offerId, deliveredMs] of this.offers) {
       if (deliveredMs >= beforeMs) return;
       this.offers.delete(offerId);
@@ -198,6 +199,7 @@ export class FrameworkStream {
   }
 
   fail(code: TepuiError['code'], message: string): void {
+    this.endedHere = true;
     this.close(new TepuiError(code, message));
   }
 

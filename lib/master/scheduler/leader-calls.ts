@@ -2,13 +2,18 @@ import type { ErrorCode, TimerHandle } from '../../base/index.js';
 import type { CallMethod, CallReply } from '../../replica/types.js';
 import type { MasterContext } from '../context.js';
 import { Deadlines } from '../time/deadlines.js';
-import { accepted, refused, unknownOutcome, type Answer, type Answered } from './replies.js';
+import { accepted, refused, unknownOutcome, type Answer } from './replies.js';
 import type { SchedulerLimits } from './types.js';
+
+/** `body` is what the leader replied; it is empty unless the call was accepted. */
+type Replied = (answer: Answer, body: Uint8Array) => void;
+
+const NO_BODY = new Uint8Array(0);
 
 interface Open {
   readonly method: CallMethod;
   readonly body: Uint8Array;
-  readonly answered: Answered;
+  readonly answered: Replied;
   /** No further attempt is made after this. */
   readonly lastAttemptMs: number;
   /** The outcome of some attempt is not known. */
@@ -33,7 +38,7 @@ export class LeaderCalls {
     this.limits = limits;
   }
 
-  call(method: CallMethod, body: Uint8Array, answered: Answered): void {
+  call(method: CallMethod, body: Uint8Array, answered: Replied): void {
     const lastAttemptMs = this.context.clock.monotonicMs() + this.limits.callDeadlineMs;
     const open: Open = { method, body, answered, lastAttemptMs, lost: false };
     this.deadlines.set(open, lastAttemptMs + this.limits.callGraceMs);
@@ -55,7 +60,7 @@ export class LeaderCalls {
         this.context.timers.after(this.limits.callRetryMs, () => this.attempt(open));
       } else {
         this.deadlines.delete(open);
-        open.answered(answerOf(reply, open.lost));
+        open.answered(answerOf(reply, open.lost), reply.ok ? reply.body : NO_BODY);
       }
     });
   }
@@ -66,7 +71,7 @@ export class LeaderCalls {
       this.timer = null;
       const longestMs = this.limits.callDeadlineMs + this.limits.callGraceMs;
       for (const { answered } of this.deadlines.expired(this.context.clock.monotonicMs())) {
-        answered(unknownOutcome(`the leader did not answer within ${longestMs} ms`));
+        answered(unknownOutcome(`the leader did not answer within ${longestMs} ms`), NO_BODY);
       }
       this.look();
     });

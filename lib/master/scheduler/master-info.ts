@@ -1,10 +1,13 @@
 import type { PeerHello } from '../../transport/types.js';
 import type { mesos } from '../../wire/index.js';
+import { httpAddressOf, mesosMasterInfo } from '../discovery/index.js';
 
 const DEFAULT_PORT = 5050;
 
 /** The master that serves the stream, as SUBSCRIBED names it. */
-export function masterInfoOf(self: PeerHello): mesos.MasterInfo {
+export function masterInfoOf(self: PeerHello, overHttp: boolean): mesos.MasterInfo {
+  const http = overHttp ? httpAddressOf(self.doors) : null;
+  if (http !== null) return mesosMasterInfo(self.nodeId, http);
   const address = addressOf(self.doors.http ?? self.doors.grpc);
   return {
     id: self.nodeId,

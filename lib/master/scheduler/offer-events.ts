@@ -1,9 +1,13 @@
+import { isIP } from 'node:net';
 import { utf8Length } from '../../base/index.js';
-import type { AgentView, Machine } from '../../state/index.js';
+import { toMesos } from '../../resources/index.js';
+import { FRAMEWORK_CAPABILITY, type AgentView, type Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
-import { mesosResources } from '../mesos/index.js';
+import { agentInfoOf } from '../mesos/index.js';
 import type { Offer } from '../offers/types.js';
 
+/** The default of `AgentInfo.port`. */
+const AGENT_PORT = 5051;
 const OFFERS_PER_EVENT = 100;
 /** Half of what a message may have: the attributes of one agent can be a megabyte. */
 const BYTES_PER_EVENT = 2 << 20;
@@ -25,22 +29,45 @@ export function inEvents(offers: readonly mesos.Offer[]): mesos.Offer[][] {
   return events;
 }
 
-/** The leader's offer in Mesos's words; null when its agent has gone meanwhile. */
+/** The leader's offer in Mesos's words; null when its agent or framework has gone meanwhile. */
 export function mesosOffer(machine: Machine, offer: Offer): mesos.Offer | null {
   const agent = machine.agents.get(offer.agentId);
-  if (agent === null) return null;
+  const framework = machine.frameworks.get(offer.frameworkId);
+  if (agent === null || framework === null) return null;
+  const overHttp = framework.streamId !== '';
+  const unrefined = overHttp && (framework.capabilities & FRAMEWORK_CAPABILITY.reservationRefinement) === 0;
   const attributes = attributesOf(agent);
+  const executorIds = machine.executors
+    .ofAgent(offer.agentId)
+    .filter(({ frameworkId }) => frameworkId === offer.frameworkId)
+    .map(({ executorId }) => ({ value: executorId }));
   return {
     id: { value: offer.offerId },
     framework_id: { value: offer.frameworkId },
     agent_id: { value: offer.agentId },
     hostname: agent.hostname,
-    resources: mesosResources(offer.resources, offer.role),
+    ...(overHttp ? { url: urlOf(agent) } : {}),
+    resources: toMesos(offer.resources, { allocatedTo: offer.role, unrefined }),
     ...(attributes.length === 0 ? {} : { attributes }),
+    ...(executorIds.length === 0 ? {} : { executor_ids: executorIds }),
     allocation_info: { role: offer.role },
   };
 }
 
+/** The record has every attribute as text, and the spec has their types. */
 function attributesOf(agent: AgentView): mesos.Attribute[] {
-  return agent.attributes.map(({ name, value }) => ({ name, type: 'TEXT', text: { value } }));
+  const typed = agentInfoOf(agent)?.attributes ?? [];
+  return agent.attributes.map(
+    ({ name, value }) => typed.find((one) => one.name === name) ?? { name, type: 'TEXT', text: { value } },
+  );
+}
+
+function urlOf(agent: AgentView): mesos.URL {
+  const { hostname } = agent;
+  const address = {
+    hostname,
+    ...(isIP(hostname) === 0 ? {} : { ip: hostname }),
+    port: agentInfoOf(agent)?.port ?? AGENT_PORT,
+  };
+  return { scheme: 'http', address, path: '/slave(1)' };
 }

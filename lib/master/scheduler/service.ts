@@ -1,17 +1,21 @@
 import { repeat, type FrameworkId, type NodeId, type TaskId, type TimerHandle } from '../../base/index.js';
 import type { LivenessReporter, LivenessSink } from '../liveness/index.js';
 import type { LeadershipView } from '../../replica/types.js';
-import { isOfFormerHistory, type Connection, type StateEvent } from '../../state/index.js';
+import { LEVEL_OF_ACCEPT, isOfFormerHistory, type Connection, type StateEvent } from '../../state/index.js';
 import type { SchedulerReply, SchedulerRequest, mesos } from '../../wire/index.js';
 import { proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
-import { bootOfStream, type StreamNumbers } from '../numbers.js';
+import { PUSH_TOPICS, bootOfStream, type StreamNumbers } from '../numbers.js';
 import { SchedulerCalls } from './calls.js';
 import { Disconnects } from './disconnects.js';
 import { FrameworkStream, type StreamHost, type Subscribed } from './framework-stream.js';
+import type { CallOf } from './job.js';
 import { masterInfoOf } from './master-info.js';
+import { NewsInbox } from './news-inbox.js';
+import { decodeNotice, pushNotice, type Notice } from './notices.js';
 import { OfferDelivery } from './offer-delivery.js';
-import { answerOfOutcome, refused, refusedBy, replyOf, type Answer } from './replies.js';
+import { OwnSession } from './own-session.js';
+import { answerOfOutcome, refused, refusedBy, replyOf, type Answer, type Answered } from './replies.js';
 import { Streams } from './streams.js';
 import { subscribeCommand } from './subscribe-command.js';
 import type { SchedulerConnection, SchedulerLimits, SchedulerService, SchedulerSink } from './types.js';
@@ -23,6 +27,8 @@ const DISCONNECTED = 'Framework was taken for disconnected: its master was cut o
 const SENT_AWAY = 'Framework is to subscribe at another master: this one hears no leader';
 
 const SHORT_FAILOVER_MS = 10_000;
+/** A stream remembers an offer for so many offer time-outs, to rescind it. */
+const OFFER_MEMORY = 4;
 
 /**
  * Serves the frameworks' streams of this member. Who is subscribed where is in the log: a stream speaks for its
@@ -37,6 +43,7 @@ export class MemberScheduler implements SchedulerService {
   private readonly calls: SchedulerCalls;
   private readonly disconnects: Disconnects;
   private readonly offers: OfferDelivery;
+  private readonly notices: NewsInbox;
   private readonly host: StreamHost;
   /** Streams whose updates changed in the entry that is being told. */
   private readonly touched: Set<FrameworkStream> = new Set();
@@ -54,13 +61,18 @@ export class MemberScheduler implements SchedulerService {
     },
     'task-updated': ({ frameworkId, taskId }) => this.updated(frameworkId, taskId),
     'update-acknowledged': ({ frameworkId, taskId }) => this.updated(frameworkId, taskId),
+    'executor-exited': ({ frameworkId, agentId, executorId, waitStatus }) => {
+      const status = waitStatus === null ? {} : { status: waitStatus };
+      const failure = { agent_id: { value: agentId }, executor_id: { value: executorId }, ...status };
+      this.streams.of(frameworkId)?.event({ type: 'FAILURE', failure });
+    },
     'agent-unreachable': ({ agentId }) => this.failure(agentId),
     'agent-removed': ({ agentId }) => this.failure(agentId),
   };
 
   constructor(
     context: MasterContext,
-    limits: SchedulerLimits,
+    limits: SchedulerLimits & { readonly offerTimeoutMs: number },
     numbers: StreamNumbers,
     liveness: LivenessReporter,
   ) {
@@ -68,13 +80,16 @@ export class MemberScheduler implements SchedulerService {
     this.limits = limits;
     this.numbers = numbers;
     this.liveness = liveness;
-    this.calls = new SchedulerCalls(context, limits);
+    const session = new OwnSession(context, (id) => liveness.sessionAlive(id));
+    this.calls = new SchedulerCalls(context, limits, session, (id, notice) => this.notify(id, notice));
+    this.notices = new NewsInbox(limits.waitingNews, context.replica);
     this.disconnects = new Disconnects(context, limits.disconnectRetryMs);
     this.offers = new OfferDelivery(context, limits.waitingNews, this.streams);
     this.host = {
       machine: () => context.replica.machine,
       nowMs: () => context.clock.monotonicMs(),
       limits,
+      longestOfferMs: OFFER_MEMORY * limits.offerTimeoutMs,
       retired: (stream, subscribed) => this.retired(stream, subscribed),
       closed: (stream) => this.streams.delete(stream),
     };
@@ -95,15 +110,14 @@ export class MemberScheduler implements SchedulerService {
     this.disconnects.stop();
     for (const stream of this.streams.all()) stream.fail('SHUTTING_DOWN', 'this master is stopping');
     this.offers.clear();
+    this.notices.clear();
     this.calls.stop();
   }
 
   // -------------------------------------------------------------------------------------------- from the door
 
   connect(sink: SchedulerSink): SchedulerConnection {
-    const stream = new FrameworkStream(this.numbers.next(), sink, this.host);
-    if (this.streams.size < this.limits.streams) this.streams.add(stream);
-    else stream.fail('OVERLOADED', `${this.streams.size} streams are open at this master`);
+    const stream = this.open('', sink);
     return {
       request: (request) => this.request(stream, request),
       drained: () => stream.drained(),
@@ -117,7 +131,51 @@ export class MemberScheduler implements SchedulerService {
     const answered = (answer: Answer): void => done(replyOf(request.sequence, answer));
     const frameworkId = request.call.framework_id?.value as FrameworkId | undefined;
     if (frameworkId === undefined) answered(refused('INVALID_ARGUMENT', 'framework_id is missing'));
-    else this.calls.run({ request, frameworkId, stream: this.streams.of(frameworkId), answered });
+    else this.run(request, frameworkId, this.streams.of(frameworkId), answered);
+  }
+
+  /** A stream that begins with its SUBSCRIBE, and carries no other request. */
+  connectOverHttp(
+    call: CallOf<'SUBSCRIBE'>,
+    streamId: string,
+    sink: SchedulerSink,
+  ): Pick<SchedulerConnection, 'drained' | 'closed'> {
+    const stream = this.open(streamId, sink);
+    if (stream.state.kind === 'open' && stream.begin()) {
+      this.subscribe(stream, call, (answer) => {
+        stream.answer(0, answer);
+        if (answer.kind === 'refused') stream.finish(null);
+      });
+    }
+    return { drained: () => stream.drained(), closed: () => stream.gone() };
+  }
+
+  callOverHttp(call: mesos.Call, frameworkId: FrameworkId, counts: () => boolean, answered: Answered): void {
+    this.calls.run({
+      call,
+      frameworkId,
+      stamp: null,
+      stream: this.streams.of(frameworkId),
+      counts,
+      answered,
+    });
+  }
+
+  private open(streamId: string, sink: SchedulerSink): FrameworkStream {
+    const stream = new FrameworkStream(this.numbers.next(), streamId, sink, this.host);
+    if (this.streams.size < this.limits.streams) this.streams.add(stream);
+    else stream.fail('OVERLOADED', `${this.streams.size} streams are open at this master`);
+    return stream;
+  }
+
+  private run(
+    request: SchedulerRequest,
+    frameworkId: FrameworkId,
+    stream: FrameworkStream | null,
+    answered: Answered,
+  ): void {
+    const counts = (): boolean => stream?.speaks !== false;
+    this.calls.run({ call: request.call, frameworkId, stamp: request, stream, counts, answered });
   }
 
   private request(stream: FrameworkStream, request: SchedulerRequest): void {
@@ -139,7 +197,7 @@ export class MemberScheduler implements SchedulerService {
       const message = `framework_id ${call.framework_id?.value ?? ''} on the stream of ${frameworkId}`;
       return answered(refused('INVALID_ARGUMENT', message));
     }
-    this.calls.run({ request, frameworkId, stream, answered });
+    this.run(request, frameworkId, stream, answered);
   }
 
   private noteSession({ session }: SchedulerRequest): void {
@@ -149,7 +207,7 @@ export class MemberScheduler implements SchedulerService {
 
   private subscribe(
     stream: FrameworkStream,
-    call: Extract<mesos.Call, { readonly type: 'SUBSCRIBE' }>,
+    call: CallOf<'SUBSCRIBE'>,
     answered: (answer: Answer) => void,
   ): void {
     if (stream.state.kind !== 'open') {
@@ -157,7 +215,7 @@ export class MemberScheduler implements SchedulerService {
     }
     try {
       const connection = { member: this.node(), stream: stream.number };
-      const command = subscribeCommand(call, connection, this.context.random);
+      const command = subscribeCommand(this.context, call, { connection, streamId: stream.streamId });
       stream.subscribing(command.frameworkId);
       const waits = (): boolean => stream.state.kind === 'subscribing';
       proposeWhile(this.context, waits, command, (outcome) => {
@@ -177,7 +235,8 @@ export class MemberScheduler implements SchedulerService {
     this.streams.unbind(frameworkId, stream);
     const framework = this.context.replica.machine.frameworks.get(frameworkId);
     const ended = framework?.status.kind === 'connected' && framework.subscription === subscription;
-    if (ended && !stream.sentAway) this.disconnects.ended(frameworkId, subscription);
+    if (ended && !stream.sentAway)
+      this.disconnects.ended(frameworkId, subscription, stream.endedHere ? 'master' : 'client');
   }
 
   // ------------------------------------------------------------------------------------------- signs of life
@@ -201,7 +260,7 @@ export class MemberScheduler implements SchedulerService {
   private sendAway(): void {
     for (const stream of this.streams.subscribed()) {
       stream.sentAway = true;
-      stream.finish(SENT_AWAY);
+      this.end(stream, SENT_AWAY);
     }
   }
 
@@ -227,7 +286,20 @@ export class MemberScheduler implements SchedulerService {
   }
 
   pushed(topic: number, body: Uint8Array): void {
-    this.offers.pushed(topic, body);
+    if (topic === PUSH_TOPICS.toExecutor) return;
+    if (topic !== PUSH_TOPICS.toFramework) return this.offers.pushed(topic, body);
+    const { frameworkId, subscription, revision, notice } = decodeNotice(body);
+    this.notices.add(revision, () => {
+      const stream = this.streams.of(frameworkId);
+      if (stream?.state.kind === 'subscribed' && stream.state.subscription === subscription)
+        deliver(stream, notice);
+    });
+  }
+
+  private notify(frameworkId: FrameworkId, notice: Notice): void {
+    const stream = this.streams.of(frameworkId);
+    if (stream === null) pushNotice(this.context, frameworkId, notice);
+    else deliver(stream, notice);
   }
 
   private review(stream: FrameworkStream): void {
@@ -255,7 +327,7 @@ export class MemberScheduler implements SchedulerService {
     if (!ours) return;
     const stream = this.streams.get(connection.stream);
     if (stream?.state.kind === 'subscribing') this.welcome(stream, frameworkId, subscription);
-    else if (stream?.state.kind !== 'subscribed') this.disconnects.ended(frameworkId, subscription);
+    else if (stream?.state.kind !== 'subscribed') this.disconnects.ended(frameworkId, subscription, 'master');
   }
 
   private welcome(stream: FrameworkStream, frameworkId: FrameworkId, subscription: number): void {
@@ -265,14 +337,14 @@ export class MemberScheduler implements SchedulerService {
       subscribed: {
         framework_id: { value: frameworkId },
         heartbeat_interval_seconds: this.limits.heartbeatMs / 1000,
-        master_info: masterInfoOf(this.context.replica.status().self),
+        master_info: masterInfoOf(this.context.replica.status().self, stream.overHttp),
       },
     });
   }
 
   /**
    * Frameworks that the machine still takes for connected through streams that this member held before it was restarted.
-   * Those with little failover time are left to the leader's deadline: they would be removed before they are back.
+   * While some member cannot grant a grace period, those with little failover time are left to the leader's deadline.
    */
   private endFormerStreams(): void {
     const node = this.node();
@@ -280,8 +352,9 @@ export class MemberScheduler implements SchedulerService {
     for (const framework of this.context.replica.machine.frameworks.list()) {
       const { frameworkId, subscription, status, failoverTimeoutMs } = framework;
       if (status.kind !== 'connected' || status.connection.member !== node) continue;
-      if (failoverTimeoutMs < SHORT_FAILOVER_MS) continue;
-      if (bootOfStream(status.connection.stream) !== boot) this.disconnects.ended(frameworkId, subscription);
+      if (failoverTimeoutMs < SHORT_FAILOVER_MS && !this.context.replica.allKnow(LEVEL_OF_ACCEPT)) continue;
+      if (bootOfStream(status.connection.stream) !== boot)
+        this.disconnects.ended(frameworkId, subscription, 'master');
     }
   }
 
@@ -300,7 +373,13 @@ export class MemberScheduler implements SchedulerService {
 
   /** The framework's stream here speaks for it no more. */
   private dismiss(frameworkId: FrameworkId, why: string | null): void {
-    this.streams.of(frameworkId)?.finish(why);
+    const stream = this.streams.of(frameworkId);
+    if (stream !== null) this.end(stream, why);
+  }
+
+  /** Clients of Mesos give up after an ERROR. All but one that was replaced are to subscribe again, and learn more then. */
+  private end(stream: FrameworkStream, why: string | null): void {
+    stream.finish(stream.overHttp && why !== FAILED_OVER ? null : why);
   }
 
   private node(): NodeId {
@@ -311,6 +390,14 @@ export class MemberScheduler implements SchedulerService {
     const { stalledMs } = stream;
     if (stalledMs >= this.limits.stalledMs) {
       stream.fail('OVERLOADED', `the stream took nothing for ${Math.round(stalledMs)} ms`);
-    } else if (stalledMs === 0 && stream.state.kind === 'subscribed') stream.event({ type: 'HEARTBEAT' });
+    } else if (stalledMs === 0 && stream.state.kind === 'subscribed') {
+      if (stream.overHttp) stream.state.updates.resend(this.limits.heartbeatMs);
+      stream.event({ type: 'HEARTBEAT' });
+    }
   }
+}
+
+function deliver(stream: FrameworkStream, notice: Notice): void {
+  if (notice.kind === 'event') stream.event(notice.event);
+  else stream.reconcile(notice.tasks);
 }

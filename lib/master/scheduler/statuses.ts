@@ -7,18 +7,23 @@ import {
   type Machine,
   type PendingUpdate,
   type TaskState,
+  type TaskView,
 } from '../../state/index.js';
 import { mesosCodecs, nanosecondsOf, type mesos } from '../../wire/index.js';
 import { reasonName, sourceName, taskStateName } from '../mesos/index.js';
 
 /** The head of a task's queue, as the framework gets it: to be acknowledged by its uuid. */
-export function updateStatus(taskId: TaskId, agentId: AgentId, update: PendingUpdate): mesos.TaskStatus {
+export function updateStatus(
+  { taskId, agentId, executorId }: TaskView,
+  update: PendingUpdate,
+): mesos.TaskStatus {
   const base = detailsOf(update.status);
   const reason = reasonName(update.reason);
   return {
     ...base,
     task_id: { value: taskId },
     agent_id: { value: agentId },
+    ...(executorId === null ? {} : { executor_id: { value: executorId } }),
     state: taskStateName(update.state),
     source: sourceName(update.source),
     ...(reason === null ? {} : { reason }),
@@ -51,13 +56,21 @@ export function reconciledStatus(
 ): mesos.TaskStatus {
   const task = machine.tasks.get(framework.frameworkId, taskId);
   const agentId = task?.agentId ?? askedAgent;
-  const state = task?.state ?? absentState(machine, agentId);
+  const overHttp = framework.streamId !== '';
+  // Mesos names the update that waits to be acknowledged, so that no state overtakes an earlier one.
+  const waiting = overHttp ? machine.tasks.updates(framework.frameworkId, taskId)[0] : undefined;
+  const state = waiting?.state ?? task?.state ?? absentState(machine, agentId);
+  const executorId = task?.executorId ?? null;
   const agent = agentId === null ? null : machine.agents.get(agentId);
   const lost = state === TASK_STATE.UNREACHABLE && agent?.status.kind === 'unreachable';
   return {
     task_id: { value: taskId },
     ...(agentId === null ? {} : { agent_id: { value: agentId } }),
+    ...(executorId === null ? {} : { executor_id: { value: executorId } }),
     state: taskStateName(stateFor(framework, state)),
+    ...(overHttp
+      ? { message: `Reconciliation: ${task === null ? 'the task is not known' : 'latest task state'}` }
+      : {}),
     source: 'SOURCE_MASTER',
     reason: reasonName(TASK_REASON.RECONCILIATION)!,
     timestamp: (task?.stateMs ?? machine.clockMs) / 1000,
@@ -90,7 +103,7 @@ const PARTITION_STATES: ReadonlySet<TaskState> = new Set([
 ]);
 
 /** Frameworks that are not partition aware know all of these as LOST. */
-function stateFor(framework: FrameworkView, state: TaskState): TaskState {
+export function stateFor(framework: FrameworkView, state: TaskState): TaskState {
   if ((framework.capabilities & FRAMEWORK_CAPABILITY.partitionAware) !== 0) return state;
   return PARTITION_STATES.has(state) ? TASK_STATE.LOST : state;
 }

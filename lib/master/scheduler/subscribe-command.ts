@@ -1,6 +1,17 @@
 import { TepuiError, randomHex, type FrameworkId, type Random } from '../../base/index.js';
-import { FRAMEWORK_CAPABILITY, type Connection, type FrameworkSubscribe } from '../../state/index.js';
+import {
+  FRAMEWORK_CAPABILITY,
+  LEVEL_OF_ACCEPT,
+  type Connection,
+  type FrameworkFacts,
+  type FrameworkSubscribe,
+  type FrameworkUpdate,
+  type Machine,
+} from '../../state/index.js';
 import { mesosCodecs, type mesos } from '../../wire/index.js';
+import type { MasterContext } from '../context.js';
+import { frameworkInfoOf } from '../mesos/index.js';
+import type { CallOf } from './job.js';
 
 const CAPABILITY_BITS: Readonly<Record<mesos.FrameworkCapabilityType, number>> = {
   UNKNOWN: 0,
@@ -21,37 +32,81 @@ function invalid(message: string): never {
   throw new TepuiError('INVALID_ARGUMENT', message);
 }
 
+export interface Subscriber {
+  readonly connection: Connection;
+  /** Empty over gRPC. */
+  readonly streamId: string;
+}
+
 /** SUBSCRIBE as a command. A framework without an id gets a random one. Throws INVALID_ARGUMENT or UNSUPPORTED. */
 export function subscribeCommand(
-  call: mesos.Call & { readonly type: 'SUBSCRIBE' },
-  connection: Connection,
-  random: Random,
+  { replica, random }: MasterContext,
+  { framework_id, subscribe }: CallOf<'SUBSCRIBE'>,
+  { connection, streamId }: Subscriber,
 ): FrameworkSubscribe {
-  const {
-    framework_info: info,
-    suppressed_roles: suppressed,
-    offer_constraints: constraints,
-  } = call.subscribe;
-  if (Object.keys(constraints?.role_constraints ?? {}).length > 0) {
+  const frameworkId = idOf(framework_id?.value, subscribe.framework_info.id?.value, random);
+  const overHttp = streamId !== '';
+  // As in Mesos, a scheduler that comes back keeps these whatever it says.
+  const kept = overHttp ? fixedFieldsOf(replica.machine, frameworkId) : null;
+  const info = { ...subscribe.framework_info, ...kept };
+  const command = {
+    kind: 'framework-subscribe',
+    ...factsOf(frameworkId, info, subscribe, overHttp),
+    connection,
+  } as const;
+  return overHttp || replica.allKnow(LEVEL_OF_ACCEPT) ? { ...command, commandVersion: 2, streamId } : command;
+}
+
+/** UPDATE_FRAMEWORK as a command. Throws INVALID_ARGUMENT or UNSUPPORTED. */
+export function updateCommand(
+  machine: Machine,
+  frameworkId: FrameworkId,
+  call: mesos.CallSubscribe,
+  overHttp: boolean,
+): FrameworkUpdate {
+  const info = call.framework_info;
+  if (info.id?.value !== frameworkId) invalid('framework_id differs from update_framework.framework_info.id');
+  const checkpoint = info.checkpoint ?? false;
+  if ((fixedFieldsOf(machine, frameworkId)?.checkpoint ?? checkpoint) !== checkpoint)
+    invalid('framework_info.checkpoint cannot change; keep it, or subscribe as a new framework');
+  return { kind: 'framework-update', ...factsOf(frameworkId, info, call, overHttp) };
+}
+
+function fixedFieldsOf(
+  machine: Machine,
+  frameworkId: FrameworkId,
+): { readonly user: string; readonly checkpoint: boolean } | null {
+  const framework = machine.frameworks.get(frameworkId);
+  return framework && { user: framework.user, checkpoint: frameworkInfoOf(framework)?.checkpoint ?? false };
+}
+
+function factsOf(
+  frameworkId: FrameworkId,
+  info: mesos.FrameworkInfo,
+  call: mesos.CallSubscribe,
+  overHttp: boolean,
+): FrameworkFacts {
+  // Frameworks of Mesos cope with masters that ignore both, as Mesos did before 1.8 and 1.11.
+  if (!overHttp && Object.keys(call.offer_constraints?.role_constraints ?? {}).length > 0) {
     throw new TepuiError('UNSUPPORTED', 'offer constraints are not supported by this release');
   }
-  if (Object.keys(info.offer_filters ?? {}).length > 0) {
+  if (!overHttp && Object.keys(info.offer_filters ?? {}).length > 0) {
     throw new TepuiError('UNSUPPORTED', 'offer filters of a framework are not supported by this release');
   }
-  const frameworkId = idOf(call.framework_id?.value, info.id?.value, random);
   const capabilities = capabilitiesOf(info);
+  const roles = rolesOf(info, (capabilities & FRAMEWORK_CAPABILITY.multiRole) !== 0);
+  if (overHttp && roles.length < (info.roles?.length ?? 0))
+    invalid('framework_info.roles names a role twice');
   return {
-    kind: 'framework-subscribe',
     frameworkId,
     name: info.name,
     user: info.user,
     principal: info.principal ?? '',
-    roles: rolesOf(info, (capabilities & FRAMEWORK_CAPABILITY.multiRole) !== 0),
-    suppressed: [...new Set(suppressed)].sort(),
+    roles,
+    suppressed: [...new Set(call.suppressed_roles)].sort(),
     failoverTimeoutMs: failoverMsOf(info.failover_timeout ?? 0),
     capabilities,
     spec: mesosCodecs.frameworkInfo.encode({ ...info, id: { value: frameworkId } }),
-    connection,
   };
 }
 
@@ -74,7 +129,6 @@ function rolesOf(info: mesos.FrameworkInfo, multiRole: boolean): string[] {
     invalid('`roles` needs the capability MULTI_ROLE; without it set `role`');
   if (multiRole && role !== undefined) invalid('with the capability MULTI_ROLE set `roles`, not `role`');
   const wanted = multiRole ? roles : [role ?? DEFAULT_ROLE];
-  if (wanted.length === 0) invalid('a framework with the capability MULTI_ROLE names at least one role');
   for (const one of wanted) checkRole(one);
   return [...new Set(wanted)].sort();
 }

@@ -1,7 +1,25 @@
 import { KeyedQueue, equalBytes, type AgentId, type FrameworkId, type TaskId } from '../../base/index.js';
-import type { Machine } from '../../state/index.js';
+import { TASK_STATE, isTerminal, type Machine, type TaskState } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { reconciledStatus, updateStatus } from './statuses.js';
+
+/** A task whose state was asked for, with the agent that the framework believes it to be on. */
+export interface AskedTask {
+  readonly taskId: TaskId;
+  readonly agentId: AgentId | null;
+}
+
+interface Sent {
+  readonly uuid: Uint8Array;
+  /** Until it is sent again. */
+  readonly waitMs: number;
+  /** Counted down by `resend`. */
+  leftMs: number;
+}
+
+/** Mesos's pauses before an unacknowledged update is sent again. Each is twice the one before. */
+const FIRST_RESEND_MS = 10_000;
+const LONGEST_RESEND_MS = 600_000;
 
 /**
  * Status updates of one framework's stream. Only the oldest unacknowledged update of each task is ever
@@ -14,7 +32,7 @@ export class UpdateFeed {
   /** Tasks whose head may have changed. */
   private readonly due: KeyedQueue<TaskId, null> = new KeyedQueue();
   /** The head last sent of each task, until it is acknowledged. */
-  private readonly sent: Map<TaskId, Uint8Array> = new Map();
+  private readonly sent: Map<TaskId, Sent> = new Map();
   /** Tasks whose state was asked for, with the agent that the framework believes them to be on. */
   private readonly toReconcile: KeyedQueue<TaskId, AgentId | null> = new KeyedQueue();
 
@@ -40,8 +58,20 @@ export class UpdateFeed {
     this.due.set(taskId, null);
   }
 
-  reconcile(taskId: TaskId, agentId: AgentId | null): void {
-    this.toReconcile.set(taskId, agentId);
+  /** Lets `elapsedMs` pass. Updates that have waited long enough for their acknowledgement become due again. */
+  resend(elapsedMs: number): void {
+    for (const [taskId, sent] of this.sent) {
+      sent.leftMs -= elapsedMs;
+      if (sent.leftMs <= 0) this.due.set(taskId, null);
+    }
+  }
+
+  /** No task: all of the framework's; with `withEnded` also those whose end it has not acknowledged. */
+  reconcile(asked: readonly AskedTask[], withEnded: boolean): void {
+    const wanted = (state: TaskState): boolean =>
+      withEnded || !isTerminal(state) || state === TASK_STATE.GONE_BY_OPERATOR;
+    const tasks = asked.length > 0 ? asked : this.machine().tasks.namesOf(this.frameworkId, wanted);
+    for (const { taskId, agentId } of tasks) this.toReconcile.set(taskId, agentId);
   }
 
   next(): mesos.TaskStatus | null {
@@ -59,9 +89,11 @@ export class UpdateFeed {
         continue;
       }
       const before = this.sent.get(taskId);
-      if (before !== undefined && equalBytes(before, head.uuid)) continue;
-      this.sent.set(taskId, head.uuid);
-      return updateStatus(taskId, task.agentId, head);
+      const again = before !== undefined && equalBytes(before.uuid, head.uuid);
+      if (again && before.leftMs > 0) continue;
+      const waitMs = again ? Math.min(2 * before.waitMs, LONGEST_RESEND_MS) : FIRST_RESEND_MS;
+      this.sent.set(taskId, { uuid: head.uuid, waitMs, leftMs: waitMs });
+      return updateStatus(task, head);
     }
     return null;
   }

@@ -1,4 +1,10 @@
-import { commandNeed, proposalFault, type ClusterView, type Refusal } from '../../state/index.js';
+import {
+  commandNeed,
+  membersBelow,
+  proposalFault,
+  type ClusterView,
+  type Refusal,
+} from '../../state/index.js';
 import type { NodeId } from '../../base/index.js';
 
 export interface CommandLevelsHost {
@@ -23,6 +29,13 @@ export class CommandLevels {
   /** A turn of the loop: members may be others, or know more. */
   turn(): void {
     this.known = 0;
+  }
+
+  allKnow(level: number): boolean {
+    if (level <= this.known) return true;
+    if (membersBelow(this.host.cluster(), this.host.nodes(), level).length > 0) return false;
+    this.known = level;
+    return true;
   }
 
   /** Null: all of them could apply it. */

@@ -1,9 +1,12 @@
 import { equalBytes, utf8Length } from '../../base/index.js';
-import { firstFault, idFault, isSortedSet, lengthFault, textFault } from '../checks.js';
-import { resourceShortage, resourcesFault } from '../resources.js';
+import { equal } from '../../resources/index.js';
+import { firstFault, idFault, isSortedSet, lengthFault, resourceKindsFault, textFault } from '../checks.js';
+import { removeExecutor } from '../executors/apply.js';
+import { amountsFault, amountsShortage } from '../scalar-amounts.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { done, effect, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
+import { factsOf, type AgentFacts } from './codec.js';
 import type {
   AgentAttach,
   AgentDisconnect,
@@ -19,13 +22,12 @@ function factsFault(turn: Turn, facts: AgentAttach): Refusal | null {
   // Looked at first: a request has room for more of them than a call can have arguments.
   const many = lengthFault('attributes', facts.attributes.length, limits.attributesPerAgent);
   if (many !== null) return many;
-  const resources = resourcesFault(facts.resources, limits.namedResources);
   const sorted = isSortedSet(facts.attributes.map((attribute) => attribute.name));
   return firstFault(
     idFault('an agent id', facts.agentId, limits),
     textFault('a hostname', facts.hostname, limits.idBytes),
     textFault('a boot id', facts.bootId, limits.idBytes),
-    resources === null ? null : { code: 'INVALID_ARGUMENT', message: `resources: ${resources}` },
+    capacityFault(turn, facts),
     sorted
       ? null
       : { code: 'INVALID_ARGUMENT', message: 'attributes must be sorted by name, each name once' },
@@ -34,6 +36,12 @@ function factsFault(turn: Turn, facts: AgentAttach): Refusal | null {
     ),
     lengthFault('an agent spec', facts.spec.length, limits.specBytes),
   );
+}
+
+function capacityFault({ limits }: Turn, command: AgentAttach): Refusal | null {
+  if (command.commandVersion === 2) return resourceKindsFault('the agent', command.resources, limits);
+  const fault = amountsFault(command.resources, limits.namedResources);
+  return fault === null ? null : { code: 'INVALID_ARGUMENT', message: `resources: ${fault}` };
 }
 
 /** A stream that the same member accepted earlier than the present one: the command was overtaken. */
@@ -59,15 +67,17 @@ export function applyRegister(state: State, turn: Turn, command: AgentAttach): C
   if (isOvertaken(connectionOf(before), command.connection)) {
     return refuse(turn, 'STALE_CONNECTION', `agent ${command.agentId} has attached anew since`);
   }
-  const shortage = resourceShortage(command.resources, state.tasks.lists.allocatedOn(command.agentId));
-  if (shortage !== null && command.kind !== 'agent-reregister-smaller') {
-    return refuse(turn, 'INSUFFICIENT_RESOURCES', `the tasks of ${command.agentId} hold more: ${shortage}`);
+  if (command.commandVersion !== 2 && command.kind !== 'agent-reregister-smaller') {
+    const shortage = amountsShortage(command.resources, state.holdings.amountsOnAgent(command.agentId));
+    if (shortage !== null)
+      return refuse(turn, 'INSUFFICIENT_RESOURCES', `the tasks of ${command.agentId} hold more: ${shortage}`);
   }
   return attach(state, turn, command, before);
 }
 
 function admit(state: State, turn: Turn, command: AgentRegister): CommandResult {
-  const { kind: _, connection, ...facts } = command;
+  const { connection } = command;
+  const facts = factsOf(command);
   state.agents.put({
     ...facts,
     status: { kind: 'connected', connection },
@@ -91,7 +101,8 @@ function admit(state: State, turn: Turn, command: AgentRegister): CommandResult 
 }
 
 function attach(state: State, turn: Turn, command: AgentAttach, before: AgentView): CommandResult {
-  const { kind: _, connection, ...facts } = command;
+  const { connection } = command;
+  const facts = factsOf(command);
   const { agentId } = facts;
   const { revision, nowMs } = turn;
   const returned = before.status.kind === 'unreachable';
@@ -124,10 +135,9 @@ function attach(state: State, turn: Turn, command: AgentAttach, before: AgentVie
 }
 
 /** Whether offers made of the agent before are still true after. */
-function sameOffer(before: AgentView, after: Omit<AgentRegister, 'kind' | 'connection'>): boolean {
+function sameOffer(before: AgentView, after: AgentFacts): boolean {
   return (
-    resourceShortage(before.resources, after.resources) === null &&
-    resourceShortage(after.resources, before.resources) === null &&
+    equal(before.resources, after.resources) &&
     before.hostname === after.hostname &&
     equalBytes(before.spec, after.spec) &&
     JSON.stringify(before.attributes) === JSON.stringify(after.attributes)
@@ -177,6 +187,7 @@ export function applyRemove(state: State, turn: Turn, command: AgentRemove): Com
   turn.events.push({ kind: 'agent-removed', revision, agentId });
   turn.events.push({ kind: 'agent-offers-invalid', revision, agentId });
   if (sweep !== null) turn.events.push({ kind: 'sweep-began', revision, sweep, id: agentId });
+  for (const executor of state.executors.ofAgent(agentId)) removeExecutor(state, turn, executor);
   state.agents.forgetRemoved(turn.limits.removedAgents);
   return effect(turn, true);
 }

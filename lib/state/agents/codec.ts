@@ -1,18 +1,19 @@
 import type { AgentId, ByteReader, ByteWriter } from '../../base/index.js';
+import { readResources, writeResources } from '../../resources/index.js';
 import {
   readChoice,
   readConnection,
   readList,
-  readResources,
   writeChoice,
   writeConnection,
   writeList,
-  writeResources,
   type CodecsOf,
+  type CommandCodec,
 } from '../codec.js';
+import { readAmounts, resourcesOfAmounts, writeAmounts, type ScalarAmounts } from '../scalar-amounts.js';
 import type { RecordCodec } from '../store/object-table.js';
 import type { SweepKind } from '../tasks/types.js';
-import type { AgentCommand, AgentRegister, AgentStatus, AgentView, Attribute } from './types.js';
+import type { AgentAttach, AgentCommand, AgentStatus, AgentView, Attribute } from './types.js';
 
 const CAUSES: readonly ('gone' | 'left')[] = ['gone', 'left'];
 const STATUSES: readonly AgentStatus['kind'][] = ['connected', 'disconnected', 'unreachable', 'removed'];
@@ -23,24 +24,59 @@ const SWEEPS: readonly ('none' | SweepKind)[] = [
   'agent-removed',
 ];
 
-type AgentFacts = Omit<AgentRegister, 'kind' | 'connection'>;
+/** What a registration says of an agent, and its record keeps. */
+export type AgentFacts = Pick<
+  AgentView,
+  'agentId' | 'hostname' | 'bootId' | 'resources' | 'amounts' | 'protocol' | 'attributes' | 'spec'
+>;
+
+export function factsOf(command: AgentAttach): AgentFacts {
+  const { agentId, hostname, bootId, attributes, spec } = command;
+  const capacity =
+    command.commandVersion === 2
+      ? { resources: command.resources, amounts: null, protocol: command.protocol }
+      : scalarCapacity(command.resources);
+  return { agentId, hostname, bootId, ...capacity, attributes, spec };
+}
+
+function scalarCapacity(amounts: ScalarAmounts): Pick<AgentFacts, 'resources' | 'amounts' | 'protocol'> {
+  return { resources: resourcesOfAmounts(amounts), amounts, protocol: 0 };
+}
 
 function writeFacts(w: ByteWriter, facts: AgentFacts): void {
   w.text(facts.agentId).text(facts.hostname).text(facts.bootId);
-  writeResources(w, facts.resources);
+  if (facts.amounts === null) writeResources(w.uint(facts.protocol), facts.resources);
+  else writeAmounts(w, facts.amounts);
   writeList(w, facts.attributes, (w, { name, value }) => w.text(name).text(value));
   w.bytes(facts.spec);
 }
 
-function readFacts(r: ByteReader): AgentFacts {
+function readFacts(r: ByteReader, version: number): AgentFacts {
   return {
     agentId: r.text() as AgentId,
     hostname: r.text(),
     bootId: r.text(),
-    resources: readResources(r),
+    ...(version === 1
+      ? scalarCapacity(readAmounts(r))
+      : { protocol: r.uint(), resources: readResources(r), amounts: null }),
     attributes: readList(r, (r): Attribute => ({ name: r.text(), value: r.text() })),
     // A copy: the record outlives the entry that it came in.
     spec: r.bytes().slice(),
+  };
+}
+
+function attachCodec<C extends AgentAttach>(kind: C['kind'], grows: boolean): CommandCodec<C> {
+  return {
+    grows,
+    write: (w, c) => {
+      writeFacts(w, factsOf(c));
+      writeConnection(w, c.connection);
+    },
+    read: (r, version) => {
+      const { resources, amounts, protocol, ...facts } = readFacts(r, version);
+      const capacity = amounts === null ? { commandVersion: 2, resources, protocol } : { resources: amounts };
+      return { kind, ...facts, ...capacity, connection: readConnection(r) } as C;
+    },
   };
 }
 
@@ -69,8 +105,9 @@ export const AGENT_RECORD: RecordCodec<AgentView> = {
     writeChoice(w, SWEEPS, agent.sweep ?? 'none');
     w.uint(agent.revision);
   },
-  read: (r) => {
-    const facts = readFacts(r);
+  versionOf: ({ amounts }) => (amounts === null ? 2 : 1),
+  read: (r, version) => {
+    const facts = readFacts(r, version);
     const status = readStatus(r);
     const counters = { attachment: r.uint(), registeredMs: r.uint(), reregisteredMs: r.uint() };
     const sweep = readChoice(r, SWEEPS);
@@ -79,30 +116,9 @@ export const AGENT_RECORD: RecordCodec<AgentView> = {
 };
 
 export const AGENT_CODECS: CodecsOf<AgentCommand> = {
-  'agent-register': {
-    grows: true,
-    write: (w, c) => {
-      writeFacts(w, c);
-      writeConnection(w, c.connection);
-    },
-    read: (r) => ({ kind: 'agent-register', ...readFacts(r), connection: readConnection(r) }),
-  },
-  'agent-reregister': {
-    grows: false,
-    write: (w, c) => {
-      writeFacts(w, c);
-      writeConnection(w, c.connection);
-    },
-    read: (r) => ({ kind: 'agent-reregister', ...readFacts(r), connection: readConnection(r) }),
-  },
-  'agent-reregister-smaller': {
-    grows: false,
-    write: (w, c) => {
-      writeFacts(w, c);
-      writeConnection(w, c.connection);
-    },
-    read: (r) => ({ kind: 'agent-reregister-smaller', ...readFacts(r), connection: readConnection(r) }),
-  },
+  'agent-register': attachCodec('agent-register', true),
+  'agent-reregister': attachCodec('agent-reregister', false),
+  'agent-reregister-smaller': attachCodec('agent-reregister-smaller', false),
   'agent-disconnect': {
     grows: false,
     write: (w, c) => w.text(c.agentId).uint(c.attachment),

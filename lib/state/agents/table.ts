@@ -19,7 +19,7 @@ export class AgentTable {
     this.table = new ObjectTable({
       number,
       name: 'agents',
-      version: 1,
+      version: 2,
       fixedBytes: AGENT_FIXED_BYTES,
       digest,
       codec: AGENT_RECORD,

@@ -1,5 +1,6 @@
 import type { AgentId, NodeId } from '../../base/index.js';
-import type { Resources } from '../resources.js';
+import type { Resources } from '../../resources/index.js';
+import type { ScalarAmounts } from '../scalar-amounts.js';
 import type { SweepKind } from '../tasks/types.js';
 
 /** The stream through which an agent (or framework) is attached: the member that holds it, and its number there. */
@@ -19,7 +20,6 @@ interface AgentFacts {
   readonly hostname: string;
   /** Changes when the agent's machine reboots. */
   readonly bootId: string;
-  readonly resources: Resources;
   /** Sorted by name. */
   readonly attributes: readonly Attribute[];
   /** Opaque: handed out, never decoded here. */
@@ -27,21 +27,33 @@ interface AgentFacts {
   readonly connection: Connection;
 }
 
-/** Admits an agent under an id drawn by the proposer. Repeating it with the same id is a re-registration. */
-export interface AgentRegister extends AgentFacts {
-  readonly kind: 'agent-register';
+interface ScalarCapacity {
+  readonly commandVersion?: never;
+  readonly resources: ScalarAmounts;
 }
 
-/** Attaches a known agent again; one that was unreachable gets its tasks back (a sweep of kind `agent-returned`). */
-export interface AgentReregister extends AgentFacts {
-  readonly kind: 'agent-reregister';
+interface Capacity {
+  readonly commandVersion: 2;
+  readonly resources: Resources;
+  /** Which tasks the agent understands. */
+  readonly protocol: number;
 }
+
+/** Admits an agent under an id drawn by the proposer. Repeating it with the same id is a re-registration. */
+export type AgentRegister = { readonly kind: 'agent-register' } & AgentFacts & (ScalarCapacity | Capacity);
+
+/**
+ * Attaches a known agent again; one that was unreachable gets its tasks back (a sweep of kind `agent-returned`).
+ * Version 2 also admits an agent that has less than its tasks hold.
+ */
+export type AgentReregister = { readonly kind: 'agent-reregister' } & AgentFacts &
+  (ScalarCapacity | Capacity);
 
 /**
  * As `agent-reregister`, of an agent that has less than its tasks hold. They are its own, and only it can say how they
  * end; what is short is not offered.
  */
-export interface AgentReregisterSmaller extends AgentFacts {
+export interface AgentReregisterSmaller extends AgentFacts, ScalarCapacity {
   readonly kind: 'agent-reregister-smaller';
 }
 
@@ -82,6 +94,9 @@ export interface AgentView {
   readonly hostname: string;
   readonly bootId: string;
   readonly resources: Resources;
+  /** What a command of version 1 registered; the record then stays in version 1. Otherwise null. */
+  readonly amounts: ScalarAmounts | null;
+  readonly protocol: number;
   readonly attributes: readonly Attribute[];
   readonly spec: Uint8Array;
   readonly status: AgentStatus;
@@ -100,6 +115,8 @@ export interface AgentsView {
   get(agentId: AgentId): AgentView | null;
   /** In order of ids, removed ones included. */
   list(): AgentView[];
-  /** Sum of what its tasks hold: active and unreachable ones. */
+  /** What its executors and its tasks hold, unreachable ones included. */
   allocated(agentId: AgentId): Resources;
+  /** The same as commands of version 1 count it. */
+  allocatedAmounts(agentId: AgentId): ScalarAmounts;
 }

@@ -1,5 +1,6 @@
 import type { AgentId } from '../../base/index.js';
-import type { Resources } from '../resources.js';
+import type { Resources } from '../../resources/index.js';
+import type { ScalarAmounts } from '../scalar-amounts.js';
 import type { State } from '../state.js';
 import type { AgentsView, AgentView } from './types.js';
 
@@ -23,6 +24,10 @@ export class AgentStateView implements AgentsView {
   }
 
   allocated(agentId: AgentId): Resources {
-    return this.state.tasks.lists.allocatedOn(agentId);
+    return this.state.holdings.onAgent(agentId);
+  }
+
+  allocatedAmounts(agentId: AgentId): ScalarAmounts {
+    return this.state.holdings.amountsOnAgent(agentId);
   }
 }

@@ -1,16 +1,18 @@
 import { isOvertaken } from '../agents/apply.js';
 import type { Connection } from '../agents/types.js';
-import { firstFault, idFault, isSortedSet, lengthFault, textFault } from '../checks.js';
+import { firstFault, idFault, isSortedSet, lengthFault, mesosIdFault, textFault } from '../checks.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { done, effect, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
 import type {
   FrameworkDisconnect,
+  FrameworkFacts,
   FrameworkFailoverRemaining,
   FrameworkRevive,
   FrameworkSubscribe,
   FrameworkSuppress,
   FrameworkTeardown,
+  FrameworkUpdate,
   FrameworkView,
 } from './types.js';
 
@@ -22,28 +24,46 @@ function rolesCountFault({ limits }: Turn, ...lists: readonly (readonly string[]
   return lengthFault('roles', longest, limits.rolesPerFramework);
 }
 
-function rolesFault(facts: FrameworkSubscribe): Refusal | null {
+function rolesFault(facts: FrameworkFacts, version: 1 | 2): Refusal | null {
   const { roles, suppressed } = facts;
   const invalid = (message: string): Refusal => ({ code: 'INVALID_ARGUMENT', message });
-  if (roles.length === 0) return invalid('a framework needs a role');
+  if (roles.length === 0 && version === 1) return invalid('a framework needs a role');
   if (!isSortedSet(roles) || !isSortedSet(suppressed)) return invalid('roles must be sorted, each once');
   const foreign = suppressed.find((role) => !roles.includes(role));
   if (foreign !== undefined) return invalid(`suppressed role ${foreign} is none of the framework's`);
   return roles.includes('') ? invalid('a role must not be empty') : null;
 }
 
-function factsFault(turn: Turn, facts: FrameworkSubscribe): Refusal | null {
+function factsFault(turn: Turn, facts: FrameworkFacts, version: 1 | 2): Refusal | null {
   const many = rolesCountFault(turn, facts.roles, facts.suppressed);
   if (many !== null) return many;
   const { limits } = turn;
   const texts = [facts.name, facts.user, facts.principal, ...facts.roles];
   return firstFault(
-    idFault('a framework id', facts.frameworkId, limits),
+    version === 1
+      ? idFault('a framework id', facts.frameworkId, limits)
+      : mesosIdFault('framework_info.id', facts.frameworkId, limits),
     ...texts.map((text) => textFault('a name, user, principal or role', text, limits.messageBytes)),
     lengthFault('a framework spec', facts.spec.length, limits.specBytes),
     lengthFault('capabilities', facts.capabilities, CAPABILITY_MASK),
-    rolesFault(facts),
+    rolesFault(facts, version),
   );
+}
+
+function factsOf(facts: FrameworkFacts): FrameworkFacts {
+  const { frameworkId, name, user, principal, roles, suppressed, failoverTimeoutMs, capabilities, spec } =
+    facts;
+  return { frameworkId, name, user, principal, roles, suppressed, failoverTimeoutMs, capabilities, spec };
+}
+
+function identityFault(before: FrameworkView, facts: FrameworkFacts): Refusal | null {
+  const field = (['principal', 'user'] as const).find((name) => before[name] !== facts[name]);
+  if (field === undefined) return null;
+  const change = `from ${JSON.stringify(before[field])} to ${JSON.stringify(facts[field])}`;
+  return {
+    code: 'INVALID_ARGUMENT',
+    message: `framework_info.${field} cannot change ${change}; keep it, or subscribe as a new framework`,
+  };
 }
 
 function connectionOf(framework: FrameworkView | null): Connection | null {
@@ -55,10 +75,10 @@ function isOver(framework: FrameworkView): boolean {
 }
 
 export function applySubscribe(state: State, turn: Turn, command: FrameworkSubscribe): CommandResult {
-  const fault = factsFault(turn, command);
+  const fault = factsFault(turn, command, command.commandVersion ?? 1);
   if (fault !== null) return refuseWith(turn, fault);
-  const { kind: _, connection, ...facts } = command;
-  const { frameworkId } = facts;
+  const { frameworkId, connection } = command;
+  const streamId = command.commandVersion === 2 ? command.streamId : '';
   const before = state.frameworks.get(frameworkId);
   if (before !== null && isOver(before)) {
     return refuse(turn, 'FRAMEWORK_REMOVED', `framework ${frameworkId} has been removed`);
@@ -67,11 +87,16 @@ export function applySubscribe(state: State, turn: Turn, command: FrameworkSubsc
   if (isOvertaken(present, connection)) {
     return refuse(turn, 'STALE_CONNECTION', `framework ${frameworkId} has subscribed anew since`);
   }
+  if (before !== null && (streamId !== '' || before.streamId !== '')) {
+    const other = identityFault(before, command);
+    if (other !== null) return refuseWith(turn, other);
+  }
   const { revision, nowMs } = turn;
   const subscription = (before?.subscription ?? 0) + 1;
   const times = { registeredMs: before?.registeredMs ?? nowMs, reregisteredMs: nowMs };
   state.frameworks.put({
-    ...facts,
+    ...factsOf(command),
+    streamId,
     status: { kind: 'connected', connection },
     subscription,
     ...times,
@@ -86,13 +111,32 @@ export function applySubscribe(state: State, turn: Turn, command: FrameworkSubsc
   return done(turn, { kind: 'framework', frameworkId, subscription });
 }
 
+export function applyUpdate(state: State, turn: Turn, command: FrameworkUpdate): CommandResult {
+  const { frameworkId } = command;
+  const before = state.frameworks.get(frameworkId);
+  if (before === null) return refuse(turn, 'UNKNOWN_FRAMEWORK', `framework ${frameworkId} is not known`);
+  if (isOver(before)) return refuse(turn, 'FRAMEWORK_REMOVED', `framework ${frameworkId} has been removed`);
+  const fault = factsFault(turn, command, 2) ?? identityFault(before, command);
+  if (fault !== null) return refuseWith(turn, fault);
+  const { revision } = turn;
+  state.frameworks.put({ ...before, ...factsOf(command), revision });
+  const removedRoles = before.roles.filter((role) => !command.roles.includes(role));
+  const wasOffered = (role: string): boolean =>
+    before.roles.includes(role) && !before.suppressed.includes(role);
+  const roles = command.roles.filter((role) => !command.suppressed.includes(role) && !wasOffered(role));
+  turn.events.push({ kind: 'framework-updated', revision, frameworkId, removedRoles });
+  turn.events.push({ kind: 'framework-roles-changed', revision, frameworkId, change: 'revived', roles });
+  return effect(turn, true);
+}
+
 export function applyDisconnect(state: State, turn: Turn, command: FrameworkDisconnect): CommandResult {
   const framework = state.frameworks.get(command.frameworkId);
   if (framework?.status.kind !== 'connected' || framework.subscription !== command.subscription) {
     return effect(turn, false);
   }
   const { revision } = turn;
-  const { frameworkId, failoverTimeoutMs: remainingMs } = framework;
+  const { frameworkId, failoverTimeoutMs } = framework;
+  const remainingMs = Math.max(failoverTimeoutMs, command.commandVersion === 2 ? command.graceMs : 0);
   const status = { kind: 'disconnected', sinceMs: turn.nowMs, remainingMs } as const;
   state.frameworks.put({ ...framework, status, revision });
   turn.events.push({ kind: 'framework-disconnected', revision, frameworkId });

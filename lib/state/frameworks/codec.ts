@@ -9,7 +9,7 @@ import {
   type CodecsOf,
 } from '../codec.js';
 import type { RecordCodec } from '../store/object-table.js';
-import type { FrameworkCommand, FrameworkStatus, FrameworkSubscribe, FrameworkView } from './types.js';
+import type { FrameworkCommand, FrameworkFacts, FrameworkStatus, FrameworkView } from './types.js';
 
 const CAUSES: readonly ('asked' | 'failover-timeout')[] = ['asked', 'failover-timeout'];
 const STATUSES: readonly FrameworkStatus['kind'][] = [
@@ -18,8 +18,6 @@ const STATUSES: readonly FrameworkStatus['kind'][] = [
   'tearing-down',
   'completed',
 ];
-
-type FrameworkFacts = Omit<FrameworkSubscribe, 'kind' | 'connection'>;
 
 function writeFacts(w: ByteWriter, facts: FrameworkFacts): void {
   w.text(facts.frameworkId).text(facts.name).text(facts.user).text(facts.principal);
@@ -66,14 +64,17 @@ export const FRAMEWORK_RECORD: RecordCodec<FrameworkView> = {
     writeStatus(w, framework.status);
     w.uint(framework.subscription).uint(framework.registeredMs).uint(framework.reregisteredMs);
     w.uint(framework.revision);
+    if (framework.streamId !== '') w.text(framework.streamId);
   },
-  read: (r) => ({
+  versionOf: ({ streamId }) => (streamId === '' ? 1 : 2),
+  read: (r, version) => ({
     ...readFacts(r),
     status: readStatus(r),
     subscription: r.uint(),
     registeredMs: r.uint(),
     reregisteredMs: r.uint(),
     revision: r.uint(),
+    streamId: version === 1 ? '' : r.text(),
   }),
 };
 
@@ -83,17 +84,32 @@ export const FRAMEWORK_CODECS: CodecsOf<FrameworkCommand> = {
     write: (w, c) => {
       writeFacts(w, c);
       writeConnection(w, c.connection);
+      if (c.commandVersion === 2) w.text(c.streamId);
     },
-    read: (r) => ({ kind: 'framework-subscribe', ...readFacts(r), connection: readConnection(r) }),
+    read: (r, version) => {
+      const first = { kind: 'framework-subscribe' as const, ...readFacts(r), connection: readConnection(r) };
+      return version === 1 ? first : { ...first, commandVersion: 2, streamId: r.text() };
+    },
+  },
+  'framework-update': {
+    grows: false,
+    write: writeFacts,
+    read: (r) => ({ kind: 'framework-update', ...readFacts(r) }),
   },
   'framework-disconnect': {
     grows: false,
-    write: (w, c) => w.text(c.frameworkId).uint(c.subscription),
-    read: (r) => ({
-      kind: 'framework-disconnect',
-      frameworkId: r.text() as FrameworkId,
-      subscription: r.uint(),
-    }),
+    write: (w, c) => {
+      w.text(c.frameworkId).uint(c.subscription);
+      if (c.commandVersion === 2) w.uint(c.graceMs);
+    },
+    read: (r, version) => {
+      const first = {
+        kind: 'framework-disconnect' as const,
+        frameworkId: r.text() as FrameworkId,
+        subscription: r.uint(),
+      };
+      return version === 1 ? first : { ...first, commandVersion: 2, graceMs: r.uint() };
+    },
   },
   'framework-failover-remaining': {
     grows: false,

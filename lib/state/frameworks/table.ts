@@ -18,7 +18,7 @@ export class FrameworkTable {
     this.table = new ObjectTable({
       number,
       name: 'frameworks',
-      version: 1,
+      version: 2,
       fixedBytes: FRAMEWORK_FIXED_BYTES,
       digest,
       codec: FRAMEWORK_RECORD,

@@ -1,6 +1,6 @@
 import type { FrameworkId } from '../../base/index.js';
 import type { Connection } from '../agents/types.js';
-import type { Resources } from '../resources.js';
+import type { Resources } from '../../resources/index.js';
 
 /** Bits of `capabilities`: Mesos's FrameworkInfo.Capability.Type n is bit n - 1. */
 export const FRAMEWORK_CAPABILITY: {
@@ -23,9 +23,8 @@ export const FRAMEWORK_CAPABILITY: {
   regionAware: 1 << 7,
 };
 
-/** Registers a framework, or attaches it again: the stream committed last wins, an older one gets an event. */
-export interface FrameworkSubscribe {
-  readonly kind: 'framework-subscribe';
+/** What a framework says of itself. */
+export interface FrameworkFacts {
   /** Drawn by the proposer for a new framework. */
   readonly frameworkId: FrameworkId;
   readonly name: string;
@@ -40,15 +39,33 @@ export interface FrameworkSubscribe {
   readonly capabilities: number;
   /** Opaque: handed out, never decoded here. */
   readonly spec: Uint8Array;
+}
+
+/**
+ * Registers a framework, or attaches it again: the stream committed last wins, an older one gets an event. Version 2
+ * allows spaces in the id and an empty list of roles, and refuses another user or principal when the former or the new
+ * stream is one of HTTP.
+ */
+export type FrameworkSubscribe = FrameworkFacts & {
+  readonly kind: 'framework-subscribe';
   readonly connection: Connection;
+} & ({ readonly commandVersion?: never } | { readonly commandVersion: 2; readonly streamId: string });
+
+/** Changes all but the user and the principal, and leaves the stream as it is. */
+export interface FrameworkUpdate extends FrameworkFacts {
+  readonly kind: 'framework-update';
 }
 
 /** The stream of `subscription` ended: the failover timer starts. Without effect after a newer subscription. */
-export interface FrameworkDisconnect {
+export type FrameworkDisconnect = {
   readonly kind: 'framework-disconnect';
   readonly frameworkId: FrameworkId;
   readonly subscription: number;
-}
+} & (
+  | { readonly commandVersion?: never }
+  /** The timer runs for `graceMs` at least. */
+  | { readonly commandVersion: 2; readonly graceMs: number }
+);
 
 /** What is left of the failover time, committed anew by the leader so that a failover costs at most a tenth. */
 export interface FrameworkFailoverRemaining {
@@ -83,6 +100,7 @@ export interface FrameworkRevive {
 
 export type FrameworkCommand =
   | FrameworkSubscribe
+  | FrameworkUpdate
   | FrameworkDisconnect
   | FrameworkFailoverRemaining
   | FrameworkTeardown
@@ -107,6 +125,8 @@ export interface FrameworkView {
   readonly capabilities: number;
   readonly spec: Uint8Array;
   readonly status: FrameworkStatus;
+  /** `Mesos-Stream-Id` of its last subscription; empty when that came over gRPC. */
+  readonly streamId: string;
   /** Raised by each subscribe; later commands about the stream name it. */
   readonly subscription: number;
   readonly registeredMs: number;
@@ -125,6 +145,6 @@ export interface FrameworksView {
   get(frameworkId: FrameworkId): FrameworkView | null;
   /** In order of ids, completed ones included. */
   list(): FrameworkView[];
-  /** What its tasks hold, per role, sorted by role. */
+  /** The quantities that its tasks and executors hold, per role, sorted by role. */
   allocated(frameworkId: FrameworkId): RoleShare[];
 }

@@ -22,7 +22,7 @@ export class FrameworkStateView implements FrameworksView {
   }
 
   allocated(frameworkId: FrameworkId): RoleShare[] {
-    const shares = this.state.tasks.lists.allocatedTo(frameworkId);
+    const shares = this.state.holdings.ofFramework(frameworkId);
     return [...shares]
       .map(([role, allocated]) => ({ role, allocated }))
       .sort((a, b) => (a.role < b.role ? -1 : 1));

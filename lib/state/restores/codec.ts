@@ -45,7 +45,13 @@ export const RESTORE_CODECS: CodecsOf<RestoreCommand> = {
   'restore-chunk': {
     grows: true,
     write: (w, c) => w.text(c.restore).uint(c.number).bytes(c.records),
-    read: (r) => ({ kind: 'restore-chunk', restore: r.text(), number: r.uint(), records: r.bytes() }),
+    read: (r, version) => ({
+      kind: 'restore-chunk',
+      ...(version === 1 ? {} : { commandVersion: 2 }),
+      restore: r.text(),
+      number: r.uint(),
+      records: r.bytes(),
+    }),
   },
   'restore-settle': {
     grows: false,

@@ -29,6 +29,8 @@ export interface RestoreBegin extends SnapshotFacts {
 /** The next records of the snapshot. One that was taken before is ignored, one out of order refused. */
 export interface RestoreChunk {
   readonly kind: 'restore-chunk';
+  /** 2: some of its records need command level 12. */
+  readonly commandVersion?: 2;
   readonly restore: string;
   /** 0, 1, 2, … */
   readonly number: number;

@@ -14,7 +14,9 @@ import { surcharge, type CutSink, type Table } from './table.js';
 /** How records of a small table are encoded. `write` must be canonical: equal values, equal bytes. */
 export interface RecordCodec<T> {
   write(w: ByteWriter, value: T): void;
-  read(r: ByteReader): T;
+  read(r: ByteReader, version: number): T;
+  /** The version in which this value is written. Without it, that of the table. */
+  versionOf?(value: T): number;
 }
 
 export interface ObjectTableOptions<T> {
@@ -178,10 +180,11 @@ export class ObjectTable<T extends object> implements Table {
     // A copy: views that the codec keeps would hold all the memory that the record lies in.
     const r = new ByteReader(bytes.slice(valueAt, end));
     const version = r.u8();
-    if (version !== this.version) throw new MalformedError(`${this.name}: record version ${version}`);
+    if (version < 1 || version > this.version)
+      throw new MalformedError(`${this.name}: record version ${version}`);
     const id = utf8Decode(bytes, keyAt, valueAt);
     if (this.slots.has(id)) throw new MalformedError(`${this.name}: a key comes twice`);
-    this.put(id, this.codec.read(r));
+    this.put(id, this.codec.read(r, version));
     r.expectEnd(`${this.name} record`);
     const slot = must(this.slots.get(id), () => `${this.name}: ${id} was just loaded`);
     this.setHash(slot, record);
@@ -222,7 +225,7 @@ export class ObjectTable<T extends object> implements Table {
 
   private encode(key: Uint8Array, value: T): RecordPlace {
     this.writer.reset();
-    this.writer.raw(key).u8(this.version);
+    this.writer.raw(key).u8(this.codec.versionOf?.(value) ?? this.version);
     this.codec.write(this.writer, value);
     return this.writer.asRecord(this.number, key.length);
   }

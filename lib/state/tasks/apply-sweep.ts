@@ -1,10 +1,10 @@
-import { hash64, wordsOf, type AgentId, type FrameworkId, type Hash64 } from '../../base/index.js';
+import { type AgentId, type FrameworkId } from '../../base/index.js';
 import { uuidFault } from '../checks.js';
 import { completeFramework } from '../frameworks/apply.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { done, refuseWith, type Turn } from '../turn.js';
-import { completeIfOver, report } from './report.js';
+import { completeIfOver, report, uuidFrom } from './report.js';
 import { isTerminal } from './states.js';
 import {
   TASK_REASON,
@@ -115,20 +115,4 @@ function reasonOf(sweep: AgentSweep, left: boolean): number {
   if (sweep === 'agent-returned') return TASK_REASON.AGENT_REREGISTERED;
   if (sweep === 'agent-removed' && !left) return TASK_REASON.AGENT_REMOVED_BY_OPERATOR;
   return TASK_REASON.AGENT_REMOVED;
-}
-
-/** The seed's first half keeps sweeps apart, the hash of seed and key keeps tasks apart; version 4 by its bits. */
-function uuidFrom(seed: Uint8Array, key: Uint8Array): Uint8Array {
-  const hash: Hash64 = { high: 0, low: 0 };
-  hash64(hash, wordsOf(seed));
-  const { high, low } = hash;
-  hash64(hash, wordsOf(key), low ^ high);
-  const uuid = seed.slice();
-  for (let i = 0; i < 4; i++) {
-    uuid[8 + i] = seed[8 + i]! ^ (hash.high >>> (8 * i));
-    uuid[12 + i] = seed[12 + i]! ^ (hash.low >>> (8 * i));
-  }
-  uuid[6] = (uuid[6]! & 0x0f) | 0x40;
-  uuid[8] = (uuid[8]! & 0x3f) | 0x80;
-  return uuid;
 }

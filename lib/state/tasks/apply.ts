@@ -1,6 +1,7 @@
 import { equalBytes } from '../../base/index.js';
+import { attachmentFault } from '../agents/attachment.js';
 import { firstFault, lengthFault, textFault, uuidFault } from '../checks.js';
-import { subtractResources, NO_RESOURCES } from '../resources.js';
+import { NO_AMOUNTS, amountsOfResources, combineAmounts, resourcesOfAmounts } from '../scalar-amounts.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { done, effect, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
@@ -14,29 +15,34 @@ import {
   type TaskMasterUpdate,
   type TaskUpdate,
 } from './types.js';
-import { validateLaunch } from './validate-launch.js';
+import { launchFacts, validateLaunch } from './validate-launch.js';
 
 const OWN_GRACE = -1;
 
 export function applyLaunch(state: State, turn: Turn, command: TaskLaunch): CommandResult {
-  const { frameworkId, agentId } = command;
-  const { lists } = state.tasks;
-  const agent = state.agents.get(agentId);
-  const bounded = isBounded(state);
+  const { frameworkId, agentId, role } = command;
+  const facts = launchFacts(state, turn, command);
+  const total =
+    facts.agent === null ? NO_AMOUNTS : (facts.agent.amounts ?? amountsOfResources(facts.agent.resources));
   const fault = validateLaunch(command, {
-    limits: turn.limits,
-    term: turn.term,
-    framework: state.frameworks.get(frameworkId),
-    agent,
-    available: subtractResources(agent?.resources ?? NO_RESOURCES, lists.allocatedOn(agentId)),
-    tasksOnAgent: bounded ? lists.runningOn(agentId) : lists.countOfAgent(agentId),
-    unheard: bounded ? lists.countUnheard(frameworkId) : 0,
+    ...facts,
+    available: combineAmounts(total, -1, [state.holdings.amountsOnAgent(agentId)]),
     taskExists: (taskId) => state.tasks.find(frameworkId, taskId) >= 0,
   });
   if (fault !== null) return refuseWith(turn, fault);
   const { revision } = turn;
   for (const task of command.tasks) {
-    state.tasks.launch(command, task, ++state.core.lastOrder, revision, turn.nowMs);
+    const { taskId, name, resources: amounts } = task;
+    const head = {
+      frameworkId,
+      taskId,
+      agentId,
+      role,
+      name,
+      resources: resourcesOfAmounts(amounts),
+      amounts,
+    };
+    state.tasks.launch(head, task, ++state.core.lastOrder, turn);
     turn.events.push({ kind: 'task-launched', revision, frameworkId, taskId: task.taskId, agentId });
   }
   return done(turn);
@@ -65,20 +71,6 @@ function updateFault(turn: Turn, command: TaskUpdate | TaskMasterUpdate): Refusa
   );
 }
 
-function attachmentFault(state: State, command: TaskUpdate): Refusal | null {
-  const { agentId, attachment } = command;
-  const agent = state.agents.get(agentId);
-  if (agent === null) return { code: 'UNKNOWN_AGENT', message: `agent ${agentId} is not registered` };
-  if (agent.status.kind === 'removed')
-    return { code: 'AGENT_REMOVED', message: `agent ${agentId} was removed` };
-  if (agent.status.kind === 'connected' && agent.attachment === attachment) return null;
-  const present = `attachment ${agent.attachment}, ${agent.status.kind}`;
-  return {
-    code: 'STALE_CONNECTION',
-    message: `agent ${agentId} is at ${present}; this came on ${attachment}`,
-  };
-}
-
 export function applyUpdate(state: State, turn: Turn, command: TaskUpdate): CommandResult {
   const { frameworkId, taskId, sequence } = command;
   const fault = updateFault(turn, command) ?? attachmentFault(state, command);
@@ -89,6 +81,13 @@ export function applyUpdate(state: State, turn: Turn, command: TaskUpdate): Comm
   const row = state.tasks.find(frameworkId, taskId);
   if (row < 0 || state.tasks.headOf(row).agentId !== command.agentId) {
     return refuse(turn, 'UNKNOWN_TASK', `agent ${command.agentId} has no task ${taskId} of ${frameworkId}`);
+  }
+  if (command.commandVersion === 2 && command.launchRevision !== state.tasks.launchedRevision.get(row)) {
+    return refuse(
+      turn,
+      'UNKNOWN_TASK',
+      `task ${taskId} was launched again after revision ${command.launchRevision}`,
+    );
   }
   const last = state.tasks.sequence.get(row);
   if (sequence <= last || state.tasks.isCompleted(row)) return effect(turn, false);

@@ -6,15 +6,8 @@ import {
   type FrameworkId,
   type TaskId,
 } from '../../base/index.js';
-import {
-  readChoice,
-  readList,
-  readResources,
-  writeChoice,
-  writeList,
-  writeResources,
-  type CodecsOf,
-} from '../codec.js';
+import { readChoice, readList, writeChoice, writeList, type CodecsOf } from '../codec.js';
+import { readAmounts, writeAmounts } from '../scalar-amounts.js';
 import { isTaskState } from './states.js';
 import type {
   LaunchTask,
@@ -75,7 +68,7 @@ function readReason(r: ByteReader): number {
 
 function writeTask(w: ByteWriter, task: LaunchTask): void {
   w.text(task.taskId).text(task.name);
-  writeResources(w, task.resources);
+  writeAmounts(w, task.resources);
   w.bytes(task.spec).uint(task.killGraceMs);
 }
 
@@ -83,7 +76,7 @@ function readTask(r: ByteReader): LaunchTask {
   return {
     taskId: r.text() as TaskId,
     name: r.text(),
-    resources: readResources(r),
+    resources: readAmounts(r),
     spec: r.bytes(),
     killGraceMs: r.uint(),
   };
@@ -148,17 +141,21 @@ export const TASK_CODECS: CodecsOf<TaskCommand> = {
       w.text(c.agentId).uint(c.attachment).uint(c.sequence).u8(c.source);
       const [kind, value] = exitNumbers(c.exit);
       w.u8(kind).uint(value).uint(c.timeMs);
+      if (c.commandVersion === 2) w.uint(c.launchRevision);
     },
-    read: (r) => ({
-      kind: 'task-update',
-      ...readUpdate(r),
-      agentId: r.text() as AgentId,
-      attachment: r.uint(),
-      sequence: r.uint(),
-      source: readSource(r),
-      exit: readExit(r),
-      timeMs: r.uint(),
-    }),
+    read: (r, version) => {
+      const first = {
+        kind: 'task-update' as const,
+        ...readUpdate(r),
+        agentId: r.text() as AgentId,
+        attachment: r.uint(),
+        sequence: r.uint(),
+        source: readSource(r),
+        exit: readExit(r),
+        timeMs: r.uint(),
+      };
+      return version === 1 ? first : { ...first, commandVersion: 2, launchRevision: r.uint() };
+    },
   },
   'task-master-update': {
     grows: false,

@@ -1,8 +1,11 @@
-import { assert, must, type AgentId, type FrameworkId } from '../../base/index.js';
-import { addResources, isNothing, NO_RESOURCES, subtractResources, type Resources } from '../resources.js';
+import { must, type AgentId, type FrameworkId } from '../../base/index.js';
 import type { ColumnTable } from '../store/column-table.js';
 import { emptyList, RowLinks, type RowList } from '../store/row-list.js';
-import type { TaskHead } from './table.js';
+
+interface TaskOwners {
+  readonly frameworkId: FrameworkId;
+  readonly agentId: AgentId;
+}
 
 /** `active` tasks have a framework to tell; `leaving` ones lost theirs to a teardown; `completed` are history. */
 export type TaskPlace = 'active' | 'leaving' | 'completed';
@@ -10,8 +13,6 @@ export type TaskPlace = 'active' | 'leaving' | 'completed';
 interface AgentTasks {
   /** Outside the history, in launch order. */
   readonly list: RowList;
-  /** Of those that are not terminal. */
-  allocated: Resources;
   /** How many are not terminal. */
   running: number;
 }
@@ -20,12 +21,11 @@ interface FrameworkTasks {
   readonly active: RowList;
   readonly leaving: RowList;
   readonly completed: RowList;
-  readonly allocated: Map<string, Resources>;
   /** How many are not terminal. */
   running: number;
 }
 
-/** Which tasks an agent and a framework have, and what they hold. All of it is derived from the task records. */
+/** Which tasks an agent and a framework have. All of it is derived from the task records. */
 export class TaskLists {
   private readonly byAgent: Map<AgentId, AgentTasks> = new Map();
   private readonly byFramework: Map<FrameworkId, FrameworkTasks> = new Map();
@@ -41,7 +41,7 @@ export class TaskLists {
   unfinished = 0;
 
   /** A task appears: launched or loaded. `holding`: it is not terminal. */
-  enter(row: number, head: TaskHead, place: TaskPlace, holding: boolean): void {
+  enter(row: number, head: TaskOwners, place: TaskPlace, holding: boolean): void {
     const framework = this.frameworkTasks(head.frameworkId);
     this.frameworkLinks.append(framework[place], row);
     if (place === 'completed') return;
@@ -51,20 +51,11 @@ export class TaskLists {
     if (!holding) return;
     agent.running++;
     framework.running++;
-    agent.allocated = addResources(agent.allocated, head.resources);
-    const share = framework.allocated.get(head.role) ?? NO_RESOURCES;
-    framework.allocated.set(head.role, addResources(share, head.resources));
   }
 
-  free(head: TaskHead): void {
-    const agent = this.agentTasks(head.agentId);
-    agent.allocated = subtractResources(agent.allocated, head.resources);
-    agent.running--;
-    const framework = this.frameworkTasks(head.frameworkId);
-    framework.running--;
-    const share = subtractResources(framework.allocated.get(head.role) ?? NO_RESOURCES, head.resources);
-    if (isNothing(share)) framework.allocated.delete(head.role);
-    else framework.allocated.set(head.role, share);
+  free(head: TaskOwners): void {
+    this.agentTasks(head.agentId).running--;
+    this.frameworkTasks(head.frameworkId).running--;
   }
 
   move(row: number, frameworkId: FrameworkId, from: TaskPlace, to: TaskPlace): void {
@@ -77,9 +68,11 @@ export class TaskLists {
     const agent = must(this.byAgent.get(agentId), () => `agent ${agentId} has no tasks`);
     this.agentLinks.remove(agent.list, row);
     this.unfinished--;
-    if (agent.list.count > 0) return;
-    assert(isNothing(agent.allocated), () => `agent ${agentId} has no tasks left but resources in use`);
-    this.byAgent.delete(agentId);
+    if (agent.list.count === 0) this.byAgent.delete(agentId);
+  }
+
+  leaveHistory(row: number, frameworkId: FrameworkId): void {
+    this.frameworkLinks.remove(this.frameworkTasks(frameworkId).completed, row);
   }
 
   /** Takes the oldest of a framework's history beyond `kept` out of its list. */
@@ -116,10 +109,6 @@ export class TaskLists {
     return this.countUnfinished(frameworkId) - (this.byFramework.get(frameworkId)?.running ?? 0);
   }
 
-  allocatedOn(agentId: AgentId): Resources {
-    return this.byAgent.get(agentId)?.allocated ?? NO_RESOURCES;
-  }
-
   ofFramework(frameworkId: FrameworkId, place: TaskPlace): number[] {
     const framework = this.byFramework.get(frameworkId);
     return framework === undefined ? [] : this.frameworkLinks.rows(framework[place]);
@@ -140,14 +129,10 @@ export class TaskLists {
     return this.countOfFramework(frameworkId, 'active') + this.countOfFramework(frameworkId, 'leaving');
   }
 
-  allocatedTo(frameworkId: FrameworkId): ReadonlyMap<string, Resources> {
-    return this.byFramework.get(frameworkId)?.allocated ?? new Map<string, Resources>();
-  }
-
   private agentTasks(agentId: AgentId): AgentTasks {
     let tasks = this.byAgent.get(agentId);
     if (tasks === undefined) {
-      tasks = { list: emptyList(), allocated: NO_RESOURCES, running: 0 };
+      tasks = { list: emptyList(), running: 0 };
       this.byAgent.set(agentId, tasks);
     }
     return tasks;
@@ -157,7 +142,7 @@ export class TaskLists {
     let tasks = this.byFramework.get(frameworkId);
     if (tasks === undefined) {
       const lists = { active: emptyList(), leaving: emptyList(), completed: emptyList() };
-      tasks = { ...lists, allocated: new Map(), running: 0 };
+      tasks = { ...lists, running: 0 };
       this.byFramework.set(frameworkId, tasks);
     }
     return tasks;

@@ -1,3 +1,4 @@
+import { hash64, wordsOf, type Hash64 } from '../../base/index.js';
 import type { State } from '../state.js';
 import type { Turn } from '../turn.js';
 import { isTerminal, isTold, toldState } from './states.js';
@@ -72,4 +73,20 @@ export function completeIfOver(state: State, turn: Turn, row: number): void {
   if (isBounded(state)) tasks.dropSpec(row);
   tasks.complete(row, ++state.core.lastOrder, turn.limits.completedTasksPerFramework);
   turn.events.push({ kind: 'task-completed', revision: turn.revision, frameworkId, taskId });
+}
+
+/** The seed's first half keeps sweeps apart, the hash of seed and key keeps tasks apart; version 4 by its bits. */
+export function uuidFrom(seed: Uint8Array, key: Uint8Array): Uint8Array {
+  const hash: Hash64 = { high: 0, low: 0 };
+  hash64(hash, wordsOf(seed));
+  const { high, low } = hash;
+  hash64(hash, wordsOf(key), low ^ high);
+  const uuid = seed.slice();
+  for (let i = 0; i < 4; i++) {
+    uuid[8 + i] = seed[8 + i]! ^ (hash.high >>> (8 * i));
+    uuid[12 + i] = seed[12 + i]! ^ (hash.low >>> (8 * i));
+  }
+  uuid[6] = (uuid[6]! & 0x0f) | 0x40;
+  uuid[8] = (uuid[8]! & 0x3f) | 0x80;
+  return uuid;
 }

@@ -6,17 +6,20 @@ import {
   ByteReader,
   ByteWriter,
   type AgentId,
+  type ExecutorId,
   type FrameworkId,
   type TaskId,
   type RecordPlace,
 } from '../../base/index.js';
-import { readResources, writeResources } from '../codec.js';
-import type { Resources } from '../resources.js';
+import { readResources, writeResources, type Resources } from '../../resources/index.js';
+import type { Holder, Holdings } from '../holdings.js';
+import { readAmounts, resourcesOfAmounts, writeAmounts } from '../scalar-amounts.js';
 import type { BytesColumn } from '../store/bytes-column.js';
 import { ColumnTable } from '../store/column-table.js';
 import type { DerivedColumn, U32Column, UintColumn } from '../store/columns.js';
 import type { Digest } from '../store/digest.js';
 import { KeyBuffer } from '../store/keys.js';
+import type { Turn } from '../turn.js';
 import { exitNumbers, exitOf } from './codec.js';
 import { TaskLists, type TaskPlace } from './lists.js';
 import { FIRST_STATE } from './states.js';
@@ -25,7 +28,6 @@ import {
   type LaunchTask,
   type PendingUpdate,
   type TaskExit,
-  type TaskLaunch,
   type TaskName,
   type TaskState,
   type TaskView,
@@ -42,13 +44,9 @@ const COMPLETED = 1;
 const ORPHANED = 2;
 
 /** What a launch fixes for good. */
-export interface TaskHead {
-  readonly frameworkId: FrameworkId;
+export interface TaskHead extends Holder {
   readonly taskId: TaskId;
-  readonly agentId: AgentId;
-  readonly role: string;
   readonly name: string;
-  readonly resources: Resources;
 }
 
 /** Tasks by framework and id, the bounded history included, and the queues of their updates. */
@@ -61,7 +59,7 @@ export class TaskTable {
   private readonly reportedColumn: U32Column;
   private readonly flags: U32Column;
   readonly sequence: UintColumn;
-  private readonly launchedRevision: UintColumn;
+  readonly launchedRevision: UintColumn;
   private readonly launchedMs: UintColumn;
   private readonly stateRevision: UintColumn;
   private readonly stateMs: UintColumn;
@@ -75,6 +73,9 @@ export class TaskTable {
   private readonly head: BytesColumn;
   private readonly spec: BytesColumn;
   private readonly message: BytesColumn;
+  /** Of a task that `accept` launched: its executor's id, and its resources of every type. Otherwise empty. */
+  private readonly accepted: BytesColumn;
+  private readonly holdings: Holdings;
   private readonly firstUpdate: DerivedColumn;
   private readonly lastUpdate: DerivedColumn;
   private readonly updateCount: DerivedColumn;
@@ -82,9 +83,10 @@ export class TaskTable {
   private readonly writer: ByteWriter = new ByteWriter(512);
   private readonly loaded: number[] = [];
 
-  constructor(taskNumber: number, updateNumber: number, digest: Digest) {
+  constructor(taskNumber: number, updateNumber: number, digest: Digest, holdings: Holdings) {
+    this.holdings = holdings;
     const fixedBytes = TASK_FIXED_BYTES;
-    const table = new ColumnTable({ number: taskNumber, name: 'tasks', version: 1, fixedBytes, digest });
+    const table = new ColumnTable({ number: taskNumber, name: 'tasks', version: 2, fixedBytes, digest });
     this.table = table;
     this.order = table.uint();
     this.stateColumn = table.u32();
@@ -104,6 +106,7 @@ export class TaskTable {
     this.head = table.bytesColumn();
     this.spec = table.bytesColumn();
     this.message = table.bytesColumn();
+    this.accepted = table.bytesColumn('apart', 2);
     this.firstUpdate = table.derived();
     this.lastUpdate = table.derived();
     this.updateCount = table.derived();
@@ -116,8 +119,14 @@ export class TaskTable {
     return this.table.find(key.bytes, 0, key.length);
   }
 
-  launch(launch: TaskLaunch, task: LaunchTask, order: number, revision: number, nowMs: number): void {
-    const key = this.keys.start().part(launch.frameworkId).text(task.taskId);
+  /** Returns the task's row. */
+  launch(
+    head: TaskHead,
+    task: Pick<LaunchTask, 'spec' | 'killGraceMs'>,
+    order: number,
+    { revision, nowMs }: Turn,
+  ): number {
+    const key = this.keys.start().part(head.frameworkId).text(head.taskId);
     const row = this.table.insert(key.bytes, 0, key.length);
     this.order.set(row, order);
     this.stateColumn.set(row, FIRST_STATE);
@@ -127,32 +136,51 @@ export class TaskTable {
     this.stateRevision.set(row, revision);
     this.stateMs.set(row, nowMs);
     this.killGraceMs.set(row, task.killGraceMs);
-    this.head.set(row, this.encodeHead(launch, task));
+    this.head.set(row, this.encodeHead(head));
     this.spec.set(row, task.spec);
     this.clearQueue(row);
-    const { frameworkId, agentId, role } = launch;
-    const { taskId, name, resources } = task;
-    this.lists.enter(row, { frameworkId, taskId, agentId, role, name, resources }, 'active', true);
+    this.enter(row, head, true);
+    return row;
   }
 
-  private encodeHead(launch: TaskLaunch, task: LaunchTask): Uint8Array {
+  /** Makes the record one of version 2. */
+  setAccepted(row: number, resources: Resources, executorId: ExecutorId | null): void {
     const w = this.writer;
     w.reset();
-    w.text(launch.frameworkId).text(task.taskId).text(launch.agentId).text(launch.role).text(task.name);
-    writeResources(w, task.resources);
+    writeResources(w.text(executorId ?? ''), resources);
+    this.accepted.set(row, w.view());
+  }
+
+  private encodeHead(head: TaskHead): Uint8Array {
+    const w = this.writer;
+    w.reset();
+    w.text(head.frameworkId).text(head.taskId).text(head.agentId).text(head.role).text(head.name);
+    writeAmounts(w, head.amounts);
     return w.view();
   }
 
   headOf(row: number): TaskHead {
     const r = new ByteReader(this.head.view(row));
-    return {
-      frameworkId: r.text() as FrameworkId,
-      taskId: r.text() as TaskId,
-      agentId: r.text() as AgentId,
-      role: r.text(),
-      name: r.text(),
-      resources: readResources(r),
-    };
+    const frameworkId = r.text() as FrameworkId;
+    const taskId = r.text() as TaskId;
+    const agentId = r.text() as AgentId;
+    const role = r.text();
+    const name = r.text();
+    const amounts = readAmounts(r);
+    const resources = this.acceptedResources(row) ?? resourcesOfAmounts(amounts);
+    return { frameworkId, taskId, agentId, role, name, amounts, resources };
+  }
+
+  executorOf(row: number): ExecutorId | null {
+    if (this.accepted.length(row) === 0) return null;
+    return (new ByteReader(this.accepted.view(row)).text() as ExecutorId) || null;
+  }
+
+  private acceptedResources(row: number): Resources | null {
+    if (this.accepted.length(row) === 0) return null;
+    const r = new ByteReader(this.accepted.view(row));
+    r.text();
+    return readResources(r);
   }
 
   /** The beginning of the head. */
@@ -232,6 +260,14 @@ export class TaskTable {
     for (const old of dropped) this.table.remove(old);
   }
 
+  /** Drops a completed task from the history, if it is there, so that its id is free. */
+  forgetCompleted(frameworkId: FrameworkId, taskId: TaskId): void {
+    const row = this.find(frameworkId, taskId);
+    if (row < 0) return;
+    this.lists.leaveHistory(row, frameworkId);
+    this.table.remove(row);
+  }
+
   /** Drops the whole history of a framework that is being forgotten. */
   forgetHistory(frameworkId: FrameworkId): void {
     for (const row of this.lists.dropCompleted(frameworkId, 0)) this.table.remove(row);
@@ -239,7 +275,9 @@ export class TaskTable {
 
   /** Gives the task's resources back: the task has just become terminal. */
   free(row: number): void {
-    this.lists.free(this.headOf(row));
+    const head = this.headOf(row);
+    this.lists.free(head);
+    this.holdings.release(head);
   }
 
   // Updates.
@@ -315,6 +353,7 @@ export class TaskTable {
       role,
       name,
       resources,
+      executorId: this.executorOf(row),
       spec: this.spec.get(row),
       killGraceMs: this.killGraceMs.get(row),
       state: this.state(row),
@@ -341,15 +380,18 @@ export class TaskTable {
   /** Rebuilds lists, sums and queues in the order in which they once came to be. */
   finishLoad(isTerminal: (state: TaskState) => boolean): void {
     this.loaded.sort((a, b) => this.order.get(a) - this.order.get(b));
-    for (const row of this.loaded) {
-      this.lists.enter(row, this.headOf(row), this.placeOf(row), !isTerminal(this.state(row)));
-    }
+    for (const row of this.loaded) this.enter(row, this.headOf(row), !isTerminal(this.state(row)));
     this.loaded.length = 0;
     this.updates.finishLoad((update, taskKey) => {
       const row = this.table.find(taskKey, 0, taskKey.length);
       if (row < 0) throw new TepuiError('DAMAGED', 'a status update of a task that is not there');
       this.link(row, update);
     });
+  }
+
+  private enter(row: number, head: TaskHead, holding: boolean): void {
+    this.lists.enter(row, head, this.placeOf(row), holding);
+    if (holding) this.holdings.hold(head);
   }
 
   private placeOf(row: number): TaskPlace {

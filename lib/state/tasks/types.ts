@@ -1,5 +1,6 @@
-import type { AgentId, FrameworkId, TaskId } from '../../base/index.js';
-import type { Resources } from '../resources.js';
+import type { AgentId, ExecutorId, FrameworkId, TaskId } from '../../base/index.js';
+import type { Resources } from '../../resources/index.js';
+import type { ScalarAmounts } from '../scalar-amounts.js';
 
 /** Mesos v1 TaskState numbers. */
 export const TASK_STATE: {
@@ -47,6 +48,7 @@ export type TaskSource = (typeof TASK_SOURCE)[keyof typeof TASK_SOURCE];
 
 /** Mesos v1 TaskStatus.Reason numbers of the updates that the machine itself makes. */
 export const TASK_REASON: {
+  readonly EXECUTOR_TERMINATED: 1;
   readonly FRAMEWORK_REMOVED: 3;
   readonly RECONCILIATION: 9;
   readonly AGENT_DISCONNECTED: 10;
@@ -54,6 +56,7 @@ export const TASK_REASON: {
   readonly AGENT_REMOVED_BY_OPERATOR: 31;
   readonly AGENT_REREGISTERED: 32;
 } = {
+  EXECUTOR_TERMINATED: 1,
   FRAMEWORK_REMOVED: 3,
   RECONCILIATION: 9,
   AGENT_DISCONNECTED: 10,
@@ -71,14 +74,14 @@ export type TaskExit = { readonly code: number } | { readonly signal: number };
 export interface LaunchTask {
   readonly taskId: TaskId;
   readonly name: string;
-  readonly resources: Resources;
+  readonly resources: ScalarAmounts;
   /** Opaque: handed to the agent, never decoded here. */
   readonly spec: Uint8Array;
   /** Between SIGTERM and SIGKILL when a kill names no grace of its own. */
   readonly killGraceMs: number;
 }
 
-/** All or nothing. */
+/** All or nothing. Proposed only while some member does not know `accept`. */
 export interface TaskLaunch {
   readonly kind: 'task-launch';
   readonly frameworkId: FrameworkId;
@@ -119,7 +122,14 @@ interface UpdateFacts {
  * A status update of an agent. Sequences are 1, 2, 3… per task: a repetition is answered without effect, a gap
  * is refused with SEQUENCE_GAP. Updates of terminal tasks and steps backwards are answered without effect.
  */
-export interface TaskUpdate extends UpdateFacts {
+export type TaskUpdate = AgentUpdate &
+  (
+    | { readonly commandVersion?: never }
+    /** Refused with UNKNOWN_TASK when the id belongs to another launch by now. */
+    | { readonly commandVersion: 2; readonly launchRevision: number }
+  );
+
+interface AgentUpdate extends UpdateFacts {
   readonly kind: 'task-update';
   readonly agentId: AgentId;
   /** Refused with STALE_CONNECTION unless it is the agent's present attachment. */
@@ -183,6 +193,8 @@ export interface TaskView {
   readonly role: string;
   readonly name: string;
   readonly resources: Resources;
+  /** Null for a command task. */
+  readonly executorId: ExecutorId | null;
   readonly spec: Uint8Array;
   readonly killGraceMs: number;
   readonly state: TaskState;

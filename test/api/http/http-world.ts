@@ -3,7 +3,7 @@ import { request as tlsRequest } from 'node:https';
 import { connect } from 'node:net';
 import { HttpDoor, type HttpDoorOptions } from '../../../lib/api/index.js';
 import { SeededRandom } from '../../../lib/base/index.js';
-import { createMaster, type Master, type MesosScheduler } from '../../../lib/master/index.js';
+import { createMaster } from '../../../lib/master/index.js';
 import { DEFAULT_LIMITS } from '../../../lib/state/index.js';
 import { quiet } from '../../support/quiet.js';
 import type { DoorWorld } from '../zookeeper/door-world.js';
@@ -27,9 +27,7 @@ export class HttpWorld {
     const { member: replica } = world.process;
     const { time } = world.group;
     const context = { replica, clock: time, timers: time, random: new SeededRandom(1), logger: quiet };
-    const { mesos } = createMaster({ ...context, machineLimits: DEFAULT_LIMITS }) as Master & {
-      mesos: MesosScheduler;
-    };
+    const { mesos } = createMaster({ ...context, machineLimits: DEFAULT_LIMITS });
     const sources = { replica, zookeeper: world.door.source, mesos };
     const place = { host: '127.0.0.1', port: 0, tls: null, logger: quiet };
     const access = { loopback: true, open: false, allowedHosts: [] };

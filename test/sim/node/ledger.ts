@@ -1,11 +1,12 @@
 import { must, type AgentId } from '../../../lib/base/index.js';
 import {
-  isTerminal,
-  type Machine,
+  contains,
+  formatResources,
+  normalize,
+  quantityOf,
   type Resources,
-  type StateEvent,
-  type TaskState,
-} from '../../../lib/state/index.js';
+} from '../../../lib/resources/index.js';
+import { isTerminal, type Machine, type StateEvent, type TaskState } from '../../../lib/state/index.js';
 import { check } from '../violation.js';
 
 /** What became of one task, as the history of the group has it. */
@@ -66,17 +67,13 @@ export class Ledger {
     check(!this.launched.has(name), 'S29', () => `${name} is launched twice`);
     this.launched.set(name, { agentId, ended: null });
     this.launches++;
-    const { cpuMilli, memoryBytes } = this.resourcesAt(event.revision, agentId, machine);
-    let [cpus, memory] = [0, 0];
-    for (const task of machine.tasks.ofAgent(agentId)) {
-      if (isTerminal(task.state)) continue;
-      cpus += task.resources.cpuMilli;
-      memory += task.resources.memoryBytes;
-    }
+    const total = this.resourcesAt(event.revision, agentId, machine);
+    const tasks = machine.tasks.ofAgent(agentId, (state) => !isTerminal(state));
+    const taken = normalize(tasks.flatMap(({ resources }) => resources));
     check(
-      cpus <= cpuMilli && memory <= memoryBytes,
+      contains(total, taken),
       'S29',
-      () => `${agentId} has ${cpuMilli} mCPU and ${memoryBytes} bytes, its tasks take ${cpus} and ${memory}`,
+      () => `${agentId} has ${formatResources(total)}, its tasks take ${formatResources(taken)}`,
     );
   }
 
@@ -84,7 +81,9 @@ export class Ledger {
   private resourcesAt(revision: number, agentId: AgentId, machine: Machine): Resources {
     const agent = must(machine.agents.get(agentId), `no agent ${agentId}`);
     const before = this.had.get(agentId) ?? agent.resources;
-    return agent.revision > revision && before.cpuMilli > agent.resources.cpuMilli ? before : agent.resources;
+    return agent.revision > revision && quantityOf(before, 'cpus') > quantityOf(agent.resources, 'cpus')
+      ? before
+      : agent.resources;
   }
 
   private updated({ frameworkId, taskId, state }: Extract<StateEvent, { kind: 'task-updated' }>): void {

@@ -13,7 +13,7 @@ import {
   type LaunchTask,
   Machine,
   type MachineLimits,
-  makeResources,
+  type ScalarAmounts,
   type ResultValue,
   type StateEvent,
   TASK_SOURCE,
@@ -102,20 +102,33 @@ export function uuid(n: number): Uint8Array {
   return id;
 }
 
-export function agent(id: AgentId = A1, stream: number = 1): AgentRegister {
+/** Resources as commands of version 1 carry them. */
+export function makeAmounts(
+  cpuMilli: number,
+  memoryBytes: number,
+  diskBytes: number,
+  others: ScalarAmounts['others'] = [],
+): ScalarAmounts {
+  return { cpuMilli, memoryBytes, diskBytes, others: others.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
+}
+
+/** The version of a command that release 0.1.0 knows. */
+export type FirstVersion<C> = Exclude<C, { readonly commandVersion: 2 }>;
+
+export function agent(id: AgentId = A1, stream: number = 1): FirstVersion<AgentRegister> {
   return {
     kind: 'agent-register',
     agentId: id,
     hostname: `${id}.example`,
     bootId: 'boot-1',
-    resources: makeResources(4000, 4096 * MIB, 10_000 * MIB),
+    resources: makeAmounts(4000, 4096 * MIB, 10_000 * MIB),
     attributes: [],
     spec: bytes('agent'),
     connection: { member: M1, stream },
   };
 }
 
-export function framework(id: FrameworkId = F1, stream: number = 1): FrameworkSubscribe {
+export function framework(id: FrameworkId = F1, stream: number = 1): FirstVersion<FrameworkSubscribe> {
   return {
     kind: 'framework-subscribe',
     frameworkId: id,
@@ -135,7 +148,7 @@ export function task(id: string, cpuMilli: number = 1000): LaunchTask {
   return {
     taskId: id as TaskId,
     name: `task ${id}`,
-    resources: makeResources(cpuMilli, 64 * MIB, 0),
+    resources: makeAmounts(cpuMilli, 64 * MIB, 0),
     spec: bytes(`spec of ${id}`),
     killGraceMs: 3000,
   };
@@ -149,7 +162,7 @@ export function update(
   id: string,
   sequence: number,
   state: TaskState,
-  over: Partial<TaskUpdate> = {},
+  over: Partial<FirstVersion<TaskUpdate>> = {},
 ): TaskUpdate {
   return {
     kind: 'task-update',

@@ -12,21 +12,23 @@ import {
   type SessionId,
   type TaskId,
 } from '../../../lib/base/index.js';
+import { quantityOf } from '../../../lib/resources/index.js';
 import {
+  type AgentRegister,
   type AgentView,
   type Command,
   DEFAULT_LIMITS,
   type FrameworkView,
   isTerminal,
   type Machine,
-  makeResources,
   type PlainCommand,
   TASK_SOURCE,
   TASK_STATE,
   type TaskState,
   type TaskView,
 } from '../../../lib/state/index.js';
-import { bytes, M1, M2, M3, MIB } from './driver.js';
+import { makeAmounts, type FirstVersion, bytes, M1, M2, M3, MIB } from './driver.js';
+import { newerCommand } from './newer-commands.js';
 import { coordination } from './coordination.js';
 
 const MEMBERS: readonly NodeId[] = [M1, M2, M3];
@@ -60,7 +62,7 @@ export class Generator {
 
   next(): Command {
     if (this.sent.length > 0 && chance(this.random, 0.06)) return pick(this.random, this.sent);
-    const plain = this.plain();
+    const plain = newerCommand(this.random, this.machine, this.plain());
     const sessions = this.machine.sessions.list();
     if (sessions.length === 0 || plain.kind.startsWith('session') || !chance(this.random, 0.3)) return plain;
     const command = this.inSession(pick(this.random, sessions).session, plain);
@@ -195,13 +197,13 @@ export class Generator {
     return { kind: 'tree-delete', path, expectedVersion };
   }
 
-  private agentFacts(agentId: AgentId): Omit<Extract<PlainCommand, { kind: 'agent-register' }>, 'kind'> {
+  private agentFacts(agentId: AgentId): Omit<FirstVersion<AgentRegister>, 'kind'> {
     const gpus = chance(this.random, 0.3) ? [{ name: 'gpus', milli: 1000 * between(this.random, 1, 4) }] : [];
     return {
       agentId,
       hostname: `${agentId}.example`,
       bootId: this.fresh('boot'),
-      resources: makeResources(
+      resources: makeAmounts(
         between(this.random, 2000, 8000),
         between(this.random, 1, 8) * 1024 * MIB,
         0,
@@ -223,8 +225,8 @@ export class Generator {
       return { kind: 'agent-remove', agentId, cause: chance(this.random, 0.5) ? 'gone' : 'left' };
     }
     if (status.kind !== 'connected' && chance(this.random, 0.7)) {
-      const kind = chance(this.random, 0.2) ? 'agent-reregister-smaller' : 'agent-reregister';
-      return { kind, ...this.agentFacts(agentId) };
+      if (chance(this.random, 0.2)) return { kind: 'agent-reregister-smaller', ...this.agentFacts(agentId) };
+      return { kind: 'agent-reregister', ...this.agentFacts(agentId) };
     }
     const stale = chance(this.random, 0.2) ? 1 : 0;
     if (chance(this.random, 0.5))
@@ -281,13 +283,13 @@ export class Generator {
     if (frameworks.length === 0) return this.framework();
     const agent = pick(this.random, agents);
     const { frameworkId } = pick(this.random, frameworks);
-    const held = this.machine.agents.allocated(agent.agentId).cpuMilli;
-    const free = Math.max(0, agent.resources.cpuMilli - held);
+    const held = this.machine.agents.allocatedAmounts(agent.agentId).cpuMilli;
+    const free = Math.max(0, quantityOf(agent.resources, 'cpus') - held);
     const count = between(this.random, 1, 3);
     const tasks = Array.from({ length: count }, () => ({
       taskId: (chance(this.random, 0.03) ? `t${this.counter}` : this.fresh('t')) as TaskId,
       name: 'task',
-      resources: makeResources(
+      resources: makeAmounts(
         chance(this.random, 0.15) ? free : Math.max(1, Math.floor(free / (count * 3))),
         MIB,
         0,

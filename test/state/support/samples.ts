@@ -1,26 +1,38 @@
 import type {
   AgentId,
   ClusterId,
+  ExecutorId,
   FrameworkId,
   MemberId,
   NodeId,
   SessionId,
   TaskId,
 } from '../../../lib/base/index.js';
+import { parseResources } from '../../../lib/resources/index.js';
 import {
   type Command,
   type CommandKind,
   DEFAULT_LIMITS,
-  makeResources,
   OPEN_ACL,
   TASK_STATE,
 } from '../../../lib/state/index.js';
-import { agent, bytes, framework, M1, M2, SESSION, uuid } from './driver.js';
+import { makeAmounts, agent, bytes, framework, M1, M2, SESSION, uuid } from './driver.js';
 
 const F = 'framework-1' as FrameworkId;
 const A = 'agent-1' as AgentId;
 const T = 'tâche-1' as TaskId;
-const GPUS = makeResources(1500, 2 ** 33, 7, [{ name: 'gpus', milli: 2000 }]);
+const GPUS = makeAmounts(1500, 2 ** 33, 7, [{ name: 'gpus', milli: 2000 }]);
+const E = 'executor 1' as ExecutorId;
+const PORTS = parseResources('cpus:1.5;mem(web):204.8;ports:[80-81,31000-32000];zones:{a,b}');
+const TASK = {
+  taskId: T,
+  agentId: A,
+  name: 'n',
+  resources: PORTS,
+  spec: bytes('spec'),
+  killGraceMs: 3000,
+  protocol: 0,
+};
 const UPDATE = {
   frameworkId: F,
   taskId: T,
@@ -219,5 +231,57 @@ export const SAMPLES: { readonly [Kind in CommandKind]: Extract<Command, { reado
   'restore-commit': { kind: 'restore-commit', restore: RESTORE },
   'restore-abandon': { kind: 'restore-abandon', restore: RESTORE },
   'alarm-clear': { kind: 'alarm-clear', index: 79 },
+  accept: {
+    kind: 'accept',
+    frameworkId: F,
+    agentId: A,
+    role: 'batch',
+    term: 3,
+    subscription: 2,
+    offered: PORTS,
+    rules: 'mesos',
+    operations: [
+      {
+        type: 'launch',
+        tasks: [
+          { ...TASK, executor: null },
+          { ...TASK, protocol: 1, executor: { executorId: E, resources: PORTS, spec: bytes('executor') } },
+        ],
+      },
+    ],
+  },
+  'executor-shutdown': { kind: 'executor-shutdown', agentId: A, frameworkId: F, executorId: E },
+  'executor-exit': {
+    kind: 'executor-exit',
+    agentId: A,
+    frameworkId: F,
+    executorId: E,
+    attachment: 2,
+    launchedRevision: 90,
+    waitStatus: 256,
+    seed: uuid(3),
+  },
+  'framework-update': {
+    kind: 'framework-update',
+    frameworkId: F,
+    name: 'n',
+    user: 'u',
+    principal: 'p',
+    roles: ['a', 'b'],
+    suppressed: ['b'],
+    failoverTimeoutMs: 5,
+    capabilities: 32,
+    spec: bytes('info'),
+  },
   'role-weight': { kind: 'role-weight', role: 'batch', weightMilli: 2500 },
 };
+
+/** Version 2 of each command that has one. */
+export const SECOND_VERSIONS: readonly Command[] = [
+  { ...agent(A, 9), commandVersion: 2, resources: PORTS, protocol: 1 },
+  { ...agent(A, 10), kind: 'agent-reregister', commandVersion: 2, resources: PORTS, protocol: 0 },
+  { ...framework(F, 12), commandVersion: 2, streamId: 'stream' },
+  { ...SAMPLES['framework-disconnect'], commandVersion: 2, graceMs: 60_000 },
+  { ...SAMPLES['task-update'], commandVersion: 2, launchRevision: 90 },
+  { ...SAMPLES['restore-chunk'], commandVersion: 2 },
+];

@@ -1,0 +1,63 @@
+// The status updates with which Mesos reports tasks that an ACCEPT did not start. They have no uuid and are sent once.
+import type { ErrorCode, FrameworkId, TaskId } from '../../base/index.js';
+import { TASK_STATE, type Machine } from '../../state/index.js';
+import type { mesos } from '../../wire/index.js';
+import { taskStateName } from '../mesos/index.js';
+import type { Notice } from './notices.js';
+import type { Refused } from './replies.js';
+import { stateFor } from './statuses.js';
+
+export interface TaskError {
+  readonly info: mesos.TaskInfo;
+  readonly message: string;
+  /** The task came in a LAUNCH_GROUP. */
+  readonly grouped: boolean;
+}
+
+/** Refusals that come from the offers or the agent. All others are faults of the call, or leave its outcome open. */
+const DROP_REASONS: Partial<Readonly<Record<ErrorCode, mesos.TaskStatusReason>>> = {
+  INVALID_OFFER: 'REASON_INVALID_OFFERS',
+  // The framework gave the offers' role up meanwhile.
+  INVALID_ARGUMENT: 'REASON_INVALID_OFFERS',
+  UNKNOWN_AGENT: 'REASON_AGENT_REMOVED',
+  AGENT_REMOVED: 'REASON_AGENT_REMOVED',
+  AGENT_UNREACHABLE: 'REASON_AGENT_DISCONNECTED',
+  // The offers are used up, and many frameworks would wait for ever for a task that got no update.
+  TOO_LARGE: 'REASON_RESOURCES_UNKNOWN',
+  GROWTH_REFUSED: 'REASON_RESOURCES_UNKNOWN',
+};
+
+export function errorNotice({ info, message, grouped }: TaskError, nowMs: number): Notice {
+  const reason = grouped ? 'REASON_TASK_GROUP_INVALID' : 'REASON_TASK_INVALID';
+  return updateNotice(info, { state: 'TASK_ERROR', reason, message }, nowMs);
+}
+
+/** What to report for the tasks of a refused ACCEPT; null when the refusal belongs in the response. */
+export function droppedNotices(
+  machine: Machine,
+  frameworkId: FrameworkId,
+  infos: readonly mesos.TaskInfo[],
+  { code, message }: Refused,
+  nowMs: number,
+): Notice[] | null {
+  const reason = DROP_REASONS[code];
+  const framework = machine.frameworks.get(frameworkId);
+  if (reason === undefined || framework === null) return null;
+  const state = taskStateName(stateFor(framework, TASK_STATE.DROPPED));
+  return infos.map((info) => {
+    const taskId = info.task_id.value as TaskId;
+    // A client that repeats an ACCEPT whose response it lost must not hear that its running task is gone.
+    if (machine.tasks.get(frameworkId, taskId)?.completed === false)
+      return { kind: 'reconcile', tasks: [{ taskId, agentId: null }] };
+    return updateNotice(info, { state, reason, message }, nowMs);
+  });
+}
+
+function updateNotice(
+  { task_id, agent_id }: mesos.TaskInfo,
+  what: Required<Pick<mesos.TaskStatus, 'state' | 'reason' | 'message'>>,
+  nowMs: number,
+): Notice {
+  const status = { task_id, agent_id, ...what, source: 'SOURCE_MASTER', timestamp: nowMs / 1000 } as const;
+  return { kind: 'event', event: { type: 'UPDATE', update: { status } } };
+}

@@ -1,0 +1,103 @@
+import {
+  TepuiError,
+  type AgentId,
+  type ExecutorId,
+  type FrameworkId,
+  type TaskId,
+} from '../../base/index.js';
+import type { AcceptExecutor, AcceptTask } from '../../state/index.js';
+import { AGENT_PROTOCOL, millisecondsOf, mesosCodecs, type mesos } from '../../wire/index.js';
+import { resourcesOf } from '../mesos/index.js';
+
+/** Mesos's own default between SIGTERM and SIGKILL. */
+const DEFAULT_KILL_GRACE_MS = 3_000;
+const LONGEST_KILL_GRACE_MS = 24 * 3_600_000;
+
+/** The agent would have to provide these for a command task. A custom executor provides them itself. */
+const EXECUTOR_DUTIES = ['health_check', 'check', 'max_completion_time'] as const;
+const ISOLATION = ['docker', 'volumes', 'network_infos', 'linux_info', 'rlimit_info', 'tty_info'] as const;
+
+/** Validates what can be told from the TaskInfo alone. Throws INVALID_ARGUMENT or UNSUPPORTED, naming the field. */
+export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): AcceptTask {
+  const info =
+    given.executor === undefined ? given : { ...given, executor: withFramework(given.executor, frameworkId) };
+  const { command, container, executor } = info;
+  if ((command === undefined) === (executor === undefined))
+    invalid('a task needs either command or executor, and not both');
+  const duty = EXECUTOR_DUTIES.find((name) => executor === undefined && isSet(info[name]));
+  if (duty !== undefined) unsupported(`${duty} of a command task`);
+  if (isSet(info.limits)) unsupported('limits');
+  checkProcess(info, '');
+  const plain = executor === undefined && container === undefined && !isSet(command?.uris);
+  return {
+    taskId: info.task_id.value as TaskId,
+    agentId: info.agent_id.value as AgentId,
+    name: info.name,
+    resources: resourcesOf(info.resources, 'resources'),
+    spec: mesosCodecs.taskInfo.encode(info),
+    killGraceMs: killGraceMsOf(info.kill_policy) ?? DEFAULT_KILL_GRACE_MS,
+    protocol: plain ? 0 : AGENT_PROTOCOL,
+    executor: executor === undefined ? null : executorOf(executor),
+  };
+}
+
+/** Milliseconds of grace; null when the policy names none. */
+export function killGraceMsOf(policy: mesos.KillPolicy | undefined): number | null {
+  if (policy?.grace_period === undefined) return null;
+  return Math.min(periodMs(policy.grace_period, 'kill_policy.grace_period'), LONGEST_KILL_GRACE_MS);
+}
+
+function periodMs(period: mesos.DurationInfo, field: string): number {
+  const ms = millisecondsOf(period);
+  if (ms < 0) invalid(`${field} is ${ms} ms; it must not be negative`);
+  return ms;
+}
+
+function withFramework(executor: mesos.ExecutorInfo, frameworkId: FrameworkId): mesos.ExecutorInfo {
+  const named = executor.framework_id?.value ?? frameworkId;
+  if (named !== frameworkId) invalid(`executor.framework_id is ${named}; leave it out or use ${frameworkId}`);
+  return { ...executor, framework_id: { value: frameworkId } };
+}
+
+function executorOf(executor: mesos.ExecutorInfo): AcceptExecutor {
+  const { resources, ...rest } = executor;
+  if (executor.type === 'DEFAULT')
+    invalid('executor.type is DEFAULT; a task of LAUNCH needs a CUSTOM executor');
+  if (executor.command === undefined) invalid('executor.command is missing');
+  if (executor.shutdown_grace_period !== undefined)
+    periodMs(executor.shutdown_grace_period, 'executor.shutdown_grace_period');
+  checkProcess(executor, 'executor.');
+  return {
+    executorId: executor.executor_id.value as ExecutorId,
+    resources: resourcesOf(resources, 'executor.resources'),
+    spec: mesosCodecs.executorInfo.encode(rest),
+  };
+}
+
+function checkProcess(
+  { command, container }: Pick<mesos.TaskInfo, 'command' | 'container'>,
+  path: string,
+): void {
+  for (const [i, { name, type, value }] of (command?.environment?.variables ?? []).entries()) {
+    const field = `${path}command.environment.variables[${i}] (${name})`;
+    if (type === 'SECRET') unsupported(`${field} of type SECRET`);
+    if (value === undefined) invalid(`${field} has no value`);
+  }
+  if (container === undefined) return;
+  if (container.type !== 'MESOS') unsupported(`${path}container of type ${container.type}`);
+  if (container.mesos?.image !== undefined) unsupported(`${path}container.mesos.image`);
+  const isolation = ISOLATION.find((name) => isSet(container[name]));
+  if (isolation !== undefined) unsupported(`${path}container.${isolation}`);
+}
+
+function isSet(value: object | undefined): boolean {
+  return value !== undefined && Object.keys(value).length > 0;
+}
+
+function invalid(message: string): never {
+  throw new TepuiError('INVALID_ARGUMENT', message);
+}
+
+function unsupported(what: string): never {
+  throw new TepuiError('UNSUPPORTED', `${what} is not supported by this release`);
+}

@@ -1,0 +1,63 @@
+import { must } from '../../base/index.js';
+import type { CommandResult } from '../results.js';
+import { amountsOfResources } from '../scalar-amounts.js';
+import type { State } from '../state.js';
+import { launchFacts, targetFault } from '../tasks/validate-launch.js';
+import { done, refuse, refuseWith, shortened, type Turn } from '../turn.js';
+import { AcceptPlan } from './plan.js';
+import type { Accept, RejectedTask } from './types.js';
+
+/** The session keeps the reasons of up to `tasksPerLaunch` tasks. */
+const REASON_CHARACTERS = 1_000;
+
+export function applyAccept(state: State, turn: Turn, command: Accept): CommandResult {
+  const tasks = command.operations.flatMap((operation) => operation.tasks);
+  const facts = launchFacts(state, turn, command);
+  const fault = targetFault(command, tasks.length, facts);
+  if (fault !== null) return refuseWith(turn, fault);
+  // A scheduler that comes back and reconciles must not hear that a task is unknown which then starts.
+  if (command.rules === 'mesos' && facts.framework?.subscription !== command.subscription)
+    return refuse(turn, 'INVALID_OFFER', 'the framework has subscribed again since the offers were made');
+  const plan = new AcceptPlan(state, turn, command, must(facts.agent, 'the agent was checked'));
+  const rejected: RejectedTask[] = [];
+  for (const [index, task] of tasks.entries()) {
+    const refusal = plan.add(task);
+    if (refusal === null) continue;
+    if (command.rules === 'whole') return refuseWith(turn, refusal);
+    rejected.push({ index, code: refusal.code, message: shortened(refusal.message, REASON_CHARACTERS) });
+  }
+  launch(state, turn, command, plan);
+  return done(turn, { kind: 'accepted', rejected, left: plan.left });
+}
+
+function launch(state: State, turn: Turn, { frameworkId, agentId, role }: Accept, plan: AcceptPlan): void {
+  const { revision } = turn;
+  for (const { executorId, resources, spec } of plan.executors.values()) {
+    const name = { agentId, frameworkId, executorId };
+    // A copy: the record outlives the entry that it came in.
+    state.executors.add({
+      ...name,
+      role,
+      resources,
+      spec: spec.slice(),
+      launchedRevision: revision,
+      shutdown: false,
+    });
+  }
+  for (const task of plan.tasks.values()) {
+    const { taskId, name, resources } = task;
+    const head = {
+      frameworkId,
+      taskId,
+      agentId,
+      role,
+      name,
+      resources,
+      amounts: amountsOfResources(resources),
+    };
+    state.tasks.forgetCompleted(frameworkId, taskId);
+    const row = state.tasks.launch(head, task, ++state.core.lastOrder, turn);
+    state.tasks.setAccepted(row, resources, task.executor?.executorId ?? null);
+    turn.events.push({ kind: 'task-launched', revision, frameworkId, taskId, agentId });
+  }
+}

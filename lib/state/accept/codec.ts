@@ -1,0 +1,66 @@
+import type { AgentId, ByteReader, ByteWriter, ExecutorId, FrameworkId, TaskId } from '../../base/index.js';
+import { readResources, writeResources } from '../../resources/index.js';
+import { readChoice, readList, writeChoice, writeList, type CodecsOf } from '../codec.js';
+import type { Accept, AcceptOperation, AcceptTask } from './types.js';
+
+const RULES: readonly Accept['rules'][] = ['whole', 'mesos'];
+const OPERATIONS: readonly AcceptOperation['type'][] = ['launch'];
+
+function writeTask(w: ByteWriter, task: AcceptTask): void {
+  const { executor } = task;
+  writeResources(w.text(task.taskId).text(task.agentId).text(task.name), task.resources);
+  w.bytes(task.spec)
+    .uint(task.killGraceMs)
+    .uint(task.protocol)
+    .bool(executor !== null);
+  if (executor === null) return;
+  writeResources(w.text(executor.executorId), executor.resources);
+  w.bytes(executor.spec);
+}
+
+function readTask(r: ByteReader): AcceptTask {
+  return {
+    taskId: r.text() as TaskId,
+    agentId: r.text() as AgentId,
+    name: r.text(),
+    resources: readResources(r),
+    spec: r.bytes(),
+    killGraceMs: r.uint(),
+    protocol: r.uint(),
+    executor: r.bool()
+      ? { executorId: r.text() as ExecutorId, resources: readResources(r), spec: r.bytes() }
+      : null,
+  };
+}
+
+function writeOperation(w: ByteWriter, operation: AcceptOperation): void {
+  writeChoice(w, OPERATIONS, operation.type);
+  writeList(w, operation.tasks, writeTask);
+}
+
+function readOperation(r: ByteReader): AcceptOperation {
+  return { type: readChoice(r, OPERATIONS), tasks: readList(r, readTask) };
+}
+
+export const ACCEPT_CODECS: CodecsOf<Accept> = {
+  accept: {
+    grows: true,
+    write: (w, c) => {
+      w.text(c.frameworkId).text(c.agentId).text(c.role).uint(c.term).uint(c.subscription);
+      writeResources(w, c.offered);
+      writeChoice(w, RULES, c.rules);
+      writeList(w, c.operations, writeOperation);
+    },
+    read: (r) => ({
+      kind: 'accept',
+      frameworkId: r.text() as FrameworkId,
+      agentId: r.text() as AgentId,
+      role: r.text(),
+      term: r.uint(),
+      subscription: r.uint(),
+      offered: readResources(r),
+      rules: readChoice(r, RULES),
+      operations: readList(r, readOperation),
+    }),
+  },
+};
