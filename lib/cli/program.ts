@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { Command, CommanderError } from 'commander';
 import { addAgents } from './commands/agents.js';
 import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
+import { addDriver } from './commands/driver.js';
 import { addEvents } from './commands/events.js';
 import { addFrameworks } from './commands/frameworks.js';
 import { addMembers } from './commands/members.js';
@@ -66,6 +67,7 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addEvents,
     addSample,
     addZk,
+    addDriver,
   ]) {
     add(command, run);
   }
