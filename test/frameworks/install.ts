@@ -82,21 +82,21 @@ export function javaHome(): string {
   return path.dirname(path.dirname(realpathSync(javac)));
 }
 
-/** Downloads `group:artifact:version[:jar:classifier]` from Maven Central. Returns the directory of the jars. */
-export function mavenJars(...artifacts: readonly [string, ...string[]]): string {
-  return cached(`maven-${artifacts.join('+')}`, (directory) => {
-    const mvn = onPath('mvn') ?? path.join(condaPackage('maven=3.9'), 'mvn');
-    for (const artifact of artifacts) {
-      const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy';
-      const args = [
-        '--batch-mode',
-        '--quiet',
-        goal,
-        `-Dartifact=${artifact}`,
-        `-DoutputDirectory=${directory}`,
-      ];
-      runTool(mvn, args, { ...process.env, JAVA_HOME: javaHome() });
-    }
+/** Downloads `group:artifact:version` and its dependencies from Maven Central. Returns the directory of the jars. */
+export function mavenJars(coordinates: string): string {
+  const [group, artifact, version] = coordinates.split(':');
+  const pom = `<project><modelVersion>4.0.0</modelVersion>
+    <groupId>tepui</groupId><artifactId>download</artifactId><version>1</version>
+    <dependencies><dependency>
+      <groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version>
+    </dependency></dependencies></project>`;
+  return cached(`maven-${coordinates}`, (directory) => {
+    const mvn = onPath('mvn') ?? path.join(condaPackage('maven'), 'mvn');
+    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
+    mkdirSync(directory);
+    writeFileSync(path.join(directory, 'pom.xml'), pom);
+    const args = ['--batch-mode', '--quiet', '--file', directory, goal, `-DoutputDirectory=${directory}`];
+    runTool(mvn, args, { ...process.env, JAVA_HOME: javaHome() });
   });
 }
 
