@@ -1,9 +1,9 @@
 // Installs Tepui outside the checkout in each documented way, and runs `tepui dev` and `tepui run` from there.
 // The git URL installs the last commit, without uncommitted changes.
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -60,12 +60,27 @@ async function tryCluster(how, tepui, cwd) {
   }
 }
 
+/** The package holds every source of the Java driver, and `tepui driver jar` gets as far as calling the compiler. */
+function tryDriver(installed) {
+  for (const file of run('git', ['ls-files', 'drivers/java'], '.').trim().split('\n')) {
+    assert.ok(existsSync(path.join(installed, file)), `the package lacks ${file}`);
+  }
+  const jars = directory('jars');
+  writeFileSync(path.join(jars, 'mesos.jar'), 'org/apache/mesos/SchedulerDriver.class');
+  const { stderr } = spawnSync(path.join(installed, 'bin/tepui'), ['driver', 'jar', '--for', jars], {
+    env: { ...env, JAVA_HOME: jars },
+    encoding: 'utf8',
+  });
+  assert.match(stderr, /needs a JDK/);
+}
+
 try {
   const project = directory('project');
   writeFileSync(path.join(project, 'package.json'), JSON.stringify({ name: 'user', private: true }));
   install(project, '--omit=dev', pack(process.cwd()));
   const sdk = "console.log(typeof (await import('tepui')).Framework)";
   assert.equal(run(process.execPath, ['--input-type=module', '--eval', sdk], project), 'function\n');
+  tryDriver(path.join(project, 'node_modules/tepui'));
   await tryCluster('from npm pack, as a dependency', path.join(project, 'node_modules/.bin/tepui'), project);
 
   // `npm install -g GIT_URL` cannot build a package: npm passes -g on to the install of its build tools.
