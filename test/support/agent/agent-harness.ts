@@ -16,7 +16,7 @@ export class AgentHarness {
   readonly holder: MemoryHolder = new MemoryHolder();
   readonly fatal: Error[] = [];
   agent: Agent;
-  private readonly folder = tempFolder();
+  readonly folder: ReturnType<typeof tempFolder> = tempFolder();
   private readonly random: SeededRandom;
 
   constructor(seed = 1) {

@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict';
+import type { SpawnOrder } from '../../../lib/agent/holder/port.js';
+import type { Launch } from '../../../lib/agent/link.js';
+import type { AgentOptions } from '../../../lib/agent/options.js';
+import { thisPlatform } from '../../../lib/agent/platform/index.js';
+import { executorProcess } from '../../../lib/agent/processes/names.js';
+import { taskKey } from '../../../lib/agent/types.js';
+import { SYSTEM } from '../../../lib/client/internal.js';
+import type { mesos } from '../../../lib/wire/index.js';
+import { eventually } from '../eventually.js';
+import { VirtualTime } from '../virtual-time.js';
+import { AgentHarness } from './agent-harness.js';
+import { ExecutorClient, statusOf } from './executor-client.js';
+import { launch, statesOf, type LaunchOptions } from './launches.js';
+
+export const LIMIT_MS = 10_000;
+/** Timers of at least this length, which are those of executors, run only when the test advances `time`. */
+const LONG_MS = 2000;
+
+/** An executor that has subscribed and has its first task. */
+export interface Started {
+  readonly first: Launch;
+  readonly order: SpawnOrder;
+  readonly client: ExecutorClient;
+}
+
+/** An agent with an HTTP listener, whose executors are played by the test. */
+export class ExecutorHarness extends AgentHarness {
+  readonly time: VirtualTime = new VirtualTime();
+
+  /** Starts or restarts the agent, and waits until it is registered. */
+  async up(changes: Partial<AgentOptions> = {}): Promise<void> {
+    await this.restart({
+      http: { listen: '127.0.0.1:0', release: '9.9.9' },
+      // The pids of the supervisor's twin are made up.
+      platform: { ...thisPlatform(), holdsOtherEnd: () => false },
+      timers: {
+        ...SYSTEM.timers,
+        after: (ms, callback) => (ms >= LONG_MS ? this.time : SYSTEM.timers).after(ms, callback),
+      },
+      ...changes,
+    });
+    await this.registered();
+  }
+
+  async registered(): Promise<void> {
+    await eventually(() => this.agent.status().registered, LIMIT_MS);
+  }
+
+  /** Launches a task on a new run of an executor. */
+  launch(taskId: string, executor: Partial<mesos.ExecutorInfo> = {}, options: LaunchOptions = {}): Launch {
+    const info = { executor_id: { value: 'e' }, command: { value: './executor' }, ...executor };
+    return launch(this.master, taskId, { ...options, task: { executor: info, ...options.task } });
+  }
+
+  /** Launches a task on the run that `first` began. */
+  launchBeside(first: Launch, taskId: string): Launch {
+    const { executorId, revision } = first.executor!;
+    return this.launch(taskId, { executor_id: { value: executorId } }, { executorRevision: revision });
+  }
+
+  orderOf({ executor }: Launch): Promise<SpawnOrder> {
+    const key = taskKey(executorProcess(executor!));
+    return eventually(() => this.holder.orders.find((order) => taskKey(order) === key), LIMIT_MS);
+  }
+
+  async subscribed(first: Launch = this.launch('t')): Promise<Started> {
+    const order = await this.orderOf(first);
+    const client = new ExecutorClient(order.env);
+    await client.subscribe();
+    await client.event('LAUNCH');
+    return { first, order, client };
+  }
+
+  async running(first?: Launch): Promise<Started> {
+    const started = await this.subscribed(first);
+    await started.client.update(statusOf(started.first.task.taskId, 'TASK_RUNNING'));
+    await this.states(started.first, ['RUNNING']);
+    return started;
+  }
+
+  async states(order: Launch, expected: readonly string[]): Promise<void> {
+    await eventually(() => statesOf(this.master, order).length >= expected.length, LIMIT_MS);
+    assert.deepEqual(statesOf(this.master, order), expected);
+  }
+
+  /** Resolves once the agent has acted on everything that the masters sent before. */
+  async settled(): Promise<void> {
+    const marker = launch(this.master, `marker ${this.master.revision}`, { task: { health_check: {} } });
+    await this.states(marker, ['ERROR']);
+  }
+}

@@ -1,0 +1,39 @@
+import { launchOf } from '../../../lib/agent/grpc/launch-of.js';
+import type { Launch } from '../../../lib/agent/link.js';
+import type { FrameworkId } from '../../../lib/base/index.js';
+import type { mesos } from '../../../lib/wire/index.js';
+import type { MasterDouble } from './master-double.js';
+
+export interface LaunchOptions {
+  readonly task?: Partial<mesos.TaskInfo>;
+  readonly framework?: Partial<mesos.FrameworkInfo>;
+  readonly reportStarting?: boolean;
+  /** Default: the revision of this launch, which begins a new run. */
+  readonly executorRevision?: number;
+}
+
+/** Launches a task of framework F1 as a master of this release does. Returns the order, which can be sent again. */
+export function launch(master: MasterDouble, taskId: string, options: LaunchOptions = {}): Launch {
+  const revision = ++master.revision;
+  const command = options.task?.executor === undefined ? { command: { value: 'true' } } : {};
+  const order = launchOf({
+    kind: 'launch',
+    frameworkId: 'F1' as FrameworkId,
+    task: { name: 'n', task_id: { value: taskId }, agent_id: { value: 'A1' }, ...command, ...options.task },
+    revision,
+    frameworkUser: '',
+    framework: { user: '', name: 'f', ...options.framework },
+    reportStarting: options.reportStarting ?? false,
+    executorRevision: options.executorRevision ?? revision,
+  });
+  master.connection?.deliver(order);
+  return order;
+}
+
+/** The states that one launch has reported, without repeats. */
+export function statesOf(master: MasterDouble, { task }: Launch): string[] {
+  const updates = master
+    .updatesOf(task)
+    .filter(({ launchRevision }) => launchRevision === task.launchRevision);
+  return updates.map(({ state }) => state);
+}
