@@ -1,4 +1,4 @@
-// A whole framework: runs some tasks, each once, through any failover, and tells how they ended.
+// A complete framework: runs some tasks, each once, through any failover, and reports their final states.
 //   node dist/docs/example-framework.js 127.0.0.1:5060,127.0.0.1:5160,127.0.0.1:5260
 import { pathToFileURL } from 'node:url';
 import { Framework, TepuiError, hasEnded, taskInfo, timesFitting, type Offer } from 'tepui';
@@ -42,7 +42,7 @@ export async function runTasks(
       try {
         return await framework.accept([offer.id.value], tasks);
       } catch (error) {
-        // Surely not launched: again with another offer. Otherwise an update tells what became of them.
+        // Surely not launched: again with another offer. Otherwise reconciliation finds out.
         const surely = error instanceof TepuiError && error.certainty === 'not-done';
         if (surely && error.code !== 'TASK_EXISTS') return waiting.push(...ids);
         return await framework.reconcile(ids);

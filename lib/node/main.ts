@@ -2,7 +2,7 @@ import { lifelineFd, watchLifeline } from '../agent/lifeline.js';
 import { EXIT, main as runProgram, processIo, type ModuleLoader } from '../cli/index.js';
 import { shareLookups } from './lookups.js';
 
-const LOADERS: readonly ModuleLoader[] = [
+export const LOADERS: readonly ModuleLoader[] = [
   async () => (await import('./commands.js')).processCommands,
   async () => (await import('./offline/commands.js')).offlineCommands,
 ];

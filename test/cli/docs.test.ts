@@ -13,9 +13,9 @@ interface Example {
   readonly exitCode: number;
 }
 
-/** The console blocks of docs/reference/cli.md: a command line, what it prints on both streams, its exit code. */
+/** The console blocks of docs/guides/command-line.md: a command line, what it prints on both streams, its exit code. */
 function examples(): Example[] {
-  const page = readFileSync('docs/reference/cli.md', 'utf8');
+  const page = readFileSync('docs/guides/command-line.md', 'utf8');
   return [
     ...page.matchAll(/```console\n\$ tepui (.*)\n([^`]*(?:`tepui[^`]*`[^`]*)*)\[exit (\d+)\]\n```/g),
   ].map(([, line = '', printed = '', exitCode = '']) => ({
@@ -89,7 +89,7 @@ function prepare(harness: Harness): void {
   };
 }
 
-describe('docs/reference/cli.md', () => {
+describe('docs/guides/command-line.md', () => {
   it('has an example of every command that a client runs', () => {
     const shown = new Set(examples().map(({ argv }) => argv[0]));
     for (const command of ['status', 'members', 'agents', 'frameworks', 'tasks', 'events', 'run', 'zk']) {

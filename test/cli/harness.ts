@@ -124,7 +124,7 @@ export function answerStatus(
   });
 }
 
-/** The cluster of the examples in docs/reference/cli.md: m3 is down. */
+/** The cluster of the examples in docs/guides/command-line.md: m3 is down. */
 export function documentedCluster(harness: Harness): void {
   const { group } = harness;
   delete harness.env['TEPUI_MASTERS'];

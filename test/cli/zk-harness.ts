@@ -4,7 +4,7 @@ import type { Harness } from './harness.js';
 
 const OPEN = [{ permissions: 31, scheme: 'world', id: 'anyone' }];
 
-/** The tree of the examples in docs/reference/cli.md; whoever watches it sees three changes, and is interrupted. */
+/** The tree of the examples in docs/guides/command-line.md; whoever watches it sees three changes, and is interrupted. */
 export function documentedTree(harness: Harness, server: FakeServer): void {
   harness.env['TEPUI_ZK_SERVERS'] = server.address;
   const { tree } = server;

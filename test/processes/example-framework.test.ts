@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { runTasks } from '../../docs/example-framework.js';
 import { DevCluster } from '../support/dev-cluster.js';
+import { blocksOf } from '../support/document.js';
 
 describe('docs/example-framework.ts on a real cluster', function () {
   this.timeout(120_000);
@@ -11,6 +14,15 @@ describe('docs/example-framework.ts on a real cluster', function () {
   });
 
   after(() => cluster.stop());
+
+  it('has a shorter form in the guide, which runs as it is printed', async () => {
+    const { text } = blocksOf('docs/guides/write-a-framework.md').find(({ language }) => language === 'js')!;
+    const env = { ...process.env, TEPUI_MASTERS: cluster.grpcAddresses.join(',') };
+    const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', text], {
+      env,
+    });
+    assert.match(stdout, /^hello TASK_RUNNING\nhello TASK_FINISHED\n$/m);
+  });
 
   it('runs its tasks to their ends while the leader is killed', async () => {
     let killed = false;

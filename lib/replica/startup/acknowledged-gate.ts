@@ -11,7 +11,7 @@ type Halves = readonly (readonly NodeId[])[];
  * included, because any entry it helped to commit was acknowledged to a leader of which that majority may know.
  *
  * The configuration is the one at the end of its log, or at the end of the furthest log that it has heard of: while it
- * was away, those whom its own log names may have left for good. DESIGN.md ("Standing") says why either will do.
+ * was away, those whom its own log names may have left for good. DESIGN.md ("Voting after a restart") says why either will do.
  */
 export class AcknowledgedGate {
   private readonly self: NodeId;

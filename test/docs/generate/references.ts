@@ -1,0 +1,20 @@
+import { cliReference } from './cli.js';
+import { configurationReference } from './configuration.js';
+import { errorReference } from './errors.js';
+import { metricReference } from './metrics.js';
+
+export const GENERATED: Readonly<Record<string, () => string | Promise<string>>> = {
+  'docs/reference/cli.md': cliReference,
+  'docs/reference/configuration.md': configurationReference,
+  'docs/reference/errors.md': errorReference,
+  'docs/reference/metrics.md': metricReference,
+};
+
+const MARKER = '<!-- The rest of this page is generated from the code by `npm run docs`. -->';
+
+/** The page's own introduction, followed by `generated`. */
+export function withGenerated(page: string, generated: string): string {
+  const [introduction = ''] = page.split(MARKER);
+  const parts = [MARKER, '<!-- prettier-ignore-start -->', generated, '<!-- prettier-ignore-end -->'];
+  return `${[introduction.trimEnd(), ...parts].join('\n\n')}\n`;
+}
