@@ -45,6 +45,7 @@ export class Framework {
   /** Of this framework, whether in this run or a former one. */
   private everSubscribed: boolean;
   private stage: Stage = 'new';
+  private closedByProgram = false;
   private readonly acknowledgements: Acknowledgements;
   private readonly starting: Deferred<string> = new Deferred();
   private readonly ending: Deferred<TepuiError | null> = new Deferred();
@@ -274,6 +275,8 @@ export class Framework {
   }
 
   private handlerFailed(error: unknown): void {
+    // Calls that race with the program's own teardown or close are expected to fail.
+    if (error instanceof TepuiError && (this.closedByProgram || this.isAt('tearing down'))) return;
     if (this.handlers.error !== undefined) this.handlers.error(error);
     else
       queueMicrotask(() => {
@@ -294,6 +297,7 @@ export class Framework {
     const removed = error?.code === 'FRAMEWORK_REMOVED';
     const reason = removed && this.stage === 'tearing down' ? null : error;
     this.stage = removed ? 'removed' : 'ended';
+    this.closedByProgram = reason === null;
     this.subscription.stop();
     this.acknowledgements.stop();
     const session = this.subscription.session.close();

@@ -242,6 +242,26 @@ describe('the framework driver', () => {
     assert.ok(!group.executed.includes('ACKNOWLEDGE'));
   });
 
+  it('reports no error for a call of a handler that its own teardown cuts off', async () => {
+    const errors: unknown[] = [];
+    const declined: Promise<unknown>[] = [];
+    const framework: Framework = make({
+      handlers: {
+        offers: async () => {
+          await framework.teardown();
+          declined.push(framework.decline(['o1']));
+          await declined[0];
+        },
+        error: (error) => void errors.push(error),
+      },
+    });
+    await framework.start();
+    group.tell({ type: 'OFFERS', offers: { offers: [offer('o1')] } });
+    await world.settle();
+    assert.equal((await outcomeOf(declined[0]!)).error?.code, 'SHUTTING_DOWN');
+    assert.deepEqual(errors, []);
+  });
+
   it('does not acknowledge an update whose handler failed, and takes it again', async () => {
     const errors: unknown[] = [];
     let calls = 0;
