@@ -66,6 +66,9 @@ describe(`the Python framework of ${GUIDE}`, () => {
 
     const operator = new Operator({ addresses: cluster.grpcAddresses });
     const { items } = await operator.frameworks().finally(() => operator.close());
-    assert.deepEqual(items.map(({ name, state }) => `${name} ${state}`), ['python removed']);
+    assert.deepEqual(
+      items.map(({ name, state }) => `${name} ${state}`),
+      ['python removed'],
+    );
   });
 });

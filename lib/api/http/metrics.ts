@@ -37,7 +37,7 @@ function ofClients(source: WordSource): Sample[] {
     if (typeof value === 'string') labels[name] = value;
     else samples.push(gauge(name, `zk_${name} of the four-letter word mntr`, value));
   }
-  const help = 'What the four-letter word mntr tells in words';
+  const help = 'Always 1; its labels are the text values of the four-letter word mntr';
   samples.push({ ...gauge('tepui_zookeeper_info', help, 1), labels });
   return samples;
 }
@@ -47,31 +47,43 @@ function ofMember(replica: Replica): Sample[] {
   const { members, interruptions, lease, group } = status;
   const leads = replica.leadership().kind === 'leading';
   return [
-    gauge('tepui_serving', '1: this member knows of a leader and serves', Number(status.trouble === null)),
-    gauge('tepui_leader', '1: this member leads', Number(leads)),
-    gauge('tepui_voter', '1: this member has a vote', Number(status.voter)),
-    gauge('tepui_term', 'Term of consensus', status.term),
-    gauge('tepui_log_last_index', 'Newest entry in the log of this member', status.lastIndex),
-    gauge('tepui_log_commit_index', 'Newest entry that is known to be committed', status.commitIndex),
-    gauge('tepui_log_applied_index', 'Newest entry that is applied here', status.appliedIndex),
-    counter('tepui_revision', 'Commands tried: the zxid', status.revision),
-    gauge('tepui_group_voters', 'Members with a vote', group?.voters.length ?? 0),
-    gauge('tepui_group_learners', 'Members without a vote', group?.learners.length ?? 0),
+    gauge(
+      'tepui_serving',
+      '1 if this master has a leader and serves clients',
+      Number(status.trouble === null),
+    ),
+    gauge('tepui_leader', '1 if this master is the leader', Number(leads)),
+    gauge('tepui_voter', '1 if this master is a voter', Number(status.voter)),
+    gauge('tepui_term', 'The Raft term', status.term),
+    gauge('tepui_log_last_index', 'Index of the last log entry on this master', status.lastIndex),
+    gauge('tepui_log_commit_index', 'Index of the last entry known to be committed', status.commitIndex),
+    gauge('tepui_log_applied_index', 'Index of the last entry applied on this master', status.appliedIndex),
+    counter('tepui_revision', 'Commands attempted, which is the zxid', status.revision),
+    gauge('tepui_group_voters', 'Voting masters', group?.voters.length ?? 0),
+    gauge('tepui_group_learners', 'Non-voting masters', group?.learners.length ?? 0),
     gauge(
       'tepui_members_connected',
-      'Other members that this one reaches',
+      'Other masters that this one is connected to',
       members.filter(({ id, connected }) => connected && id !== replica.memberId).length,
     ),
-    counter('tepui_loop_gaps_total', 'Pauses of more than half an election timeout', interruptions.loopGaps),
-    gauge('tepui_loop_gap_longest_ms', 'The longest of them', interruptions.longestLoopGapMs),
-    counter('tepui_leader_doubts_total', 'Pauses while this member led', interruptions.doubts),
+    counter(
+      'tepui_loop_gaps_total',
+      'Event loop stalls longer than half an election timeout',
+      interruptions.loopGaps,
+    ),
+    gauge('tepui_loop_gap_longest_ms', 'The longest event loop stall', interruptions.longestLoopGapMs),
+    counter(
+      'tepui_leader_doubts_total',
+      'Event loop stalls while this master was the leader',
+      interruptions.doubts,
+    ),
     counter(
       'tepui_disk_hand_overs_total',
       'Leaderships given up for a slow disk',
       interruptions.diskHandOvers,
     ),
     counter('tepui_quorum_losses_total', 'Leaderships given up without a quorum', interruptions.quorumLosses),
-    counter('tepui_lease_reads_total', 'Reads that were answered by a lease', lease.reads),
+    counter('tepui_lease_reads_total', 'Reads answered under a leader lease', lease.reads),
   ];
 }
 
@@ -79,12 +91,16 @@ function ofState({ machine }: Replica): Sample[] {
   const { bytes, records, budgetBytes } = machine.usage();
   return [
     gauge('tepui_state_bytes', 'Size of the state, as it counts against the budget', bytes),
-    gauge('tepui_state_budget_bytes', 'Growth is refused above', budgetBytes),
+    gauge('tepui_state_budget_bytes', 'Size of the state above which growth is refused', budgetBytes),
     gauge('tepui_state_records', 'Records in the state', records),
-    gauge('tepui_alarm', '1: copies of the state differ, writes are refused', Number(machine.alarm !== null)),
-    gauge('tepui_agents', 'Agents on record', machine.agents.size),
-    gauge('tepui_frameworks', 'Frameworks on record', machine.frameworks.size),
-    gauge('tepui_tasks', 'Tasks on record', machine.tasks.size),
+    gauge(
+      'tepui_alarm',
+      '1 if the masters have diverged and writes are refused',
+      Number(machine.alarm !== null),
+    ),
+    gauge('tepui_agents', 'Agents in the state', machine.agents.size),
+    gauge('tepui_frameworks', 'Frameworks in the state', machine.frameworks.size),
+    gauge('tepui_tasks', 'Tasks in the state', machine.tasks.size),
   ];
 }
 
@@ -95,8 +111,8 @@ function ofProcess(): Sample[] {
   return [
     gauge('process_resident_memory_bytes', 'Resident memory', rss),
     gauge('nodejs_heap_size_used_bytes', 'Heap in use', heapUsed),
-    counter('process_cpu_seconds_total', 'Processor time of user and system', (user + system) / 1e6),
-    gauge('process_start_time_seconds', 'Start, since the Unix epoch', performance.timeOrigin / 1000),
+    counter('process_cpu_seconds_total', 'User and system CPU time', (user + system) / 1e6),
+    gauge('process_start_time_seconds', 'Start time since the Unix epoch', performance.timeOrigin / 1000),
     gauge('process_open_fds', 'Open file descriptors', openFiles()),
     gauge('process_max_fds', 'File descriptors that may be open', openFilesLimit()),
   ];
