@@ -62,15 +62,15 @@ export function addClientFlags(command: Command): Command {
 
 /** What does not depend on the door. */
 export function addSharedFlags(command: Command): Command {
-  command.option('--timeout <seconds>', 'how long to try [TEPUI_TIMEOUT] (default: 5)');
-  return addTlsFlags(command).option('--json', 'JSON for scripts');
+  command.option('--timeout <seconds>', 'how long to keep trying [TEPUI_TIMEOUT] (default: 5)');
+  return addTlsFlags(command).option('--json', 'print JSON');
 }
 
 export function addTlsFlags(command: Command): Command {
   return command
-    .option('--ca <file>', 'authority that the masters are trusted by; turns TLS on [TEPUI_TLS_CA]')
-    .option('--cert <file>', 'certificate of this client [TEPUI_TLS_CERT]')
-    .option('--key <file>', 'its key [TEPUI_TLS_KEY]');
+    .option('--ca <file>', 'CA certificate (PEM) to verify the masters with; turns TLS on [TEPUI_TLS_CA]')
+    .option('--cert <file>', 'client certificate (PEM) [TEPUI_TLS_CERT]')
+    .option('--key <file>', 'private key (PEM) of the client certificate [TEPUI_TLS_KEY]');
 }
 
 /** A command's way to the cluster: what its flags and the environment say. */
@@ -165,7 +165,7 @@ export function tlsOptions(flags: TlsFlags, { env }: CliIo): TlsOptions | null {
   const cert = flags.cert ?? env['TEPUI_TLS_CERT'];
   const key = flags.key ?? env['TEPUI_TLS_KEY'];
   if ((cert === undefined) !== (key === undefined)) {
-    throw new TepuiError('USAGE', '--cert and --key belong together');
+    throw new TepuiError('USAGE', '--cert and --key must be given together');
   }
   if (ca === undefined) {
     if (cert === undefined) return null;

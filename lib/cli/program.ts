@@ -45,9 +45,9 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     }
   };
   const command = new Command('tepui')
-    .description('A highly available cluster master.')
-    .version(release(), '--version', 'the release')
-    .helpOption('-h, --help', 'what commands and flags there are')
+    .description('Tepui, a highly available cluster manager for Mesos frameworks and ZooKeeper clients')
+    .version(release(), '--version', 'print the version')
+    .helpOption('-h, --help', 'show this help')
     .configureOutput({
       writeOut: (text) => io.out(text),
       writeErr: (text) => io.err(text),
@@ -84,7 +84,7 @@ export async function main(
 ): Promise<number> {
   const modules = await loadFor(argv[0], io, loaders);
   for (const name of unknownVariables(io, modules))
-    io.err(`tepui: warning: nothing reads the variable ${name}\n`);
+    io.err(`tepui: warning: unknown variable ${name} is ignored; check its spelling\n`);
   const { command, exitCode } = buildProgram(io, modules);
   try {
     await command.parseAsync(argv, { from: 'user' });

@@ -74,7 +74,7 @@ function isForeign({ clusterId }: StatusReply, cluster: string | null): boolean 
 }
 
 function foreign(address: string): Answer {
-  const reason = 'is of another cluster';
+  const reason = 'belongs to another cluster';
   const error = new TepuiError('FOREIGN_CLUSTER', `${address} ${reason}`, { fields: { reason } });
   return { address, reply: null, error };
 }

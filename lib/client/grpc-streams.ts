@@ -76,7 +76,7 @@ class GrpcStream<Request, Reply> implements OpenStream<Request> {
         if (this.live) this.handlers.message(reply);
       },
       closed: (error) => {
-        if (this.end()) this.handlers.ended(error ?? this.unreachable('ended the stream'));
+        if (this.end()) this.handlers.ended(error ?? this.unreachable('closed the stream'));
       },
     });
   }
@@ -109,7 +109,7 @@ class GrpcStream<Request, Reply> implements OpenStream<Request> {
   doorClosed(): void {
     if (!this.end()) return;
     this.stream?.cancel();
-    this.handlers.ended(this.unreachable('given up'));
+    this.handlers.ended(this.unreachable('was disconnected by this client'));
   }
 
   private unreachable(reason: string): TepuiError {

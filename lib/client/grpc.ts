@@ -46,7 +46,7 @@ class GrpcDoor implements Door {
   ready(wantedMs: number, done: (error: TepuiError | null) => void): void {
     const timeoutMs = Math.min(wantedMs, LONGEST_TIMER_MS);
     if (this.closed) {
-      done(unreachable(this.address, 'given up'));
+      done(unreachable(this.address, 'was disconnected by this client'));
       return;
     }
     const deadlineAt = performance.now() + timeoutMs;
@@ -102,7 +102,7 @@ class GrpcDoor implements Door {
     if (this.closed) return;
     this.closed = true;
     for (const stream of this.streams) stream.doorClosed();
-    for (const { end } of this.waiting) end(unreachable(this.address, 'given up'));
+    for (const { end } of this.waiting) end(unreachable(this.address, 'was disconnected by this client'));
     this.channel.close();
   }
 

@@ -136,7 +136,7 @@ export class Operator {
       change.kind === 'replace' &&
       (!now.voters.includes(change.by) || now.voters.includes(change.member))
     ) {
-      const message = `an answer was lost, and ${change.by} is not in the place of ${change.member}: ${now.voters.join(', ')} vote`;
+      const message = `the reply was lost, and ${change.by} has not replaced ${change.member}; the voters are ${now.voters.join(', ')}`;
       throw new TepuiError('OUTCOME_UNKNOWN', message);
     }
     return now;

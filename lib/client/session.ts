@@ -202,7 +202,10 @@ export class Session<Body, Value> {
     for (const call of lost) {
       const after = duration(this.now() - call.submittedAt);
       call.settle(
-        new TepuiError('SESSION_EXPIRED', `the session expired unanswered, ${after} after the call`),
+        new TepuiError(
+          'SESSION_EXPIRED',
+          `the session expired ${after} after the call, before its reply came`,
+        ),
       );
     }
     this.pipeline.pump();

@@ -292,6 +292,6 @@ describe('a command line that is wrong', () => {
     harness.env['TEPUI_MASTER'] = 'm1:1';
     const { exitCode, err } = await harness.run('status');
     assert.equal(exitCode, 0);
-    assert.equal(err, 'tepui: warning: nothing reads the variable TEPUI_MASTER\n');
+    assert.equal(err, 'tepui: warning: unknown variable TEPUI_MASTER is ignored; check its spelling\n');
   });
 });

@@ -40,6 +40,9 @@ describe('tepui: commands of other rooms', () => {
     harness.env['TEPUI_OF_LATER'] = 'x';
     harness.env['TEPUI_OF_NOBODY'] = 'x';
     await main(['status', '--help'], harness.io, [() => Promise.resolve(room('later', []))]);
-    assert.equal(harness.err, 'tepui: warning: nothing reads the variable TEPUI_OF_NOBODY\n');
+    assert.equal(
+      harness.err,
+      'tepui: warning: unknown variable TEPUI_OF_NOBODY is ignored; check its spelling\n',
+    );
   });
 });

@@ -36,7 +36,7 @@ describe('tepui members', () => {
     assert.equal(exitCode, 0);
     assert.deepEqual(asked, [{ kind: 'add', id: 'm4', replaces: 'm2' }]);
     assert(
-      out.includes(`tepui master --join ${TOKEN} --id m4 --data-dir FOLDER --masters 10.0.0.1:5070\n`),
+      out.includes(`tepui master --join ${TOKEN} --id m4 --data-dir DIR --masters 10.0.0.1:5070\n`),
       out,
     );
   });

@@ -149,6 +149,6 @@ describe('tepui sample', () => {
     writeFileSync(other, '{"frameworkId":');
     running = harness.start('sample', '--state', other);
     assert.equal(await running, 2);
-    assert.match(harness.err, /is not a state file of the sample; remove it to begin anew/);
+    assert.match(harness.err, /is not a state file of the sample; remove it to start afresh/);
   });
 });

@@ -232,7 +232,7 @@ describe('tepui zk', () => {
     };
     const { exitCode, err } = await zk('create', '/a', '-e');
     assert.equal(exitCode, 1);
-    assert.match(err, /the node may be gone/);
+    assert.match(err, /the znode may be gone/);
   });
 
   it('create -e with credentials that are refused is exit code 3', async () => {

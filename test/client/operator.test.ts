@@ -153,7 +153,7 @@ describe('the operator client', () => {
         ['m2', 'leader'],
       ],
     );
-    assert.deepEqual(unanswered, [{ address: '127.0.0.1:5060', reason: 'is of another cluster' }]);
+    assert.deepEqual(unanswered, [{ address: '127.0.0.1:5060', reason: 'belongs to another cluster' }]);
   });
 
   it('keeps a status within its time when a member does not answer', async () => {

@@ -15,13 +15,13 @@ import { share, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
 
 export function addAgents(program: Command, run: Run): void {
-  const command = program.command('agents').description('the agents and what their tasks use');
+  const command = program.command('agents').description('List the agents and the resources in use on them');
   addClientFlags(command)
-    .option('--local', 'what the asked master knows; needs no leader, may be old')
+    .option('--local', "read one master's own state: works without a leader, may be stale")
     .action((flags: ListFlags) => run(flags, listAgents));
   const verb = command
     .command('remove')
-    .description('ends the tasks of an agent that is gone for good, and forgets it')
+    .description('Remove an agent that is gone for good, and mark its tasks as gone')
     .argument('<agent>', 'its id, name or host name');
   addClientFlags(verb).action((id: string) =>
     run(verb.optsWithGlobals<ClientFlags>(), (context) => remove(context, id)),

@@ -14,9 +14,9 @@ interface EventsFlags extends ClientFlags {
 export function addEvents(program: Command, run: Run): void {
   const command = program
     .command('events')
-    .description('changes of agents, frameworks and tasks as they happen, over any failover, until Ctrl-C');
+    .description('Stream changes to agents, frameworks and tasks, across failovers, until Ctrl-C');
   addClientFlags(command)
-    .option('--after <index>', 'begin after this index (default: from now on)')
+    .option('--after <index>', 'start after this index (default: now)')
     .action((flags: EventsFlags) => run(flags, showEvents));
 }
 
@@ -38,7 +38,7 @@ function follow(context: Context, operator: Operator, afterIndex: number): Promi
         if (event.event.kind === 'heartbeat') return;
         context.print(eventJson(event), () => eventText(event));
       },
-      interrupted: (reason) => context.io.err(`tepui: connection lost (${reason.message}); going on\n`),
+      interrupted: (reason) => context.io.err(`tepui: connection lost (${reason.message}); reconnecting\n`),
       ended: (error: TepuiError) => {
         forget();
         reject(error);

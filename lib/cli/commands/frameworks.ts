@@ -19,14 +19,16 @@ interface FrameworksFlags extends ListFlags {
 }
 
 export function addFrameworks(program: Command, run: Run): void {
-  const command = program.command('frameworks').description('the frameworks and what their tasks use');
+  const command = program
+    .command('frameworks')
+    .description('List the frameworks and the resources that their tasks use');
   addClientFlags(command)
-    .option('--all', 'also those that were removed and are still remembered')
-    .option('--local', 'what the asked master knows; needs no leader, may be old')
+    .option('--all', 'include recently removed frameworks')
+    .option('--local', "read one master's own state: works without a leader, may be stale")
     .action((flags: FrameworksFlags) => run(flags, listFrameworks));
   const verb = command
     .command('teardown')
-    .description('kills all tasks of a framework and removes it')
+    .description('Kill all tasks of a framework and remove it')
     .argument('<framework>', 'its id or name');
   addClientFlags(verb).action((id: string) =>
     run(verb.optsWithGlobals<ClientFlags>(), (context) => teardown(context, id)),

@@ -17,14 +17,17 @@ interface PolicyFlags extends ClientFlags {
 export function addPolicy(members: Command, run: Run): void {
   const verb = members
     .command('policy')
-    .description('what the group does about its members by itself; flags change it')
-    .option('--promote-after <seconds|off>', 'a learner that has kept up for this long gets a vote')
+    .description('Show or change the autopilot, which promotes, demotes and removes masters')
+    .option('--promote-after <seconds|off>', 'promote a learner that has kept up for this long')
     .option(
       '--remove-dead-after <seconds|off>',
-      'a member silent for this long is removed; three voters stay',
+      'remove a master that has been unreachable for this long; three voters always remain',
     )
-    .option('--demote-after-losses <n|off>', 'a voter lost this often becomes a learner; three voters stay')
-    .option('--loss-window <seconds>', 'within this time');
+    .option(
+      '--demote-after-losses <n|off>',
+      'demote a voter that becomes unreachable this often; three voters always remain',
+    )
+    .option('--loss-window <seconds>', 'the period over which --demote-after-losses counts');
   addClientFlags(verb).action(() => run(verb.optsWithGlobals<PolicyFlags>(), policy));
 }
 

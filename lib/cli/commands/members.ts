@@ -14,13 +14,15 @@ interface AddFlags extends ClientFlags {
 }
 
 export function addMembers(program: Command, run: Run): void {
-  const command = program.command('members').description('the masters, each as it describes itself');
+  const command = program
+    .command('members')
+    .description('List the masters, or change which masters belong to the cluster');
   addClientFlags(command).action((flags: ClientFlags) => run(flags, listMembers));
   addVerbs(command, run);
   addPolicy(command, run);
   const verb = command
     .command('transfer')
-    .description('hands leadership over')
+    .description('Transfer leadership to another master')
     .argument('[member]', 'the new leader (default: the most up-to-date voter)');
   addClientFlags(verb).action((to: string | undefined) =>
     run(verb.optsWithGlobals(), (context) => transfer(context, to)),
@@ -30,17 +32,17 @@ export function addMembers(program: Command, run: Run): void {
 function addVerbs(command: Command, run: Run): void {
   const add = command
     .command('add')
-    .description('prints a token with which one new master joins within an hour')
-    .argument('[member]', 'id of the new master (default: whoever comes)')
-    .option('--replaces <member>', 'it takes the vote of this one once it has caught up');
+    .description('Print a token that lets one new master join within an hour')
+    .argument('[member]', 'the id of the new master (default: any id)')
+    .option('--replaces <member>', 'the voter that the new master replaces once it has caught up');
   addClientFlags(add).action((id: string | undefined) =>
     run(add.optsWithGlobals<AddFlags>(), (context) => invite(context, id, context.flags.replaces)),
   );
   const replace = command
     .command('replace')
-    .description('has a learner take the place of a voter; without a learner, prints a token for one')
-    .argument('<member>', 'the master that goes')
-    .argument('[by]', 'the one that takes its place');
+    .description('Replace a voter with a learner, or print a join token for its replacement')
+    .argument('<member>', 'the voter to replace')
+    .argument('[by]', 'the learner that replaces it (default: print a join token)');
   addClientFlags(replace).action((member: string, by: string | undefined) =>
     run(replace.optsWithGlobals(), (context) =>
       by === undefined
@@ -49,7 +51,7 @@ function addVerbs(command: Command, run: Run): void {
     ),
   );
   for (const [name, what] of SIMPLE) {
-    const verb = command.command(name).description(what).argument('<member>');
+    const verb = command.command(name).description(what).argument('<member>', 'the id of the master');
     addClientFlags(verb).action((member: string) =>
       run(verb.optsWithGlobals(), (context) => change(context, { kind: name, value: member as MemberId })),
     );
@@ -57,9 +59,9 @@ function addVerbs(command: Command, run: Run): void {
 }
 
 const SIMPLE = [
-  ['remove', 'takes a master out of the group; one that leads hands over first'],
-  ['promote', 'gives a learner that has caught up a vote'],
-  ['demote', 'takes the vote from a master, which stays as a learner'],
+  ['remove', 'Remove a master from the cluster; a leader transfers leadership first'],
+  ['promote', 'Make a voter of a learner that has caught up'],
+  ['demote', 'Make a learner of a voter'],
 ] as const;
 
 function listMembers(context: Context): Promise<number> {
@@ -100,9 +102,9 @@ function invite(context: Context, id: string | undefined, replaces: string | und
     context.print({ index, token, expiresAtMs: tokenExpiresMs, members: contacts }, () => {
       const where = contacts[0] ?? 'HOST:5070';
       return (
-        'Good for one new master, for an hour:\n\n' +
-        `  tepui master --join ${token} --id ${id ?? 'ID'} --data-dir FOLDER --masters ${where}\n\n` +
-        'with its own --listen-… and --advertise-… where it runs on another host.\n'
+        'This token lets one new master join within an hour:\n\n' +
+        `  tepui master --join ${token} --id ${id ?? 'ID'} --data-dir DIR --masters ${where}\n\n` +
+        'Add the --listen-… and --advertise-… flags that its host needs.\n'
       );
     });
     return EXIT.done;

@@ -26,12 +26,12 @@ interface RunFlags extends ClientFlags {
 export function addRun(program: Command, run: Run): void {
   const command = program
     .command('run')
-    .description('runs instances of a command as tasks, follows them through any failover')
-    .argument('<command...>', 'the program and its arguments, after --; no shell touches them')
-    .requiredOption('--name <name>', 'tasks are called NAME-0, NAME-1, …')
-    .option('--instances <count>', 'how many', '1')
-    .option('--cpus <number>', 'CPUs of each instance', '0.1')
-    .option('--mem <megabytes>', 'memory of each instance', '32')
+    .description('Run a command as tasks and wait for them to finish, across failovers')
+    .argument('<command...>', 'the program and its arguments, after --; they are not passed to a shell')
+    .requiredOption('--name <name>', 'the tasks are named NAME-0, NAME-1, …')
+    .option('--instances <count>', 'the number of tasks', '1')
+    .option('--cpus <number>', 'CPUs for each task', '0.1')
+    .option('--mem <megabytes>', 'memory for each task', '32')
     .option('--ports <count>', 'ports for each instance, which finds them in $PORT0, $PORT1, …', '0')
     .option(
       '--resource <name=amount>',
@@ -40,8 +40,8 @@ export function addRun(program: Command, run: Run): void {
     )
     .option('--env <name=value>', 'an environment variable of each instance; repeatable', collect)
     .option('--role <role>', 'the role to which the resources are allocated', '*')
-    .option('--retry <count>', 'launches an instance again if it did not finish well, so many times', '0')
-    .option('--user <name>', 'whom agents that are root run it as (default: you)');
+    .option('--retry <count>', 'how often to relaunch a task that failed or was lost', '0')
+    .option('--user <name>', 'the user to run as on agents that run as root (default: your user)');
   addClientFlags(command).action((argv: string[], flags: RunFlags) =>
     run(flags, async (context) => {
       const spec = specOf(context, argv);
@@ -83,12 +83,12 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
   if (!NAME.test(flags.name)) {
     throw new TepuiError(
       'USAGE',
-      `--name "${flags.name}" must be letters, digits, ".", "_" or "-", at most 200`,
+      `--name "${flags.name}" must be letters, digits, ".", "_" or "-", at most 200 characters`,
     );
   }
   const instances = wholeNumber('--instances', flags.instances, 1);
   if (instances > MOST_INSTANCES) {
-    throw new TepuiError('USAGE', `--instances ${instances} is above ${MOST_INSTANCES}`);
+    throw new TepuiError('USAGE', `--instances ${instances} is above the limit of ${MOST_INSTANCES}`);
   }
   const portCount = wholeNumber('--ports', flags.ports, 0);
   if (portCount > MOST_PORTS) throw new TepuiError('USAGE', `--ports ${portCount} is above ${MOST_PORTS}`);

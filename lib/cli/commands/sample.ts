@@ -10,9 +10,9 @@ interface SampleFlags extends ClientFlags {
 export function addSample(program: Command, run: Run): void {
   const command = program
     .command('sample', { hidden: true })
-    .description('the sample framework: 4 long tasks, and a short one every second, until interrupted');
+    .description('Run the sample framework: 4 long tasks and a short one every second, until Ctrl-C');
   addClientFlags(command)
-    .option('--state <file>', 'remembers the framework over restarts')
+    .option('--state <file>', 'a file that keeps the framework id across restarts')
     .action((flags: SampleFlags) =>
       run(flags, (context) => new Sample(context, flags.state ?? null).start()),
     );

@@ -13,7 +13,7 @@ const STATUS_TIMEOUT_MS = 2000;
 export function addStatus(program: Command, run: Run): void {
   const command = program
     .command('status')
-    .description('who leads, and how every master is; needs no quorum, answers within 2 s');
+    .description('Show the leader and the health of each master; needs no quorum, answers within 2 s');
   addClientFlags(command).action((flags: ClientFlags) => run(flags, showStatus));
 }
 

@@ -26,19 +26,19 @@ interface KillFlags extends ClientFlags {
 }
 
 export function addTasks(program: Command, run: Run): void {
-  const command = program.command('tasks').description('the tasks that have not ended');
+  const command = program.command('tasks').description('List the active tasks');
   addClientFlags(command)
     .option('--framework <framework>', 'only tasks of the frameworks with this id or name')
     .option('--agent <agent>', 'only tasks on the agents with this id, name or host name')
-    .option('--all', 'also tasks that have ended and are still kept')
-    .option('--local', 'what the asked master knows; needs no leader, may be old')
+    .option('--all', 'include recently completed tasks')
+    .option('--local', "read one master's own state: works without a leader, may be stale")
     .action((flags: TasksFlags) => run(flags, listTasks));
   const verb = command
     .command('kill')
-    .description('ends a task: SIGTERM, then SIGKILL after its grace period')
+    .description('Kill a task: SIGTERM, then SIGKILL after its grace period')
     .argument('<framework>', 'the id or name of its framework')
     .argument('<task>', 'its id or name')
-    .option('--grace <seconds>', "time between the signals (default: the task's own)");
+    .option('--grace <seconds>', "the time between the two signals (default: the task's grace period)");
   addClientFlags(verb).action((framework: string, task: string) =>
     run(verb.optsWithGlobals<KillFlags>(), (context) => killTask(context, framework, task)),
   );

@@ -7,8 +7,8 @@ import { rm, type RmFlags } from '../zk/remove.js';
 import { watch, type WatchFlags } from '../zk/watch.js';
 import { create, set, type CreateFlags, type SetFlags } from '../zk/write.js';
 
-const FILE = 'data from a file; - is standard input';
-const VERSION = 'only while the node has this version';
+const FILE = 'read the data from a file; - means standard input';
+const VERSION = 'only if the znode has this version';
 
 /** `tepui zk`: nodes of the coordination tree, by ZooKeeper's protocol. */
 export function addZk(program: Command, runCommand: Run): void {
@@ -17,9 +17,7 @@ export function addZk(program: Command, runCommand: Run): void {
       await context.findCluster('servers');
       return action(context);
     });
-  const zk = program
-    .command('zk')
-    .description('nodes of the tree, on the door for ZooKeeper clients; on a ZooKeeper too');
+  const zk = program.command('zk').description('Read and write znodes on Tepui or on any ZooKeeper server');
   addReads(zk, run);
   addWrites(zk, run);
   addAcl(zk, run);
@@ -29,29 +27,29 @@ function addReads(zk: Command, run: Run): void {
   addZkFlags(
     zk
       .command('ls')
-      .description('names of the children')
-      .argument('<path>')
-      .option('-s, --stat', 'the Stat of the node too')
-      .option('-R, --recursive', 'paths of the node and all nodes below'),
+      .description('List the children of a znode')
+      .argument('<path>', 'the path of the znode')
+      .option('-s, --stat', 'also print the Stat of the znode')
+      .option('-R, --recursive', 'list the paths of the znode and all its descendants'),
   ).action((path: string, flags: LsFlags) => run(flags, async (context) => ls(context, nodePath(path))));
   for (const [name, what, action] of [
-    ['get', 'the data, byte by byte', get],
-    ['stat', 'versions, times and sizes', stat],
-    ['sync', 'waits until the server has all that was acknowledged before', sync],
+    ['get', 'Print the data of a znode unchanged', get],
+    ['stat', 'Print the versions, times and sizes of a znode', stat],
+    ['sync', 'Wait until the server has applied every write acknowledged so far', sync],
   ] as const) {
-    addZkFlags(zk.command(name).description(what).argument('<path>')).action((path: string, flags: ZkFlags) =>
-      run(flags, (context) => action(context, nodePath(path))),
+    addZkFlags(zk.command(name).description(what).argument('<path>', 'the path of the znode')).action(
+      (path: string, flags: ZkFlags) => run(flags, (context) => action(context, nodePath(path))),
     );
   }
-  addZkFlags(zk.command('whoami').description('who the server takes you for')).action((flags: ZkFlags) =>
-    run(flags, whoAmI),
-  );
+  addZkFlags(
+    zk.command('whoami').description('Print the identities that the server has authenticated'),
+  ).action((flags: ZkFlags) => run(flags, whoAmI));
   addZkFlags(
     zk
       .command('watch')
-      .description('changes of a node and of its list of children as they happen, until Ctrl-C')
-      .argument('<path>')
-      .option('-r, --recursive', 'changes of all nodes below too'),
+      .description('Stream changes to a znode and its list of children, until Ctrl-C')
+      .argument('<path>', 'the path of the znode')
+      .option('-r, --recursive', 'include changes to all descendants'),
   ).action((path: string, flags: WatchFlags) => run(flags, (context) => watch(context, nodePath(path))));
 }
 
@@ -59,14 +57,14 @@ function addWrites(zk: Command, run: Run): void {
   addZkFlags(
     zk
       .command('create')
-      .description('creates a node; without data it has none, which is not the same as empty')
-      .argument('<path>')
-      .argument('[data]')
+      .description('Create a znode')
+      .argument('<path>', 'the path of the znode')
+      .argument('[data]', 'its data (default: null, which differs from empty)')
       .option('--file <file>', FILE)
-      .option('-e, --ephemeral', 'stands until Ctrl-C')
-      .option('-s, --sequential', 'the name gets a number that counts up')
-      .option('-c, --container', 'is deleted some time after its last child')
-      .option('--ttl <seconds>', 'is deleted when unchanged and without children for so long')
+      .option('-e, --ephemeral', 'keep the session, and so the znode, until Ctrl-C')
+      .option('-s, --sequential', 'append a sequence number to the name')
+      .option('-c, --container', 'have it deleted some time after its last child is')
+      .option('--ttl <seconds>', 'have it deleted once it is unchanged and childless for this long')
       .option('--acl <acl>', 'scheme:id:cdrwa,… (default: world:anyone:cdrwa)'),
   ).action((path: string, data: string | undefined, flags: CreateFlags) =>
     run(flags, (context) => create(context, path, data)),
@@ -74,11 +72,11 @@ function addWrites(zk: Command, run: Run): void {
   addZkFlags(
     zk
       .command('set')
-      .description('replaces the data of a node')
-      .argument('<path>')
-      .argument('[data]')
+      .description('Replace the data of a znode')
+      .argument('<path>', 'the path of the znode')
+      .argument('[data]', 'the new data')
       .option('--file <file>', FILE)
-      .option('--null', 'takes the data away')
+      .option('--null', 'set the data to null')
       .option('-v, --version <version>', VERSION),
   ).action((path: string, data: string | undefined, flags: SetFlags) =>
     run(flags, (context) => set(context, nodePath(path), data)),
@@ -86,24 +84,24 @@ function addWrites(zk: Command, run: Run): void {
   addZkFlags(
     zk
       .command('rm')
-      .description('deletes a node')
-      .argument('<path>')
-      .option('-r, --recursive', 'all nodes below too, children first')
+      .description('Delete a znode')
+      .argument('<path>', 'the path of the znode')
+      .option('-r, --recursive', 'delete all its descendants too')
       .option('-v, --version <version>', VERSION),
   ).action((path: string, flags: RmFlags) => run(flags, (context) => rm(context, nodePath(path))));
 }
 
 function addAcl(zk: Command, run: Run): void {
-  addZkFlags(zk.command('getAcl').description('who may do what').argument('<path>')).action(
-    (path: string, flags: ZkFlags) => run(flags, (context) => getAcl(context, nodePath(path))),
-  );
+  addZkFlags(
+    zk.command('getAcl').description('Print the ACL of a znode').argument('<path>', 'the path of the znode'),
+  ).action((path: string, flags: ZkFlags) => run(flags, (context) => getAcl(context, nodePath(path))));
   addZkFlags(
     zk
       .command('setAcl')
-      .description('says who may do what')
-      .argument('<path>')
-      .argument('<acl>', 'scheme:id:cdrwa, divided by commas')
-      .option('-v, --version <version>', 'only while the ACL has this version'),
+      .description('Replace the ACL of a znode')
+      .argument('<path>', 'the path of the znode')
+      .argument('<acl>', 'scheme:id:cdrwa entries, separated by commas')
+      .option('-v, --version <version>', 'only if the ACL has this version'),
   ).action((path: string, acl: string, flags: ZkFlags) =>
     run(flags, (context) => setAcl(context, nodePath(path), acl)),
   );

@@ -104,7 +104,7 @@ export class TaskRunner {
             for (const offer of offers) this.use(offer);
           },
           update: (status, index) => this.update(status, index),
-          disconnected: (reason) => this.note(`connection lost (${reason.message}); going on`),
+          disconnected: (reason) => this.note(`connection lost (${reason.message}); reconnecting`),
           error: (error) => this.outcome.reject(error),
         },
       },
@@ -281,7 +281,7 @@ export class TaskRunner {
       return;
     }
     this.stage = 'interrupted';
-    this.note('killing the tasks and removing the framework; Ctrl-C again to leave at once');
+    this.note('killing the tasks and removing the framework; press Ctrl-C again to exit at once');
     this.framework
       .teardown()
       .catch((error: unknown) => this.context.io.err(`${describeError(error)}\n`))

@@ -23,7 +23,7 @@ export function loadState(file: string | null, longTasks: number): SampleState {
   if (state === null || state.generations.length !== longTasks) {
     throw new TepuiError(
       'USAGE',
-      `--state: ${file} is not a state file of the sample; remove it to begin anew`,
+      `--state: ${file} is not a state file of the sample; remove it to start afresh`,
     );
   }
   return state;

@@ -16,16 +16,16 @@ export interface ZkFlags extends ClientFlags {
 
 export function addZkFlags(command: Command): Command {
   return addSharedFlags(command)
-    .option('--servers <host:port,…>', `servers to ask [TEPUI_ZK_SERVERS] (default: ${DEV_SERVERS})`)
+    .option('--servers <host:port,…>', `ZooKeeper addresses [TEPUI_ZK_SERVERS] (default: ${DEV_SERVERS})`)
     .option(
       '--auth <scheme:secret>',
-      'who you are, as digest:user:password; everybody sees it in the list of processes [TEPUI_ZK_AUTH]',
+      'credentials, such as digest:user:password; other users can see them in the process list [TEPUI_ZK_AUTH]',
       (one: string, before: readonly string[] | undefined): readonly string[] | undefined => [
         ...(before ?? []),
         one,
       ],
     )
-    .option('--auth-file <file>', 'the same from a file, one a line [TEPUI_ZK_AUTH_FILE]');
+    .option('--auth-file <file>', 'read credentials from a file, one per line [TEPUI_ZK_AUTH_FILE]');
 }
 
 /**

@@ -43,8 +43,8 @@ function sessionWatch({ io }: Context): {
   let timer: TimerHandle | null = null;
   const stop = (): void => timer?.cancel();
   const interrupted = (cause: TepuiError, leftMs: number): void => {
-    io.err(`tepui: connection lost (${cause.message}); going on\n`);
-    const message = 'no server was reached for as long as the session lasts: the node may be gone';
+    io.err(`tepui: connection lost (${cause.message}); reconnecting\n`);
+    const message = 'no server was reached within the session timeout: the znode may be gone';
     timer = SYSTEM.timers.after(leftMs, () => lose(new TepuiError('UNREACHABLE', message, { cause })));
   };
   return { listener: { event: () => undefined, interrupted, resumed: stop, ended: lose }, whenLost, stop };

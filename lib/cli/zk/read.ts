@@ -12,7 +12,7 @@ export interface LsFlags extends ZkFlags {
 
 export function ls(context: Context<LsFlags>, path: string): Promise<number> {
   const { stat: withStat, recursive } = context.flags;
-  if (withStat === true && recursive === true) throw new TepuiError('USAGE', '-s and -R do not go together');
+  if (withStat === true && recursive === true) throw new TepuiError('USAGE', '-s and -R cannot be combined');
   return withZooKeeper(context, async (client) => {
     if (recursive === true) {
       const paths = (await levelsBelow(client, path)).flat().sort(byParts);

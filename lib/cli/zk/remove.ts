@@ -29,7 +29,7 @@ export async function rm(context: Context<RmFlags>, path: string): Promise<numbe
       return report(context, path, { deleted: 1, left: [] });
     });
   }
-  if (version !== undefined) throw new TepuiError('USAGE', '-r and --version do not go together');
+  if (version !== undefined) throw new TepuiError('USAGE', '-r and --version cannot be combined');
   if (KEPT.has(path)) throw new TepuiError('USAGE', `${path} cannot be deleted`);
   return withZooKeeper(context, async (client) => report(context, path, await removeTree(client, path)));
 }

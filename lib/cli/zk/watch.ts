@@ -15,7 +15,9 @@ export async function watch(context: Context<WatchFlags>, path: string): Promise
     for (let first = true; ; first = false) {
       const ended = await watchOnce(context, path, first, interrupted.whenInterrupted);
       if (ended === 'interrupted') return EXIT.interrupted;
-      context.io.err(`tepui: ${ended.message}; going on. What changed meanwhile was not told.\n`);
+      context.io.err(
+        `tepui: ${ended.message}; starting a new session. Changes in between are not reported.\n`,
+      );
     }
   } finally {
     interrupted.forget();
@@ -62,7 +64,7 @@ function printer(context: Context, ended: (error: TepuiError) => void): ZooKeepe
   return {
     event: (event, path) => context.print({ event, path }, () => `${event} ${path}\n`),
     interrupted: (error) => io.err(`tepui: connection lost (${error.message}); looking for another server\n`),
-    resumed: () => io.err('tepui: connected again. What changed meanwhile was not told.\n'),
+    resumed: () => io.err('tepui: reconnected. Changes in between are not reported.\n'),
     ended,
   };
 }

@@ -41,7 +41,7 @@ export async function set(
   const { null: none, version } = context.flags;
   const data = await dataOf(context, text);
   if ((data === null) !== (none === true)) {
-    throw new TepuiError('USAGE', 'give data, --file or --null: one of them');
+    throw new TepuiError('USAGE', 'give exactly one of data, --file and --null');
   }
   const expected = versionOf(version);
   return withZooKeeper(context, async (client) => {
@@ -79,9 +79,9 @@ function print(context: Context, { path, stat }: { readonly path: string; readon
 
 function kindOf({ ephemeral, sequential, container, ttl }: CreateFlags): NodeKind {
   const chosen = [ephemeral === true, container === true, ttl !== undefined].filter(Boolean).length;
-  if (chosen > 1) throw new TepuiError('USAGE', '-e, -c and --ttl do not go together');
+  if (chosen > 1) throw new TepuiError('USAGE', '-e, -c and --ttl cannot be combined');
   if (container === true) {
-    if (sequential === true) throw new TepuiError('USAGE', '-c and -s do not go together');
+    if (sequential === true) throw new TepuiError('USAGE', '-c and -s cannot be combined');
     return { kind: 'container' };
   }
   if (ttl === undefined) {
@@ -105,7 +105,7 @@ async function dataOf(
   const { file } = flags;
   if (text !== undefined) {
     if (file === undefined) return Buffer.from(text);
-    throw new TepuiError('USAGE', 'data as an argument and --file do not go together');
+    throw new TepuiError('USAGE', 'data as an argument and --file cannot be combined');
   }
   if (file === undefined) return null;
   if (file === '-') return io.input();

@@ -38,7 +38,10 @@ export function parseAcl(text: string): WireAcl[] {
   }
   const allRead = entries.length > 0 && end === text.length && !text.endsWith(',');
   if (allRead && !entries.some(({ id }) => SWALLOWED_ENTRY.test(id))) return entries;
-  throw new TepuiError('USAGE', `"${text}" is no ACL: scheme:id:cdrwa, divided by commas`);
+  throw new TepuiError(
+    'USAGE',
+    `"${text}" is not an ACL: write scheme:id:cdrwa entries, separated by commas`,
+  );
 }
 
 function bitsOf(letters: string): number {

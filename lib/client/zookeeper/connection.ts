@@ -129,7 +129,7 @@ export class Connection {
       this.splitter.push(chunk, (frame) => this.frame(frame));
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
-      this.lose(`sent what cannot be read (${error.message})`);
+      this.lose(`sent a malformed reply (${error.message})`);
     }
   }
 

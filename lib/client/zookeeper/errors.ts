@@ -5,11 +5,11 @@ import { ZK_ERROR } from '../../wire/zookeeper/index.js';
 const ANSWERS: Readonly<Record<number, readonly [ErrorCode, string]>> = {
   [ZK_ERROR.systemError]: [
     'OVERLOADED',
-    'not taken now: no room, too much load or an alarm (`tepui status`)',
+    'refused for now because of a full disk, the memory budget, load or an alarm (see `tepui status`)',
   ],
   [ZK_ERROR.marshallingError]: ['MALFORMED', 'the server could not read the request'],
-  [ZK_ERROR.unimplemented]: ['UNSUPPORTED', 'the server does not offer this'],
-  [ZK_ERROR.badArguments]: ['BAD_ARGUMENTS', 'a path, flag or time to live that cannot be'],
+  [ZK_ERROR.unimplemented]: ['UNSUPPORTED', 'the server does not support this operation'],
+  [ZK_ERROR.badArguments]: ['BAD_ARGUMENTS', 'the path, a flag or the TTL is invalid'],
   [ZK_ERROR.noNode]: ['NO_NODE', 'no such node'],
   [ZK_ERROR.noAuth]: ['NO_AUTH', 'the ACL does not allow it'],
   [ZK_ERROR.badVersion]: ['BAD_VERSION', 'the node has another version'],
@@ -17,11 +17,11 @@ const ANSWERS: Readonly<Record<number, readonly [ErrorCode, string]>> = {
   [ZK_ERROR.nodeExists]: ['NODE_EXISTS', 'the node exists'],
   [ZK_ERROR.notEmpty]: ['NOT_EMPTY', 'the node has children'],
   [ZK_ERROR.sessionExpired]: ['SESSION_EXPIRED', 'the session has expired'],
-  [ZK_ERROR.invalidAcl]: ['INVALID_ACL', 'the ACL names nobody, or somebody who cannot be'],
+  [ZK_ERROR.invalidAcl]: ['INVALID_ACL', 'the ACL is empty or has an invalid scheme or id'],
   [ZK_ERROR.authFailed]: ['AUTH_FAILED', 'the credentials were refused'],
   [ZK_ERROR.notReadOnly]: ['UNSUPPORTED', 'the server only serves reads'],
-  [ZK_ERROR.quotaExceeded]: ['QUOTA_EXCEEDED', 'above the quota'],
-  [ZK_ERROR.throttled]: ['OVERLOADED', 'the server takes no more for now'],
+  [ZK_ERROR.quotaExceeded]: ['QUOTA_EXCEEDED', 'the quota is exceeded'],
+  [ZK_ERROR.throttled]: ['OVERLOADED', 'the server is throttling requests'],
 };
 
 /** `what` was refused with the number `err`. One that is not known says nothing of what happened: INTERNAL. */

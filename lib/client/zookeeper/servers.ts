@@ -78,7 +78,7 @@ export class Servers {
     const each = this.places.map(({ address, trouble }) => `${address} ${trouble ?? 'not answered yet'}`);
     const untrusted = this.places.every((place) => place.untrusted);
     const code = this.reached ? 'NO_LEADER' : untrusted ? 'TLS' : 'UNREACHABLE';
-    const since = this.lostAt === null ? 'no answer' : `no serving server for ${duration(forMs)}`;
+    const since = this.lostAt === null ? 'no answer' : `no server available for ${duration(forMs)}`;
     return new TepuiError(code, `${since}: ${each.join('; ')}`, { fields: { forMs: Math.round(forMs) } });
   }
 }

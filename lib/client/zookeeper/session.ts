@@ -117,7 +117,9 @@ export class Session {
       return done();
     }
     const { connection } = state;
-    const late = this.ports.world.timers.after(CLOSE_MS, () => connection.lose('gave no answer to the end'));
+    const late = this.ports.world.timers.after(CLOSE_MS, () =>
+      connection.lose('did not confirm closing the session'),
+    );
     const finish = (): void => {
       if (this.state.kind !== 'closing') return;
       late.cancel();
@@ -135,14 +137,14 @@ export class Session {
     if (state.kind === 'ended') return state.error;
     if (state.kind === 'closing') return new TepuiError('SHUTTING_DOWN', 'the session is being closed');
     if (this.sent.length + this.unsent.length >= OUTSTANDING_LIMIT) {
-      return new TepuiError('OVERLOADED', `${OUTSTANDING_LIMIT} requests are not answered`);
+      return new TepuiError('OVERLOADED', `${OUTSTANDING_LIMIT} requests are already waiting for replies`);
     }
     const sizeBytes = sizeOf(request);
     if (sizeBytes <= FRAME_LIMIT_BYTES) return null;
     // A server would close the connection without a word.
     return new TepuiError(
       'TOO_LARGE',
-      `${what}: ${sizeBytes} bytes; a request may have ${FRAME_LIMIT_BYTES}`,
+      `${what}: ${sizeBytes} bytes; the limit for a request is ${FRAME_LIMIT_BYTES}`,
     );
   }
 

@@ -200,7 +200,7 @@ describe('a client of the ZooKeeper protocol', () => {
     await servers[0]!.stop();
     await assert.rejects(create('/a'), (error: TepuiError) => {
       assert.equal(error.code, 'UNREACHABLE');
-      assert.match(error.message, /^no serving server for .*: 127\.0\.0\.1:\d+ refused$/);
+      assert.match(error.message, /^no server available for .*: 127\.0\.0\.1:\d+ refused$/);
       return true;
     });
     servers = [];
