@@ -35,7 +35,7 @@ export function checkApart(listen: readonly string[]): void {
       return port !== 0 && port === otherPort && meet;
     });
     if (other === undefined) continue;
-    throw new TepuiError('CONFIG', `two doors cannot share a port: ${one} and ${other} in \`listen\``);
+    throw new TepuiError('CONFIG', `two listeners cannot share a port: ${one} and ${other} in \`listen\``);
   }
 }
 
@@ -61,6 +61,6 @@ export function checkReachable(listen: string, contacts: readonly string[]): voi
   if (!leadsBack || contacts.some(isLoopback)) return;
   throw new TepuiError(
     'CONFIG',
-    `other masters cannot dial ${listen}: say how they reach this one (advertise.peer, --advertise-peer)`,
+    `other masters cannot connect to ${listen}: set advertise.peer or --advertise-peer to an address that they can reach`,
   );
 }

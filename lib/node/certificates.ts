@@ -58,7 +58,7 @@ export class CertificateWatch {
     this.complaint = words;
     this.options.logger.warn(
       { err: error },
-      'files of TLS cannot be used: the doors go on with those from before',
+      'the changed TLS files cannot be used: the listeners keep the previous certificates',
     );
   }
 }
@@ -66,7 +66,7 @@ export class CertificateWatch {
 function checkDates(file: string, pem: Buffer, nowMs: number): void {
   const { validFrom, validTo } = new X509Certificate(pem);
   if (nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo)) return;
-  throw new TepuiError('TLS', `${file} does not hold now, but from ${validFrom} to ${validTo}`);
+  throw new TepuiError('TLS', `${file} is not valid now, only from ${validFrom} to ${validTo}`);
 }
 
 function isSame(a: TlsMaterial, b: TlsMaterial): boolean {

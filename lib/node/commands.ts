@@ -65,31 +65,59 @@ interface ConfigFlags {
 }
 
 const SHARED_FLAGS: readonly (readonly [flag: string, variable: string, text: string])[] = [
-  ['--config <file>', 'TEPUI_CONFIG', 'YAML file; flags and variables win over it'],
-  ['--id <id>', 'TEPUI_ID', 'name of this process, kept for ever'],
-  ['--data-dir <folder>', 'TEPUI_DATA_DIR', 'its data folder'],
+  ['--config <file>', 'TEPUI_CONFIG', 'the configuration file (YAML); flags and variables override it'],
+  ['--id <id>', 'TEPUI_ID', 'the name of this master or agent'],
+  ['--data-dir <dir>', 'TEPUI_DATA_DIR', 'the data directory'],
   ['--log-level <level>', 'TEPUI_LOG_LEVEL', 'debug, info, warn or error'],
-  ['--tls-cert <file>', 'TEPUI_TLS_CERT', 'certificate (PEM)'],
-  ['--tls-key <file>', 'TEPUI_TLS_KEY', 'its key (PEM)'],
-  ['--tls-ca <file>', 'TEPUI_TLS_CA', 'authority that others are checked against (PEM)'],
+  ['--tls-cert <file>', 'TEPUI_TLS_CERT', 'the certificate of this process (PEM)'],
+  ['--tls-key <file>', 'TEPUI_TLS_KEY', 'the private key of that certificate (PEM)'],
+  ['--tls-ca <file>', 'TEPUI_TLS_CA', 'the CA certificate to verify other processes with (PEM)'],
 ];
 
 const MASTER_FLAGS: typeof SHARED_FLAGS = [
-  ['--listen-grpc <address>', 'TEPUI_LISTEN_GRPC', 'where the gRPC door opens (127.0.0.1:5060)'],
-  ['--listen-peer <address>', 'TEPUI_LISTEN_PEER', 'where the door for other masters opens (127.0.0.1:5070)'],
+  [
+    '--listen-grpc <address>',
+    'TEPUI_LISTEN_GRPC',
+    'the address to listen on for gRPC (default: 127.0.0.1:5060)',
+  ],
+  [
+    '--listen-peer <address>',
+    'TEPUI_LISTEN_PEER',
+    'the address to listen on for other masters (default: 127.0.0.1:5070)',
+  ],
   [
     '--listen-zookeeper <address>',
     'TEPUI_LISTEN_ZOOKEEPER',
-    'where the door for ZooKeeper clients opens (127.0.0.1:2181), or off',
+    'the address to listen on for ZooKeeper clients, or off (default: 127.0.0.1:2181)',
   ],
-  ['--listen-http <address>', 'TEPUI_LISTEN_HTTP', 'where the door for HTTP opens (127.0.0.1:5050), or off'],
-  ['--advertise-grpc <address>', 'TEPUI_ADVERTISE_GRPC', 'how clients reach the gRPC door'],
-  ['--advertise-peer <address>', 'TEPUI_ADVERTISE_PEER', 'how other masters reach this one'],
-  ['--advertise-zookeeper <address>', 'TEPUI_ADVERTISE_ZOOKEEPER', 'how ZooKeeper clients reach their door'],
-  ['--advertise-http <address>', 'TEPUI_ADVERTISE_HTTP', 'how the door for HTTP is reached'],
-  ['--join <token>', 'TEPUI_JOIN', 'joins the group whose `members add` printed this token'],
-  ['--masters <addresses>', 'TEPUI_JOIN_MASTERS', 'peer addresses of masters that take the token'],
-  ['--insecure [true|false]', 'TEPUI_INSECURE', 'allow doors without TLS on other than loopback addresses'],
+  [
+    '--listen-http <address>',
+    'TEPUI_LISTEN_HTTP',
+    'the address to listen on for HTTP, or off (default: 127.0.0.1:5050)',
+  ],
+  [
+    '--advertise-grpc <address>',
+    'TEPUI_ADVERTISE_GRPC',
+    'the address at which gRPC clients reach this master',
+  ],
+  ['--advertise-peer <address>', 'TEPUI_ADVERTISE_PEER', 'the address at which other masters reach this one'],
+  [
+    '--advertise-zookeeper <address>',
+    'TEPUI_ADVERTISE_ZOOKEEPER',
+    'the address at which ZooKeeper clients reach this master',
+  ],
+  [
+    '--advertise-http <address>',
+    'TEPUI_ADVERTISE_HTTP',
+    'the address at which HTTP clients reach this master',
+  ],
+  ['--join <token>', 'TEPUI_JOIN', 'join an existing cluster with a token from `tepui members add`'],
+  ['--masters <addresses>', 'TEPUI_JOIN_MASTERS', 'with --join: peer addresses of masters of that cluster'],
+  [
+    '--insecure [true|false]',
+    'TEPUI_INSECURE',
+    'allow listeners without TLS on addresses other than loopback',
+  ],
 ];
 
 const AGENT_FLAGS: typeof SHARED_FLAGS = [
@@ -99,7 +127,7 @@ const AGENT_FLAGS: typeof SHARED_FLAGS = [
     'TEPUI_AGENT_LISTEN_HTTP',
     'address of the HTTP listener for executors, or off (default: 127.0.0.1:5051, or a free port if that is taken)',
   ],
-  ['--hostname <name>', 'TEPUI_HOSTNAME', 'how the machine is called in offers'],
+  ['--hostname <name>', 'TEPUI_HOSTNAME', "the host name in this agent's offers"],
   [
     '--resources <list>',
     'TEPUI_RESOURCES',
@@ -117,7 +145,7 @@ export const processCommands: CommandModule = {
   variables: [...SHARED_FLAGS, ...MASTER_FLAGS, ...AGENT_FLAGS].map(([, variable]) => variable),
   add(program, io, finish) {
     const run = (action: () => Promise<number>) => guarded(io, finish, action);
-    withFlags(program.command('master').description('Runs a master.'), MASTER_FLAGS).action(
+    withFlags(program.command('master').description('Run a master'), MASTER_FLAGS).action(
       (flags: MasterFlags) =>
         run(async () => {
           const { runMaster } = await import('./master-process.js');
@@ -125,13 +153,12 @@ export const processCommands: CommandModule = {
           return EXIT.done;
         }),
     );
-    withFlags(program.command('agent').description('Runs an agent.'), AGENT_FLAGS).action(
-      (flags: AgentFlags) =>
-        run(async () => {
-          const { runAgent } = await import('./agent-process.js');
-          await runAgent(loadConfig(agentSchema, flags.config, agentOverrides(flags), surroundingsOf(io)));
-          return EXIT.done;
-        }),
+    withFlags(program.command('agent').description('Run an agent'), AGENT_FLAGS).action((flags: AgentFlags) =>
+      run(async () => {
+        const { runAgent } = await import('./agent-process.js');
+        await runAgent(loadConfig(agentSchema, flags.config, agentOverrides(flags), surroundingsOf(io)));
+        return EXIT.done;
+      }),
     );
     addDev(program, run, io);
     addConfig(program, io, finish);
@@ -141,15 +168,15 @@ export const processCommands: CommandModule = {
 function addDev(program: Command, run: (action: () => Promise<number>) => Promise<void>, io: CliIo): void {
   program
     .command('dev')
-    .description('Runs a local cluster: masters, agents and a sample framework as separate processes.')
-    .option('--dir <folder>', 'where everything is kept; a second start resumes it', DEFAULT_DEV_DIR)
+    .description('Run a local cluster: masters, agents and a sample framework as separate processes')
+    .option('--dir <dir>', 'the directory for all its data; the next start resumes from it', DEFAULT_DEV_DIR)
     .option('--masters <n>', 'number of masters', wholeNumber('--masters', 1, 7), 3)
     .option('--agents <n>', 'number of agents', wholeNumber('--agents', 0, 100), 2)
-    .option('--port-offset <n>', 'added to every port', wholeNumber('--port-offset', 0, 60_000), 0)
-    .option('--no-sample', 'without the sample framework')
-    .option('--respawn', 'start again what dies')
-    .option('--fresh', 'begin anew: delete what an earlier cluster left in the folder')
-    .option('--json', 'one line of JSON on standard output once it serves')
+    .option('--port-offset <n>', 'a number to add to every port', wholeNumber('--port-offset', 0, 60_000), 0)
+    .option('--no-sample', 'do not run the sample framework')
+    .option('--respawn', 'restart processes that exit')
+    .option('--fresh', 'first delete the data of an earlier cluster in the directory')
+    .option('--json', 'print one line of JSON with addresses and pids once the cluster is ready')
     .action((flags: DevFlags) =>
       run(async () => {
         const { runDev } = await import('./dev/dev.js');

@@ -49,7 +49,7 @@ export function keepDescriptors({
     toldAtMs = nowMs;
     logger.warn(
       { clients, refused, limit },
-      'connections are closed at once: the rest of the file descriptors is for the disk (see ulimit -n)',
+      'new connections are refused to keep file descriptors for storage: raise the limit (ulimit -n)',
     );
   });
 }

@@ -42,7 +42,7 @@ export class DivergenceGuard {
   }
 
   private giveUp(index: number, member: MemberId): void {
-    const message = `the state of ${member} at entry ${index} differs from that of a majority: it was given up`;
+    const message = `the state of ${member} at entry ${index} differs from that of the majority and was discarded`;
     const end = () => this.host.fatal(new TepuiError('DAMAGED', message));
     this.host.discardState().then(end, (error: unknown) => this.host.fatal(error));
   }

@@ -3,7 +3,7 @@ import { describeError, exitCodeOf } from '../cli/index.js';
 
 /** Ends the process at once: nothing it could still do would be better than a restart. */
 export function die(logger: Logger, error: unknown): never {
-  logger.error({ err: error }, 'the process ends');
+  logger.error({ err: error }, 'the process exits after a fatal error');
   process.stderr.write(`${describeError(error)}\n`);
   process.exit(exitCodeOf(error));
 }

@@ -71,9 +71,9 @@ export async function runMaster(config: MasterConfig): Promise<void> {
   const { warnings, secrets } = checkMaster(config);
   for (const key of LISTENERS) {
     const address = listen[key];
-    const other = `let \`listen.${key}\` in the configuration name another one`;
+    const other = `set \`listen.${key}\` to another address`;
     const optional = OPTIONAL_DOORS.some((one) => one === key);
-    const remedy = optional ? `${other}, or \`${OFF}\` for no such door` : other;
+    const remedy = optional ? `${other}, or to \`${OFF}\`` : other;
     if (address !== null) await checkPortsFree([address], remedy);
   }
   openProcessFolder(config.dataDir, PRIVATE);
@@ -117,10 +117,7 @@ class MasterProcess {
     const context = { ...SYSTEM, logger };
     // Else a new member would begin beside the data.
     if (await completeExchange(config.dataDir)) {
-      logger.warn(
-        {},
-        'a recovery or restore of this folder was cut short in its last step: that is done now',
-      );
+      logger.warn({}, 'completed an interrupted recovery or restore of this data directory');
     }
     const disk = await openDataFolder({
       source: new FolderSource(config.dataDir),
@@ -130,7 +127,7 @@ class MasterProcess {
       onFailure: (error) => die(logger, error),
     });
     if (!disk.isFormed && Object.keys(config.members).length === 0 && config.join === undefined) {
-      const message = `${config.dataDir} belongs to no group: name its founders (members), or join one (--join, --masters)`;
+      const message = `${config.dataDir} belongs to no cluster yet: set \`members\` to form one, or join one with --join and --masters`;
       throw new TepuiError('CONFIG', message);
     }
     const told = config.advertise.peer ?? config.members[config.id];

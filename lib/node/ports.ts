@@ -14,7 +14,7 @@ export async function checkPortsFree(addresses: readonly string[], remedy: strin
     if (problem !== 'EADDRINUSE') throw new TepuiError('CONFIG', `cannot listen at ${address}: ${problem}`);
     throw new TepuiError(
       'PORT_IN_USE',
-      `port ${port} (${address}) is in use: stop the program that holds it, or ${remedy}`,
+      `port ${port} (${address}) is in use: stop the program that uses it, or ${remedy}`,
       { fields: { port } },
     );
   }

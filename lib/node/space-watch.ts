@@ -30,12 +30,14 @@ export class SpaceWatch {
   /** Rejects with STORAGE when the folder cannot be looked at: it is gone, or its disk is. */
   async check(): Promise<void> {
     const { kind } = await this.space.check().catch((cause: Error) => {
-      throw new TepuiError('STORAGE', `the data folder cannot be measured: ${cause.message}`, { cause });
+      throw new TepuiError('STORAGE', `cannot read the free space of the data directory: ${cause.message}`, {
+        cause,
+      });
     });
     const isAmple = kind === 'ample';
     if (isAmple === this.wasAmple) return;
     this.wasAmple = isAmple;
-    if (isAmple) this.logger.info({}, 'the disk has room again');
+    if (isAmple) this.logger.info({}, 'the disk has enough free space again');
     else for (const warning of this.warnings()) this.logger.warn({}, warning);
   }
 
@@ -45,7 +47,7 @@ export class SpaceWatch {
     if (state.kind === 'ample') return [];
     const free = Math.floor(state.freeBytes / MIB);
     return [
-      `its disk is nearly full (${free} MiB free): until there is room, the whole group refuses to grow`,
+      `its disk is nearly full (${free} MiB free): the cluster refuses writes that add data until space is freed`,
     ];
   }
 }
@@ -61,6 +63,6 @@ export function absentWithoutRoom(replica: Pick<Replica, 'machine' | 'status'>):
     .filter((id) => !members.some((one) => one.id === id && one.connected))
     .map(
       (id) =>
-        `the disk of ${id} was nearly full when it was last heard: until it is back with room, or removed, the whole group refuses to grow`,
+        `the disk of ${id} was nearly full when it last reported: the cluster refuses writes that add data until it returns with free space or is removed`,
     );
 }

@@ -89,7 +89,10 @@ describe('the doors of a master', () => {
     ['[::]:5060', '127.0.0.1:5060'],
   ]) {
     it(`cannot share a port: ${listen.join(', ')}`, () =>
-      assert.throws(() => checkApart(listen), { code: 'CONFIG', message: /two doors cannot share a port/ }));
+      assert.throws(() => checkApart(listen), {
+        code: 'CONFIG',
+        message: /two listeners cannot share a port/,
+      }));
   }
 
   it('may have one port on several addresses, and any port each', () => {
@@ -100,7 +103,7 @@ describe('the doors of a master', () => {
 describe('the address that a new master tells', () => {
   for (const listen of ['127.0.0.1:5070', '0.0.0.0:5070', '[::]:5070']) {
     it(`cannot be ${listen} for masters of other hosts`, () => {
-      const message = `other masters cannot dial ${listen}: say how they reach this one (advertise.peer, --advertise-peer)`;
+      const message = `other masters cannot connect to ${listen}: set advertise.peer or --advertise-peer to an address that they can reach`;
       assert.throws(() => checkReachable(listen, ['10.0.0.1:5070']), { code: 'CONFIG', message });
     });
   }

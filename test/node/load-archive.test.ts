@@ -45,6 +45,6 @@ describe('the trial load of a snapshot file', () => {
   });
 
   it('finds a file without a state', async () => {
-    assert.match(await refusal([]), /^SNAPSHOT_DAMAGED .*no record in it/);
+    assert.match(await refusal([]), /^SNAPSHOT_DAMAGED .*it contains no records/);
   });
 });

@@ -103,13 +103,16 @@ describe('commands on folders and files', () => {
   it('state says which entries there are when asked for another', async () => {
     const { code, err } = await run('state', dir, '--at', '3');
     assert.equal(code, 3);
-    assert.match(err, /from its newest cut on, it holds entries 9 to 9/);
+    assert.match(err, /since its last state flush, it holds entries 9 to 9/);
     assert.match((await run('state', file, '--at', '3')).err, /is the state at entry 8, and has no log/);
   });
 
   it('log of a folder whose log is empty prints nothing, and an index beyond it is refused', async () => {
     assert.deepEqual(await run('log', dir, '--json'), { code: 0, out: '', err: '' });
-    assert.match((await run('log', dir, '--from', '4')).err, /holds no entry, its log goes on above 9/);
+    assert.match(
+      (await run('log', dir, '--from', '4')).err,
+      /holds no entries; its log continues after entry 9/,
+    );
   });
 
   it('recover with --json asks nothing, so it wants to be told', async () => {

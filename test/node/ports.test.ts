@@ -19,7 +19,7 @@ describe('ports before a start', () => {
   it('are refused when another program holds one: its number, its address and what to do', async () => {
     await assert.rejects(checkPortsFree(['127.0.0.1:0', held], 'move them'), {
       code: 'PORT_IN_USE',
-      message: `port ${port} (${held}) is in use: stop the program that holds it, or move them`,
+      message: `port ${port} (${held}) is in use: stop the program that uses it, or move them`,
       fields: { port },
     });
   });

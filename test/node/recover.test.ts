@@ -259,7 +259,7 @@ describe('tepui recover', () => {
 
   it('is refused when a majority is here and sound, for it needs no recovery', async () => {
     const text = await refusal(recover(options(['m1', 'm2'])));
-    assert.match(text, /^RECOVERY_NOT_NEEDED: 2 of 3 voters are here and sound: start them/);
+    assert.match(text, /^RECOVERY_NOT_NEEDED: 2 of 3 voters are here and undamaged: start them/);
   });
 
   it('is refused while the group has a leader somewhere', async () => {
@@ -288,11 +288,11 @@ describe('tepui recover', () => {
       asked.push(addresses);
       return Promise.resolve('m2');
     };
-    assert.match(await refusal(recover(options(['m1'], { whoLeads }))), /m2 leads cluster c1 at this moment/);
+    assert.match(await refusal(recover(options(['m1'], { whoLeads }))), /m2 leads cluster c1 right now/);
     assert.deepEqual(asked, [['host2:5060']]);
   });
 
-  it('an entry that breaks this release stops it, and is left out when told', async () => {
+  it('an entry that cannot be applied by this release stops it, and is left out when told', async () => {
     const broken: Entry = { index: FIRST, term: 4, kind: 'normal', data: utf8Encode('\u0009 not an entry') };
     await write('m1', [broken, create(FIRST + 1, '/after')]);
     // The lane counts from the first entry: here the second is the first that can be read.
@@ -300,10 +300,13 @@ describe('tepui recover', () => {
       encodeCommand({ kind: 'tree-create', path: '/more', data: new Uint8Array(0) }),
     ]);
     await write('m1', [{ index: FIRST + 2, term: 4, kind: 'normal', data: encodeEntry(1, [batch]) }]);
-    assert.match(await refusal(recover(options(['m1']))), /^UNSUPPORTED: .*entry 10 breaks this release/);
+    assert.match(
+      await refusal(recover(options(['m1']))),
+      /^UNSUPPORTED: .*entry 10 cannot be applied by this release/,
+    );
     assert.match(
       await refusal(recover(options(['m1'], { skip: new Set([FIRST - 1]) }))),
-      /^INVALID_ARGUMENT: entry 9 cannot be left out: only entries 10 to 12 can/,
+      /^INVALID_ARGUMENT: entry 9 cannot be skipped: only entries 10 to 12 can/,
     );
     await recover(options(['m1'], { skip: new Set([FIRST]) }));
     assert((await nodesIn('m1')).includes('more'));
@@ -317,7 +320,7 @@ describe('tepui recover', () => {
     const force = true;
     assert.match(
       await refusal(recover(options(['m1', 'm2'], { force, skip: new Set([FIRST]) }))),
-      /^INVALID_ARGUMENT: entry 10 cannot be left out: only entries 12 to 12 can/,
+      /^INVALID_ARGUMENT: entry 10 cannot be skipped: only entries 12 to 12 can/,
     );
     assert.equal(await refusal(recover(options(['m1'], { force, skip: new Set([FIRST]) }))), 'fine');
   });
@@ -334,11 +337,11 @@ describe('tepui recover', () => {
     });
     assert.match(
       await refusal(recover(options(['m1', 'm4']))),
-      /^FOREIGN_CLUSTER: these folders are of 2 clusters/,
+      /^FOREIGN_CLUSTER: these directories belong to 2 clusters/,
     );
     rmSync(path.join(at('m2'), 'raft'), { recursive: true });
     rmSync(path.join(at('m2'), 'state'), { recursive: true });
-    assert.match(await refusal(recover(options(['m2']))), /^DAMAGED: none of these folders/);
+    assert.match(await refusal(recover(options(['m2']))), /^DAMAGED: none of these directories/);
     assert.match(await refusal(recover(options(['nowhere']))), /^CONFIG: .* is not a data directory/);
   });
 

@@ -61,7 +61,7 @@ describe('tepui snapshot save, twice at a time to one file', () => {
     };
     const [first, second] = [slowly(), slowly()];
     first.end();
-    await assert.rejects(first.saved, /another save writes it/);
+    await assert.rejects(first.saved, /another save is writing it/);
     second.end();
     await second.saved;
     assert.equal((await loadArchive(target)).contents.bytes, whole.length);

@@ -48,7 +48,7 @@ describe('a disk that runs full', () => {
 
     state = { kind: 'ample' };
     await watch.check();
-    assert.deepEqual([lines.at(-1), watch.warnings()], ['the disk has room again', []]);
+    assert.deepEqual([lines.at(-1), watch.warnings()], ['the disk has enough free space again', []]);
   });
 
   it('that is gone is an error of storage', async () => {

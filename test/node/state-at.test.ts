@@ -80,7 +80,7 @@ describe('the state at an entry', () => {
     for (const at of [11, 15]) {
       assert.match(
         await refusal(nodesAt(at)),
-        /^OUT_OF_RANGE: .*from its newest cut on, it holds entries 12 to 14/,
+        /^OUT_OF_RANGE: .*since its last state flush, it holds entries 12 to 14/,
       );
     }
   });
@@ -96,7 +96,7 @@ describe('the state at an entry', () => {
     const other = await clusterArchive(path.dirname(dir), 3);
     assert.match(
       await refusal(nodesAt(14, { base: await loadArchive(other) })),
-      /^FOREIGN_CLUSTER: .*two histories/,
+      /^FOREIGN_CLUSTER: .*different histories/,
     );
   });
 });

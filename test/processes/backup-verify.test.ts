@@ -16,7 +16,7 @@ describe('the trial load of a backup', function () {
     process.env['TEPUI_OF_NOBODY'] = '1';
     const file = path.join(folder.path, 'no.snapshot');
     writeFileSync(file, 'something else');
-    const message = `the trial load failed: tepui: ${file}: this is not a snapshot file [SNAPSHOT_DAMAGED]`;
+    const message = `the backup failed verification: tepui: ${file}: this is not a snapshot file [SNAPSHOT_DAMAGED]`;
     await assert.rejects(verifyInChild(file), { code: 'SNAPSHOT_DAMAGED', message });
   });
 });

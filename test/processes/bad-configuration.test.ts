@@ -47,7 +47,7 @@ describe('a bad configuration of a process', function () {
     const { code, stdout, stderr } = await tepui(['--version'], { env: { TEPUI_MASTRES: 'h:1' } });
     assert.equal(code, 0);
     assert.match(stdout, /^\d+\.\d+\.\d+/);
-    assert.match(stderr, /warning: nothing reads the variable TEPUI_MASTRES/);
+    assert.match(stderr, /warning: unknown variable TEPUI_MASTRES/);
   });
 
   it('opens doors without TLS where it is told that this is meant, with a warning', async () => {
@@ -89,7 +89,7 @@ describe('a bad configuration of a process', function () {
         return refused(
           ['master', '--config', write(stringify({ ...MASTER, dataDir, listen }))],
           new RegExp(
-            `port ${port} \\(127\\.0\\.0\\.1:${port}\\) is in use: .*\`listen\\.${key}\` in the configuration`,
+            `port ${port} \\(127\\.0\\.0\\.1:${port}\\) is in use: .*\`listen\\.${key}\` to another address`,
           ),
         );
       });
@@ -100,7 +100,7 @@ describe('a bad configuration of a process', function () {
         const listen = { ...MASTER.listen, [key]: `127.0.0.1:${port}` };
         return refused(
           ['master', '--config', write(stringify({ ...MASTER, dataDir, listen }))],
-          /let `listen\.\w+` in the configuration name another one, or `off` for no such door/,
+          /set `listen\.\w+` to another address, or to `off`/,
         );
       });
     }

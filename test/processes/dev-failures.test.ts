@@ -37,7 +37,7 @@ describe('dev that cannot start its cluster', function () {
     mkdirSync(within('m1'));
     writeFileSync(within('m1', 'identity.json'), '{"format":1000}');
     const { code, stdout, stderr } = await dev('--json', '--no-sample');
-    assert.match(stderr, /^tepui dev: m1 \(pid \d+\) ended: exit 2, .* \[NEWER_FORMAT\]$/m);
+    assert.match(stderr, /^tepui dev: m1 \(pid \d+\) exited: exit 2, .* \[NEWER_FORMAT\]$/m);
     assert.match(stderr, /^tepui dev: the cluster cannot serve without m1: see .*output\.log$/m);
     assert.deepEqual([code, stdout], [1, '']);
   });
@@ -46,7 +46,7 @@ describe('dev that cannot start its cluster', function () {
     mkdirSync(within('m1'));
     writeFileSync(within('m1', 'identity.json'), '{"format":1000}');
     const { code, stdout, stderr } = await dev('--json', '--no-sample', '--respawn');
-    assert.equal(stderr.match(/ ended: exit 2, /g)?.length, 5);
+    assert.equal(stderr.match(/ exited: exit 2, /g)?.length, 5);
     assert.match(stderr, /^tepui dev: the cluster cannot serve without m1: /m);
     assert.deepEqual([code, stdout], [1, '']);
   });

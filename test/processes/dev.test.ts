@@ -38,14 +38,14 @@ describe('dev of one master, without a terminal', function () {
     const process_ = await dev();
     const [, pid] = await line(process_, /^master m1: leader \(pid (\d+)\)$/m);
     process.kill(Number(pid), 'SIGKILL');
-    await line(process_, new RegExp(`^m1 \\(pid ${pid}\\) ended: SIGKILL$`, 'm'));
+    await line(process_, new RegExp(`^m1 \\(pid ${pid}\\) exited: SIGKILL$`, 'm'));
     await line(process_, /^master m1: down$/m);
     const again = start('master', '--config', path.join(folder.path, 'm1', 'config.yaml'));
     await line(process_, new RegExp(`^master m1: leader \\(pid ${again.pid}\\)$`, 'm'));
     await line(process_, /^leader m1, term \d+, after \d+\.\d s without one$/m);
     const { stdout, code } = await process_.end('SIGINT');
     assert.equal(code, 130);
-    const last = `m1 (pid ${again.pid}) was started by somebody else and goes on running\n`;
+    const last = `m1 (pid ${again.pid}) was not started by dev and keeps running\n`;
     assert.ok(stdout.endsWith(`stopping\n${last}`), stdout);
     assert.equal(again.hasEnded, false);
   });
@@ -62,7 +62,7 @@ describe('dev of one master, without a terminal', function () {
     for (const flags of [[], ['--fresh']]) {
       const { code, stderr } = await (await dev(...flags)).whenEnded;
       assert.equal(code, 2);
-      assert.match(stderr, new RegExp(`m1 is held by process ${byHand.pid}: .*\\[FOLDER_IN_USE\\]`));
+      assert.match(stderr, new RegExp(`m1 is in use by process ${byHand.pid}: .*\\[FOLDER_IN_USE\\]`));
       assert.equal(config(), before);
     }
   });
@@ -72,7 +72,7 @@ describe('dev of one master, without a terminal', function () {
     await line(first, /^leader m1/m);
     await first.end('SIGINT');
     writeFileSync(path.join(folder.path, 'm1', 'identity.json'), '{"format":1000}');
-    await line(await dev(), /^m1 \(pid \d+\) ended: exit 2, .* \[NEWER_FORMAT\]$/m);
+    await line(await dev(), /^m1 \(pid \d+\) exited: exit 2, .* \[NEWER_FORMAT\]$/m);
     assert.match(readFileSync(path.join(folder.path, 'm1', 'output.log'), 'utf8'), /NEWER_FORMAT/);
   });
 });

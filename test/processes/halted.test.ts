@@ -170,7 +170,7 @@ describe('An entry that breaks apply, with real processes', function () {
     const recovered = await tepui(['recover', '--skip', String(index), '--yes', '--json', ...folders]);
     // The others could apply it, and one holds a cut from beyond it: its state has it, so it is not left out.
     assert.deepEqual(
-      [recovered.code, /only entries \d+ to \d+ can be left out/.test(recovered.stderr)],
+      [recovered.code, /only entries \d+ to \d+ can be skipped/.test(recovered.stderr)],
       [3, true],
     );
   });

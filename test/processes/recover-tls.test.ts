@@ -63,9 +63,12 @@ describe('tepui recover, of one of three masters with TLS', function () {
       operator.close();
     }
     const blind = await tepui(['recover', file('m1')]);
-    assert.match(blind.stderr, new RegExp(`warning: ${door(5060, 1)} cannot be asked: no answer`));
+    assert.match(
+      blind.stderr,
+      new RegExp(`warning: ${door(5060, 1)} could not be checked for a running master: no answer`),
+    );
     const { code, stderr } = await tepui(['recover', file('m1'), '--yes', '--ca', tls.ca]);
     assert.equal(code, 3, stderr);
-    assert.match(stderr, /m[23] leads cluster \w+ at this moment.*\[RECOVERY_NOT_NEEDED\]/);
+    assert.match(stderr, /m[23] leads cluster \w+ right now.*\[RECOVERY_NOT_NEEDED\]/);
   });
 });

@@ -28,13 +28,17 @@ export function verifyInChild(file: string): Promise<void> {
       said = (said + data.toString()).slice(-2000);
     });
     child.once('error', (cause) =>
-      reject(new TepuiError('STORAGE', `no trial load: ${cause.message}`, { cause })),
+      reject(
+        new TepuiError('STORAGE', `cannot start the process that verifies the backup: ${cause.message}`, {
+          cause,
+        }),
+      ),
     );
     child.once('close', (code, signal) => {
       if (code === 0) return resolve();
       const lines = said.split('\n').filter((line) => line !== '' && !line.startsWith('tepui: warning'));
-      const how = lines[0] ?? `it ended with ${signal ?? code}`;
-      reject(new TepuiError('SNAPSHOT_DAMAGED', `the trial load failed: ${how}`));
+      const how = lines[0] ?? `it exited with ${signal ?? code}`;
+      reject(new TepuiError('SNAPSHOT_DAMAGED', `the backup failed verification: ${how}`));
     });
     if (child.pid !== undefined) {
       try {

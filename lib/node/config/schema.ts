@@ -81,7 +81,10 @@ export interface AgentConfig {
 
 const id = z
   .string()
-  .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'must be letters, digits, ".", "_" or "-", at most 63');
+  .regex(
+    /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
+    'must be letters, digits, ".", "_" or "-", at most 63 characters',
+  );
 
 /** Says of a door that there is none. */
 export const OFF = 'off';

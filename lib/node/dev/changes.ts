@@ -37,6 +37,6 @@ function describeTasks(before: Picture['tasks'], now: Picture['tasks']): string[
     ...now
       .filter((task) => states.get(key(task)) !== task.state)
       .map(({ id, state, agent }) => `task ${id}: ${state} on ${agent}`),
-    ...before.filter((task) => !present.has(key(task))).map(({ id }) => `task ${id}: ended`),
+    ...before.filter((task) => !present.has(key(task))).map(({ id }) => `task ${id}: no longer active`),
   ];
 }

@@ -156,7 +156,7 @@ class Dev {
     this.view.close('stopping');
     await shutDown(this.plan, this.children);
     for (const { id, pid } of strangers(this.plan)) {
-      this.view.close(`${id} (pid ${pid}) was started by somebody else and goes on running`);
+      this.view.close(`${id} (pid ${pid}) was not started by dev and keeps running`);
     }
   }
 
@@ -174,7 +174,7 @@ class Dev {
   private ended({ id, pid, how }: ChildExit): void {
     if (this.exitCode !== null) return;
     this.vacancy.ended(id, SYSTEM.clock.monotonicMs());
-    this.view.note(`${id}${pid === null ? '' : ` (pid ${pid})`} ended: ${how}`);
+    this.view.note(`${id}${pid === null ? '' : ` (pid ${pid})`} exited: ${how}`);
     this.wake();
     const { json, respawn, dir } = this.options;
     if (!json || !this.view.wantsPictures) return;

@@ -44,7 +44,7 @@ function take(dir: string): FolderLock {
     return acquireLock(path.join(dir, 'dev.lock'), thisPlatform());
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
-    const message = `a cluster runs in ${dir}, process ${String(error.fields['pid'])}: name another folder with --dir`;
+    const message = `a dev cluster is already running in ${dir} as process ${String(error.fields['pid'])}: choose another directory with --dir`;
     throw new TepuiError('FOLDER_IN_USE', message, { cause: error });
   }
 }
@@ -75,6 +75,6 @@ async function isRestored(folder: string): Promise<boolean> {
 }
 
 function foreign(folder: string): TepuiError {
-  const message = `${folder} was not made by dev: move it away, or name another folder with --dir`;
+  const message = `${folder} was not created by dev: move it away, or choose another directory with --dir`;
   return new TepuiError('USAGE', message);
 }

@@ -23,7 +23,7 @@ export async function checkGroupSize(dir: string, { masters }: DevPlan): Promise
   const plain = groups[0] === voters.map((_, i) => `m${i + 1}`).join();
   const count = (plain && voters.length) || last;
   if (count === 0 || groups.includes(planned)) return;
-  const ways = `resume it with --masters ${count}, begin anew with --fresh, or name another folder with --dir`;
+  const ways = `resume it with --masters ${count}, start afresh with --fresh, or choose another directory with --dir`;
   const held = `${count} ${count === 1 ? 'master' : 'masters'}`;
   throw new TepuiError('USAGE', `${dir} holds a cluster of ${held}, not ${masters.length}: ${ways}`);
 }

@@ -14,7 +14,7 @@ export async function checkVacant(folder: string, deleting: boolean): Promise<vo
   const owner = (lock: string) => lockOwner(lock, thisPlatform())?.pid;
   const pid = owner(agentLock) ?? (deleting ? owner(holderLock) : undefined) ?? (await masterIn(folder));
   if (pid === null) return;
-  const message = `${folder} is held by process ${pid}: stop it, or name another folder with --dir`;
+  const message = `${folder} is in use by process ${pid}: stop it, or choose another directory with --dir`;
   throw new TepuiError('FOLDER_IN_USE', message, { fields: { pid } });
 }
 

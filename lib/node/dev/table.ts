@@ -147,7 +147,7 @@ function hints(picture: Picture, restart: TableContext['restart']): string[] {
   return [
     ...(leading === undefined ? [trouble || NOBODY] : []),
     ...(leading?.pid && spare
-      ? [`kill -9 ${leading.pid} ends ${leading.id}, the leader: watch the next one take over.`]
+      ? [`kill -9 ${leading.pid} kills ${leading.id}, the leader: watch the next one take over.`]
       : []),
     ...(again === null ? [] : [`${down!.id} is down. From another terminal, this starts it again:`, again]),
     'Ctrl-C stops everything.',

@@ -56,7 +56,7 @@ async function place(folder: string, stamp: string): Promise<void> {
   try {
     await exchange(folder, stamp);
   } catch (cause) {
-    const message = `${folder}: the exchange of its data was cut short (${(cause as Error).message}); mend that, and run this again`;
+    const message = `${folder}: replacing its data was interrupted (${(cause as Error).message}); fix the cause and run this command again`;
     throw new TepuiError('STORAGE', message, { cause });
   }
 }
@@ -67,7 +67,7 @@ async function prove(built: string, { meta }: NewHistory): Promise<void> {
   try {
     const problem = reading.problems[0];
     if (problem !== undefined)
-      throw new TepuiError('STORAGE', `${built} is not what was written: ${problem}`);
+      throw new TepuiError('STORAGE', `${built} differs from what was written: ${problem}`);
     const { machine, index } = await loadFolder(reading);
     assert(
       index === meta.index && machine.revision === meta.revision,

@@ -25,14 +25,16 @@ export const offlineCommands: CommandModule = {
 };
 
 function addSnapshot(program: Command, io: CliIo, run: Runner): void {
-  const command = program.command('snapshot').description('backups of a whole cluster as files');
+  const command = program
+    .command('snapshot')
+    .description('Save, inspect and restore backups of the whole cluster');
   addSave(command, io, run);
   addRestore(command, io, run);
   command
     .command('inspect')
-    .description('verifies a snapshot file and says what is in it')
-    .argument('<file>', 'the snapshot')
-    .option('--json', 'JSON for scripts')
+    .description('Verify a snapshot file and summarize its contents')
+    .argument('<file>', 'the snapshot file')
+    .option('--json', 'print JSON')
     .action((file: string, flags: JsonFlag) =>
       run(flags, async () => {
         const { contents, tables } = await loadArchive(file);
@@ -46,9 +48,9 @@ function addSnapshot(program: Command, io: CliIo, run: Runner): void {
 function addSave(snapshot: Command, io: CliIo, run: Runner): void {
   const verb = snapshot
     .command('save')
-    .description('writes the state of a running cluster to a file and proves that it can be loaded')
-    .argument('<file>', 'where to; it appears when it is whole and verified')
-    .option('--local', 'what the asked master has; needs no leader, may lack the newest changes');
+    .description('Save the state of a running cluster to a file, and verify that it loads')
+    .argument('<file>', 'the file to write; it appears only once it is complete and verified')
+    .option('--local', "save one master's own state: works without a leader, may be stale");
   addClientFlags(verb).action((file: string, flags: ListFlags) =>
     run(flags, () => {
       const context = new Context(io, flags);

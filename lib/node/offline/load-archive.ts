@@ -47,7 +47,7 @@ export async function loadArchive(path: string): Promise<LoadedArchive> {
       }
     },
   });
-  if (contents.records === 0) throw new TepuiError('SNAPSHOT_DAMAGED', `${path}: there is no record in it`);
+  if (contents.records === 0) throw new TepuiError('SNAPSHOT_DAMAGED', `${path}: it contains no records`);
   try {
     machine.finishLoad(contents.meta);
   } catch (cause) {

@@ -38,8 +38,8 @@ export async function loadFolder(reading: FolderReading, options: LoadOptions = 
     throw new TepuiError('DAMAGED', message);
   }
   if (to < from.index || to > reach) {
-    const range = `from its newest cut on, it holds entries ${cut.index} to ${reach}`;
-    throw new TepuiError('OUT_OF_RANGE', `${path} cannot tell the state at entry ${to}: ${range}`);
+    const range = `since its last state flush, it holds entries ${cut.index} to ${reach}`;
+    throw new TepuiError('OUT_OF_RANGE', `${path} cannot show the state at entry ${to}: ${range}`);
   }
   const machine = new Machine(DEFAULT_LIMITS);
   const tables = from.index === 0 ? new TableCounter().counts() : await loadCut(reading, machine);
@@ -61,11 +61,11 @@ async function loadFromBase(
     const range = log === null ? 'no log' : `entries ${log.table.first} to ${last}`;
     throw new TepuiError(
       'OUT_OF_RANGE',
-      `${path} holds ${range}: it does not go on from entry ${index} to ${to ?? last}`,
+      `${path} holds ${range}: they do not cover the range from entry ${index} to ${to ?? last}`,
     );
   }
   if (!equalBytes(found, chain)) {
-    const message = `${path} had another entry ${index} than the snapshot file: they are of two histories`;
+    const message = `${path} and the snapshot file differ at entry ${index}: they belong to different histories`;
     throw new TepuiError('FOREIGN_CLUSTER', message);
   }
   const reached = await replay(reading, machine, { index, term }, to ?? last, skip);
@@ -80,7 +80,7 @@ async function loadCut(reading: FolderReading, machine: Machine): Promise<TableC
       counter.add(record.table);
     }
   }
-  machine.finishLoad(must(reading.state, 'a cut is loaded that is not there').meta);
+  machine.finishLoad(must(reading.state, 'a state flush that does not exist was loaded').meta);
   return counter.counts();
 }
 
@@ -97,7 +97,7 @@ async function replay(
       try {
         machine.apply(entry.index, entry.term, entry.data);
       } catch (cause) {
-        const message = `${reading.path}: entry ${entry.index} breaks this release: ${(cause as Error).message}`;
+        const message = `${reading.path}: entry ${entry.index} cannot be applied by this release: ${(cause as Error).message}`;
         throw new TepuiError('UNSUPPORTED', message, { fields: { index: entry.index }, cause });
       }
     }

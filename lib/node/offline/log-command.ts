@@ -16,11 +16,11 @@ interface LogFlags extends JsonFlag {
 export function addLog(program: Command, io: CliIo, run: Runner): void {
   program
     .command('log')
-    .description('the entries of the log in a data folder that no process holds, which is not changed')
-    .argument('<folder>', 'the data folder of a master')
-    .option('--from <index>', 'the first entry (default: the first there is)')
-    .option('--to <index>', 'the last entry (default: the last there is)')
-    .option('--json', 'one line of JSON per entry')
+    .description('Print the Raft log of a stopped master, without changing it')
+    .argument('<dir>', 'the data directory of the master')
+    .option('--from <index>', 'the first entry to print (default: the oldest)')
+    .option('--to <index>', 'the last entry to print (default: the newest)')
+    .option('--json', 'print one line of JSON per entry')
     .action((folder: string, flags: LogFlags) => run(flags, () => printLog(folder, flags, io)));
 }
 
@@ -33,12 +33,13 @@ async function printLog(folder: string, flags: LogFlags, io: CliIo): Promise<num
     if (log === null) {
       throw new TepuiError(
         'DAMAGED',
-        `${folder} has no log: ${reading.problems.join('; ') || 'it joined no group'}`,
+        `${folder} has no log: ${reading.problems.join('; ') || 'it has not joined a cluster'}`,
       );
     }
     const { first, last } = log.table;
     if ((from ?? first) < first || (to ?? last) > last) {
-      const range = first > last ? `no entry, its log goes on above ${last}` : `entries ${first} to ${last}`;
+      const range =
+        first > last ? `no entries; its log continues after entry ${last}` : `entries ${first} to ${last}`;
       throw new TepuiError('OUT_OF_RANGE', `${folder} holds ${range}`);
     }
     for await (const entry of reading.entries(from ?? first, to ?? last)) {

@@ -22,7 +22,7 @@ const STEP_SECONDS = '20';
 /** `tepui snapshot restore FILE --online` */
 export function restoreRunning(file: string, flags: OnlineRestoreFlags, io: CliIo): Promise<number> {
   if (flags.json === true && flags.yes !== true) {
-    throw new TepuiError('USAGE', '--json asks nothing: give --yes with it');
+    throw new TepuiError('USAGE', '--json cannot ask for confirmation: add --yes');
   }
   const timeout = flags.timeout ?? io.env['TEPUI_TIMEOUT'] ?? STEP_SECONDS;
   const context = new Context(io, { ...flags, timeout });
@@ -37,7 +37,9 @@ export function restoreRunning(file: string, flags: OnlineRestoreFlags, io: CliI
         flags.yes === true || (await ask(io, question(archive, status))) === 'yes',
       staging: (abandon) => {
         unwatch = io.onInterrupt(() => {
-          io.err('tepui: interrupted: unless the exchange was under way, nothing was changed\n');
+          io.err(
+            'tepui: interrupted: nothing was changed, unless the last step had begun; `tepui status` shows a completed restore\n',
+          );
           void abandon().finally(() => process.exit(EXIT.interrupted));
         });
       },
@@ -63,7 +65,7 @@ function question({ contents: { header } }: LoadedArchive, status: ClusterStatus
 function restoredText({ clusterId, restore, sha256, records, revision }: OnlineRestoredJson): string {
   return aligned([
     ['cluster', clusterId],
-    ['restored', `${count(records)} records, goes on at revision ${count(revision)}`],
+    ['restored', `${count(records)} records, continuing at revision ${count(revision)}`],
     ['sha256', sha256],
     ['restore', restore],
   ]);

@@ -68,11 +68,11 @@ function factsOf({ contents: { header, sum, records } }: LoadedArchive): WireSna
 function checkCluster({ clusterId }: WireSnapshotFacts, status: ClusterStatus, force: boolean): string {
   if (status.leader === null || status.clusterId === null) {
     const why = status.trouble === '' ? 'no master leads' : status.trouble;
-    const remedy = 'a cluster without a quorum is restored with --dir, or recovered with tepui recover';
+    const remedy = 'without a quorum, restore with --dir instead, or use tepui recover';
     throw new TepuiError(status.members.length === 0 ? 'UNREACHABLE' : 'NO_LEADER', `${why}: ${remedy}`);
   }
   if (clusterId !== status.clusterId && !force) {
-    const message = `the snapshot is of cluster ${clusterId}, this is cluster ${status.clusterId}; --force-cluster restores it all the same`;
+    const message = `the snapshot is from cluster ${clusterId}, but this is cluster ${status.clusterId}; --force-cluster restores it anyway`;
     throw new TepuiError('FOREIGN_CLUSTER', message);
   }
   return status.clusterId;

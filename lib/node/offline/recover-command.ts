@@ -26,13 +26,13 @@ const PROBE_MS = 5000;
 export function addRecover(program: Command, io: CliIo, run: Runner): void {
   const command = program
     .command('recover')
-    .description('restarts a group that lost its quorum from the best of its surviving data folders')
-    .argument('<folder...>', 'data folders of all masters that are left, none of them running')
-    .option('--yes', 'do not ask')
-    .option('--survey', 'only say what is there and what may be missing')
-    .option('--skip <index,…>', 'leave entries out that break apply and have halted the members')
-    .option('--force', 'also when a group serves, or the folders could start by themselves')
-    .option('--json', 'JSON for scripts; needs --yes or --survey');
+    .description('Recover a cluster that has lost its quorum, from its most complete data directory')
+    .argument('<dir...>', 'the data directories of all surviving masters, which must be stopped')
+    .option('--yes', 'do not ask for confirmation')
+    .option('--survey', 'only report what the directories hold and what may be lost')
+    .option('--skip <index,…>', 'skip log entries that cannot be applied and have halted the masters')
+    .option('--force', 'proceed even if the cluster has a leader, or these masters could elect one')
+    .option('--json', 'print JSON; needs --yes or --survey');
   addTlsFlags(command).action((folders: string[], flags: RecoverFlags) =>
     run(flags, () => new RecoverCommand(io, flags).run(folders)),
   );
@@ -53,7 +53,7 @@ class RecoverCommand {
   async run(folders: readonly string[]): Promise<number> {
     const { flags, io } = this;
     if (flags.json === true && flags.yes !== true && flags.survey !== true) {
-      throw new TepuiError('USAGE', '--json asks nothing: give --yes or --survey with it');
+      throw new TepuiError('USAGE', '--json cannot ask for confirmation: add --yes or --survey');
     }
     const recovered = await recover({
       folders,
@@ -85,7 +85,10 @@ class RecoverCommand {
     const { flags, io } = this;
     if (flags.yes === true) return true;
     const { memberId } = plan.best.reading.identity;
-    return (await ask(io, `Go on from ${memberId}? What it lacks is lost for ever. Type yes: `)) === 'yes';
+    return (
+      (await ask(io, `Recover from ${memberId}? Entries that it lacks are lost permanently. Type yes: `)) ===
+      'yes'
+    );
   }
 
   /** A group that answers and has a leader has not lost its quorum. */
@@ -96,7 +99,8 @@ class RecoverCommand {
       (address) => this.statusAt(address),
       (address, reason) => {
         // Where nobody listens no master runs; of all others nothing is known.
-        if (reason !== 'refused') this.io.err(`tepui: warning: ${address} cannot be asked: ${reason}\n`);
+        if (reason !== 'refused')
+          this.io.err(`tepui: warning: ${address} could not be checked for a running master: ${reason}\n`);
       },
     );
   }
@@ -125,7 +129,7 @@ const COLUMNS = [
   { title: 'LAST ENTRY', right: true },
   { title: 'COMMITTED', right: true },
   { title: 'GENERATION' },
-  { title: 'FOLDER' },
+  { title: 'DIRECTORY' },
 ] as const;
 
 function planText({ survivors, best, loss }: RecoveryPlan): string {
@@ -140,14 +144,14 @@ function planText({ survivors, best, loss }: RecoveryPlan): string {
   const damage = survivors.flatMap((one) =>
     damageText(one).map((text) => `${one.reading.identity.memberId}: ${text}\n`),
   );
-  const where = `The furthest is ${best.reading.identity.memberId}, at entry ${best.last.index} of term ${best.last.term}.`;
+  const where = `The most complete is ${best.reading.identity.memberId}, at entry ${best.last.index} of term ${best.last.term}.`;
   const text = [where, ...lossText(best, loss)].map((line) => `${line}\n`);
   return `cluster ${best.reading.identity.clusterId}\n\n${table(COLUMNS, rows)}\n${[...damage, ...text].join('')}`;
 }
 
 function damageText({ reading, halt }: Survivor): string[] {
   const halted =
-    halt === null ? [] : [`halted before entry ${halt.index}, which broke release ${halt.release}`];
+    halt === null ? [] : [`halted before entry ${halt.index}, which release ${halt.release} could not apply`];
   return [...reading.problems, ...halted];
 }
 
@@ -182,6 +186,8 @@ function recoveredText(recovered: Recovered): string {
     ['set aside', setAside],
   ];
   const next =
-    learners.length === 0 ? '' : ` Then start ${others}, with former or empty folders: they join it.`;
+    learners.length === 0
+      ? ''
+      : ` Then start ${others}, with their old or empty data directories: they join it.`;
   return `\n${aligned(lines)}\nStart ${memberOf(node)}.${next}\n`;
 }

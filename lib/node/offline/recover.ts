@@ -70,7 +70,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered | null
 
 /** An earlier recovery or restore of this folder was cut short in its last step: it is complete now. */
 function interrupted(folder: string): never {
-  const message = `an earlier recovery or restore of ${folder} was cut short, and is complete now`;
+  const message = `an earlier recovery or restore of ${folder} was interrupted and has now been completed`;
   throw new TepuiError('FOLDER_OCCUPIED', `${message}: start it, or run this again to begin another`);
 }
 
@@ -81,7 +81,7 @@ export function planRecovery(readings: readonly FolderReading[]): RecoveryPlan {
   if (clusters.size > 1) {
     throw new TepuiError(
       'FOREIGN_CLUSTER',
-      `these folders are of ${clusters.size} clusters: ${[...clusters].join(', ')}`,
+      `these directories belong to ${clusters.size} clusters: ${[...clusters].join(', ')}`,
     );
   }
   const best = bestOf(survivors);
@@ -89,7 +89,7 @@ export function planRecovery(readings: readonly FolderReading[]): RecoveryPlan {
     const why = survivors.map(
       ({ reading }) => `${reading.path}: ${reading.problems.join('; ') || 'it is empty'}`,
     );
-    throw new TepuiError('DAMAGED', `none of these folders can be gone on from: ${why.join(' | ')}`);
+    throw new TepuiError('DAMAGED', `none of these directories can be recovered from: ${why.join(' | ')}`);
   }
   return { survivors, best, loss: lossOf(best, survivors) };
 }
@@ -99,10 +99,10 @@ function checkNeed({ loss }: RecoveryPlan, { skip, force }: RecoverOptions): voi
   if (force || skip.size > 0 || loss.atRisk || loss.known !== null) return;
   const { voters, away, canStart } = loss;
   if (!canStart) return;
-  const here = `${voters.length - away.length} of ${voters.length} voters are here and sound`;
+  const here = `${voters.length - away.length} of ${voters.length} voters are here and undamaged`;
   throw new TepuiError(
     'RECOVERY_NOT_NEEDED',
-    `${here}: start them, they elect a leader by themselves; --force goes on all the same`,
+    `${here}: start them and they will elect a leader; --force recovers anyway`,
   );
 }
 
@@ -113,8 +113,8 @@ function skipped({ best, survivors }: RecoveryPlan, skip: ReadonlySet<number>): 
   const committed = Math.max(...contemporaries.map((survivor) => survivor.committed));
   for (const index of skip) {
     if (index > committed && index <= best.last.index) continue;
-    const range = `only entries ${committed + 1} to ${best.last.index} can be left out`;
-    throw new TepuiError('INVALID_ARGUMENT', `entry ${index} cannot be left out: ${range}`);
+    const range = `only entries ${committed + 1} to ${best.last.index} can be skipped`;
+    throw new TepuiError('INVALID_ARGUMENT', `entry ${index} cannot be skipped: ${range}`);
   }
   return skip;
 }
@@ -125,7 +125,7 @@ async function checkSilence(best: Survivor, machine: Machine, options: RecoverOp
   const addresses = machine.cluster.members().flatMap(({ doors }) => (doors.grpc === '' ? [] : [doors.grpc]));
   const leader = addresses.length === 0 ? null : await options.whoLeads(addresses, clusterId);
   if (leader === null) return;
-  const message = `${leader} leads cluster ${clusterId} at this moment: its group has not lost its quorum; --force goes on all the same`;
+  const message = `${leader} leads cluster ${clusterId} right now, so it has not lost its quorum; --force recovers anyway`;
   throw new TepuiError('RECOVERY_NOT_NEEDED', message);
 }
 

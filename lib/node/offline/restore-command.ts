@@ -25,25 +25,26 @@ interface RestoreFlags extends OnlineRestoreFlags {
 export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
   const command = snapshot
     .command('restore')
-    .description(
-      'goes back to a snapshot file: makes data folders of masters, or with --online exchanges the state of a running cluster',
-    )
-    .argument('<file>', 'the snapshot')
-    .option('--dir <folder>', 'with --id the data folder; with --members the folder that holds <id>/')
-    .option('--id <id>', 'the one master that begins; the others of the snapshot come back as learners')
-    .option('--members <id,…>', 'all masters that begin, each with a folder to be taken to its host')
-    .option('--new-cluster', 'draw a new cluster id: a copy beside the cluster, which agents do not follow')
-    .option('--replace', 'set data in the folder aside instead of refusing')
+    .description('Restore a snapshot file into new data directories, or with --online into a running cluster')
+    .argument('<file>', 'the snapshot file')
+    .option('--dir <dir>', 'with --id, the data directory; with --members, the directory to create <id>/ in')
+    .option('--id <id>', "restore this one master; the snapshot's other masters rejoin as learners")
+    .option('--members <id,…>', 'restore these masters, each into a data directory to copy to its host')
+    .option('--new-cluster', "give the copy a new cluster id, so that the original's agents do not join it")
+    .option('--replace', 'move existing data in the directory aside instead of refusing')
     .option(
       '--above-revision <n>',
-      'go on above this revision (zxid) too: for folders that do not tell how far the cluster came',
+      'continue above this revision (zxid); use it if the old data directories are lost',
     )
     .option(
       '--force-cluster',
-      'also with a snapshot of another cluster; with --replace also over unreadable data',
+      'accept a snapshot of another cluster; with --replace, also replace unreadable data',
     )
-    .option('--online', 'a running cluster: every master exchanges its state at one entry of the log')
-    .option('--yes', 'with --online: do not ask');
+    .option(
+      '--online',
+      'replace the state of a running cluster; tasks launched after the snapshot are killed',
+    )
+    .option('--yes', 'with --online: do not ask for confirmation');
   addClientFlags(command).action((file: string, flags: RestoreFlags) =>
     run(flags, async () => {
       if (flags.online === true) return restoreRunning(file, onlineOnly(flags), io);
@@ -67,7 +68,10 @@ function onlineOnly(flags: RestoreFlags): OnlineRestoreFlags {
   const { dir, id, members, newCluster, replace, aboveRevision } = flags;
   const folders = [dir, id, members, newCluster, replace, aboveRevision].some((flag) => flag !== undefined);
   if (folders)
-    throw new TepuiError('USAGE', '--online changes no folder: give only --force-cluster and --yes with it');
+    throw new TepuiError(
+      'USAGE',
+      '--online changes no data directory: of the restore flags, it takes only --force-cluster and --yes',
+    );
   return flags;
 }
 
@@ -90,8 +94,13 @@ function targetsOf({ dir, id, members }: RestoreFlags): RestoreTarget[] {
   }
   const ids = id !== undefined ? [id] : members!.split(',').map((one) => one.trim());
   const wrong = ids.find((one) => !ID.test(one));
-  if (wrong !== undefined) throw new TepuiError('USAGE', `"${wrong}" is no id of a master`);
-  if (new Set(ids).size < ids.length) throw new TepuiError('USAGE', `--members names one twice: ${members}`);
+  if (wrong !== undefined)
+    throw new TepuiError(
+      'USAGE',
+      `"${wrong}" is not a valid master id: use letters, digits, ".", "_" or "-"`,
+    );
+  if (new Set(ids).size < ids.length)
+    throw new TepuiError('USAGE', `--members lists a master twice: ${members}`);
   return ids.map((one) => {
     return { memberId: one as MemberId, folder: id === undefined ? path.join(dir, one) : dir };
   });
@@ -103,7 +112,7 @@ function restoredText(restored: RestoredJson): string {
     ['cluster', `${clusterId}, ${generationText(generation)}`],
     ['state at', `entry ${count(index)}, revision ${count(revision)}`],
     ...members.map(({ node, folder }): [string, string] => ['voter', `${node} in ${folder}`]),
-    ...learners.map((node): [string, string] => ['learner', `${node}, let in again when it starts`]),
+    ...learners.map((node): [string, string] => ['learner', `${node}, rejoins when it starts`]),
     ...setAside.map((folder): [string, string] => ['set aside', folder]),
   ];
   return aligned(lines);

@@ -130,7 +130,10 @@ async function replaceable(
     // Reading may have failed before it came to the lock.
     const pid = livingPid(folder);
     if (pid !== null)
-      throw new TepuiError('FOLDER_IN_USE', `${path.join(folder, 'pid')} names process ${pid}, which lives`);
+      throw new TepuiError(
+        'FOLDER_IN_USE',
+        `${path.join(folder, 'pid')} names process ${pid}, which is running`,
+      );
     return null;
   }
   try {
@@ -163,7 +166,7 @@ function checkOwner(
 ): void {
   const found = identity.clusterId ?? identity.formerCluster;
   if (found !== null && found !== clusterId) {
-    const message = `${folder} belongs to cluster ${found}, the snapshot is of ${clusterId}; --force-cluster replaces it all the same`;
+    const message = `${folder} belongs to cluster ${found}, but the snapshot is from ${clusterId}; --force-cluster replaces it anyway`;
     throw new TepuiError('FOREIGN_CLUSTER', message);
   }
   if (identity.memberId !== memberId) {

@@ -31,7 +31,7 @@ function coded(error: unknown): unknown {
   if ('code' in error && FORBIDDEN.includes(error.code))
     return new TepuiError(
       'CONFIG',
-      `${error.message}: even to read a folder is to write in it; be its owner`,
+      `${error.message}: even reading a data directory needs write access; run this as its owner`,
       { cause: error },
     );
   return new TepuiError('STORAGE', error.message, { cause: error });

@@ -26,10 +26,7 @@ export async function saveSnapshot(
 ): Promise<LoadedArchive> {
   // It would not be written to, but replaced: /dev/stdout, for one.
   if (writing(target, () => lstatSync(target, { throwIfNoEntry: false }))?.isFile() === false)
-    throw new TepuiError(
-      'USAGE',
-      `${target} is there and is no regular file: name one that is, or a new one`,
-    );
+    throw new TepuiError('USAGE', `${target} exists and is not a regular file: choose another path`);
   const partial = partialOf(target);
   const file = writing(target, () => {
     // A file of its own: another save may still be writing, or have named, the one that was there.
@@ -39,7 +36,7 @@ export async function saveSnapshot(
   const { ino } = fstatSync(file);
   const isOurs = (): boolean => statSync(partial, { throwIfNoEntry: false })?.ino === ino;
   const check = (): void => {
-    if (!isOurs()) throw new Error('another save writes it');
+    if (!isOurs()) throw new Error('another save is writing it');
   };
   try {
     await receive(operator, file, target, consistency);

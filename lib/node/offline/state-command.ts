@@ -20,13 +20,13 @@ interface StateFlags {
 export function addState(program: Command, io: CliIo, run: Runner): void {
   program
     .command('state')
-    .description(
-      'the state of a cluster at one entry, from a data folder that no process holds or a snapshot file',
+    .description('Print the cluster state at a log entry, from a stopped master or a snapshot file')
+    .argument('<source>', 'the data directory of a master, or a snapshot file')
+    .option('--at <index>', 'the log entry (default: the newest that the source has)')
+    .option('--base <file>', "start from this snapshot file and apply the directory's log to it")
+    .addOption(
+      new Option('--table <name>', 'print this table, one line of JSON per record').choices(STATE_TABLES),
     )
-    .argument('<source>', 'data folder of a master, or snapshot file')
-    .option('--at <index>', 'the entry (default: the last there is; of a snapshot file its own)')
-    .option('--base <file>', 'begin with this snapshot file, and apply the log of the folder to it')
-    .addOption(new Option('--table <name>', 'one line of JSON per record').choices(STATE_TABLES))
     .action((source: string, flags: StateFlags) => run({ json: true }, () => printState(source, flags, io)));
 }
 
@@ -36,7 +36,7 @@ async function printState(source: string, flags: StateFlags, io: CliIo): Promise
   if (!ofFolder && flags.base !== undefined)
     throw new TepuiError(
       'USAGE',
-      `--base goes with a data folder, whose log is applied to it; ${source} is a file`,
+      `--base needs a data directory, whose log is applied to it; ${source} is a file`,
     );
   const state = ofFolder ? await fromFolder(source, at, flags.base) : await fromFile(source, at);
   const { machine } = state;

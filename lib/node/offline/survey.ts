@@ -106,7 +106,7 @@ export function lossText(best: Survivor, loss: Loss): string[] {
   const text: string[] = [];
   if (known !== null) {
     text.push(
-      `MISSING: ${memberOf(known.by)} had acknowledged entry ${known.to}; entries from ${known.from} on are nowhere here.`,
+      `MISSING: ${memberOf(known.by)} had acknowledged entry ${known.to}; entries from ${known.from} on are in none of these directories.`,
     );
   }
   if (atRisk) {

@@ -72,7 +72,7 @@ describe('changes between two looks', () => {
     assert.deepEqual(describeChanges(before, later), [
       'task held: TASK_RUNNING on a1',
       'task new: TASK_RUNNING on a1',
-      'task gone: ended',
+      'task gone: no longer active',
     ]);
   });
 

@@ -75,14 +75,16 @@ describe('the folder of dev', () => {
 
   it('is left alone while a cluster runs in it, whoever wants to begin anew there', async () => {
     await take();
-    const message = new RegExp(`^a cluster runs in ${folder.path}, process ${process.pid}: .*--dir$`);
+    const message = new RegExp(
+      `^a dev cluster is already running in ${folder.path} as process ${process.pid}: .*--dir$`,
+    );
     await refused({ fresh: true }, 'FOLDER_IN_USE', message);
   });
 
   it('is left alone while an agent that was started by hand runs in it', async () => {
     await prepare();
     hold('agentLock');
-    const message = new RegExp(`a1 is held by process ${process.pid}: `);
+    const message = new RegExp(`a1 is in use by process ${process.pid}: `);
     await refused({ fresh: true, agents: 0 }, 'FOLDER_IN_USE', message);
     await refused({ portOffset: 1 }, 'FOLDER_IN_USE', message);
   });
@@ -90,7 +92,7 @@ describe('the folder of dev', () => {
   it('is resumed, but not deleted, while tasks run that an agent has left', async () => {
     await prepare();
     hold('holderLock');
-    await refused({ fresh: true }, 'FOLDER_IN_USE', /a1 is held by process/);
+    await refused({ fresh: true }, 'FOLDER_IN_USE', /a1 is in use by process/);
     await prepare();
   });
 
@@ -125,13 +127,14 @@ describe('the folder of dev', () => {
     it(`is refused, with --fresh and without, when it holds ${what} that dev did not make`, async () => {
       await prepare({ masters: 2, agents: 0 });
       for (const [file, text] of Object.entries<string>(files)) put(file, text);
-      for (const fresh of [true, false]) await refused({ fresh }, 'USAGE', /was not made by dev: .*--dir$/);
+      for (const fresh of [true, false])
+        await refused({ fresh }, 'USAGE', /was not created by dev: .*--dir$/);
     });
   }
 
   it('may hold a master that was restored into it, which --fresh spares until dev has run it', async () => {
     await masterData('m1');
-    await refused({ fresh: true }, 'USAGE', /m1 was not made by dev/);
+    await refused({ fresh: true }, 'USAGE', /m1 was not created by dev/);
     await prepare();
     await prepare({ fresh: true });
   });

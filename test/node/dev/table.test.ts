@@ -36,7 +36,7 @@ describe('the live table', () => {
       '  long-0   TASK_RUNNING  a1     1 min  sample',
       '  short-1  TASK_RUNNING  a2      31 s  sample',
       '',
-      '  kill -9 101 ends m1, the leader: watch the next one take over.',
+      '  kill -9 101 kills m1, the leader: watch the next one take over.',
       '  Ctrl-C stops everything.',
     ]);
   });
@@ -103,9 +103,9 @@ describe('what the live table proposes', () => {
   it('is a kill as long as a majority of the voters would be left', () => {
     const three = ['m1', 'm2', 'm3'].map((id) => masterRow(id));
     const five = [...three, silentRow('m4', 'down'), masterRow('m5')];
-    assert.match(rendered({ masters: five }).join('\n'), /kill -9 101 ends m1/);
+    assert.match(rendered({ masters: five }).join('\n'), /kill -9 101 kills m1/);
     const learner = masterRow('m4', { voter: false });
-    assert.match(rendered({ masters: [...three, learner] }).join('\n'), /kill -9 101 ends m1/);
+    assert.match(rendered({ masters: [...three, learner] }).join('\n'), /kill -9 101 kills m1/);
     assert.doesNotMatch(rendered({ masters: [...TWO, learner] }).join('\n'), /kill -9/);
   });
 });
