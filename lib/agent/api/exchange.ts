@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { TepuiError } from '../../base/index.js';
 
 /** One HTTP request with its whole body. */
 export interface Exchange {
@@ -19,6 +20,12 @@ export class HttpRefusal extends Error {
     this.status = status;
     this.headers = headers;
   }
+}
+
+/** Whatever a codec throws at a client's input is that client's error, and must not end the agent. */
+export function codecRefusal(error: unknown): HttpRefusal {
+  const tooLarge = error instanceof TepuiError && error.code === 'TOO_LARGE';
+  return new HttpRefusal(tooLarge ? 413 : 400, error instanceof Error ? error.message : String(error));
 }
 
 export const COMMON_HEADERS = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;

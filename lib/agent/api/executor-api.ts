@@ -1,5 +1,4 @@
 import {
-  TepuiError,
   must,
   type AgentId,
   type Clock,
@@ -21,7 +20,7 @@ import type { ExecutorTable } from '../executors/table.js';
 import { PENDING_LIMITS } from '../executors/tasks.js';
 import type { Platform } from '../platform/index.js';
 import { isFrom, notTheExecutor } from './authenticate.js';
-import { HttpRefusal, guarded, respond, type Exchange } from './exchange.js';
+import { HttpRefusal, codecRefusal, guarded, respond, type Exchange } from './exchange.js';
 import { openEventStream } from './executor-events.js';
 import { updateOf, type UpdateOrigin } from './executor-updates.js';
 
@@ -52,8 +51,7 @@ function decodeCall({ request, body }: Exchange): api.Call {
   try {
     return decodeMesos('executorCall', mediaType, body);
   } catch (error) {
-    if (!(error instanceof TepuiError)) throw error;
-    throw new HttpRefusal(error.code === 'TOO_LARGE' ? 413 : 400, error.message);
+    throw codecRefusal(error);
   }
 }
 

@@ -2,7 +2,7 @@ import type { AgentId, ExecutorId, TaskId } from '../../base/index.js';
 import { mesosCodecs, type mesos } from '../../wire/index.js';
 import type { ExecutorUpdate } from '../executors/types.js';
 import { TASK_STATES } from '../types.js';
-import { HttpRefusal } from './exchange.js';
+import { HttpRefusal, codecRefusal } from './exchange.js';
 
 /**
  * The masters' limits (`specBytes` and `messageBytes` of the state machine). They end the stream of an agent that exceeds
@@ -45,15 +45,20 @@ export function updateOf(status: mesos.TaskStatus, path: string, origin: UpdateO
 }
 
 function encode(path: string, status: mesos.TaskStatus): string {
-  const tooLarge = new HttpRefusal(413, `'${path}' is larger than ${STATUS_LIMIT_BYTES} bytes`);
   let bytes: Buffer;
   try {
     bytes = mesosCodecs.taskStatus.encode(status);
-  } catch {
-    // The codec has a limit of its own.
-    throw tooLarge;
+    // The masters will decode it as deeply nested as it is in a call. What came as JSON has not passed that test yet.
+    const ids = { framework_id: { value: '' }, executor_id: { value: '' } };
+    mesosCodecs.executorCall.decode(
+      mesosCodecs.executorCall.encode({ ...ids, type: 'UPDATE', update: { status } }),
+    );
+  } catch (error) {
+    throw codecRefusal(error);
   }
-  if (bytes.length > STATUS_LIMIT_BYTES) throw tooLarge;
+  if (bytes.length > STATUS_LIMIT_BYTES) {
+    throw new HttpRefusal(413, `'${path}' is larger than ${STATUS_LIMIT_BYTES} bytes`);
+  }
   return bytes.toString('base64');
 }
 
