@@ -39,7 +39,7 @@ function writes(world: World): number {
 function downgrade(world: World, n: number): void {
   world.master(n).stop();
   const { revision: _, ...info } = must(world.machine.cluster.member(world.group.member(n).node), 'a member');
-  world.commit({ kind: 'member-info', ...info, commandLevel: 10 });
+  world.commit({ kind: 'member-info', ...info, commandLevel: 11 });
 }
 
 describe('publishing the masters for zk:// discovery', () => {
@@ -149,6 +149,6 @@ describe('publishing the masters for zk:// discovery', () => {
       new World().group.member(1).node,
       must(httpAddressOf(doors), 'an address'),
     );
-    assert.deepEqual([address, ip], [{ hostname: 'm1.example.org', port: 5050 }, 0]);
+    assert.deepEqual([address, ip], [{ hostname: 'm1.example.org', ip: 'm1.example.org', port: 5050 }, 0]);
   });
 });

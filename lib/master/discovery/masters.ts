@@ -1,4 +1,4 @@
-import { isIP, isIPv4 } from 'node:net';
+import { isIPv4 } from 'node:net';
 import type { NodeId } from '../../base/index.js';
 import type { Replica } from '../../replica/types.js';
 import { LEVEL_OF_ACCEPT } from '../../state/index.js';
@@ -43,6 +43,7 @@ export function mesosMasterInfo(node: NodeId, address: string): mesos.MasterInfo
     pid: `master@${address}`,
     hostname: host,
     version: MESOS_VERSION,
-    address: { hostname: host, ...(isIP(host) === 0 ? {} : { ip: host }), port },
+    // Mesos always sets `address.ip`, and clients connect to it, so a name is better than nothing.
+    address: { hostname: host, ip: host, port },
   };
 }

@@ -1,4 +1,3 @@
-import { isIP } from 'node:net';
 import { utf8Length } from '../../base/index.js';
 import { toMesos } from '../../resources/index.js';
 import { FRAMEWORK_CAPABILITY, type AgentView, type Machine } from '../../state/index.js';
@@ -64,10 +63,7 @@ function attributesOf(agent: AgentView): mesos.Attribute[] {
 
 function urlOf(agent: AgentView): mesos.URL {
   const { hostname } = agent;
-  const address = {
-    hostname,
-    ...(isIP(hostname) === 0 ? {} : { ip: hostname }),
-    port: agentInfoOf(agent)?.port ?? AGENT_PORT,
-  };
+  // Mesos always sets `ip`, and frameworks use it as the host to connect to. Masters know only the agent's hostname.
+  const address = { hostname, ip: hostname, port: agentInfoOf(agent)?.port ?? AGENT_PORT };
   return { scheme: 'http', address, path: '/slave(1)' };
 }
