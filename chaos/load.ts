@@ -1,8 +1,11 @@
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
 import type { SeededRandom } from '../lib/base/index.js';
 import type { Cluster } from './cluster/cluster.js';
 import type { History } from './history/history.js';
 import type { Register } from './judges/register.js';
 import type { Traces } from './judges/tasks.js';
+import { HttpLauncher } from './workloads/http/launcher.js';
 import { isZooKeeper, type WorkloadName } from './workloads/names.js';
 import { Registers } from './workloads/registers.js';
 import { TaskLauncher } from './workloads/tasks.js';
@@ -12,11 +15,14 @@ import { makeWorkload, setUp, type Workload, type ZooKeeperWorkload } from './wo
 export class Load {
   readonly registers: Registers | null;
   readonly tasks: TaskLauncher | null;
+  readonly http: HttpLauncher | null;
   readonly zookeeper: Map<ZooKeeperWorkload, Workload> = new Map();
   private readonly cluster: Cluster;
   private readonly history: History;
   private readonly random: SeededRandom;
   private readonly names: readonly WorkloadName[];
+  /** The directory in which every task records its own start and end. */
+  private readonly traces: string;
   private initial: ReadonlyMap<string, Register> = new Map();
 
   constructor(
@@ -33,7 +39,12 @@ export class Load {
     this.random = random.split();
     const { addresses } = cluster;
     this.registers = names.includes('registers') ? new Registers(addresses, history, forRegisters) : null;
-    this.tasks = names.includes('tasks') ? new TaskLauncher(addresses, history, forTasks, dir) : null;
+    this.traces = path.join(dir, 'traces');
+    mkdirSync(this.traces, { recursive: true });
+    this.tasks = names.includes('tasks') ? new TaskLauncher(addresses, history, forTasks, this.traces) : null;
+    this.http = names.includes('http')
+      ? new HttpLauncher(cluster.http, history, random.split(), this.traces)
+      : null;
   }
 
   /** What registers held before the first operation, by door. */
@@ -44,6 +55,7 @@ export class Load {
   async start(): Promise<void> {
     await this.registers?.start();
     await this.tasks?.start();
+    await this.http?.start();
     const { history } = this;
     const members = this.cluster.zookeeper;
     const wanted = this.names.filter(isZooKeeper);
@@ -58,15 +70,28 @@ export class Load {
   /** Nothing more is begun; resolves when every call is answered or given up. */
   async stop(): Promise<void> {
     const workloads = [...this.zookeeper.values()];
-    await Promise.all([this.registers?.stop(), this.tasks?.stop(), ...workloads.map((one) => one.stop())]);
+    await Promise.all([
+      this.registers?.stop(),
+      this.tasks?.stop(),
+      this.http?.stop(),
+      ...workloads.map((one) => one.stop()),
+    ]);
   }
 
   async close(): Promise<void> {
     const workloads = [...this.zookeeper.values()];
-    await Promise.all([this.registers?.close(), this.tasks?.close(), ...workloads.map((one) => one.close())]);
+    await Promise.all([
+      this.registers?.close(),
+      this.tasks?.close(),
+      this.http?.close(),
+      ...workloads.map((one) => one.close()),
+    ]);
   }
 
   tracesOf(task: string): Traces {
-    return this.tasks?.tracesOf(task) ?? { starts: 0, ends: 0 };
+    const file = path.join(this.traces, task);
+    const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
+    const count = (word: string): number => lines.filter((line) => line.startsWith(word)).length;
+    return { starts: count('start'), ends: count('end') };
   }
 }

@@ -1,4 +1,5 @@
 import { Operator, Tree } from '../lib/client/index.js';
+import { publishedMasters } from '../test/support/published-masters.js';
 import type { Cluster } from './cluster/cluster.js';
 import type { History } from './history/history.js';
 import type { Load } from './load.js';
@@ -18,7 +19,7 @@ const SHORT_LIMIT_MS = 5_000;
  */
 export async function settle(
   cluster: Cluster,
-  { registers, tasks, zookeeper }: Load,
+  { registers, tasks, http, zookeeper }: Load,
   history: History,
   { failed, signal }: { readonly failed: boolean; readonly signal: AbortSignal },
 ): Promise<string[]> {
@@ -28,7 +29,7 @@ export async function settle(
   const attempt = async (step: Promise<unknown>): Promise<void> => {
     await step.catch((error: unknown) => problems.push(`settle: ${describe(error)}`));
   };
-  const awaited = (): string[] => tasks?.awaited() ?? [];
+  const awaited = (): string[] => [...(tasks?.awaited() ?? []), ...(http?.awaited ?? [])];
   const noTasks = async (): Promise<true | null> => {
     const { items } = await operator.tasks();
     return items.length === 0 && awaited().length === 0 ? true : null;
@@ -54,6 +55,8 @@ export async function settle(
       );
       await workload.close();
     }
+    if (http?.acceptedCount === 0) problems.push('settle: no task of the http workload was accepted');
+    await attempt(awaitPublished(cluster, limitMs, signal));
     await attempt(awaitEqualIndexes(cluster, limitMs, signal));
     if (signal.aborted) return problems;
     await registers?.readAll();
@@ -65,6 +68,16 @@ export async function settle(
     operator.close();
   }
   return problems;
+}
+
+async function awaitPublished(cluster: Cluster, limitMs: number, signal: AbortSignal): Promise<void> {
+  const look = async (): Promise<true | null> => {
+    const { leader } = await cluster.status();
+    const published = await publishedMasters(cluster.addresses).catch(() => []);
+    const leaderFirst = published[0] === cluster.http[cluster.masters.indexOf(leader ?? '')];
+    return leaderFirst && published.toSorted().join() === cluster.http.toSorted().join() ? true : null;
+  };
+  await cluster.waitFor('all masters are published in ZooKeeper, the leader first', limitMs, look, signal);
 }
 
 /** All that is committed is applied, everywhere. */

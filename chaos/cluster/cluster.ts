@@ -12,7 +12,7 @@ import {
 import type { Children, ChildSpec } from '../../lib/node/dev/children.js';
 import { tepuiChildren } from '../../lib/node/dev/launch.js';
 import { shutDown } from '../../lib/node/dev/shutdown.js';
-import { configFiles, type DevPlan, type MasterPlan } from '../../lib/node/dev/plan.js';
+import { configFiles, MESOS_ZK_PATH, type DevPlan, type MasterPlan } from '../../lib/node/dev/plan.js';
 import type { Member } from '../zookeeper/session.js';
 import { Network, linksAmong } from '../faults/network.js';
 import { choosePorts } from './ports.js';
@@ -47,6 +47,8 @@ export class Cluster {
   readonly addresses: readonly string[];
   /** Their doors for ZooKeeper clients. */
   readonly zookeeper: readonly Member[];
+  /** Their HTTP listeners. */
+  readonly http: readonly string[];
   /** Processes that ended without our doing. */
   readonly unexpectedExits: string[] = [];
   /** Stands still while our processes wait for a processor. */
@@ -80,6 +82,7 @@ export class Cluster {
     this.network = network;
     this.addresses = plan.masters.map(({ grpc }) => grpc);
     this.zookeeper = plan.masters.map(({ id, zookeeper }) => ({ id, address: zookeeper }));
+    this.http = plan.masters.flatMap(({ http }) => http ?? []);
     this.operator = new Operator({ addresses: this.addresses });
     this.children = tepuiChildren(false, ({ id, pid, how }) => this.exited(id, pid ?? 0, how));
     const spec = (command: string) => (one: { readonly id: string; readonly folder: string }) => {
@@ -97,8 +100,9 @@ export class Cluster {
     const ids = Array.from({ length: size + 1 }, (_, i) => `m${i + 1}`);
     const founders = ids.slice(0, size);
     const links = linksAmong(founders);
-    const ports = await choosePorts(3 * ids.length + links.length, random);
-    const [grpc, peer, zookeeper] = [1, 2, 3].map(() => ports.splice(0, ids.length)) as [
+    const ports = await choosePorts(4 * ids.length + links.length, random);
+    const [grpc, peer, zookeeper, http] = [1, 2, 3, 4].map(() => ports.splice(0, ids.length)) as [
+      number[],
       number[],
       number[],
       number[],
@@ -113,6 +117,7 @@ export class Cluster {
         grpc: `127.0.0.1:${grpcPort}`,
         peer: `127.0.0.1:${peerPort}`,
         zookeeper: `127.0.0.1:${zookeeperPort}`,
+        http: `127.0.0.1:${http[i]!}`,
       };
     });
     const spare = masters.pop()!;
@@ -213,11 +218,18 @@ export class Cluster {
   /** Starts `id` on an empty folder, with a token that lets it in. */
   join(id: string, token: string): void {
     const place = id === this.spare ? this.sparePlace : this.plan.masters.find((master) => master.id === id)!;
-    const { folder, grpc, peer, zookeeper } = place;
+    const { folder, grpc, peer, zookeeper, http } = place;
     const masters = this.plan.masters.filter((master) => master.id !== id).map((master) => master.peer);
-    const listen = { grpc, peer, zookeeper, http: 'off' };
+    const listen = { grpc, peer, zookeeper, http };
     const limits = { maxConnectionsPerAddress: 0 };
-    const own = { id, dataDir: folder, listen, zookeeper: limits, join: { token, masters } };
+    const own = {
+      id,
+      dataDir: folder,
+      listen,
+      zookeeper: limits,
+      mesos: { zkPath: MESOS_ZK_PATH },
+      join: { token, masters },
+    };
     mkdirSync(folder, { recursive: true });
     const members = id === this.spare ? {} : this.membersFor(folder);
     writeFileSync(path.join(folder, 'config.yaml'), stringify({ ...own, ...members }));

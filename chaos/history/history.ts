@@ -67,6 +67,8 @@ export type HistoryEvent = { readonly ns: number } & (
 export interface LaunchedTask {
   readonly id: string;
   readonly exitCode: number;
+  /** It runs in a custom executor. */
+  readonly inExecutor?: true;
 }
 
 export type WithoutNames<T> = T extends unknown ? Omit<T, 'client' | 'session'> : never;

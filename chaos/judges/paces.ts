@@ -10,6 +10,7 @@ import { quietPerSecond } from './rates.js';
 export const LEAST_PACES: Readonly<Record<WorkloadName, number>> = {
   registers: 20,
   tasks: 0,
+  http: 0,
   tree: 10,
   session: 2,
   lock: 0.2,
@@ -39,7 +40,7 @@ export function pacesOf(
 }
 
 function ofProcess({ f, process }: Extract<HistoryEvent, { type: 'invoke' }>): WorkloadName {
-  if (f === 'launch') return 'tasks';
+  if (f === 'launch') return process === 'http' ? 'http' : 'tasks';
   return process.startsWith('tree-') ? 'tree' : 'registers';
 }
 

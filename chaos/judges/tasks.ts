@@ -32,11 +32,13 @@ export function judgeTasks(events: readonly HistoryEvent[], tracesOf: (task: str
   const updates = updatesByTask(events);
   const problems: string[] = [];
   for (const { outcome, tasks } of launchesOf(events)) {
-    for (const { id, exitCode } of tasks) {
+    for (const { id, exitCode, inExecutor } of tasks) {
       const own = updates.get(id) ?? [];
       const traces = tracesOf(id);
       problems.push(
-        ...judgeRuns(id, outcome, traces),
+        ...(inExecutor === true
+          ? judgeExecutorRuns(id, outcome, traces, own)
+          : judgeRuns(id, outcome, traces)),
         ...judgeOrder(id, own),
         ...judgeEnd(id, outcome, own, traces, exitCode),
       );
@@ -61,6 +63,18 @@ function judgeRuns(id: string, outcome: Launch['outcome'], { starts }: Traces): 
   if (outcome === 'accepted' && starts === 0) return [`task ${id} was accepted and never ran`];
   if (outcome === 'refused' && starts > 0) return [`task ${id} was refused and ran`];
   return [];
+}
+
+/** An agent that restarts may drop a task that its executor never received. It may not lose an executor's update. */
+function judgeExecutorRuns(
+  id: string,
+  outcome: Launch['outcome'],
+  traces: Traces,
+  updates: readonly Update[],
+): string[] {
+  if (traces.starts === 0 && updates.at(-1)?.state === 'TASK_DROPPED') return [];
+  const reported = traces.starts === 0 || updates.some(({ state }) => state === 'TASK_RUNNING');
+  return [...judgeRuns(id, outcome, traces), ...(reported ? [] : [`task ${id} ran and has no TASK_RUNNING`])];
 }
 
 function judgeOrder(id: string, updates: readonly Update[]): string[] {

@@ -1,4 +1,3 @@
-import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { SeededRandom, below, between, chance, type Random } from '../../lib/base/index.js';
 import {
@@ -10,7 +9,7 @@ import {
   type TaskStatus,
 } from '../../lib/client/index.js';
 import type { History, LaunchedTask } from '../history/history.js';
-import { isEnd, type Traces } from '../judges/tasks.js';
+import { isEnd } from '../judges/tasks.js';
 
 const FRAMEWORKS = 2;
 const SIZE = { cpus: 0.1, memMb: 32 };
@@ -22,15 +21,12 @@ const CALL_TIMEOUT_MS = 15_000;
 
 /** Frameworks that launch short tasks, each under an id never used twice; every task leaves traces of its own. */
 export class TaskLauncher {
-  private readonly folder: string;
   private readonly launchers: readonly Launcher[];
 
-  constructor(addresses: readonly string[], history: History, random: SeededRandom, dir: string) {
-    this.folder = path.join(dir, 'traces');
-    mkdirSync(this.folder, { recursive: true });
+  constructor(addresses: readonly string[], history: History, random: SeededRandom, traces: string) {
     this.launchers = Array.from(
       { length: FRAMEWORKS },
-      (_, i) => new Launcher(`f${i + 1}`, addresses, history, random.split(), this.folder),
+      (_, i) => new Launcher(`f${i + 1}`, addresses, history, random.split(), traces),
     );
   }
 
@@ -50,17 +46,6 @@ export class TaskLauncher {
 
   async close(): Promise<void> {
     await Promise.all(this.launchers.map((launcher) => launcher.close()));
-  }
-
-  tracesOf(task: string): Traces {
-    let lines: string[] = [];
-    try {
-      lines = readFileSync(path.join(this.folder, task), 'utf8').split('\n');
-    } catch {
-      // It never ran.
-    }
-    const count = (word: string) => lines.filter((line) => line.startsWith(word)).length;
-    return { starts: count('start'), ends: count('end') };
   }
 }
 

@@ -30,6 +30,7 @@ describe('what each workload gets done', () => {
     assert.deepEqual(pacesOf(events, WORKLOADS, [fault], 0, 10e9), {
       registers: 0.4,
       tasks: 0,
+      http: 0,
       tree: 0.2,
       session: 0.2,
       lock: 0.2,

@@ -76,3 +76,23 @@ describe('the judge of tasks', () => {
     );
   });
 });
+
+describe('the checker of tasks in custom executors', () => {
+  function inExecutor(states: readonly string[]): HistoryEvent[] {
+    return history('ok', states).map((event) =>
+      'tasks' in event ? { ...event, tasks: [{ id: 't', exitCode: 0, inExecutor: true }] } : event,
+    );
+  }
+
+  it('accepts TASK_DROPPED only for a task that never ran', () => {
+    assert.deepEqual(problems(inExecutor(['TASK_DROPPED']), NEVER), []);
+    assert.notDeepEqual(problems(inExecutor(['TASK_RUNNING', 'TASK_DROPPED']), ONCE), []);
+    assert.notDeepEqual(problems(inExecutor(['TASK_FAILED']), NEVER), []);
+  });
+
+  it('finds a lost TASK_RUNNING and a second run', () => {
+    assert.deepEqual(problems(inExecutor(['TASK_FINISHED']), ONCE), ['task t ran and has no TASK_RUNNING']);
+    const twice = { starts: 2, ends: 2 };
+    assert.deepEqual(problems(inExecutor(['TASK_RUNNING', 'TASK_FINISHED']), twice), ['task t ran 2 times']);
+  });
+});

@@ -47,7 +47,7 @@ const PEER = 5070;
 const ZOOKEEPER = 2181;
 /** Whoever comes to a cluster of one machine comes from one address, and may look at everything. */
 const LOCAL = { maxConnectionsPerAddress: 0, words: ['*'] };
-const MESOS_ZK_PATH = '/mesos';
+export const MESOS_ZK_PATH = '/mesos';
 const STEP = 100;
 const LAST_PORT = 65_535;
 const TASK_PORTS = { first: 31_000, count: 1000 };

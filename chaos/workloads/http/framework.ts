@@ -1,0 +1,83 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { pick, type Random } from '../../../lib/base/index.js';
+import type { mesos } from '../../../lib/wire/index.js';
+import { Subscription, type SubscribeOptions } from '../../../test/support/mesos-client.js';
+import type { History } from '../../history/history.js';
+
+const RETRY_MS = 100;
+/** Three missed heartbeats. */
+const SILENCE_MS = 6_000;
+
+export const HTTP_PROCESS = 'http';
+
+const INFO: mesos.FrameworkInfo = {
+  user: '',
+  name: 'chaos-http',
+  failover_timeout: 600,
+  // Without it, executors do not outlive their agent.
+  checkpoint: true,
+  capabilities: [{ type: 'PARTITION_AWARE' }],
+};
+
+/** Keeps one framework subscribed over HTTP, each time at a random master and in a random encoding. */
+export class HttpFramework {
+  current: Subscription | null = null;
+  /** When the latest SUBSCRIBE was sent, by the history's clock. */
+  subscribedNs = 0;
+  private readonly addresses: readonly string[];
+  private readonly history: History;
+  private readonly random: Random;
+  private readonly onEvent: SubscribeOptions['onEvent'];
+  private info: mesos.FrameworkInfo = INFO;
+  private running: Promise<void> = Promise.resolve();
+  private closed = false;
+
+  constructor(
+    addresses: readonly string[],
+    history: History,
+    random: Random,
+    onEvent: SubscribeOptions['onEvent'],
+  ) {
+    this.addresses = addresses;
+    this.history = history;
+    this.random = random;
+    this.onEvent = onEvent;
+  }
+
+  /** Rejects if the first subscription fails. */
+  async start(): Promise<void> {
+    await this.subscribe();
+    this.running = this.keepSubscribed();
+  }
+
+  async close(): Promise<void> {
+    this.closed = true;
+    await this.current?.call({ type: 'TEARDOWN' }).catch(() => undefined);
+    this.current?.close();
+    await this.running;
+  }
+
+  private async keepSubscribed(): Promise<void> {
+    for (;;) {
+      await this.current?.closed;
+      this.current?.close();
+      this.current = null;
+      await pause(RETRY_MS);
+      if (this.closed) return;
+      await this.subscribe().catch((error: unknown) => {
+        this.history.add({ type: 'note', data: { process: HTTP_PROCESS, error: String(error) } });
+      });
+    }
+  }
+
+  private async subscribe(): Promise<void> {
+    const { info, onEvent, random } = this;
+    const address = pick(random, this.addresses);
+    const mediaType = pick(random, ['application/json', 'application/x-protobuf'] as const);
+    this.subscribedNs = this.history.now();
+    this.current = await Subscription.open({ address, info, onEvent, mediaType, timeoutMs: SILENCE_MS });
+    this.info = { ...info, id: { value: this.current.frameworkId } };
+    this.history.add({ type: 'note', data: { process: HTTP_PROCESS, subscribed: address, mediaType } });
+    if (this.closed) this.current.close();
+  }
+}
