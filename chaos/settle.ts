@@ -73,7 +73,7 @@ export async function settle(
 async function awaitPublished(cluster: Cluster, limitMs: number, signal: AbortSignal): Promise<void> {
   const look = async (): Promise<true | null> => {
     const { leader } = await cluster.status();
-    const published = await publishedMasters(cluster.addresses).catch(() => []);
+    const published = await publishedMasters(cluster.addresses).catch((): string[] => []);
     const leaderFirst = published[0] === cluster.http[cluster.masters.indexOf(leader ?? '')];
     return leaderFirst && published.toSorted().join() === cluster.http.toSorted().join() ? true : null;
   };
