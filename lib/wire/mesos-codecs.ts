@@ -37,6 +37,15 @@ export const call: Codec<mesos.Call> = typed<mesos.Call>(CALLS_WITHOUT_BODY, 'UN
 export const event: Codec<mesos.Event> = typed<mesos.Event>(['UNKNOWN', 'HEARTBEAT'], 'UNKNOWN');
 export const taskStatus: Codec<mesos.TaskStatus> = foreign();
 
+const strictExecutorCall = typed<executor.Call>(['UNKNOWN', 'HEARTBEAT'], 'refuse');
+
+/** Some executor libraries leave out the empty `subscribe` of their first call. */
+const executorCall: Codec<executor.Call> = {
+  ...strictExecutorCall,
+  fromWire: (raw) =>
+    strictExecutorCall.fromWire(raw['type'] === 'SUBSCRIBE' ? { subscribe: {}, ...raw } : raw),
+};
+
 /** The Mesos messages that are coded on their own: as HTTP bodies, or as the specs that the state keeps. */
 export interface MesosMessages {
   readonly frameworkInfo: mesos.FrameworkInfo;
@@ -68,11 +77,7 @@ const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessag
   offer: ['mesos', 'Offer', foreign()],
   call: ['mesos', 'scheduler.Call', typed<mesos.Call>(CALLS_WITHOUT_BODY, 'refuse')],
   event: ['mesos', 'scheduler.Event', event],
-  executorCall: [
-    'executor',
-    'executor.Call',
-    typed<executor.Call>(['UNKNOWN', 'HEARTBEAT', 'SUBSCRIBE'], 'refuse'),
-  ],
+  executorCall: ['executor', 'executor.Call', executorCall],
   executorEvent: [
     'executor',
     'executor.Event',

@@ -119,6 +119,11 @@ describe("reading Mesos's JSON", () => {
     assert.throws(() => mesosJson.call.decode('{"type":"KILL"}'), malformed(/'kill' is required/));
   });
 
+  it("takes an executor's SUBSCRIBE without a body as one with nothing to report", () => {
+    const call = { type: 'SUBSCRIBE', framework_id: { value: 'f' }, executor_id: { value: 'e' } };
+    assert.deepEqual(mesosJson.executorCall.decode(JSON.stringify(call)), { ...call, subscribe: {} });
+  });
+
   it('refuses messages nested deeper than 100 levels', () => {
     const id = `${'{"value":"c","parent":'.repeat(50_000)}null${'}'.repeat(50_000)}`;
     const json = `{"task_id":{"value":"t"},"state":"TASK_RUNNING","container_status":{"container_id":${id}}}`;
