@@ -35,6 +35,8 @@ export function mesosOffer(machine: Machine, offer: Offer): mesos.Offer | null {
   if (agent === null || framework === null) return null;
   const overHttp = framework.streamId !== '';
   const unrefined = overHttp && (framework.capabilities & FRAMEWORK_CAPABILITY.reservationRefinement) === 0;
+  // Mesos names the role of an offer only to frameworks that may have several.
+  const namesRole = !overHttp || (framework.capabilities & FRAMEWORK_CAPABILITY.multiRole) !== 0;
   const attributes = attributesOf(agent);
   const executorIds = machine.executors
     .ofAgent(offer.agentId)
@@ -46,10 +48,10 @@ export function mesosOffer(machine: Machine, offer: Offer): mesos.Offer | null {
     agent_id: { value: offer.agentId },
     hostname: agent.hostname,
     ...(overHttp ? { url: urlOf(agent) } : {}),
-    resources: toMesos(offer.resources, { allocatedTo: offer.role, unrefined }),
+    resources: toMesos(offer.resources, namesRole ? { allocatedTo: offer.role, unrefined } : { unrefined }),
     ...(attributes.length === 0 ? {} : { attributes }),
     ...(executorIds.length === 0 ? {} : { executor_ids: executorIds }),
-    allocation_info: { role: offer.role },
+    ...(namesRole ? { allocation_info: { role: offer.role } } : {}),
   };
 }
 

@@ -27,6 +27,8 @@ const CAPABILITY_BITS: Readonly<Record<mesos.FrameworkCapabilityType, number>> =
 
 const DEFAULT_ROLE = '*';
 const LONGEST_FAILOVER_MS = 2 ** 45;
+/** Mesos counts nanoseconds in a signed 64-bit integer, and takes a negative time-out for none. */
+const MESOS_LONGEST_SECONDS = 9_223_372_036;
 
 function invalid(message: string): never {
   throw new TepuiError('INVALID_ARGUMENT', message);
@@ -104,7 +106,7 @@ function factsOf(
     principal: info.principal ?? '',
     roles,
     suppressed: [...new Set(call.suppressed_roles)].sort(),
-    failoverTimeoutMs: failoverMsOf(info.failover_timeout ?? 0),
+    failoverTimeoutMs: failoverMsOf(info.failover_timeout ?? 0, overHttp),
     capabilities,
     spec: mesosCodecs.frameworkInfo.encode({ ...info, id: { value: frameworkId } }),
   };
@@ -141,7 +143,10 @@ function checkRole(role: string): void {
   if (parts.length > 1 && parts.includes(DEFAULT_ROLE)) invalid(`role ${role}: * stands alone`);
 }
 
-function failoverMsOf(seconds: number): number {
+function failoverMsOf(seconds: number, overHttp: boolean): number {
+  if (overHttp && Math.abs(seconds) > MESOS_LONGEST_SECONDS)
+    invalid(`failover_timeout ${seconds} is out of range; the limit is ${MESOS_LONGEST_SECONDS} seconds`);
+  if (overHttp && seconds < 0) return 0;
   if (!(seconds >= 0)) invalid(`failover_timeout ${seconds} is no number of seconds`);
   return Math.min(Math.round(seconds * 1000), LONGEST_FAILOVER_MS);
 }
