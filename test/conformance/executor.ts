@@ -10,6 +10,9 @@ import type { Transcript } from './transcript.js';
 type ExecutorEvent = AsJson<executor.Event>;
 type Environment = Readonly<Record<string, string | undefined>>;
 
+/** The id of every executor that a script starts. */
+export const E = { value: 'e' };
+
 /** The process that the agent starts. It hands its environment to the script, and exits with the code that it is sent. */
 const PROGRAM = `
   const socket = require('node:net').connect(Number(process.argv[1]), '127.0.0.1');
@@ -54,7 +57,7 @@ export class Executor {
       arguments: [process.execPath, '-e', PROGRAM, String(port)],
     };
     const info = {
-      executor_id: { value: 'e' },
+      executor_id: E,
       command,
       resources: [scalar('cpus', 0.1), scalar('mem', 64)],
       ...fields,
@@ -142,6 +145,13 @@ export function statusOf(
   state: mesos.TaskState,
   fields: object = {},
 ): { readonly uuid: string } {
-  const status = { task_id: { value: taskId }, state, source: 'SOURCE_EXECUTOR', uuid: newUuid(), ...fields };
+  const status = {
+    task_id: { value: taskId },
+    state,
+    executor_id: E,
+    source: 'SOURCE_EXECUTOR',
+    uuid: newUuid(),
+    ...fields,
+  };
   return status;
 }

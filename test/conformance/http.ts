@@ -61,6 +61,8 @@ export interface Response<Event> {
   readonly headers: IncomingHttpHeaders;
   /** The events of a streaming response, in their JSON form whatever the encoding was. */
   readonly events: Inbox<Event>;
+  /** The same events as they were sent. */
+  readonly records: readonly Buffer[];
   close(): void;
 }
 
@@ -102,7 +104,7 @@ export class Endpoint<Event> {
     return {
       status: incoming.statusCode!,
       headers: incoming.headers,
-      events: this.read(incoming),
+      ...this.read(incoming),
       close: () => outgoing.destroy(),
     };
   }
@@ -114,7 +116,8 @@ export class Endpoint<Event> {
       : mesosCodecs[CODECS[this.api][0]].encode(body as never);
   }
 
-  private read(incoming: IncomingMessage): Inbox<Event> {
+  private read(incoming: IncomingMessage): Pick<Response<Event>, 'events' | 'records'> {
+    const records: Buffer[] = [];
     const events = new Inbox<Event>();
     const reader = new RecordIoReader();
     const name = CODECS[this.api][1];
@@ -123,12 +126,13 @@ export class Endpoint<Event> {
     incoming.on('data', (chunk: Buffer) => {
       if (incoming.statusCode !== 200) return;
       for (const record of reader.push(chunk)) {
+        records.push(record);
         const json = isJson
           ? record.toString()
           : mesosJson[name].encode(mesosCodecs[name].decode(record) as never);
         events.add(JSON.parse(json) as Event);
       }
     });
-    return events;
+    return { events, records };
   }
 }

@@ -98,8 +98,8 @@ function subscribe(
 ): void {
   const mediaType = agreed(negotiateResponse(request.headers.accept));
   const origin = originOf(executor, context);
-  const tasks = (call.subscribe?.unacknowledged_tasks ?? []).map(({ task_id }) => task_id.value as TaskId);
-  const updates = (call.subscribe?.unacknowledged_updates ?? []).flatMap(({ status }) => {
+  const tasks = (call.subscribe.unacknowledged_tasks ?? []).map(({ task_id }) => task_id.value as TaskId);
+  const updates = (call.subscribe.unacknowledged_updates ?? []).flatMap(({ status }) => {
     try {
       return [updateOf(status, 'status', origin)];
     } catch (error) {

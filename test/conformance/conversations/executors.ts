@@ -1,9 +1,10 @@
 // Custom executors: the executor API, and what a scheduler sees of them.
+import { mesosCodecs, type mesos } from '../../../lib/wire/index.js';
 import { FRAMEWORK, capabilities, type Conversation, type Script, type Scripts } from '../conversation.js';
-import { statusOf, type Executor } from '../executor.js';
+import { E, statusOf, type Executor } from '../executor.js';
+import { PROTOBUF_TYPE } from '../http.js';
 import { scalar, task, type Offer, type Scheduler } from '../scheduler.js';
 
-const E = { value: 'e' };
 const T = { value: 't' };
 const NOBODY = { value: 'nobody' };
 const LABELS = { labels: [{ key: 'k', value: 'v' }] };
@@ -90,9 +91,33 @@ export const executors: Scripts = {
     const { e } = await launched(c, { labels: LABELS }, fields);
     const { subscribed } = await e.subscribe();
     c.note('framework', subscribed.framework_info);
-    c.note('executor', { ...subscribed.executor_info, command: undefined });
+    c.note('executor', { ...subscribed.executor_info, command: undefined, resources: undefined });
     c.note('agent and container', [subscribed.agent_info.id, typeof subscribed.container_id?.value]);
-    c.note('task', { ...(await e.next('LAUNCH')).launch.task, executor: undefined });
+    const { resources, ...rest } = (await e.next('LAUNCH')).launch.task;
+    c.note('task', { ...rest, executor: undefined });
+    c.note(
+      'resources',
+      resources!.map(({ name, scalar }) => [name, scalar]),
+    );
+    c.note('allocation', resources![0]!.allocation_info);
+  },
+
+  'unknown protobuf fields of a task reach its executor': async (c) => {
+    const s = await c.subscribe();
+    const [offer, e] = [await s.offer(), await c.executor()];
+    const field100 = Buffer.from('a206036e6577', 'hex');
+    const known = mesosCodecs.taskInfo.encode(taskOf(e, offer, 't') as mesos.TaskInfo);
+    const launch = { task_infos: [mesosCodecs.taskInfo.decode(Buffer.concat([known, field100]))] };
+    const accept = { offer_ids: [offer.id], operations: [{ type: 'LAUNCH', launch } as const] };
+    c.note('ACCEPT', await s.send(mesosCodecs.call.encode({ type: 'ACCEPT', framework_id: s.id, accept })));
+    await e.started();
+    const stream = await e.send({ type: 'SUBSCRIBE', subscribe: {} }, { headers: { Accept: PROTOBUF_TYPE } });
+    await stream.events.take('LAUNCH', ({ type }) => type === 'LAUNCH');
+    c.note(
+      'arrived',
+      stream.records.some((record) => record.includes(field100)),
+    );
+    stream.close();
   },
 
   "an executor's updates reach the scheduler whole and in order": async (c) => {
@@ -107,6 +132,12 @@ export const executors: Scripts = {
     c.note('status', { ...status, timestamp: typeof status.timestamp, container_status: undefined });
     await s.rest();
     await s.acknowledge(status);
+    await s.update('t');
+  },
+
+  'a status that does not name its executor': async (c) => {
+    const { s, e } = await running(c);
+    await e.update('t', 'TASK_FINISHED', { executor_id: undefined });
     await s.update('t');
   },
 
@@ -205,7 +236,7 @@ export const executors: Scripts = {
       'no command': { command: undefined },
       'default type': { type: 'DEFAULT' },
       'too big': { resources: [scalar('cpus', 1e6)] },
-      'negative grace period': { shutdown_grace_period: { nanoseconds: -1 } },
+      'negative grace period': { shutdown_grace_period: { nanoseconds: -1e9 } },
     };
     await s.accept(
       [offer.id],

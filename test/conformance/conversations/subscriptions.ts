@@ -62,7 +62,7 @@ export const subscriptions: Scripts = {
   },
 
   'a failover time-out must be a possible duration': async (c) => {
-    for (const failover_timeout of [1e9, 1e30, -1]) await c.subscribe({ failover_timeout });
+    for (const failover_timeout of [1e9, -1, 1e30]) await c.subscribe({ failover_timeout });
   },
 
   'a second subscription replaces the first': async (c) => {

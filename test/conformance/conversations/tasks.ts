@@ -66,7 +66,7 @@ export const tasks: Scripts = {
     await s.states('Task 0', 'TASK_FINISHED');
   },
 
-  'a killed task is unknown once its update is acknowledged': async (c) => {
+  'reconciling a killed task after its update was acknowledged': async (c) => {
     const s = await c.subscribe();
     const offer = await s.offer();
     await s.accept([offer.id], task(offer, 't'));
@@ -115,6 +115,16 @@ export const tasks: Scripts = {
     await s.states('b', 'TASK_RUNNING');
   },
 
+  'a task whose resources name another role than its offer': async (c) => {
+    const s = await c.subscribe();
+    const offer = await s.offer();
+    await s.accept(
+      [offer.id],
+      task(offer, 't', { resources: [{ ...CPUS, allocation_info: { role: 'other' } }] }),
+    );
+    await s.states('t', 'TASK_RUNNING');
+  },
+
   'two tasks cannot have the same port': async (c) => {
     const s = await c.subscribe();
     const offer = await s.offer();
@@ -144,7 +154,6 @@ export const tasks: Scripts = {
     'other port': { resources: [CPUS, ports([1, 1])] },
     reserved: { resources: [{ ...CPUS, role: 'other' }] },
     revocable: { resources: [{ ...CPUS, revocable: {} }] },
-    'other allocation': { resources: [{ ...CPUS, allocation_info: { role: 'other' } }] },
   })),
 
   'a task with invalid resources is an error': async (c) => {
@@ -168,9 +177,9 @@ export const tasks: Scripts = {
   },
 
   'a task with an invalid policy, health check or variable is an error': firstUpdates(() => ({
-    'negative grace period': { kill_policy: { grace_period: { nanoseconds: -1 } } },
-    'negative completion time': { max_completion_time: { nanoseconds: -1 } },
-    'health check without a type': { health_check: {} },
+    'negative grace period': { kill_policy: { grace_period: { nanoseconds: -1e9 } } },
+    'negative completion time': { max_completion_time: { nanoseconds: -1e9 } },
+    'health check without a type': { health_check: { delay_seconds: 1 } },
     'variable without a value': { command: { value: 'true', environment: { variables: [{ name: 'A' }] } } },
     'Docker without an image': { container: { type: 'DOCKER' } },
   })),

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { DevCluster } from '../support/dev-cluster.js';
+import { Conversation } from '../conformance/conversation.js';
+import { SCRIPTS } from '../conformance/conversations/index.js';
+import { DIFFERENCES } from '../conformance/differences.js';
+import { JSON_TYPE, PROTOBUF_TYPE } from '../conformance/http.js';
+import { readRecording } from '../conformance/recording.js';
+
+const recording = readRecording();
+
+/** What Mesos answered, with the deliberate differences applied. */
+function expected(title: string): string[] {
+  const lines = [...recording[title]!];
+  for (const [mesos, tepui] of DIFFERENCES[title] ?? []) {
+    assert.ok(lines.includes(mesos), `Mesos did not answer "${mesos}"`);
+    lines[lines.indexOf(mesos)] = tepui;
+  }
+  return lines;
+}
+
+describe('conversations that were recorded with Mesos 1.11', () => {
+  let cluster: DevCluster;
+
+  before(async () => {
+    cluster = await DevCluster.start({ masters: 3, agents: 1 });
+  });
+  after(() => cluster?.stop());
+
+  it('cover every script and every listed difference', () => {
+    assert.deepEqual(Object.keys(recording), Object.keys(SCRIPTS));
+    assert.deepEqual(
+      Object.keys(DIFFERENCES).filter((title) => !(title in SCRIPTS)),
+      [],
+    );
+  });
+
+  for (const [place, mediaType] of [
+    ['the leader', JSON_TYPE],
+    ['a follower', PROTOBUF_TYPE],
+  ] as const) {
+    describe(`in ${mediaType} at ${place}`, () => {
+      for (const [title, script] of Object.entries(SCRIPTS)) {
+        it(title, async () => {
+          const { masters, leader } = cluster.announcement;
+          const master = masters.find(({ id }) => (id === leader) === (place === 'the leader'))!;
+          assert.deepEqual(await Conversation.run(script, master.http!, mediaType), expected(title));
+        });
+      }
+    });
+  }
+});
