@@ -8,6 +8,8 @@ type CommittedUpdate = TaskRef & { readonly sequence: number; readonly launchRev
 export interface Differences {
   /** Reported, but not known or no longer wanted: the agent ends them and says nothing more. */
   readonly unknown: readonly TaskRef[];
+  /** Those of `unknown` whose launch a restore or recovery erased: their frameworks still wait for them. */
+  readonly forgotten: readonly TaskRef[];
   /** Reported updates that are committed already. */
   readonly committed: readonly CommittedUpdate[];
   /** Launched and not reported: they never reached the agent. */
@@ -30,6 +32,7 @@ export function compareReport(
 ): Differences {
   const reported = new Set<string>();
   const unknown: TaskRef[] = [];
+  const forgotten: TaskRef[] = [];
   const committed: CommittedUpdate[] = [];
   // A message has room for one task a million times.
   const once = new Map(report.map((one) => [keyOf(one), one]));
@@ -42,6 +45,10 @@ export function compareReport(
     const another = launchRevision !== 0 && launchRevision !== task?.launchedRevision;
     if (task === null || task.agentId !== agentId || isTerminal(task.state) || older || another) {
       unknown.push({ frameworkId, taskId });
+      const erased = task === null || (another && isTerminal(task.state));
+      // An older agent does not record the revision of a launch.
+      if (erased && isOfFormerHistory(launchRevision || knownRevision, machine.revision))
+        forgotten.push({ frameworkId, taskId });
       continue;
     }
     reported.add(keyOf(task));
@@ -54,6 +61,7 @@ export function compareReport(
     (launchedRevision <= knownRevision && isOfFormerHistory(launchedRevision, machine.revision));
   return {
     unknown,
+    forgotten,
     committed,
     launches: absent.filter((task) => !wasBegun(task)),
     lost: absent.filter(wasBegun),

@@ -28,6 +28,7 @@ import { PUSH_TOPICS, type StreamNumbers } from '../numbers.js';
 import { firstAgentId, registerCommand, updateCommand } from './commands.js';
 import { compareReport } from './differences.js';
 import { AgentExecutors } from './executors.js';
+import { ForgottenTasks } from './forgotten-tasks.js';
 import { LostTasks } from './lost-tasks.js';
 import { findRival } from './rival.js';
 import { AgentStream } from './stream.js';
@@ -49,6 +50,7 @@ export class AgentService {
   private readonly all = new Set<AgentStream>();
   private readonly attached = new Map<AgentId, AgentStream>();
   private readonly lost: LostTasks;
+  private readonly forgotten: ForgottenTasks;
   private readonly executors: AgentExecutors;
   /** Streams of newer agents that registered with their plain scalars alone, since some member knew no more. */
   private readonly reduced = new Set<AgentStream>();
@@ -71,6 +73,7 @@ export class AgentService {
       this.attached.get(agentId)?.write({ kind: 'kill', frameworkId, taskId, graceMs: grace, revision });
     },
     'shutdown-requested': (name) => this.executors.shutdownRequested(name),
+    'framework-subscribed': ({ frameworkId }) => this.forgotten.send(frameworkId),
     'framework-tearing-down': ({ frameworkId }) => this.executors.frameworkRemoved(frameworkId),
     'agent-registered': ({ agentId }) => this.reviewAttachment(agentId),
     'agent-unreachable': ({ agentId }) => this.reviewAttachment(agentId),
@@ -87,6 +90,7 @@ export class AgentService {
     this.limits = limits;
     this.numbers = numbers;
     this.liveness = liveness;
+    this.forgotten = new ForgottenTasks(context);
     this.lost = new LostTasks(context, limits.retryMs);
     this.executors = new AgentExecutors(context, this.attached, limits.retryMs);
   }
@@ -226,7 +230,7 @@ export class AgentService {
   /** The first messages of a stream: who the agent is, and what differs between its report and the machine. */
   private welcome(stream: AgentStream, agentId: AgentId, request: RegisterAgent): void {
     const { machine } = this;
-    const { unknown, committed, launches, kills, lost } = compareReport(machine, agentId, request);
+    const { unknown, forgotten, committed, launches, kills, lost } = compareReport(machine, agentId, request);
     stream.write({
       kind: 'registered',
       agentId,
@@ -244,6 +248,7 @@ export class AgentService {
       stream.write({ kind: 'kill', frameworkId, taskId, graceMs, revision: kill!.revision });
     }
     this.executors.compare(stream, agentId, request.executors, launches);
+    this.forgotten.report(agentId, forgotten);
     for (const task of lost) this.lost.report(task, () => this.attached.get(agentId) === stream);
   }
 

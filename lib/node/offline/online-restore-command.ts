@@ -19,6 +19,11 @@ export interface OnlineRestoreFlags extends ClientFlags {
 /** A step waits for an election at most, and for one entry to be committed. */
 const STEP_SECONDS = '20';
 
+const CONSEQUENCES = `
+Every change since the snapshot is lost permanently, and all client sessions expire.
+Tasks launched after the snapshot are killed. Their frameworks get TASK_GONE or TASK_LOST.
+`;
+
 /** `tepui snapshot restore FILE --online` */
 export function restoreRunning(file: string, flags: OnlineRestoreFlags, io: CliIo): Promise<number> {
   if (flags.json === true && flags.yes !== true) {
@@ -59,7 +64,7 @@ function question({ contents: { header } }: LoadedArchive, status: ClusterStatus
     ['cluster', `${status.clusterId}, revision ${count(status.revision)}, led by ${status.leader}`],
     ['snapshot', `taken ${taken} at revision ${count(header.revision)}`],
   ];
-  return `${aligned(lines)}Go back to it? Everything since is lost for ever, and all sessions end. Type yes: `;
+  return `${aligned(lines)}${CONSEQUENCES}Restore it? Type yes: `;
 }
 
 function restoredText({ clusterId, restore, sha256, records, revision }: OnlineRestoredJson): string {
