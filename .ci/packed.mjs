@@ -10,13 +10,9 @@ import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 
 const root = mkdtempSync(path.join(tmpdir(), 'tepui-packed-'));
-// `npm run` sets npm_* variables that would steer the installs, and TEPUI_* could name another cluster.
+// TEPUI_* variables could name another cluster.
 const env = {
-  ...Object.fromEntries(
-    Object.entries(process.env).filter(
-      ([name]) => !/^(?:TEPUI_|npm_config_(?:(?:local_|global_)?prefix)$)/.test(name),
-    ),
-  ),
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('TEPUI_'))),
   XDG_STATE_HOME: path.join(root, 'state'),
 };
 
