@@ -40,7 +40,7 @@ class Scheduler {
   async close(): Promise<string> {
     const { id } = this.framework;
     await this.framework.close();
-    return id!;
+    return id;
   }
 
   /** Resolves with the pid of the running task. */
