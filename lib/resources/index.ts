@@ -32,3 +32,27 @@ export {
   parseValue,
 } from './text.js';
 export { inUsualOrder, toMesos } from './to-mesos.js';
+export {
+  containerPathFault,
+  conserves,
+  convert,
+  createVolumes,
+  destroyVolumes,
+  growVolume,
+  reserve,
+  shrinkVolume,
+  unreserve,
+  type Conversion,
+} from './conversions.js';
+export { DEFAULT_ROLE, isSubrole, roleFault } from './roles.js';
+export {
+  asDeclared,
+  isDynamicallyReserved,
+  isIndivisible,
+  isRevocable,
+  isShared,
+  remaining,
+  reservedRole,
+  volumeId,
+  withTraits,
+} from './traits.js';

@@ -78,7 +78,9 @@ export function formatResources(resources: Resources): string {
   return inUsualOrder(resources)
     .map(({ name, traits, amount }) => {
       const role = traits?.reservations.at(-1)?.role;
-      return `${name}${role === undefined ? '' : `(${role})`}:${formatAmount(amount)}`;
+      const volume = traits?.disk?.persistence?.id;
+      const marks = `${volume === undefined ? '' : `[${volume}]`}${traits?.revocable === true ? '{revocable}' : ''}`;
+      return `${name}${role === undefined ? '' : `(${role})`}${marks}:${formatAmount(amount)}`;
     })
     .join(';');
 }

@@ -1,4 +1,5 @@
 import type { PlainCommand } from './command.js';
+import { recordsGrow } from './records/records.js';
 import { FIRST_LEVEL, grows } from './registry.js';
 import type { State } from './state.js';
 import { OPEN_ACL } from './tree/acl.js';
@@ -13,6 +14,8 @@ export function isGrowth(state: State, command: PlainCommand): boolean {
       return state.agents.get(command.agentId) === null;
     case 'framework-subscribe':
       return state.frameworks.get(command.frameworkId) === null;
+    case 'records-write':
+      return recordsGrow(state.store, command);
     case 'session-open':
       // Members of release 0.1.0 take a new one for growth, and all must answer alike.
       return state.cluster.lowestCommandLevel === FIRST_LEVEL && state.sessions.find(command.session) < 0;

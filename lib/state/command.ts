@@ -2,6 +2,8 @@ import type { Accept } from './accept/types.js';
 import type { AgentCommand } from './agents/types.js';
 import type { ClusterCommand } from './cluster/types.js';
 import type { CoordinationCommand } from './zookeeper/types.js';
+import type { ConversionCommand } from './conversions/types.js';
+import type { RecordsWrite } from './records/types.js';
 import type { ExecutorCommand } from './executors/types.js';
 import type { FrameworkCommand } from './frameworks/types.js';
 import type { MembershipCommand } from './membership/types.js';
@@ -18,10 +20,12 @@ export type PlainCommand =
   | AgentCommand
   | ClusterCommand
   | CoordinationCommand
+  | ConversionCommand
   | ExecutorCommand
   | FrameworkCommand
   | MembershipCommand
   | OperationCommand
+  | RecordsWrite
   | RestoreCommand
   | RoleCommand
   | SessionCommand

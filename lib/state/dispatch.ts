@@ -8,6 +8,9 @@ import type { Command, PlainCommand } from './command.js';
 import * as coordination from './zookeeper/apply.js';
 import { COORDINATION_CODECS } from './zookeeper/codec.js';
 import { applyMembers } from './zookeeper/members.js';
+import { applyMode, applyRevocable } from './agents/capacity.js';
+import * as conversions from './conversions/apply.js';
+import { applyRecordsWrite } from './records/records.js';
 import * as executors from './executors/apply.js';
 import * as frameworks from './frameworks/apply.js';
 import * as membership from './membership/apply.js';
@@ -108,6 +111,18 @@ function executePlain(state: State, turn: Turn, command: PlainCommand, sizeBytes
       return executors.applyShutdown(state, turn, command);
     case 'executor-exit':
       return executors.applyExit(state, turn, command);
+    case 'records-write':
+      return applyRecordsWrite(state.store, turn, command);
+    case 'agent-convert':
+      return conversions.applyConvert(state, turn, command);
+    case 'volume-deleted':
+      return conversions.applyVolumeDeleted(state, turn, command);
+    case 'operation-acknowledge':
+      return conversions.applyAcknowledge(state, turn, command);
+    case 'agent-mode':
+      return applyMode(state, turn, command);
+    case 'agent-revocable':
+      return applyRevocable(state, turn, command);
     case 'agent-register':
     case 'agent-reregister':
     case 'agent-reregister-smaller':

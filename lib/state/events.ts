@@ -105,6 +105,20 @@ export type StateEvent =
       readonly executorId: ExecutorId;
       readonly waitStatus: number | null;
     }
+  /** Its reservations, volumes, revocable resources or mode. */
+  | { readonly kind: 'agent-changed'; readonly revision: number; readonly agentId: AgentId }
+  | {
+      readonly kind: 'operation-finished';
+      readonly revision: number;
+      readonly frameworkId: FrameworkId;
+      readonly operationId: string;
+    }
+  | {
+      readonly kind: 'record-changed';
+      readonly revision: number;
+      readonly namespace: string;
+      readonly key: string;
+    }
   | { readonly kind: 'role-weight-changed'; readonly revision: number; readonly role: string }
   | {
       readonly kind: 'task-launched';

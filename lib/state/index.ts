@@ -1,6 +1,19 @@
-export type { Accept, AcceptExecutor, AcceptTask, RejectedTask } from './accept/types.js';
-export type { ExecutorExit, ExecutorName, ExecutorView } from './executors/types.js';
 export type {
+  Accept,
+  AcceptExecutor,
+  AcceptOperation,
+  AcceptTask,
+  ConvertOperation,
+  RejectedStep,
+} from './accept/types.js';
+export type { ExecutorExit, ExecutorName, ExecutorView } from './executors/types.js';
+export { CONVERSIONS_PER_COMMAND } from './conversions/apply.js';
+export { isVolume } from './conversions/draft.js';
+export type { FeedbackView } from './conversions/types.js';
+export { ANY_VERSION, type RecordView, type RecordWrite } from './records/types.js';
+export type {
+  AgentMode,
+  Volume,
   AgentAttach,
   AgentCommand,
   AgentDisconnect,

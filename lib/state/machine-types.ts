@@ -5,6 +5,8 @@ import type { Cut, LoadMeta, StateRecord } from './cut.js';
 import type { CoordinationView } from './zookeeper/types.js';
 import type { SubBatchHead } from './entry.js';
 import type { StateEvent } from './events.js';
+import type { FeedbacksView } from './conversions/types.js';
+import type { RecordsView } from './records/types.js';
 import type { ExecutorsView } from './executors/types.js';
 import type { FrameworksView } from './frameworks/types.js';
 import type { MachineLimits } from './limits.js';
@@ -90,6 +92,8 @@ export interface StateMachine {
   readonly frameworks: FrameworksView;
   readonly tasks: TasksView;
   readonly executors: ExecutorsView;
+  readonly feedbacks: FeedbacksView;
+  readonly store: RecordsView;
   readonly roles: RolesView;
   readonly checkpoints: CheckpointsView;
   /** Stands while the members' copies differ and nobody can tell who is right; null: all is well. */

@@ -19,6 +19,8 @@ import type { Cut, LoadMeta, StateRecord } from './cut.js';
 import { decodeEntry, type SubBatch } from './entry.js';
 import { execute } from './dispatch.js';
 import type { StateEvent } from './events.js';
+import type { FeedbacksView } from './conversions/types.js';
+import type { RecordsView } from './records/types.js';
 import type { ExecutorsView } from './executors/types.js';
 import type { FrameworksView } from './frameworks/types.js';
 import { FrameworkStateView } from './frameworks/view.js';
@@ -68,6 +70,8 @@ export class Machine implements StateMachine {
   frameworks!: FrameworksView;
   tasks!: TasksView;
   executors!: ExecutorsView;
+  feedbacks!: FeedbacksView;
+  store!: RecordsView;
   roles!: RolesView;
   checkpoints!: CheckpointsView;
   cluster!: ClusterView;
@@ -196,6 +200,8 @@ export class Machine implements StateMachine {
     this.frameworks = new FrameworkStateView(state);
     this.tasks = new TaskTableView(state.tasks);
     this.executors = state.executors;
+    this.feedbacks = state.feedbacks;
+    this.store = state.store;
     this.roles = state.roles;
     this.checkpoints = state.checkpoints;
     this.cluster = state.cluster;

@@ -5,6 +5,8 @@ import { CLUSTER_CODECS } from './cluster/codec.js';
 import type { CodecsOf, CommandCodec } from './codec.js';
 import type { Command, PlainCommand } from './command.js';
 import { COORDINATION_CODECS } from './zookeeper/codec.js';
+import { CONVERSION_CODECS } from './conversions/codec.js';
+import { RECORD_CODECS } from './records/records.js';
 import { EXECUTOR_CODECS } from './executors/codec.js';
 import { FRAMEWORK_CODECS } from './frameworks/codec.js';
 import { MEMBERSHIP_CODECS } from './membership/codec.js';
@@ -113,6 +115,12 @@ export const COMMAND_NUMBERS: Readonly<Record<Command['kind'], number>> = {
   'executor-shutdown': 56,
   'executor-exit': 57,
   'framework-update': 58,
+  'records-write': 59,
+  'agent-convert': 60,
+  'volume-deleted': 61,
+  'operation-acknowledge': 62,
+  'agent-mode': 63,
+  'agent-revocable': 64,
 };
 
 const FIRST_VERSION = 1;
@@ -152,6 +160,12 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   'executor-shutdown': [12],
   'executor-exit': [12],
   'framework-update': [12],
+  'records-write': [12],
+  'agent-convert': [12],
+  'volume-deleted': [12],
+  'operation-acknowledge': [12],
+  'agent-mode': [12],
+  'agent-revocable': [12],
 };
 
 const CODECS: CodecsOf<PlainCommand> = {
@@ -162,6 +176,8 @@ const CODECS: CodecsOf<PlainCommand> = {
   ...TASK_CODECS,
   ...ACCEPT_CODECS,
   ...EXECUTOR_CODECS,
+  ...CONVERSION_CODECS,
+  ...RECORD_CODECS,
   ...OPERATION_CODECS,
   ...CLUSTER_CODECS,
   ...COORDINATION_CODECS,

@@ -1,6 +1,6 @@
 import type { AgentId, ErrorCode, FrameworkId } from '../base/index.js';
 import type { Resources } from '../resources/index.js';
-import type { RejectedTask } from './accept/types.js';
+import type { RejectedStep } from './accept/types.js';
 import type { OpOutcome } from './tree/op-turn.js';
 import type { NodeStat } from './tree/types.js';
 
@@ -19,8 +19,8 @@ export type ResultValue =
   | { readonly kind: 'attached'; readonly attachment: number }
   | { readonly kind: 'agent'; readonly agentId: AgentId; readonly attachment: number }
   | { readonly kind: 'framework'; readonly frameworkId: FrameworkId; readonly subscription: number }
-  /** Of an `accept`: the tasks that it left out, and what remains of the offers. */
-  | { readonly kind: 'accepted'; readonly rejected: readonly RejectedTask[]; readonly left: Resources }
+  /** Of an `accept`: the steps that it left out, and what remains of the offers. */
+  | { readonly kind: 'accepted'; readonly rejected: readonly RejectedStep[]; readonly left: Resources }
   /** Tasks that the sweep has still to visit (an upper bound); 0 when it is over. */
   | { readonly kind: 'swept'; readonly touched: number; readonly remaining: number };
 

@@ -4,6 +4,8 @@ import { ClusterTable } from './cluster/table.js';
 import { CoordinationTable } from './zookeeper/table.js';
 import { CoreTable, expectKnownLimits } from './core.js';
 import type { LoadMeta, StateRecord } from './cut.js';
+import { FeedbackTable } from './conversions/feedbacks.js';
+import { RecordTable } from './records/records.js';
 import { ExecutorTable } from './executors/table.js';
 import { Holdings } from './holdings.js';
 import { FrameworkTable } from './frameworks/table.js';
@@ -52,6 +54,8 @@ export const TABLE = {
   acls: 21,
   coordination: 22,
   executors: 23,
+  feedbacks: 24,
+  records: 25,
 } as const;
 
 let versions: ReadonlyMap<number, { readonly name: string; readonly version: number }> | null = null;
@@ -68,7 +72,7 @@ export function expectKnownRecord({ table, value }: Pick<StateRecord, 'table' | 
 /** Whether only members that know `accept` can read the record. */
 export function needsAcceptLevel({ table, value }: Pick<StateRecord, 'table' | 'value'>): boolean {
   const versioned = table === TABLE.agents || table === TABLE.frameworks || table === TABLE.tasks;
-  return table === TABLE.executors || (versioned && (value[0] ?? 0) > 1);
+  return table >= TABLE.executors || (versioned && (value[0] ?? 0) > 1);
 }
 
 function expectKnown(table: number, version: number): void {
@@ -104,6 +108,8 @@ export class State {
   readonly frameworks: FrameworkTable = new FrameworkTable(TABLE.frameworks, this.digest, this.sweeps);
   readonly tasks: TaskTable = new TaskTable(TABLE.tasks, TABLE.updates, this.digest, this.holdings);
   readonly executors: ExecutorTable = new ExecutorTable(TABLE.executors, this.digest, this.holdings);
+  readonly feedbacks: FeedbackTable = new FeedbackTable(TABLE.feedbacks, this.digest);
+  readonly store: RecordTable = new RecordTable(TABLE.records, this.digest);
   readonly checkpoints: CheckpointTable = new CheckpointTable(TABLE.checkpoints, this.digest);
   readonly roles: RoleTable = new RoleTable(TABLE.roles, this.digest);
   readonly membership: MembershipTable = new MembershipTable(
@@ -154,6 +160,8 @@ export class State {
       this.acls.table,
       this.coordination.table,
       this.executors.table,
+      this.feedbacks.table,
+      this.store.table,
     ];
     this.loaders = new Map<number, Loader>([
       ...this.tables.map((table): [number, Loader] => [table.number, (record) => table.load(record)]),
@@ -218,6 +226,8 @@ export class State {
     this.agents.finishLoad();
     this.frameworks.finishLoad();
     this.executors.finishLoad();
+    this.feedbacks.finishLoad();
+    this.store.finishLoad();
     yield;
     this.tasks.finishLoad(isTerminal);
     yield;

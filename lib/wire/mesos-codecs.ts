@@ -57,6 +57,7 @@ export interface MesosMessages {
   readonly taskStatus: mesos.TaskStatus;
   readonly resource: mesos.Resource;
   readonly offer: mesos.Offer;
+  readonly operation: mesos.OfferOperation;
   readonly call: mesos.Call;
   readonly event: mesos.Event;
   readonly executorCall: executor.Call;
@@ -75,6 +76,7 @@ const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessag
   taskStatus: ['mesos', 'TaskStatus', taskStatus],
   resource: ['mesos', 'Resource', foreign()],
   offer: ['mesos', 'Offer', foreign()],
+  operation: ['mesos', 'Offer.Operation', foreign()],
   call: ['mesos', 'scheduler.Call', typed<mesos.Call>(CALLS_WITHOUT_BODY, 'refuse')],
   event: ['mesos', 'scheduler.Event', event],
   executorCall: ['executor', 'executor.Call', executorCall],

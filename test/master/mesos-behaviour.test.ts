@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { TaskId } from '../../lib/base/index.js';
 import { TASK_STATE } from '../../lib/state/index.js';
 import type { mesos } from '../../lib/wire/index.js';
+import { reserved } from '../state/support/accepts.js';
 import { HttpScheduler } from './http-scheduler.js';
 import { World, acceptCall, acceptedAt, keepAlive, refusalCode, resources, taskInfo } from './world.js';
 
@@ -77,6 +78,47 @@ describe("the scheduler API with Mesos's behaviour", () => {
     assert.equal(scheduler.call(RECONCILE, 3), 202);
     assert.deepEqual(scheduler.updates(), ['t1 TASK_FINISHED', 't1 TASK_FINISHED']);
     assert.equal(scheduler.events('UPDATE')[1]!.update.status.reason, 'REASON_RECONCILIATION');
+  });
+
+  it('reports each operation with an id, and repeats a finished one until it is acknowledged', () => {
+    const { world, scheduler } = cluster({ role: 'web' });
+    const reserving = (id: string, cpus: number): mesos.OfferOperation => ({
+      type: 'RESERVE',
+      id: { value: id },
+      reserve: { resources: reserved(`cpus:${cpus}`, 'web') },
+    });
+    const statuses = () =>
+      scheduler.events('UPDATE_OPERATION_STATUS').map((event) => event.update_operation_status.status);
+    const seen = (): string[] =>
+      statuses().map(({ operation_id, state }) => `${operation_id?.value} ${state}`);
+    scheduler.call(
+      {
+        type: 'ACCEPT',
+        accept: {
+          offer_ids: [scheduler.offer.id],
+          operations: [reserving('fits', 3), reserving('too much', 2)],
+        },
+      },
+      3,
+    );
+    assert.deepEqual(seen().sort(), ['fits OPERATION_FINISHED', 'too much OPERATION_ERROR']);
+    world.advance(11_000);
+    assert.deepEqual(seen().slice(2), ['fits OPERATION_FINISHED']);
+    const operation_id = { value: 'fits' };
+    scheduler.call({
+      type: 'ACKNOWLEDGE_OPERATION_STATUS',
+      acknowledge_operation_status: {
+        operation_id,
+        agent_id: { value: 'a1' },
+        uuid: statuses()[2]!.uuid!.value,
+      },
+    });
+    world.advance(11_000);
+    scheduler.call({
+      type: 'RECONCILE_OPERATIONS',
+      reconcile_operations: { operations: [{ operation_id }] },
+    });
+    assert.deepEqual(seen().slice(3), ['fits OPERATION_UNKNOWN']);
   });
 
   it('takes calls only with the id of the current stream', () => {

@@ -493,8 +493,8 @@ describe('ACCEPT', () => {
   });
 
   for (const [what, operation] of [
-    ['RESERVE', { type: 'RESERVE', reserve: {} }],
-    ['LAUNCH_GROUP', { type: 'LAUNCH_GROUP' }],
+    ['CREATE_DISK', { type: 'CREATE_DISK' }],
+    ['DESTROY_DISK', { type: 'DESTROY_DISK' }],
   ] as const) {
     it(`with ${what} is refused by name, and its offers stand`, () => {
       const world = new World();

@@ -224,7 +224,6 @@ describe('every request gets exactly one answer', () => {
     const scheduler = world.subscribe('F');
     const calls: mesos.Call[] = [
       { type: 'UNKNOWN' },
-      { type: 'RECONCILE_OPERATIONS', reconcile_operations: {} },
       { type: 'ACCEPT_INVERSE_OFFERS', accept_inverse_offers: {} },
     ];
     for (const call of calls) assert.equal(refusalCode(scheduler.ask(call)), 'UNSUPPORTED', call.type);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { AgentId, ExecutorId, TaskId } from '../../lib/base/index.js';
-import { formatResources } from '../../lib/resources/index.js';
+import { formatResources, remaining } from '../../lib/resources/index.js';
 import { TASK_STATE, type Accept, type ExecutorExit } from '../../lib/state/index.js';
 import { ALL_RESOURCES, accept, acceptTask, executor } from './support/accepts.js';
 import {
@@ -27,7 +27,10 @@ function ready(protocol = 1): Driver {
 
 /** `index code` of each task that was left out. */
 function rejected(driver: Driver, command: Accept): string[] {
-  const value = driver.done(command);
+  const value = driver.done({
+    ...command,
+    offered: remaining(ALL_RESOURCES, driver.machine.agents.allocated(A1)),
+  });
   assert.ok(value.kind === 'accepted');
   return value.rejected.map(({ index, code }) => `${index} ${code}`);
 }
@@ -83,11 +86,10 @@ describe('accept', () => {
   it('gives out no more than the agent has free, whatever was offered', () => {
     const driver = ready();
     driver.done(accept([acceptTask('t1', 'cpus:3;ports:[1]')]));
-    const tasks = [acceptTask('t2', 'cpus:2'), acceptTask('t3', 'ports:[1]')];
-    assert.deepEqual(rejected(driver, accept(tasks)), [
-      '0 INSUFFICIENT_RESOURCES',
-      '1 INSUFFICIENT_RESOURCES',
-    ]);
+    for (const task of [acceptTask('t2', 'cpus:2'), acceptTask('t3', 'ports:[1]')]) {
+      assert.equal(driver.refused(accept([task], { rules: 'whole' })), 'INSUFFICIENT_RESOURCES');
+      assert.equal(driver.refused(accept([task])), 'INVALID_OFFER');
+    }
   });
 
   it('is refused once the framework has subscribed again', () => {

@@ -17,7 +17,8 @@ import { decodeResult } from '../../lib/state/result-codec.js';
 import { State, TABLE as TABLE_NUMBERS } from '../../lib/state/state.js';
 import { Driver, M1, M2, M3, MIB, SESSION, running, update } from './support/driver.js';
 import { Durable, wholeCut } from './support/durable.js';
-import { accept, acceptTask, executor } from './support/accepts.js';
+import { reserve } from '../../lib/resources/index.js';
+import { accept, acceptTask, executor, operation, reserved } from './support/accepts.js';
 import { SAMPLES } from './support/samples.js';
 
 function info(node: NodeId, commandLevel: number, release: string): MemberInfo {
@@ -230,7 +231,15 @@ describe('What a newer release wrote', () => {
     driver.done({ kind: 'session-open', session: SESSION, timeoutMs: 60_000 });
     driver.run({ kind: 'in-session', session: SESSION, sequence: 1, acknowledgedBelow: 1, command: SET });
     driver.done(update('t1', 1, 1));
-    driver.done(accept([acceptTask('t2', 'cpus:1', executor('e'))]));
+    driver.done(accept([acceptTask('t2', 'cpus:1', executor('e'))], { rules: 'whole' }));
+    driver.done(
+      accept([], { rules: 'whole', operations: [operation(reserve(reserved('cpus:1', 'batch')), 'op')] }),
+    );
+    driver.done({
+      kind: 'records-write',
+      term: 0,
+      writes: [{ namespace: 'n', key: 'k', expectedVersion: 0, value: new Uint8Array(1) }],
+    });
     driver.done(info(M1, 2, '0.2.0'));
     driver.done({ kind: 'role-weight', role: 'batch', weightMilli: 2500 });
     driver.done(SAMPLES['join-token-issue']);

@@ -1,7 +1,16 @@
 import { constants } from 'node:os';
 import { TepuiError, randomHex, type AgentId, type Random } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
-import { formatValue } from '../../resources/index.js';
+import {
+  asDeclared,
+  formatResources,
+  formatValue,
+  fromMesos,
+  isRevocable,
+  reservedRole,
+  roleFault,
+  type Resources,
+} from '../../resources/index.js';
 import {
   LEVEL_OF_ACCEPT,
   NO_REASON,
@@ -19,7 +28,7 @@ import {
   type TaskView,
 } from '../../state/index.js';
 import { mesosCodecs, type RegisterAgent, type StatusUpdate, type mesos } from '../../wire/index.js';
-import { reasonNumber, resourcesOf, taskStateNumber } from '../mesos/index.js';
+import { reasonNumber, taskStateNumber } from '../mesos/index.js';
 
 const INCARNATION = /^[0-9a-f]{16}$/;
 
@@ -42,7 +51,7 @@ export function registerCommand(
 ): AgentAttach {
   const { info, bootId, protocol, moreResources } = request;
   const listed = [...(info.resources ?? []), ...moreResources];
-  const resources = resourcesOf(listed, 'resources of the agent');
+  const resources = declaredResources(listed);
   const kind = request.agentId === null ? 'agent-register' : 'agent-reregister';
   const facts = {
     agentId,
@@ -59,6 +68,18 @@ export function registerCommand(
   const scalar = { ...facts, resources: amounts };
   if (kind === 'agent-register') return { kind, ...scalar };
   return smaller ? { kind: 'agent-reregister-smaller', ...scalar } : { kind, ...scalar };
+}
+
+function declaredResources(listed: readonly mesos.Resource[]): Resources {
+  const resources = fromMesos(listed, 'resources of the agent');
+  for (const resource of resources) {
+    const made = isRevocable(resource) || asDeclared(resource).key !== resource.key;
+    const fault = made
+      ? `an agent cannot declare ${formatResources([resource])}: only static reservations and plain disks`
+      : roleFault(reservedRole(resource) ?? '*');
+    if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', fault);
+  }
+  return resources;
 }
 
 function textAttribute(attribute: mesos.Attribute): Attribute {

@@ -4,6 +4,7 @@ import {
   add,
   quantities,
   quantityOf,
+  remaining,
   subtract,
   type Resources,
 } from '../../resources/index.js';
@@ -73,7 +74,7 @@ export class Inventory {
       this.withFree.delete(agentId);
       return;
     }
-    const connected = view.status.kind === 'connected';
+    const connected = view.status.kind === 'connected' && view.mode.kind === 'active';
     if (connected) this.connectedTotal = add(this.connectedTotal, quantities(view.resources));
     this.setAgent({
       agentId,
@@ -130,7 +131,7 @@ export class Inventory {
   }
 
   private setAgent(agent: Omit<AgentStock, 'free'>): void {
-    const free = subtract(agent.total, add(agent.allocated, agent.offered));
+    const free = remaining(agent.total, add(agent.allocated, agent.offered));
     this.agents.set(agent.agentId, { ...agent, free });
     if (agent.connected && free.length > 0) this.withFree.add(agent.agentId);
     else this.withFree.delete(agent.agentId);

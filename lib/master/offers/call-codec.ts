@@ -4,7 +4,7 @@ import {
   encodeCommand,
   type Accept,
   type InSession,
-  type RejectedTask,
+  type RejectedStep,
   type TaskLaunch,
 } from '../../state/index.js';
 
@@ -46,15 +46,15 @@ export function decodeAcceptCall(body: Uint8Array): AcceptCall {
   return { offerIds, refuseMs, launch: command as AcceptCall['launch'] };
 }
 
-/** The leader's reply to an ACCEPT. It is empty when every task started. */
-export function encodeRejected(rejected: readonly RejectedTask[]): Uint8Array {
+/** The leader's reply to an ACCEPT. It is empty when every step was done. */
+export function encodeRejected(rejected: readonly RejectedStep[]): Uint8Array {
   const w = new ByteWriter(64);
   for (const { index, message } of rejected) w.uint(index).text(message);
   return w.finish();
 }
 
 /** Throws `MalformedError`. */
-export function decodeRejected(body: Uint8Array): Omit<RejectedTask, 'code'>[] {
+export function decodeRejected(body: Uint8Array): Omit<RejectedStep, 'code'>[] {
   const r = new ByteReader(body);
   const rejected = [];
   while (r.remaining > 0) rejected.push({ index: r.uint(), message: r.text() });

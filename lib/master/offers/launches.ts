@@ -134,8 +134,8 @@ export class Launches implements LeaderLoop {
     const command = this.complete(call.launch.command, offers[0]!, held);
     const fault = command.kind === 'task-launch' ? this.launchFault(command, held) : null;
     if (fault !== null) return refuse(fault);
-    if (command.kind === 'accept' && command.operations.every(({ tasks }) => tasks.length === 0)) {
-      // Every task was invalid. A framework that repeats its mistake must not spin.
+    if (command.kind === 'accept' && command.operations.length === 0) {
+      // Every step was invalid. A framework that repeats its mistake must not spin.
       this.desk.decline(offers, () => held, Math.max(call.refuseMs, this.limits.shortestRefuseMs));
       return reply({ ok: true, revision: 0, body: DONE });
     }
@@ -176,7 +176,7 @@ export class Launches implements LeaderLoop {
       const message = `offers of one agent and role only: ${agentId} as ${role}, ${other.agentId} as ${other.role}`;
       return { code: 'INVALID_OFFER', message };
     }
-    if (isMesos(launch) || launch.agentId === agentId) return null;
+    if (isMesos(launch) || launch.agentId === '' || launch.agentId === agentId) return null;
     return { code: 'INVALID_OFFER', message: `tasks for agent ${launch.agentId}, offers of ${agentId}` };
   }
 

@@ -31,6 +31,7 @@ export class OfferEvents {
       'agent-unreachable': changedAgent,
       'agent-removed': changedAgent,
       'agent-disconnected': agent,
+      'agent-changed': agent,
       'agent-offers-invalid': ({ agentId }) => this.desk.withdrawAgent(agentId),
       'framework-offers-invalid': ({ frameworkId }) => this.desk.withdrawFramework(frameworkId),
       'framework-subscribed': ({ frameworkId }) => this.revived(frameworkId, null),

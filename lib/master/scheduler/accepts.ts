@@ -1,9 +1,11 @@
 import { TepuiError, type AgentId, type FrameworkId, type OfferId, type TaskId } from '../../base/index.js';
 import { NO_RESOURCES, isPlainScalar } from '../../resources/index.js';
 import {
+  CONVERSIONS_PER_COMMAND,
   LEVEL_OF_ACCEPT,
   amountsOfResources,
   type Accept,
+  type AcceptOperation,
   type AcceptTask,
   type TaskLaunch,
 } from '../../state/index.js';
@@ -13,14 +15,14 @@ import type { MasterContext } from '../context.js';
 import { CALL_METHODS } from '../numbers.js';
 import { decodeRejected, encodeAcceptCall, encodeDeclineCall } from '../offers/call-codec.js';
 import { termOf } from '../offers/offer-id.js';
+import { stepsOf, validated, type Step } from './accept-steps.js';
 import { checkCallSize, checkedStamp, type CallOf, type Job, type SessionStamp } from './job.js';
-import { droppedNotices, errorNotice, type TaskError } from './launch-faults.js';
+import { droppedNotices, errorNotices, type StepError } from './launch-faults.js';
 import type { LaunchesUnderWay } from './launches-under-way.js';
 import type { LeaderCalls } from './leader-calls.js';
 import type { Notice } from './notices.js';
 import type { OwnSession } from './own-session.js';
 import { accepted, refusedBy, type Answer } from './replies.js';
-import { acceptTaskOf } from './task-specs.js';
 
 export interface AcceptsHost {
   readonly context: MasterContext;
@@ -43,14 +45,19 @@ export class Accepts {
   /** Throws a coded error when nothing was sent to the leader. */
   accept(job: Job, call: AcceptCall): void {
     const { tasksPerLaunch } = this.host.context.replica.machine.limits;
-    const { launched, grouped } = tasksOf(call.operations ?? [], job.stamp === null);
-    const count = launched.length + grouped.length;
+    const steps = stepsOf(call.operations ?? []);
+    const tasks = steps.filter(({ kind }) => kind === 'task').length;
     // Apply refuses them too, but a call has room for so many that encoding them would stall this master for seconds.
-    if (count > tasksPerLaunch)
-      throw new TepuiError('TOO_LARGE', `${count} tasks in one launch; the limit is ${tasksPerLaunch}`);
-    if (count === 0) this.decline(job, call);
-    else if (job.stamp === null) this.acceptEach(job, call, launched, grouped);
-    else this.acceptWhole(job, checkedStamp(job.stamp), call, launched);
+    if (tasks > tasksPerLaunch)
+      throw new TepuiError('TOO_LARGE', `${tasks} tasks in one launch; the limit is ${tasksPerLaunch}`);
+    if (steps.length - tasks > CONVERSIONS_PER_COMMAND)
+      throw new TepuiError(
+        'TOO_LARGE',
+        `${steps.length - tasks} operations in one ACCEPT; the limit is ${CONVERSIONS_PER_COMMAND}`,
+      );
+    if (steps.length === 0) this.decline(job, call);
+    else if (job.stamp === null) this.acceptEach(job, call, steps);
+    else this.acceptWhole(job, checkedStamp(job.stamp), call, steps);
   }
 
   decline({ frameworkId, stream, answered }: Job, call: mesos.CallDecline): void {
@@ -64,48 +71,45 @@ export class Accepts {
     this.host.leader.call(CALL_METHODS.decline, body, answered);
   }
 
-  /** Over gRPC: all tasks start or none, and the reply says which. */
-  private acceptWhole(
-    job: Job,
-    stamp: SessionStamp,
-    call: AcceptCall,
-    infos: readonly mesos.TaskInfo[],
-  ): void {
-    const tasks = infos.map((info) => namingTask(info, () => acceptTaskOf(info, job.frameworkId)));
-    const { agentId } = tasks[0]!;
-    const other = tasks.find((task) => task.agentId !== agentId);
+  /** Over gRPC: every step is done or none, and the reply says which. */
+  private acceptWhole(job: Job, stamp: SessionStamp, call: AcceptCall, steps: readonly Step[]): void {
+    const operations = steps.map((step) => {
+      const operation = validated(this.host.context, job.frameworkId, step);
+      if (!(operation instanceof TepuiError)) return operation;
+      const name = step.kind === 'task' ? `task ${step.info.task_id.value}: ` : '';
+      throw new TepuiError(operation.code, name + operation.message);
+    });
+    const command = acceptCommand(job, call, 'whole', operations);
+    const other = tasksOf(operations).find((task) => task.agentId !== command.agentId);
     if (other !== undefined)
       throw new TepuiError(
         'INVALID_ARGUMENT',
-        `tasks for two agents in one ACCEPT: ${agentId} and ${other.agentId}`,
+        `tasks for two agents in one ACCEPT: ${command.agentId} and ${other.agentId}`,
       );
-    const command = acceptCommand(job, call, 'whole', tasks);
     const known = this.host.context.replica.allKnow(LEVEL_OF_ACCEPT);
-    const body = this.encode(call, stamp, known ? command : taskLaunchOf(command, tasks));
-    const end = this.host.launches.begin(
-      job.frameworkId,
-      tasks.map(({ taskId }) => taskId),
-    );
+    const body = this.encode(call, stamp, known ? command : taskLaunchOf(command));
+    const end = this.begin(job, operations);
     this.send(job, call, body, (answer) => {
       job.answered(answer);
       end();
     });
   }
 
-  /** Over HTTP, as in Mesos: the call is accepted, and each task that does not start gets a status update. */
-  private acceptEach(
-    job: Job,
-    call: AcceptCall,
-    launched: readonly mesos.TaskInfo[],
-    grouped: readonly mesos.TaskInfo[],
-  ): void {
+  /** Over HTTP, as in Mesos: the call is accepted, and each step that fails gets a status update. */
+  private acceptEach(job: Job, call: AcceptCall, steps: readonly Step[]): void {
     const { frameworkId } = job;
-    const { valid, errors } = validate(frameworkId, launched, grouped);
-    const tasks = valid.map(({ task }) => task);
-    const end = this.host.launches.begin(
-      frameworkId,
-      tasks.map(({ taskId }) => taskId),
-    );
+    const valid: Step[] = [];
+    const operations: AcceptOperation[] = [];
+    const errors: StepError[] = [];
+    for (const step of steps) {
+      const operation = validated(this.host.context, frameworkId, step);
+      if (operation instanceof TepuiError) errors.push({ step, message: operation.message });
+      else {
+        valid.push(step);
+        operations.push(operation);
+      }
+    }
+    const end = this.begin(job, operations);
     const finish = (answer: Answer, notices: readonly Notice[] = []): void => {
       for (const notice of notices) this.host.notify(frameworkId, notice);
       job.answered(answer);
@@ -115,22 +119,18 @@ export class Accepts {
       const { machine } = this.host.context.replica;
       const nowMs = this.host.context.clock.wallMs();
       if (answer.kind === 'accepted') {
-        const rejected = decodeRejected(body).map(({ index, message }) => ({
-          info: valid[index]!.info,
-          message,
-          grouped: false,
-        }));
+        const rejected = decodeRejected(body).map(({ index, message }) => ({ step: valid[index]!, message }));
         return finish(
           answer,
-          [...errors, ...rejected].map((error) => errorNotice(error, nowMs)),
+          [...errors, ...rejected].flatMap((error) => this.report(frameworkId, error, nowMs)),
         );
       }
-      const dropped = droppedNotices(machine, frameworkId, [...launched, ...grouped], answer, nowMs);
+      const dropped = droppedNotices(machine, frameworkId, steps, answer, nowMs);
       finish(dropped === null ? answer : accepted(0), dropped ?? []);
     };
     this.host.session.next((stamp, release) => {
       try {
-        const body = this.encode(call, stamp, acceptCommand(job, call, 'mesos', tasks));
+        const body = this.encode(call, stamp, acceptCommand(job, call, 'mesos', operations));
         this.send(job, call, body, (answer, reply) => {
           release();
           decided(answer, reply);
@@ -140,6 +140,21 @@ export class Accepts {
         finish(refusedBy(error));
       }
     }, finish);
+  }
+
+  private begin({ frameworkId }: Job, operations: readonly AcceptOperation[]): () => void {
+    return this.host.launches.begin(
+      frameworkId,
+      tasksOf(operations).map(({ taskId }) => taskId),
+    );
+  }
+
+  /** An operation without an id gets no status, so the log is the only place to look. */
+  private report(frameworkId: FrameworkId, error: StepError, nowMs: number): Notice[] {
+    const notices = errorNotices(error, nowMs);
+    if (notices.length === 0)
+      this.host.context.logger.warn({ frameworkId, why: error.message }, 'an operation was dropped');
+    return notices;
   }
 
   private encode(call: AcceptCall, stamp: SessionStamp, command: Accept | TaskLaunch): Uint8Array {
@@ -167,58 +182,8 @@ function idsOf({ offer_ids: ids = [] }: mesos.CallDecline): OfferId[] {
   return ids.map(({ value }) => value as OfferId);
 }
 
-/** Throws UNSUPPORTED for an operation that cannot be answered task by task. */
-function tasksOf(
-  operations: readonly mesos.OfferOperation[],
-  asMesos: boolean,
-): { readonly launched: mesos.TaskInfo[]; readonly grouped: mesos.TaskInfo[] } {
-  const tolerated = asMesos ? ['LAUNCH', 'LAUNCH_GROUP', 'UNKNOWN'] : ['LAUNCH'];
-  const other = operations.find(({ type = 'UNKNOWN' }) => !tolerated.includes(type));
-  if (other !== undefined)
-    throw new TepuiError(
-      'UNSUPPORTED',
-      `operation ${other.type ?? 'without a type'}; this release knows LAUNCH`,
-    );
-  return {
-    launched: operations.flatMap(({ type, launch }) => (type === 'LAUNCH' ? (launch?.task_infos ?? []) : [])),
-    grouped: operations.flatMap(({ type, launch_group: group }) =>
-      type === 'LAUNCH_GROUP' ? (group?.task_group.tasks ?? []) : [],
-    ),
-  };
-}
-
-function validate(
-  frameworkId: FrameworkId,
-  launched: readonly mesos.TaskInfo[],
-  grouped: readonly mesos.TaskInfo[],
-): {
-  readonly valid: { readonly info: mesos.TaskInfo; readonly task: AcceptTask }[];
-  readonly errors: TaskError[];
-} {
-  const valid = [];
-  const errors = grouped.map((info) => ({
-    info,
-    message: 'LAUNCH_GROUP is not supported by this release',
-    grouped: true,
-  }));
-  for (const info of launched) {
-    try {
-      valid.push({ info, task: acceptTaskOf(info, frameworkId) });
-    } catch (error) {
-      if (!(error instanceof TepuiError)) throw error;
-      errors.push({ info, message: error.message, grouped: false });
-    }
-  }
-  return { valid, errors };
-}
-
-function namingTask<T>(info: mesos.TaskInfo, run: () => T): T {
-  try {
-    return run();
-  } catch (error) {
-    if (!(error instanceof TepuiError)) throw error;
-    throw new TepuiError(error.code, `task ${info.task_id.value}: ${error.message}`);
-  }
+function tasksOf(operations: readonly AcceptOperation[]): AcceptTask[] {
+  return operations.flatMap((operation) => (operation.type === 'launch' ? operation.tasks : []));
 }
 
 /** The leader fills in what the offers say: agent, role, term, subscription and resources. */
@@ -226,26 +191,26 @@ function acceptCommand(
   { frameworkId }: Job,
   call: AcceptCall,
   rules: Accept['rules'],
-  tasks: readonly AcceptTask[],
+  operations: readonly AcceptOperation[],
 ): Accept {
   return {
     kind: 'accept',
     frameworkId,
-    agentId: tasks[0]?.agentId ?? ('' as AgentId),
+    agentId: tasksOf(operations)[0]?.agentId ?? ('' as AgentId),
     role: '*',
     term: termOf(idsOf(call)[0] ?? '') ?? 0,
     subscription: 0,
     offered: NO_RESOURCES,
     rules,
-    operations: [{ type: 'launch', tasks }],
+    operations,
   };
 }
 
 /** The same launch for a cluster with masters that do not know `accept`. Throws UNSUPPORTED. */
-function taskLaunchOf(
-  { frameworkId, agentId, role, term }: Accept,
-  tasks: readonly AcceptTask[],
-): TaskLaunch {
+function taskLaunchOf({ frameworkId, agentId, role, term, operations }: Accept): TaskLaunch {
+  if (operations.some(({ type }) => type !== 'launch'))
+    throw new TepuiError('UNSUPPORTED', 'upgrade all masters to use reservations and volumes');
+  const tasks = tasksOf(operations);
   const newer: TaskId | undefined = tasks.find(
     ({ protocol, resources }) => protocol > 0 || !resources.every(isPlainScalar),
   )?.taskId;

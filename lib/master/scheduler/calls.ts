@@ -16,12 +16,16 @@ import { checkCallSize, checkedStamp, type CallOf, type Job } from './job.js';
 import { LaunchesUnderWay } from './launches-under-way.js';
 import { LeaderCalls } from './leader-calls.js';
 import type { Notice } from './notices.js';
+import { reconciledOperations } from './operations.js';
 import type { OwnSession } from './own-session.js';
 import { accepted, answerOfOutcome, refused, refusedBy, type Answered } from './replies.js';
 import { updateCommand } from './subscribe-command.js';
 import { killGraceMsOf } from './task-specs.js';
 import type { SchedulerLimits } from './types.js';
 import type { AskedTask } from './update-feed.js';
+
+/** Their statuses wait in the queue of the framework's stream. */
+const OPERATIONS_PER_RECONCILIATION = 2_000;
 
 type Notify = (frameworkId: FrameworkId, notice: Notice) => void;
 
@@ -94,6 +98,17 @@ export class SchedulerCalls {
           job,
           updateCommand(this.context.replica.machine, frameworkId, call.update_framework, job.stamp === null),
         );
+      case 'ACKNOWLEDGE_OPERATION_STATUS': {
+        const { operation_id, uuid } = call.acknowledge_operation_status;
+        return this.propose(job, {
+          kind: 'operation-acknowledge',
+          frameworkId,
+          operationId: operation_id.value,
+          uuid,
+        });
+      }
+      case 'RECONCILE_OPERATIONS':
+        return this.launches.after(frameworkId, null, () => this.reconcileOperations(job, call));
       case 'REQUEST':
         return job.answered(accepted(0));
       case 'SUBSCRIBE':
@@ -102,8 +117,6 @@ export class SchedulerCalls {
         return job.answered(refused('UNSUPPORTED', 'a call of a type that this release does not know'));
       case 'ACCEPT_INVERSE_OFFERS':
       case 'DECLINE_INVERSE_OFFERS':
-      case 'ACKNOWLEDGE_OPERATION_STATUS':
-      case 'RECONCILE_OPERATIONS':
         return job.answered(refused('UNSUPPORTED', `${call.type} is not supported by this release`));
     }
   }
@@ -148,6 +161,25 @@ export class SchedulerCalls {
       for (const task of named) {
         if (underWay.has(task.taskId)) this.launches.after(frameworkId, task.taskId, () => report([task]));
       }
+    });
+  }
+
+  /** An operation is finished when it is committed, so one that is not known was not done, or is acknowledged. */
+  private reconcileOperations({ frameworkId, answered }: Job, call: CallOf<'RECONCILE_OPERATIONS'>): void {
+    const { replica } = this.context;
+    const asked = call.reconcile_operations.operations ?? [];
+    if (asked.length > OPERATIONS_PER_RECONCILIATION)
+      return answered(
+        refused(
+          'TOO_LARGE',
+          `${asked.length} operations; ask for ${OPERATIONS_PER_RECONCILIATION} at a time`,
+        ),
+      );
+    replica.read((refusal) => {
+      if (refusal !== null) return answered(refused(refusal.code, refusal.message));
+      answered(accepted(replica.machine.revision));
+      for (const event of reconciledOperations(replica.machine, frameworkId, asked))
+        this.notify(frameworkId, { kind: 'event', event });
     });
   }
 

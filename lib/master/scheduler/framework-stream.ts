@@ -2,6 +2,7 @@ import { TepuiError, assert, type FrameworkId, type OfferId } from '../../base/i
 import type { Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { termOf } from '../offers/offer-id.js';
+import { finishedEvent } from './operations.js';
 import { Outbox } from './outbox.js';
 import { replyOf, type Answer } from './replies.js';
 import type { SchedulerLimits, SchedulerSink } from './types.js';
@@ -35,6 +36,8 @@ export interface StreamHost {
   readonly closed: (stream: FrameworkStream) => void;
 }
 
+const OPERATION_RESEND_MS = 10_000;
+
 /** One open stream of a framework (or of one that has yet to subscribe). */
 export class FrameworkStream {
   readonly number: number;
@@ -53,6 +56,8 @@ export class FrameworkStream {
   private readonly outbox: Outbox;
   private current: StreamState = { kind: 'open' };
   private unanswered = 0;
+  /** Since the statuses of all unacknowledged operations were sent. */
+  private operationsSentMs = 0;
   /** Offers that the framework holds, as far as this member knows, and when each came: oldest first. */
   private readonly offers: Map<OfferId, number> = new Map();
 
@@ -121,6 +126,24 @@ export class FrameworkStream {
     updates.everything();
     this.current = { kind: 'subscribed', frameworkId, subscription, updates };
     this.event(greeting);
+    this.resendOperations(OPERATION_RESEND_MS);
+  }
+
+  operationFinished(operationId: string): void {
+    if (this.current.kind !== 'subscribed') return;
+    const { frameworks, feedbacks } = this.host.machine();
+    const framework = frameworks.get(this.current.frameworkId);
+    const feedback = feedbacks.get(this.current.frameworkId, operationId);
+    if (framework !== null && feedback !== null) this.event(finishedEvent(feedback, framework, false));
+  }
+
+  /** Lets `elapsedMs` pass, and now and then sends the statuses of operations that are not acknowledged. */
+  resendOperations(elapsedMs: number): void {
+    this.operationsSentMs += elapsedMs;
+    if (this.current.kind !== 'subscribed' || this.operationsSentMs < OPERATION_RESEND_MS) return;
+    this.operationsSentMs = 0;
+    for (const { operationId } of this.host.machine().feedbacks.ofFramework(this.current.frameworkId))
+      this.operationFinished(operationId);
   }
 
   /** Tells the state of these tasks (of none: of all), as it is when the stream has room for it. */

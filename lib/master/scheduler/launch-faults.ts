@@ -1,17 +1,17 @@
-// The status updates with which Mesos reports tasks that an ACCEPT did not start. They have no uuid and are sent once.
+// The status updates with which Mesos reports the steps of an ACCEPT that were not done. They have no uuid and are sent once.
 import type { ErrorCode, FrameworkId, TaskId } from '../../base/index.js';
 import { TASK_STATE, type Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { taskStateName } from '../mesos/index.js';
+import type { Step } from './accept-steps.js';
 import type { Notice } from './notices.js';
+import { operationEvent } from './operations.js';
 import type { Refused } from './replies.js';
 import { stateFor } from './statuses.js';
 
-export interface TaskError {
-  readonly info: mesos.TaskInfo;
+export interface StepError {
+  readonly step: Step;
   readonly message: string;
-  /** The task came in a LAUNCH_GROUP. */
-  readonly grouped: boolean;
 }
 
 /** Refusals that come from the offers or the agent. All others are faults of the call, or leave its outcome open. */
@@ -27,16 +27,22 @@ const DROP_REASONS: Partial<Readonly<Record<ErrorCode, mesos.TaskStatusReason>>>
   GROWTH_REFUSED: 'REASON_RESOURCES_UNKNOWN',
 };
 
-export function errorNotice({ info, message, grouped }: TaskError, nowMs: number): Notice {
-  const reason = grouped ? 'REASON_TASK_GROUP_INVALID' : 'REASON_TASK_INVALID';
-  return updateNotice(info, { state: 'TASK_ERROR', reason, message }, nowMs);
+export function errorNotices({ step, message }: StepError, nowMs: number): Notice[] {
+  if (step.kind === 'operation') return operationNotices(step.operation, message);
+  const reason = step.grouped ? 'REASON_TASK_GROUP_INVALID' : 'REASON_TASK_INVALID';
+  return [updateNotice(step.info, { state: 'TASK_ERROR', reason, message }, nowMs)];
 }
 
-/** What to report for the tasks of a refused ACCEPT; null when the refusal belongs in the response. */
+function operationNotices({ id }: mesos.OfferOperation, message: string): Notice[] {
+  if (id === undefined) return [];
+  return [{ kind: 'event', event: operationEvent(id.value, null, { state: 'OPERATION_ERROR', message }) }];
+}
+
+/** What to report for the steps of a refused ACCEPT; null when the refusal belongs in the response. */
 export function droppedNotices(
   machine: Machine,
   frameworkId: FrameworkId,
-  infos: readonly mesos.TaskInfo[],
+  steps: readonly Step[],
   { code, message }: Refused,
   nowMs: number,
 ): Notice[] | null {
@@ -44,7 +50,9 @@ export function droppedNotices(
   const framework = machine.frameworks.get(frameworkId);
   if (reason === undefined || framework === null) return null;
   const state = taskStateName(stateFor(framework, TASK_STATE.DROPPED));
-  return infos.map((info) => {
+  return steps.flatMap((step): Notice | Notice[] => {
+    if (step.kind === 'operation') return operationNotices(step.operation, message);
+    const { info } = step;
     const taskId = info.task_id.value as TaskId;
     // A client that repeats an ACCEPT whose response it lost must not hear that its running task is gone.
     if (machine.tasks.get(frameworkId, taskId)?.completed === false)

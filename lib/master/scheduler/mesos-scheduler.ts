@@ -29,6 +29,7 @@ const STATUSES: Partial<Readonly<Record<ErrorCode, MesosRefusal['status']>>> = {
 const DROPPED: Partial<Readonly<Record<mesos.CallType, readonly ErrorCode[]>>> = {
   KILL: ['UNKNOWN_TASK'],
   ACKNOWLEDGE: ['UNKNOWN_TASK', 'UNKNOWN_UPDATE'],
+  ACKNOWLEDGE_OPERATION_STATUS: ['UNKNOWN_UPDATE'],
   SUPPRESS: ['INVALID_ARGUMENT'],
   REVIVE: ['INVALID_ARGUMENT'],
 };

@@ -61,6 +61,8 @@ export class MemberScheduler implements SchedulerService {
     },
     'task-updated': ({ frameworkId, taskId }) => this.updated(frameworkId, taskId),
     'update-acknowledged': ({ frameworkId, taskId }) => this.updated(frameworkId, taskId),
+    'operation-finished': ({ frameworkId, operationId }) =>
+      this.streams.of(frameworkId)?.operationFinished(operationId),
     'executor-exited': ({ frameworkId, agentId, executorId, waitStatus }) => {
       const status = waitStatus === null ? {} : { status: waitStatus };
       const failure = { agent_id: { value: agentId }, executor_id: { value: executorId }, ...status };
@@ -392,6 +394,7 @@ export class MemberScheduler implements SchedulerService {
       stream.fail('OVERLOADED', `the stream took nothing for ${Math.round(stalledMs)} ms`);
     } else if (stalledMs === 0 && stream.state.kind === 'subscribed') {
       if (stream.overHttp) stream.state.updates.resend(this.limits.heartbeatMs);
+      stream.resendOperations(this.limits.heartbeatMs);
       stream.event({ type: 'HEARTBEAT' });
     }
   }

@@ -1,4 +1,5 @@
 import { TepuiError, randomHex, type FrameworkId, type Random } from '../../base/index.js';
+import { DEFAULT_ROLE, roleFault } from '../../resources/index.js';
 import {
   FRAMEWORK_CAPABILITY,
   LEVEL_OF_ACCEPT,
@@ -25,7 +26,6 @@ const CAPABILITY_BITS: Readonly<Record<mesos.FrameworkCapabilityType, number>> =
   REGION_AWARE: FRAMEWORK_CAPABILITY.regionAware,
 };
 
-const DEFAULT_ROLE = '*';
 const LONGEST_FAILOVER_MS = 2 ** 45;
 /** Mesos counts nanoseconds in a signed 64-bit integer, and takes a negative time-out for none. */
 const MESOS_LONGEST_SECONDS = 9_223_372_036;
@@ -131,16 +131,8 @@ function rolesOf(info: mesos.FrameworkInfo, multiRole: boolean): string[] {
     invalid('`roles` needs the capability MULTI_ROLE; without it set `role`');
   if (multiRole && role !== undefined) invalid('with the capability MULTI_ROLE set `roles`, not `role`');
   const wanted = multiRole ? roles : [role ?? DEFAULT_ROLE];
-  for (const one of wanted) checkRole(one);
+  for (const fault of wanted.map(roleFault)) if (fault !== null) invalid(fault);
   return [...new Set(wanted)].sort();
-}
-
-/** Role names as in Mesos: they become parts of paths. */
-function checkRole(role: string): void {
-  const parts = role.split('/');
-  const bad = parts.some((part) => part === '' || part === '.' || part === '..' || part.startsWith('-'));
-  if (bad || /\s/.test(role) || role.includes('\b')) invalid(`${JSON.stringify(role)} is not a valid role`);
-  if (parts.length > 1 && parts.includes(DEFAULT_ROLE)) invalid(`role ${role}: * stands alone`);
 }
 
 function failoverMsOf(seconds: number, overHttp: boolean): number {

@@ -5,9 +5,15 @@ import {
   type FrameworkId,
   type TaskId,
 } from '../../base/index.js';
+import {
+  containerPathFault,
+  fromMesos,
+  isRevocable,
+  volumeId,
+  type Resources,
+} from '../../resources/index.js';
 import type { AcceptExecutor, AcceptTask } from '../../state/index.js';
 import { AGENT_PROTOCOL, millisecondsOf, mesosCodecs, type mesos } from '../../wire/index.js';
-import { resourcesOf } from '../mesos/index.js';
 
 /** Mesos's own default between SIGTERM and SIGKILL. */
 const DEFAULT_KILL_GRACE_MS = 3_000;
@@ -45,6 +51,22 @@ export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): A
 export function killGraceMsOf(policy: mesos.KillPolicy | undefined): number | null {
   if (policy?.grace_period === undefined) return null;
   return Math.min(periodMs(policy.grace_period, 'kill_policy.grace_period'), LONGEST_KILL_GRACE_MS);
+}
+
+function resourcesOf(list: readonly mesos.Resource[] | undefined, field: string): Resources {
+  const resources = fromMesos(list, field);
+  for (const resource of resources) {
+    const id = volumeId(resource);
+    const path = resource.traits?.disk?.volume?.containerPath;
+    const fault = id === null ? null : path === undefined ? 'lacks disk.volume' : containerPathFault(path);
+    if (fault !== null) invalid(`${field}: volume ${id} ${fault}`);
+    if (
+      isRevocable(resource) &&
+      resources.some((other) => other.name === resource.name && !isRevocable(other))
+    )
+      invalid(`${field} mix revocable and other ${resource.name}; use one kind`);
+  }
+  return resources;
 }
 
 function periodMs(period: mesos.DurationInfo, field: string): number {

@@ -1,33 +1,51 @@
 import { must } from '../../base/index.js';
+import { contains } from '../../resources/index.js';
+import { lengthFault } from '../checks.js';
+import { CONVERSIONS_PER_COMMAND } from '../conversions/apply.js';
 import type { CommandResult } from '../results.js';
 import { amountsOfResources } from '../scalar-amounts.js';
 import type { State } from '../state.js';
-import { launchFacts, targetFault } from '../tasks/validate-launch.js';
+import { launchFacts, roomFault, targetFault } from '../tasks/validate-launch.js';
 import { done, refuse, refuseWith, shortened, type Turn } from '../turn.js';
 import { AcceptPlan } from './plan.js';
-import type { Accept, RejectedTask } from './types.js';
+import type { Accept, AcceptTask, ConvertOperation, RejectedStep } from './types.js';
 
 /** The session keeps the reasons of up to `tasksPerLaunch` tasks. */
 const REASON_CHARACTERS = 1_000;
 
 export function applyAccept(state: State, turn: Turn, command: Accept): CommandResult {
-  const tasks = command.operations.flatMap((operation) => operation.tasks);
+  const steps = command.operations.flatMap<AcceptTask | ConvertOperation>((one) =>
+    one.type === 'launch' ? one.tasks : [one],
+  );
+  const conversions = command.operations.filter(({ type }) => type === 'convert').length;
   const facts = launchFacts(state, turn, command);
-  const fault = targetFault(command, tasks.length, facts);
+  const fault =
+    targetFault(command, facts) ??
+    (steps.length > conversions ? roomFault(command, steps.length - conversions, facts) : null) ??
+    lengthFault('a number of operations', conversions, CONVERSIONS_PER_COMMAND);
   if (fault !== null) return refuseWith(turn, fault);
   // A scheduler that comes back and reconciles must not hear that a task is unknown which then starts.
   if (command.rules === 'mesos' && facts.framework?.subscription !== command.subscription)
     return refuse(turn, 'INVALID_OFFER', 'the framework has subscribed again since the offers were made');
   const plan = new AcceptPlan(state, turn, command, must(facts.agent, 'the agent was checked'));
-  const rejected: RejectedTask[] = [];
-  for (const [index, task] of tasks.entries()) {
-    const refusal = plan.add(task);
+  // An operator or the agent took part of the offers away, and their withdrawal is on its way.
+  if (command.rules === 'mesos' && !contains(plan.draft.left, command.offered))
+    return refuse(turn, 'INVALID_OFFER', 'the offered resources are no longer free');
+  const rejected: RejectedStep[] = [];
+  for (const [index, step] of steps.entries()) {
+    const refusal = 'taskId' in step ? plan.launch(step) : plan.convert(step);
     if (refusal === null) continue;
     if (command.rules === 'whole') return refuseWith(turn, refusal);
     rejected.push({ index, code: refusal.code, message: shortened(refusal.message, REASON_CHARACTERS) });
   }
+  plan.draft.commit(turn);
+  for (const feedback of plan.feedbacks.values()) {
+    const { frameworkId, operationId } = feedback;
+    state.feedbacks.add(feedback);
+    turn.events.push({ kind: 'operation-finished', revision: turn.revision, frameworkId, operationId });
+  }
   launch(state, turn, command, plan);
-  return done(turn, { kind: 'accepted', rejected, left: plan.left });
+  return done(turn, { kind: 'accepted', rejected, left: plan.draft.left });
 }
 
 function launch(state: State, turn: Turn, { frameworkId, agentId, role }: Accept, plan: AcceptPlan): void {

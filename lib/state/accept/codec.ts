@@ -1,10 +1,11 @@
 import type { AgentId, ByteReader, ByteWriter, ExecutorId, FrameworkId, TaskId } from '../../base/index.js';
 import { readResources, writeResources } from '../../resources/index.js';
 import { readChoice, readList, writeChoice, writeList, type CodecsOf } from '../codec.js';
+import { readConversion, writeConversion } from '../conversions/codec.js';
 import type { Accept, AcceptOperation, AcceptTask } from './types.js';
 
 const RULES: readonly Accept['rules'][] = ['whole', 'mesos'];
-const OPERATIONS: readonly AcceptOperation['type'][] = ['launch'];
+const OPERATIONS: readonly AcceptOperation['type'][] = ['launch', 'convert'];
 
 function writeTask(w: ByteWriter, task: AcceptTask): void {
   const { executor } = task;
@@ -35,11 +36,22 @@ function readTask(r: ByteReader): AcceptTask {
 
 function writeOperation(w: ByteWriter, operation: AcceptOperation): void {
   writeChoice(w, OPERATIONS, operation.type);
-  writeList(w, operation.tasks, writeTask);
+  if (operation.type === 'launch') return writeList(w, operation.tasks, writeTask);
+  const { reserves, feedback } = operation;
+  writeConversion(w, operation);
+  w.bool(reserves).bool(feedback !== null);
+  if (feedback !== null) w.text(feedback.operationId).bytes(feedback.uuid).bytes(feedback.spec);
 }
 
 function readOperation(r: ByteReader): AcceptOperation {
-  return { type: readChoice(r, OPERATIONS), tasks: readList(r, readTask) };
+  const type = readChoice(r, OPERATIONS);
+  if (type === 'launch') return { type, tasks: readList(r, readTask) };
+  return {
+    type,
+    ...readConversion(r),
+    reserves: r.bool(),
+    feedback: r.bool() ? { operationId: r.text(), uuid: r.bytes(), spec: r.bytes() } : null,
+  };
 }
 
 export const ACCEPT_CODECS: CodecsOf<Accept> = {

@@ -1,23 +1,27 @@
 import { equalBytes, type ExecutorId, type TaskId } from '../../base/index.js';
-import { add, equal, formatResources, overlaps, subtract, type Resources } from '../../resources/index.js';
+import { add, equal, overlaps, reservedRole } from '../../resources/index.js';
 import type { AgentView } from '../agents/types.js';
 import { firstFault, lengthFault, mesosIdFault, resourceKindsFault, textFault } from '../checks.js';
+import { AgentDraft } from '../conversions/draft.js';
+import type { FeedbackView } from '../conversions/types.js';
 import type { State } from '../state.js';
 import type { Refusal, Turn } from '../turn.js';
-import type { Accept, AcceptExecutor, AcceptTask } from './types.js';
+import type { Accept, AcceptExecutor, AcceptTask, ConvertOperation } from './types.js';
 
 /** The removal of an agent drops all its executors in one command. */
 const EXECUTORS_PER_AGENT = 2_000;
+/** Unacknowledged statuses of operations. A teardown drops them in one command. */
+const FEEDBACKS_PER_FRAMEWORK = 2_000;
 /** From this protocol on, an agent tells two launches under one task id apart. */
 const PROTOCOL_OF_REUSED_IDS = 1;
 
-/** Decides the tasks of one `accept` in order, each against what those before it left. It changes no state. */
+/** Decides the steps of one `accept` in order, each against what those before it left. It changes no state. */
 export class AcceptPlan {
   readonly tasks: Map<TaskId, AcceptTask> = new Map();
   /** Those that do not run yet. */
   readonly executors: Map<ExecutorId, AcceptExecutor> = new Map();
-  /** Of the offers, and free on the agent too: the agent may have shrunk since they were made. */
-  left: Resources;
+  readonly feedbacks: Map<string, FeedbackView> = new Map();
+  readonly draft: AgentDraft;
   private readonly state: State;
   private readonly turn: Turn;
   private readonly command: Accept;
@@ -28,27 +32,57 @@ export class AcceptPlan {
     this.turn = turn;
     this.command = command;
     this.agent = agent;
-    const free = subtract(agent.resources, state.holdings.onAgent(agent.agentId));
-    this.left = subtract(command.offered, subtract(command.offered, free));
+    this.draft = new AgentDraft(state, agent, command.offered);
   }
 
   /** Adds the task, or returns why it cannot be launched. */
-  add(task: AcceptTask): Refusal | null {
+  launch(task: AcceptTask): Refusal | null {
     const fault =
       this.formFault(task) ?? this.idFault(task) ?? this.protocolFault(task) ?? this.executorFault(task);
     if (fault !== null) return fault;
     const starts = task.executor !== null && this.running(task.executor) === null ? task.executor : null;
-    const needed = add(task.resources, starts?.resources ?? []);
-    const missing = subtract(needed, this.left);
-    if (missing.length > 0) {
-      const who = `task ${task.taskId}${starts === null ? '' : ' with its executor'}`;
-      const message = `${who} needs ${formatResources(missing)} more than is left of the offers (${formatResources(this.left) || 'nothing'})`;
-      return { code: 'INSUFFICIENT_RESOURCES', message };
-    }
-    this.left = subtract(this.left, needed);
+    const who = `task ${task.taskId}${starts === null ? '' : ' with its executor'}`;
+    const short = this.draft.take(who, add(task.resources, starts?.resources ?? []));
+    if (short !== null) return short;
     this.tasks.set(task.taskId, task);
     if (starts !== null) this.executors.set(starts.executorId, starts);
     return null;
+  }
+
+  /** Adds the conversion, or returns why it cannot be made. */
+  convert(operation: ConvertOperation): Refusal | null {
+    const { frameworkId, agentId, role } = this.command;
+    const { reserves, converted, feedback } = operation;
+    if (reserves && converted.some((one) => reservedRole(one) !== role))
+      return invalid(`a framework reserves only for the role of its offers, ${role}`);
+    const fault = (feedback && this.feedbackFault(feedback)) ?? this.draft.convert(operation);
+    if (fault !== null || feedback === null) return fault;
+    // Copies: the record outlives the entry that it came in.
+    const { operationId, uuid, spec } = feedback;
+    this.feedbacks.set(operationId, {
+      frameworkId,
+      operationId,
+      agentId,
+      role,
+      uuid: uuid.slice(),
+      spec: spec.slice(),
+      converted,
+    });
+    return null;
+  }
+
+  private feedbackFault({ operationId, spec }: NonNullable<ConvertOperation['feedback']>): Refusal | null {
+    const { feedbacks } = this.state;
+    const { frameworkId } = this.command;
+    const { limits } = this.turn;
+    const taken = this.feedbacks.has(operationId) || feedbacks.get(frameworkId, operationId) !== null;
+    const count = feedbacks.countOf(frameworkId) + this.feedbacks.size + 1;
+    return firstFault(
+      mesosIdFault('the id of an operation', operationId, limits),
+      taken ? invalid(`operation ${operationId} exists; use another id`) : null,
+      lengthFault('an operation (bytes)', spec.length, limits.specBytes),
+      lengthFault('a number of unacknowledged operations', count, FEEDBACKS_PER_FRAMEWORK),
+    );
   }
 
   private formFault({ taskId, agentId, name, spec, resources }: AcceptTask): Refusal | null {

@@ -1,5 +1,5 @@
 import type { AgentId, ErrorCode, ExecutorId, FrameworkId, TaskId } from '../../base/index.js';
-import type { Resources } from '../../resources/index.js';
+import type { Conversion, Resources } from '../../resources/index.js';
 
 export interface AcceptExecutor {
   readonly executorId: ExecutorId;
@@ -24,10 +24,25 @@ export interface AcceptTask {
   readonly executor: AcceptExecutor | null;
 }
 
-export interface AcceptOperation {
+export interface LaunchOperation {
   readonly type: 'launch';
   readonly tasks: readonly AcceptTask[];
 }
+
+/** Makes or undoes reservations or volumes. */
+export interface ConvertOperation extends Conversion {
+  readonly type: 'convert';
+  /** What it converts into must be reserved for the role of the offers. */
+  readonly reserves: boolean;
+  /** Null: the framework asked for no status. `spec` is opaque. */
+  readonly feedback: {
+    readonly operationId: string;
+    readonly uuid: Uint8Array;
+    readonly spec: Uint8Array;
+  } | null;
+}
+
+export type AcceptOperation = LaunchOperation | ConvertOperation;
 
 /** Runs operations, in order, on the resources of offers. It succeeds `task-launch`. */
 export interface Accept {
@@ -42,16 +57,16 @@ export interface Accept {
   readonly subscription: number;
   readonly offered: Resources;
   /**
-   * `whole`: one invalid task refuses the command, and an id in the task history counts as taken.
-   * `mesos`: invalid tasks are left out and listed in the result, the id of a completed task may be used again, and
+   * `whole`: one invalid step refuses the command, and an id in the task history counts as taken.
+   * `mesos`: invalid steps are left out and listed in the result, the id of a completed task may be used again, and
    * the command is refused once the framework has subscribed anew.
    */
   readonly rules: 'whole' | 'mesos';
   readonly operations: readonly AcceptOperation[];
 }
 
-/** A task that was left out. `index` counts the tasks of all operations. */
-export interface RejectedTask {
+/** A task or conversion that was left out. `index` counts both, through all operations. */
+export interface RejectedStep {
   readonly index: number;
   readonly code: ErrorCode;
   readonly message: string;

@@ -6,6 +6,7 @@ import { amountsFault, amountsShortage } from '../scalar-amounts.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { done, effect, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
+import { carriedOver } from './capacity.js';
 import { factsOf, type AgentFacts } from './codec.js';
 import type {
   AgentAttach,
@@ -81,6 +82,8 @@ function admit(state: State, turn: Turn, command: AgentRegister): CommandResult 
   state.agents.put({
     ...facts,
     status: { kind: 'connected', connection },
+    volumes: [],
+    mode: { kind: 'active' },
     attachment: 1,
     registeredMs: turn.nowMs,
     reregisteredMs: turn.nowMs,
@@ -102,7 +105,10 @@ function admit(state: State, turn: Turn, command: AgentRegister): CommandResult 
 
 function attach(state: State, turn: Turn, command: AgentAttach, before: AgentView): CommandResult {
   const { connection } = command;
-  const facts = factsOf(command);
+  const declared = factsOf(command);
+  const resources = carriedOver(before.resources, declared.resources);
+  if ('code' in resources) return refuseWith(turn, resources);
+  const facts = { ...declared, resources, amounts: before.amounts === null ? null : declared.amounts };
   const { agentId } = facts;
   const { revision, nowMs } = turn;
   const returned = before.status.kind === 'unreachable';
@@ -111,6 +117,8 @@ function attach(state: State, turn: Turn, command: AgentAttach, before: AgentVie
   state.agents.put({
     ...facts,
     status: { kind: 'connected', connection },
+    volumes: before.volumes,
+    mode: before.mode,
     attachment,
     registeredMs: before.registeredMs,
     reregisteredMs: nowMs,
@@ -180,6 +188,7 @@ export function applyRemove(state: State, turn: Turn, command: AgentRemove): Com
     ...agent,
     spec: new Uint8Array(0),
     attributes: [],
+    volumes: [],
     status: { kind: 'removed', sinceMs: turn.nowMs, cause: command.cause },
     sweep,
     revision,

@@ -1,6 +1,15 @@
 import type { AgentId } from '../../base/index.js';
 import type { State } from '../state.js';
 import type { Refusal } from '../turn.js';
+import type { AgentView } from './types.js';
+
+/** The agent, unless it is unknown or removed. */
+export function presentAgent(state: State, agentId: AgentId): AgentView | Refusal {
+  const agent = state.agents.get(agentId);
+  if (agent === null) return { code: 'UNKNOWN_AGENT', message: `agent ${agentId} is not registered` };
+  if (agent.status.kind !== 'removed') return agent;
+  return { code: 'AGENT_REMOVED', message: `agent ${agentId} was removed` };
+}
 
 /** Why a command that came on this attachment does not speak for the agent, or null. */
 export function attachmentFault(
@@ -8,10 +17,8 @@ export function attachmentFault(
   command: { readonly agentId: AgentId; readonly attachment: number },
 ): Refusal | null {
   const { agentId, attachment } = command;
-  const agent = state.agents.get(agentId);
-  if (agent === null) return { code: 'UNKNOWN_AGENT', message: `agent ${agentId} is not registered` };
-  if (agent.status.kind === 'removed')
-    return { code: 'AGENT_REMOVED', message: `agent ${agentId} was removed` };
+  const agent = presentAgent(state, agentId);
+  if ('code' in agent) return agent;
   if (agent.status.kind === 'connected' && agent.attachment === attachment) return null;
   const present = `attachment ${agent.attachment}, ${agent.status.kind}`;
   return {

@@ -13,10 +13,11 @@ import {
 import { readAmounts, resourcesOfAmounts, writeAmounts, type ScalarAmounts } from '../scalar-amounts.js';
 import type { RecordCodec } from '../store/object-table.js';
 import type { SweepKind } from '../tasks/types.js';
-import type { AgentAttach, AgentCommand, AgentStatus, AgentView, Attribute } from './types.js';
+import type { AgentAttach, AgentCommand, AgentModeSet, AgentStatus, AgentView, Attribute } from './types.js';
 
 const CAUSES: readonly ('gone' | 'left')[] = ['gone', 'left'];
 const STATUSES: readonly AgentStatus['kind'][] = ['connected', 'disconnected', 'unreachable', 'removed'];
+const MODES: readonly AgentModeSet['mode']['kind'][] = ['active', 'deactivated', 'draining'];
 const SWEEPS: readonly ('none' | SweepKind)[] = [
   'none',
   'agent-unreachable',
@@ -97,6 +98,22 @@ function readStatus(r: ByteReader): AgentStatus {
   return kind === 'removed' ? { kind, sinceMs, cause: readChoice(r, CAUSES) } : { kind, sinceMs };
 }
 
+function writeMode(w: ByteWriter, mode: AgentModeSet['mode']): void {
+  writeChoice(w, MODES, mode.kind);
+  if (mode.kind === 'draining')
+    w.uint(mode.deadlineMs)
+      .int(mode.maxGraceMs ?? -1)
+      .bool(mode.markGone);
+}
+
+function readMode(r: ByteReader): AgentModeSet['mode'] {
+  const kind = readChoice(r, MODES);
+  if (kind !== 'draining') return { kind };
+  const deadlineMs = r.uint();
+  const graceMs = r.int();
+  return { kind, deadlineMs, maxGraceMs: graceMs < 0 ? null : graceMs, markGone: r.bool() };
+}
+
 export const AGENT_RECORD: RecordCodec<AgentView> = {
   write: (w, agent) => {
     writeFacts(w, agent);
@@ -104,6 +121,12 @@ export const AGENT_RECORD: RecordCodec<AgentView> = {
     w.uint(agent.attachment).uint(agent.registeredMs).uint(agent.reregisteredMs);
     writeChoice(w, SWEEPS, agent.sweep ?? 'none');
     w.uint(agent.revision);
+    if (agent.amounts !== null) return;
+    writeList(w, agent.volumes, (w, one) =>
+      w.text(one.role).text(one.id).text(one.root).uint(one.instance).bool(one.destroyed),
+    );
+    writeMode(w, agent.mode);
+    if (agent.mode.kind === 'draining') w.uint(agent.mode.sinceMs);
   },
   versionOf: ({ amounts }) => (amounts === null ? 2 : 1),
   read: (r, version) => {
@@ -111,7 +134,23 @@ export const AGENT_RECORD: RecordCodec<AgentView> = {
     const status = readStatus(r);
     const counters = { attachment: r.uint(), registeredMs: r.uint(), reregisteredMs: r.uint() };
     const sweep = readChoice(r, SWEEPS);
-    return { ...facts, status, ...counters, sweep: sweep === 'none' ? null : sweep, revision: r.uint() };
+    const first = {
+      ...facts,
+      status,
+      ...counters,
+      sweep: sweep === 'none' ? null : sweep,
+      revision: r.uint(),
+    };
+    if (version === 1) return { ...first, volumes: [], mode: { kind: 'active' } };
+    const volumes = readList(r, (r) => ({
+      role: r.text(),
+      id: r.text(),
+      root: r.text(),
+      instance: r.uint(),
+      destroyed: r.bool(),
+    }));
+    const mode = readMode(r);
+    return { ...first, volumes, mode: mode.kind === 'draining' ? { ...mode, sinceMs: r.uint() } : mode };
   },
 };
 
@@ -119,6 +158,21 @@ export const AGENT_CODECS: CodecsOf<AgentCommand> = {
   'agent-register': attachCodec('agent-register', true),
   'agent-reregister': attachCodec('agent-reregister', false),
   'agent-reregister-smaller': attachCodec('agent-reregister-smaller', false),
+  'agent-mode': {
+    grows: false,
+    write: (w, c) => writeMode(w.text(c.agentId), c.mode),
+    read: (r) => ({ kind: 'agent-mode', agentId: r.text() as AgentId, mode: readMode(r) }),
+  },
+  'agent-revocable': {
+    grows: false,
+    write: (w, c) => writeResources(w.text(c.agentId).uint(c.attachment), c.resources),
+    read: (r) => ({
+      kind: 'agent-revocable',
+      agentId: r.text() as AgentId,
+      attachment: r.uint(),
+      resources: readResources(r),
+    }),
+  },
   'agent-disconnect': {
     grows: false,
     write: (w, c) => w.text(c.agentId).uint(c.attachment),

@@ -81,7 +81,49 @@ export interface AgentRemove {
   readonly cause: 'gone' | 'left';
 }
 
-export type AgentCommand = AgentAttach | AgentDisconnect | AgentUnreachable | AgentRemove;
+/** How an agent is emptied. */
+interface Drain {
+  readonly kind: 'draining';
+  /** Tasks may end by themselves for this long, and are killed then. */
+  readonly deadlineMs: number;
+  /** Caps the grace period of each kill; null: the task's own holds. */
+  readonly maxGraceMs: number | null;
+  /** The agent is removed once it is empty. */
+  readonly markGone: boolean;
+}
+
+/** Only an active agent gets tasks. The mode outlives disconnections and registrations. */
+export type AgentMode =
+  { readonly kind: 'active' } | { readonly kind: 'deactivated' } | (Drain & { readonly sinceMs: number });
+
+export interface AgentModeSet {
+  readonly kind: 'agent-mode';
+  readonly agentId: AgentId;
+  readonly mode: { readonly kind: 'active' } | { readonly kind: 'deactivated' } | Drain;
+}
+
+/** Replaces the agent's revocable resources with its new estimate. Tasks may hold more than that afterwards. */
+export interface AgentRevocable {
+  readonly kind: 'agent-revocable';
+  readonly agentId: AgentId;
+  readonly attachment: number;
+  readonly resources: Resources;
+}
+
+/** The directory behind a persistent volume. */
+export interface Volume {
+  readonly role: string;
+  readonly id: string;
+  /** Of its disk's source; empty for the agent's root disk. */
+  readonly root: string;
+  /** Unique on its agent: a volume that is created again under the same id starts empty. */
+  readonly instance: number;
+  /** It is listed until the agent has deleted the directory. */
+  readonly destroyed: boolean;
+}
+
+export type AgentCommand =
+  AgentModeSet | AgentRevocable | AgentAttach | AgentDisconnect | AgentUnreachable | AgentRemove;
 
 export type AgentStatus =
   | { readonly kind: 'connected'; readonly connection: Connection }
@@ -93,7 +135,10 @@ export interface AgentView {
   readonly agentId: AgentId;
   readonly hostname: string;
   readonly bootId: string;
+  /** What the agent declared, after reservations and volumes were made of it, plus its revocable resources. */
   readonly resources: Resources;
+  readonly volumes: readonly Volume[];
+  readonly mode: AgentMode;
   /** What a command of version 1 registered; the record then stays in version 1. Otherwise null. */
   readonly amounts: ScalarAmounts | null;
   readonly protocol: number;

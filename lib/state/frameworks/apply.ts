@@ -170,6 +170,7 @@ export function applyTeardown(state: State, turn: Turn, command: FrameworkTeardo
   const { revision } = turn;
   const previous = connectionOf(framework);
   state.frameworks.put({ ...framework, status: { kind: 'tearing-down', sinceMs: turn.nowMs }, revision });
+  for (const feedback of state.feedbacks.ofFramework(frameworkId)) state.feedbacks.remove(feedback);
   turn.events.push({ kind: 'framework-tearing-down', revision, frameworkId, previous, cause });
   turn.events.push({ kind: 'framework-offers-invalid', revision, frameworkId });
   if (state.tasks.lists.countOfFramework(frameworkId, 'active') === 0)

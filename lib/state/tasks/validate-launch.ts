@@ -57,21 +57,21 @@ export function launchFacts(state: State, turn: Turn, { frameworkId, agentId }: 
   };
 }
 
-/** Why the framework may not launch `count` tasks on the agent, whatever they are; or null. */
-export function targetFault(target: LaunchTarget, count: number, facts: TargetFacts): Refusal | null {
-  return (
-    termFault(target, facts) ??
-    frameworkFault(target, facts) ??
-    agentFault(target, facts) ??
-    unheardFault(target, facts) ??
-    countFault(target, count, facts)
-  );
+/** Why the framework may not use the agent at all, or null. */
+export function targetFault(target: LaunchTarget, facts: TargetFacts): Refusal | null {
+  return termFault(target, facts) ?? frameworkFault(target, facts) ?? agentFault(target, facts);
+}
+
+/** Why it may not launch `count` more tasks there, whatever they are; or null. */
+export function roomFault(target: LaunchTarget, count: number, facts: TargetFacts): Refusal | null {
+  return unheardFault(target, facts) ?? countFault(target, count, facts);
 }
 
 /** Null when the `task-launch` may be done. The leader asks before it proposes one, and apply asks again. */
 export function validateLaunch(launch: TaskLaunch, facts: LaunchFacts): Refusal | null {
   return (
-    targetFault(launch, launch.tasks.length, facts) ??
+    targetFault(launch, facts) ??
+    roomFault(launch, launch.tasks.length, facts) ??
     tasksFault(launch, facts) ??
     resourceFault(launch, facts)
   );
@@ -97,6 +97,8 @@ function agentFault({ agentId }: LaunchTarget, { agent }: TargetFacts): Refusal 
   if (agent === null) return { code: 'UNKNOWN_AGENT', message: `agent ${agentId} is not registered` };
   if (agent.status.kind === 'removed')
     return { code: 'AGENT_REMOVED', message: `agent ${agentId} was removed` };
+  if (agent.mode.kind !== 'active')
+    return { code: 'INVALID_OFFER', message: `agent ${agentId} is ${agent.mode.kind}` };
   if (agent.status.kind !== 'unreachable') return null;
   return { code: 'AGENT_UNREACHABLE', message: `agent ${agentId} is unreachable` };
 }

@@ -1,7 +1,12 @@
 import type { ExecutorId, TaskId } from '../../../lib/base/index.js';
-import { parseResources } from '../../../lib/resources/index.js';
-import type { Accept, AcceptExecutor, AcceptTask } from '../../../lib/state/index.js';
-import { A1, F1, bytes } from './driver.js';
+import {
+  parseMesosResources,
+  parseResources,
+  type Conversion,
+  type MesosResource,
+} from '../../../lib/resources/index.js';
+import type { Accept, AcceptExecutor, AcceptTask, ConvertOperation } from '../../../lib/state/index.js';
+import { A1, F1, bytes, uuid } from './driver.js';
 
 export const ALL_RESOURCES = parseResources('cpus:4;mem:4096;ports:[1-10]');
 
@@ -43,4 +48,25 @@ export function accept(tasks: readonly AcceptTask[], over: Partial<Accept> = {})
     operations: [{ type: 'launch', tasks }],
     ...over,
   };
+}
+
+/** The resources with a dynamic reservation for each of `roles`, the last one refining those before. */
+export function reserved(text: string, ...roles: readonly string[]): MesosResource[] {
+  const reservations = roles.map((role) => ({ type: 'DYNAMIC', role }) as const);
+  return parseMesosResources(text).map((resource) => ({ ...resource, reservations }));
+}
+
+export function volume(
+  id: string,
+  megabytes: number,
+  role: string = 'batch',
+  more: Partial<MesosResource> = {},
+): MesosResource {
+  const disk = { persistence: { id }, volume: { container_path: 'data', mode: 'RW' } } as const;
+  return { ...reserved(`disk:${megabytes}`, role)[0]!, disk, ...more };
+}
+
+export function operation(conversion: Conversion, operationId: string | null = null): ConvertOperation {
+  const feedback = operationId === null ? null : { operationId, uuid: uuid(5), spec: bytes('operation') };
+  return { type: 'convert', ...conversion, reserves: false, feedback };
 }

@@ -1,5 +1,17 @@
 import { below, between, chance, pick, type ExecutorId, type SeededRandom } from '../../../lib/base/index.js';
-import { add, parseResources, scalars } from '../../../lib/resources/index.js';
+import {
+  add,
+  createVolumes,
+  destroyVolumes,
+  isDynamicallyReserved,
+  parseResources,
+  remaining,
+  reserve,
+  toMesos,
+  unreserve,
+  volumeId,
+  scalars,
+} from '../../../lib/resources/index.js';
 import {
   resourcesOfAmounts,
   type Accept,
@@ -7,6 +19,7 @@ import {
   type PlainCommand,
   type TaskLaunch,
 } from '../../../lib/state/index.js';
+import { operation, reserved, volume } from './accepts.js';
 import { bytes } from './driver.js';
 
 /** Turns about half of the drawn commands into what succeeds them at command level 12, so that both kinds mix. */
@@ -16,7 +29,7 @@ export function newerCommand(random: SeededRandom, machine: Machine, command: Pl
     case 'agent-register':
     case 'agent-reregister': {
       if (command.commandVersion === 2) return command;
-      const resources = add(resourcesOfAmounts(command.resources), parseResources('ports:[1-30]'));
+      const resources = add(resourcesOfAmounts(command.resources), parseResources('disk:100;ports:[1-30]'));
       return { ...command, commandVersion: 2, resources, protocol: 1 };
     }
     case 'framework-subscribe': {
@@ -28,7 +41,28 @@ export function newerCommand(random: SeededRandom, machine: Machine, command: Pl
     case 'framework-disconnect':
       return { ...command, commandVersion: 2, graceMs: 90_000 };
     case 'task-launch':
-      return acceptOf(random, machine, command);
+      return chance(random, 0.2) ? conversion(random, machine, command) : acceptOf(random, machine, command);
+    case 'agent-disconnect':
+      return {
+        kind: 'agent-mode',
+        agentId: command.agentId,
+        mode: chance(random, 0.7)
+          ? { kind: 'active' }
+          : { kind: 'draining', deadlineMs: 5, maxGraceMs: 0, markGone: false },
+      };
+    case 'checkpoint':
+      return {
+        kind: 'records-write',
+        term: 0,
+        writes: [
+          {
+            namespace: 'n',
+            key: `k${below(random, 4)}`,
+            expectedVersion: -1,
+            value: chance(random, 0.7) ? bytes('v') : null,
+          },
+        ],
+      };
     case 'task-kill':
       return executorCommand(random, machine) ?? command;
     case 'task-update': {
@@ -55,8 +89,8 @@ function acceptOf(random: SeededRandom, machine: Machine, { tasks, ...launch }: 
     ...launch,
     kind: 'accept',
     subscription: machine.frameworks.get(frameworkId)?.subscription ?? 0,
-    // More than may be free: apply must not rely on the offers.
-    offered: agent?.resources ?? [],
+    // At times more than is free: apply must not rely on the offers.
+    offered: remaining(agent?.resources ?? [], chance(random, 0.9) ? machine.agents.allocated(agentId) : []),
     rules: chance(random, 0.7) ? 'mesos' : 'whole',
     operations: tasks.map((task) => ({
       type: 'launch',
@@ -72,6 +106,18 @@ function acceptOf(random: SeededRandom, machine: Machine, { tasks, ...launch }: 
       ],
     })),
   };
+}
+
+function conversion(random: SeededRandom, machine: Machine, launch: TaskLaunch): PlainCommand {
+  const made = (machine.agents.get(launch.agentId)?.resources ?? []).filter(isDynamicallyReserved);
+  const one = made.length > 0 && chance(random, 0.3) ? pick(random, made) : null;
+  const undone = one && (volumeId(one) === null ? unreserve : destroyVolumes)(toMesos([one]));
+  const conversions = undone
+    ? [undone]
+    : [reserve(reserved(`cpus:0.1;disk:20`, 'batch')), createVolumes([volume(`v${below(random, 3)}`, 10)])];
+  if (chance(random, 0.5)) return { kind: 'agent-convert', agentId: launch.agentId, conversions };
+  const operations = conversions.map((each) => operation(each, `op${below(random, 50)}`));
+  return { ...acceptOf(random, machine, launch), operations };
 }
 
 function executorCommand(random: SeededRandom, machine: Machine): PlainCommand | null {

@@ -242,6 +242,13 @@ export const SAMPLES: { readonly [Kind in CommandKind]: Extract<Command, { reado
     rules: 'mesos',
     operations: [
       {
+        type: 'convert',
+        consumed: PORTS,
+        converted: PORTS,
+        reserves: true,
+        feedback: { operationId: 'op', uuid: uuid(4), spec: bytes('op') },
+      },
+      {
         type: 'launch',
         tasks: [
           { ...TASK, executor: null },
@@ -250,6 +257,32 @@ export const SAMPLES: { readonly [Kind in CommandKind]: Extract<Command, { reado
       },
     ],
   },
+  'records-write': {
+    kind: 'records-write',
+    term: 3,
+    writes: [
+      { namespace: 'quota', key: 'a/b', expectedVersion: -1, value: bytes('v') },
+      { namespace: 'jobs', key: 'j', expectedVersion: 7, value: null },
+    ],
+  },
+  'agent-convert': {
+    kind: 'agent-convert',
+    agentId: A,
+    conversions: [{ consumed: PORTS, converted: PORTS }],
+  },
+  'volume-deleted': { kind: 'volume-deleted', agentId: A, instance: 90 },
+  'operation-acknowledge': {
+    kind: 'operation-acknowledge',
+    frameworkId: F,
+    operationId: 'op',
+    uuid: uuid(4),
+  },
+  'agent-mode': {
+    kind: 'agent-mode',
+    agentId: A,
+    mode: { kind: 'draining', deadlineMs: 5000, maxGraceMs: null, markGone: true },
+  },
+  'agent-revocable': { kind: 'agent-revocable', agentId: A, attachment: 2, resources: PORTS },
   'executor-shutdown': { kind: 'executor-shutdown', agentId: A, frameworkId: F, executorId: E },
   'executor-exit': {
     kind: 'executor-exit',
