@@ -1,5 +1,6 @@
 import type { FrameworkId } from '../../base/index.js';
-import type { Machine } from '../../state/index.js';
+import { formatResources, type Resources } from '../../resources/index.js';
+import { amountsOfResources, type Machine, type ScalarAmounts } from '../../state/index.js';
 import { plain } from './plain.js';
 
 export const STATE_TABLES = [
@@ -22,7 +23,7 @@ export function* recordsOf(machine: Machine, table: StateTable): Generator {
       for (const framework of machine.frameworks.list()) yield plain(framework);
       return;
     case 'agents':
-      for (const agent of machine.agents.list()) yield plain(agent);
+      for (const agent of machine.agents.list()) yield plain(withResources(agent));
       return;
     case 'tasks':
       for (const { frameworkId } of machine.frameworks.list()) yield* tasksOf(machine, frameworkId);
@@ -47,13 +48,26 @@ export function* recordsOf(machine: Machine, table: StateTable): Generator {
   }
 }
 
+/** `resources` keeps the shape that release 0.1.0 printed, which has only scalars. */
+function withResources(record: {
+  readonly resources: Resources;
+  readonly amounts?: ScalarAmounts | null;
+}): object {
+  const { resources, amounts, ...rest } = record;
+  return {
+    ...rest,
+    resources: amounts ?? amountsOfResources(resources),
+    allResources: formatResources(resources),
+  };
+}
+
 function* tasksOf(machine: Machine, frameworkId: FrameworkId): Generator {
   for (const completed of [false, true]) {
     for (const key of machine.tasks.keys(frameworkId, completed)) {
       const task = machine.tasks.byKey(key);
       if (task === null) continue;
       const updates = machine.tasks.updates(frameworkId, task.taskId);
-      yield plain({ ...task, updates });
+      yield plain({ ...withResources(task), updates });
     }
   }
 }
