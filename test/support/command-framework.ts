@@ -73,6 +73,10 @@ export class CommandFramework {
     return this.offers.size > 0;
   }
 
+  get offeringAgents(): number {
+    return new Set([...this.offers.values()].map(({ agent_id: id }) => id.value)).size;
+  }
+
   /** Updates that were received and whose acknowledgement is held back. */
   get heldBack(): number {
     return this.held.length;
@@ -101,6 +105,12 @@ export class CommandFramework {
     for (const command of commands) this.commands.set(command.id, command);
     this.waiting.push(...commands);
     this.launchWaiting();
+  }
+
+  async declineOffers(): Promise<void> {
+    const ids = [...this.offers.keys()];
+    this.offers.clear();
+    await Promise.all(ids.map((id) => this.framework.decline([id], { refuse_seconds: 0.01 })));
   }
 
   hold(): void {

@@ -11,6 +11,8 @@ export interface Ending {
 }
 
 export interface ProcessOptions {
+  /** The `bin/tepui` of another release. */
+  readonly program?: string;
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
   /** Commands of bash that run before `tepui` in the same process: limits, mostly. */
@@ -27,8 +29,8 @@ export class TepuiProcess {
   private err = '';
 
   constructor(args: readonly string[], options: ProcessOptions = {}) {
-    const { cwd, env, before } = options;
-    const argv = [process.execPath, TEPUI, ...args];
+    const { program = TEPUI, cwd, env, before } = options;
+    const argv = [process.execPath, program, ...args];
     const command = before === undefined ? argv : ['bash', '-c', `${before}; exec "$@"`, 'bash', ...argv];
     this.child = spawn(command[0]!, command.slice(1), {
       cwd: cwd ?? process.cwd(),
