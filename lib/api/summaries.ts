@@ -1,6 +1,14 @@
 import { memberOf, type MemberId } from '../base/index.js';
 import { bootOfStream } from '../master/numbers.js';
-import { NO_RESOURCES, add, quantities, quantityOf, type Resources } from '../resources/index.js';
+import {
+  NO_RESOURCES,
+  add,
+  countOf,
+  formatAmount,
+  quantities,
+  quantityOf,
+  type Resources,
+} from '../resources/index.js';
 import {
   TASK_STATE,
   type AgentView,
@@ -9,7 +17,13 @@ import {
   type Machine,
   type TaskView,
 } from '../state/index.js';
-import type { AgentSummary, FrameworkSummary, NamedAmount, TaskSummary } from '../wire/index.js';
+import type {
+  AgentSummary,
+  FrameworkSummary,
+  NamedAmount,
+  NonScalarResource,
+  TaskSummary,
+} from '../wire/index.js';
 
 const ALWAYS_LISTED = ['cpus', 'mem', 'disk'];
 
@@ -21,6 +35,12 @@ const STATE_NAMES = new Map<number, string>(
 export function amounts(resources: Resources): NamedAmount[] {
   const names = new Set([...ALWAYS_LISTED, ...quantities(resources).map(({ name }) => name)]);
   return [...names].map((name) => ({ name, value: quantityOf(resources, name) / 1000 }));
+}
+
+function nonScalar(resources: Resources): NonScalarResource[] {
+  return resources.flatMap(({ name, amount }) =>
+    amount.type === 'SCALAR' ? [] : [{ name, text: formatAmount(amount), count: countOf(amount) }],
+  );
 }
 
 /** Boot counters of members, by id. */
@@ -39,13 +59,16 @@ export function summarizeAgent(machine: Machine, agent: AgentView, boots: Member
   const name = attributes.find((attribute) => attribute.name === 'name')?.value ?? hostname;
   const held = status.kind === 'connected' && isHeld(status.connection, boots);
   const state = held ? 'registered' : status.kind === 'connected' ? 'disconnected' : status.kind;
+  const used = machine.agents.allocated(agentId);
   return {
     id: agentId,
     name,
     hostname,
     state,
     total: amounts(resources),
-    used: amounts(machine.agents.allocated(agentId)),
+    used: amounts(used),
+    totalNonScalar: nonScalar(resources),
+    usedNonScalar: nonScalar(used),
     tasks: machine.tasks.countOfAgent(agentId),
     http: null,
     master: held ? memberOf(status.connection.member) : '',
@@ -86,6 +109,7 @@ export function summarizeTask(task: TaskView): TaskSummary {
     reason: task.reason < 0 ? '' : String(task.reason),
     message: task.message,
     resources: amounts(task.resources),
+    nonScalar: nonScalar(task.resources),
     unacknowledgedUpdates: task.pendingUpdates,
     launchedIndex: task.launchedRevision,
     launchedAtMs: task.launchedMs,

@@ -6,6 +6,7 @@ import type {
   Interruptions,
   MemberStatus,
   NamedAmount,
+  NonScalarResource,
   Restored,
   TaskSummary,
 } from '../client/index.js';
@@ -97,6 +98,8 @@ export interface AgentJson {
   readonly state: string;
   readonly total: Amounts;
   readonly used: Amounts;
+  readonly totalNonScalar: NonScalars;
+  readonly usedNonScalar: NonScalars;
   readonly tasks: number;
   readonly http: string | null;
   readonly master: string;
@@ -122,6 +125,7 @@ export interface TaskJson {
   readonly reason: string;
   readonly message: string;
   readonly resources: Amounts;
+  readonly nonScalar: NonScalars;
   readonly unacknowledgedUpdates: number;
   readonly launchedIndex: number;
   readonly launchedAtMs: number;
@@ -134,9 +138,22 @@ export function amounts(list: readonly NamedAmount[]): Amounts {
   return Object.fromEntries(list.map(({ name, value }) => [name, value]));
 }
 
+/** Ranges and sets by resource name, in Mesos's syntax. */
+export type NonScalars = Readonly<Record<string, string>>;
+
+function nonScalars(list: readonly NonScalarResource[]): NonScalars {
+  return Object.fromEntries(list.map(({ name, text }) => [name, text]));
+}
+
 export function agentJson(agent: AgentSummary): AgentJson {
   const { id, name, hostname, state, total, used, tasks, http, master } = agent;
-  return { id, name, hostname, state, total: amounts(total), used: amounts(used), tasks, http, master };
+  const resources = {
+    total: amounts(total),
+    used: amounts(used),
+    totalNonScalar: nonScalars(agent.totalNonScalar),
+    usedNonScalar: nonScalars(agent.usedNonScalar),
+  };
+  return { id, name, hostname, state, ...resources, tasks, http, master };
 }
 
 export function frameworkJson(framework: FrameworkSummary): FrameworkJson {
@@ -148,5 +165,11 @@ export function taskJson(task: TaskSummary): TaskJson {
   const { id, name, frameworkId, agentId, state, reason, message, resources } = task;
   const { unacknowledgedUpdates, launchedIndex, launchedAtMs } = task;
   const head = { id, name, frameworkId, agentId, state, reason, message, resources: amounts(resources) };
-  return { ...head, unacknowledgedUpdates, launchedIndex, launchedAtMs };
+  return {
+    ...head,
+    nonScalar: nonScalars(task.nonScalar),
+    unacknowledgedUpdates,
+    launchedIndex,
+    launchedAtMs,
+  };
 }

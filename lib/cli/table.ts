@@ -2,6 +2,8 @@ export interface Column {
   readonly title: string;
   /** Numbers stand to the right. */
   readonly right?: boolean;
+  /** Left out when all of its cells are empty; otherwise an empty cell shows a dash. */
+  readonly optional?: boolean;
 }
 
 /** Names of frameworks and hosts are anybody's: one with a line break or an escape sequence could pass for other rows. */
@@ -11,6 +13,18 @@ export function printable(cell: string): string {
 
 /** Aligned columns under their titles, two spaces apart; no trailing spaces. */
 export function table(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
+  const shown = [...columns.entries()].filter(
+    ([i, { optional }]) => optional !== true || rows.some((row) => row[i] !== ''),
+  );
+  const cells = (row: readonly string[]): string[] =>
+    shown.map(([i, { optional }]) => (optional === true && row[i] === '' ? '-' : (row[i] ?? '')));
+  return aligned(
+    shown.map(([, column]) => column),
+    rows.map(cells),
+  );
+}
+
+function aligned(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
   const titles = columns.map(({ title }) => title);
   const widths = columns.map((_, i) => Math.max(...[titles, ...rows].map((row) => (row[i] ?? '').length)));
   const line = (cells: readonly string[]): string =>

@@ -9,6 +9,8 @@ export interface FrameworkOptions extends ConnectionOptions {
   readonly roles?: readonly string[];
   /** The account that tasks run as where they name none, at agents that run as root. Default: that of this process. */
   readonly user?: string;
+  /** Also get offers of agents that have `gpus`. As in Mesos, other frameworks get nothing of those agents. */
+  readonly gpus?: boolean;
   readonly principal?: string;
   readonly hostname?: string;
   readonly webuiUrl?: string;
@@ -65,7 +67,9 @@ export function frameworkInfo(options: FrameworkOptions): FrameworkInfo {
     roles: options.roles ?? ['*'],
     failover_timeout: (options.failoverTimeoutMs ?? DEFAULT_FAILOVER_TIMEOUT_MS) / 1000,
     checkpoint: true,
-    capabilities: CAPABILITIES.map((type) => ({ type })),
+    capabilities: [...CAPABILITIES, ...(options.gpus === true ? (['GPU_RESOURCES'] as const) : [])].map(
+      (type) => ({ type }),
+    ),
     ...(options.principal === undefined ? {} : { principal: options.principal }),
     ...(options.hostname === undefined ? {} : { hostname: options.hostname }),
     ...(options.webuiUrl === undefined ? {} : { webui_url: options.webuiUrl }),

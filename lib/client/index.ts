@@ -13,6 +13,7 @@ export type {
   Interruptions,
   MemberStatus,
   NamedAmount,
+  NonScalarResource,
   OperatorEvent,
   ReadConsistency,
   Stat,

@@ -1,4 +1,4 @@
-import { mergeRanges, subtractRanges } from './ranges.js';
+import { countOfRanges, mergeRanges, subtractRanges } from './ranges.js';
 import { makeResource, withAmount, type Amount, type Resource, type Resources } from './resource.js';
 
 /** Any list in the normal form: equal keys are added up, empty amounts are left out. */
@@ -92,6 +92,11 @@ export function quantityOf(resources: Resources, name: string): number {
     if (resource.name === name && resource.amount.type === 'SCALAR') milli += resource.amount.milli;
   }
   return milli;
+}
+
+/** How many numbers or items it has. */
+export function countOf(amount: Exclude<Amount, { type: 'SCALAR' }>): number {
+  return amount.type === 'RANGES' ? countOfRanges(amount.ranges) : amount.items.length;
 }
 
 /** The largest share that `part` has of any scalar in `whole` (Ghodsi et al., NSDI 2011, section 4). */

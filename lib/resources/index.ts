@@ -1,6 +1,7 @@
 export {
   add,
   contains,
+  countOf,
   dominantShare,
   equal,
   isPlainScalar,

@@ -73,6 +73,7 @@ export {
   type ListRequest,
   type ListTasksRequest,
   type NamedAmount,
+  type NonScalarResource,
   type OperatorEvent,
   type OperatorMethods,
   type RemoveAgentRequest,

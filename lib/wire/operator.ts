@@ -49,6 +49,15 @@ export interface NamedAmount {
   readonly value: number;
 }
 
+/** A resource of ranges, such as ports, or a set. */
+export interface NonScalarResource {
+  readonly name: string;
+  /** In Mesos's syntax: `[31000-32000]` or `{a,b}`. */
+  readonly text: string;
+  /** How many numbers or items it has. */
+  readonly count: number;
+}
+
 export interface AgentSummary {
   readonly id: AgentId;
   readonly name: string;
@@ -57,6 +66,8 @@ export interface AgentSummary {
   readonly state: string;
   readonly total: readonly NamedAmount[];
   readonly used: readonly NamedAmount[];
+  readonly totalNonScalar: readonly NonScalarResource[];
+  readonly usedNonScalar: readonly NonScalarResource[];
   readonly tasks: number;
   readonly http: string | null;
   readonly master: string;
@@ -84,6 +95,7 @@ export interface TaskSummary {
   readonly reason: string;
   readonly message: string;
   readonly resources: readonly NamedAmount[];
+  readonly nonScalar: readonly NonScalarResource[];
   readonly unacknowledgedUpdates: number;
   readonly launchedIndex: number;
   readonly launchedAtMs: number;
@@ -156,6 +168,7 @@ export interface OperatorMethods {
 }
 
 const amounts = repeated(struct<NamedAmount>({ name: text, value: double }));
+const nonScalar = repeated(struct<NonScalarResource>({ name: text, text, count: uint64 }));
 
 const agentSummary: Codec<AgentSummary> = struct<AgentSummary>({
   id: branded(),
@@ -164,6 +177,8 @@ const agentSummary: Codec<AgentSummary> = struct<AgentSummary>({
   state: text,
   total: amounts,
   used: amounts,
+  totalNonScalar: nonScalar,
+  usedNonScalar: nonScalar,
   tasks: int32,
   http: textOrNull,
   master: text,
@@ -189,6 +204,7 @@ const taskSummary: Codec<TaskSummary> = struct<TaskSummary>({
   reason: text,
   message: text,
   resources: amounts,
+  nonScalar,
   unacknowledgedUpdates: int32,
   launchedIndex: uint64,
   launchedAtMs: uint64,

@@ -158,7 +158,13 @@ export function documentedCluster(harness: Harness): void {
     { name: 'cpus', value: cpus },
     { name: 'mem', value: mem },
   ];
-  const agent = { state: 'registered', total: amounts(4, 4096), http: null };
+  const agent = {
+    state: 'registered',
+    totalNonScalar: [],
+    usedNonScalar: [],
+    total: amounts(4, 4096),
+    http: null,
+  };
   const agents = [
     {
       ...agent,
@@ -201,6 +207,7 @@ export function documentedCluster(harness: Harness): void {
       reason: '',
       message: 'Command started',
       resources: amounts(0.1, 32),
+      nonScalar: [],
       unacknowledgedUpdates: 0,
       launchedIndex: 12,
       launchedAtMs: 1_795_428_476_412,

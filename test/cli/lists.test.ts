@@ -15,6 +15,8 @@ const AGENT = {
     { name: 'cpus', value: 0.5 },
     { name: 'mem', value: 160 },
   ],
+  totalNonScalar: [],
+  usedNonScalar: [],
   tasks: 5,
   http: null,
   master: 'm1',
@@ -43,6 +45,7 @@ const TASK = {
     { name: 'cpus', value: 0.1 },
     { name: 'mem', value: 32 },
   ],
+  nonScalar: [],
   unacknowledgedUpdates: 0,
   launchedIndex: 77,
   launchedAtMs: 1000,
@@ -60,7 +63,13 @@ describe('tepui agents, frameworks, tasks, members', () => {
 
   it('list agents as JSON: index and items, resources by name', async () => {
     assert.equal((await harness.run('agents', '--json')).exitCode, 0);
-    const agent = { ...AGENT, total: { cpus: 4, mem: 4096 }, used: { cpus: 0.5, mem: 160 } };
+    const agent = {
+      ...AGENT,
+      total: { cpus: 4, mem: 4096 },
+      used: { cpus: 0.5, mem: 160 },
+      totalNonScalar: {},
+      usedNonScalar: {},
+    };
     assert.deepEqual(harness.lines(), [{ index: 9, items: [agent] }]);
   });
 
@@ -111,7 +120,7 @@ describe('tepui agents, frameworks, tasks, members', () => {
 
   it('list tasks as JSON', async () => {
     await harness.run('tasks', '--json');
-    const task = { ...TASK, resources: { cpus: 0.1, mem: 32 } };
+    const task = { ...TASK, resources: { cpus: 0.1, mem: 32 }, nonScalar: {} };
     assert.deepEqual(harness.lines(), [{ index: 9, items: [task] }]);
   });
 

@@ -18,7 +18,7 @@ const TASKS = [
   { id: 't1', name: 'driver', frameworkId: 'F1', agentId: 'A1' },
   { id: 't2', name: 'web', frameworkId: 'F2', agentId: 'A2' },
   { id: 't3', name: 'web', frameworkId: 'F2', agentId: 'A3' },
-].map((task) => ({ ...task, resources: [] }));
+].map((task) => ({ ...task, resources: [], nonScalar: [] }));
 
 interface Ids {
   readonly frameworkId?: string | null;

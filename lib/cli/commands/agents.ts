@@ -10,6 +10,7 @@ import {
 } from '../context.js';
 import { EXIT } from '../exit.js';
 import { agentId, byIdOrName } from '../names.js';
+import { RESOURCE_COLUMNS, agentResourceCells } from '../resource-cells.js';
 import { agentJson, amounts } from '../shapes.js';
 import { share, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
@@ -56,12 +57,14 @@ const COLUMNS: readonly Column[] = [
   { title: 'TASKS', right: true },
   { title: 'CPUS', right: true },
   { title: 'MEMORY', right: true },
+  ...RESOURCE_COLUMNS,
   { title: 'MASTER' },
 ];
 
-function agentRow({ id, name, hostname, state, tasks, used, total, master }: AgentSummary): string[] {
+function agentRow(agent: AgentSummary): string[] {
+  const { id, name, hostname, state, tasks, used, total, master } = agent;
   const [inUse, all] = [amounts(used), amounts(total)];
   const cpus = share(inUse['cpus'] ?? 0, all['cpus'] ?? 0);
   const memory = `${share(inUse['mem'] ?? 0, all['mem'] ?? 0)} MB`;
-  return [id, name, hostname, state, String(tasks), cpus, memory, master];
+  return [id, name, hostname, state, String(tasks), cpus, memory, ...agentResourceCells(agent), master];
 }

@@ -11,6 +11,7 @@ import {
 } from '../context.js';
 import { EXIT } from '../exit.js';
 import * as names from '../names.js';
+import { RESOURCE_COLUMNS, taskResourceCells } from '../resource-cells.js';
 import { amounts, taskJson } from '../shapes.js';
 import { age, count, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
@@ -104,6 +105,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'AGENT' },
   { title: 'CPUS', right: true },
   { title: 'MEMORY', right: true },
+  ...RESOURCE_COLUMNS,
   { title: 'AGE', right: true },
   { title: 'FRAMEWORK' },
 ];
@@ -112,5 +114,14 @@ function taskRow(task: TaskSummary, nowMs: number): string[] {
   const { id, state, agentId, frameworkId, resources, launchedAtMs } = task;
   const has = amounts(resources);
   const memory = `${count(has['mem'] ?? 0)} MB`;
-  return [id, state, agentId, count(has['cpus'] ?? 0), memory, age(nowMs - launchedAtMs), frameworkId];
+  return [
+    id,
+    state,
+    agentId,
+    count(has['cpus'] ?? 0),
+    memory,
+    ...taskResourceCells(task),
+    age(nowMs - launchedAtMs),
+    frameworkId,
+  ];
 }

@@ -92,6 +92,8 @@ export class TaskRunner {
         ...context.connection,
         name: spec.name,
         roles: [spec.role],
+        // Without it, a cluster in which every agent has GPUs would make no offer.
+        gpus: true,
         ...(spec.user === undefined ? {} : { user: spec.user }),
         failoverTimeoutMs: FAILOVER_TIMEOUT_MS,
         callTimeoutMs: FAILOVER_TIMEOUT_MS,

@@ -79,6 +79,8 @@ export function agent(name: string, change: Partial<AgentSummary> = {}): AgentSu
     name,
     hostname: 'here',
     state: 'registered',
+    totalNonScalar: [],
+    usedNonScalar: [],
     total: [
       { name: 'cpus', value: 4 },
       { name: 'mem', value: 4096 },
@@ -117,6 +119,7 @@ export function task(id: string, change: Partial<TaskSummary> = {}): TaskSummary
     reason: '',
     message: '',
     resources: [],
+    nonScalar: [],
     unacknowledgedUpdates: 0,
     launchedIndex: 1,
     launchedAtMs: 1000,
