@@ -23,7 +23,8 @@ export class Hosts {
     const usable = await Promise.all(['127.0.0.2', '127.0.0.3'].map((host) => canListen(host, 0)));
     const shortcoming = usable.every(Boolean) ? '' : 'this system has no 127.0.0.2: one address, other ports';
     for (let attempt = 0; attempt < 50; attempt++) {
-      const offset = 10_000 + Math.floor(Math.random() * 40_000);
+      // Below the ports that the kernel gives to outgoing connections, which could take one before we do.
+      const offset = 5_000 + Math.floor(Math.random() * 21_000);
       const hosts = new Hosts(dir, shortcoming, offset);
       const doors = [1, 2, 3].flatMap((n) => [5050, 5060, 5070, 2181].map((port) => hosts.door(n, port)));
       const free = await Promise.all(doors.map(({ host, port }) => canListen(host, port)));
