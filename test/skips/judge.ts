@@ -17,8 +17,11 @@ function entriesOf(page: string): Entry[] {
     });
 }
 
-/** What is wrong between the page that allows skips and the tests that ran; empty when nothing is. */
-export function judgeSkips(page: string, ran: readonly RanTest[]): string[] {
+/**
+ * What is wrong between the page that allows skips and the tests that ran; empty when nothing is.
+ * A `partial` run left some tiers out, so an entry may name a test that it did not reach.
+ */
+export function judgeSkips(page: string, ran: readonly RanTest[], partial = false): string[] {
   if (ran.length === 0) return ['no test was reported: the run did not go through the reporter'];
   const entries = entriesOf(page);
   const names = [...new Set(ran.map(({ titles }) => nameOf(titles)))];
@@ -28,7 +31,7 @@ export function judgeSkips(page: string, ran: readonly RanTest[]): string[] {
       .filter((name) => !entries.some((entry) => holdsFor(entry, name)))
       .map((name) => `skipped without a reason: ${name}`),
     ...entries
-      .filter((entry) => !names.some((name) => holdsFor(entry, name)))
+      .filter((entry) => !partial && !names.some((name) => holdsFor(entry, name)))
       .map(({ name }) => `listed, but no such test: ${name}`),
     ...entries.filter(({ reason }) => reason === '').map(({ name }) => `listed without a reason: ${name}`),
     ...entries

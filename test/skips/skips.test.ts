@@ -34,6 +34,12 @@ describe('the skips of a run', () => {
     ]);
   });
 
+  it('must be listed in a partial run too, where an entry may name a test that did not run', () => {
+    assert.deepEqual(judgeSkips(page('### `a leader › rested`\n\nNeeds two hosts.'), [RAN, SKIPPED], true), [
+      'skipped without a reason: a leader › may rest',
+    ]);
+  });
+
   it('are allowed in a suite that is listed as a whole, and not in one whose name begins alike', () => {
     const listed = page('### `a leader`\n\nNeeds two hosts.');
     const other: RanTest = { titles: ['a leader of three', 'may rest'], skipped: true };

@@ -1,0 +1,127 @@
+# shellcheck shell=bash
+# What .ci/run and .ci/nightly share: a bare PATH, steps that count their results, and the steps that both run.
+export CI=true
+
+passed=0
+failed=0
+scratch=$(mktemp -d)
+# Tasks that run as other users look for their tools in here too.
+chmod 755 "$scratch"
+trap 'rm -rf "$scratch"' EXIT
+log="$scratch/step.log"
+export TEST_REPORT="$scratch/tests.jsonl"
+
+# A step that takes longer fails with what it has printed, and the next step runs.
+step_limit_seconds=1200
+
+# The major version of the newest long-term release of Node.
+node_lts=26
+
+# Steps see only Node, npm, git and POSIX tools, so that a compiler or Python on this host cannot hide a dependency.
+# A step that needs more starts with "${whole_path[@]}".
+whole_path=(env "PATH=$PATH")
+tools="$scratch/bin"
+mkdir -p "$tools"
+for tool in node npm npx git; do
+  found=$(command -v "$tool") && ln -s "$found" "$tools/$tool"
+done
+for directory in /bin /usr/bin; do
+  for tool in sh bash env cat cp mv rm ln ls mkdir mktemp rmdir sed awk grep egrep fgrep sort uniq head tail tr cut wc \
+    find xargs tar gzip date sleep kill ps uname dirname basename readlink chmod chown touch tee test expr id seq nice \
+    timeout setsid diff cmp od printf true false stat df du hostname which mkfifo; do
+    [ -x "$directory/$tool" ] && [ ! -e "$tools/$tool" ] && ln -s "$directory/$tool" "$tools/$tool"
+  done
+done
+export PATH="$tools"
+
+limited() {
+  timeout --kill-after=20 "$step_limit_seconds" "$@" >"$log" 2>&1 </dev/null
+}
+
+# step NAME COMMAND…: counts as one pass or one failure.
+step() {
+  local name=$1 begun=$SECONDS
+  shift
+  echo "== $name"
+  if limited "$@"; then
+    passed=$((passed + 1))
+    tail -n 4 "$log"
+    echo "== $name: ok after $((SECONDS - begun)) s"
+  else
+    failed=$((failed + 1))
+    tail -n 80 "$log"
+    echo "== $name: FAILED after $((SECONDS - begun)) s"
+  fi
+}
+
+# mocha_count WORD: the number before "passing", "failing" or "pending" in Mocha's summary.
+mocha_count() {
+  sed -n "s/^ *\([0-9][0-9]*\) $1.*/\1/p" "$log" | tail -n 1
+}
+
+# tests NAME COMMAND…: a Mocha run, whose own counts are added. A run in which no test passes is a failure.
+tests() {
+  local name=$1 begun=$SECONDS status=0 good bad pending
+  shift
+  echo "== $name"
+  limited "$@" || status=$?
+  good=$(mocha_count passing)
+  bad=$(mocha_count failing)
+  pending=$(mocha_count pending)
+  passed=$((passed + ${good:-0}))
+  failed=$((failed + ${bad:-0}))
+  if [ "$status" -ne 0 ] || [ "${good:-0}" -eq 0 ]; then
+    [ "${bad:-0}" -eq 0 ] && failed=$((failed + 1))
+    tail -n 200 "$log"
+  fi
+  echo "== $name: ${good:-0} passed, ${bad:-0} failed, ${pending:-0} skipped, exit $status, $((SECONDS - begun)) s"
+}
+
+# side_by_side A B: runs two functions of steps at once. Only for steps whose result does not depend on timing.
+side_by_side() {
+  local counts="$scratch/beside.counts" output="$scratch/beside.out" more_passed=0 more_failed=1
+  rm -f "$counts"
+  background_steps "$2" "$counts" >"$output" &
+  "$1"
+  wait $!
+  cat "$output"
+  [ -s "$counts" ] && read -r more_passed more_failed <"$counts"
+  passed=$((passed + more_passed))
+  failed=$((failed + more_failed))
+}
+
+# background_steps FUNCTION FILE: runs steps with a log of their own, and writes their counts to the file.
+background_steps() {
+  local log="$scratch/beside.log" passed=0 failed=0
+  "$1"
+  echo "$passed $failed" >"$2"
+}
+
+in_a_clone() {
+  local name=$1
+  shift
+  rm -rf "$scratch/clone"
+  git clone -q . "$scratch/clone"
+  step "$name" env -C "$scratch/clone" "$@"
+}
+
+installs_and_linters() {
+  step 'install ZooKeeper and its clients' "${whole_path[@]}" sh test/foreign/clients/install.sh
+  step "install Node $node_lts" \
+    "${whole_path[@]}" micromamba create --quiet --yes -p "$scratch/lts" -c conda-forge "nodejs=$node_lts"
+  step 'linters for Java, Python and shell' "${whole_path[@]}" npm run check:foreign
+  in_a_clone 'npm ci in a clone' npm ci
+  in_a_clone 'install for another platform' npm install --os=darwin --cpu=arm64 --ignore-scripts
+}
+
+main_job() {
+  step 'main job' node .ci/smoke.mjs
+  step "main job on Node $node_lts" env PATH="$scratch/lts/bin:$PATH" "$scratch/lts/bin/node" .ci/smoke.mjs
+  step 'package without development dependencies' node .ci/packed.mjs
+}
+
+# The last line counts the tests and steps that ran.
+finish() {
+  echo "$passed passed, $failed failed"
+  [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
+}

@@ -1,0 +1,24 @@
+// What the Mocha configurations in this directory share.
+
+const built = (file) => `dist/test/${file}.test.js`;
+const under = (directory) => built(`${directory}/**/*`);
+
+/** Tests that need root, third-party software or the git history. Each has a tier of its own. */
+const SEPARATE = [under('foreign/clients'), under('frameworks'), under('root'), built('upgrade/rolling')];
+
+const common = {
+  extension: ['js'],
+  'forbid-only': true,
+  'check-leaks': true,
+  timeout: 120_000,
+  slow: 2000,
+  exit: true,
+  reporter: 'dist/test/skips/reporter.js',
+};
+
+/** Every test file, except those that `ignore` matches and those of the separate tiers. */
+function allExcept(ignore) {
+  return { ...common, spec: [built('**/*')], ignore: [...SEPARATE, ...ignore] };
+}
+
+module.exports = { allExcept, built, common, under };

@@ -1,0 +1,63 @@
+// Test files that `npm test` leaves out, relative to test/ and without `.test.ts`. List a file here when it takes more
+// than about five seconds on an idle host.
+
+/** .ci/run runs these too. Together they should take no more than four minutes. */
+const SAMPLE = [
+  'agent/fetcher/download',
+  'agent/fetcher/extract',
+  'contracts/storage-state',
+  'master/large-cluster',
+  'node/recover',
+  'processes/agent-tasks',
+  'processes/bad-configuration',
+  'processes/bad-input',
+  'processes/example-framework',
+  'processes/first-steps',
+  'processes/http',
+  'processes/mesos-conformance',
+  'processes/restore-kills-tasks',
+  'processes/run',
+  'processes/three-hosts',
+  'processes/two-hundred-tasks',
+  'processes/zk',
+  'replica/membership-changes',
+  'storage/blobs',
+  'storage/damage/batches',
+  'storage/log-damage',
+];
+
+const NIGHTLY_ONLY = [
+  'api/zookeeper/memory',
+  'api/zookeeper/read-only',
+  'chaos/linearizability-long',
+  'node/lookups',
+  'processes/agent-authority',
+  'processes/agent-lifeline',
+  'processes/agent-survival',
+  'processes/backup',
+  'processes/backup-verify',
+  'processes/bundle',
+  'processes/data-folder',
+  'processes/dev',
+  'processes/dev-failures',
+  'processes/failing-disk',
+  'processes/few-descriptors',
+  'processes/halted',
+  'processes/launcher',
+  'processes/load-generator',
+  'processes/members',
+  'processes/reconfig',
+  'processes/recover',
+  'processes/recover-tls',
+  'processes/restore-online',
+  'processes/storage',
+  'processes/zookeeper-partitions',
+  'processes/zookeeper-sessions',
+  'processes/zookeeper-tls',
+  'raft/lease-schedule',
+  'sim/node/run',
+  'storage/damage/damage',
+  'storage/log-model',
+];
+
+module.exports = { SAMPLE, SLOW: [...SAMPLE, ...NIGHTLY_ONLY] };

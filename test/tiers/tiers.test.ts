@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
+const require = createRequire(path.join(ROOT, 'test/tiers/'));
+
+const TEST_FILES = readdirSync(path.join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
+  .filter((file) => file.endsWith('.test.ts'))
+  .map((file) => `dist/test/${file.replace(/ts$/, 'js')}`);
+
+interface Tier {
+  readonly spec: readonly string[];
+  readonly ignore?: readonly string[];
+}
+
+/** The tiers use two kinds of pattern: one file, or all test files below a directory. */
+function matches(pattern: string, file: string): boolean {
+  const below = pattern.indexOf('**/');
+  return below < 0 ? file === pattern : file.startsWith(pattern.slice(0, below));
+}
+
+function filesOf(tier: string): string[] {
+  const { spec, ignore = [] } = require(`./${tier}.cjs`) as Tier;
+  return TEST_FILES.filter(
+    (file) => spec.some((one) => matches(one, file)) && !ignore.some((one) => matches(one, file)),
+  );
+}
+
+describe('the test tiers', () => {
+  it('run every test file exactly once between them', () => {
+    const run = ['default', 'slow', 'root', 'clients', 'frameworks', 'upgrade'].flatMap(filesOf);
+    assert.deepEqual(run.toSorted(), TEST_FILES.toSorted());
+  });
+
+  it('list as slow only files that exist', () => {
+    const { spec } = require('./slow.cjs') as Tier;
+    assert.deepEqual(
+      spec.filter((file) => !TEST_FILES.includes(file)),
+      [],
+    );
+  });
+
+  it('leave tests of every module, and the main job, in npm test', () => {
+    const quick = filesOf('default');
+    const modules = readdirSync(path.join(ROOT, 'lib'), { withFileTypes: true }).filter((one) =>
+      one.isDirectory(),
+    );
+    const untested = modules.filter(
+      ({ name }) => !quick.some((file) => file.startsWith(`dist/test/${name}/`)),
+    );
+    assert.deepEqual(
+      untested.map(({ name }) => name),
+      [],
+    );
+    assert.ok(quick.includes('dist/test/processes/main-job.test.js'));
+  });
+});
