@@ -175,6 +175,18 @@ describe('The teardown of a framework', () => {
     );
     assert.ok(driver.machine.usage().records - before <= 3);
   });
+
+  it('is forgotten in the order of completion, whatever its id', () => {
+    const driver = new Driver({ completedFrameworks: 2 });
+    const ids = ['f2', 'f4', 'f1', 'f3'] as FrameworkId[];
+    for (const id of ids.toSorted()) driver.done(framework(id));
+    for (const id of ids)
+      driver.done({ kind: 'framework-teardown', frameworkId: id, cause: 'asked', subscription: 0 });
+    assert.deepEqual(
+      driver.machine.frameworks.list().map(({ frameworkId }) => frameworkId),
+      ['f1', 'f3'],
+    );
+  });
 });
 
 describe('Kills', () => {

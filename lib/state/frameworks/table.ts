@@ -11,7 +11,8 @@ const FRAMEWORK_FIXED_BYTES = 1024;
 export class FrameworkTable {
   readonly table: ObjectTable<FrameworkView>;
   private readonly sweeps: SweepSet;
-  private completed = 0;
+  /** An index, so that removing thousands of frameworks does not scan the table for each. */
+  private readonly completed: Map<FrameworkId, FrameworkView> = new Map();
 
   constructor(number: number, digest: Digest, sweeps: SweepSet) {
     this.sweeps = sweeps;
@@ -34,35 +35,35 @@ export class FrameworkTable {
   }
 
   put(framework: FrameworkView): void {
-    const before = this.table.get(framework.frameworkId);
-    if (before?.status.kind !== 'completed' && framework.status.kind === 'completed') this.completed++;
+    if (framework.status.kind === 'completed') this.completed.set(framework.frameworkId, framework);
     this.table.put(framework.frameworkId, framework);
     this.sweeps.setFramework(framework.frameworkId, framework.status.kind === 'tearing-down');
   }
 
   get completedCount(): number {
-    return this.completed;
+    return this.completed.size;
   }
 
-  /** The framework completed first of those that `forgettable` allows, or null. */
+  /** The framework completed first of those that `forgettable` allows, or null. The greater id wins a tie. */
   oldestCompleted(forgettable: (id: FrameworkId) => boolean): FrameworkView | null {
-    return this.list()
-      .filter((framework) => framework.status.kind === 'completed' && forgettable(framework.frameworkId))
-      .reduce<FrameworkView | null>(
-        (least, one) => (least && least.revision < one.revision ? least : one),
-        null,
-      );
+    let oldest: FrameworkView | null = null;
+    for (const one of this.completed.values()) {
+      if (oldest !== null && one.revision > oldest.revision) continue;
+      if (one.revision === oldest?.revision && one.frameworkId < oldest.frameworkId) continue;
+      if (forgettable(one.frameworkId)) oldest = one;
+    }
+    return oldest;
   }
 
   forgetCompleted(id: FrameworkId): void {
     this.table.delete(id);
-    this.completed--;
+    this.completed.delete(id);
   }
 
   finishLoad(): void {
-    this.completed = 0;
+    this.completed.clear();
     for (const framework of this.list()) {
-      if (framework.status.kind === 'completed') this.completed++;
+      if (framework.status.kind === 'completed') this.completed.set(framework.frameworkId, framework);
       this.sweeps.setFramework(framework.frameworkId, framework.status.kind === 'tearing-down');
     }
   }
