@@ -47,7 +47,10 @@ export class HttpDoor {
     const plain = { connectionsCheckingInterval: limits.checkMs };
     const secured = { ...plain, cert: tls?.cert, key: tls?.key, handshakeTimeout: limits.headersMs };
     this.server = tls === null ? createServer(plain, answer) : createTlsServer(secured, answer);
-    this.server.on('connection', (socket: Socket) => this.connections.accept(socket));
+    this.server.on('connection', (socket: Socket) => {
+      this.connections.accept(socket);
+      options.replica.giveWay();
+    });
     // Else Node ends the connection of who closes its half after the request (`nc -N`), before that has had its turn.
     Object.assign(this.server, { httpAllowHalfOpen: true });
     this.server.on('secureConnection', (socket: Socket) => (socket.allowHalfOpen = true));
@@ -60,7 +63,7 @@ export class HttpDoor {
   /** Resolves with the port. */
   async start(): Promise<number> {
     const { host, port } = this.options;
-    const backlog = this.context.limits.newConnections;
+    const { backlog } = this.context.limits;
     await new Promise<void>((resolve, reject) => {
       this.server.once('error', reject);
       this.server.listen({ port, host, backlog }, () => resolve());

@@ -1,7 +1,9 @@
 import { CLIENT_MESSAGE_LIMIT_BYTES } from '../../wire/index.js';
 
 export interface HttpLimits {
-  /** Connections that have not sent a request yet. After a failover many frameworks connect at once. */
+  /** Connections that wait in the kernel to be accepted. After a failover many frameworks connect at once. */
+  readonly backlog: number;
+  /** Connections that have not sent a request yet. */
   readonly newConnections: number;
   /** Connections of people, scrapers and health probes. */
   readonly visitorConnections: number;
@@ -24,6 +26,7 @@ export interface HttpLimits {
 }
 
 export const HTTP_LIMITS: HttpLimits = {
+  backlog: 4_096,
   newConnections: 1_024,
   visitorConnections: 256,
   frameworkConnections: 20_000,
