@@ -203,7 +203,7 @@ export class Agent {
   private removed({ checkpoint, table }: AgentParts, code: string, message: string): void {
     this.options.logger.warn(
       { code, message, tasks: table.size },
-      'removed from the group: ending all tasks',
+      'removed from the cluster: killing all tasks',
     );
     // The former one may be the id that was removed: then each registration whose answer is lost would leave an agent behind.
     this.incarnation = randomHex(this.options.random, 8);

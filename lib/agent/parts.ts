@@ -132,9 +132,10 @@ function makeTable(
 function load({ logger }: AgentOptions, platform: Platform, checkpoint: Checkpoint, table: TaskTable): void {
   const { bootId } = checkpoint.model;
   const rebooted = bootId !== null && bootId !== platform.bootId;
-  if (checkpoint.tornBytes > 0) logger.warn({ bytes: checkpoint.tornBytes }, 'cut off a half-written record');
+  if (checkpoint.tornBytes > 0)
+    logger.warn({ bytes: checkpoint.tornBytes }, 'truncated a half-written record');
   if (rebooted)
-    logger.warn({ tasks: checkpoint.model.tasks.size }, 'the machine restarted since the last start');
+    logger.warn({ tasks: checkpoint.model.tasks.size }, 'the host rebooted since the agent last ran');
   table.load(rebooted);
   if (bootId !== platform.bootId) checkpoint.write({ op: 'boot', bootId: platform.bootId });
 }

@@ -52,7 +52,7 @@ function die(logger: Logger, error: unknown): never {
   const code = error instanceof TepuiError ? error.code : 'INTERNAL';
   logger.error(
     { code, error: error instanceof Error ? (error.stack ?? error.message) : String(error) },
-    'the agent ends',
+    'the agent is exiting',
   );
   const known = error instanceof TepuiError;
   process.stderr.write(

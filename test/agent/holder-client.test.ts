@@ -43,7 +43,7 @@ describe('a holder that is stopped', () => {
         return failures.length > 0;
       };
       await eventually(failed, 10_000);
-      assert.match(failures.join(), /says nothing for 15000 ms/);
+      assert.match(failures.join(), /has not responded for 15000 ms/);
     } finally {
       client.close();
       server.close();

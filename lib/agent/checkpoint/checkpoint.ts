@@ -83,7 +83,7 @@ export class Checkpoint {
     if (shortage !== null) {
       this.shortage = null;
       shortage.retry.cancel();
-      this.options.logger.info({}, 'the disk has room again');
+      this.options.logger.info({}, 'the disk has free space again');
       for (const callback of shortage.waiting) callback();
     }
     onDurable?.();
@@ -92,7 +92,10 @@ export class Checkpoint {
   private refused(error: TepuiError, onDurable?: () => void): void {
     const { timers, logger } = this.options;
     if (this.shortage === null)
-      logger.warn({ error: error.message }, 'the disk is full: starts and updates wait for room');
+      logger.warn(
+        { error: error.message },
+        'the disk is full: task launches and status updates wait for free space',
+      );
     this.shortage?.retry.cancel();
     const waiting = this.shortage?.waiting ?? [];
     if (onDurable !== undefined) waiting.push(onDurable);

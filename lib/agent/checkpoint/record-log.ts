@@ -170,7 +170,7 @@ function openExisting(io: FileIo, file: string): number | undefined {
 
 function checkHeader(options: RecordLogOptions, header: Header | undefined): Header {
   if (header?.kind !== options.kind) {
-    throw new TepuiError('DAMAGED', `${options.file} does not begin as a ${options.kind} log`);
+    throw new TepuiError('DAMAGED', `${options.file} is not a valid ${options.kind} log`);
   }
   if (header.format > options.format) {
     throw new TepuiError(

@@ -96,6 +96,6 @@ class GrpcLink implements MasterLink {
     this.close();
     const refusal = refusalOfClosing(error);
     if (refusal !== undefined) this.events.onMessage(refusal);
-    this.events.onClosed(error === null ? 'the master ended the stream' : `${error.code}: ${error.message}`);
+    this.events.onClosed(error === null ? 'the master closed the stream' : `${error.code}: ${error.message}`);
   }
 }

@@ -127,7 +127,9 @@ export class HolderClient implements Holder {
     const now = clock.monotonicMs();
     const alive = lockOwner(folder.holderLock, platform) !== undefined;
     if (now - this.state.sinceMs > LAUNCH_TIMEOUT_MS) {
-      return this.fail(`no holder answers after ${Math.round(now - this.state.sinceMs)} ms`);
+      return this.fail(
+        `the task supervisor has not responded for ${Math.round(now - this.state.sinceMs)} ms`,
+      );
     }
     if (!alive && this.state.launch === undefined) this.launch();
     this.state.timer = timers.after(RETRY_MS, () => this.dial());
@@ -138,10 +140,13 @@ export class HolderClient implements Holder {
     const launch = Symbol('launch');
     this.state.launch = launch;
     this.options.launch((code, signal) => {
-      this.options.logger.info({ code, signal }, 'the holder that this agent started has ended');
+      this.options.logger.info({ code, signal }, 'the task supervisor that this agent started has exited');
       if (this.state.kind !== 'seeking' || this.state.launch !== launch) return;
       if (code === EXIT_IN_USE || code === 0 || signal !== null) this.state.launch = undefined;
-      else this.fail(`the holder cannot start (exit code ${code}); see ${this.options.folder.holderOutput}`);
+      else
+        this.fail(
+          `the task supervisor cannot start (exit code ${code}); see ${this.options.folder.holderOutput}`,
+        );
     });
   }
 
@@ -171,7 +176,7 @@ export class HolderClient implements Holder {
     const { folder, platform } = this.options;
     const pid = lockOwner(folder.holderLock, platform)?.pid ?? 'unknown';
     this.fail(
-      `the holder (process ${pid}) says nothing for ${LAUNCH_TIMEOUT_MS} ms: let it go on, or kill it and its tasks end`,
+      `the task supervisor (pid ${pid}) has not responded for ${LAUNCH_TIMEOUT_MS} ms: resume it if it is stopped, or kill it, which also kills its tasks`,
     );
   }
 
@@ -181,7 +186,7 @@ export class HolderClient implements Holder {
     if (state.socket !== socket) return;
     if (state.kind === 'greeting') state.timer.cancel();
     if (this.whenGone.length > 0) return this.close();
-    this.options.logger.warn({ reason }, 'lost the connection to the holder');
+    this.options.logger.warn({ reason }, 'lost the connection to the task supervisor');
     this.seek();
     this.events?.onDown(reason);
   }
@@ -213,7 +218,7 @@ export class HolderClient implements Holder {
     this.events?.onFatal(
       new TepuiError(
         'NEWER_FORMAT',
-        `the holder speaks version ${version} of its protocol; this agent up to ${PROTOCOL_VERSION}`,
+        `the task supervisor uses protocol version ${version}; this agent supports up to ${PROTOCOL_VERSION}`,
       ),
     );
   }

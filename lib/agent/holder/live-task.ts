@@ -87,7 +87,7 @@ export class LiveTask {
    * still be saving its data. Then calls back whether a kill had been asked for.
    */
   ended(done: (killed: boolean) => void, sinceMs: number = this.clock.monotonicMs()): void {
-    assert(this.state.kind === 'running', () => `a process ended while ${this.state.kind}`);
+    assert(this.state.kind === 'running', () => `a process exited while ${this.state.kind}`);
     const { pid, kill } = this.state;
     const now = this.clock.monotonicMs();
     const waits = kill !== undefined && now < kill.deadlineMs;

@@ -21,6 +21,6 @@ try {
     spawn: spawnTask,
   });
 } catch (error) {
-  logger.error({ error: String(error) }, 'the holder cannot start');
+  logger.error({ error: String(error) }, 'the task supervisor cannot start');
   process.exit(error instanceof TepuiError && error.code === 'FOLDER_IN_USE' ? EXIT_IN_USE : EXIT_BROKEN);
 }

@@ -59,7 +59,7 @@ export class MessageReader<T extends ToHolder | FromHolder> {
     while (whole.length - at >= 4) {
       const size = whole.readUInt32LE(at);
       if (size > FRAME_LIMIT_BYTES)
-        throw new TepuiError('TOO_LARGE', `frame of ${size} bytes between agent and holder`);
+        throw new TepuiError('TOO_LARGE', `frame of ${size} bytes between agent and task supervisor`);
       if (whole.length - at < 4 + size) {
         this.neededBytes = 4 + size;
         break;
@@ -75,6 +75,6 @@ function parse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw new TepuiError('MALFORMED', 'a frame between agent and holder is not JSON', { cause });
+    throw new TepuiError('MALFORMED', 'a frame between agent and task supervisor is not JSON', { cause });
   }
 }

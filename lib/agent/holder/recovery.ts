@@ -22,7 +22,10 @@ export async function settleFormerTasks(
   const open = [...journal.tasks.values()].filter(({ outcome }) => outcome === undefined);
   if (open.length === 0) return;
   const killed = await killAll(marksOf(open, platform), platform, pause);
-  logger.warn({ tasks: open.length, killedProcesses: killed }, 'an earlier holder died with tasks unended');
+  logger.warn(
+    { tasks: open.length, killedProcesses: killed },
+    'an earlier task supervisor died while tasks were running',
+  );
   const written: Promise<void>[] = [];
   for (const task of open) {
     const outcome = await outcomeOf(task, platform);
@@ -47,7 +50,7 @@ export async function killUnknownTasks(
 ): Promise<void> {
   const marks = sandboxes.map((sandbox) => ({ leaderIsOurs: false, variable: sandboxVariable(sandbox) }));
   const killed = await killAll(marks, platform, pause);
-  if (killed > 0) logger.warn({ killedProcesses: killed }, 'there is no journal of tasks that still ran');
+  if (killed > 0) logger.warn({ killedProcesses: killed }, 'the journal of the running tasks is missing');
 }
 
 /** Processes of an earlier boot are gone, whoever has their pids now. */

@@ -91,7 +91,10 @@ export async function runHolder(options: HolderProcessOptions): Promise<void> {
   endWhenLost(
     () => !server.hasAgent && !meta.isThere,
     () => {
-      logger.error({}, 'the folder was deleted, and with it the way to this holder: ending all tasks');
+      logger.error(
+        {},
+        'the data directory was deleted, so no agent can reach this task supervisor: killing all tasks',
+      );
       endWithTasks();
     },
   );

@@ -74,7 +74,9 @@ export class HolderServer {
         socket.destroy();
       }
     });
-    socket.on('error', (error) => this.logger.warn({ error: error.message }, 'connection of the agent'));
+    socket.on('error', (error) =>
+      this.logger.warn({ error: error.message }, 'error on the connection to the agent'),
+    );
     socket.on('close', () => {
       if (this.agent === socket) this.agent = undefined;
     });
@@ -99,7 +101,10 @@ export class HolderServer {
         this.onShutDown();
         break;
       default:
-        this.logger.warn({ op: (message as { op: unknown }).op }, 'order of a newer agent ignored');
+        this.logger.warn(
+          { op: (message as { op: unknown }).op },
+          'ignoring an unknown request from a newer agent',
+        );
     }
   }
 

@@ -65,7 +65,7 @@ export class Sweeper {
       this.timers.after(Math.max(ROUND_MS, tookMs), () => this.round(batch, n + 1));
       return;
     }
-    if (left.length > 0) this.logger.warn({ pids: left }, 'processes of an ended task survive SIGKILL');
+    if (left.length > 0) this.logger.warn({ pids: left }, 'processes of a terminated task survived SIGKILL');
     this.timers.after(tookMs * PAUSE_FACTOR, () => this.begin());
     for (const { done } of batch) done();
   }

@@ -165,7 +165,10 @@ export class TaskHolder {
     const record = this.record(key);
     this.options.journal.write({ ...record, outcome }, (error) => {
       if (error !== null && outcome.kind === 'exited') {
-        this.options.logger.error({ error: error.message, ...record.ref }, 'cannot record the end of a task');
+        this.options.logger.error(
+          { error: error.message, ...record.ref },
+          'cannot record the exit of a task',
+        );
         this.options.timers.after(RECORD_RETRY_MS, () => this.recordExit(key, outcome));
         return;
       }
@@ -191,5 +194,5 @@ export class TaskHolder {
 function exitOf(exitCode: number | null, signal: string | null, clock: Clock): Exit {
   const atMs = clock.wallMs();
   if (signal !== null) return { signal, atMs };
-  return { exitCode: must(exitCode, 'a process ends by a code or by a signal'), atMs };
+  return { exitCode: must(exitCode, 'a process exits with a code or a signal'), atMs };
 }

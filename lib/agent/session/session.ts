@@ -146,7 +146,7 @@ export class Session {
     const { agentId, clusterId } = registration();
     if (clusterId !== null && clusterId !== message.clusterId) {
       return this.foreign(
-        `${this.address} belongs to group ${message.clusterId}, this agent to ${clusterId}`,
+        `${this.address} belongs to cluster ${message.clusterId}, but this agent belongs to ${clusterId}`,
       );
     }
     if (agentId !== null && agentId !== message.agentId) {
@@ -174,7 +174,7 @@ export class Session {
     if (state.kind !== 'registered') return;
     const silentMs = this.options.clock.monotonicMs() - state.heardAtMs;
     if (silentMs >= silenceLimitMs(terms.heartbeatMs, terms.timeoutMs)) {
-      return this.next(`nothing heard for ${Math.round(silentMs)} ms`);
+      return this.next(`nothing received for ${Math.round(silentMs)} ms`);
     }
     state.timer = this.armHeartbeat(terms);
     state.link.send({ kind: 'heartbeat', sentAtMs: this.options.clock.wallMs() });

@@ -112,7 +112,7 @@ export class TaskLedger {
 
   /** Makes the terminal update of the task. A task that nobody wants is removed instead. */
   end(task: AgentTask, status: Status, onDurable?: () => void): void {
-    assert(task.phase !== 'ended', () => `task ${task.ref.taskId} ends twice`);
+    assert(task.phase !== 'ended', () => `task ${task.ref.taskId} terminates twice`);
     task.phase = 'ended';
     this.update(task, status, onDurable);
     if (task.unwanted) this.remove(task);
