@@ -7,3 +7,4 @@ export type { VerdictListener } from './checkpoints/checkpoints.js';
 export { encodeReport, type LivenessReporter, type LivenessSink } from './liveness/index.js';
 export type { SchedulerConnection, SchedulerService, SchedulerSink } from './scheduler/types.js';
 export type { MesosRefusal, MesosScheduler, MesosSink, MesosStream } from './scheduler/mesos-types.js';
+export { quotaOf, quotaWrite, quotas, roleTree, type Quota, type RoleSummary } from './quota/index.js';

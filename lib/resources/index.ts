@@ -45,13 +45,14 @@ export {
   unreserve,
   type Conversion,
 } from './conversions.js';
-export { DEFAULT_ROLE, isSubrole, roleFault } from './roles.js';
+export { DEFAULT_ROLE, isSubrole, roleAndAncestors, roleFault } from './roles.js';
 export {
   asDeclared,
   isDynamicallyReserved,
   isIndivisible,
   isRevocable,
   isShared,
+  isUnreservedScalar,
   remaining,
   reservedRole,
   volumeId,

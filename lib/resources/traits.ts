@@ -29,6 +29,13 @@ export function isRevocable({ traits }: Resource): boolean {
   return traits?.revocable === true;
 }
 
+/** What quota is enforced on: a scalar that is neither reserved nor revocable. */
+export function isUnreservedScalar({ traits, amount }: Resource): boolean {
+  return (
+    amount.type === 'SCALAR' && (traits === null || (traits.reservations.length === 0 && !traits.revocable))
+  );
+}
+
 /** A volume or a whole file system: it is taken whole or not at all. */
 export function isIndivisible(resource: Resource): boolean {
   return volumeId(resource) !== null || resource.traits?.disk?.source?.type === 'MOUNT';

@@ -1,5 +1,13 @@
 import type { AgentId, FrameworkId } from '../base/index.js';
-import { NO_RESOURCES, add, quantities, subtract, type Resources } from '../resources/index.js';
+import {
+  NO_RESOURCES,
+  add,
+  isUnreservedScalar,
+  quantities,
+  subtract,
+  type Resources,
+} from '../resources/index.js';
+import type { RoleHoldings } from './frameworks/types.js';
 import { amountsOfResources, type ScalarAmounts } from './scalar-amounts.js';
 
 /** A task that is not terminal, or an executor. */
@@ -21,10 +29,11 @@ interface AgentHoldings {
 
 const NO_SHARES: ReadonlyMap<string, Resources> = new Map();
 
-/** What tasks and executors hold, by agent and by framework. Derived from their records. */
+/** What tasks and executors hold, by agent, framework and role. Derived from their records. */
 export class Holdings {
   private readonly byAgent: Map<AgentId, AgentHoldings> = new Map();
   private readonly byFramework: Map<FrameworkId, Map<string, Resources>> = new Map();
+  private readonly roles: Map<string, RoleHoldings> = new Map();
 
   hold(holder: Holder): void {
     this.change(holder, 1);
@@ -50,6 +59,10 @@ export class Holdings {
     return this.byFramework.get(frameworkId) ?? NO_SHARES;
   }
 
+  byRole(): ReadonlyMap<string, RoleHoldings> {
+    return this.roles;
+  }
+
   private change({ agentId, frameworkId, role, resources, amounts }: Holder, sign: 1 | -1): void {
     const combine = sign === 1 ? add : subtract;
     const agent = this.byAgent.get(agentId) ?? {
@@ -65,8 +78,18 @@ export class Holdings {
     if (agent.holders === 0) this.byAgent.delete(agentId);
     else this.byAgent.set(agentId, agent);
 
+    const counted = quantities(resources);
+    const before = this.roles.get(role);
+    const all = combine(before?.all ?? NO_RESOURCES, counted);
+    const unreserved = combine(
+      before?.unreserved ?? NO_RESOURCES,
+      quantities(resources.filter(isUnreservedScalar)),
+    );
+    if (all.length === 0) this.roles.delete(role);
+    else this.roles.set(role, { all, unreserved });
+
     const shares = this.byFramework.get(frameworkId) ?? new Map<string, Resources>();
-    const share = combine(shares.get(role) ?? NO_RESOURCES, quantities(resources));
+    const share = combine(shares.get(role) ?? NO_RESOURCES, counted);
     if (share.length === 0) shares.delete(role);
     else shares.set(role, share);
     if (shares.size === 0) this.byFramework.delete(frameworkId);

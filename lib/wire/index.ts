@@ -60,6 +60,7 @@ export {
   TASK_STATUS_REASON_NUMBERS,
   TASK_STATUS_SOURCE_NUMBERS,
 } from './mesos/generated/numbers.js';
+export type * as quota from './mesos/generated/quota.js';
 export type * as mesos from './mesos/index.js';
 export type { Bidi, Method, ServerStreaming, Service, Shape, Unary } from './methods.js';
 export {

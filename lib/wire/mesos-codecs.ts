@@ -2,6 +2,7 @@ import { MalformedError } from '../base/index.js';
 import { jsonCodec, messageCodec, type JsonCodec, type MessageCodec } from './codec.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
 import type * as executor from './mesos/generated/executor.js';
+import type * as quota from './mesos/generated/quota.js';
 import type * as mesos from './mesos/index.js';
 import type { SchemaFile } from './protos.js';
 import { foreign, type Codec } from './struct.js';
@@ -55,6 +56,8 @@ export interface MesosMessages {
   readonly executorInfo: mesos.ExecutorInfo;
   readonly taskInfo: mesos.TaskInfo;
   readonly taskStatus: mesos.TaskStatus;
+  readonly quotaConfig: quota.QuotaConfig;
+  readonly offerConstraints: mesos.OfferConstraints;
   readonly resource: mesos.Resource;
   readonly offer: mesos.Offer;
   readonly operation: mesos.OfferOperation;
@@ -74,6 +77,8 @@ const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessag
   executorInfo: ['mesos', 'ExecutorInfo', foreign()],
   taskInfo: ['mesos', 'TaskInfo', foreign()],
   taskStatus: ['mesos', 'TaskStatus', taskStatus],
+  quotaConfig: ['quota', 'quota.QuotaConfig', foreign()],
+  offerConstraints: ['mesos', 'scheduler.OfferConstraints', foreign()],
   resource: ['mesos', 'Resource', foreign()],
   offer: ['mesos', 'Offer', foreign()],
   operation: ['mesos', 'Offer.Operation', foreign()],

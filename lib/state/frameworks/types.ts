@@ -140,6 +140,13 @@ export interface RoleShare {
   readonly allocated: Resources;
 }
 
+/** The quantities that tasks and executors hold in one role, without the roles below it. */
+export interface RoleHoldings {
+  readonly all: Resources;
+  /** The part that is neither reserved nor revocable. */
+  readonly unreserved: Resources;
+}
+
 export interface FrameworksView {
   readonly size: number;
   get(frameworkId: FrameworkId): FrameworkView | null;
@@ -147,4 +154,6 @@ export interface FrameworksView {
   list(): FrameworkView[];
   /** The quantities that its tasks and executors hold, per role, sorted by role. */
   allocated(frameworkId: FrameworkId): RoleShare[];
+  /** The same for all frameworks together. */
+  heldByRole(): ReadonlyMap<string, RoleHoldings>;
 }

@@ -1,6 +1,6 @@
 import type { FrameworkId } from '../../base/index.js';
 import type { State } from '../state.js';
-import type { FrameworksView, FrameworkView, RoleShare } from './types.js';
+import type { FrameworksView, FrameworkView, RoleHoldings, RoleShare } from './types.js';
 
 export class FrameworkStateView implements FrameworksView {
   private readonly state: State;
@@ -19,6 +19,10 @@ export class FrameworkStateView implements FrameworksView {
 
   list(): FrameworkView[] {
     return this.state.frameworks.list();
+  }
+
+  heldByRole(): ReadonlyMap<string, RoleHoldings> {
+    return this.state.holdings.byRole();
   }
 
   allocated(frameworkId: FrameworkId): RoleShare[] {

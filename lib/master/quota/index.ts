@@ -1,0 +1,3 @@
+export { quotaWrite } from './change.js';
+export { QUOTA_NAMESPACE, quotaOf, quotas, type Quota } from './records.js';
+export { roleTree, type RoleSummary } from './role-tree.js';
