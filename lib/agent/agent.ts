@@ -4,6 +4,7 @@ import type { HolderEvents } from './holder/port.js';
 import type { AgentMessage, Order, Registered } from './link.js';
 import { AGENT_TIMING, type AgentOptions, type AgentTiming } from './options.js';
 import { openParts, type AgentParts } from './parts.js';
+import { executorProcess } from './processes/names.js';
 import { Session } from './session/session.js';
 import type { AgentDescription, Registration } from './types.js';
 
@@ -228,10 +229,11 @@ function onRegistered(
   table.executors.connected(send);
 }
 
-function onOrder({ table }: AgentParts, order: Order): void {
+function onOrder({ table, containers }: AgentParts, order: Order): void {
   switch (order.kind) {
     case 'launch':
-      return table.launch(order);
+      table.launch(order);
+      return order.executor && containers.update(executorProcess(order.executor));
     case 'kill':
       return table.kill(order);
     case 'update-committed':

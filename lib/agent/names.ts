@@ -45,17 +45,20 @@ export interface AgentFolder {
   readonly tasks: string;
 }
 
-export function agentFolder(root: string): AgentFolder {
+/** The name of the task supervisor's files in release 0.1.0. */
+export const FORMER_SUPERVISOR = 'holder';
+
+export function agentFolder(root: string, supervisor = 'supervisor'): AgentFolder {
   const meta = path.join(root, 'meta');
   return {
     root,
     meta,
     checkpoint: path.join(meta, 'agent.log'),
     agentLock: path.join(meta, 'agent.lock'),
-    holderLock: path.join(meta, 'holder.lock'),
-    holderJournal: path.join(meta, 'holder.log'),
-    holderSocket: path.join(meta, 'holder.sock'),
-    holderOutput: path.join(meta, 'holder.out'),
+    holderLock: path.join(meta, `${supervisor}.lock`),
+    holderJournal: path.join(meta, `${supervisor}.log`),
+    holderSocket: path.join(meta, `${supervisor}.sock`),
+    holderOutput: path.join(meta, `${supervisor}.out`),
     httpAddress: path.join(meta, 'http-address'),
     fetcherCache: path.join(meta, 'fetcher-cache'),
     tasks: path.join(root, 'tasks'),

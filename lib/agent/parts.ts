@@ -8,11 +8,15 @@ import { createFetcher } from './fetcher/index.js';
 import { HolderClient } from './holder/client.js';
 import { holderLauncher } from './holder/launcher.js';
 import type { Holder } from './holder/port.js';
-import { acquireLock, type FolderLock } from './lock.js';
-import { agentFolder, executorSandboxOf, sandboxOf, type AgentFolder } from './names.js';
+import { DrainingHolder } from './holder/upgrade.js';
+import { isolatorChain } from './isolation/chain.js';
+import { Containers } from './isolation/containers.js';
+import { ContainerRecords } from './isolation/records.js';
+import { acquireLock, lockOwner, type FolderLock } from './lock.js';
+import { FORMER_SUPERVISOR, agentFolder, executorSandboxOf, sandboxOf, type AgentFolder } from './names.js';
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
 import { thisPlatform, type Platform } from './platform/index.js';
-import { executorOrder, taskOrder } from './processes/order.js';
+import { executorOrder, taskOrder, type OrderContext } from './processes/order.js';
 import { PreparingHolder } from './processes/preparing-holder.js';
 import { Sandboxes } from './processes/sandboxes.js';
 import { TaskTable } from './tasks/table.js';
@@ -24,6 +28,7 @@ export interface AgentParts {
   readonly lock: FolderLock;
   readonly checkpoint: Checkpoint;
   readonly holder: Holder;
+  readonly containers: Containers;
   readonly outbox: Outbox;
   readonly table: TaskTable;
   /** Started only if the options ask for it. */
@@ -43,12 +48,21 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const fetcher =
       options.uriFetcher ?? createFetcher({ cacheDir: folder.fetcherCache, limits: options.fetcher, logger });
     const supervisor = options.holder ?? makeHolder(options, folder, platform);
-    const holder = new PreparingHolder(supervisor, sandboxes, fetcher);
     const listener = new AgentListener({ listen: options.http?.listen, folder, logger });
+    const context = orderContext(options, { folder, platform, listener });
+    const containers = new Containers({
+      isolators: isolatorChain(),
+      records: new ContainerRecords(checkpoint.model, context),
+      onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
+      clock: options.clock,
+      timers,
+      logger,
+    });
+    const holder = new PreparingHolder(supervisor, sandboxes, fetcher, containers);
     const outbox = makeOutbox(options);
-    const table = makeTable(options, { folder, platform, checkpoint, holder, outbox, listener, sandboxes });
+    const table = makeTable(options, { context, checkpoint, holder, outbox, sandboxes });
     load(options, platform, checkpoint, table);
-    return { platform, lock, checkpoint, holder, outbox, table, listener };
+    return { platform, lock, checkpoint, holder, containers, outbox, table, listener };
   } catch (error) {
     lock.release();
     throw error;
@@ -61,6 +75,19 @@ function makeFolder(folder: string): string {
 }
 
 function makeHolder(options: AgentOptions, folder: AgentFolder, platform: Platform): Holder {
+  const current = holderClient(options, folder, platform);
+  const former = agentFolder(folder.root, FORMER_SUPERVISOR);
+  if (!fs.existsSync(former.holderJournal) && lockOwner(former.holderLock, platform) === undefined)
+    return current;
+  return new DrainingHolder(
+    holderClient(options, former, platform),
+    current,
+    former.holderJournal,
+    options.logger,
+  );
+}
+
+function holderClient(options: AgentOptions, folder: AgentFolder, platform: Platform): Holder {
   const { clock, timers, logger, lifelineFd, holderMain } = options;
   const launch = holderLauncher({
     folder,
@@ -95,21 +122,31 @@ function loadSandboxes(options: AgentOptions, folder: AgentFolder, { model }: Ch
   return sandboxes;
 }
 
-function makeTable(
+function orderContext(
   options: AgentOptions,
-  parts: Omit<AgentParts, 'lock' | 'table'> & { readonly folder: AgentFolder; readonly sandboxes: Sandboxes },
-): TaskTable {
-  const { maxTasks, maxStarts } = { ...AGENT_LIMITS, ...options.limits };
-  const executorTiming = { ...EXECUTOR_TIMING, ...options.executors };
-  const { clock, timers, random, logger } = options;
-  const { folder, platform, checkpoint, holder, outbox, listener, sandboxes } = parts;
-  const context = {
+  { folder, platform, listener }: Pick<OrderContext, 'folder'> & Pick<AgentParts, 'platform' | 'listener'>,
+): OrderContext {
+  return {
     folder,
     platform,
     host: options.host ?? hostEnvironment(),
     endpoint: () => listener.address,
-    shutdownGraceMs: executorTiming.shutdownGraceMs,
+    shutdownGraceMs: { ...EXECUTOR_TIMING, ...options.executors }.shutdownGraceMs,
   };
+}
+
+function makeTable(
+  options: AgentOptions,
+  parts: Pick<AgentParts, 'checkpoint' | 'holder' | 'outbox'> & {
+    readonly context: OrderContext;
+    readonly sandboxes: Sandboxes;
+  },
+): TaskTable {
+  const { maxTasks, maxStarts } = { ...AGENT_LIMITS, ...options.limits };
+  const executorTiming = { ...EXECUTOR_TIMING, ...options.executors };
+  const { clock, timers, random, logger } = options;
+  const { context, checkpoint, holder, outbox, sandboxes } = parts;
+  const { folder } = context;
   return new TaskTable({
     checkpoint,
     holder,

@@ -77,6 +77,8 @@ export interface TaskToRun extends TaskRef {
   /** Whether a command task reports TASK_STARTING, and TASK_KILLING. */
   readonly reportsStarting?: boolean;
   readonly reportsKilling?: boolean;
+  /** The TaskInfo of a command task, without `data`: protobuf as base64. Absent in records of release 0.1.0. */
+  readonly info?: string;
   /** The run that gets the task instead of a command, and the TaskInfo for it: protobuf as base64. */
   readonly executor?: { readonly run: RunRef; readonly taskInfo: string };
 }
@@ -119,6 +121,9 @@ export type Reason =
   | 'EXECUTOR_REREGISTRATION_TIMEOUT'
   | 'AGENT_RESTARTED'
   | 'CONTAINER_LAUNCH_FAILED'
+  | 'CONTAINER_LIMITATION_MEMORY'
+  | 'CONTAINER_LIMITATION_DISK'
+  | 'MAX_COMPLETION_TIME_REACHED'
   | 'TASK_INVALID'
   | 'TASK_KILLED_DURING_LAUNCH';
 

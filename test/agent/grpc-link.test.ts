@@ -156,8 +156,11 @@ describe('stream of an agent over gRPC', () => {
     assert.equal(message.kind === 'launch' && message.task.frameworkUser, 'batch');
   });
 
+  const withoutInfo = (order: unknown): unknown =>
+    JSON.parse(JSON.stringify(order, (key, value: unknown) => (key === 'info' ? undefined : value)));
+
   it('hands on a launch as the agent runs it', async () => {
-    assert.deepEqual(await launch({}), {
+    assert.deepEqual(withoutInfo(await launch({})), {
       kind: 'launch',
       revision: 9,
       task: shellTask('t', 'echo hi', {
@@ -174,7 +177,8 @@ describe('stream of an agent over gRPC', () => {
   });
 
   it('runs a task with a MESOS container that asks for nothing like a task without one', async () => {
-    assert.deepEqual(await launch({ container: { type: 'MESOS', mesos: {} } }), await launch({}));
+    const contained = await launch({ container: { type: 'MESOS', mesos: {} } });
+    assert.deepEqual(withoutInfo(contained), withoutInfo(await launch({})));
   });
 
   it('calls what this release cannot honour unrunnable, by name', async () => {

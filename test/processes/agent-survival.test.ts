@@ -212,7 +212,7 @@ describe('a holder that dies', () => {
     const task = shellTask('t', 'echo $$ > pid; touch ready; exec sleep 100');
     rig.master.launch(task);
     await begun(task);
-    fs.rmSync(path.join(rig.folder, 'meta/holder.log'));
+    fs.rmSync(path.join(rig.folder, 'meta/supervisor.log'));
     process.kill(rig.holderPid(), 'SIGKILL');
     assert.equal((await ended(task)).state, 'FAILED');
     assert.equal(isRunning(Number(rig.read('t', 'pid'))), false);
@@ -265,7 +265,7 @@ describe('a holder that dies', () => {
   it('is not brought about by a full disk under its log: its other tasks run on', async () => {
     if (process.platform !== 'linux') return;
     rig = new AgentRig();
-    const log = path.join(rig.folder, 'meta', 'holder.out');
+    const log = path.join(rig.folder, 'meta', 'supervisor.out');
     fs.mkdirSync(path.dirname(log));
     fs.symlinkSync('/dev/full', log);
     rig.launch();

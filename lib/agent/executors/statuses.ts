@@ -1,4 +1,4 @@
-import { constants } from 'node:os';
+import { signalNumber } from '../platform/signal-names.js';
 import type { Ending } from '../processes/processes.js';
 import { endingStatus } from '../tasks/statuses.js';
 import type { Status } from '../types.js';
@@ -39,7 +39,8 @@ export function reregistrationTimeoutStatus(limitMs: number): Status {
 export function executorEndingStatus(ending: Ending): Status {
   switch (ending.kind) {
     case 'exited': {
-      const { exit } = ending;
+      const { exit, limitation } = ending;
+      if (limitation !== undefined) return { state: 'FAILED', source: 'AGENT', ...limitation };
       const how = 'signal' in exit ? `signal ${exit.signal}` : `exit status ${exit.exitCode}`;
       return failed('EXECUTOR_TERMINATED', `Executor terminated with ${how}`);
     }
@@ -59,7 +60,7 @@ export function executorEndingStatus(ending: Ending): Status {
 export function waitStatusOf(ending: Ending): number | null {
   if (ending.kind !== 'exited') return null;
   const { exit } = ending;
-  return 'signal' in exit ? (constants.signals[exit.signal as NodeJS.Signals] ?? null) : exit.exitCode << 8;
+  return 'signal' in exit ? (signalNumber(exit.signal) ?? null) : exit.exitCode << 8;
 }
 
 function failed(reason: 'EXECUTOR_TERMINATED' | 'CONTAINER_LAUNCH_FAILED', message: string): Status {

@@ -15,7 +15,14 @@ export function launchOf(message: WireLaunch): Launch {
   const { task: info, framework, revision } = message;
   const task = taskOf(message);
   // Masters of release 0.1.0 send no framework, and know no executor runs.
-  if (info.executor === undefined || framework === null) return { kind: 'launch', task, revision };
+  if (info.executor === undefined || framework === null) {
+    const { data: _, ...kept } = info;
+    return {
+      kind: 'launch',
+      task: { ...task, info: mesosCodecs.taskInfo.encode(kept).toString('base64') },
+      revision,
+    };
+  }
   const executor = executorOf(message, info.executor, framework);
   const run = { frameworkId: task.frameworkId, executorId: executor.executorId, revision: executor.revision };
   const taskInfo = mesosCodecs.taskInfo.encode(info).toString('base64');

@@ -6,7 +6,7 @@ import type { Platform } from '../platform/index.js';
 import type { TaskRef } from '../types.js';
 import { EXIT_IN_USE } from './exit-codes.js';
 import type { LaunchHolder } from './launcher.js';
-import type { Holder, HolderEvents, SpawnOrder } from './port.js';
+import type { Holder, HolderEvents, Limitation, SpawnOrder } from './port.js';
 import {
   MessageReader,
   PROTOCOL_VERSION,
@@ -64,8 +64,8 @@ export class HolderClient implements Holder {
     this.send({ op: 'run', order });
   }
 
-  kill(ref: TaskRef, graceMs: number): void {
-    this.send({ op: 'kill', ref, graceMs });
+  kill(ref: TaskRef, graceMs: number, limitation?: Limitation): void {
+    this.send({ op: 'kill', ref, graceMs, ...(limitation === undefined ? {} : { limitation }) });
   }
 
   forget(ref: TaskRef): void {

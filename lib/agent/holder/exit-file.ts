@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import fs from 'node:fs/promises';
-import os from 'node:os';
 import path from 'node:path';
+import { signalNumber } from '../platform/signal-names.js';
 import type { Exit } from '../types.js';
 
 /** `exit.json` in the sandbox: the end of a task for people, tools, and a later holder. */
@@ -55,7 +55,7 @@ export async function readExitFile(sandbox: string, run: string): Promise<Record
   if (!(atMs >= 0)) return undefined;
   if (typeof exitCode === 'number' && exitCode === (exitCode & 0xff))
     return { exit: { exitCode, atMs }, killed };
-  if (typeof signal === 'string' && Object.hasOwn(os.constants.signals, signal))
+  if (typeof signal === 'string' && signalNumber(signal) !== undefined)
     return { exit: { signal, atMs }, killed };
   return undefined;
 }

@@ -2,14 +2,16 @@ import { RecordLog } from '../checkpoint/record-log.js';
 import type { Appended } from '../checkpoint/record-log.js';
 import { taskKey, type TaskRef } from '../types.js';
 import type { Outcome } from './port.js';
+import type { Remains } from './teardown.js';
 
 /** What the holder must know about a task after its own death. */
-export interface JournalTask {
+export interface JournalTask extends Remains {
   readonly ref: TaskRef;
   /** Drawn for this start. It marks the processes of the task and its `exit.json`. */
   readonly run: string;
   readonly sandbox: string;
   readonly bootId: string;
+  readonly mark?: number;
   readonly started?: { readonly pid: number; readonly startTime: string };
   readonly outcome?: Outcome;
 }

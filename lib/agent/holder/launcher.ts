@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
+import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { LIFELINE_VARIABLE } from '../lifeline.js';
 import type { AgentFolder } from '../names.js';
@@ -17,9 +18,9 @@ export type LaunchHolder = (onExit: (code: number | null, signal: string | null)
 
 /**
  * A task takes the holder about 10 KiB; the limit only keeps a defect from taking the machine. A small nursery
- * and no pool of compiler threads keep the process itself small.
+ * and a single worker thread keep the process itself small.
  */
-const NODE_FLAGS = ['--max-old-space-size=128', '--max-semi-space-size=1', '--v8-pool-size=0'];
+const NODE_FLAGS = ['--max-old-space-size=128', '--max-semi-space-size=1', '--v8-pool-size=1'];
 
 /** The holder is detached: a session of its own, so that it outlives the agent and signals to its terminal. */
 export function holderLauncher(options: LauncherOptions): LaunchHolder {
@@ -28,12 +29,16 @@ export function holderLauncher(options: LauncherOptions): LaunchHolder {
   return (onExit) => {
     const output = fs.openSync(folder.holderOutput, 'a', 0o600);
     try {
-      const child = spawn(process.execPath, [...NODE_FLAGS, main, folder.root], {
-        cwd: folder.root,
-        detached: true,
-        env: holderEnvironment(lifelineFd),
-        stdio: ['ignore', output, output, lifelineFd ?? 'ignore'],
-      });
+      const child = spawn(
+        process.execPath,
+        [...NODE_FLAGS, main, folder.root, path.basename(folder.holderSocket, '.sock')],
+        {
+          cwd: folder.root,
+          detached: true,
+          env: holderEnvironment(lifelineFd),
+          stdio: ['ignore', output, output, lifelineFd ?? 'ignore'],
+        },
+      );
       child.once('exit', onExit);
       child.once('error', () => onExit(null, null));
       child.unref();

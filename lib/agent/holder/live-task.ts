@@ -1,6 +1,7 @@
 import { assert, type Clock, type TimerHandle, type Timers } from '../../base/index.js';
 import type { ProcessIdentity } from '../platform/index.js';
 import type { Groups } from './groups.js';
+import type { Limitation } from './port.js';
 import { killGroup, killProcess } from './signals.js';
 import type { Strays } from './strays.js';
 
@@ -19,17 +20,21 @@ interface PendingKill {
   readonly strays: readonly ProcessIdentity[];
 }
 
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
 /** How often to look whether a group that was told to end has done so. */
 const GROUP_LOOK_MS = 20;
 
 /** The process of one task as the holder's kernel children are known: pid and, once asked for, its kill. */
 export class LiveTask {
+  /** Set if the first kill was for a limit. */
+  limitation: Limitation | undefined;
   private readonly clock: Clock;
   private readonly timers: Timers;
   private readonly groups: Groups;
   private readonly strays: Strays;
   private state: State = { kind: 'intended', cancelled: false };
   private groupGoneMs: number | undefined;
+  private deadline: TimerHandle | undefined;
 
   constructor(clock: Clock, timers: Timers, groups: Groups, strays: Strays) {
     this.clock = clock;
@@ -63,7 +68,16 @@ export class LiveTask {
     if (graceMs !== undefined) this.kill(graceMs);
   }
 
-  kill(graceMs: number): void {
+  /** Kills the process when it has run for this long. */
+  limitRunTime(limitMs: number, leftMs: number = limitMs): void {
+    this.deadline = this.timers.after(Math.min(leftMs, LONGEST_TIMER_MS), () => {
+      if (leftMs > LONGEST_TIMER_MS) return this.limitRunTime(limitMs, leftMs - LONGEST_TIMER_MS);
+      const message = `The maximum completion time of ${limitMs / 1000} s was reached`;
+      this.kill(0, { reason: 'MAX_COMPLETION_TIME_REACHED', message });
+    });
+  }
+
+  kill(graceMs: number, limitation?: Limitation): void {
     switch (this.state.kind) {
       case 'intended':
         this.state = { kind: 'intended', cancelled: true };
@@ -72,6 +86,7 @@ export class LiveTask {
         this.state = { kind: 'spawning', graceMs: Math.min(graceMs, this.state.graceMs ?? Infinity) };
         break;
       case 'running':
+        if (this.state.kill === undefined) this.limitation = limitation;
         this.killRunning(this.state.pid, this.state.kill, graceMs);
         break;
       case 'ended':
@@ -101,6 +116,7 @@ export class LiveTask {
       return;
     }
     kill?.timer.cancel();
+    this.deadline?.cancel();
     this.signal(pid, kill?.strays ?? [], 'SIGKILL');
     this.state = { kind: 'ended', pid, atMs: this.groupGoneMs ?? now };
     done(kill !== undefined);

@@ -1,3 +1,4 @@
+import path from 'node:path';
 import process from 'node:process';
 import { TepuiError } from '../../base/index.js';
 import { lifelineFd } from '../lifeline.js';
@@ -7,15 +8,15 @@ import { lineLogger } from './line-logger.js';
 import { runHolder } from './run-holder.js';
 import { spawnTask } from './spawn.js';
 
-/** Entry of the holder process: `node main.js FOLDER`, started by the agent in that folder. */
-const folder = agentFolder(process.argv[2] ?? process.cwd());
+/** Entry of the holder process: `node main.js FOLDER NAME`, started by the agent in that folder. */
+const folder = agentFolder(process.argv[2] ?? process.cwd(), process.argv[3]);
 const lifeline = lifelineFd(process.env);
 const logger = lineLogger();
 process.umask(0o022);
 
 try {
   await runHolder({
-    folder: { ...folder, holderSocket: 'meta/holder.sock' },
+    folder: { ...folder, holderSocket: path.relative(folder.root, folder.holderSocket) },
     ...(lifeline === undefined ? {} : { lifelineFd: lifeline }),
     logger,
     spawn: spawnTask,

@@ -1,16 +1,71 @@
-import type { Exit, TaskRef } from '../types.js';
+import type { Cgroup } from '../platform/cgroup-files.js';
+import type { Rlimit } from '../platform/rlimits.js';
+import type { Exit, Reason, TaskRef } from '../types.js';
 
-/** Everything the holder needs to start a task; the agent has checked it and worked out the environment. */
-export interface SpawnOrder extends TaskRef {
-  /** Absolute. Made if missing; working directory of the task, home of its stdout and stderr. */
-  readonly sandbox: string;
+export interface Command {
   readonly file: string;
   /** The whole argv, program name included. */
   readonly argv: readonly string[];
   /** The whole environment. */
   readonly env: Readonly<Record<string, string>>;
+}
+
+/** A clean-up command. It runs as the supervisor's user, for at most a minute, and may run more than once. */
+export interface Hook extends Command {
+  /** Its stdin. */
+  readonly input?: string;
+}
+
+export interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** A bind mount. Both paths are absolute and must exist. Links in them are followed. */
+export interface Mount {
+  readonly source: string;
+  readonly target: string;
+  readonly readOnly: boolean;
+}
+
+export interface Rotation {
+  /** At least 1. */
+  readonly maxBytes: number;
+  /** For each of stdout and stderr, with the current file. At least 1. */
+  readonly maxFiles: number;
+}
+
+/** The limit for which a process was killed. */
+export interface Limitation {
+  readonly reason: Reason;
+  readonly message: string;
+}
+
+/** Everything the holder needs to start a task; the agent has checked it and worked out the environment. */
+export interface SpawnOrder extends TaskRef, Command {
+  /** Absolute. Made if missing; working directory of the task, home of its stdout and stderr. */
+  readonly sandbox: string;
   readonly uid?: number;
   readonly gid?: number;
+  /** All groups of the user. */
+  readonly groups?: readonly number[];
+  /** Of the sandbox and the output files, if that is not `uid` and `gid`: a wrapper may have to run as root. */
+  readonly owner?: Owner;
+  /** Identifies the process's descendants where there are no cgroups: see `markProcess`. */
+  readonly mark?: number;
+  /** The supervisor creates them, and after the exit kills what is in them and removes them. At most seven. */
+  readonly cgroups?: readonly Cgroup[];
+  readonly rlimits?: readonly Rlimit[];
+  /** Files of network, IPC or UTS namespaces to enter. */
+  readonly namespaces?: readonly string[];
+  /** Made in a mount namespace of the process's own. */
+  readonly mounts?: readonly Mount[];
+  /** The process is killed this long after its start. */
+  readonly maxRunMs?: number;
+  /** Absent: stdout and stderr are plain files that grow. */
+  readonly rotation?: Rotation;
+  /** Run in order before the end is reported: after any exit, a failed start, or the death of the supervisor. */
+  readonly afterExit?: readonly Hook[];
 }
 
 /** Why a task has no exit of its own. None of these is ever dressed up as an exit code. */
@@ -24,7 +79,12 @@ export type LossReason =
 
 export type Outcome =
   /** `killed`: a kill had been asked for before the end was seen. */
-  | { readonly kind: 'exited'; readonly exit: Exit; readonly killed: boolean }
+  | {
+      readonly kind: 'exited';
+      readonly exit: Exit;
+      readonly killed: boolean;
+      readonly limitation?: Limitation;
+    }
   /** The program was never executed. `code` is the system's, such as ENOENT. */
   | { readonly kind: 'not-started'; readonly code: string; readonly message: string }
   /** A kill came before the start. */
@@ -64,7 +124,7 @@ export interface Holder {
   /** Starts the task unless the holder has any record of it: a repeated order never runs a command twice. */
   run(order: SpawnOrder): void;
   /** SIGTERM to the task's process group, SIGKILL after the grace period. A repeat can only shorten it. */
-  kill(ref: TaskRef, graceMs: number): void;
+  kill(ref: TaskRef, graceMs: number, limitation?: Limitation): void;
   /** The end of the task has been dealt with: drop its record. */
   forget(ref: TaskRef): void;
   /** Ends the holder, and whatever still runs by SIGKILL; resolves when it is gone or `deadlineMs` passed. */

@@ -1,6 +1,6 @@
 import { TepuiError } from '../../base/index.js';
 import type { TaskRef } from '../types.js';
-import type { HeldTask, Outcome, SpawnOrder } from './port.js';
+import type { HeldTask, Limitation, Outcome, SpawnOrder } from './port.js';
 
 /**
  * What agent and holder say to each other over the socket: frames of `length u32 little-endian | JSON`. A holder
@@ -10,7 +10,7 @@ export const PROTOCOL_VERSION = 1;
 
 export type ToHolder =
   | { readonly op: 'run'; readonly order: SpawnOrder }
-  | { readonly op: 'kill'; readonly ref: TaskRef; readonly graceMs: number }
+  | { readonly op: 'kill'; readonly ref: TaskRef; readonly graceMs: number; readonly limitation?: Limitation }
   | { readonly op: 'forget'; readonly ref: TaskRef }
   | { readonly op: 'shut-down' };
 

@@ -5,6 +5,7 @@ import { readExitFile } from './exit-file.js';
 import type { Journal, JournalTask } from './journal.js';
 import type { Outcome } from './port.js';
 import { killProcess } from './signals.js';
+import { tearDown } from './teardown.js';
 
 const ROUNDS = 100;
 const ROUND_MS = 10;
@@ -26,6 +27,7 @@ export async function settleFormerTasks(
     { tasks: open.length, killedProcesses: killed },
     'an earlier task supervisor died while tasks were running',
   );
+  await Promise.all(open.map((task) => tearDown(task, logger)));
   const written: Promise<void>[] = [];
   for (const task of open) {
     const outcome = await outcomeOf(task, platform);
@@ -57,7 +59,8 @@ export async function killUnknownTasks(
 function marksOf(tasks: readonly JournalTask[], platform: Platform): TaskMark[] {
   return tasks
     .filter(({ bootId }) => bootId === platform.bootId)
-    .map(({ run, started }) => ({
+    .map(({ run, started, mark }) => ({
+      mark,
       ...(started === undefined ? {} : { leader: started }),
       leaderIsOurs: false,
       variable: runVariable(run),

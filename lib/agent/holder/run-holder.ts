@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger, Random } from '../../base/index.js';
 import { watchLifeline } from '../lifeline.js';
 import { acquireLock } from '../lock.js';
-import { listSandboxes, type AgentFolder } from '../names.js';
+import { FORMER_SUPERVISOR, agentFolder, listSandboxes, type AgentFolder } from '../names.js';
 import { thisPlatform } from '../platform/index.js';
 import { SYSTEM } from '../../client/system.js';
 import { Journal } from './journal.js';
@@ -40,7 +40,9 @@ export async function runHolder(options: HolderProcessOptions): Promise<void> {
   const platform = thisPlatform();
   const lock = acquireLock(folder.holderLock, platform);
   const meta = new OwnFolder(path.dirname(folder.holderSocket));
-  if (!fs.existsSync(folder.holderJournal))
+  // After an upgrade, what runs in the sandboxes belongs to the former supervisor.
+  const journals = [folder.holderJournal, agentFolder(folder.root, FORMER_SUPERVISOR).holderJournal];
+  if (!journals.some((file) => fs.existsSync(file)))
     await killUnknownTasks(listSandboxes(folder), platform, logger, pause);
   const journal = new Journal(folder.holderJournal);
   await settleFormerTasks(journal, platform, logger, pause);
@@ -65,7 +67,11 @@ export async function runHolder(options: HolderProcessOptions): Promise<void> {
     holder.stopStarting();
     holder.killAll(graceMs);
     holder.empty(() => SYSTEM.timers.after(server.hasAgent ? farewellMs : 0, finish));
-    SYSTEM.timers.after(graceMs + PATIENCE_MS, finish);
+    SYSTEM.timers.after(graceMs + PATIENCE_MS, finishUnlessBusy);
+  }
+  function finishUnlessBusy(): void {
+    if (holder.isTearingDown) SYSTEM.timers.after(PATIENCE_MS, finishUnlessBusy);
+    else finish();
   }
   let finished = false;
   function finish(): void {

@@ -92,7 +92,7 @@ export class HolderServer {
         holder.run(message.order);
         break;
       case 'kill':
-        holder.kill(message.ref, message.graceMs);
+        holder.kill(message.ref, message.graceMs, message.limitation);
         break;
       case 'forget':
         holder.forget(message.ref);

@@ -1,7 +1,13 @@
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import type { SpawnOrder } from './port.js';
+import type { Readable } from 'node:stream';
+import { createCgroup, entryOf } from '../platform/cgroup-files.js';
+import { markProcess } from '../platform/rlimits.js';
+import { throughHelper } from './exec/command.js';
+import { openOutput } from './output.js';
+import type { Command, Owner, SpawnOrder } from './port.js';
+import { reap } from './reaper.js';
 
 export interface SpawnEvents {
   /** The program is being executed, as leader of its own session and process group. */
@@ -14,61 +20,106 @@ export interface SpawnEvents {
 
 export type SpawnTask = (order: SpawnOrder, events: SpawnEvents) => void;
 
-/** Starts the process of a task in its sandbox. Calls back at once or in the next turn. */
+const FIRST_EXTRA_FD = 3;
+
+/** Starts the process of a task in its sandbox. */
 export const spawnTask: SpawnTask = (order, events) => {
-  let output: number[] = [];
+  const opened: number[] = [];
+  const unmark = markProcess(order.mark);
   try {
-    output = openSandbox(order);
-    startProcess(order, output, events);
+    openSandbox(order, opened);
+    for (const cgroup of order.cgroups ?? []) createCgroup(cgroup);
+    if (needsHelper(order)) startThroughHelper(order, opened, events);
+    else startDirectly(order, opened, events);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     events.onFailed(code ?? 'INVALID', message);
   } finally {
-    for (const fd of output) fs.closeSync(fd);
+    unmark();
+    for (const fd of opened) fs.closeSync(fd);
   }
 };
 
-function startProcess(order: SpawnOrder, output: readonly number[], events: SpawnEvents): void {
-  const child = spawn(order.file, order.argv.slice(1), {
-    argv0: order.argv[0] ?? order.file,
-    cwd: order.sandbox,
-    env: order.env,
-    // setsid(2): a session and group of its own, so that no signal meant for others reaches it.
-    detached: true,
-    stdio: ['ignore', output[0]!, output[1]!],
-    ...(order.uid === undefined ? {} : { uid: order.uid }),
-    ...(order.gid === undefined ? {} : { gid: order.gid }),
-  });
-  child.on('error', (error: NodeJS.ErrnoException) => {
-    if (child.pid === undefined) events.onFailed(error.code ?? 'INVALID', error.message);
-  });
+/** The helper is a Node process and costs about 50 ms of CPU, so it is used only for what `spawn` and a shell cannot do. */
+function needsHelper(order: SpawnOrder): boolean {
+  const { groups = [], rlimits = [], namespaces = [], mounts = [], cgroups = [] } = order;
+  if (groups.some((group) => group !== order.gid)) return true;
+  if (rlimits.length + namespaces.length + mounts.length > 0) return true;
+  return cgroups.length > 0 && !(order.file === '/bin/sh' && order.argv[0] === 'sh');
+}
+
+function startDirectly(order: SpawnOrder, opened: number[], events: SpawnEvents): void {
+  const entries = (order.cgroups ?? []).map(entryOf);
+  for (const entry of entries) opened.push(fs.openSync(entry, 'w'));
+  const command = entries.length === 0 ? order : enteringShell(order, entries.length);
+  const child = start(command, order.sandbox, opened, userOf(order), events);
   if (child.pid === undefined) return;
-  // Node keeps them as long as the process lives; a thousand tasks with long ones would fill the holder's memory.
-  child.spawnargs.length = 0;
-  child.on('exit', (code, signal) => events.onExited(code, signal));
+  reap(child, (code, signal) => events.onExited(code, signal));
   events.onStarted(child.pid);
 }
 
-/** Makes the sandbox and opens stdout and stderr for appending; never through a link that points elsewhere. */
-function openSandbox(order: SpawnOrder): number[] {
-  fs.mkdirSync(order.sandbox, { recursive: true, mode: 0o755 });
-  fs.rmSync(path.join(order.sandbox, 'exit.json'), { force: true });
-  const opened: number[] = [];
-  try {
-    for (const name of ['stdout', 'stderr']) opened.push(openOutput(path.join(order.sandbox, name)));
-    const { uid, gid } = order;
-    if (uid === undefined || gid === undefined) return opened;
-    for (const fd of opened) fs.fchownSync(fd, uid, gid);
-    fs.chownSync(order.sandbox, uid, gid);
-    return opened;
-  } catch (error) {
-    for (const fd of opened) fs.closeSync(fd);
-    throw error;
-  }
+/** A shell that enters cgroups through files that it inherits, closes them, and becomes the task's shell. */
+function enteringShell({ file, argv, env }: Command, count: number): Command {
+  const fds = Array.from({ length: count }, (_, i) => FIRST_EXTRA_FD + i);
+  const enter = fds.map((fd) => `echo 0 >&${fd} && `).join('');
+  const close = fds.map((fd) => ` ${fd}>&-`).join('');
+  return { file, env, argv: ['sh', '-c', `${enter}exec "$@"${close}`, 'sh', file, ...argv.slice(1)] };
 }
 
-function openOutput(file: string): number {
-  const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_WRONLY } = fs.constants;
-  // O_NONBLOCK means nothing to a file; a pipe left by an earlier task would keep the holder waiting for a reader.
-  return fs.openSync(file, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o644);
+function startThroughHelper(order: SpawnOrder, opened: readonly number[], events: SpawnEvents): void {
+  const child = start(throughHelper(order, FIRST_EXTRA_FD), '/', [...opened, 'pipe'], undefined, events);
+  const { pid } = child;
+  if (pid === undefined) return;
+  const exit = new Promise<Parameters<SpawnEvents['onExited']>>((resolve) =>
+    reap(child, (...how) => resolve(how)),
+  );
+  let report = '';
+  (child.stdio[FIRST_EXTRA_FD] as Readable)
+    .on('data', (chunk: Buffer) => (report += chunk.toString()))
+    .on('error', () => {})
+    .on('close', () => {
+      if (report === '') events.onStarted(pid);
+      void exit.then((how) => {
+        if (report === '') return events.onExited(...how);
+        const { code, message } = JSON.parse(report) as { code: string; message: string };
+        return events.onFailed(code, message);
+      });
+    });
+}
+
+function start(
+  { file, argv, env }: Command,
+  cwd: string,
+  files: readonly (number | 'pipe')[],
+  user: Owner | undefined,
+  events: SpawnEvents,
+): ChildProcess {
+  const child = spawn(file, argv.slice(1), {
+    argv0: argv[0] ?? file,
+    cwd,
+    env,
+    // setsid(2): a session and group of its own, so that no signal meant for others reaches it.
+    detached: true,
+    stdio: ['ignore', ...files],
+    ...user,
+  });
+  child.on('error', (error: NodeJS.ErrnoException) =>
+    events.onFailed(error.code ?? 'INVALID', error.message),
+  );
+  // A thousand tasks with long arguments would fill the supervisor's memory.
+  if (child.pid !== undefined) child.spawnargs.length = 0;
+  return child;
+}
+
+function userOf({ uid, gid }: SpawnOrder): Owner | undefined {
+  return uid === undefined || gid === undefined ? undefined : { uid, gid };
+}
+
+/** Makes the sandbox, and adds stdout and stderr to `opened`. */
+function openSandbox(order: SpawnOrder, opened: number[]): void {
+  const { sandbox, rotation, owner = userOf(order) } = order;
+  fs.mkdirSync(sandbox, { recursive: true, mode: 0o755 });
+  fs.rmSync(path.join(sandbox, 'exit.json'), { force: true });
+  for (const name of ['stdout', 'stderr']) opened.push(openOutput(path.join(sandbox, name), owner, rotation));
+  if (owner !== undefined) fs.chownSync(sandbox, owner.uid, owner.gid);
 }

@@ -1,5 +1,6 @@
 import { must, randomHex, type Clock, type Logger, type Random, type Timers } from '../../base/index.js';
 import { RUN_VARIABLE, runVariable } from '../environment.js';
+import { oomMessage } from '../platform/cgroup-files.js';
 import type { Platform } from '../platform/index.js';
 import { refOf, taskKey, type Exit, type TaskRef } from '../types.js';
 import { writeExitFile } from './exit-file.js';
@@ -7,10 +8,11 @@ import { Gate } from './gate.js';
 import { Groups } from './groups.js';
 import type { Journal, JournalTask } from './journal.js';
 import { LiveTask } from './live-task.js';
-import type { HeldState, HeldTask, Outcome, SpawnOrder } from './port.js';
+import type { HeldState, HeldTask, Limitation, Outcome, SpawnOrder } from './port.js';
 import type { SpawnTask } from './spawn.js';
 import { Strays } from './strays.js';
 import type { Sweeper } from './sweeper.js';
+import { tearDown } from './teardown.js';
 
 export interface HolderReports {
   onStarted(ref: TaskRef, pid: number): void;
@@ -50,6 +52,7 @@ export class TaskHolder {
   private readonly exitFiles: Gate = new Gate(EXIT_FILES_AT_ONCE);
   private whenEmpty: (() => void)[] = [];
   private starting = true;
+  private teardowns = 0;
 
   constructor(options: TaskHolderOptions) {
     this.options = options;
@@ -59,6 +62,10 @@ export class TaskHolder {
 
   get liveCount(): number {
     return this.live.size;
+  }
+
+  get isTearingDown(): boolean {
+    return this.teardowns > 0;
   }
 
   tasks(): HeldTask[] {
@@ -77,13 +84,15 @@ export class TaskHolder {
       run: randomHex(random, 16),
       sandbox: order.sandbox,
       bootId: platform.bootId,
+      ...(order.mark === undefined ? {} : { mark: order.mark }),
+      ...(order.cgroups === undefined ? {} : { cgroups: order.cgroups.map(({ path }) => path) }),
+      ...(order.afterExit === undefined ? {} : { afterExit: order.afterExit }),
     };
     const task = new LiveTask(this.options.clock, this.options.timers, this.groups, this.strays);
     this.live.set(key, task);
     journal.write(intent, (error) => {
-      if (error !== null)
-        this.conclude(key, { kind: 'not-started', code: 'STORAGE', message: error.message });
-      else if (!task.begin()) this.conclude(key, { kind: 'cancelled' });
+      if (error !== null) this.release(key, { kind: 'not-started', code: 'STORAGE', message: error.message });
+      else if (!task.begin()) this.release(key, { kind: 'cancelled' });
       else this.spawn(key, order, task);
     });
   }
@@ -93,8 +102,8 @@ export class TaskHolder {
     this.starting = false;
   }
 
-  kill(ref: TaskRef, graceMs: number): void {
-    this.live.get(taskKey(ref))?.kill(graceMs);
+  kill(ref: TaskRef, graceMs: number, limitation?: Limitation): void {
+    this.live.get(taskKey(ref))?.kill(graceMs, limitation);
   }
 
   killAll(graceMs: number): void {
@@ -114,11 +123,15 @@ export class TaskHolder {
 
   private spawn(key: string, order: SpawnOrder, task: LiveTask): void {
     const env = { ...order.env, [RUN_VARIABLE]: this.record(key).run };
+    const { maxRunMs } = order;
     this.options.spawn(
       { ...order, env },
       {
-        onStarted: (pid) => this.started(key, task, pid),
-        onFailed: (code, message) => this.conclude(key, { kind: 'not-started', code, message }),
+        onStarted: (pid) => {
+          if (maxRunMs !== undefined) task.limitRunTime(maxRunMs);
+          this.started(key, task, pid);
+        },
+        onFailed: (code, message) => this.release(key, { kind: 'not-started', code, message }),
         onExited: (exitCode, signal) => this.exited(key, task, exitOf(exitCode, signal, this.options.clock)),
       },
     );
@@ -135,7 +148,15 @@ export class TaskHolder {
   }
 
   private exited(key: string, task: LiveTask, exit: Exit): void {
-    task.ended((killed) => this.recordExit(key, { kind: 'exited', exit, killed }));
+    task.ended((killed) => {
+      const limitation = killed ? task.limitation : memoryLimitation(this.record(key));
+      this.recordExit(key, {
+        kind: 'exited',
+        exit,
+        killed,
+        ...(limitation === undefined ? {} : { limitation }),
+      });
+    });
   }
 
   private recordExit(key: string, outcome: Outcome & { readonly kind: 'exited' }): void {
@@ -153,12 +174,22 @@ export class TaskHolder {
   }
 
   private sweep(key: string, outcome: Outcome): void {
-    const { started, run } = this.record(key);
+    const { started, run, mark, cgroups = [] } = this.record(key);
+    // Cgroups list their processes, which spares a look through all those of the host.
+    if (cgroups.length > 0) return this.release(key, outcome);
     const leader = started === undefined ? {} : { leader: started };
     const { endedMs } = must(this.live.get(key), () => `task ${key} is swept after its end was recorded`);
-    this.options.sweeper.sweep({ ...leader, variable: runVariable(run), endedMs }, () =>
-      this.conclude(key, outcome),
+    this.options.sweeper.sweep({ ...leader, variable: runVariable(run), mark, endedMs }, () =>
+      this.release(key, outcome),
     );
+  }
+
+  private release(key: string, outcome: Outcome): void {
+    this.teardowns++;
+    void tearDown(this.record(key), this.options.logger).then(() => {
+      this.teardowns--;
+      return this.conclude(key, outcome);
+    });
   }
 
   private conclude(key: string, outcome: Outcome): void {
@@ -189,6 +220,11 @@ export class TaskHolder {
     const outcome = must(task.outcome, () => `task ${key} is neither live nor ended`);
     return { kind: 'ended', outcome };
   }
+}
+
+function memoryLimitation({ cgroups = [] }: JournalTask): Limitation | undefined {
+  const message = cgroups.map(oomMessage).find((one) => one !== undefined);
+  return message === undefined ? undefined : { reason: 'CONTAINER_LIMITATION_MEMORY', message };
 }
 
 function exitOf(exitCode: number | null, signal: string | null, clock: Clock): Exit {

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import { clientSocket, holdsSocket } from './linux-sockets.js';
+import { markIn } from './rlimits.js';
 import type { Connection, Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
@@ -88,11 +89,11 @@ function liveProcesses(): ProcessStat[] {
   return found;
 }
 
-/** A descendant that left the session (a daemon) still has the environment it was started with. */
+/** A descendant that left the session (a daemon) still has its mark, and usually the environment it was started with. */
 function markedBy(tasks: readonly TaskMark[]): (pid: number) => boolean {
   const marks = new Set(tasks.map(({ variable }) => variable));
+  const numbers = new Set(tasks.map(({ mark }) => mark));
   return (pid) =>
-    readProc(`/proc/${pid}/environ`)
-      ?.split('\0')
-      .some((entry) => marks.has(entry)) ?? false;
+    numbers.has(markIn(readProc(`/proc/${pid}/limits`))) ||
+    (readProc(`/proc/${pid}/environ`) ?? '').split('\0').some((entry) => marks.has(entry));
 }

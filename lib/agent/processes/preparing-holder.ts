@@ -1,5 +1,6 @@
 import type { Fetcher } from '../fetcher/index.js';
-import type { HeldTask, Holder, HolderEvents, Outcome } from '../holder/port.js';
+import type { HeldTask, Holder, HolderEvents, Outcome, SpawnOrder } from '../holder/port.js';
+import type { Containers } from '../isolation/containers.js';
 import { refOf, taskKey, type TaskRef } from '../types.js';
 import type { StartOrder } from './order.js';
 import type { Sandboxes } from './sandboxes.js';
@@ -10,7 +11,8 @@ interface Preparation {
 }
 
 /**
- * The task supervisor with one more step before each start: an empty sandbox, with the command's URIs fetched into it.
+ * The task supervisor with one more step before each start: an empty sandbox, with the command's URIs fetched into it,
+ * and what the isolators add.
  *
  * That step leaves no record. If the agent dies during it, the supervisor has never heard of the process, and the next
  * agent begins again in another empty sandbox. The command itself still runs at most once.
@@ -19,18 +21,32 @@ export class PreparingHolder implements Holder {
   private readonly holder: Holder;
   private readonly sandboxes: Sandboxes;
   private readonly fetcher: Fetcher;
-  private readonly fetching: Map<string, Preparation> = new Map();
+  private readonly containers: Containers;
+  private readonly preparing: Map<string, Preparation> = new Map();
   private events: HolderEvents | undefined;
 
-  constructor(holder: Holder, sandboxes: Sandboxes, fetcher: Fetcher) {
+  constructor(holder: Holder, sandboxes: Sandboxes, fetcher: Fetcher, containers: Containers) {
     this.holder = holder;
     this.sandboxes = sandboxes;
     this.fetcher = fetcher;
+    this.containers = containers;
   }
 
   start(events: HolderEvents): void {
     this.events = events;
-    this.holder.start({ ...events, onTasks: (held) => events.onTasks([...held, ...this.stillFetching()]) });
+    this.holder.start({
+      ...events,
+      onTasks: (held) => {
+        const all = [...held, ...this.stillPreparing()];
+        this.containers.align(all);
+        events.onTasks(all);
+      },
+      onStarted: (name, pid) => {
+        this.containers.started(name, pid);
+        events.onStarted(name, pid);
+      },
+      onEnded: (name, outcome) => this.ended(name, outcome),
+    });
   }
 
   run(order: StartOrder): void {
@@ -39,12 +55,11 @@ export class PreparingHolder implements Holder {
     } catch (error) {
       return this.events?.onEnded(refOf(order), notPrepared(error));
     }
-    if (order.uris === undefined) this.holder.run(order);
-    else void this.fetchAndRun(order);
+    void this.prepareAndRun(order);
   }
 
   kill(name: TaskRef, graceMs: number): void {
-    const preparation = this.fetching.get(taskKey(name));
+    const preparation = this.preparing.get(taskKey(name));
     if (preparation === undefined) this.holder.kill(name, graceMs);
     else preparation.abort.abort();
   }
@@ -59,26 +74,36 @@ export class PreparingHolder implements Holder {
 
   close(): void {
     this.events = undefined;
-    for (const { abort } of this.fetching.values()) abort.abort();
+    for (const { abort } of this.preparing.values()) abort.abort();
+    this.containers.close();
     this.holder.close();
   }
 
-  private async fetchAndRun({ uris, ...order }: StartOrder): Promise<void> {
-    const { sandbox, uid, gid } = order;
+  private async prepareAndRun(order: StartOrder): Promise<void> {
     const name = refOf(order);
     const abort = new AbortController();
-    const user = uid === undefined || gid === undefined ? undefined : { uid, gid };
-    this.fetching.set(taskKey(name), { name, abort });
-    const fetched = this.fetcher.fetch({ uris, sandbox, user, signal: abort.signal });
-    const failure = await fetched.then(() => null, notPrepared);
-    this.fetching.delete(taskKey(name));
-    if (abort.signal.aborted) this.events?.onEnded(name, { kind: 'cancelled' });
-    else if (failure !== null) this.events?.onEnded(name, failure);
-    else this.holder.run(order);
+    this.preparing.set(taskKey(name), { name, abort });
+    const prepared = await this.prepare(order, abort.signal).catch(notPrepared);
+    this.preparing.delete(taskKey(name));
+    if (abort.signal.aborted) this.ended(name, { kind: 'cancelled' });
+    else if ('kind' in prepared) this.ended(name, prepared);
+    else this.holder.run(prepared);
   }
 
-  private stillFetching(): HeldTask[] {
-    return [...this.fetching.values()].map(({ name }) => ({ ...name, state: { kind: 'starting' } }));
+  private async prepare({ uris, ...order }: StartOrder, signal: AbortSignal): Promise<SpawnOrder> {
+    const { sandbox, uid, gid } = order;
+    const user = uid === undefined || gid === undefined ? undefined : { uid, gid };
+    if (uris !== undefined) await this.fetcher.fetch({ uris, sandbox, user, signal });
+    return this.containers.prepare(order, signal);
+  }
+
+  private ended(name: TaskRef, outcome: Outcome): void {
+    void this.containers.destroy(name);
+    this.events?.onEnded(name, outcome);
+  }
+
+  private stillPreparing(): HeldTask[] {
+    return [...this.preparing.values()].map(({ name }) => ({ ...name, state: { kind: 'starting' } }));
   }
 }
 

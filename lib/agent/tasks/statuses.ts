@@ -1,4 +1,4 @@
-import type { LossReason } from '../holder/port.js';
+import type { Limitation, LossReason } from '../holder/port.js';
 import type { Ending } from '../processes/processes.js';
 import type { Exit, Status } from '../types.js';
 
@@ -51,7 +51,9 @@ function unheldStatus(): Status {
 export function endingStatus(outcome: Ending): Status {
   switch (outcome.kind) {
     case 'exited':
-      return exitedStatus(outcome.exit, outcome.killed);
+      return outcome.limitation === undefined
+        ? exitedStatus(outcome.exit, outcome.killed)
+        : limitedStatus(outcome.exit, outcome.limitation);
     case 'not-started':
       return notStartedStatus(outcome.code, outcome.message);
     case 'cancelled':
@@ -63,6 +65,12 @@ export function endingStatus(outcome: Ending): Status {
     case 'unrecorded':
       return unheldStatus();
   }
+}
+
+/** In Mesos the command executor watches the completion time, and the agent all other limits. */
+function limitedStatus(exit: Exit, limitation: Limitation): Status {
+  const source = limitation.reason === 'MAX_COMPLETION_TIME_REACHED' ? 'EXECUTOR' : 'AGENT';
+  return { state: 'FAILED', source, ...limitation, exit };
 }
 
 function exitedStatus(exit: Exit, killed: boolean): Status {

@@ -129,7 +129,10 @@ function exitOf(how: NonNullable<StatusUpdate['exit']>['how']): TaskExit {
     if (how.value < 0) throw new TepuiError('INVALID_ARGUMENT', `a task with the exit code ${how.value}`);
     return { code: how.value };
   }
-  return { signal: constants.signals[how.value as NodeJS.Signals] ?? 0 };
+  // Real-time signals have no names; agents call them SIG34 and so on.
+  const numbered = Number(/^SIG(\d\d?)$/.exec(how.value)?.[1] ?? 0);
+  const named = Object.hasOwn(constants.signals, how.value);
+  return { signal: named ? constants.signals[how.value as NodeJS.Signals] : numbered };
 }
 
 /** A task that its agent once confirmed and has no record of. */

@@ -1,5 +1,5 @@
 import { lockOwner } from '../../agent/lock.js';
-import { agentFolder } from '../../agent/names.js';
+import { FORMER_SUPERVISOR, agentFolder } from '../../agent/names.js';
 import { thisPlatform } from '../../agent/platform/index.js';
 import { TepuiError } from '../../base/index.js';
 import { readFolder } from '../../storage/offline/index.js';
@@ -12,7 +12,8 @@ import { livingPid } from '../process-folder.js';
 export async function checkVacant(folder: string, deleting: boolean): Promise<void> {
   const { agentLock, holderLock } = agentFolder(folder);
   const owner = (lock: string) => lockOwner(lock, thisPlatform())?.pid;
-  const pid = owner(agentLock) ?? (deleting ? owner(holderLock) : undefined) ?? (await masterIn(folder));
+  const supervisor = owner(holderLock) ?? owner(agentFolder(folder, FORMER_SUPERVISOR).holderLock);
+  const pid = owner(agentLock) ?? (deleting ? supervisor : undefined) ?? (await masterIn(folder));
   if (pid === null) return;
   const message = `${folder} is in use by process ${pid}: stop it, or choose another directory with --dir`;
   throw new TepuiError('FOLDER_IN_USE', message, { fields: { pid } });

@@ -87,7 +87,7 @@ export class AgentRig {
   }
 
   holderPid(): number {
-    const lock = fs.readFileSync(path.join(this.folder, 'meta/holder.lock'), 'utf8');
+    const lock = fs.readFileSync(path.join(this.folder, 'meta/supervisor.lock'), 'utf8');
     return (JSON.parse(lock) as { pid: number }).pid;
   }
 
@@ -101,7 +101,10 @@ export class AgentRig {
 
   /** What agents and holders wrote, for the messages of failing tests. */
   log(): string {
-    const files = [path.join(this.temporary.path, 'agent.out'), path.join(this.folder, 'meta/holder.out')];
+    const files = [
+      path.join(this.temporary.path, 'agent.out'),
+      path.join(this.folder, 'meta/supervisor.out'),
+    ];
     return files
       .filter((file) => fs.existsSync(file))
       .map((file) => fs.readFileSync(file, 'utf8'))

@@ -27,7 +27,7 @@ const spawn: SpawnTask = (order, events) => {
 
 const lifeline = lifelineFd(process.env);
 await runHolder({
-  folder: { ...agentFolder(process.argv[2]!), holderSocket: 'meta/holder.sock' },
+  folder: { ...agentFolder(process.argv[2]!), holderSocket: 'meta/supervisor.sock' },
   ...(lifeline === undefined ? {} : { lifelineFd: lifeline }),
   logger: lineLogger(),
   spawn,

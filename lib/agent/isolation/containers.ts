@@ -1,0 +1,171 @@
+import { TepuiError, type Clock, type Logger, type TimerHandle, type Timers } from '../../base/index.js';
+import type { mesos } from '../../wire/index.js';
+import { throughHelper } from '../holder/exec/command.js';
+import type { Command, HeldTask, Limitation, SpawnOrder } from '../holder/port.js';
+import { taskKey, type TaskRef } from '../types.js';
+import type { ContainerRecords } from './records.js';
+import type { Container, Isolator } from './types.js';
+
+export interface ContainersOptions {
+  readonly isolators: readonly Isolator[];
+  readonly records: Pick<ContainerRecords, 'describe' | 'orderOf'>;
+  /** Kills a container that has exceeded a limit. */
+  readonly onLimitation: (name: TaskRef, limitation: Limitation) => void;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+const CHECK_MS = 1000;
+
+/** The agent's live containers, and the chain of isolators that each of them passes through. */
+export class Containers {
+  private readonly options: ContainersOptions;
+  private readonly live: Map<string, Container> = new Map();
+  private recovered = false;
+  private timer: TimerHandle | null = null;
+
+  constructor(options: ContainersOptions) {
+    this.options = options;
+  }
+
+  /** Those whose process has started. */
+  running(): Container[] {
+    return [...this.live.values()].filter(({ pid }) => pid !== null);
+  }
+
+  /** By the name of its process: see `processes/names.ts`. */
+  get(name: TaskRef): Container | undefined {
+    return this.live.get(taskKey(name));
+  }
+
+  usage(container: Container): mesos.ResourceStatistics {
+    const usage = { timestamp: this.options.clock.wallMs() / 1000 };
+    this.each(container, (isolator) => Object.assign(usage, isolator.usage?.(container)));
+    return usage;
+  }
+
+  /**
+   * Returns what to spawn, as the agent's user, for `command` to run inside the container: in its cgroups, namespaces and
+   * sandbox, as its user, and with its environment plus `command.env`. The process is killed with the container.
+   */
+  inside(container: Container, command: Omit<Command, 'env'> & Partial<Command>): Command {
+    const base = this.options.records.orderOf(container);
+    if (base === undefined || container.pid === null)
+      throw new TepuiError('UNKNOWN_TASK', `container ${container.id} is not running`);
+    let order = marked(container, { ...base, ...command, env: { ...base.env, ...command.env } });
+    for (const isolator of this.options.isolators) order = isolator.enter?.(container, order) ?? order;
+    return throughHelper(order);
+  }
+
+  /** To be called when the resources of a container have grown, before its new task may use them. */
+  update(name: TaskRef): void {
+    const container = this.get(name);
+    if (container === undefined || container.pid === null) return;
+    this.each(container, (isolator) => isolator.update?.(container));
+  }
+
+  async prepare(given: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
+    // An earlier order was lost with the connection to the supervisor.
+    if (this.live.has(taskKey(given))) await this.destroy(given);
+    const container = this.track(given);
+    if (container === undefined) return given;
+    let order = marked(container, given);
+    for (const isolator of this.options.isolators) {
+      signal.throwIfAborted();
+      order = (await isolator.prepare?.(container, order, signal)) ?? order;
+    }
+    return order;
+  }
+
+  /** A supervisor is connected, and these are all the processes that it has or is about to get. */
+  align(held: readonly HeldTask[]): void {
+    const alive = held.filter(({ state }) => state.kind !== 'ended');
+    for (const task of alive) {
+      const container = this.get(task) ?? this.track(task);
+      if (container !== undefined && task.state.kind === 'running') container.pid = task.state.pid;
+    }
+    const keys = new Set(alive.map(taskKey));
+    for (const [key, { name }] of this.live) if (!keys.has(key)) void this.destroy(name);
+    if (!this.recovered)
+      for (const isolator of this.options.isolators) isolator.recover?.([...this.live.values()]);
+    this.recovered = true;
+    this.schedule();
+  }
+
+  started(name: TaskRef, pid: number): void {
+    const container = this.get(name);
+    if (container === undefined) return;
+    container.pid = pid;
+    this.update(name);
+    this.schedule();
+  }
+
+  /** Never rejects. */
+  async destroy(name: TaskRef): Promise<void> {
+    const container = this.get(name);
+    if (container === undefined) return;
+    this.live.delete(taskKey(name));
+    container.pid = null;
+    for (const isolator of this.options.isolators.toReversed()) {
+      try {
+        await isolator.destroy?.(container);
+      } catch (error) {
+        this.failed(container, error);
+      }
+    }
+  }
+
+  close(): void {
+    this.timer?.cancel();
+    this.live.clear();
+    for (const isolator of this.options.isolators) isolator.close?.();
+  }
+
+  private track(name: TaskRef): Container | undefined {
+    const container = this.options.records.describe(name);
+    if (container !== undefined) this.live.set(taskKey(name), container);
+    return container;
+  }
+
+  private schedule(): void {
+    if (this.live.size === 0) return;
+    this.timer ??= this.options.timers.after(CHECK_MS, () => {
+      this.timer = null;
+      for (const container of this.running()) this.check(container);
+      this.schedule();
+    });
+  }
+
+  private check(container: Container): void {
+    if (container.executor !== undefined) this.update(container.name);
+    this.each(container, (isolator) => {
+      const limitation = isolator.check?.(container);
+      if (limitation !== undefined) this.options.onLimitation(container.name, limitation);
+    });
+  }
+
+  private each(container: Container, action: (isolator: Isolator) => void): void {
+    for (const isolator of this.options.isolators) {
+      try {
+        action(isolator);
+      } catch (error) {
+        this.failed(container, error);
+      }
+    }
+  }
+
+  private failed({ id, frameworkId, executorId }: Container, error: unknown): void {
+    const fields = { container: id, frameworkId, executorId, error: String(error) };
+    this.options.logger.warn(fields, 'an isolator failed');
+  }
+}
+
+/** Far above any limit that somebody would set, and exact in a double. */
+export function markOf({ id }: Container): number {
+  return 2 ** 52 + Number.parseInt(id.slice(0, 13), 16);
+}
+
+function marked(container: Container, order: SpawnOrder): SpawnOrder {
+  return { ...order, mark: markOf(container) };
+}

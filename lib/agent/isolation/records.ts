@@ -1,0 +1,107 @@
+import { createHash } from 'node:crypto';
+import { mesosCodecs, type mesos } from '../../wire/index.js';
+import type { AgentModel, ExecutorRecord } from '../checkpoint/model.js';
+import type { SpawnOrder } from '../holder/port.js';
+import { executorSandboxOf, sandboxOf } from '../names.js';
+import { executorProcess, keyWithoutRevision, taskProcess } from '../processes/names.js';
+import { executorOrder, taskOrder, type OrderContext } from '../processes/order.js';
+import { runKey, taskKey, type TaskRef, type TaskToRun } from '../types.js';
+import type { Container } from './types.js';
+
+type Demand = ReturnType<Container['tasks']>[number];
+
+/** Describes containers from the agent's checkpoint, so isolation needs no records of its own. */
+export class ContainerRecords {
+  private readonly model: AgentModel;
+  private readonly context: OrderContext;
+  private readonly demands: WeakMap<TaskToRun, Demand> = new WeakMap();
+
+  constructor(model: AgentModel, context: OrderContext) {
+    this.model = model;
+    this.context = context;
+  }
+
+  describe(name: TaskRef): Container | undefined {
+    const executor = this.executorOf(name);
+    if (executor !== undefined) return this.ofExecutor(executor);
+    const task = this.taskOf(name);
+    return task === undefined ? undefined : this.ofTask(task);
+  }
+
+  /** The order that the container's process had before any isolator changed it. */
+  orderOf({ name }: Container): SpawnOrder | undefined {
+    const { agentId } = this.model;
+    if (agentId === null) return undefined;
+    const [run, task] = [this.executorOf(name), this.taskOf(name)];
+    const order =
+      run === undefined
+        ? task && taskOrder(this.context, agentId, task)
+        : executorOrder(this.context, agentId, run.executor, run.token);
+    return order === undefined || 'problem' in order ? undefined : order;
+  }
+
+  private executorOf({ frameworkId, taskId }: TaskRef): ExecutorRecord | undefined {
+    // The name of an executor's process is the rest of its run's key.
+    return this.model.executors.get(frameworkId + taskId);
+  }
+
+  private taskOf(name: TaskRef): TaskToRun | undefined {
+    const task = this.model.tasks.get(keyWithoutRevision(name))?.task;
+    return task !== undefined && taskProcess(task).taskId === name.taskId ? task : undefined;
+  }
+
+  private ofTask(task: TaskToRun): Container {
+    const name = taskProcess(task);
+    const { folder } = this.context;
+    const info = infoOf(task);
+    const hash = createHash('sha256').update(`${folder.root}\0${taskKey(name)}`);
+    return {
+      id: hash.digest('hex').slice(0, 32),
+      name,
+      frameworkId: task.frameworkId,
+      executorId: task.executor?.run.executorId ?? task.taskId,
+      sandbox: sandboxOf(folder, task),
+      ...(info === undefined ? {} : { task: info }),
+      pid: null,
+      tasks: () => [this.demandOf(task)],
+    };
+  }
+
+  private ofExecutor({ executor, containerId }: ExecutorRecord): Container {
+    const key = runKey(executor);
+    const info = Buffer.from(executor.executorInfo, 'base64');
+    return {
+      id: containerId,
+      name: executorProcess(executor),
+      frameworkId: executor.frameworkId,
+      executorId: executor.executorId,
+      sandbox: executorSandboxOf(this.context.folder, executor),
+      ...(info.length === 0 ? {} : { executor: mesosCodecs.executorInfo.decode(info) }),
+      pid: null,
+      tasks: () =>
+        [...this.model.tasks.values()]
+          .filter(({ task, terminal }) => !terminal && task.executor && runKey(task.executor.run) === key)
+          .map(({ task }) => this.demandOf(task)),
+    };
+  }
+
+  private demandOf(task: TaskToRun): Demand {
+    let demand = this.demands.get(task);
+    if (demand === undefined) {
+      const { resources = scalarsOf(task), limits = {} } = infoOf(task) ?? {};
+      demand = { resources, limits };
+      this.demands.set(task, demand);
+    }
+    return demand;
+  }
+}
+
+function infoOf(task: TaskToRun): mesos.TaskInfo | undefined {
+  const encoded = task.info ?? task.executor?.taskInfo;
+  return encoded === undefined ? undefined : mesosCodecs.taskInfo.decode(Buffer.from(encoded, 'base64'));
+}
+
+function scalarsOf({ resources: { cpus, memMb, diskMb } }: TaskToRun): mesos.Resource[] {
+  const amounts = Object.entries({ cpus, mem: memMb, disk: diskMb });
+  return amounts.map(([name, value]) => ({ name, type: 'SCALAR', scalar: { value } }));
+}

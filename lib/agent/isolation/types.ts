@@ -1,0 +1,45 @@
+import type { FrameworkId } from '../../base/index.js';
+import type { mesos } from '../../wire/index.js';
+import type { Limitation, SpawnOrder } from '../holder/port.js';
+import type { TaskRef } from '../types.js';
+
+/** One supervised process with all its descendants: a command task or a custom executor. */
+export interface Container {
+  /** 32 hexadecimal digits. Unique on the host, and the same after an agent restart. */
+  readonly id: string;
+  /** Its name at the task supervisor. */
+  readonly name: TaskRef;
+  readonly frameworkId: FrameworkId;
+  /** As in Mesos, that of a command task is its task id. */
+  readonly executorId: string;
+  readonly sandbox: string;
+  /** Of a command task, without `data`. Absent if release 0.1.0 launched it. */
+  readonly task?: mesos.TaskInfo;
+  readonly executor?: mesos.ExecutorInfo;
+  /** The process that the supervisor started; null before that. */
+  pid: number | null;
+  /** The command task, or the executor's tasks that are not terminal. */
+  tasks(): readonly Pick<mesos.TaskInfo, 'resources' | 'limits'>[];
+}
+
+export type Usage = Omit<mesos.ResourceStatistics, 'timestamp'>;
+
+/** One aspect of a container's isolation. The isolators of the chain are called in order, and destroyed in reverse. */
+export interface Isolator {
+  /** Called once, with the containers that outlived the previous agent process. What belongs to no such container is garbage. */
+  recover?(containers: readonly Container[]): void;
+  /** Adds to the order, after the URIs are fetched. An error fails the launch with its message. */
+  prepare?(container: Container, order: SpawnOrder, signal: AbortSignal): SpawnOrder | Promise<SpawnOrder>;
+  /** Changes the order of a further command so that it runs inside the container. */
+  enter?(container: Container, order: SpawnOrder): SpawnOrder;
+  /** The container runs, and its resources may have changed. */
+  update?(container: Container): void;
+  /** Called every second. A limitation kills the container and is the reason of its tasks' failure. */
+  check?(container: Container): Limitation | undefined;
+  /** Later isolators overwrite the fields of earlier ones. */
+  usage?(container: Container): Usage;
+  /** The container is gone or was never started. Not called if the agent dies first: see `recover` and `afterExit`. */
+  destroy?(container: Container): void | Promise<void>;
+  /** The agent process exits. */
+  close?(): void;
+}

@@ -1,0 +1,88 @@
+import fs from 'node:fs';
+import path from 'node:path';
+
+/** One cgroup of a container. With cgroups v1 a container has one in each hierarchy. */
+export interface Cgroup {
+  /** Absolute. */
+  readonly path: string;
+  /** The file, relative to `path`, to which a process writes 0 to enter. */
+  readonly entry: string;
+  /** Files and their values, written in this order. */
+  readonly settings: readonly (readonly [file: string, value: string])[];
+}
+
+export function createCgroup(cgroup: Cgroup): void {
+  fs.mkdirSync(path.dirname(entryOf(cgroup)), { recursive: true });
+  for (const [file, value] of cgroup.settings) writeControl(cgroup.path, file, value);
+}
+
+export function entryOf(cgroup: Cgroup): string {
+  return path.join(cgroup.path, cgroup.entry);
+}
+
+export function writeControl(cgroup: string, file: string, value: string): void {
+  try {
+    fs.writeFileSync(path.join(cgroup, file), value, { flag: 'r+' });
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    throw new Error(`cannot write "${value}" to ${path.join(cgroup, file)}: ${code}`, { cause });
+  }
+}
+
+/** Undefined if the cgroup is gone or has no such file. */
+export function readControl(cgroup: string, file: string): string | undefined {
+  try {
+    return fs.readFileSync(path.join(cgroup, file), 'utf8').trim();
+  } catch {
+    return undefined;
+  }
+}
+
+/** A file with a name and a number on each line. */
+export function readCounters(cgroup: string, file: string): Partial<Record<string, number>> {
+  const lines = readControl(cgroup, file)?.split('\n') ?? [];
+  return Object.fromEntries(lines.map((line) => line.split(' ')).map(([name, n]) => [name, Number(n)]));
+}
+
+/** The cgroup and all below it, children first. A container runtime creates cgroups of its own there. */
+function subtree(cgroup: string): string[] {
+  try {
+    const children = fs.readdirSync(cgroup, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+    return [...children.flatMap(({ name }) => subtree(path.join(cgroup, name))), cgroup];
+  } catch {
+    return [];
+  }
+}
+
+export function processesIn(cgroup: string): number[] {
+  const lines = subtree(cgroup).flatMap((one) => readControl(one, 'cgroup.procs')?.split('\n') ?? []);
+  // A process of another pid namespace is listed as 0.
+  return [...new Set(lines.map(Number))].filter((pid) => pid > 1);
+}
+
+/** Whether it is gone. A cgroup with a process in it stays. */
+export function removeCgroup(cgroup: string): boolean {
+  const remove = (one: string): boolean => {
+    try {
+      fs.rmdirSync(one);
+      return true;
+    } catch (error) {
+      return (error as NodeJS.ErrnoException).code === 'ENOENT';
+    }
+  };
+  return remove(cgroup) || subtree(cgroup).every(remove);
+}
+
+/** What to report if the kernel has killed a process of the cgroup for lack of memory. */
+export function oomMessage(cgroup: string): string | undefined {
+  const limit = readControl(cgroup, 'memory.max') ?? readControl(cgroup, 'memory.limit_in_bytes');
+  if (limit === undefined) return undefined;
+  // Version 2 counts the kills of the whole subtree; version 1 counts each where it happened.
+  const kills =
+    readCounters(cgroup, 'memory.events')['oom_kill'] ??
+    subtree(cgroup).filter((one) => (readCounters(one, 'memory.oom_control')['oom_kill'] ?? 0) > 0).length;
+  if (kills === 0) return undefined;
+  return Number(limit) < Number.MAX_SAFE_INTEGER
+    ? `Memory limit exceeded: the limit is ${Math.round(Number(limit) / 2 ** 20)} MB`
+    : 'Killed because the host ran out of memory';
+}

@@ -1,0 +1,39 @@
+import { createRequire } from 'node:module';
+import { getSystemErrorName } from 'node:util';
+import type * as Koffi from 'koffi';
+
+/** The system calls that Node lacks. Koffi is loaded at the first call, so masters and the CLI never load it. */
+const PROTOTYPES = {
+  execvp: 'int execvp(const char *file, const char **argv)',
+  fcntl: 'int fcntl(int fd, int command, ...)',
+  getrlimit: 'int getrlimit(int resource, void *limits)',
+  mount: 'int mount(const char *from, const char *to, const char *type, unsigned long flags, void *data)',
+  pipe: 'int pipe(void *fds)',
+  setns: 'int setns(int fd, int type)',
+  setrlimit: 'int setrlimit(int resource, void *limits)',
+  signal: 'intptr_t signal(int signal, intptr_t handler)',
+  unshare: 'int unshare(int flags)',
+  waitpid: 'int waitpid(int pid, void *status, int options)',
+} as const;
+
+type Name = keyof typeof PROTOTYPES;
+
+const F_SETFD = 2;
+const require = createRequire(import.meta.url);
+const functions = new Map<Name, (...args: unknown[]) => unknown>();
+let koffi: typeof Koffi | undefined;
+
+/** Returns the function's result. A result of -1 is thrown as an error with a `code`, as Node's own calls do. */
+export function libc(name: Name, ...args: unknown[]): number {
+  koffi ??= require('koffi') as typeof Koffi;
+  const call = functions.get(name) ?? koffi.load(null).func(PROTOTYPES[name]);
+  functions.set(name, call);
+  const result = Number(call(...args));
+  if (result !== -1) return result;
+  const code = getSystemErrorName(-koffi.errno());
+  throw Object.assign(new Error(`${name} ${code}`), { code });
+}
+
+export function closeOnExec(fd: number, closes: boolean): void {
+  libc('fcntl', fd, F_SETFD, 'int', closes ? 1 : 0);
+}

@@ -1,0 +1,49 @@
+import { libc } from './libc.js';
+
+/** A limit of setrlimit(2). The values are decimal; absent: unlimited. */
+export interface Rlimit {
+  /** Without a prefix, such as NOFILE. */
+  readonly name: string;
+  readonly soft?: string;
+  readonly hard?: string;
+}
+
+const LINUX = process.platform === 'linux';
+/** In the order of their numbers. */
+const NAMES = (
+  LINUX
+    ? 'CPU FSIZE DATA STACK CORE RSS NPROC NOFILE MEMLOCK AS LOCKS SIGPENDING MSGQUEUE NICE RTPRIO RTTIME'
+    : 'CPU FSIZE DATA STACK CORE RSS MEMLOCK NPROC NOFILE'
+).split(' ');
+const UNLIMITED = LINUX ? 2n ** 64n - 1n : 2n ** 63n - 1n;
+
+export function hasRlimit(name: string): boolean {
+  return NAMES.includes(name);
+}
+
+/** Sets a limit of this process. */
+export function setRlimit({ name, soft, hard }: Rlimit): void {
+  const values = BigUint64Array.of(BigInt(soft ?? UNLIMITED), BigInt(hard ?? UNLIMITED));
+  libc('setrlimit', NAMES.indexOf(name), values);
+}
+
+/**
+ * Marks this process and the children that it starts, until the returned function is called.
+ *
+ * The mark is the soft limit on file locks, which Linux keeps but has not enforced since 2.4.25. It survives what hides a
+ * daemon otherwise: a new session, a new parent and an overwritten environment. It needs no privileges.
+ */
+export function markProcess(mark: number | undefined): () => void {
+  if (mark === undefined || !LINUX || !process.arch.endsWith('64')) return () => {};
+  const locks = NAMES.indexOf('LOCKS');
+  const before = new BigUint64Array(2);
+  libc('getrlimit', locks, before);
+  if (before[1]! < BigInt(mark)) return () => {};
+  libc('setrlimit', locks, BigUint64Array.of(BigInt(mark), before[1]!));
+  return () => void libc('setrlimit', locks, before);
+}
+
+/** The mark in the text of /proc/PID/limits; NaN if there is none. */
+export function markIn(limits: string | undefined): number {
+  return Number(/^Max file locks +(\d+)/m.exec(limits ?? '')?.[1]);
+}
