@@ -11,7 +11,8 @@ interface SeekBzip {
   decode(input: object, output: { writeByte(byte: number): void }, multistream: boolean): void;
 }
 
-const bzip = createRequire(import.meta.url)('seek-bzip') as SeekBzip;
+const require = createRequire(import.meta.url);
+const bzip = require('seek-bzip') as SeekBzip;
 
 type OnChunk = (chunk: Buffer) => void;
 
