@@ -34,7 +34,6 @@ describe('the wording of the docs', () => {
   it("has none of the source's private words", () => {
     assert.deepEqual(
       pages()
-        .filter((page) => page !== 'docs/reference/cli.md')
         .flatMap((page) => privateWordsIn(read(page)).map((found) => `${page}: ${found}`)),
       [],
     );
