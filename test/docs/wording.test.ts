@@ -33,8 +33,7 @@ function privateWordsIn(markdown: string): string[] {
 describe('the wording of the docs', () => {
   it("has none of the source's private words", () => {
     assert.deepEqual(
-      pages()
-        .flatMap((page) => privateWordsIn(read(page)).map((found) => `${page}: ${found}`)),
+      pages().flatMap((page) => privateWordsIn(read(page)).map((found) => `${page}: ${found}`)),
       [],
     );
   });
