@@ -12,7 +12,7 @@ const PRIVATE_WORDS: readonly (readonly [pattern: RegExp, instead: string])[] = 
   [/(?<!state |virtual )\bmachines?\b/gi, 'state machine; host'],
   [/\b(stood|stands?) still\b/gi, 'the event loop stalled'],
   [/\bupkeep\b/gi, 'autopilot'],
-  [/\b(process|master|member|agent|task|command) (ends|ended)\b/gi, 'exits'],
+  [/\b(process|master|member|agent|task|command) (ends|ended)\b(?! (an?|the|its) )/gi, 'exits'],
   [/\btells\b/gi, 'reports'],
   [/\bmend(s|ed)?\b/gi, 'fixes'],
   [/\bjudge[sd]?\b/gi, 'checks; checker'],
