@@ -27,7 +27,7 @@ export interface HttpLimits {
 
 export const HTTP_LIMITS: HttpLimits = {
   backlog: 4_096,
-  newConnections: 1_024,
+  newConnections: 4_096,
   visitorConnections: 256,
   frameworkConnections: 20_000,
   visitorPipeline: 100,
