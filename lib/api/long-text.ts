@@ -6,6 +6,8 @@ export type Text = string | Generator<string, void>;
 
 /** Of a turn of the loop. */
 const SLICE_LETTERS = 65_536;
+/** An empty piece stands for work that gave no text, such as counting one task. */
+const EMPTY_PIECE_LETTERS = 128;
 
 /**
  * Writes the text and ends the stream. Pieces are made in slices, each in a turn of its own and once the one before has left: to make
@@ -20,11 +22,13 @@ export function endWith(stream: Writable, text: Text, failed: (error: unknown) =
 function writeSlice(stream: Writable, text: Generator<string, void>, failed: (error: unknown) => void): void {
   if (stream.destroyed) return;
   let slice = '';
+  let letters = 0;
   try {
-    while (slice.length < SLICE_LETTERS) {
+    while (letters < SLICE_LETTERS) {
       const piece = text.next();
       if (piece.done === true) return void stream.end(slice);
       slice += piece.value;
+      letters += piece.value.length || EMPTY_PIECE_LETTERS;
     }
   } catch (error) {
     return failed(error);

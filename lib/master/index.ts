@@ -8,3 +8,5 @@ export { encodeReport, type LivenessReporter, type LivenessSink } from './livene
 export type { SchedulerConnection, SchedulerService, SchedulerSink } from './scheduler/types.js';
 export type { MesosRefusal, MesosScheduler, MesosSink, MesosStream } from './scheduler/mesos-types.js';
 export { quotaOf, quotaWrite, quotas, roleTree, type Quota, type RoleSummary } from './quota/index.js';
+export { taskStateName } from './mesos/index.js';
+export * from './operator/index.js';

@@ -22,6 +22,8 @@ import { decodeAcceptCall, decodeDeclineCall } from './offers/call-codec.js';
 import { Launches } from './offers/launches.js';
 import { OfferDesk } from './offers/offer-desk.js';
 import { OfferEvents } from './offers/offer-events.js';
+import { encodeOfferNews } from './offers/push-codec.js';
+import type { Offer } from './offers/types.js';
 import { Sweeps } from './sweeps/sweeps.js';
 import { SteadyTime } from './time/steady-time.js';
 
@@ -93,12 +95,23 @@ export class LeaderOffice {
         reply({ ok: true, revision, body: utf8Encode(JSON.stringify(explanation)) });
       });
     });
+    replica.handleCalls(CALL_METHODS.offers, (_from, _body, reply) => {
+      const { revision } = replica.machine;
+      this.judge(reply, () =>
+        reply({ ok: true, revision, body: encodeOfferNews({ revision, offers: this.offers() }, false) }),
+      );
+    });
     replica.handleCalls(CALL_METHODS.agentSilence, (_from, body, reply) => {
       this.judge(reply, () => {
         const silentMs = this.liveness.silenceOf(utf8Decode(body) as AgentId);
         reply({ ok: true, revision: replica.machine.revision, body: utf8Encode(String(silentMs)) });
       });
     });
+  }
+
+  /** The outstanding offers; none unless this master leads. */
+  offers(): Offer[] {
+    return this.desk.outstanding();
   }
 
   leadership(view: LeadershipView): void {

@@ -10,6 +10,7 @@ import { LeaderOffice } from './leader-office.js';
 import { MASTER_LIMITS, checkMasterLimits, type MasterLimits } from './limits.js';
 import { BatchingReporter, type LivenessReporter } from './liveness/index.js';
 import { CALL_METHODS, StreamNumbers } from './numbers.js';
+import { OperatorService, type MesosOperator, type ProcessSettings } from './operator/index.js';
 import { MesosCalls } from './scheduler/mesos-scheduler.js';
 import type { MesosScheduler } from './scheduler/mesos-types.js';
 import { MemberScheduler } from './scheduler/service.js';
@@ -23,6 +24,7 @@ export interface MasterOptions extends MasterContext {
   readonly verdict?: VerdictListener;
   /** The znode under which the masters are published for Mesos clients. */
   readonly zkPath?: string | undefined;
+  readonly settings?: ProcessSettings;
 }
 
 /** Everything between the replica and the doors that is about frameworks, and the loops of the leader. */
@@ -31,6 +33,7 @@ export interface Master {
   stop(): void;
   readonly scheduler: SchedulerService;
   readonly mesos: MesosScheduler;
+  readonly operator: MesosOperator;
   readonly liveness: LivenessReporter;
   /** Numbers for every stream that this member accepts and names in the log. */
   readonly streams: StreamNumbers;
@@ -45,6 +48,7 @@ export function createMaster(options: MasterOptions): Master {
 class MemberMaster implements Master {
   readonly scheduler: MemberScheduler;
   readonly mesos: MesosScheduler;
+  readonly operator: OperatorService;
   readonly liveness: BatchingReporter;
   readonly streams: StreamNumbers;
   private readonly context: MasterContext;
@@ -80,6 +84,8 @@ class MemberMaster implements Master {
       verdict: options.verdict ?? (() => {}),
     });
     this.office = new LeaderOffice(this.context, limits, this.checkpoints);
+    const { settings = { flags: {}, setVerbose: () => {} } } = options;
+    this.operator = new OperatorService(this.context, settings, () => this.office.offers());
     this.announcements = new Announcements(this.context, {
       machineLimits,
       retryMs: limits.announceRetryMs,
@@ -102,6 +108,7 @@ class MemberMaster implements Master {
         this.announcements.applied(events);
         this.publisher?.applied(events);
         this.scheduler.applied(events);
+        this.operator.applied(events);
       },
       leadership: (view) => this.leadership(view),
       reset: () => {
@@ -117,6 +124,7 @@ class MemberMaster implements Master {
     });
     this.liveness.start();
     this.scheduler.start();
+    this.operator.start();
     this.announcements.start();
     this.publisher?.start();
     this.leadership(replica.leadership());
@@ -126,6 +134,7 @@ class MemberMaster implements Master {
     this.forget?.();
     this.forget = null;
     this.scheduler.stop();
+    this.operator.stop();
     this.liveness.stop();
     this.announcements.stop();
     this.publisher?.stop();
@@ -142,6 +151,7 @@ class MemberMaster implements Master {
   private leadership(view: LeadershipView): void {
     this.office.leadership(view);
     this.scheduler.leadership(view);
+    this.operator.leadership(view);
     this.announcements.check();
     this.publisher?.leadershipChanged();
   }

@@ -7,11 +7,13 @@ export const CALL_METHODS: {
   readonly decline: 2;
   readonly explainOffers: 3;
   readonly agentSilence: 4;
+  readonly offers: 5;
 } = {
   accept: 1,
   decline: 2,
   explainOffers: 3,
   agentSilence: 4,
+  offers: 5,
 };
 
 /** Soft news for another member, by number. Append only. */

@@ -1,4 +1,4 @@
-import { TepuiError, type Logger, type MemberId } from '../base/index.js';
+import { TepuiError, type MemberId } from '../base/index.js';
 import { GrpcDoor, HttpDoor, ZooKeeperDoor } from '../api/index.js';
 import { agentHandlers } from '../api/grpc/agent.js';
 import { schedulerHandlers } from '../api/grpc/scheduler.js';
@@ -22,6 +22,7 @@ import type { BackupSchedule } from './backups/schedule.js';
 import { checkApart, checkExposure, checkReachable, isLoopback, parseAddress } from './addresses.js';
 import { CertificateWatch, type LoadedTls, type RenewingDoor } from './certificates.js';
 import { listenOf, type Listen } from './config/doors.js';
+import { flatConfig } from './config/flat.js';
 import { OFF, OPTIONAL_DOORS, type MasterConfig } from './config/schema.js';
 import { wordsOf } from './config/zookeeper.js';
 import { ticksOf } from './config/timing.js';
@@ -30,7 +31,7 @@ import { DivergenceGuard } from './divergence.js';
 import { tuneEngine } from './engine.js';
 import { die, dieOnUncaught } from './fatal.js';
 import { FolderSize } from './folder-size.js';
-import { fileLogger } from './logging.js';
+import { fileLogger, type FileLogger } from './logging.js';
 import { checkPortsFree } from './ports.js';
 import { completeExchange } from './offline/place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
@@ -100,12 +101,12 @@ class MasterProcess {
   private readonly config: MasterConfig;
   private readonly listen: Listen;
   private readonly secrets: Secrets;
-  private readonly logger: Logger;
+  private readonly logger: FileLogger;
   private stops: (() => Promise<void> | void)[] = [];
   private stopping = false;
   private schedule: BackupSchedule | null = null;
 
-  constructor(config: MasterConfig, listen: Listen, secrets: Secrets, logger: Logger) {
+  constructor(config: MasterConfig, listen: Listen, secrets: Secrets, logger: FileLogger) {
     this.config = config;
     this.listen = listen;
     this.secrets = secrets;
@@ -146,7 +147,8 @@ class MasterProcess {
     const limits = { ...MASTER_LIMITS, liveness, offers: { ...MASTER_LIMITS.offers, offerTimeoutMs } };
     const guard = this.makeGuard(disk, replica);
     const verdict: VerdictListener = (one, measured) => guard.judged(one, measured);
-    const master = createMaster({ ...context, replica, machineLimits, limits, verdict, zkPath });
+    const settings = { flags: flatConfig(config), setVerbose: logger.setVerbose };
+    const master = createMaster({ ...context, replica, machineLimits, limits, verdict, zkPath, settings });
     const agents = new AgentService(
       { ...context, replica },
       { ...AGENT_SERVICE_LIMITS, agentTimeoutMs },
@@ -270,6 +272,7 @@ class MasterProcess {
       port,
       tls: this.secrets.grpcTls?.material ?? null,
       replica,
+      changes: master.operator.changes,
       coordination: new CoordinationService(replica, SYSTEM.random, master.liveness),
       scheduler: schedulerHandlers(master.scheduler),
       agents: agentHandlers(agents, this.secrets.tls !== null),
@@ -322,6 +325,8 @@ class MasterProcess {
       replica,
       zookeeper: zookeeper?.source ?? null,
       mesos: master.mesos,
+      operator: master.operator,
+      jsonp: this.config.http.jsonp,
       access: { ...this.config.http, loopback: isLoopback(listen) },
       tls,
       logger,

@@ -53,6 +53,14 @@ export {
   type MesosMediaType,
   type Negotiation,
 } from './mesos-http.js';
+export {
+  legacyPartJson,
+  operatorJsonPieces,
+  operatorProtobufParts,
+  type LegacyParts,
+  type OperatorMessages,
+} from './mesos-operator.js';
+export { isListing, type Lazy, type Listing } from './message/listing.js';
 export { millisecondsOf, nanosecondsOf } from './mesos-time.js';
 export type * as executor from './mesos/generated/executor.js';
 export {
@@ -60,6 +68,7 @@ export {
   TASK_STATUS_REASON_NUMBERS,
   TASK_STATUS_SOURCE_NUMBERS,
 } from './mesos/generated/numbers.js';
+export type * as master from './mesos/generated/master.js';
 export type * as quota from './mesos/generated/quota.js';
 export type * as mesos from './mesos/index.js';
 export type { Bidi, Method, ServerStreaming, Service, Shape, Unary } from './methods.js';

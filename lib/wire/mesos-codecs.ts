@@ -2,6 +2,7 @@ import { MalformedError } from '../base/index.js';
 import { jsonCodec, messageCodec, type JsonCodec, type MessageCodec } from './codec.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
 import type * as executor from './mesos/generated/executor.js';
+import type * as master from './mesos/generated/master.js';
 import type * as quota from './mesos/generated/quota.js';
 import type * as mesos from './mesos/index.js';
 import type { SchemaFile } from './protos.js';
@@ -47,6 +48,15 @@ const executorCall: Codec<executor.Call> = {
     strictExecutorCall.fromWire(raw['type'] === 'SUBSCRIBE' ? { subscribe: {}, ...raw } : raw),
 };
 
+const strictMasterCall = typed<master.Call>(['UNKNOWN', 'SUBSCRIBE'], 'refuse');
+
+/** Of the calls that begin with GET_, only GET_METRICS has a body. */
+const masterCall: Codec<master.Call> = {
+  ...strictMasterCall,
+  fromWire: (raw) =>
+    /^GET_(?!METRICS)/.test(String(raw['type'])) ? (raw as master.Call) : strictMasterCall.fromWire(raw),
+};
+
 /** The Mesos messages that are coded on their own: as HTTP bodies, or as the specs that the state keeps. */
 export interface MesosMessages {
   readonly frameworkInfo: mesos.FrameworkInfo;
@@ -63,6 +73,9 @@ export interface MesosMessages {
   readonly operation: mesos.OfferOperation;
   readonly call: mesos.Call;
   readonly event: mesos.Event;
+  readonly masterCall: master.Call;
+  readonly masterResponse: master.Response;
+  readonly masterEvent: master.Event;
   readonly executorCall: executor.Call;
   readonly executorEvent: executor.Event;
 }
@@ -84,6 +97,9 @@ const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessag
   operation: ['mesos', 'Offer.Operation', foreign()],
   call: ['mesos', 'scheduler.Call', typed<mesos.Call>(CALLS_WITHOUT_BODY, 'refuse')],
   event: ['mesos', 'scheduler.Event', event],
+  masterCall: ['master', 'master.Call', masterCall],
+  masterResponse: ['master', 'master.Response', typed<master.Response>(['UNKNOWN'], 'UNKNOWN')],
+  masterEvent: ['master', 'master.Event', typed<master.Event>(['UNKNOWN', 'HEARTBEAT'], 'UNKNOWN')],
   executorCall: ['executor', 'executor.Call', executorCall],
   executorEvent: [
     'executor',

@@ -18,7 +18,7 @@ const NUMBERS: IConversionOptions = { longs: Number, enums: String, oneofs: true
 const MESOS: IConversionOptions = { ...NUMBERS, longs: String };
 
 export type SchemaFile =
-  'coordination' | 'operator' | 'peer' | 'scheduler' | 'agent' | 'mesos' | 'executor' | 'quota';
+  'coordination' | 'operator' | 'peer' | 'scheduler' | 'agent' | 'mesos' | 'executor' | 'quota' | 'master';
 
 const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly reading: IConversionOptions }>> = {
   coordination: { path: 'tepui/v1/coordination.proto', reading: NUMBERS },
@@ -26,6 +26,7 @@ const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly readi
   peer: { path: 'tepui/peer/v1/peer.proto', reading: NUMBERS },
   scheduler: { path: 'tepui/v1/scheduler.proto', reading: MESOS },
   agent: { path: 'tepui/v1/agent.proto', reading: MESOS },
+  master: { path: 'mesos/v1/master/master.proto', reading: MESOS },
   quota: { path: 'mesos/v1/quota/quota.proto', reading: MESOS },
   mesos: { path: 'mesos/v1/scheduler/scheduler.proto', reading: MESOS },
   executor: { path: 'mesos/v1/executor/executor.proto', reading: MESOS },

@@ -31,6 +31,7 @@ export class DoorWorld extends AgentWorld {
       port: 0,
       tls: null,
       replica: this.replica,
+      changes: master.operator.changes,
       coordination: new CoordinationService(this.replica, new SeededRandom(7), master.liveness),
       scheduler: schedulerHandlers(master.scheduler),
       agents: agentHandlers(this.services[0]!, false),

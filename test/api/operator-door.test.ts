@@ -393,6 +393,7 @@ describe('the operator door', () => {
     });
 
     it('and says which are the oldest kept when the index is older', async () => {
+      world.replica.reset();
       const { received } = follow(1);
       assert.equal(await received.end(), 'OUT_OF_RANGE');
       assert.match(received.error!.message, /^changes after 1 are not kept any more; those after [2-9] are$/);

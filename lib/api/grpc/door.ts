@@ -1,5 +1,6 @@
 import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
 import type { CoordinationService } from '../../coordination/index.js';
+import type { ChangeRecord } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import {
   CLIENT_MESSAGE_LIMIT_BYTES,
@@ -15,7 +16,6 @@ import {
   type SchedulerMethods,
   type TlsMaterial,
 } from '../../wire/index.js';
-import { ChangeRecord } from '../events.js';
 import { coordinationHandlers } from './coordination.js';
 import { operatorHandlers } from './operator.js';
 import { addReflection, servedDescriptors } from './reflection.js';
@@ -26,6 +26,8 @@ export interface GrpcDoorOptions {
   readonly port: number;
   readonly tls: TlsMaterial | null;
   readonly replica: Replica;
+  /** Stopped with this listener, so that its event streams end with a reason. */
+  readonly changes: ChangeRecord;
   readonly coordination: CoordinationService;
   readonly scheduler: Handlers<SchedulerMethods>;
   readonly agents: Handlers<AgentMethods>;
@@ -55,7 +57,7 @@ export class GrpcDoor {
   constructor(options: GrpcDoorOptions) {
     const { replica, coordination, scheduler, agents, backups, warnings, tls, every } = options;
     this.options = options;
-    this.changes = new ChangeRecord(replica);
+    this.changes = options.changes;
     this.credentials = serverCredentials(tls, 'optional');
     this.server = new GrpcServer({
       credentials: this.credentials,
@@ -78,7 +80,6 @@ export class GrpcDoor {
   /** Resolves to the port. Rejects with PORT_IN_USE or TLS. */
   async start(): Promise<number> {
     const { host, port, every } = this.options;
-    this.changes.start();
     this.checkHealth();
     const bound = await this.server.listen(host, port);
     this.stopHealth = every(HEALTH_INTERVAL_MS, () => this.checkHealth());

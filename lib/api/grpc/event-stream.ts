@@ -1,6 +1,6 @@
 import { asTepuiError, type OperatorEvent, type ServerStream } from '../../wire/index.js';
 import type { TepuiError } from '../../base/index.js';
-import type { ChangeRecord, NumberedChange } from '../events.js';
+import type { ChangeRecord, NumberedChange } from '../../master/index.js';
 
 /** Events of one stream that are on their way; the next are made when they have been sent. */
 const WINDOW = 256;

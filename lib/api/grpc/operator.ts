@@ -12,7 +12,7 @@ import type {
   StatusReply,
 } from '../../wire/index.js';
 import { answerOf } from '../../coordination/index.js';
-import type { Change, ChangeRecord } from '../events.js';
+import type { Change, ChangeRecord } from '../../master/index.js';
 import { EventStream } from './event-stream.js';
 import { encodeAgents, encodeFrameworks, encodeTasks } from './listing.js';
 import { changeMembers } from './members.js';

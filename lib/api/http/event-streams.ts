@@ -74,6 +74,7 @@ export class EventStreams {
     socket.once('end', lost).once('close', lost);
     if (!this.sockets.has(socket)) socket.once('close', () => this.sockets.delete(socket));
     this.sockets.set(socket, stream);
+    this.connections.useAsFramework(socket, response);
     this.connections.pin(socket);
     return stream;
   }

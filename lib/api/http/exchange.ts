@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
-import type { Logger } from '../../base/index.js';
+import { TepuiError, type Logger } from '../../base/index.js';
 import { endWith, type Text } from '../long-text.js';
 import type { Bodies } from './bodies.js';
 import type { EventStream, EventStreams, StreamListener } from './event-streams.js';
@@ -23,6 +23,7 @@ export class Exchange {
   private readonly request: IncomingMessage;
   private readonly response: ServerResponse;
   private readonly context: ExchangeContext;
+  private parameters: URLSearchParams | null = null;
 
   constructor(request: IncomingMessage, response: ServerResponse, rest: string, context: ExchangeContext) {
     this.headers = request.headers;
@@ -30,6 +31,17 @@ export class Exchange {
     this.request = request;
     this.response = response;
     this.context = context;
+  }
+
+  get query(): URLSearchParams {
+    return (this.parameters ??= new URLSearchParams(this.request.url?.replace(/^[^?]*/, '')));
+  }
+
+  /** A parameter of the query that counts something; null if it is absent. Throws INVALID_ARGUMENT. */
+  count(name: string): number | null {
+    const text = this.query.get(name);
+    if (text === null || /^\d{1,15}$/.test(text)) return text === null ? null : Number(text);
+    throw new TepuiError('INVALID_ARGUMENT', `the parameter ${name} must be a whole number of 0 or more`);
   }
 
   /** Resolves with null if the body was refused; the response is then sent already. */
@@ -49,13 +61,24 @@ export class Exchange {
     endWith(response, request.method === 'HEAD' ? '' : body, (error) => this.fail(error));
   }
 
+  /** Status 200, with a body that is already encoded. */
+  sendParts(headers: OutgoingHttpHeaders, parts: readonly Buffer[]): void {
+    const body = Buffer.concat(parts);
+    this.response.writeHead(200, { ...headers, 'content-length': body.length, ...COMMON_HEADERS }).end(body);
+  }
+
   sendText(status: number, line: string, headers: OutgoingHttpHeaders = {}): void {
     this.send(status, { 'content-type': 'text/plain; charset=utf-8', ...headers }, `${line}\n`);
   }
 
-  /** Prepares a response that stays open. Until `EventStream.open` is called, `send` may be used instead. */
-  stream(listener: StreamListener): EventStream {
-    return this.context.streams.create(this.request.socket, this.response, COMMON_HEADERS, listener);
+  /**
+   * Prepares a response that stays open. Until `EventStream.open` is called, `send` may be used instead.
+   * `stuckMs`: the connection is closed once nothing could be written for this long; 0 for never.
+   */
+  stream(listener: StreamListener, stuckMs: number = 0): EventStream {
+    const stream = this.context.streams.create(this.request.socket, this.response, COMMON_HEADERS, listener);
+    this.request.socket.setTimeout(stuckMs);
+    return stream;
   }
 
   /** A defect in a route ends its request, never the master. */

@@ -1,4 +1,4 @@
-import type { MesosScheduler } from '../../master/index.js';
+import type { MesosOperator, MesosScheduler, OperatorAction } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { WordSource } from '../zookeeper/words/index.js';
 import type { Exchange } from './exchange.js';
@@ -9,10 +9,13 @@ export interface HttpSource {
   /** Null if the ZooKeeper listener is off. */
   readonly zookeeper: WordSource | null;
   readonly mesos: MesosScheduler;
+  readonly operator: MesosOperator;
+  /** The configuration key `http.jsonp`. */
+  readonly jsonp?: boolean;
 }
 
-/** What a route does, as `subject.verb`. */
-export type Action = 'health.read' | 'metrics.read' | 'cluster.read' | 'zookeeper.admin' | 'framework.call';
+/** What a route does, as `subject.verb`. Behind `operator.call`, each call has its own: see `OPERATOR_ACTIONS`. */
+export type Action = OperatorAction | 'zookeeper.admin' | 'framework.call' | 'operator.call';
 
 export interface Route {
   readonly path: string;

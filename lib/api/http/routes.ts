@@ -1,11 +1,14 @@
 import { serveCommands } from './admin/page.js';
 import { serveLiveness, serveMetrics, serveReadiness } from './health.js';
+import { LEGACY_ROUTES } from './legacy/routes.js';
+import { serveOperator } from './mesos/operator.js';
 import { serveHealth, serveRedirect, serveVersion } from './mesos/pages.js';
 import { serveScheduler } from './mesos/scheduler.js';
 import type { Route } from './route.js';
 
 const PUBLIC_PAGE = { methods: ['GET', 'HEAD'], access: 'public', client: 'visitor' } as const;
 const FRAMEWORK_API = { methods: ['POST'], access: 'guarded', client: 'framework' } as const;
+const OPERATOR_API = { methods: ['POST'], access: 'guarded', client: 'visitor' } as const;
 
 /** Every route of a master's HTTP listener. Rows may share a path if their methods differ. */
 export const ROUTES: readonly Route[] = [
@@ -23,4 +26,6 @@ export const ROUTES: readonly Route[] = [
     action: 'framework.call',
     serve: serveScheduler,
   },
+  { ...OPERATOR_API, path: '/api/v1', match: 'mesos', action: 'operator.call', serve: serveOperator },
+  ...LEGACY_ROUTES,
 ];

@@ -66,6 +66,10 @@ export class OfferBook {
       .map((offer) => this.remove(offer));
   }
 
+  all(): Offer[] {
+    return [...this.byId.values()];
+  }
+
   takeAll(): Offer[] {
     return [...this.byId.values()].map((offer) => this.remove(offer));
   }

@@ -65,6 +65,10 @@ export class OfferDesk implements LeaderLoop {
     this.reachableMembers.clear();
   }
 
+  outstanding(): Offer[] {
+    return this.book.all();
+  }
+
   /** Nothing is offered until `resume`, and what was offered is withdrawn. */
   suspend(): void {
     this.allocator.stop();

@@ -4,6 +4,7 @@ import { z } from 'zod';
 export interface HttpConfig {
   readonly open: boolean;
   readonly allowedHosts: readonly string[];
+  readonly jsonp: boolean;
 }
 
 const hostName = z
@@ -19,6 +20,12 @@ export const httpSchema: z.ZodType<HttpConfig> = z.strictObject({
     .default(false)
     .describe(
       'Serve the endpoints that change the cluster or show task data without authentication. On a master this is needed only if `listen.http` is not a loopback address.',
+    ),
+  jsonp: z
+    .boolean()
+    .default(false)
+    .describe(
+      "Answer `?jsonp=` on a master's legacy endpoints, as older Mesos web UIs need. Any web page that you open can then read those endpoints.",
     ),
   allowedHosts: z
     .array(hostName)

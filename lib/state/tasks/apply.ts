@@ -107,6 +107,7 @@ export function applyUpdate(state: State, turn: Turn, command: TaskUpdate): Comm
   state.tasks.sequence.set(row, sequence);
   if (!forward) return effect(turn, false);
   state.tasks.setReported(row, command.state);
+  state.tasks.setStatus(row, command.status);
   report(state, turn, row, command);
   return effect(turn, true);
 }

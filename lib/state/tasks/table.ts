@@ -36,6 +36,9 @@ import { UpdateTable } from './updates.js';
 
 const TASK_FIXED_BYTES = 288;
 
+/** A status may carry a framework's data of any size, which is not worth keeping for the life of a task. */
+const KEPT_STATUS_BYTES = 4_096;
+
 const NO_BYTES = new Uint8Array(0);
 
 /** Bits of `flags`. */
@@ -75,6 +78,8 @@ export class TaskTable {
   private readonly message: BytesColumn;
   /** Of a task that `accept` launched: its executor's id, and its resources of every type. Otherwise empty. */
   private readonly accepted: BytesColumn;
+  /** Of a task that `accept` launched: its agent's last status. */
+  private readonly status: BytesColumn;
   private readonly holdings: Holdings;
   private readonly firstUpdate: DerivedColumn;
   private readonly lastUpdate: DerivedColumn;
@@ -107,6 +112,7 @@ export class TaskTable {
     this.spec = table.bytesColumn();
     this.message = table.bytesColumn();
     this.accepted = table.bytesColumn('apart', 2);
+    this.status = table.bytesColumn('apart', 2);
     this.firstUpdate = table.derived();
     this.lastUpdate = table.derived();
     this.updateCount = table.derived();
@@ -218,6 +224,12 @@ export class TaskTable {
     this.exitValue.set(row, value);
   }
 
+  /** A record of version 1 stays one. */
+  setStatus(row: number, status: Uint8Array): void {
+    if (this.accepted.length(row) > 0)
+      this.status.set(row, status.length > KEPT_STATUS_BYTES ? NO_BYTES : status);
+  }
+
   isCompleted(row: number): boolean {
     return (this.flags.get(row) & COMPLETED) !== 0;
   }
@@ -244,6 +256,7 @@ export class TaskTable {
   /** Nobody starts the task any more. */
   dropSpec(row: number): void {
     this.spec.set(row, NO_BYTES);
+    this.setStatus(row, NO_BYTES);
   }
 
   /** Moves a terminal task without updates into the history, and drops the oldest of it beyond `kept`. */
@@ -366,6 +379,7 @@ export class TaskTable {
       exit: exitOf(this.exitKind.get(row), this.exitValue.get(row)),
       reason: this.reason.get(row) === 0 ? NO_REASON : this.reason.get(row) - 1,
       message: utf8Decode(this.message.view(row)),
+      status: this.status.get(row),
       pendingUpdates: this.updateCount.get(row),
       completed: this.isCompleted(row),
     };

@@ -210,6 +210,8 @@ export interface TaskView {
   readonly exit: TaskExit | null;
   readonly reason: number;
   readonly message: string;
+  /** The agent's last encoded status. Empty in the history, and if it was large. */
+  readonly status: Uint8Array;
   readonly pendingUpdates: number;
   /** Terminal and every update acknowledged: part of the bounded history. */
   readonly completed: boolean;

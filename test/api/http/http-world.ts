@@ -27,8 +27,8 @@ export class HttpWorld {
     const { member: replica } = world.process;
     const { time } = world.group;
     const context = { replica, clock: time, timers: time, random: new SeededRandom(1), logger: quiet };
-    const { mesos } = createMaster({ ...context, machineLimits: DEFAULT_LIMITS });
-    const sources = { replica, zookeeper: world.door.source, mesos };
+    const { mesos, operator } = createMaster({ ...context, machineLimits: DEFAULT_LIMITS });
+    const sources = { replica, zookeeper: world.door.source, mesos, operator };
     const place = { host: '127.0.0.1', port: 0, tls: null, logger: quiet };
     const access = { loopback: true, open: false, allowedHosts: [] };
     const http = new HttpWorld(new HttpDoor({ ...place, ...sources, access, ...options }));

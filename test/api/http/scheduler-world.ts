@@ -55,6 +55,7 @@ export class SchedulerWorld {
       replica: this.masters.group.member(1),
       zookeeper: null,
       mesos: this.masters.master(1).mesos,
+      operator: this.masters.master(1).operator,
     };
     const access = { loopback: true, open: false, allowedHosts: [] };
     this.door = new HttpDoor({

@@ -1,9 +1,6 @@
-import { TepuiError } from '../../../base/index.js';
 import type { MesosScheduler } from '../../../master/index.js';
 import {
-  decodeMesos,
   encodeMesos,
-  negotiateRequest,
   negotiateResponse,
   recordIo,
   type mesos,
@@ -11,12 +8,13 @@ import {
 } from '../../../wire/index.js';
 import type { Exchange } from '../exchange.js';
 import type { HttpSource } from '../route.js';
+import { readCall } from './calls.js';
 
 const STREAM_ID = 'Mesos-Stream-Id';
 
 /** `POST /api/v1/scheduler`. Every master serves it, and none redirects: the service relays to the leader. */
 export async function serveScheduler(exchange: Exchange, { mesos: service }: HttpSource): Promise<void> {
-  const call = await readCall(exchange);
+  const call = await readCall(exchange, 'call');
   if (call === null) return;
   const streamId = exchange.headers['mesos-stream-id']?.toString() ?? null;
   if (call.type === 'SUBSCRIBE') return subscribe(exchange, service, call, streamId);
@@ -24,23 +22,6 @@ export async function serveScheduler(exchange: Exchange, { mesos: service }: Htt
     if (refusal !== null) exchange.sendText(refusal.status, refusal.message);
     else exchange.send(call.type === 'UPDATE_FRAMEWORK' ? 200 : 202);
   });
-}
-
-/** Resolves with null once the request has been refused. */
-async function readCall(exchange: Exchange): Promise<mesos.Call | null> {
-  const type = negotiateRequest(exchange.headers['content-type']);
-  if (!type.ok) {
-    exchange.sendText(type.status, type.message);
-    return null;
-  }
-  const body = await exchange.readBody();
-  try {
-    return body === null ? null : decodeMesos('call', type.mediaType, body);
-  } catch (error) {
-    if (!(error instanceof TepuiError)) throw error;
-    exchange.sendText(error.code === 'TOO_LARGE' ? 413 : 400, error.message);
-    return null;
-  }
 }
 
 function subscribe(

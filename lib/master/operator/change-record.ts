@@ -1,6 +1,6 @@
-import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../base/index.js';
-import type { Replica } from '../replica/index.js';
-import type { StateEvent } from '../state/index.js';
+import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../base/index.js';
+import type { Replica } from '../../replica/types.js';
+import type { StateEvent } from '../../state/index.js';
 
 /** What changed, by name only: subscribers get the present summary of it. */
 export type Change =
@@ -11,6 +11,8 @@ export type Change =
 export interface NumberedChange {
   readonly index: number;
   readonly change: Change;
+  /** What made it. */
+  readonly event: StateEvent;
 }
 
 export interface ChangeListener {
@@ -62,10 +64,14 @@ export class ChangeRecord {
     return this.first + this.changes.length;
   }
 
+  keepsAllAfter(index: number): boolean {
+    return index >= this.since;
+  }
+
   /** Position of the first change after `index` (0: of the next one there will be). Throws OUT_OF_RANGE. */
   positionAfter(index: number): number {
     if (index === 0) return this.endPosition;
-    if (index < this.since) throw this.gone(`changes after ${index}`);
+    if (!this.keepsAllAfter(index)) throw this.gone(`changes after ${index}`);
     let low = 0;
     let high = this.changes.length;
     while (low < high) {
@@ -113,7 +119,7 @@ export class ChangeRecord {
     const before = this.changes.length;
     for (const event of events) {
       const change = changeOf(event);
-      if (change !== null) this.changes.push({ index: event.revision, change });
+      if (change !== null) this.changes.push({ index: event.revision, change, event });
     }
     if (this.changes.length === before) return;
     this.trim();
@@ -141,6 +147,7 @@ function changeOf(event: StateEvent): Change | null {
     case 'framework-tearing-down':
     case 'framework-completed':
     case 'framework-roles-changed':
+    case 'framework-updated':
       return { kind: 'framework', frameworkId: event.frameworkId };
     case 'task-launched':
     case 'task-updated':

@@ -1,0 +1,41 @@
+import type { Route } from '../route.js';
+import { agentAnd, bodyAs, change, frameworkInForm, roleInPath } from './changes.js';
+import { jsonPage } from './json.js';
+import * as pages from './pages.js';
+import { stateSummary } from './state-summary.js';
+
+const GUARDED = { match: 'mesos', access: 'guarded', client: 'visitor' } as const;
+const GET = { ...GUARDED, methods: ['GET', 'HEAD'] } as const;
+const POST = { ...GUARDED, methods: ['POST'] } as const;
+
+/** The rows of Mesos's endpoints from before its operator API. */
+export const LEGACY_ROUTES: readonly Route[] = [
+  { ...GET, path: '/state', action: 'state.read', serve: jsonPage(pages.state) },
+  { ...GET, path: '/state.json', action: 'state.read', serve: jsonPage(pages.state) },
+  { ...GET, path: '/state-summary', action: 'state.read', serve: jsonPage(stateSummary) },
+  { ...GET, path: '/slaves', action: 'agent.read', serve: jsonPage(pages.slaves) },
+  { ...GET, path: '/frameworks', action: 'state.read', serve: jsonPage(pages.frameworks) },
+  { ...GET, path: '/tasks', action: 'task.read', serve: jsonPage(pages.tasks) },
+  { ...GET, path: '/roles', action: 'role.read', serve: jsonPage(pages.roles) },
+  { ...GET, path: '/quota', action: 'role.read', serve: jsonPage(pages.quota) },
+  { ...GET, path: '/weights', action: 'role.read', serve: jsonPage(pages.weights) },
+  { ...GET, path: '/flags', action: 'config.read', serve: jsonPage(pages.flags) },
+  {
+    ...GET,
+    access: 'public',
+    path: '/metrics/snapshot',
+    action: 'metrics.read',
+    serve: jsonPage(pages.metrics),
+  },
+  { ...POST, path: '/quota', ...change('SET_QUOTA', bodyAs('quota_request')) },
+  { ...GUARDED, methods: ['DELETE'], path: '/quota', ...change('REMOVE_QUOTA', roleInPath) },
+  { ...GUARDED, methods: ['PUT'], path: '/weights', ...change('UPDATE_WEIGHTS', bodyAs('weight_infos')) },
+  { ...POST, path: '/reserve', ...change('RESERVE_RESOURCES', agentAnd('resources')) },
+  { ...POST, path: '/unreserve', ...change('UNRESERVE_RESOURCES', agentAnd('resources')) },
+  { ...POST, path: '/create-volumes', ...change('CREATE_VOLUMES', agentAnd('volumes')) },
+  { ...POST, path: '/destroy-volumes', ...change('DESTROY_VOLUMES', agentAnd('volumes')) },
+  { ...POST, path: '/teardown', ...change('TEARDOWN', frameworkInForm) },
+  { ...POST, path: '/maintenance/schedule', ...change('UPDATE_MAINTENANCE_SCHEDULE', bodyAs('schedule')) },
+  { ...POST, path: '/machine/down', ...change('START_MAINTENANCE', bodyAs('machines')) },
+  { ...POST, path: '/machine/up', ...change('STOP_MAINTENANCE', bodyAs('machines')) },
+];

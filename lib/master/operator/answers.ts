@@ -1,0 +1,98 @@
+// The answers of the calls that read the cluster.
+import { NO_RESOURCES, add, quantities, roleAndAncestors, toMesos } from '../../resources/index.js';
+import type { Resources } from '../../resources/index.js';
+import type { FrameworkView, Machine } from '../../state/index.js';
+import type { Lazy, Listing, master, mesos, quota } from '../../wire/index.js';
+import { quotas, roleTree } from '../quota/index.js';
+import { isCompleted, mapListing, type ClusterView } from './cluster-view.js';
+import { agentMessage, executorInfo, frameworkMessage, operationMessage } from './messages.js';
+import { taskMessage } from './task-messages.js';
+
+export function getState(cluster: ClusterView): Lazy<master.ResponseGetState> {
+  return {
+    get_tasks: getTasks(cluster),
+    get_executors: getExecutors(cluster),
+    get_frameworks: getFrameworks(cluster),
+    get_agents: getAgents(cluster),
+  };
+}
+
+export function getAgents(cluster: ClusterView): Lazy<master.ResponseGetAgents> {
+  return { agents: mapListing(cluster.agents(), (agent) => agentMessage(cluster, agent)) };
+}
+
+export function getFrameworks(cluster: ClusterView): Lazy<master.ResponseGetFrameworks> {
+  function* messages(frameworks: FrameworkView[]): Listing<master.ResponseGetFrameworksFramework> {
+    for (const framework of frameworks)
+      yield frameworkMessage(cluster, framework, yield* cluster.heldByFramework(framework.frameworkId));
+  }
+  const all = cluster.machine.frameworks.list();
+  return {
+    frameworks: messages(all.filter((framework) => !isCompleted(framework))),
+    completed_frameworks: messages(all.filter(isCompleted)),
+  };
+}
+
+export function getTasks(cluster: ClusterView): Lazy<master.ResponseGetTasks> {
+  const lists = cluster.tasksOf(cluster.machine.frameworks.list().map(({ frameworkId }) => frameworkId));
+  return {
+    tasks: mapListing(lists.tasks, taskMessage),
+    unreachable_tasks: mapListing(lists.unreachable, taskMessage),
+    completed_tasks: mapListing(lists.completed, taskMessage),
+  };
+}
+
+export function getExecutors(cluster: ClusterView): Lazy<master.ResponseGetExecutors> {
+  function* executors(): Listing<master.ResponseGetExecutorsExecutor> {
+    for (const { frameworkId } of cluster.machine.frameworks.list())
+      for (const executor of cluster.machine.executors.ofFramework(frameworkId))
+        yield { executor_info: executorInfo(executor), agent_id: { value: executor.agentId } };
+  }
+  return { executors: executors() };
+}
+
+export function getOperations(cluster: ClusterView): Lazy<master.ResponseGetOperations> {
+  function* operations(): Listing<mesos.Operation> {
+    for (const { frameworkId } of cluster.machine.frameworks.list())
+      yield* mapListing(cluster.machine.feedbacks.ofFramework(frameworkId), operationMessage);
+  }
+  return { operations: operations() };
+}
+
+export function getRoles(cluster: ClusterView): Lazy<master.ResponseGetRoles> {
+  const offered = offeredByRole(cluster);
+  return {
+    roles: mapListing(roleTree(cluster.machine), ({ role, weight, frameworks, allocated }) => ({
+      name: role,
+      weight,
+      frameworks: frameworks.map((value) => ({ value })),
+      resources: toMesos(add(allocated, offered.get(role) ?? NO_RESOURCES)),
+    })),
+  };
+}
+
+/** The quantities that are offered to each role and the roles below it. */
+export function offeredByRole({ offers }: ClusterView): Map<string, Resources> {
+  const sums = new Map<string, Resources>();
+  for (const { role, resources } of offers)
+    for (const name of roleAndAncestors(role))
+      sums.set(name, add(sums.get(name) ?? NO_RESOURCES, quantities(resources)));
+  return sums;
+}
+
+export function weightInfos(machine: Machine): mesos.WeightInfo[] {
+  return machine.roles.list().map(({ role, weightMilli }) => ({ weight: weightMilli / 1000, role }));
+}
+
+export function quotaStatus(machine: Machine): quota.QuotaStatus {
+  const configs = quotas(machine).map(({ config }) => config);
+  const infos = configs.map(({ role, guarantees = {} }) => ({
+    role,
+    guarantee: Object.entries(guarantees).map(([name, scalar]) => ({
+      name,
+      type: 'SCALAR' as const,
+      scalar,
+    })),
+  }));
+  return { infos, configs };
+}

@@ -1,0 +1,172 @@
+import type { AgentId, FrameworkId } from '../../base/index.js';
+import type { Replica } from '../../replica/types.js';
+import { NO_RESOURCES, add, type Resources } from '../../resources/index.js';
+import {
+  TASK_STATE,
+  isTerminal,
+  type AgentView,
+  type FrameworkView,
+  type Machine,
+  type TaskView,
+} from '../../state/index.js';
+import type { Listing, mesos } from '../../wire/index.js';
+import type { Offer } from '../offers/types.js';
+
+export interface Holding {
+  readonly role: string;
+  readonly resources: Resources;
+}
+
+/** The tasks of a framework in Mesos's three lists. Read them in this order; each task is in exactly one. */
+export interface TaskLists {
+  readonly tasks: Listing<TaskView>;
+  readonly unreachable: Listing<TaskView>;
+  readonly completed: Listing<TaskView>;
+}
+
+/** What a master knows beside the replicated state. */
+export interface MasterFacts {
+  readonly self: mesos.MasterInfo;
+  readonly leader: mesos.MasterInfo | null;
+  readonly startedMs: number;
+  /** When this master learnt of the present leader. */
+  readonly electedMs: number | null;
+  readonly release: string;
+  readonly flags: Readonly<Record<string, string>>;
+}
+
+/**
+ * The cluster as one answer sees it. A long answer is made over many turns of the event loop, so it may show changes that
+ * were applied after it began.
+ */
+export class ClusterView {
+  readonly master: MasterFacts;
+  readonly offers: readonly Offer[];
+  private readonly replica: Replica;
+  private readonly offersByAgent: Map<AgentId, Offer[]>;
+  private readonly offersByFramework: Map<FrameworkId, Offer[]>;
+
+  constructor(replica: Replica, master: MasterFacts, offers: readonly Offer[]) {
+    this.replica = replica;
+    this.master = master;
+    this.offers = offers;
+    this.offersByAgent = grouped(offers, ({ agentId }) => agentId);
+    this.offersByFramework = grouped(offers, ({ frameworkId }) => frameworkId);
+  }
+
+  /** Installing a snapshot replaces it, so do not keep it across a pause. */
+  get machine(): Machine {
+    return this.replica.machine;
+  }
+
+  /** Mesos does not list unreachable and removed agents. */
+  agents(): AgentView[] {
+    return this.machine.agents.list().filter(isRegistered);
+  }
+
+  offersOfAgent(agentId: AgentId): readonly Offer[] {
+    return this.offersByAgent.get(agentId) ?? [];
+  }
+
+  offersOfFramework(frameworkId: FrameworkId): readonly Offer[] {
+    return this.offersByFramework.get(frameworkId) ?? [];
+  }
+
+  /** What the agent's tasks and executors hold, by role. */
+  heldOnAgent(agentId: AgentId): Holding[] {
+    const { tasks, executors } = this.machine;
+    return byRole([...tasks.ofAgent(agentId, (state) => !isTerminal(state)), ...executors.ofAgent(agentId)]);
+  }
+
+  /** Returns what the framework's tasks and executors hold, by role. It reads every task, and yields after each. */
+  *heldByFramework(frameworkId: FrameworkId): Generator<null, Holding[]> {
+    const sums = new Map<string, Resources>();
+    for (const executor of this.machine.executors.ofFramework(frameworkId)) yield addTo(sums, executor);
+    for (const key of this.machine.tasks.keys(frameworkId, false)) {
+      const task = this.machine.tasks.byKey(key);
+      yield task === null || isTerminal(task.state) ? null : addTo(sums, task);
+    }
+    return holdingsOf(sums);
+  }
+
+  tasksOf(frameworkIds: readonly FrameworkId[]): TaskLists {
+    const unreachable: Uint8Array[] = [];
+    const histories: Uint8Array[][] = [];
+    return {
+      tasks: this.presentTasks(frameworkIds, unreachable, histories),
+      unreachable: this.tasksByKey([unreachable]),
+      completed: this.tasksByKey(histories),
+    };
+  }
+
+  *allTasksOf(frameworkIds: readonly FrameworkId[]): Listing<TaskView> {
+    const { tasks, unreachable, completed } = this.tasksOf(frameworkIds);
+    for (const list of [tasks, unreachable, completed]) yield* list;
+  }
+
+  /** Takes the keys of a framework's history together with those of its tasks, so that one that ends meanwhile is listed once. */
+  private *presentTasks(
+    frameworkIds: readonly FrameworkId[],
+    unreachable: Uint8Array[],
+    histories: Uint8Array[][],
+  ): Listing<TaskView> {
+    for (const frameworkId of frameworkIds) {
+      histories.push(this.machine.tasks.keys(frameworkId, true));
+      for (const key of this.machine.tasks.keys(frameworkId, false)) {
+        const task = this.machine.tasks.byKey(key);
+        if (task?.state === TASK_STATE.UNREACHABLE) unreachable.push(key);
+        yield task?.state === TASK_STATE.UNREACHABLE ? null : task;
+      }
+      yield null;
+    }
+  }
+
+  private *tasksByKey(lists: readonly (readonly Uint8Array[])[]): Listing<TaskView> {
+    for (const keys of lists) for (const key of keys) yield this.machine.tasks.byKey(key);
+  }
+}
+
+function isRegistered({ status }: AgentView): boolean {
+  return status.kind === 'connected' || status.kind === 'disconnected';
+}
+
+export function isActive({ status, mode }: AgentView): boolean {
+  return status.kind === 'connected' && mode.kind === 'active';
+}
+
+/** For Mesos a framework is completed from the moment of its teardown. */
+export function isCompleted({ status }: FrameworkView): boolean {
+  return status.kind === 'tearing-down' || status.kind === 'completed';
+}
+
+export function byRole(holdings: readonly Holding[]): Holding[] {
+  const sums = new Map<string, Resources>();
+  for (const holding of holdings) addTo(sums, holding);
+  return holdingsOf(sums);
+}
+
+export function* mapListing<From, To>(
+  items: Iterable<From | null>,
+  convert: (item: From) => To,
+): Listing<To> {
+  for (const item of items) yield item === null ? null : convert(item);
+}
+
+function addTo(sums: Map<string, Resources>, { role, resources }: Holding): null {
+  sums.set(role, add(sums.get(role) ?? NO_RESOURCES, resources));
+  return null;
+}
+
+function holdingsOf(sums: ReadonlyMap<string, Resources>): Holding[] {
+  return [...sums].map(([role, resources]) => ({ role, resources }));
+}
+
+function grouped<Key>(offers: readonly Offer[], keyOf: (offer: Offer) => Key): Map<Key, Offer[]> {
+  const groups = new Map<Key, Offer[]>();
+  for (const offer of offers) {
+    const group = groups.get(keyOf(offer));
+    if (group === undefined) groups.set(keyOf(offer), [offer]);
+    else group.push(offer);
+  }
+  return groups;
+}

@@ -1,0 +1,72 @@
+// From the changes of the state to the events of the operator API.
+import { equalBytes } from '../../base/index.js';
+import type { Machine, StateEvent } from '../../state/index.js';
+import type { master, mesos } from '../../wire/index.js';
+import { taskStateName } from '../mesos/index.js';
+import { updateStatus } from '../scheduler/statuses.js';
+import type { ClusterView } from './cluster-view.js';
+import { agentMessage, frameworkInfo, frameworkMessage } from './messages.js';
+import { latestStatus, launchedTask } from './task-messages.js';
+
+type TaskUpdated = Extract<StateEvent, { readonly kind: 'task-updated' }>;
+
+/** Null if Mesos has no such event, or if its subject has been forgotten since. Details are those of the present. */
+export function eventOf(cluster: ClusterView, event: StateEvent): master.Event | null {
+  const { machine } = cluster;
+  switch (event.kind) {
+    case 'task-launched': {
+      const task = machine.tasks.get(event.frameworkId, event.taskId);
+      return task && { type: 'TASK_ADDED', task_added: { task: launchedTask(task) } };
+    }
+    case 'task-updated': {
+      const status = statusOf(machine, event);
+      const framework_id = { value: event.frameworkId };
+      return { type: 'TASK_UPDATED', task_updated: { framework_id, status, state: status.state } };
+    }
+    case 'agent-registered': {
+      const agent = event.again && !event.returned ? null : machine.agents.get(event.agentId);
+      return agent && { type: 'AGENT_ADDED', agent_added: { agent: agentMessage(cluster, agent) } };
+    }
+    case 'agent-unreachable':
+    case 'agent-removed':
+      return { type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: event.agentId } } };
+    case 'framework-subscribed':
+    case 'framework-updated':
+    case 'framework-disconnected': {
+      const view = machine.frameworks.get(event.frameworkId);
+      if (view === null) return null;
+      // Quantities only: the exact resources would take a pass over all of its tasks.
+      const held = machine.frameworks
+        .allocated(event.frameworkId)
+        .map(({ role, allocated }) => ({ role, resources: allocated }));
+      const framework = frameworkMessage(cluster, view, held);
+      return event.kind === 'framework-subscribed' && !event.again
+        ? { type: 'FRAMEWORK_ADDED', framework_added: { framework } }
+        : { type: 'FRAMEWORK_UPDATED', framework_updated: { framework } };
+    }
+    case 'framework-tearing-down': {
+      const view = machine.frameworks.get(event.frameworkId);
+      return (
+        view && { type: 'FRAMEWORK_REMOVED', framework_removed: { framework_info: frameworkInfo(view) } }
+      );
+    }
+    default:
+      return null;
+  }
+}
+
+/** A status that the task has left behind, and its framework has acknowledged, is known only by its state. */
+function statusOf(
+  machine: Machine,
+  { frameworkId, taskId, agentId, uuid, state }: TaskUpdated,
+): mesos.TaskStatus {
+  const task = machine.tasks.get(frameworkId, taskId);
+  const known = { task_id: { value: taskId }, agent_id: { value: agentId }, state: taskStateName(state) };
+  if (task === null) return known;
+  const waiting = machine.tasks
+    .updates(frameworkId, taskId)
+    .find((one) => uuid && equalBytes(one.uuid, uuid));
+  if (waiting === undefined) return task.state === state ? latestStatus(task) : known;
+  const { data: _data, ...status } = updateStatus(task, waiting);
+  return { ...status, ...known };
+}
