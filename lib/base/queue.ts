@@ -9,7 +9,7 @@ export class BoundedQueue<T> {
   private count = 0;
 
   constructor(limit: number) {
-    assert(limit > 0, `a queue needs room: limit ${limit}`);
+    assert(limit > 0, `the limit of a queue must be positive, not ${limit}`);
     this.limit = limit;
   }
 

@@ -120,7 +120,7 @@ export class LeaderOffice {
     if (this.term !== null) this.stop();
     this.term = term;
     if (term === null) return;
-    this.context.logger.info({ term }, 'this member leads');
+    this.context.logger.info({ term }, 'this member is the leader');
     for (const loop of this.loops) loop.start(term);
     this.rests = false;
     this.review();
@@ -163,7 +163,7 @@ export class LeaderOffice {
     if (rests) {
       this.context.logger.error(
         { alarm: this.context.replica.machine.alarm },
-        'an alarm stands: writes are refused',
+        'an alarm is active: writes are refused',
       );
       for (const loop of this.resting.toReversed()) loop.stop();
       this.desk.suspend();
@@ -184,7 +184,12 @@ export class LeaderOffice {
   private judge(reply: Reply, run: () => void): void {
     try {
       if (this.term === null) {
-        reply({ ok: false, code: 'NOT_LEADER', message: 'the term of office is over', unknown: false });
+        reply({
+          ok: false,
+          code: 'NOT_LEADER',
+          message: 'this member is no longer the leader',
+          unknown: false,
+        });
       } else run();
     } catch (error) {
       const { code, message } = faultOf(error);

@@ -54,16 +54,16 @@ export function checkMasterLimits(limits: MasterLimits): void {
   );
   assert(
     scheduler.leaderSilenceMs + liveness.reportMs * 3 < liveness.frameworkTimeoutMs,
-    `frameworks are sent away after ${scheduler.leaderSilenceMs} ms, and taken for gone after ${liveness.frameworkTimeoutMs} ms`,
+    `frameworks are disconnected by their master after ${scheduler.leaderSilenceMs} ms, and marked disconnected after ${liveness.frameworkTimeoutMs} ms`,
   );
   assert(
     scheduler.heartbeatMs * MISSED_HEARTBEATS < liveness.frameworkTimeoutMs,
-    `frameworks would be taken for gone before they miss ${MISSED_HEARTBEATS} heartbeats`,
+    `frameworks would be marked disconnected before they miss ${MISSED_HEARTBEATS} heartbeats`,
   );
   for (const timeoutMs of [liveness.agentTimeoutMs, liveness.frameworkTimeoutMs]) {
     assert(
       timeoutMs >= liveness.reportMs * 3,
-      `a deadline of ${timeoutMs} ms needs room for three reports of ${liveness.reportMs} ms`,
+      `a deadline of ${timeoutMs} ms must be long enough for three reports of ${liveness.reportMs} ms`,
     );
   }
 }

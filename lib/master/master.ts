@@ -162,7 +162,10 @@ class MemberMaster implements Master {
       read();
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
-      this.context.logger.warn({ from, why: error.message }, 'news of another member could not be read');
+      this.context.logger.warn(
+        { from, why: error.message },
+        'a message from another member could not be read',
+      );
     }
   }
 }

@@ -112,7 +112,7 @@ const LOSSES: Readonly<Record<LossReason, Pick<Status, 'reason' | 'message'>>> =
   },
   rebooted: {
     reason: 'AGENT_RESTARTED',
-    message: 'The host restarted; the task ended with it',
+    message: 'The host restarted; the task was lost with it',
   },
   'start-unknown': {
     reason: 'CONTAINER_LAUNCH_FAILED',

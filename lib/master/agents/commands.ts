@@ -121,12 +121,13 @@ export function updateCommand(
 function timeOf({ timestamp = 0 }: mesos.TaskStatus): number {
   const timeMs = Math.floor(timestamp * 1000);
   if (timeMs >= 0 && Number.isSafeInteger(timeMs)) return timeMs;
-  throw new TepuiError('INVALID_ARGUMENT', `a status update of the time ${timestamp}`);
+  throw new TepuiError('INVALID_ARGUMENT', `a status update has the invalid timestamp ${timestamp}`);
 }
 
 function exitOf(how: NonNullable<StatusUpdate['exit']>['how']): TaskExit {
   if (how.kind === 'code') {
-    if (how.value < 0) throw new TepuiError('INVALID_ARGUMENT', `a task with the exit code ${how.value}`);
+    if (how.value < 0)
+      throw new TepuiError('INVALID_ARGUMENT', `a status update has the invalid exit code ${how.value}`);
     return { code: how.value };
   }
   // Real-time signals have no names; agents call them SIG34 and so on.

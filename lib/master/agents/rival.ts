@@ -22,8 +22,11 @@ export function findRival(
     const hostname = otherMachine(replica, agentId, bootId);
     const silentMs = Number(utf8Decode(reply.body));
     if (hostname === null || silentMs >= silenceMs) return found(null);
-    const heard = `agent ${agentId} was heard ${Math.round(silentMs)} ms ago from ${hostname}`;
-    found({ code: 'AGENT_IN_USE', message: `${heard}: another machine, or this one before a reboot` });
+    const heard = `agent ${agentId} was active ${Math.round(silentMs)} ms ago on ${hostname}`;
+    found({
+      code: 'AGENT_IN_USE',
+      message: `${heard}: either another host uses its id, or this host has just rebooted`,
+    });
   });
 }
 

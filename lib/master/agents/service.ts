@@ -98,7 +98,7 @@ export class AgentService {
   start(): void {
     this.stopListening = this.context.replica.listen({
       applied: (events) => this.applied(events),
-      reset: () => this.dismissAll('NO_LEADER', 'this member received the state anew'),
+      reset: () => this.dismissAll('NO_LEADER', 'this master reloaded its state from a snapshot'),
       push: (from, topic, body) => {
         if (topic === PUSH_TOPICS.toExecutor) this.executors.toExecutor(from, body);
       },
@@ -147,7 +147,7 @@ export class AgentService {
     if (state.kind === 'closed') return;
     if (message.kind === 'register') {
       if (state.kind === 'new') this.register(stream, message);
-      else stream.refuse('INVALID_ARGUMENT', 'a stream registers once');
+      else stream.refuse('INVALID_ARGUMENT', 'an agent may register only once on a stream');
       return;
     }
     if (state.kind !== 'attached') {
@@ -177,7 +177,7 @@ export class AgentService {
     if (request.clusterId !== null && request.clusterId !== clusterId) {
       stream.refuse(
         'FOREIGN_CLUSTER',
-        `the agent belongs to group ${request.clusterId}; this is ${clusterId}`,
+        `the agent belongs to cluster ${request.clusterId}, but this is cluster ${clusterId}`,
       );
       return;
     }
@@ -220,7 +220,7 @@ export class AgentService {
     const former = this.attached.get(agentId);
     stream.become({ kind: 'attached', agentId, attachment });
     this.attached.set(agentId, stream);
-    former?.refuse('STALE_CONNECTION', 'a newer stream of this agent took its place');
+    former?.refuse('STALE_CONNECTION', 'a newer connection of this agent replaced this one');
     // The entry may hold more than the registration, and what it left is what counts.
     if (!this.reviewAttachment(agentId)) return;
     this.alive(agentId);
@@ -263,10 +263,10 @@ export class AgentService {
     if (status?.kind === 'connected') {
       const { member, stream: number } = status.connection;
       if (member === this.node && number === stream.number) return true;
-      stream.refuse('STALE_CONNECTION', 'a newer stream of this agent took its place');
+      stream.refuse('STALE_CONNECTION', 'a newer connection of this agent replaced this one');
     } else if (status === undefined || status.kind === 'removed') {
-      stream.refuse('AGENT_REMOVED', `${agentId} was removed from the group`);
-    } else stream.refuse('STALE_CONNECTION', 'the agent was taken for lost: register again');
+      stream.refuse('AGENT_REMOVED', `${agentId} was removed from the cluster`);
+    } else stream.refuse('STALE_CONNECTION', 'the agent was marked unreachable: register again');
     return false;
   }
 
@@ -335,7 +335,10 @@ export class AgentService {
     const silentMs = this.unheardSinceMs === null ? 0 : now - this.unheardSinceMs;
     if (silentMs > leaderSilenceMs) {
       if (this.all.size > 0)
-        this.dismissAll('NO_LEADER', `no leader heard for ${Math.round(silentMs)} ms here`);
+        this.dismissAll(
+          'NO_LEADER',
+          `this master has not heard from a leader for ${Math.round(silentMs)} ms`,
+        );
       return;
     }
     this.completeRegistrations();

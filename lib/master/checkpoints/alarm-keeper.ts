@@ -51,8 +51,12 @@ export class AlarmKeeper implements LeaderLoop {
       }
       // Not every member knows alarms yet: the next checkpoint asks again.
       const tooNew = outcome.kind === 'refused' && outcome.code === 'UNSUPPORTED';
-      if (tooNew) return this.context.logger.error({ outcome }, 'members differ, and no alarm can be raised');
-      this.context.logger.warn({ outcome, command }, 'an alarm could not be changed; tried again');
+      if (tooNew)
+        return this.context.logger.error(
+          { outcome },
+          'the states of the members differ, and the alarm cannot be raised',
+        );
+      this.context.logger.warn({ outcome, command }, 'an alarm could not be changed; retrying');
       this.retry = this.context.timers.after(this.retryMs, () => {
         this.retry = null;
         this.review();

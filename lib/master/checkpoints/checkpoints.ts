@@ -105,7 +105,7 @@ export class Checkpoints implements LeaderLoop {
 
   private tell(verdict: DigestVerdict): void {
     if (isUnanimous(verdict)) this.context.logger.debug({ verdict }, 'the members agree');
-    else this.context.logger.error({ verdict }, 'members differ: their machines have diverged');
+    else this.context.logger.error({ verdict }, 'members differ: their state machines have diverged');
     this.options.verdict(verdict, this.measured.get(verdict.index) ?? null);
   }
 }

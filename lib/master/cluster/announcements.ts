@@ -66,7 +66,7 @@ export class Announcements {
   }
 
   private again(outcome: object): void {
-    this.context.logger.warn({ outcome }, 'this member could not announce itself; tried again');
+    this.context.logger.warn({ outcome }, 'this member could not announce itself; retrying');
     this.retry ??= this.context.timers.after(this.options.retryMs, () => {
       this.retry = null;
       this.check();

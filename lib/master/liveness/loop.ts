@@ -143,7 +143,10 @@ export class LivenessLoop implements LeaderLoop {
     if (agent === null || (agent.status.kind !== 'connected' && agent.status.kind !== 'disconnected')) return;
     const { attachment } = agent;
     const silentMs = this.limits.agentTimeoutMs;
-    this.context.logger.warn({ agentId, hostname: agent.hostname, silentMs }, 'agent is silent: unreachable');
+    this.context.logger.warn(
+      { agentId, hostname: agent.hostname, silentMs },
+      'no heartbeats from the agent: marking it unreachable',
+    );
     this.propose(agentId, { kind: 'agent-unreachable', agentId, attachment }, () => {
       if (this.context.replica.machine.agents.get(agentId)?.attachment !== attachment) return;
       this.agents.set(agentId, nowMs + this.limits.retryMs);

@@ -173,7 +173,7 @@ export class Launches implements LeaderLoop {
     const { agentId, role } = offers[0]!;
     const other = offers.find((offer) => offer.agentId !== agentId || offer.role !== role);
     if (other !== undefined) {
-      const message = `offers of one agent and role only: ${agentId} as ${role}, ${other.agentId} as ${other.role}`;
+      const message = `all offers must be for one agent and one role: ${agentId} as ${role}, ${other.agentId} as ${other.role}`;
       return { code: 'INVALID_OFFER', message };
     }
     if (isMesos(launch) || launch.agentId === '' || launch.agentId === agentId) return null;
@@ -184,7 +184,7 @@ export class Launches implements LeaderLoop {
     const term = termOf(offerId);
     if (term === null) return `${offerId.slice(0, 64)} is not the id of an offer`;
     if (term === this.term)
-      return `offer ${offerId} was used, declined, withdrawn, or made to another framework`;
+      return `offer ${offerId} was used, declined, rescinded, or made to another framework`;
     return `offer ${offerId} was made by the leader of term ${term}; the term is ${this.term}`;
   }
 

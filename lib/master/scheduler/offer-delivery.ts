@@ -53,7 +53,7 @@ export class OfferDelivery {
       this.inbox.add(0, () => {
         for (const stream of this.streams.subscribed()) stream.rescindBefore(term + 1);
       });
-    } else this.context.logger.warn({ topic }, 'news of a kind that this release does not know were dropped');
+    } else this.context.logger.warn({ topic }, 'dropped a message of a kind that this release does not know');
   }
 
   private deliver(offers: readonly Offer[]): void {

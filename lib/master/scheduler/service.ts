@@ -391,7 +391,7 @@ export class MemberScheduler implements SchedulerService {
   private beatOn(stream: FrameworkStream): void {
     const { stalledMs } = stream;
     if (stalledMs >= this.limits.stalledMs) {
-      stream.fail('OVERLOADED', `the stream took nothing for ${Math.round(stalledMs)} ms`);
+      stream.fail('OVERLOADED', `the framework read nothing from its stream for ${Math.round(stalledMs)} ms`);
     } else if (stalledMs === 0 && stream.state.kind === 'subscribed') {
       if (stream.overHttp) stream.state.updates.resend(this.limits.heartbeatMs);
       stream.resendOperations(this.limits.heartbeatMs);

@@ -139,6 +139,6 @@ function failoverMsOf(seconds: number, overHttp: boolean): number {
   if (overHttp && Math.abs(seconds) > MESOS_LONGEST_SECONDS)
     invalid(`failover_timeout ${seconds} is out of range; the limit is ${MESOS_LONGEST_SECONDS} seconds`);
   if (overHttp && seconds < 0) return 0;
-  if (!(seconds >= 0)) invalid(`failover_timeout ${seconds} is no number of seconds`);
+  if (!(seconds >= 0)) invalid(`failover_timeout ${seconds} is not a valid number of seconds`);
   return Math.min(Math.round(seconds * 1000), LONGEST_FAILOVER_MS);
 }

@@ -114,7 +114,7 @@ export class Sweeps implements LeaderLoop {
   }
 
   private again(outcome: Outcome): void {
-    this.context.logger.warn({ outcome }, 'a slice of a sweep came to nothing; tried again');
+    this.context.logger.warn({ outcome }, 'a batch of task updates was not applied; retrying');
     this.retry ??= this.context.timers.after(this.limits.retryMs, () => {
       this.retry = null;
       this.sweep();

@@ -57,7 +57,10 @@ export class SteadyTime implements LeaderLoop {
     this.pausedMs += gapMs;
     this.pauses++;
     this.trust = 'doubted';
-    this.context.logger.warn({ gapMs: Math.round(gapMs) }, 'this process stood still; every deadline moves');
+    this.context.logger.warn(
+      { gapMs: Math.round(gapMs) },
+      'the event loop stalled; all deadlines are extended',
+    );
   }
 
   private tick(): void {
