@@ -29,8 +29,8 @@ export class FrameworkCluster {
     return (await this.operator.tasks({ completed: true })).items;
   }
 
-  /** Kills the leader once all masters are up, and waits for the next one. */
-  async killLeader(): Promise<void> {
+  /** Kills the leader once all masters are up, waits for the next one, and returns the id of the first. */
+  async killLeader(): Promise<string> {
     const before = await eventually(async () => {
       const status = await this.operator.status();
       return status.leader !== null && status.members.every(({ role }) => role !== 'unreachable') && status;
@@ -40,6 +40,7 @@ export class FrameworkCluster {
       const { leader, term } = await this.operator.status();
       return leader !== null && term > before.term;
     }, PATIENCE_MS);
+    return before.leader!;
   }
 
   async stop(): Promise<void> {

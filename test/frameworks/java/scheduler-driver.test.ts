@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { userInfo } from 'node:os';
 import type { mesos } from '../../../lib/wire/index.js';
 import type { Program } from '../program.js';
-import { SPARK } from './packagings.js';
+import { PLAIN, SPARK } from './packagings.js';
 import { scriptedPrograms, type Settings } from './scripted.js';
 import { stubServers, subscribed } from './stub-server.js';
 
@@ -142,6 +142,20 @@ describe('the Java scheduler driver', () => {
     assert.equal((await master.next('KILL')).headers['mesos-stream-id'], 's1');
   });
 
+  it('keeps a call that is refused for its stream id until the next subscription', async () => {
+    const { master, scheduler, stream } = await registered();
+    scheduler.write('kill t1');
+    (await master.next('KILL')).answer(400, "The stream ID 's1' included in this request didn't match");
+    (await master.next('KILL')).answer(
+      400,
+      'The Mesos-Stream-Id header is not that of the current subscription',
+    );
+    await master.next('KILL');
+    stream.drop();
+    await subscribed(master, 's2');
+    assert.equal((await master.next('KILL')).headers['mesos-stream-id'], 's2');
+  });
+
   it('reports a launch without a master as TASK_DROPPED to a partition-aware scheduler', async () => {
     const { scheduler, stream } = await registered({ properties: { partitionAware: 'true' } });
     stream.drop();
@@ -229,4 +243,26 @@ describe('the Java scheduler driver', () => {
       assert.equal(await scheduler.next('returned'), 'DRIVER_ABORTED');
     });
   }
+});
+
+describe('the Java scheduler driver for Mesos 1.11', () => {
+  const java = scriptedPrograms(PLAIN);
+  const stubs = stubServers();
+
+  it('sends UPDATE_FRAMEWORK, and resubscribes with its roles and offer constraints', async () => {
+    const master = await stubs.master();
+    const scheduler = java.scheduler(master.address, { properties: { role: 'batch' } });
+    const stream = await subscribed(master);
+    await scheduler.next('registered');
+    scheduler.write('update f1 web');
+    const exchange = await master.next('UPDATE_FRAMEWORK');
+    const wanted = exchange.call.update_framework;
+    assert.deepEqual(wanted.framework_info.roles, ['batch', 'web']);
+    assert.deepEqual(wanted.suppressed_roles, ['web']);
+    assert.deepEqual(Object.keys(wanted.offer_constraints?.role_constraints ?? {}), ['web']);
+    stream.drop();
+    assert.deepEqual((await subscribed(master, 's2')).call.subscribe, wanted);
+    (await master.next('UPDATE_FRAMEWORK')).answer(400, 'Invalid role');
+    assert.equal(await scheduler.next('error'), 'HTTP 400 Invalid role');
+  });
 });

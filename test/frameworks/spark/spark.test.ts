@@ -37,8 +37,11 @@ describe('Apache Spark 3.5', () => {
     for (const stage of ['map', 'reduce'] as const) {
       assert.deepEqual(await driver.until(() => spark.places(stage), `the ${stage} stage`), places);
       const before = subscriptions(driver);
-      await cluster.killLeader();
-      await driver.until(() => subscriptions(driver) > before, 'a new subscription');
+      const { master } = (await cluster.operator.frameworks()).items[0]!;
+      // A subscription at a follower outlives the leader.
+      if ((await cluster.killLeader()) === master) {
+        await driver.until(() => subscriptions(driver) > before, 'a new subscription');
+      }
       const tasks = (await cluster.tasks()).map(({ id, state }) => `${id} ${state}`);
       assert.deepEqual(tasks.sort(), ['0 TASK_RUNNING', '1 TASK_RUNNING']);
       spark.proceed(stage);

@@ -4,6 +4,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +23,7 @@ public final class ScriptedScheduler implements Scheduler {
   private final Map<String, Protos.TaskStatus> statuses = new ConcurrentHashMap<>();
 
   /** Runs until the driver stops or standard input ends. */
-  public static void main(String[] args) throws IOException {
+  public static void main(String[] args) throws IOException, ReflectiveOperationException {
     ScriptedScheduler scheduler = new ScriptedScheduler();
     boolean implicit = !Boolean.getBoolean("explicit");
     String secret = System.getProperty("secret");
@@ -53,7 +54,8 @@ public final class ScriptedScheduler implements Scheduler {
     return info.build();
   }
 
-  private Protos.Status perform(SchedulerDriver driver, String[] words) {
+  private Protos.Status perform(SchedulerDriver driver, String[] words)
+      throws ReflectiveOperationException {
     switch (words[0]) {
       case "launch":
       case "execute":
@@ -76,6 +78,8 @@ public final class ScriptedScheduler implements Scheduler {
         return driver.suppressOffers();
       case "revive":
         return driver.reviveOffers();
+      case "update":
+        return addSuppressedRole(driver, words[1], words[2]);
       case "stop":
         return driver.stop(Boolean.parseBoolean(words[1]));
       case "abort":
@@ -83,6 +87,23 @@ public final class ScriptedScheduler implements Scheduler {
       default:
         throw new IllegalArgumentException(words[0]);
     }
+  }
+
+  /** Uses reflection, because only Mesos 1.11 has these types. */
+  private static Protos.Status addSuppressedRole(SchedulerDriver driver, String id, String role)
+      throws ReflectiveOperationException {
+    Protos.FrameworkInfo.Builder info = framework().toBuilder().addRoles(role);
+    info.getIdBuilder().setValue(id);
+    String name = "org.apache.mesos.scheduler.Protos$OfferConstraints";
+    Class<?> type = Class.forName(name);
+    Class<?> entry = Class.forName(name + "$RoleConstraints");
+    Object builder = type.getMethod("newBuilder").invoke(null);
+    builder.getClass().getMethod("putRoleConstraints", String.class, entry)
+        .invoke(builder, role, entry.getMethod("getDefaultInstance").invoke(null));
+    Object constraints = builder.getClass().getMethod("build").invoke(builder);
+    return (Protos.Status) SchedulerDriver.class
+        .getMethod("updateFramework", Protos.FrameworkInfo.class, Collection.class, type)
+        .invoke(driver, info.build(), Collections.singleton(role), constraints);
   }
 
   /** The words are: launch or execute, offer, task, and the command of the task or executor. */

@@ -2,11 +2,13 @@ package tepui.driver.link;
 
 import java.io.IOException;
 import java.net.HttpURLConnection;
-import java.util.Locale;
+import java.util.regex.Pattern;
 
 /** The result of one attempt to send a call. */
 final class Reply {
   enum Kind { ACCEPTED, REFUSED, FAILED }
+
+  private static final Pattern STREAM_ID = Pattern.compile("(?i)stream[ -]id");
 
   private final Kind kind;
   private final String text;
@@ -27,8 +29,7 @@ final class Reply {
         return new Reply(Kind.ACCEPTED, text);
       case HttpURLConnection.HTTP_BAD_REQUEST:
         // Mesos has one status for an invalid call and for the call of an outdated subscription.
-        boolean outdated = text.toLowerCase(Locale.ROOT).contains("stream id");
-        return new Reply(outdated ? Kind.FAILED : Kind.REFUSED, text);
+        return new Reply(STREAM_ID.matcher(text).find() ? Kind.FAILED : Kind.REFUSED, text);
       case HttpURLConnection.HTTP_ENTITY_TOO_LARGE:
       case HttpURLConnection.HTTP_NOT_IMPLEMENTED:
         return new Reply(Kind.REFUSED, text);

@@ -9,7 +9,8 @@ import java.nio.charset.StandardCharsets;
  * and another thread cannot interrupt its reads.
  */
 public final class Api {
-  private static final int RESPONSE_TIMEOUT_MS = 10_000;
+  /** Longer than a master tries to commit a call, so that a live master answers first. */
+  private static final int RESPONSE_TIMEOUT_MS = 15_000;
 
   private final String path;
   private final String authorization;

@@ -30,7 +30,7 @@ import tepui.driver.net.Endpoint;
 /** The life of a started scheduler driver: turns the masters' events into callbacks. */
 final class Session implements Protocol {
   private static final long MAX_BACKOFF_MS = 2_000;
-  private static final int MISSED_HEARTBEATS = 3;
+  private static final int MISSED_HEARTBEATS = 5;
   private static final int TASKS_PER_RECONCILE = 1_000;
 
   private final SchedulerDriver driver;
