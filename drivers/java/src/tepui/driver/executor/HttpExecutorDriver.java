@@ -37,8 +37,7 @@ public abstract class HttpExecutorDriver implements ExecutorDriver {
   public Status stop() {
     return lifecycle.stop(() -> {
       if (session != null) {
-        session.link().flush();
-        session.link().close();
+        session.link().finish();
       }
     });
   }

@@ -28,6 +28,7 @@ public final class Link {
   private volatile Subscription attempt;
   /** The last confirmed subscription. Its stream stays open until the next one replaces it. */
   private volatile Subscription confirmed;
+  private volatile boolean finishing;
   private long lostAtMs;
   private long nextWarningMs;
 
@@ -73,6 +74,13 @@ public final class Link {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** Flushes and closes. */
+  public void finish() {
+    finishing = true;
+    flush();
+    close();
   }
 
   /** Closes all connections for good. */
@@ -147,7 +155,9 @@ public final class Link {
   private void lost(IOException cause) {
     confirmed.end();
     if (!isClosed()) {
-      LOG.info("Lost the subscription at " + confirmed.server() + ": " + cause.getMessage());
+      // The end of the stream is the normal result of TEARDOWN.
+      LOG.log(finishing ? Level.FINE : Level.INFO,
+          "Lost the subscription at " + confirmed.server() + ": " + cause.getMessage());
       protocol.disconnected();
     }
   }

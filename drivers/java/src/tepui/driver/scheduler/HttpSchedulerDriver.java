@@ -81,8 +81,7 @@ public abstract class HttpSchedulerDriver implements SchedulerDriver {
         if (!failover) {
           session.link().send(Calls.teardown());
         }
-        session.link().flush();
-        session.link().close();
+        session.link().finish();
       }
     });
   }
