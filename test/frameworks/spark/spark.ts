@@ -75,7 +75,7 @@ export class Spark {
 
   /** Where both partitions of a stage are waiting, once they are. */
   places(stage: 'map' | 'reduce'): Place[] | undefined {
-    const places = [0, 1].map((partition) => this.read<Place>(`${stage}-${partition}`));
+    const places = [0, 1].map((partition) => this.read(`${stage}-${partition}`) as Place | undefined);
     if (!places.every((place) => place !== undefined)) return undefined;
     return places.sort((a, b) => a.executor.localeCompare(b.executor));
   }
@@ -85,15 +85,15 @@ export class Spark {
   }
 
   result(): number[] | undefined {
-    return this.read<number[]>('result.json');
+    return this.read('result.json') as number[] | undefined;
   }
 
   async stop(): Promise<void> {
     await Promise.all(this.programs.map((program) => program.kill()));
   }
 
-  private read<T>(name: string): T | undefined {
+  private read(name: string): unknown {
     const file = path.join(this.directory, name);
-    return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as T) : undefined;
+    return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
   }
 }
