@@ -1,6 +1,7 @@
 import { TepuiError, assert, randomHex, type Timers } from '../base/index.js';
 import { wholeAgentInfo } from './grpc/agent-info.js';
 import type { HolderEvents } from './holder/port.js';
+import { warnOfShortage } from './isolation/shortage.js';
 import type { AgentMessage, Order, Registered } from './link.js';
 import { AGENT_TIMING, type AgentOptions, type AgentTiming } from './options.js';
 import { openParts, type AgentParts } from './parts.js';
@@ -149,6 +150,7 @@ export class Agent {
     const { state } = this;
     if (state.kind !== 'starting') return;
     this.state = { ...state, kind: 'running' };
+    warnOfShortage(this.options, state.parts.containers.running());
     state.session.start();
     this.settleStart?.resolve();
   }
@@ -197,6 +199,7 @@ export class Agent {
       knownRevision,
       tasks: table.reports(),
       executors: table.executors.reports(),
+      enforced: parts.containers.enforced,
     };
   }
 

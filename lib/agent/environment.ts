@@ -1,4 +1,4 @@
-import { homedir } from 'node:os';
+import { homedir, userInfo } from 'node:os';
 import type { AgentId } from '../base/index.js';
 import type { ExecutorToRun, TaskToRun } from './types.js';
 
@@ -18,6 +18,8 @@ export interface HostEnvironment {
   readonly path: string;
   readonly home: string;
   readonly lang: string;
+  /** Absent for an account without a name, as in containers. */
+  readonly user?: string;
 }
 
 export function hostEnvironment(): HostEnvironment {
@@ -25,7 +27,16 @@ export function hostEnvironment(): HostEnvironment {
     path: process.env['PATH'] ?? '/usr/local/bin:/usr/bin:/bin',
     home: homeFolder(),
     lang: process.env['LANG'] ?? 'C.UTF-8',
+    ...ownName(),
   };
+}
+
+function ownName(): { user?: string } {
+  try {
+    return { user: userInfo().username };
+  } catch {
+    return {};
+  }
 }
 
 /** An account without an entry, as in containers, has none unless HOME is set. */
@@ -79,6 +90,7 @@ function processEnvironment(setting: ProcessSetting, identity: Identity): Record
     PATH: host.path,
     HOME: host.home,
     LANG: host.lang,
+    ...(host.user === undefined ? {} : { USER: host.user, LOGNAME: host.user }),
     LIBPROCESS_PORT: '0',
     MESOS_SLAVE_ID: agentId,
     MESOS_EXECUTOR_ID: executorId,

@@ -4,6 +4,7 @@ import type { HostEnvironment } from './environment.js';
 import type { ExecutorTiming } from './executors/types.js';
 import type { Fetcher, FetcherLimits } from './fetcher/index.js';
 import type { Holder } from './holder/port.js';
+import type { IsolationSettings } from './isolation/settings.js';
 import type { MasterConnector } from './link.js';
 import type { Platform } from './platform/index.js';
 import { SESSION_TIMING, type SessionTiming } from './session/timing.js';
@@ -75,6 +76,7 @@ export interface AgentOptions {
   readonly host?: HostEnvironment;
   readonly limits?: Partial<AgentLimits>;
   readonly fetcher?: Partial<FetcherLimits>;
+  readonly isolation?: Partial<IsolationSettings>;
   readonly executors?: Partial<ExecutorTiming>;
   /** Absent: no HTTP listener, and so no executors. */
   readonly http?: {

@@ -15,9 +15,11 @@ import { ContainerRecords } from './isolation/records.js';
 import { acquireLock, lockOwner, type FolderLock } from './lock.js';
 import { FORMER_SUPERVISOR, agentFolder, executorSandboxOf, sandboxOf, type AgentFolder } from './names.js';
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
+import { refuseCopy } from './origin.js';
 import { thisPlatform, type Platform } from './platform/index.js';
 import { executorOrder, taskOrder, type OrderContext } from './processes/order.js';
 import { PreparingHolder } from './processes/preparing-holder.js';
+import { makeSandboxesReachable } from './processes/reachable.js';
 import { Sandboxes } from './processes/sandboxes.js';
 import { TaskTable } from './tasks/table.js';
 import { Outbox } from './updates/outbox.js';
@@ -40,8 +42,10 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
   const folder = agentFolder(fs.realpathSync(makeFolder(options.folder)));
   const platform = options.platform ?? thisPlatform();
   fs.mkdirSync(folder.meta, { recursive: true, mode: 0o700 });
+  refuseCopy(folder, options.attributes.find(({ name }) => name === 'name')?.text?.value ?? options.hostname);
   const lock = acquireLock(folder.agentLock, platform);
   try {
+    if (platform.switchesUsers) makeSandboxesReachable(folder);
     const { timers, logger } = options;
     const checkpoint = new Checkpoint({ file: folder.checkpoint, timers, logger, onFatal });
     const sandboxes = loadSandboxes(options, folder, checkpoint);
@@ -51,7 +55,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const listener = new AgentListener({ listen: options.http?.listen, folder, logger });
     const context = orderContext(options, { folder, platform, listener });
     const containers = new Containers({
-      isolators: isolatorChain(),
+      isolators: isolatorChain(options, folder),
       records: new ContainerRecords(checkpoint.model, context),
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
       clock: options.clock,

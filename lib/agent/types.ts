@@ -187,4 +187,6 @@ export interface Registration {
   readonly knownRevision: number;
   readonly tasks: readonly TaskReport[];
   readonly executors: readonly RunRef[];
+  /** See `Isolator.enforces`. */
+  readonly enforced?: readonly string[];
 }

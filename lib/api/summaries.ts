@@ -7,6 +7,7 @@ import {
   formatAmount,
   quantities,
   quantityOf,
+  shortages,
   type Resources,
 } from '../resources/index.js';
 import {
@@ -17,6 +18,7 @@ import {
   type Machine,
   type TaskView,
 } from '../state/index.js';
+import { agentInfoExtension } from '../wire/index.js';
 import type {
   AgentSummary,
   FrameworkSummary,
@@ -54,6 +56,18 @@ function isHeld({ member, stream }: Connection, boots: MemberBoots): boolean {
   return boots.get(memberOf(member)) === bootOfStream(stream);
 }
 
+function notEnforcedOn({ spec, resources }: AgentView): string[] {
+  const { enforced } = agentInfoExtension.decode(spec);
+  const limits = [
+    'cpus',
+    'mem',
+    'disk',
+    'pids',
+    ...(resources.some(({ name }) => name === 'gpus') ? ['gpus'] : []),
+  ];
+  return limits.filter((name) => !enforced.includes(name));
+}
+
 export function summarizeAgent(machine: Machine, agent: AgentView, boots: MemberBoots): AgentSummary {
   const { agentId, hostname, status, resources, attributes } = agent;
   const name = attributes.find((attribute) => attribute.name === 'name')?.value ?? hostname;
@@ -69,6 +83,8 @@ export function summarizeAgent(machine: Machine, agent: AgentView, boots: Member
     used: amounts(used),
     totalNonScalar: nonScalar(resources),
     usedNonScalar: nonScalar(used),
+    notEnforced: notEnforcedOn(agent),
+    warnings: status.kind === 'removed' ? [] : shortages(used, resources),
     tasks: machine.tasks.countOfAgent(agentId),
     http: null,
     master: held ? memberOf(status.connection.member) : '',

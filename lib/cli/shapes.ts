@@ -100,6 +100,8 @@ export interface AgentJson {
   readonly used: Amounts;
   readonly totalNonScalar: NonScalars;
   readonly usedNonScalar: NonScalars;
+  readonly notEnforced: readonly string[];
+  readonly warnings: readonly string[];
   readonly tasks: number;
   readonly http: string | null;
   readonly master: string;
@@ -146,14 +148,14 @@ function nonScalars(list: readonly NonScalarResource[]): NonScalars {
 }
 
 export function agentJson(agent: AgentSummary): AgentJson {
-  const { id, name, hostname, state, total, used, tasks, http, master } = agent;
+  const { id, name, hostname, state, total, used, tasks, http, master, notEnforced, warnings } = agent;
   const resources = {
     total: amounts(total),
     used: amounts(used),
     totalNonScalar: nonScalars(agent.totalNonScalar),
     usedNonScalar: nonScalars(agent.usedNonScalar),
   };
-  return { id, name, hostname, state, ...resources, tasks, http, master };
+  return { id, name, hostname, state, ...resources, tasks, http, master, notEnforced, warnings };
 }
 
 export function frameworkJson(framework: FrameworkSummary): FrameworkJson {

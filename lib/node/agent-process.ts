@@ -7,7 +7,7 @@ import { attributesOf, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
 import { dieOnUncaught } from './fatal.js';
 import { echoWarnings, fileLogger } from './logging.js';
-import { openProcessFolder, writePid } from './process-folder.js';
+import { keepDirectoriesSearchable, openProcessFolder, writePid } from './process-folder.js';
 import { release } from './release.js';
 
 const MEGABYTE = 2 ** 20;
@@ -22,6 +22,7 @@ export function checkAgent(config: AgentConfig): void {
 /** Runs an agent as the business of this process; see `runAgentProcess` for signals and exit codes. */
 export async function runAgent(config: AgentConfig): Promise<void> {
   checkAgent(config);
+  keepDirectoriesSearchable();
   openProcessFolder(config.dataDir);
   const logger = echoWarnings(fileLogger(config.dataDir, config.logLevel, { agent: config.id }));
   dieOnUncaught(logger);
@@ -29,12 +30,13 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   await runAgentProcess({
     folder: config.dataDir,
     hostname: config.hostname ?? hostname(),
-    resources: resourcesOf(config.resources, hostAmounts(config.dataDir)),
+    resources: resourcesOf(config.resources, { ...hostAmounts(config.dataDir), ...deviceCounts(config) }),
     // The name that its operator gave it: lists show it beside the id that the group gave it.
     attributes: attributesOf({ name: config.id, ...config.attributes }),
     masters: config.masters,
     fetcher: config.fetcher,
     executors: config.executors,
+    isolation: config.isolation,
     ...(config.listen.http === OFF ? {} : { http: { listen: config.listen.http, release: release() } }),
     tls: config.tls ?? null,
     logger,
@@ -42,6 +44,10 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     ...(fd === undefined ? {} : { lifelineFd: fd }),
   });
   writePid(config.dataDir);
+}
+
+function deviceCounts({ isolation }: AgentConfig): Record<string, number> {
+  return Object.fromEntries(Object.entries(isolation.devices).map(([name, files]) => [name, files.length]));
 }
 
 function hostAmounts(dataDir: string): Record<string, number> {

@@ -56,6 +56,7 @@ interface DevFlags {
   readonly respawn?: boolean;
   readonly json?: boolean;
   readonly fresh?: boolean;
+  readonly limits?: boolean;
 }
 
 interface ConfigFlags {
@@ -174,6 +175,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
     .option('--agents <n>', 'number of agents', wholeNumber('--agents', 0, 100), 2)
     .option('--port-offset <n>', 'a number to add to every port', wholeNumber('--port-offset', 0, 60_000), 0)
     .option('--no-sample', 'do not run the sample framework')
+    .option('--limits', 'hold tasks to their CPUs, memory and disk; all but disk need Linux and root')
     .option('--respawn', 'restart processes that exit')
     .option('--fresh', 'first delete the data of an earlier cluster in the directory')
     .option('--json', 'print one line of JSON with addresses and pids once the cluster is ready')
@@ -190,6 +192,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
             respawn: flags.respawn === true,
             json: flags.json === true,
             fresh: flags.fresh === true,
+            limits: flags.limits === true,
           },
           io,
         );

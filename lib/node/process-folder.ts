@@ -10,6 +10,11 @@ export function openProcessFolder(folder: string, mode = 0o777): void {
   });
 }
 
+/** Tasks of other users must get through the directories that lead to their sandboxes. They still cannot list or read them. */
+export function keepDirectoriesSearchable(): void {
+  if (process.getuid?.() === 0) process.umask(process.umask(0o077) & ~0o011);
+}
+
 /** Writes `pid`. To be called once the folder is known to be free: it may be another process's. */
 export function writePid(folder: string): void {
   written(folder, () => {

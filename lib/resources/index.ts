@@ -32,6 +32,7 @@ export {
   parseResources,
   parseValue,
 } from './text.js';
+export { shortages } from './shortages.js';
 export { inUsualOrder, toMesos } from './to-mesos.js';
 export {
   containerPathFault,

@@ -1,5 +1,5 @@
 import type { AgentId, ClusterId, ExecutorId, FrameworkId, TaskId } from '../base/index.js';
-import { messageCodec } from './codec.js';
+import { messageCodec, type MessageCodec } from './codec.js';
 import { refusal, type Refusal } from './common.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
 import { taskStatus } from './mesos-codecs.js';
@@ -19,6 +19,7 @@ import {
   repeated,
   struct,
   text,
+  texts,
   uint64,
   uint64OrNull,
   union,
@@ -73,6 +74,7 @@ export interface RegisterAgent {
   /** Resources that are not plain scalars. */
   readonly moreResources: readonly Resource[];
   readonly executors: readonly ExecutorRun[];
+  readonly enforced: readonly string[];
 }
 
 /** How a task's process ended. */
@@ -191,6 +193,7 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
   protocol: int32,
   moreResources: repeated(foreign<Resource>()),
   executors: repeated(executorRun),
+  enforced: texts(),
 });
 
 const agentMessage: Codec<AgentMessage> = union<AgentMessage>('message', {
@@ -246,6 +249,13 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
   executorExitCommitted: nested(struct({ run: nested(executorRun), revision: uint64 })),
   executorMessage: nested(executorMessage),
 });
+
+export const agentInfoExtension: MessageCodec<Pick<RegisterAgent, 'enforced'>> = messageCodec(
+  'agent',
+  'tepui.v1.AgentInfoExtension',
+  struct<Pick<RegisterAgent, 'enforced'>>({ enforced: texts() }),
+  AGENT_MESSAGE_LIMIT_BYTES,
+);
 
 export const agentService: Service<AgentMethods> = serviceOf<AgentMethods>('tepui.v1.Agent', {
   connect: {

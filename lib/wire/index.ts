@@ -1,6 +1,7 @@
 export { parseAddress } from './address.js';
 export {
   AGENT_PROTOCOL,
+  agentInfoExtension,
   agentService,
   type AgentMessage,
   type AgentMethods,

@@ -68,6 +68,9 @@ export interface AgentSummary {
   readonly used: readonly NamedAmount[];
   readonly totalNonScalar: readonly NonScalarResource[];
   readonly usedNonScalar: readonly NonScalarResource[];
+  /** Those of cpus, mem, disk, pids and gpus to which the agent does not hold its tasks. */
+  readonly notEnforced: readonly string[];
+  readonly warnings: readonly string[];
   readonly tasks: number;
   readonly http: string | null;
   readonly master: string;
@@ -179,6 +182,8 @@ const agentSummary: Codec<AgentSummary> = struct<AgentSummary>({
   used: amounts,
   totalNonScalar: nonScalar,
   usedNonScalar: nonScalar,
+  notEnforced: texts(),
+  warnings: texts(),
   tasks: int32,
   http: textOrNull,
   master: text,

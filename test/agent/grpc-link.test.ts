@@ -116,6 +116,7 @@ describe('stream of an agent over gRPC', () => {
       knownRevision,
       tasks,
       protocol: 1,
+      enforced: [],
       moreResources: [{ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: '80', end: '81' }] } }],
       executors: [],
       info: {
@@ -188,7 +189,6 @@ describe('stream of an agent over gRPC', () => {
       [{ container: { type: 'MESOS', hostname: 'h' } }, /container.hostname/],
       [{ container: { type: 'MESOS', network_infos: [{ name: 'n' }] } }, /container.network_infos/],
       [{ health_check: {} }, /checks/],
-      [{ max_completion_time: { nanoseconds: '1' } }, /completion time/],
       [{ command: { environment: { variables: [{ name: 'S', type: 'SECRET' }] } } }, /variable S/],
     ];
     for (const [changes, problem] of cases) {

@@ -144,6 +144,7 @@ describe('the gRPC door', () => {
         incarnation: '00000000000000b7',
         protocol: 0,
         moreResources: [],
+        enforced: [],
         executors: [],
         clusterId: null,
       };

@@ -162,6 +162,8 @@ export function documentedCluster(harness: Harness): void {
     state: 'registered',
     totalNonScalar: [],
     usedNonScalar: [],
+    notEnforced: [],
+    warnings: [],
     total: amounts(4, 4096),
     http: null,
   };

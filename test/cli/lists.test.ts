@@ -17,6 +17,8 @@ const AGENT = {
   ],
   totalNonScalar: [],
   usedNonScalar: [],
+  notEnforced: [],
+  warnings: [],
   tasks: 5,
   http: null,
   master: 'm1',
@@ -69,8 +71,20 @@ describe('tepui agents, frameworks, tasks, members', () => {
       used: { cpus: 0.5, mem: 160 },
       totalNonScalar: {},
       usedNonScalar: {},
+      notEnforced: [],
+      warnings: [],
     };
     assert.deepEqual(harness.lines(), [{ index: 9, items: [agent] }]);
+  });
+
+  it('say below the agents what is not enforced, and warn of shortages', async () => {
+    const lax = { ...AGENT, notEnforced: ['cpus', 'mem'] };
+    const items = [lax, { ...lax, name: 'a2', warnings: ['tasks hold too much'] }, { ...AGENT, name: 'a3' }];
+    harness.group.answers.set('listAgents', () => ({ index: 9, items }));
+    assert.equal(
+      (await harness.run('agents')).out.split('\n\n')[1],
+      'Not enforced on a1, a2: cpus, mem. See docs/reference/isolation.md.\nWarning: a2: tasks hold too much.\n',
+    );
   });
 
   it('list agents for people, with units', async () => {

@@ -134,6 +134,7 @@ export class FakeAgent {
       clusterId: null,
       protocol: 0,
       moreResources: [],
+      enforced: [],
       executors: [],
       ...request,
     });

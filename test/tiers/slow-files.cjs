@@ -8,6 +8,7 @@ const SAMPLE = [
   'contracts/storage-state',
   'master/large-cluster',
   'node/recover',
+  'processes/agent-limits',
   'processes/agent-tasks',
   'processes/bad-configuration',
   'processes/bad-input',

@@ -208,6 +208,7 @@ describe('messages that carry Mesos', () => {
         tasks: [{ frameworkId, taskId, lastSequence: 3, terminal: true, launchRevision: 4 }],
         incarnation: 'i',
         protocol: 1,
+        enforced: ['mem'],
         moreResources: [{ name: 'gpus', type: 'SET', set: { item: ['a'] } }],
         executors: [run],
       },

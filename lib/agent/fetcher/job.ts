@@ -6,6 +6,7 @@ import type { FetcherLimits } from './limits.js';
 export interface User {
   readonly uid: number;
   readonly gid: number;
+  readonly groups?: readonly number[];
 }
 
 /** Cache files reach a worker as open descriptors, numbered from here: the task's user cannot open the cache. */

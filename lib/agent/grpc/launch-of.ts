@@ -103,7 +103,6 @@ function unsupported(part: string | undefined): Unrunnable | undefined {
 
 function unsupportedOfTask(info: mesos.TaskInfo): string | undefined {
   if (info.health_check !== undefined || info.check !== undefined) return 'checks';
-  if (info.max_completion_time !== undefined) return 'a maximum completion time';
   return undefined;
 }
 
@@ -114,7 +113,7 @@ function unsupportedOfContainer(container: mesos.ContainerInfo): string | undefi
   for (const field of ['volumes', 'network_infos'] as const) {
     if ((container[field] ?? []).length > 0) return `container.${field}`;
   }
-  for (const field of ['hostname', 'linux_info', 'rlimit_info', 'tty_info'] as const) {
+  for (const field of ['hostname', 'linux_info', 'tty_info'] as const) {
     if (Object.keys(container[field] ?? {}).length > 0) return `container.${field}`;
   }
   return undefined;

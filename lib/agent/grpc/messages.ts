@@ -24,6 +24,7 @@ export function registerMessage(registration: Registration): wire.AgentMessage {
     tasks,
     protocol: AGENT_PROTOCOL,
     executors: registration.executors,
+    enforced: registration.enforced ?? [],
   };
 }
 

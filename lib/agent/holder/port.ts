@@ -21,7 +21,7 @@ export interface Owner {
   readonly gid: number;
 }
 
-/** A bind mount. Both paths are absolute and must exist. Links in them are followed. */
+/** A bind mount. Both paths are absolute and must exist. Links in them are followed. A read-only one is also nodev and nosuid. */
 export interface Mount {
   readonly source: string;
   readonly target: string;

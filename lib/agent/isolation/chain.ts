@@ -1,6 +1,24 @@
+import path from 'node:path';
+import type { AgentFolder } from '../names.js';
+import type { AgentOptions } from '../options.js';
+import { CgroupsIsolator, openParents } from './cgroups/isolator.js';
+import { DevicesIsolator } from './devices.js';
+import { DiskIsolator } from './disk.js';
+import { processLimitsIsolator } from './process-limits.js';
+import { ISOLATION_SETTINGS } from './settings.js';
 import type { Isolator } from './types.js';
+import { UsageIsolator } from './usage.js';
 
 /** The isolators of an agent, in the order in which they prepare a container. */
-export function isolatorChain(): Isolator[] {
-  return [];
+export function isolatorChain(options: AgentOptions, folder: AgentFolder): Isolator[] {
+  const { clock, logger } = options;
+  const settings = { ...ISOLATION_SETTINGS, ...options.isolation };
+  const cgroups = new CgroupsIsolator(settings, openParents(settings, logger));
+  return [
+    new UsageIsolator(clock, (container) => cgroups.contains(container)),
+    cgroups,
+    new DiskIsolator(settings, clock, logger),
+    new DevicesIsolator(settings, path.join(folder.meta, 'devices.json')),
+    processLimitsIsolator,
+  ];
 }

@@ -29,6 +29,10 @@ export class Containers {
     this.options = options;
   }
 
+  get enforced(): string[] {
+    return this.options.isolators.flatMap(({ enforces = [] }) => enforces);
+  }
+
   /** Those whose process has started. */
   running(): Container[] {
     return [...this.live.values()].filter(({ pid }) => pid !== null);
@@ -162,7 +166,7 @@ export class Containers {
 }
 
 /** Far above any limit that somebody would set, and exact in a double. */
-export function markOf({ id }: Container): number {
+function markOf({ id }: Container): number {
   return 2 ** 52 + Number.parseInt(id.slice(0, 13), 16);
 }
 

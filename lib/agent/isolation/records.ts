@@ -5,7 +5,7 @@ import type { SpawnOrder } from '../holder/port.js';
 import { executorSandboxOf, sandboxOf } from '../names.js';
 import { executorProcess, keyWithoutRevision, taskProcess } from '../processes/names.js';
 import { executorOrder, taskOrder, type OrderContext } from '../processes/order.js';
-import { runKey, taskKey, type TaskRef, type TaskToRun } from '../types.js';
+import { runKey, taskKey, type RunRef, type TaskRef, type TaskToRun } from '../types.js';
 import type { Container } from './types.js';
 
 type Demand = ReturnType<Container['tasks']>[number];
@@ -68,7 +68,8 @@ export class ContainerRecords {
   }
 
   private ofExecutor({ executor, containerId }: ExecutorRecord): Container {
-    const key = runKey(executor);
+    const isOwn = (run: RunRef | undefined): boolean =>
+      run?.revision === executor.revision && runKey(run) === runKey(executor);
     const info = Buffer.from(executor.executorInfo, 'base64');
     return {
       id: containerId,
@@ -80,7 +81,7 @@ export class ContainerRecords {
       pid: null,
       tasks: () =>
         [...this.model.tasks.values()]
-          .filter(({ task, terminal }) => !terminal && task.executor && runKey(task.executor.run) === key)
+          .filter(({ task, terminal }) => !terminal && isOwn(task.executor?.run))
           .map(({ task }) => this.demandOf(task)),
     };
   }

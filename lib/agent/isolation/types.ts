@@ -26,6 +26,8 @@ export type Usage = Omit<mesos.ResourceStatistics, 'timestamp'>;
 
 /** One aspect of a container's isolation. The isolators of the chain are called in order, and destroyed in reverse. */
 export interface Isolator {
+  /** The resources to which it holds containers on this host. */
+  readonly enforces?: readonly string[];
   /** Called once, with the containers that outlived the previous agent process. What belongs to no such container is garbage. */
   recover?(containers: readonly Container[]): void;
   /** Adds to the order, after the URIs are fetched. An error fails the launch with its message. */

@@ -6,6 +6,7 @@ import type * as Koffi from 'koffi';
 const PROTOTYPES = {
   execvp: 'int execvp(const char *file, const char **argv)',
   fcntl: 'int fcntl(int fd, int command, ...)',
+  getpagesize: 'int getpagesize()',
   getrlimit: 'int getrlimit(int resource, void *limits)',
   mount: 'int mount(const char *from, const char *to, const char *type, unsigned long flags, void *data)',
   pipe: 'int pipe(void *fds)',

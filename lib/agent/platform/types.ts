@@ -10,6 +10,15 @@ export interface ProcessIdentity {
   readonly bootId: string;
 }
 
+export interface UnixUser {
+  readonly name: string;
+  readonly uid: number;
+  readonly gid: number;
+  /** All of them, `gid` included. */
+  readonly groups: readonly number[];
+  readonly home: string;
+}
+
 export interface Kinship {
   readonly pid: number;
   readonly parent: number;
@@ -52,7 +61,7 @@ export interface Platform {
   /** Whether this process may start others as another user. */
   readonly switchesUsers: boolean;
   /** Ids of a user by name or number, undefined when there is no such user. */
-  userIds(user: string): { readonly uid: number; readonly gid: number; readonly home: string } | undefined;
+  userIds(user: string): UnixUser | undefined;
 }
 
 export function identityOf(platform: Platform, pid: number): ProcessIdentity | undefined {

@@ -82,7 +82,7 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
   const name = command.user ?? (platform.switchesUsers ? program.frameworkUser : undefined);
   const user = name === undefined ? undefined : platform.userIds(name);
   if (name !== undefined && user === undefined) return { problem: `no user ${name} on this host` };
-  const host = user === undefined ? context.host : { ...context.host, home: user.home };
+  const host = user === undefined ? context.host : { ...context.host, home: user.home, user: user.name };
   const endpoint = context.endpoint();
   const declared = command.environment;
   return {
@@ -91,6 +91,7 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
     ...argvOf(command),
     env: program.environment({ host, agentId, endpoint, sandbox, declared, shutdownGraceMs }),
     ...(user === undefined ? {} : { uid: user.uid, gid: user.gid }),
+    ...(user === undefined || !platform.switchesUsers ? {} : { groups: user.groups }),
     ...(command.uris === undefined ? {} : { uris: command.uris }),
   };
 }

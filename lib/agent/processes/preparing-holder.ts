@@ -91,8 +91,8 @@ export class PreparingHolder implements Holder {
   }
 
   private async prepare({ uris, ...order }: StartOrder, signal: AbortSignal): Promise<SpawnOrder> {
-    const { sandbox, uid, gid } = order;
-    const user = uid === undefined || gid === undefined ? undefined : { uid, gid };
+    const { sandbox, uid, gid, groups = [] } = order;
+    const user = uid === undefined || gid === undefined ? undefined : { uid, gid, groups };
     if (uris !== undefined) await this.fetcher.fetch({ uris, sandbox, user, signal });
     return this.containers.prepare(order, signal);
   }

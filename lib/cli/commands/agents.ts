@@ -12,7 +12,7 @@ import { EXIT } from '../exit.js';
 import { agentId, byIdOrName } from '../names.js';
 import { RESOURCE_COLUMNS, agentResourceCells } from '../resource-cells.js';
 import { agentJson, amounts } from '../shapes.js';
-import { share, table, type Column } from '../table.js';
+import { printable, share, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
 
 export function addAgents(program: Command, run: Run): void {
@@ -32,7 +32,10 @@ export function addAgents(program: Command, run: Run): void {
 function listAgents(context: Context<ListFlags>): Promise<number> {
   return withOperator(context, async (operator) => {
     const { index, items } = await operator.agents(consistencyOf(context.flags));
-    context.print({ index, items: items.map(agentJson) }, () => table(COLUMNS, items.map(agentRow)));
+    context.print(
+      { index, items: items.map(agentJson) },
+      () => table(COLUMNS, items.map(agentRow)) + notes(items),
+    );
     return EXIT.done;
   });
 }
@@ -49,6 +52,8 @@ function remove(context: Context, id: string): Promise<number> {
   });
 }
 
+const NAMES_SHOWN = 8;
+
 const COLUMNS: readonly Column[] = [
   { title: 'AGENT' },
   { title: 'NAME' },
@@ -60,6 +65,21 @@ const COLUMNS: readonly Column[] = [
   ...RESOURCE_COLUMNS,
   { title: 'MASTER' },
 ];
+
+/** Lines below the table. Agents that enforce the same limits share one. */
+function notes(agents: readonly AgentSummary[]): string {
+  const lax = new Map<string, string[]>();
+  for (const { name, notEnforced } of agents.filter((agent) => agent.notEnforced.length > 0))
+    lax.set(notEnforced.join(', '), [...(lax.get(notEnforced.join(', ')) ?? []), name]);
+  const lines = [
+    ...[...lax].map(([limits, names]) => {
+      const where = names.length > NAMES_SHOWN ? `${names.length} agents` : names.join(', ');
+      return `Not enforced on ${where}: ${limits}. See docs/reference/isolation.md.`;
+    }),
+    ...agents.flatMap(({ name, warnings }) => warnings.map((warning) => `Warning: ${name}: ${warning}.`)),
+  ];
+  return lines.length === 0 ? '' : `\n${lines.map((line) => `${printable(line)}\n`).join('')}`;
+}
 
 function agentRow(agent: AgentSummary): string[] {
   const { id, name, hostname, state, tasks, used, total, master } = agent;

@@ -27,7 +27,13 @@ import {
   type TaskUpdate,
   type TaskView,
 } from '../../state/index.js';
-import { mesosCodecs, type RegisterAgent, type StatusUpdate, type mesos } from '../../wire/index.js';
+import {
+  agentInfoExtension,
+  mesosCodecs,
+  type RegisterAgent,
+  type StatusUpdate,
+  type mesos,
+} from '../../wire/index.js';
 import { reasonNumber, taskStateNumber } from '../mesos/index.js';
 
 const INCARNATION = /^[0-9a-f]{16}$/;
@@ -58,7 +64,10 @@ export function registerCommand(
     hostname: info.hostname,
     bootId,
     attributes: (info.attributes ?? []).map(textAttribute).sort((a, b) => (a.name < b.name ? -1 : 1)),
-    spec: mesosCodecs.agentInfo.encode({ ...info, resources: listed, id: { value: agentId } }),
+    spec: Buffer.concat([
+      mesosCodecs.agentInfo.encode({ ...info, resources: listed, id: { value: agentId } }),
+      agentInfoExtension.encode({ enforced: request.enforced }),
+    ]),
     connection,
   };
   if (replica.allKnow(LEVEL_OF_ACCEPT)) return { kind, commandVersion: 2, ...facts, resources, protocol };

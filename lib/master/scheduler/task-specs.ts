@@ -14,14 +14,15 @@ import {
 } from '../../resources/index.js';
 import type { AcceptExecutor, AcceptTask } from '../../state/index.js';
 import { AGENT_PROTOCOL, millisecondsOf, mesosCodecs, type mesos } from '../../wire/index.js';
+import { checkLimits, hasLimits } from './task-limits.js';
 
 /** Mesos's own default between SIGTERM and SIGKILL. */
 const DEFAULT_KILL_GRACE_MS = 3_000;
 const LONGEST_KILL_GRACE_MS = 24 * 3_600_000;
 
 /** The agent would have to provide these for a command task. A custom executor provides them itself. */
-const EXECUTOR_DUTIES = ['health_check', 'check', 'max_completion_time'] as const;
-const ISOLATION = ['docker', 'volumes', 'network_infos', 'linux_info', 'rlimit_info', 'tty_info'] as const;
+const EXECUTOR_DUTIES = ['health_check', 'check'] as const;
+const ISOLATION = ['docker', 'volumes', 'network_infos', 'linux_info', 'tty_info'] as const;
 
 /** Validates what can be told from the TaskInfo alone. Throws INVALID_ARGUMENT or UNSUPPORTED, naming the field. */
 export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): AcceptTask {
@@ -32,7 +33,7 @@ export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): A
     invalid('a task needs either command or executor, and not both');
   const duty = EXECUTOR_DUTIES.find((name) => executor === undefined && isSet(info[name]));
   if (duty !== undefined) unsupported(`${duty} of a command task`);
-  if (isSet(info.limits)) unsupported('limits');
+  checkLimits(info);
   checkProcess(info, '');
   const plain = executor === undefined && container === undefined && !isSet(command?.uris);
   return {
@@ -42,7 +43,7 @@ export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): A
     resources: resourcesOf(info.resources, 'resources'),
     spec: mesosCodecs.taskInfo.encode(info),
     killGraceMs: killGraceMsOf(info.kill_policy) ?? DEFAULT_KILL_GRACE_MS,
-    protocol: plain ? 0 : AGENT_PROTOCOL,
+    protocol: plain && !hasLimits(info) ? 0 : AGENT_PROTOCOL,
     executor: executor === undefined ? null : executorOf(executor),
   };
 }

@@ -1,10 +1,12 @@
 import { z } from 'zod';
+import type { IsolationSettings } from '../../agent/isolation/settings.js';
 import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import { httpSchema, type HttpConfig } from './http.js';
 import { executorsSchema } from './executors.js';
 import { fetcherSchema } from './fetcher.js';
+import { isolationSchema } from './isolation.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { mesosSchema, type MesosConfig } from './mesos.js';
 import {
@@ -75,6 +77,7 @@ export interface AgentConfig {
   readonly listen: { readonly http?: string | undefined };
   readonly executors: ExecutorTiming;
   readonly fetcher: FetcherLimits;
+  readonly isolation: IsolationSettings;
   readonly tls?: TlsFiles | undefined;
   readonly logLevel: LogLevel;
 }
@@ -307,6 +310,7 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     })
     .default({})
     .describe('The address to listen on, as `host:port`.'),
+  isolation: isolationSchema.prefault({}).describe('The enforcement of resource limits.'),
   executors: executorsSchema.prefault({}).describe('Time limits for the executors of frameworks.'),
   fetcher: fetcherSchema.prefault({}).describe('Limits on downloading and unpacking the `uris` of tasks.'),
   tls: tls.optional().describe('Turns TLS on for the connection to the masters.'),

@@ -7,6 +7,7 @@ import { TepuiError } from '../../base/index.js';
 import { dataIn } from '../offline/place.js';
 import { checkGroupSize } from './group-size.js';
 import { checkVacant } from './owner.js';
+import { keepDirectoriesSearchable } from '../process-folder.js';
 import { childSpecs, configFile, configFiles, outputFile, type DevOptions, type DevPlan } from './plan.js';
 import { madeByDev } from './traces.js';
 
@@ -21,6 +22,7 @@ type FolderOptions = Pick<DevOptions, 'dir' | 'fresh' | 'sample'>;
  */
 export async function prepareFolder(options: FolderOptions, plan: DevPlan): Promise<FolderLock> {
   let lock: FolderLock | undefined;
+  keepDirectoriesSearchable();
   try {
     lock = take(options.dir);
     await (options.fresh ? clear(options.dir) : checkResumable(options, plan));

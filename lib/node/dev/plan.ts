@@ -14,6 +14,7 @@ export interface DevOptions {
   readonly respawn: boolean;
   readonly json: boolean;
   readonly fresh: boolean;
+  readonly limits?: boolean;
 }
 
 export interface MasterPlan {
@@ -37,6 +38,8 @@ export interface DevPlan {
   readonly sampleFolder: string;
   /** Where the ports begin that the agents share out; default 31000. */
   readonly firstTaskPort?: number;
+  /** Whether the agents enforce limits. */
+  readonly limits?: boolean;
 }
 
 export const HOST = '127.0.0.1';
@@ -57,7 +60,7 @@ function range(count: number): number[] {
 }
 
 /** Throws USAGE when the offset moves a port beyond the last one there is. */
-export function makePlan({ dir, masters, agents, portOffset }: DevOptions): DevPlan {
+export function makePlan({ dir, masters, agents, portOffset, limits = false }: DevOptions): DevPlan {
   const room = LAST_PORT - (PEER + STEP * (masters - 1));
   if (portOffset > room) {
     throw new TepuiError(
@@ -77,6 +80,7 @@ export function makePlan({ dir, masters, agents, portOffset }: DevOptions): DevP
     agents: range(agents).map((i) => ({ id: `a${i + 1}`, folder: path.join(dir, `a${i + 1}`) })),
     sampleFolder: path.join(dir, 'sample'),
     firstTaskPort: firstTaskPort(portOffset),
+    limits,
   };
 }
 
@@ -133,7 +137,15 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
     const resources = { cpus: 4, mem: 4096, disk: 10_240, ports: taskPorts(plan, i) };
     // Only a cluster without an offset has a claim to 5051, the agent's default. Port 0 stays the same across restarts.
     const listen = id === 'a1' && plan.masters[0]?.http === `${HOST}:${HTTP}` ? {} : { http: `${HOST}:0` };
-    files.set(configFile(folder), { id, dataDir: literalPath(folder), masters, listen, resources });
+    const limits = plan.limits === true ? { isolation: { enforce: true } } : {};
+    files.set(configFile(folder), {
+      id,
+      dataDir: literalPath(folder),
+      masters,
+      listen,
+      resources,
+      ...limits,
+    });
   }
   return files;
 }

@@ -81,6 +81,8 @@ export function agent(name: string, change: Partial<AgentSummary> = {}): AgentSu
     state: 'registered',
     totalNonScalar: [],
     usedNonScalar: [],
+    notEnforced: [],
+    warnings: [],
     total: [
       { name: 'cpus', value: 4 },
       { name: 'mem', value: 4096 },

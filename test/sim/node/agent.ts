@@ -132,6 +132,7 @@ export class SimAgent {
       clusterId: this.clusterId,
       protocol: 0,
       moreResources: [],
+      enforced: [],
       executors: [],
     });
   }

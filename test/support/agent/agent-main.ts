@@ -39,6 +39,7 @@ process.on('disconnect', () => {});
 
 const lifeline = lifelineFd(process.env);
 const [folder, holderMain] = process.argv.slice(2);
+const isolation = process.env['ISOLATION'];
 await runAgentProcess({
   folder: folder!,
   hostname: 'test',
@@ -51,5 +52,8 @@ await runAgentProcess({
   timers: SYSTEM.timers,
   random: { uint32: () => randomBytes(4).readUInt32LE() },
   ...(lifeline === undefined ? {} : { lifelineFd: lifeline }),
+  ...(isolation === undefined
+    ? {}
+    : { isolation: JSON.parse(isolation) as object, http: { listen: '127.0.0.1:0', release: 'test' } }),
   ...(holderMain === undefined ? {} : { holderMain }),
 });

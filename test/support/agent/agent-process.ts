@@ -2,12 +2,13 @@ import { fork, type ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { IsolationSettings } from '../../../lib/agent/isolation/settings.js';
 import type { AgentMessage, MasterMessage } from '../../../lib/agent/link.js';
 import type { Registration } from '../../../lib/agent/types.js';
 import { eventually } from '../eventually.js';
 import { tempFolder } from '../temp-folder.js';
 import { MasterDouble, type Connection } from './master-double.js';
-import { killEverythingOf } from './processes.js';
+import { isRunning, killEverythingOf } from './processes.js';
 
 export type FromAgent =
   | {
@@ -29,6 +30,7 @@ export interface RigOptions {
   /** Environment of the agent process. */
   readonly env?: NodeJS.ProcessEnv;
   readonly holderMain?: string;
+  readonly isolation?: Partial<IsolationSettings>;
   /** Below the folder of the rig. */
   readonly subfolder?: string;
 }
@@ -53,17 +55,22 @@ export class AgentRig {
   async start(): Promise<void> {
     const before = this.master.connections.length;
     this.launch();
-    await eventually(() => this.master.connections.length > before, 10_000, `no registration: ${this.log()}`);
+    await eventually(() => this.master.connections.length > before, 60_000, `no registration: ${this.log()}`);
   }
 
   launch(): ChildProcess {
     const output = fs.openSync(path.join(this.temporary.path, 'agent.out'), 'a');
-    const { env = {}, holderMain } = this.options;
+    const { env = {}, holderMain, isolation } = this.options;
     const agent = fork(MAIN, [this.folder, ...(holderMain === undefined ? [] : [holderMain])], {
       // A group of its own, as `tepui dev` gives each of its processes.
       detached: true,
       stdio: ['ignore', output, output, 'pipe', 'ipc'],
-      env: { PATH: process.env['PATH'], ...env, TEPUI_LIFELINE_FD: '3' },
+      env: {
+        PATH: process.env['PATH'],
+        ...env,
+        TEPUI_LIFELINE_FD: '3',
+        ISOLATION: JSON.stringify(isolation),
+      },
     });
     fs.closeSync(output);
     const connections = new Map<number, Connection>();
@@ -109,6 +116,15 @@ export class AgentRig {
       .filter((file) => fs.existsSync(file))
       .map((file) => fs.readFileSync(file, 'utf8'))
       .join('\n');
+  }
+
+  /** Like `close`, but the supervisor gets to remove the cgroups of its tasks. */
+  async stop(): Promise<void> {
+    const supervisor = this.holderPid();
+    process.kill(supervisor, 'SIGTERM');
+    this.agent?.kill('SIGKILL');
+    await eventually(() => !isRunning(supervisor), 60_000);
+    this.close();
   }
 
   close(): void {

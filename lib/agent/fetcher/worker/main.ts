@@ -43,9 +43,9 @@ async function run({ work, user, limits }: Job): Promise<Report> {
 }
 
 /** Like a task's process, the worker keeps no supplementary groups. */
-function become({ uid, gid }: User): void {
+function become({ uid, gid, groups = [] }: User): void {
   if (process.getuid!() === uid && process.getgid!() === gid) return;
-  process.setgroups!([]);
+  process.setgroups!(groups);
   process.setgid!(gid);
   process.setuid!(uid);
 }

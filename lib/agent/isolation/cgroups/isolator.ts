@@ -1,0 +1,174 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import type { Logger } from '../../../base/index.js';
+import type { Limitation, SpawnOrder } from '../../holder/port.js';
+import {
+  oomMessage,
+  processesIn,
+  readControl,
+  readCounters,
+  writeControl,
+} from '../../platform/cgroup-files.js';
+import { hasOwnLimit, isRevocable, limitOf, requestOf } from '../demand.js';
+import type { IsolationSettings } from '../settings.js';
+import type { Container, Isolator, Usage } from '../types.js';
+import { memoryLimitOf, settingsOf, usageOf, type Limits } from './controls.js';
+import { directoryIn, hierarchiesIn, openParent, type Parent } from './hierarchies.js';
+
+interface Placement {
+  readonly parent: Parent;
+  readonly cgroup: string;
+}
+
+const MEGABYTE = 2 ** 20;
+/** These three are Mesos's. */
+const MIN_MEMORY_MB = 32;
+const SHARES_PER_CPU = 1024;
+const SHARES_PER_REVOCABLE_CPU = 10;
+/** With version 2, processes live in a leaf, so that a container runtime can add cgroups beside it. */
+const ENTRY = { 1: 'tasks', 2: 'leaf/cgroup.procs' } as const;
+/** The file that shows whether the kernel can enforce each limit. */
+const NEEDED_FILES = {
+  cpus: ['cpu.shares', 'cpu.weight'],
+  mem: ['memory.limit_in_bytes', 'memory.max'],
+  pids: ['pids.max'],
+} as const;
+
+/** Limits and measures CPU, memory and processes. The task supervisor creates and removes the cgroups. */
+export class CgroupsIsolator implements Isolator {
+  readonly enforces: readonly string[];
+  private readonly settings: IsolationSettings;
+  private readonly parents: readonly Parent[];
+  private readonly placements: WeakMap<Container, readonly Placement[]> = new WeakMap();
+  /** As JSON. */
+  private readonly applied: WeakMap<Container, string> = new WeakMap();
+
+  constructor(settings: IsolationSettings, parents: readonly Parent[]) {
+    this.settings = settings;
+    this.parents = parents;
+    this.enforces = Object.entries(NEEDED_FILES)
+      .filter(([, names]) => parents.some(({ files }) => names.some((name) => files.has(name))))
+      .map(([limit]) => limit);
+  }
+
+  contains(container: Container): boolean {
+    return this.placementsOf(container).length > 0;
+  }
+
+  prepare(container: Container, order: SpawnOrder): SpawnOrder {
+    if (this.parents.length === 0) return order;
+    const limits = this.limitsOf(container);
+    const placements = this.parents.map((parent) => ({
+      parent,
+      cgroup: path.join(parent.directory, nameOf(container)),
+    }));
+    this.placements.set(container, placements);
+    this.applied.set(container, JSON.stringify(limits));
+    return this.within(container, order, limits);
+  }
+
+  enter(container: Container, order: SpawnOrder): SpawnOrder {
+    return this.contains(container) ? this.within(container, order, undefined) : order;
+  }
+
+  update(container: Container): void {
+    const limits = this.limitsOf(container);
+    if (this.applied.get(container) === JSON.stringify(limits)) return;
+    this.applied.set(container, JSON.stringify(limits));
+    for (const { parent, cgroup } of this.placementsOf(container)) {
+      // As in Mesos, the memory limit never falls: an executor may hold on to the memory of a task that has finished.
+      const maxBytes = Math.max(limits.maxBytes, memoryLimitOf(cgroup));
+      // In reverse, since the limit with swap must rise first.
+      for (const [file, value] of settingsOf(parent, { ...limits, maxBytes }).toReversed())
+        writeControl(cgroup, file, value);
+    }
+  }
+
+  /** With version 1 the kernel kills one process only, and the rest of the container would run on without it. */
+  check(container: Container): Limitation | undefined {
+    const placement = this.placementsOf(container).find(({ parent }) =>
+      parent.files.has('memory.oom_control'),
+    );
+    if (placement === undefined || !readCounters(placement.cgroup, 'memory.oom_control')['oom_kill'])
+      return undefined;
+    const message = oomMessage(placement.cgroup);
+    return message === undefined ? undefined : { reason: 'CONTAINER_LIMITATION_MEMORY', message };
+  }
+
+  usage(container: Container): Usage {
+    let usage: Usage = {};
+    for (const { parent, cgroup } of this.placementsOf(container)) {
+      usage = {
+        processes: usage.processes ?? processesIn(cgroup).length,
+        ...usage,
+        ...usageOf(parent, cgroup),
+      };
+      const limit = memoryLimitOf(cgroup);
+      if (limit < Infinity) usage = { ...usage, mem_limit_bytes: String(limit) };
+    }
+    return usage;
+  }
+
+  private within(container: Container, order: SpawnOrder, limits: Limits | undefined): SpawnOrder {
+    const cgroups = this.placementsOf(container).map(({ parent, cgroup }) => ({
+      path: cgroup,
+      entry: ENTRY[parent.version],
+      settings: limits === undefined ? [] : settingsOf(parent, limits),
+    }));
+    return { ...order, cgroups };
+  }
+
+  /** A container of an earlier agent process is found by its process: it may have started without cgroups, or under another parent. */
+  private placementsOf(container: Container): readonly Placement[] {
+    const known = this.placements.get(container);
+    if (known !== undefined || container.pid === null) return known ?? [];
+    const membership = readControl(`/proc/${container.pid}`, 'cgroup') ?? '';
+    const found = this.parents.flatMap((parent) => {
+      const [above, below] = (directoryIn(parent, membership) ?? '').split(nameOf(container));
+      return below === undefined ? [] : [{ parent, cgroup: above! + nameOf(container) }];
+    });
+    this.placements.set(container, found);
+    return found;
+  }
+
+  private limitsOf(container: Container): Limits {
+    const { cpuQuota, maxPids } = this.settings;
+    const perCpu = isRevocable(container, 'cpus') ? SHARES_PER_REVOCABLE_CPU : SHARES_PER_CPU;
+    return {
+      cpuShares: perCpu * requestOf(container, 'cpus'),
+      maxCpus: cpuQuota || hasOwnLimit(container, 'cpus') ? limitOf(container, 'cpus') : Infinity,
+      requestBytes: bytesOf(requestOf(container, 'mem')),
+      maxBytes: bytesOf(limitOf(container, 'mem')),
+      maxPids,
+    };
+  }
+}
+
+/** Those of the host's hierarchies that the agent may use. Logs why it cannot use the others. */
+export function openParents({ enforce, cgroupParent }: IsolationSettings, logger: Logger): Parent[] {
+  if (!enforce || process.platform !== 'linux') return [];
+  const causes: string[] = [];
+  const parents = hierarchiesIn(fs.readFileSync('/proc/self/mountinfo', 'utf8')).flatMap((hierarchy) => {
+    try {
+      return [openParent(hierarchy, cgroupParent)];
+    } catch (error) {
+      causes.push((error as Error).message);
+      return [];
+    }
+  });
+  if (causes.length > 0) {
+    logger.warn(
+      { cause: causes[0] },
+      'cannot create cgroups: run the agent as root, or set isolation.cgroupParent to a cgroup that is delegated to it',
+    );
+  }
+  return parents;
+}
+
+function nameOf({ id }: Container): string {
+  return `tepui-${id}`;
+}
+
+function bytesOf(megabytes: number): number {
+  return Math.ceil(Math.max(MIN_MEMORY_MB, megabytes)) * MEGABYTE;
+}

@@ -1,0 +1,99 @@
+import { execFile } from 'node:child_process';
+import type { Clock, Logger } from '../../base/index.js';
+import type { Limitation } from '../holder/port.js';
+import { requestOf } from './demand.js';
+import type { IsolationSettings } from './settings.js';
+import type { Container, Isolator, Usage } from './types.js';
+
+const MEGABYTE = 2 ** 20;
+const SANDBOXES_PER_RUN = 200;
+const RUN_LIMIT_MS = 600_000;
+/** Measuring may take a tenth of the time. */
+const PAUSE_FACTOR = 10;
+
+/** Measures sandboxes with `du`: those with a limit to enforce, and those whose usage somebody has asked for. */
+export class DiskIsolator implements Isolator {
+  readonly enforces: readonly string[];
+  private readonly settings: IsolationSettings;
+  private readonly clock: Clock;
+  private readonly logger: Logger;
+  /** Bytes; undefined before the first measurement. */
+  private readonly used: Map<Container, number | undefined> = new Map();
+  /** The highest that the container has had: the files of an executor's finished tasks stay. */
+  private readonly limits: WeakMap<Container, number> = new WeakMap();
+  private readonly closed: AbortController = new AbortController();
+  private nextMs = -Infinity;
+
+  constructor(settings: IsolationSettings, clock: Clock, logger: Logger) {
+    this.settings = settings;
+    this.clock = clock;
+    this.logger = logger;
+    this.enforces = settings.enforce ? ['disk'] : [];
+  }
+
+  check(container: Container): Limitation | undefined {
+    // A task that release 0.1.0 launched has neither field, and keeps running as it did.
+    const enforced = this.settings.enforce && (container.task ?? container.executor) !== undefined;
+    const limit = enforced ? this.limitOf(container) : 0;
+    if (limit > 0) this.watch(container);
+    if (this.used.size > 0 && this.clock.monotonicMs() >= this.nextMs) void this.measureAll();
+    const used = this.used.get(container) ?? 0;
+    if (limit === 0 || used <= limit) return undefined;
+    const amounts = `the sandbox has ${Math.ceil(used / MEGABYTE)} MB, and the limit is ${limit / MEGABYTE} MB`;
+    return { reason: 'CONTAINER_LIMITATION_DISK', message: `Disk limit exceeded: ${amounts}` };
+  }
+
+  usage(container: Container): Usage {
+    if (container.pid !== null) this.watch(container);
+    const [used, limit] = [this.used.get(container), this.limitOf(container)];
+    return {
+      ...(used === undefined ? {} : { disk_used_bytes: String(used) }),
+      ...(limit === 0 ? {} : { disk_limit_bytes: String(Math.round(limit)) }),
+    };
+  }
+
+  destroy(container: Container): void {
+    this.used.delete(container);
+  }
+
+  close(): void {
+    this.closed.abort();
+  }
+
+  private limitOf(container: Container): number {
+    const limit = Math.max(requestOf(container, 'disk') * MEGABYTE, this.limits.get(container) ?? 0);
+    this.limits.set(container, limit);
+    return limit;
+  }
+
+  private watch(container: Container): void {
+    if (!this.used.has(container)) this.used.set(container, undefined);
+  }
+
+  private async measureAll(): Promise<void> {
+    this.nextMs = Infinity;
+    // The other containers of this round of checks join first.
+    await Promise.resolve();
+    const startedMs = this.clock.monotonicMs();
+    const waiting = [...this.used.keys()];
+    while (waiting.length > 0 && !this.closed.signal.aborted) {
+      const batch = waiting.splice(0, SANDBOXES_PER_RUN);
+      const sizes = await this.du(batch.map(({ sandbox }) => sandbox));
+      for (const one of batch) if (this.used.has(one)) this.used.set(one, sizes.get(one.sandbox));
+    }
+    const tookMs = this.clock.monotonicMs() - startedMs;
+    this.nextMs = startedMs + Math.max(this.settings.diskCheckMs, PAUSE_FACTOR * tookMs);
+  }
+
+  /** Follows no link and enters no other file system. A file that vanishes makes `du` fail, but it still prints the sums. */
+  private du(directories: readonly string[]): Promise<Map<string, number>> {
+    const options = { env: { PATH: '/usr/bin:/bin' }, timeout: RUN_LIMIT_MS, signal: this.closed.signal };
+    return new Promise((resolve) => {
+      execFile('du', ['-skx', ...directories], options, (error, stdout) => {
+        if (error?.code === 'ENOENT') this.logger.warn({}, 'disk limits are not enforced: install du');
+        const lines = [...stdout.matchAll(/^(\d+)\t(.*)$/gm)];
+        resolve(new Map(lines.map(([, kilobytes, directory]) => [directory!, 1024 * Number(kilobytes)])));
+      });
+    });
+  }
+}

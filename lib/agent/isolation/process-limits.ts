@@ -1,0 +1,26 @@
+import { millisecondsOf } from '../../wire/index.js';
+import type { SpawnOrder } from '../holder/port.js';
+import { hasRlimit, type Rlimit } from '../platform/rlimits.js';
+import type { Container, Isolator } from './types.js';
+
+/** `rlimit_info` and `max_completion_time`. A framework asks for these, so they hold with enforcement off too. */
+export const processLimitsIsolator: Isolator = {
+  prepare: (container, order) => {
+    const time = container.task?.max_completion_time;
+    return {
+      ...withRlimits(container, order),
+      ...(time === undefined ? {} : { maxRunMs: millisecondsOf(time) }),
+    };
+  },
+  enter: withRlimits,
+};
+
+function withRlimits({ task, executor }: Container, order: SpawnOrder): SpawnOrder {
+  const given = (task ?? executor)?.container?.rlimit_info?.rlimits ?? [];
+  const rlimits = given.map(({ type = 'UNKNOWN', ...values }): Rlimit => {
+    const name = type.replace('RLMT_', '');
+    if (!hasRlimit(name)) throw new Error(`this host has no rlimit ${type}; remove it from rlimit_info`);
+    return { name, ...values };
+  });
+  return rlimits.length === 0 ? order : { ...order, rlimits };
+}

@@ -1,0 +1,21 @@
+export interface IsolationSettings {
+  /** Whether limits on CPU, memory, processes, disk and devices are enforced. */
+  readonly enforce: boolean;
+  /** From the root of each hierarchy. Absent: the agent's own cgroup with v1, /tepui with v2. */
+  readonly cgroupParent?: string | undefined;
+  /** Whether a container without a CPU limit of its own is held to its request. */
+  readonly cpuQuota: boolean;
+  /** Processes and threads of one container. */
+  readonly maxPids: number;
+  readonly diskCheckMs: number;
+  /** Device files by the name of the resource that they are offered as. */
+  readonly devices: Readonly<Record<string, readonly string[]>>;
+}
+
+export const ISOLATION_SETTINGS: IsolationSettings = {
+  enforce: false,
+  cpuQuota: true,
+  maxPids: 4096,
+  diskCheckMs: 5000,
+  devices: {},
+};

@@ -1,0 +1,38 @@
+import type { Launch } from '../../../lib/agent/link.js';
+import type { StatusUpdate } from '../../../lib/agent/types.js';
+import { parseResources, toMesos } from '../../../lib/resources/index.js';
+import type { mesos } from '../../../lib/wire/index.js';
+import { eventually } from '../eventually.js';
+import type { AgentRig } from './agent-process.js';
+import { launch } from './launches.js';
+
+export const WAIT_MS = 60_000;
+
+export function resources(text: string): readonly mesos.Resource[] {
+  return toMesos(parseResources(text));
+}
+
+/** Launches a shell command with resources in Mesos's syntax. */
+export function run(
+  rig: AgentRig,
+  id: string,
+  size: string,
+  value: string,
+  more: Partial<mesos.TaskInfo> = {},
+): Launch {
+  return launch(rig.master, id, { task: { resources: resources(size), command: { value }, ...more } });
+}
+
+export async function ending(rig: AgentRig, { task }: Launch): Promise<StatusUpdate> {
+  await eventually(() => rig.master.hasEnded(task), WAIT_MS, `${task.taskId} ends`);
+  return rig.master.lastOf(task)!;
+}
+
+/** Waits until the task has written whole lines to a file of its sandbox, and returns them. */
+export async function written(rig: AgentRig, id: string, file = 'stdout'): Promise<string> {
+  await eventually(() => rig.read(id, file).endsWith('\n'), WAIT_MS, `${id} writes ${file}`);
+  return rig.read(id, file).trim();
+}
+
+/** Like `redis-server --daemonize yes`: a new session, no parent, and nothing left of its environment. */
+export const DAEMON = `(env -i setsid /bin/sh -c 'echo $$ > pid; exec /bin/sleep 600' &)`;

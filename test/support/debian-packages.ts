@@ -1,0 +1,17 @@
+import { spawnSync } from 'node:child_process';
+import { runTool } from '../frameworks/install.js';
+
+/** Installs those of the packages that are missing. Needs root on Debian. */
+export function debianPackages(...names: string[]): void {
+  const status = (name: string): string =>
+    spawnSync('dpkg-query', ['-W', '-f', '${db:Status-Status}', name], { encoding: 'utf8' }).stdout;
+  const missing = names.filter((name) => status(name) !== 'installed');
+  if (missing.length === 0) return;
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
+  runTool('apt-get', ['update'], env);
+  runTool(
+    'apt-get',
+    ['-o', 'DPkg::Lock::Timeout=120', 'install', '-y', '--no-install-recommends', ...missing],
+    env,
+  );
+}
