@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import { userInfo } from 'node:os';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { shellTask } from '../support/agent/master-double.js';
 import { isRunning } from '../support/agent/processes.js';
@@ -96,6 +97,8 @@ describe('tasks as processes', () => {
       PATH: process.env['PATH'],
       HOME: '/home/of/agent',
       LANG: 'C.UTF-8',
+      USER: userInfo().username,
+      LOGNAME: userInfo().username,
       COLOUR: 'blue',
       LIBPROCESS_PORT: '0',
       MESOS_CHECKPOINT: '0',

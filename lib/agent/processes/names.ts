@@ -3,7 +3,7 @@ import { refOf, taskKey, type RunRef, type TaskRef, type TaskToRun } from '../ty
 
 /**
  * The task supervisor knows a process by a framework id and one opaque string, and starts each such name once. Ids
- * contain no NUL, so the names below never collide, and a supervisor of release 0.1.0 runs executors too.
+ * contain no NUL, so the names below never collide.
  */
 
 /** A task that release 0.1.0 recorded has no launch revision, and keeps its plain id. */

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import type { NodeId } from '../../../lib/base/index.js';
 import { EXECUTOR_TIMING } from '../../../lib/agent/executors/types.js';
 import { FETCHER_LIMITS } from '../../../lib/agent/fetcher/limits.js';
+import { ISOLATION_SETTINGS } from '../../../lib/agent/isolation/settings.js';
 import { defaultBudgetMb } from '../../../lib/node/config/memory.js';
 import { agentSchema, masterSchema } from '../../../lib/node/config/schema.js';
 import { ticksOf } from '../../../lib/node/config/timing.js';
@@ -155,6 +156,7 @@ describe("an agent's configuration", () => {
       listen: {},
       executors: EXECUTOR_TIMING,
       fetcher: FETCHER_LIMITS,
+      isolation: ISOLATION_SETTINGS,
       logLevel: 'info',
     });
   });
