@@ -183,8 +183,8 @@ export class Agent {
   }
 
   private description({ listener }: AgentParts): AgentDescription {
-    const { hostname, resources, attributes } = this.options;
-    return { hostname, port: listener.port, resources, attributes };
+    const { hostname, resources, attributes, domain } = this.options;
+    return { hostname, port: listener.port, resources, attributes, domain };
   }
 
   private registration(parts: AgentParts): Registration {

@@ -1,5 +1,6 @@
 import type { BackoffOptions, Clock, Logger, Random, Timers } from '../base/index.js';
 import type { MesosAttribute, Resources } from '../resources/index.js';
+import type { mesos } from '../wire/index.js';
 import type { HostEnvironment } from './environment.js';
 import type { ExecutorTiming } from './executors/types.js';
 import type { Fetcher, FetcherLimits } from './fetcher/index.js';
@@ -58,6 +59,7 @@ export interface AgentOptions {
   readonly hostname: string;
   readonly resources: Resources;
   readonly attributes: readonly MesosAttribute[];
+  readonly domain?: mesos.DomainInfo | undefined;
   /** host:port of the agent doors of masters, tried in turn. */
   readonly masters: readonly string[];
   readonly connector: MasterConnector;

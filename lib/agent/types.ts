@@ -172,6 +172,7 @@ export interface AgentDescription {
   readonly port?: number | undefined;
   readonly resources: Resources;
   readonly attributes: readonly MesosAttribute[];
+  readonly domain?: mesos.DomainInfo | undefined;
 }
 
 /** The first message of every stream to a master. */

@@ -1,6 +1,7 @@
 import type { Clock, Logger, Random, Timers } from '../base/index.js';
 import type { Outcome, Replica, Wanted } from '../replica/types.js';
 import { encodeCommand, type Command } from '../state/index.js';
+import type { mesos } from '../wire/index.js';
 
 /** What every loop and service of this room works with. */
 export interface MasterContext {
@@ -9,6 +10,8 @@ export interface MasterContext {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  /** This master's fault domain. */
+  readonly domain?: mesos.DomainInfo | undefined;
 }
 
 export function proposeCommand(

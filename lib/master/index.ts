@@ -1,4 +1,7 @@
-export type { OfferExplanation } from './allocator/explain.js';
+export { DEFAULT_MINIMUM } from './allocator/allocator.js';
+export type { Explanation, ExplainTarget } from './allocator/explain.js';
+export { parseMinimum } from './allocator/minimum.js';
+export type { SortCandidate, Sorter } from './allocator/sorter.js';
 export type { MasterContext } from './context.js';
 export { httpAddressOf, schedulerMasters } from './discovery/index.js';
 export { MASTER_LIMITS, type MasterLimits } from './limits.js';

@@ -1,11 +1,4 @@
-import {
-  MalformedError,
-  utf8Encode,
-  utf8Decode,
-  type AgentId,
-  type FrameworkId,
-  type MemberId,
-} from '../base/index.js';
+import { MalformedError, utf8Encode, utf8Decode, type AgentId, type MemberId } from '../base/index.js';
 import type { CallReply, LeadershipView } from '../replica/types.js';
 import { UnknownCommandError, type Refusal, type StateEvent } from '../state/index.js';
 import type { Checkpoints } from './checkpoints/checkpoints.js';
@@ -19,6 +12,7 @@ import type { MasterLimits } from './limits.js';
 import { LivenessLoop } from './liveness/index.js';
 import { CALL_METHODS } from './numbers.js';
 import { decodeAcceptCall, decodeDeclineCall } from './offers/call-codec.js';
+import { answerExplanation } from './offers/explain-call.js';
 import { Launches } from './offers/launches.js';
 import { OfferDesk } from './offers/offer-desk.js';
 import { OfferEvents } from './offers/offer-events.js';
@@ -88,12 +82,8 @@ export class LeaderOffice {
     replica.handleCalls(CALL_METHODS.decline, (_from, body, reply) => {
       this.judge(reply, () => this.launches.decline(decodeDeclineCall(body), reply));
     });
-    replica.handleCalls(CALL_METHODS.explainOffers, (_from, body, reply) => {
-      this.judge(reply, () => {
-        const explanation = this.desk.explain(utf8Decode(body) as FrameworkId);
-        const { revision } = replica.machine;
-        reply({ ok: true, revision, body: utf8Encode(JSON.stringify(explanation)) });
-      });
+    replica.handleCalls(CALL_METHODS.explain, (_from, body, reply) => {
+      this.judge(reply, () => answerExplanation(this.context, this.desk, body, reply));
     });
     replica.handleCalls(CALL_METHODS.offers, (_from, _body, reply) => {
       const { revision } = replica.machine;

@@ -1,7 +1,8 @@
-import { MalformedError, utf8Decode, utf8Encode, type FrameworkId } from '../base/index.js';
+import { MalformedError } from '../base/index.js';
 import type { LeadershipView } from '../replica/types.js';
 import type { MachineLimits, Refusal } from '../state/index.js';
-import type { OfferExplanation } from './allocator/explain.js';
+import type { Explanation, ExplainTarget } from './allocator/explain.js';
+import type { Sorter } from './allocator/sorter.js';
 import { Checkpoints, type VerdictListener } from './checkpoints/checkpoints.js';
 import { Announcements } from './cluster/announcements.js';
 import type { MasterContext } from './context.js';
@@ -9,7 +10,8 @@ import { MasterPublisher } from './discovery/index.js';
 import { LeaderOffice } from './leader-office.js';
 import { MASTER_LIMITS, checkMasterLimits, type MasterLimits } from './limits.js';
 import { BatchingReporter, type LivenessReporter } from './liveness/index.js';
-import { CALL_METHODS, StreamNumbers } from './numbers.js';
+import { StreamNumbers } from './numbers.js';
+import { askExplanation } from './offers/explain-call.js';
 import { OperatorService, type MesosOperator, type ProcessSettings } from './operator/index.js';
 import { MesosCalls } from './scheduler/mesos-scheduler.js';
 import type { MesosScheduler } from './scheduler/mesos-types.js';
@@ -22,6 +24,8 @@ export interface MasterOptions extends MasterContext {
   readonly limits?: MasterLimits;
   /** On every member: the verdict on a checkpoint, as soon as there is one. */
   readonly verdict?: VerdictListener;
+  /** Replaces weighted DRF. */
+  readonly sorter?: Sorter | undefined;
   /** The znode under which the masters are published for Mesos clients. */
   readonly zkPath?: string | undefined;
   readonly settings?: ProcessSettings;
@@ -37,8 +41,8 @@ export interface Master {
   readonly liveness: LivenessReporter;
   /** Numbers for every stream that this member accepts and names in the log. */
   readonly streams: StreamNumbers;
-  /** Why a framework has the offers it has, as the leader sees it. */
-  explainOffers(frameworkId: FrameworkId, done: (answer: OfferExplanation | Refusal) => void): void;
+  /** Why a framework, a role or an agent has no more offers, as the leader sees it. */
+  explain(target: ExplainTarget, done: (answer: Explanation | Refusal) => void): void;
 }
 
 export function createMaster(options: MasterOptions): Master {
@@ -63,7 +67,7 @@ class MemberMaster implements Master {
     const { replica, clock, timers, random, logger, machineLimits } = options;
     const limits = options.limits ?? MASTER_LIMITS;
     checkMasterLimits(limits);
-    this.context = { replica, clock, timers, random, logger };
+    this.context = { replica, clock, timers, random, logger, domain: options.domain };
     this.streams = new StreamNumbers(replica);
     this.liveness = new BatchingReporter({
       timers,
@@ -83,7 +87,8 @@ class MemberMaster implements Master {
       retryMs: limits.announceRetryMs,
       verdict: options.verdict ?? (() => {}),
     });
-    this.office = new LeaderOffice(this.context, limits, this.checkpoints);
+    const allocator = { ...limits.allocator, sorter: options.sorter ?? limits.allocator.sorter };
+    this.office = new LeaderOffice(this.context, { ...limits, allocator }, this.checkpoints);
     const { settings = { flags: {}, setVerbose: () => {} } } = options;
     this.operator = new OperatorService(this.context, settings, () => this.office.offers());
     this.announcements = new Announcements(this.context, {
@@ -141,11 +146,8 @@ class MemberMaster implements Master {
     this.office.stop();
   }
 
-  explainOffers(frameworkId: FrameworkId, done: Parameters<Master['explainOffers']>[1]): void {
-    this.context.replica.callLeader(CALL_METHODS.explainOffers, utf8Encode(frameworkId), (reply) => {
-      if (!reply.ok) done({ code: reply.code, message: reply.message });
-      else done(JSON.parse(utf8Decode(reply.body)) as OfferExplanation);
-    });
+  explain(target: ExplainTarget, done: (answer: Explanation | Refusal) => void): void {
+    askExplanation(this.context, target, done);
   }
 
   private leadership(view: LeadershipView): void {

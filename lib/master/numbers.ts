@@ -1,19 +1,19 @@
 import { assert } from '../base/index.js';
 import type { Replica } from '../replica/types.js';
 
-/** Calls to the leader, by number. Append only: members of two releases may talk to each other. */
+/** Calls to the leader, by number. Append only: members of two releases may talk to each other. 3 is retired. */
 export const CALL_METHODS: {
   readonly accept: 1;
   readonly decline: 2;
-  readonly explainOffers: 3;
   readonly agentSilence: 4;
   readonly offers: 5;
+  readonly explain: 6;
 } = {
   accept: 1,
   decline: 2,
-  explainOffers: 3,
   agentSilence: 4,
   offers: 5,
+  explain: 6,
 };
 
 /** Soft news for another member, by number. Append only. */

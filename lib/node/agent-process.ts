@@ -3,6 +3,7 @@ import { statfsSync } from 'node:fs';
 import { lifelineFd, runAgentProcess } from '../agent/index.js';
 import { SYSTEM } from '../client/internal.js';
 import { loadTls } from '../wire/index.js';
+import { domainInfoOf } from './config/domain.js';
 import { attributesOf, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
 import { dieOnUncaught } from './fatal.js';
@@ -33,6 +34,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     resources: resourcesOf(config.resources, { ...hostAmounts(config.dataDir), ...deviceCounts(config) }),
     // The name that its operator gave it: lists show it beside the id that the group gave it.
     attributes: attributesOf({ name: config.id, ...config.attributes }),
+    domain: domainInfoOf(config.domain),
     masters: config.masters,
     fetcher: config.fetcher,
     executors: config.executors,

@@ -9,6 +9,7 @@ import { AGENT_SERVICE_LIMITS, AgentService } from '../master/agents/index.js';
 import {
   MASTER_LIMITS,
   createMaster,
+  parseMinimum,
   encodeReport,
   type Master,
   type VerdictListener,
@@ -21,6 +22,7 @@ import { startBackups } from './backups/index.js';
 import type { BackupSchedule } from './backups/schedule.js';
 import { checkApart, checkExposure, checkReachable, isLoopback, parseAddress } from './addresses.js';
 import { CertificateWatch, type LoadedTls, type RenewingDoor } from './certificates.js';
+import { domainInfoOf } from './config/domain.js';
 import { listenOf, type Listen } from './config/doors.js';
 import { flatConfig } from './config/flat.js';
 import { OFF, OPTIONAL_DOORS, type MasterConfig } from './config/schema.js';
@@ -144,11 +146,31 @@ class MasterProcess {
     const { agentTimeoutMs, electionMs } = config.timing;
     const liveness = { ...MASTER_LIMITS.liveness, agentTimeoutMs, pauseMs: electionMs / 2 };
     const { offerTimeoutMs, zkPath } = config.mesos;
-    const limits = { ...MASTER_LIMITS, liveness, offers: { ...MASTER_LIMITS.offers, offerTimeoutMs } };
+    const allocator = {
+      ...MASTER_LIMITS.allocator,
+      minimum: parseMinimum(config.mesos.minAllocatableResources),
+      filterGpus: config.mesos.filterGpuResources,
+      unshared: config.mesos.fairSharingExcludedResources,
+    };
+    const limits = {
+      ...MASTER_LIMITS,
+      liveness,
+      allocator,
+      offers: { ...MASTER_LIMITS.offers, offerTimeoutMs },
+    };
     const guard = this.makeGuard(disk, replica);
     const verdict: VerdictListener = (one, measured) => guard.judged(one, measured);
     const settings = { flags: flatConfig(config), setVerbose: logger.setVerbose };
-    const master = createMaster({ ...context, replica, machineLimits, limits, verdict, zkPath, settings });
+    const master = createMaster({
+      ...context,
+      replica,
+      machineLimits,
+      limits,
+      verdict,
+      zkPath,
+      settings,
+      domain: domainInfoOf(config.domain),
+    });
     const agents = new AgentService(
       { ...context, replica },
       { ...AGENT_SERVICE_LIMITS, agentTimeoutMs },

@@ -8,6 +8,12 @@ import { resources } from './world.js';
 const F = 'F' as FrameworkId;
 const A = 'a1' as AgentId;
 
+function expire(filters: Filters, nowMs: number): AgentId[] {
+  const agents = filters.expired(nowMs);
+  for (const agentId of agents) filters.dropExpired(agentId, nowMs);
+  return agents;
+}
+
 describe('filters', () => {
   it('last five seconds unless told otherwise, and a year at most', () => {
     assert.equal(refuseMsOf(undefined), 5_000);
@@ -36,9 +42,9 @@ describe('filters', () => {
     const refused = (): boolean[] =>
       [...pieces, resources(4, 4096)].map((one) => filters.refused(F, '*', A, one));
     assert.deepEqual(refused(), [true, true, false]);
-    filters.expired(1_000);
+    expire(filters, 1_000);
     assert.deepEqual(refused(), [false, true, false]);
-    assert.deepEqual(filters.expired(2_000), [A]);
+    assert.deepEqual(expire(filters, 2_000), [A]);
     assert.deepEqual(refused(), [false, false, false]);
   });
 
@@ -60,11 +66,11 @@ describe('filters', () => {
     const filters = new Filters(50);
     filters.refuse(F, 'one', A, resources(2, 1024), 1_000);
     filters.refuse(F, 'two', A, resources(2, 1024), 2_000);
-    assert.deepEqual(filters.expired(900), []);
-    assert.deepEqual(filters.expired(1_000), [A]);
+    assert.deepEqual(expire(filters, 900), []);
+    assert.deepEqual(expire(filters, 1_000), [A]);
     assert.equal(filters.refused(F, 'one', A, resources(1, 1)), false);
     assert.equal(filters.refused(F, 'two', A, resources(1, 1)), true);
-    assert.deepEqual(filters.expired(2_000), [A]);
+    assert.deepEqual(expire(filters, 2_000), [A]);
     assert.equal(filters.refused(F, 'two', A, resources(1, 1)), false);
   });
 

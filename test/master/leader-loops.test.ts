@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { must } from '../../lib/base/index.js';
-import { MASTER_LIMITS, type OfferExplanation } from '../../lib/master/index.js';
+import { MASTER_LIMITS } from '../../lib/master/index.js';
 import { DEFAULT_LIMITS, decodeCommand, encodeCommand, type DigestVerdict } from '../../lib/state/index.js';
 import type { CallReply } from '../../lib/replica/types.js';
 import { encodeAcceptCall } from '../../lib/master/offers/call-codec.js';
@@ -320,49 +320,6 @@ describe('a teardown', () => {
     assert.ok(slices >= 5, `${slices} slices of 7 for 30 tasks`);
     const left = world.machine.tasks.ofFramework(scheduler.frameworkId);
     assert.equal(left.filter(({ kill }) => kill === null).length, 0, `of ${left.length} tasks`);
-  });
-});
-
-describe('the leader explains', () => {
-  function explain(world: World, frameworkId: string, at = 1): OfferExplanation {
-    let explanation: OfferExplanation | null = null;
-    world.master(at).explainOffers(frameworkId as never, (answer) => {
-      assert.ok('reasons' in answer, JSON.stringify(answer));
-      explanation = answer;
-    });
-    world.settle();
-    return must<OfferExplanation>(explanation, 'an answer');
-  }
-
-  it('with counts per reason why a framework gets no offer, asked at any master', () => {
-    const world = new World({ members: 3 });
-    for (const name of ['a1', 'a2', 'a3', 'a4']) world.addAgent(name);
-    const scheduler = world.subscribe('F', { at: 2 });
-    const [first, second] = scheduler.offers();
-    scheduler.decline(must(first, 'an offer'), 3600);
-    const agentId = must(second, 'an offer').agent_id.value as never;
-    world.commit({ kind: 'agent-disconnect', agentId, attachment: world.attachment(agentId) });
-    assert.deepEqual(explain(world, scheduler.frameworkId, 3), {
-      frameworkId: scheduler.frameworkId,
-      offers: 2,
-      agents: 4,
-      obstacle: null,
-      reasons: [
-        { reason: 'offered and not answered yet', count: 2 },
-        { reason: 'refused before', count: 1 },
-        { reason: 'the agent is not connected', count: 1 },
-      ],
-    });
-  });
-
-  it('what rules out every agent at once', () => {
-    const world = new World();
-    const scheduler = world.subscribe('F');
-    acceptedAt(scheduler.ask({ type: 'SUPPRESS' }));
-    assert.match(explain(world, scheduler.frameworkId).obstacle ?? '', /all 1 roles are suppressed: \*/);
-    scheduler.disconnect();
-    assert.match(explain(world, scheduler.frameworkId).obstacle ?? '', /not connected/);
-    assert.match(explain(world, 'nobody').obstacle ?? '', /not known/);
   });
 });
 

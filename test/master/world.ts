@@ -41,6 +41,7 @@ export interface SchedulerWorldOptions {
   readonly logger?: Logger;
   readonly verdict?: VerdictListener;
   readonly zkPath?: string;
+  readonly domain?: mesos.DomainInfo;
 }
 
 /** A group of masters in virtual time, with agents and frameworks that the tests play. */
@@ -63,6 +64,7 @@ export class World {
         machineLimits: DEFAULT_LIMITS,
         limits,
         zkPath: options.zkPath,
+        domain: options.domain,
         ...(options.verdict === undefined ? {} : { verdict: options.verdict }),
       }),
     );

@@ -4,13 +4,14 @@ import type { AgentDescription } from '../types.js';
 
 /** Masters of release 0.1.0 refuse an agent whose `info` has anything but plain scalars, so the rest travels apart. */
 export function agentInfo(description: AgentDescription): Pick<RegisterAgent, 'info' | 'moreResources'> {
-  const { hostname, port, resources, attributes } = description;
+  const { hostname, port, resources, attributes, domain } = description;
   return {
     info: {
       hostname,
       ...(port === undefined ? {} : { port }),
       resources: toMesos(resources.filter(isPlainScalar)),
       attributes,
+      ...(domain && { domain }),
     },
     moreResources: toMesos(resources.filter((resource) => !isPlainScalar(resource))),
   };

@@ -1,62 +1,129 @@
 import type { FrameworkId } from '../../base/index.js';
-import { quantities, quantityOf } from '../../resources/index.js';
-import { FairShares } from './fair-shares.js';
-import type { AllocationInput, Grant, NoOfferReason, OfferableAgent, OfferableFramework } from './types.js';
+import { isUnreservedScalar, type Resources } from '../../resources/index.js';
+import type { FairOrder, TreeNode } from './fair-order.js';
+import type { Lap } from './lap.js';
+import { isWorthOffering, reaches } from './minimum.js';
+import { offerable, type OfferRules } from './offerable.js';
+import type { Client, Grant, OfferableAgent } from './types.js';
 
-/** Why `framework` gets no offer of `agent` in `role` now; null when it may get one. */
-export function noOffer(
-  input: Pick<AllocationInput, 'minimum' | 'refused'>,
-  framework: OfferableFramework,
-  role: string,
-  agent: OfferableAgent,
-): NoOfferReason | null {
-  const { free, hasGpus, agentId } = agent;
-  if (free.length === 0) return 'nothing free';
-  const { cpuMilli, memoryMilli } = input.minimum;
-  if (quantityOf(free, 'cpus') < cpuMilli && quantityOf(free, 'mem') < memoryMilli)
-    return 'below the minimum';
-  if (hasGpus && !framework.gpus) return 'GPUs need the capability';
-  return input.refused(framework.frameworkId, role, agentId, free) ? 'refused before' : null;
+/** Everything that a decision depends on. */
+export interface AllocationInput extends OfferRules {
+  readonly order: FairOrder;
+  /** Frameworks that leave their offers unanswered: they get what no other one may have. */
+  readonly silent: ReadonlySet<FrameworkId>;
 }
 
-/** One round of allocation: agents are given out one after the other, each to who is furthest below its share. */
-export class Allocation {
+/** Up to this many clients are asked directly before the order is searched for them. */
+const FEW_CLIENTS = 16;
+
+/**
+ * Who gets the agent's free resources next, of all clients or of `only` these. It changes nothing but the lap's bookmarks.
+ * Roles with an unmet guarantee come first, then all roles, each in the fair order.
+ */
+export function decide(
+  input: AllocationInput,
+  agent: OfferableAgent,
+  lap: Lap | undefined,
+  only: ReadonlySet<Client> | null,
+): Grant | null {
+  if (only !== null && only.size <= FEW_CLIENTS) {
+    const grants = [...only].flatMap((client) => grantFor(input, client, agent) ?? []);
+    if (grants.length <= 1) return grants[0] ?? null;
+  }
+  const { silent } = input;
+  const among = (wanted: (client: Client) => boolean, bookmarks?: Lap): Grant | null =>
+    new Search(
+      input,
+      agent,
+      (client) => (only === null || only.has(client)) && wanted(client),
+      bookmarks,
+    ).run();
+  const answers = ({ frameworkId }: Client): boolean => silent.size === 0 || !silent.has(frameworkId);
+  return (
+    among((client) => answers(client) && lap?.passed.has(client.key) !== true, lap) ??
+    (lap === undefined ? null : among((client) => answers(client) && lap.passed.has(client.key))) ??
+    (silent.size === 0 ? null : among((client) => !answers(client)))
+  );
+}
+
+function grantFor(rules: OfferRules, client: Client, agent: OfferableAgent): Grant | null {
+  const resources = offerable(rules, client, agent);
+  if (typeof resources === 'string') return null;
+  return { frameworkId: client.frameworkId, role: client.role, agentId: agent.agentId, resources };
+}
+
+/** A depth-first search of the role tree for the first wanted client that may have something of one agent. */
+class Search {
   private readonly input: AllocationInput;
-  private readonly shares: FairShares;
+  private readonly agent: OfferableAgent;
+  private readonly wanted: (client: Client) => boolean;
+  private readonly lap: Lap | undefined;
+  /** Whether quota governs all of the agent's free scalars. */
+  private readonly governed: boolean;
+  private guaranteesOnly = false;
 
-  constructor(input: AllocationInput) {
-    this.input = input;
-    this.shares = new FairShares(input);
-  }
-
-  /** Who gets this agent's free resources, of all or of `only` these frameworks; null when nobody may. */
-  serve(agent: OfferableAgent, only: ReadonlySet<FrameworkId> | null = null): Grant | null {
-    const grant = this.serveAmong(agent, only, false);
-    return grant !== null || this.input.silent.size === 0 ? grant : this.serveAmong(agent, only, true);
-  }
-
-  private serveAmong(
+  constructor(
+    input: AllocationInput,
     agent: OfferableAgent,
-    only: ReadonlySet<FrameworkId> | null,
-    silent: boolean,
-  ): Grant | null {
-    const { agentId, free } = agent;
-    for (const [roleAt, { role, frameworks }] of this.shares.roles.entries()) {
-      for (let at = 0; at < frameworks.length; at++) {
-        const { framework } = frameworks[at]!;
-        if (only !== null && !only.has(framework.frameworkId)) continue;
-        if (this.input.silent.has(framework.frameworkId) !== silent) continue;
-        if (noOffer(this.input, framework, role, agent) !== null) continue;
-        this.shares.charge(roleAt, at, quantities(free));
-        return { frameworkId: framework.frameworkId, role, agentId, resources: free };
-      }
+    wanted: (client: Client) => boolean,
+    lap: Lap | undefined,
+  ) {
+    this.input = input;
+    this.agent = agent;
+    this.wanted = wanted;
+    this.lap = lap;
+    this.governed =
+      input.ledger.inForce &&
+      agent.free.every((one) => one.amount.type !== 'SCALAR' || isUnreservedScalar(one));
+  }
+
+  run(): Grant | null {
+    const { order, ledger, minimum } = this.input;
+    const tooLittle = !isWorthOffering(minimum, this.agent.free);
+    if (ledger.root.unmet.size === 0) return this.visit(order.root, false, tooLittle);
+    this.guaranteesOnly = true;
+    const grant = this.visit(order.root, false, tooLittle);
+    if (grant !== null) return grant;
+    this.guaranteesOnly = false;
+    const heldBack = this.governed && !reaches(minimum, (name) => ledger.surplus(name));
+    return this.visit(order.root, false, tooLittle || heldBack);
+  }
+
+  /**
+   * `owedAbove`: an ancestor's guarantee is unmet. `tooLittle`: what can be offered here is below the configured minimum,
+   * so only a client with a minimum of its own may want it.
+   */
+  private visit(node: TreeNode, owedAbove: boolean, tooLittle: boolean): Grant | null {
+    if (tooLittle && node.ownMinimums === 0) return null;
+    if (node.client !== null) return this.wanted(node.client) ? this.ask(node.client) : null;
+    const { ledger } = this.input;
+    const account =
+      node.parent === null ? ledger.root : ledger.inForce ? ledger.account(node.name) : undefined;
+    if (this.guaranteesOnly && !owedAbove && (account === undefined || account.unmet.size === 0)) return null;
+    const owed = owedAbove || account?.owed === true;
+    const little = tooLittle || (this.governed && account?.full === true);
+    const { queue } = node;
+    const start = this.lap?.startIn(node) ?? 0;
+    for (let step = 0; step < queue.length; step++) {
+      const position = (start + step) % queue.length;
+      const grant = this.visit(queue[position]!, owed, little);
+      if (grant === null) continue;
+      this.lap?.foundAt(node, position);
+      return grant;
     }
     return null;
   }
-}
 
-/** The whole decision at once. */
-export function allocate(input: AllocationInput): Grant[] {
-  const allocation = new Allocation(input);
-  return input.agents.map((agent) => allocation.serve(agent)).filter((grant) => grant !== null);
+  private ask(client: Client): Grant | null {
+    const grant = grantFor(this.input, client, this.agent);
+    return grant === null || (this.guaranteesOnly && !this.servesGuarantee(client.role, grant.resources))
+      ? null
+      : grant;
+  }
+
+  private servesGuarantee(role: string, resources: Resources): boolean {
+    return resources.some(
+      (one) => isUnreservedScalar(one) && this.input.ledger.allowance(role, one.name).guaranteed > 0,
+    );
+  }
 }

@@ -1,78 +1,87 @@
-import { below, type AgentId, type FrameworkId, type MemberId, type Random } from '../../base/index.js';
-import type { Resources } from '../../resources/index.js';
-import type { Machine } from '../../state/index.js';
+import { below, type AgentId, type FrameworkId } from '../../base/index.js';
+import { roleAndAncestors } from '../../resources/index.js';
 import type { MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
-import { Allocation } from './allocate.js';
+import { decide, type AllocationInput } from './allocate.js';
 import type { Filters } from './filters.js';
-import type { Inventory } from './inventory.js';
-import type { AllocationInput, Grant, MinimumOffer } from './types.js';
+import type { AllocationPolicy, Inventory } from './inventory.js';
+import { Lap } from './lap.js';
+import { parseMinimum } from './minimum.js';
+import { DRF_SORTER } from './sorter.js';
+import { clientKey, type Client, type Grant } from './types.js';
 
-export interface AllocatorLimits {
+export interface AllocatorLimits extends AllocationPolicy {
   /** Work at one time; the rest follows after other events were handled. */
   readonly sliceMs: number;
-  /** Offers of one round: making them takes longer than deciding on them. */
-  readonly grantsPerRound: number;
-  readonly minimum: MinimumOffer;
+  /** Delivering offers takes longer than deciding on them. */
+  readonly grantsPerSlice: number;
 }
 
+export const DEFAULT_MINIMUM = 'cpus:0.01|mem:32';
+
 export const ALLOCATOR_LIMITS: AllocatorLimits = {
-  sliceMs: 5,
-  grantsPerRound: 256,
-  minimum: { cpuMilli: 10, memoryMilli: 32_000 },
+  sliceMs: 4,
+  grantsPerSlice: 128,
+  minimum: parseMinimum(DEFAULT_MINIMUM),
+  sorter: DRF_SORTER,
+  filterGpus: true,
+  unshared: [],
 };
 
 export interface AllocatorHost {
-  /** Whether news can reach this master now. */
-  readonly reachable: (member: MemberId) => boolean;
-  /** Frameworks that leave their offers unanswered. */
-  readonly silent: () => ReadonlySet<FrameworkId>;
-  readonly grant: (grants: readonly Grant[]) => void;
+  readonly inventory: () => Inventory;
+  readonly nowMs: () => number;
+  /** Makes the grant an offer, and counts it in the inventory. */
+  readonly grant: (grant: Grant) => void;
+  /** Sends the offers of a slice. */
+  readonly flush: () => void;
 }
 
-/** Agents between two looks at the clock. */
-const AGENTS_PER_LOOK = 16;
+/** While agents join, ranks may be this much out of date until the next tick. */
+const TOTAL_DRIFT = 0.01;
+/** Under quota, free agents are all looked at again at this rate at most, and once a second at least. */
+const REVIEWED_AGENTS_PER_MS = 10;
+const LONGEST_REVIEW_GAP_MS = 1_000;
 
 /**
- * Gives free resources to frameworks as soon as either changes. What happens in one turn of the loop is
- * answered by one round; an agent that nobody may have waits until something about it or about a framework
- * changes.
+ * Gives free resources to frameworks as soon as either changes. What happens in one turn of the loop is answered by one
+ * round, which runs in slices. An agent that nobody may have waits until something changes about it, a framework or quota.
  */
 export class Allocator implements LeaderLoop {
   private readonly context: MasterContext;
   private readonly limits: AllocatorLimits;
-  private readonly inventory: Inventory;
   private readonly filters: Filters;
   private readonly host: AllocatorHost;
-  /** Agents to be given out in the next rounds. */
+  private readonly laps: Map<AgentId, Lap> = new Map();
+  /** Agents of which a filter has expired. */
+  private readonly due: Set<AgentId> = new Set();
+  /** Agents to be given out in the next round. */
   private candidates: Set<AgentId> = new Set();
   /** Frameworks that may get what they did not get before. No other one may have what is free, or it would not be. */
   private hopeful: Set<FrameworkId> = new Set();
-  /** Agents that are being given out, in random order, the next one last: */
-  private order: AgentId[] = [];
-  /** these to all frameworks, */
+  /** What is left of this round. */
+  private round: AgentId[] = [];
+  /** These agents of it go to all frameworks, */
   private toAll: ReadonlySet<AgentId> = new Set();
-  /** the others to these only. */
+  /** and the others only to these. */
   private toHopeful: ReadonlySet<FrameworkId> = new Set();
+  /** Since the last review: whether anything was given back or added, and whether anything may have been held back. */
+  private loosened = false;
+  private heldBack = false;
+  private reviewAtMs = 0;
   private term: number | null = null;
   private scheduled = false;
 
-  constructor(
-    context: MasterContext,
-    limits: AllocatorLimits,
-    inventory: Inventory,
-    filters: Filters,
-    host: AllocatorHost,
-  ) {
+  constructor(context: MasterContext, limits: AllocatorLimits, filters: Filters, host: AllocatorHost) {
     this.context = context;
     this.limits = limits;
-    this.inventory = inventory;
     this.filters = filters;
     this.host = host;
   }
 
   start(term: number): void {
     this.term = term;
+    this.reviewAtMs = 0;
     this.offerEverything();
   }
 
@@ -80,12 +89,14 @@ export class Allocator implements LeaderLoop {
     this.term = null;
     this.candidates.clear();
     this.hopeful.clear();
-    this.order = [];
+    this.laps.clear();
+    this.round = [];
   }
 
   /** Something of this agent may have become free, or may be offered to others than before. */
   offerAgent(agentId: AgentId): void {
     this.candidates.add(agentId);
+    this.loosened = true;
     this.schedule();
   }
 
@@ -97,83 +108,128 @@ export class Allocator implements LeaderLoop {
 
   /** Nothing is known of who wants what. */
   offerEverything(): void {
-    for (const agentId of this.inventory.withFree) this.candidates.add(agentId);
+    for (const agentId of this.host.inventory().withFree) this.candidates.add(agentId);
     this.schedule();
   }
 
-  tick(nowMs: number): void {
-    for (const agentId of this.filters.expired(nowMs)) this.offerAgent(agentId);
+  /** The framework used nothing of this offer, so the others get their turn at the agent before its next one. */
+  passed({ agentId, frameworkId, role }: Grant): void {
+    const lap = this.laps.get(agentId) ?? new Lap();
+    this.laps.set(agentId, lap);
+    lap.pass(clientKey(frameworkId, role));
   }
 
-  /** The state on which the next decision would be taken; the agents are those of the next round. */
-  input(agents: AllocationInput['agents']): AllocationInput {
-    const { inventory, filters } = this;
-    const machine: Machine = this.context.replica.machine;
+  /** A task was launched on the agent, or it has left. */
+  endLap(agentId: AgentId): void {
+    this.laps.delete(agentId);
+  }
+
+  tick(nowMs: number): void {
+    const inventory = this.host.inventory();
+    for (const agentId of this.filters.expired(nowMs)) this.due.add(agentId);
+    inventory.rerankBeyond(0);
+    if (this.loosened && inventory.ledger.inForce && nowMs >= this.reviewAtMs) this.review(inventory, nowMs);
+    this.schedule();
+  }
+
+  /** The state on which the next decision would be taken. */
+  input(): AllocationInput {
+    const { filters } = this;
+    const { order, ledger } = this.host.inventory();
     return {
-      total: inventory.total,
-      agents,
-      frameworks: [...inventory.frameworks.values()].filter(
-        ({ member, roles }) => member !== null && roles.length > 0 && this.host.reachable(member),
-      ),
-      heldByRole: inventory.heldByRole,
-      weightMilli: (role) => machine.roles.weightMilli(role),
-      refused: (frameworkId: FrameworkId, role: string, agentId: AgentId, free: Resources) =>
-        filters.refused(frameworkId, role, agentId, free),
-      silent: this.host.silent(),
+      order,
+      ledger,
       minimum: this.limits.minimum,
+      refused: (frameworkId, role, agentId, offered) => filters.refused(frameworkId, role, agentId, offered),
+      silent: filters.silent(this.host.nowMs()),
     };
   }
 
+  /** What is given back on one agent may bring a role below its limit, or spare headroom, on any other. */
+  private review({ withFree, frameworks, ledger: { relieved } }: Inventory, nowMs: number): void {
+    this.reviewAtMs = nowMs + Math.min(withFree.size / REVIEWED_AGENTS_PER_MS, LONGEST_REVIEW_GAP_MS);
+    if (this.heldBack) this.offerEverything();
+    else if (relieved.size > 0) {
+      const isRelieved = ({ role }: Client): boolean =>
+        roleAndAncestors(role).some((name) => relieved.has(name));
+      for (const [frameworkId, { active }] of frameworks)
+        if (active.some(isRelieved)) this.offerTo(frameworkId);
+    }
+    relieved.clear();
+    this.loosened = false;
+    this.heldBack = false;
+  }
+
   private schedule(): void {
-    const waiting = this.candidates.size + this.hopeful.size + this.order.length;
+    const waiting = this.due.size + this.candidates.size + this.hopeful.size + this.round.length;
     if (this.scheduled || this.term === null || waiting === 0) return;
     this.scheduled = true;
     this.context.timers.soon(() => {
       this.scheduled = false;
-      if (this.term !== null) this.round();
+      if (this.term !== null) this.slice();
     });
   }
 
-  private round(): void {
-    if (this.order.length === 0) this.begin();
-    const input = this.input([]);
-    if (input.frameworks.length === 0) this.order = [];
-    else this.host.grant(this.serve(new Allocation(input)));
+  private slice(): void {
+    const { clock } = this.context;
+    const endMs = clock.monotonicMs() + this.limits.sliceMs;
+    const late = (): boolean => clock.monotonicMs() >= endMs;
+    if (this.round.length === 0) this.begin(late);
+    const inventory = this.host.inventory();
+    if (inventory.order.root.queue.length === 0) this.round = [];
+    else {
+      inventory.rerankBeyond(TOTAL_DRIFT);
+      this.serve(inventory, late);
+      this.heldBack ||= inventory.isHeadroomTight();
+      this.host.flush();
+    }
     this.schedule();
   }
 
-  private begin(): void {
+  private begin(late: () => boolean): void {
+    const nowMs = this.host.nowMs();
+    for (const agentId of this.due) {
+      this.due.delete(agentId);
+      this.filters.dropExpired(agentId, nowMs);
+      this.candidates.add(agentId);
+      if (late()) break;
+    }
     this.toAll = this.candidates;
     this.toHopeful = this.hopeful;
     this.candidates = new Set();
     this.hopeful = new Set();
-    const free = this.toHopeful.size === 0 ? [] : this.inventory.withFree;
-    this.order = shuffled([...new Set([...this.toAll, ...free])], this.context.random);
+    this.round = [...(this.toHopeful.size === 0 ? this.toAll : this.host.inventory().withFree)];
   }
 
-  private serve(allocation: Allocation): Grant[] {
-    const { clock } = this.context;
-    const endMs = clock.monotonicMs() + this.limits.sliceMs;
-    const grants: Grant[] = [];
-    for (let served = 1; this.order.length > 0 && grants.length < this.limits.grantsPerRound; served++) {
-      if (served % AGENTS_PER_LOOK === 0 && clock.monotonicMs() >= endMs) break;
-      const agentId = this.order.pop()!;
-      const agent = this.inventory.withFree.has(agentId) ? this.inventory.agents.get(agentId) : undefined;
-      const only = this.toAll.has(agentId) || this.candidates.has(agentId) ? null : this.toHopeful;
-      const grant = agent === undefined ? null : allocation.serve(agent, only);
-      if (grant !== null) grants.push(grant);
+  private serve(inventory: Inventory, late: () => boolean): void {
+    const input = this.input();
+    const hopeful = new Set<Client>(
+      [...this.toHopeful].flatMap((id) => inventory.frameworks.get(id)?.active ?? []),
+    );
+    for (let grants = 0; this.round.length > 0 && grants < this.limits.grantsPerSlice;) {
+      const agentId = this.draw();
+      const agent = inventory.withFree.has(agentId) ? inventory.agents.get(agentId) : undefined;
+      const only = this.toAll.has(agentId) || this.candidates.has(agentId) ? null : hopeful;
+      const lap = this.laps.get(agentId);
+      const grant = agent === undefined ? null : decide(input, agent, lap, only);
+      if (grant !== null) {
+        grants++;
+        if (lap?.passed.has(clientKey(grant.frameworkId, grant.role)) === true) this.endLap(agentId);
+        this.host.grant(grant);
+        // The rest of a partial grant may go to another role.
+        if (inventory.withFree.has(agentId)) this.round.push(agentId);
+      }
+      if (late()) break;
     }
-    return grants;
   }
-}
 
-/** Fisher and Yates: no agent is always the first to be given away. */
-function shuffled<T>(list: T[], random: Random): T[] {
-  for (let i = list.length - 1; i > 0; i--) {
-    const j = below(random, i + 1);
-    const item = list[i]!;
-    list[i] = list[j]!;
-    list[j] = item;
+  /** A random agent of the round, so that none is always the first to be given away. */
+  private draw(): AgentId {
+    const { round } = this;
+    const at = below(this.context.random, round.length);
+    const agentId = round[at]!;
+    round[at] = round.at(-1)!;
+    round.pop();
+    return agentId;
   }
-  return list;
 }

@@ -10,6 +10,7 @@ interface Silence {
 }
 
 interface Filter {
+  readonly role: string;
   readonly resources: Resources;
   readonly untilMs: number;
 }
@@ -19,6 +20,9 @@ const LONGEST_REFUSE_MS = 365 * 24 * 3_600_000;
 const LONGEST_SILENCE_MS = 600_000;
 /** Of one framework, role and agent. An agent is offered in pieces while its tasks end one by one. */
 const MOST_PIECES = 32;
+/** From this many frameworks on, an agent's filters expire in batches: each batch costs a search through all of them. */
+const MANY_FRAMEWORKS = 64;
+const LONGEST_BATCH_MS = 1_000;
 
 /** How long declined resources stay away, from `Filters.refuse_seconds`. 0: no longer than it takes to ask others. */
 export function refuseMsOf(refuseSeconds: number | undefined): number {
@@ -27,9 +31,9 @@ export function refuseMsOf(refuseSeconds: number | undefined): number {
   return Math.min(Math.round(refuseSeconds * 1000), LONGEST_REFUSE_MS);
 }
 
-/** What frameworks declined, by agent and then framework and role. Soft: a new leader offers anew. */
+/** What frameworks declined, by agent and then framework. Soft: a new leader offers anew. */
 export class Filters {
-  private readonly byAgent: Map<AgentId, Map<string, readonly Filter[]>> = new Map();
+  private readonly byAgent: Map<AgentId, Map<FrameworkId, readonly Filter[]>> = new Map();
   /** In which roles frameworks declined: to look through all filters for them would take a second in a large cluster. */
   private readonly rolesOf: Map<FrameworkId, Set<string>> = new Map();
   private readonly silences: Map<FrameworkId, Silence> = new Map();
@@ -75,21 +79,28 @@ export class Filters {
   ): void {
     let filters = this.byAgent.get(agentId);
     if (filters === undefined) this.byAgent.set(agentId, (filters = new Map()));
-    const name = key(frameworkId, role);
-    const others = (filters.get(name) ?? []).filter(
-      (one) => one.untilMs > untilMs || !contains(resources, one.resources),
+    const before = filters.get(frameworkId) ?? [];
+    const pieces = before.filter(
+      (one) => one.role === role && (one.untilMs > untilMs || !contains(resources, one.resources)),
     );
-    filters.set(name, [...others, { resources, untilMs }].slice(-MOST_PIECES));
+    const ofOtherRoles = before.filter((one) => one.role !== role);
+    filters.set(frameworkId, [
+      ...ofOtherRoles,
+      ...pieces.slice(1 - MOST_PIECES),
+      { role, resources, untilMs },
+    ]);
     const roles = this.rolesOf.get(frameworkId);
     if (roles === undefined) this.rolesOf.set(frameworkId, new Set([role]));
     else roles.add(role);
-    this.armEnd(agentId, filters);
+    this.wakeBy(agentId, untilMs);
   }
 
   /** Whether `offered` is no more than what the framework refused. */
   refused(frameworkId: FrameworkId, role: string, agentId: AgentId, offered: Resources): boolean {
-    const filters = this.byAgent.get(agentId)?.get(key(frameworkId, role));
-    return filters !== undefined && filters.some(({ resources }) => contains(resources, offered));
+    const filters = this.byAgent.get(agentId)?.get(frameworkId);
+    return (
+      filters !== undefined && filters.some((one) => one.role === role && contains(one.resources, offered))
+    );
   }
 
   /** The agent changed: what was refused is no longer what is there. */
@@ -104,38 +115,46 @@ export class Filters {
     const declined = this.rolesOf.get(frameworkId);
     if (declined === undefined) return;
     // Frameworks revive for every job that they get, mostly with nothing to forget.
-    const names = [...(roles ?? declined)]
-      .filter((role) => declined.delete(role))
-      .map((role) => key(frameworkId, role));
+    const names = [...(roles ?? declined)].filter((role) => declined.delete(role));
     if (declined.size === 0) this.rolesOf.delete(frameworkId);
     if (names.length === 0) return;
-    for (const filters of this.byAgent.values()) for (const name of names) filters.delete(name);
+    for (const filters of this.byAgent.values())
+      keepOnly(filters, frameworkId, ({ role }) => !names.includes(role));
   }
 
-  /** Agents of which a filter has ended. */
+  /** Agents for which `dropExpired` is due. */
   expired(nowMs: number): AgentId[] {
-    const agents = this.ends.expired(nowMs);
-    for (const agentId of agents) {
-      const filters = this.byAgent.get(agentId);
-      if (filters === undefined) continue;
-      for (const [name, pieces] of filters) {
-        const left = pieces.filter(({ untilMs }) => untilMs > nowMs);
-        if (left.length === 0) filters.delete(name);
-        else filters.set(name, left);
-      }
-      if (filters.size === 0) this.byAgent.delete(agentId);
-      else this.armEnd(agentId, filters);
-    }
-    return agents;
+    return this.ends.expired(nowMs);
   }
 
-  private armEnd(agentId: AgentId, filters: ReadonlyMap<string, readonly Filter[]>): void {
-    let first = Number.POSITIVE_INFINITY;
-    for (const pieces of filters.values()) for (const { untilMs } of pieces) first = Math.min(first, untilMs);
-    this.ends.set(agentId, first);
+  dropExpired(agentId: AgentId, nowMs: number): void {
+    const filters = this.byAgent.get(agentId);
+    if (filters === undefined) return;
+    let firstMs = Infinity;
+    const lasts = ({ untilMs }: Filter): boolean => {
+      if (untilMs > nowMs) firstMs = Math.min(firstMs, untilMs);
+      return untilMs > nowMs;
+    };
+    const gapMs = filters.size < MANY_FRAMEWORKS ? 0 : Math.min(filters.size, LONGEST_BATCH_MS);
+    for (const frameworkId of filters.keys()) keepOnly(filters, frameworkId, lasts);
+    this.ends.delete(agentId);
+    if (filters.size === 0) this.byAgent.delete(agentId);
+    else this.wakeBy(agentId, Math.max(firstMs, nowMs + gapMs));
+  }
+
+  private wakeBy(agentId: AgentId, atMs: number): void {
+    if (atMs < (this.ends.get(agentId) ?? Infinity)) this.ends.set(agentId, atMs);
   }
 }
 
-function key(frameworkId: FrameworkId, role: string): string {
-  return `${frameworkId}\0${role}`;
+function keepOnly(
+  filters: Map<FrameworkId, readonly Filter[]>,
+  frameworkId: FrameworkId,
+  kept: (filter: Filter) => boolean,
+): void {
+  const before = filters.get(frameworkId);
+  if (before === undefined || before.every(kept)) return;
+  const left = before.filter(kept);
+  if (left.length === 0) filters.delete(frameworkId);
+  else filters.set(frameworkId, left);
 }

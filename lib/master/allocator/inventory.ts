@@ -2,154 +2,276 @@ import { memberOf, type AgentId, type FrameworkId, type MemberId } from '../../b
 import {
   NO_RESOURCES,
   add,
+  isRevocable,
+  isUnreservedScalar,
   quantities,
   quantityOf,
   remaining,
+  reservedRole,
   subtract,
   type Resources,
 } from '../../resources/index.js';
-import { FRAMEWORK_CAPABILITY, type Machine } from '../../state/index.js';
-import type { Grant, OfferableAgent, OfferableFramework } from './types.js';
+import { FRAMEWORK_CAPABILITY, type AgentView, type Machine, type RoleShare } from '../../state/index.js';
+import { quotas } from '../quota/index.js';
+import { clientsOf } from './clients.js';
+import { placementOf } from './constraints.js';
+import { FairOrder } from './fair-order.js';
+import { QuotaLedger } from './quota-ledger.js';
+import type { Sorter } from './sorter.js';
+import { count, type Sign, type Tally } from './tally.js';
+import type { Client, Grant, Minimum, OfferableAgent } from './types.js';
 
-export interface AgentStock extends OfferableAgent {
-  readonly connected: boolean;
-  readonly total: Resources;
-  readonly allocated: Resources;
-  readonly offered: Resources;
+export interface AllocationPolicy {
+  readonly minimum: Minimum;
+  readonly sorter: Sorter;
+  /** Whether agents with GPUs are offered to GPU_RESOURCES frameworks only. */
+  readonly filterGpus: boolean;
+  /** Resources that do not count towards shares. */
+  readonly unshared: readonly string[];
 }
 
-export interface FrameworkStock extends OfferableFramework {
+export interface AgentStock extends OfferableAgent {
+  readonly view: AgentView;
+  /** Only an active agent is offered. */
+  readonly state: 'active' | 'deactivated' | 'draining' | 'disconnected' | 'unreachable';
+  readonly allocated: Resources;
+  offered: Resources;
+  free: Resources;
+}
+
+export interface FrameworkStock {
   readonly subscription: number;
   /** The master that serves its stream; null while it is not connected. */
   readonly member: MemberId | null;
-  readonly suppressed: readonly string[];
+  /** One for each of its roles. */
+  readonly clients: readonly Client[];
+  /** Those that may get offers now: not suppressed, and connected through a master that can be reached. */
+  readonly active: readonly Client[];
 }
 
 /**
- * What there is and who holds it: the machine's tables together with the leader's outstanding offers, kept
- * current one agent or framework at a time.
+ * What there is and who holds it: the state machine's tables together with the leader's outstanding offers, kept
+ * current one agent or framework at a time. It lasts for one term.
  */
 export class Inventory {
   readonly agents: Map<AgentId, AgentStock> = new Map();
   readonly frameworks: Map<FrameworkId, FrameworkStock> = new Map();
-  readonly heldByRole: Map<string, Resources> = new Map();
-  /** Connected agents with anything free. */
+  /** Active agents with anything free. */
   readonly withFree: Set<AgentId> = new Set();
+  readonly order: FairOrder;
+  readonly ledger: QuotaLedger;
+  /** Set when an agent's reservations may have changed. The offer desk resets it. */
+  reservationsChanged = false;
   private readonly machine: () => Machine;
-  private readonly offeredOf: Map<FrameworkId, Map<string, Resources>> = new Map();
-  private connectedTotal: Resources = NO_RESOURCES;
+  private readonly policy: AllocationPolicy;
+  private readonly region: string | null;
+  private readonly reachable: Set<MemberId> = new Set();
+  /** Of all connected agents: what shares are shares of. */
+  private readonly total: Tally = new Map();
+  /** The most that any agent has had of each resource. */
+  private readonly largest: Tally = new Map();
+  /** What was last counted of the state machine's sums. */
+  private readonly heldByFramework: Map<FrameworkId, readonly RoleShare[]> = new Map();
+  private readonly heldByRole: Map<string, Resources> = new Map();
 
-  constructor(machine: () => Machine) {
+  /** `region` is the masters' own. Agents in another one are offered to REGION_AWARE frameworks only. */
+  constructor(machine: () => Machine, policy: AllocationPolicy, region: string | null) {
+    this.region = region;
     this.machine = machine;
+    this.policy = policy;
+    this.order = new FairOrder(policy.sorter, (role) => machine().roles.weightMilli(role) / 1000);
+    this.ledger = new QuotaLedger(policy.minimum);
   }
 
-  /** The quantities of all connected agents. */
-  get total(): Resources {
-    return this.connectedTotal;
+  load(reachable: Iterable<MemberId>): void {
+    const machine = this.machine();
+    for (const member of reachable) this.reachable.add(member);
+    for (const { agentId } of machine.agents.list()) this.refreshAgent(agentId);
+    this.rerank();
+    for (const { frameworkId } of machine.frameworks.list()) this.refreshFramework(frameworkId);
+    for (const role of machine.frameworks.heldByRole().keys()) this.refreshRole(role);
+    this.refreshQuotas();
   }
 
-  rebuild(): void {
-    this.clear();
-    for (const { agentId } of this.machine().agents.list()) this.refreshAgent(agentId);
-    for (const { frameworkId } of this.machine().frameworks.list()) this.refreshFramework(frameworkId);
+  isReachable(member: MemberId): boolean {
+    return this.reachable.has(member);
   }
 
-  clear(): void {
-    this.agents.clear();
-    this.frameworks.clear();
-    this.heldByRole.clear();
-    this.withFree.clear();
-    this.offeredOf.clear();
-    this.connectedTotal = NO_RESOURCES;
+  setReachable(member: MemberId, reachable: boolean): void {
+    if (reachable) this.reachable.add(member);
+    else this.reachable.delete(member);
+    for (const [frameworkId, stock] of this.frameworks)
+      if (stock.member === member) this.refreshFramework(frameworkId);
   }
 
-  /** Takes an agent's resources and use from the machine again. */
+  refreshQuotas(): void {
+    this.ledger.setQuotas(quotas(this.machine()));
+  }
+
+  /** Whether the headroom for guarantees could make any offer smaller now. */
+  isHeadroomTight(): boolean {
+    for (const name of this.ledger.root.unmet.keys())
+      if (this.ledger.surplus(name) < (this.largest.get(name) ?? 0)) return true;
+    return false;
+  }
+
+  rerank(): void {
+    this.order.rerank(this.total);
+  }
+
+  /** Ranks again if the cluster's total has changed by more than this fraction since it was last done. */
+  rerankBeyond(fraction: number): void {
+    const ranked = this.order.total;
+    const drifted = ([name, milli]: readonly [string, number]): boolean =>
+      Math.abs(milli - (ranked.get(name) ?? 0)) > milli * fraction;
+    if (ranked.size !== this.total.size || [...this.total].some(drifted)) this.rerank();
+  }
+
+  /** Takes an agent's resources and use from the state machine again. */
   refreshAgent(agentId: AgentId): void {
     const former = this.agents.get(agentId);
     const view = this.machine().agents.get(agentId);
-    if (former?.connected === true)
-      this.connectedTotal = subtract(this.connectedTotal, quantities(former.total));
-    if (view === null || view.status.kind === 'removed') {
+    const stock = view === null ? null : this.stockOf(view, former);
+    if (former !== undefined) this.countFree(former, -1);
+    if (former?.view !== stock?.view) {
+      if (former !== undefined) this.countCapacity(former.view, -1);
+      if (stock !== null) this.countCapacity(stock.view, 1);
+    }
+    if (stock === null) {
       this.agents.delete(agentId);
       this.withFree.delete(agentId);
       return;
     }
-    const connected = view.status.kind === 'connected' && view.mode.kind === 'active';
-    if (connected) this.connectedTotal = add(this.connectedTotal, quantities(view.resources));
-    this.setAgent({
-      agentId,
-      connected,
-      total: view.resources,
-      hasGpus: quantityOf(view.resources, 'gpus') > 0,
-      allocated: this.machine().agents.allocated(agentId),
-      offered: former?.offered ?? NO_RESOURCES,
-    });
+    this.agents.set(agentId, stock);
+    this.setOffered(stock, stock.offered);
   }
 
-  /** Takes a framework's roles, connection and use from the machine again. */
+  /** Takes a framework's roles, connection and use from the state machine again. */
   refreshFramework(frameworkId: FrameworkId): void {
-    this.countHeld(frameworkId, subtract);
-    const view = this.machine().frameworks.get(frameworkId);
-    if (view === null || view.status.kind === 'completed') {
-      this.frameworks.delete(frameworkId);
-      return;
-    }
-    const { status, roles, suppressed, capabilities, subscription } = view;
-    this.frameworks.set(frameworkId, {
-      frameworkId,
-      subscription,
-      member: status.kind === 'connected' ? memberOf(status.connection.member) : null,
-      roles: roles.filter((role) => !suppressed.includes(role)),
-      suppressed,
-      gpus: (capabilities & FRAMEWORK_CAPABILITY.gpuResources) !== 0,
-      held: this.heldBy(frameworkId),
-    });
-    this.countHeld(frameworkId, add);
+    this.refreshHeld(frameworkId);
+    const before = this.frameworks.get(frameworkId)?.active ?? [];
+    const stock = this.frameworkStockOf(frameworkId);
+    if (stock === null) this.frameworks.delete(frameworkId);
+    else this.frameworks.set(frameworkId, stock);
+    const active = stock?.active ?? [];
+    if (active.length === before.length && active.every((client, at) => client === before[at])) return;
+    for (const { role } of before) this.order.setClient(frameworkId, role, null);
+    for (const client of active) this.order.setClient(frameworkId, client.role, client);
   }
 
   /** The grant became an outstanding offer. */
   offer(grant: Grant): void {
-    this.changeOffered(grant, add);
+    this.countOffer(grant, 1);
   }
 
   /** The offer of this grant is no longer outstanding. */
   release(grant: Grant): void {
-    this.changeOffered(grant, subtract);
+    this.countOffer(grant, -1);
   }
 
-  private changeOffered(grant: Grant, change: (a: Resources, b: Resources) => Resources): void {
-    const { agentId, frameworkId, role, resources } = grant;
+  private countOffer({ agentId, frameworkId, role, resources }: Grant, sign: Sign): void {
     const agent = this.agents.get(agentId);
-    if (agent !== undefined) this.setAgent({ ...agent, offered: change(agent.offered, resources) });
-    let byRole = this.offeredOf.get(frameworkId);
-    if (byRole === undefined) this.offeredOf.set(frameworkId, (byRole = new Map()));
-    const offered = change(byRole.get(role) ?? NO_RESOURCES, quantities(resources));
-    if (offered.length === 0) byRole.delete(role);
-    else byRole.set(role, offered);
-    if (byRole.size === 0) this.offeredOf.delete(frameworkId);
-    this.refreshFramework(frameworkId);
+    if (agent !== undefined) {
+      this.countFree(agent, -1);
+      this.setOffered(agent, (sign === 1 ? add : subtract)(agent.offered, resources));
+    }
+    this.order.hold(frameworkId, role, resources, sign);
+    this.ledger.consume(role, resources, sign);
   }
 
-  private setAgent(agent: Omit<AgentStock, 'free'>): void {
-    const free = remaining(agent.total, add(agent.allocated, agent.offered));
-    this.agents.set(agent.agentId, { ...agent, free });
-    if (agent.connected && free.length > 0) this.withFree.add(agent.agentId);
+  private stockOf(view: AgentView, former: AgentStock | undefined): AgentStock | null {
+    const { agentId, status, mode } = view;
+    if (status.kind === 'removed') return null;
+    return {
+      agentId,
+      view,
+      state: status.kind === 'connected' ? mode.kind : status.kind,
+      needs: former?.view === view ? former.needs : this.needsOf(view),
+      placement: () => placementOf(view),
+      allocated: this.machine().agents.allocated(agentId),
+      offered: former?.offered ?? NO_RESOURCES,
+      free: NO_RESOURCES,
+    };
+  }
+
+  private needsOf(view: AgentView): number {
+    const { region } = this;
+    const remote = region !== null && (placementOf(view).region ?? region) !== region;
+    const gpus = this.policy.filterGpus && quantityOf(view.resources, 'gpus') > 0;
+    return (remote ? FRAMEWORK_CAPABILITY.regionAware : 0) | (gpus ? FRAMEWORK_CAPABILITY.gpuResources : 0);
+  }
+
+  /** What was free before must have been taken out of the sums. */
+  private setOffered(agent: AgentStock, offered: Resources): void {
+    agent.offered = offered;
+    agent.free = remaining(agent.view.resources, add(agent.allocated, offered));
+    this.countFree(agent, 1);
+    if (agent.state === 'active' && agent.free.length > 0) this.withFree.add(agent.agentId);
     else this.withFree.delete(agent.agentId);
   }
 
-  private heldBy(frameworkId: FrameworkId): ReadonlyMap<string, Resources> {
-    const held = new Map<string, Resources>(this.offeredOf.get(frameworkId));
-    for (const { role, allocated } of this.machine().frameworks.allocated(frameworkId)) {
-      held.set(role, add(held.get(role) ?? NO_RESOURCES, allocated));
-    }
-    return held;
+  private countFree({ state, free }: AgentStock, sign: Sign): void {
+    if (state === 'active') count(this.ledger.available, free, sign, isUnreservedScalar);
   }
 
-  private countHeld(frameworkId: FrameworkId, change: (a: Resources, b: Resources) => Resources): void {
-    for (const [role, held] of this.frameworks.get(frameworkId)?.held ?? []) {
-      const sum = change(this.heldByRole.get(role) ?? NO_RESOURCES, held);
-      if (sum.length === 0) this.heldByRole.delete(role);
-      else this.heldByRole.set(role, sum);
+  private countCapacity({ status, resources }: AgentView, sign: Sign): void {
+    if (status.kind === 'connected')
+      count(this.total, resources, sign, ({ name }) => !this.policy.unshared.includes(name));
+    for (const resource of resources) {
+      const { name } = resource;
+      this.largest.set(name, Math.max(this.largest.get(name) ?? 0, quantityOf(resources, name)));
+      const role = reservedRole(resource);
+      if (role === null || isRevocable(resource)) continue;
+      this.ledger.consume(role, quantities([resource]), sign);
+      this.reservationsChanged = true;
+    }
+  }
+
+  private frameworkStockOf(frameworkId: FrameworkId): FrameworkStock | null {
+    const view = this.machine().frameworks.get(frameworkId);
+    if (view === null || view.status.kind === 'completed') return null;
+    const { status, suppressed, subscription } = view;
+    const member = status.kind === 'connected' ? memberOf(status.connection.member) : null;
+    const clients = clientsOf(view);
+    const served = member !== null && this.reachable.has(member);
+    return {
+      subscription,
+      member,
+      clients,
+      active: served ? clients.filter(({ role }) => !suppressed.includes(role)) : [],
+    };
+  }
+
+  /** Tasks of a removed framework count until they have ended. */
+  private refreshHeld(frameworkId: FrameworkId): void {
+    const before = new Map(
+      this.heldByFramework.get(frameworkId)?.map(({ role, allocated }) => [role, allocated]),
+    );
+    const now = this.machine().frameworks.allocated(frameworkId);
+    if (now.length === 0) this.heldByFramework.delete(frameworkId);
+    else this.heldByFramework.set(frameworkId, now);
+    for (const { role, allocated } of now) {
+      if (before.get(role) === allocated) before.delete(role);
+      else {
+        this.order.hold(frameworkId, role, allocated, 1);
+        this.refreshRole(role);
+      }
+    }
+    for (const [role, allocated] of before) {
+      this.order.hold(frameworkId, role, allocated, -1);
+      this.refreshRole(role);
+    }
+  }
+
+  private refreshRole(role: string): void {
+    const before = this.heldByRole.get(role);
+    const now = this.machine().frameworks.heldByRole().get(role)?.unreserved;
+    if (now === before) return;
+    if (before !== undefined) this.ledger.consume(role, before, -1);
+    if (now === undefined) this.heldByRole.delete(role);
+    else {
+      this.heldByRole.set(role, now);
+      this.ledger.consume(role, now, 1);
     }
   }
 }

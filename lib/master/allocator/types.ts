@@ -1,7 +1,8 @@
 import type { AgentId, FrameworkId } from '../../base/index.js';
 import type { Resources } from '../../resources/index.js';
+import type { Amounts } from '../quota/amounts.js';
 
-/** Free resources of one agent for one framework in one role: all of them, or none (coarse-grained offers). */
+/** Free resources of one agent for one framework in one role. */
 export interface Grant {
   readonly frameworkId: FrameworkId;
   readonly role: string;
@@ -9,48 +10,55 @@ export interface Grant {
   readonly resources: Resources;
 }
 
+/** What offer constraints can select. */
+export interface Placement {
+  readonly hostname: string;
+  readonly region: string | undefined;
+  readonly zone: string | undefined;
+  /** Null for an attribute that is not text. */
+  readonly attributes: ReadonlyMap<string, string | null>;
+}
+
 /** An agent whose resources may be offered now. */
 export interface OfferableAgent {
   readonly agentId: AgentId;
-  /** Neither used by tasks nor in an outstanding offer. */
+  /** Neither in use nor in an outstanding offer. Shared volumes are always free. */
   readonly free: Resources;
-  readonly hasGpus: boolean;
+  /** Bits of FRAMEWORK_CAPABILITY without which a framework gets nothing of it. */
+  readonly needs: number;
+  readonly placement: () => Placement;
 }
 
-/** A framework that may get offers now: connected through a master that can be reached. */
-export interface OfferableFramework {
+/** An offer must contain all of at least one of these. Empty: any offer will do. */
+export type Minimum = readonly Amounts[];
+
+/** A framework in one of its roles. */
+export interface Client {
+  /** See `clientKey`. */
+  readonly key: string;
   readonly frameworkId: FrameworkId;
-  /** Roles that are not suppressed. */
-  readonly roles: readonly string[];
-  /** May use agents with GPUs. */
-  readonly gpus: boolean;
-  /** The quantities of its tasks, executors and outstanding offers, by role. */
-  readonly held: ReadonlyMap<string, Resources>;
+  readonly role: string;
+  /** Bits of FRAMEWORK_CAPABILITY. */
+  readonly capabilities: number;
+  /** Null: the configured minimum applies. */
+  readonly minimum: Minimum | null;
+  /** Its offer constraints; null when it has none. */
+  readonly admits: ((placement: Placement) => boolean) | null;
 }
 
-export interface MinimumOffer {
-  /** Less of both than this is not worth an offer. */
-  readonly cpuMilli: number;
-  readonly memoryMilli: number;
+export function clientKey(frameworkId: FrameworkId, role: string): string {
+  return `${frameworkId}\0${role}`;
 }
 
-/** Everything the decision depends on, as of one moment. */
-export interface AllocationInput {
-  /** The quantities of all connected agents: what shares are shares of. */
-  readonly total: Resources;
-  /** In the order in which they are given out. */
-  readonly agents: readonly OfferableAgent[];
-  readonly frameworks: readonly OfferableFramework[];
-  /** What all frameworks hold in a role, connected or not. */
-  readonly heldByRole: ReadonlyMap<string, Resources>;
-  readonly weightMilli: (role: string) => number;
-  /** Whether the framework declined these resources, or more of them, not long ago. */
-  readonly refused: (frameworkId: FrameworkId, role: string, agentId: AgentId, free: Resources) => boolean;
-  /** Those that leave their offers unanswered: they get what no other one may have. */
-  readonly silent: ReadonlySet<FrameworkId>;
-  readonly minimum: MinimumOffer;
-}
-
-/** Why a framework gets no offer of an agent in a role. */
+/** Why a client gets no offer of an agent. */
 export type NoOfferReason =
-  'nothing free' | 'below the minimum' | 'GPUs need the capability' | 'refused before';
+  | 'nothing is free'
+  | 'excluded by offer constraints'
+  | 'the agent has GPUs and the framework lacks GPU_RESOURCES'
+  | 'the agent is in another region and the framework lacks REGION_AWARE'
+  | 'reserved for other roles'
+  | 'revocable, shared or refined, and the framework lacks the capability'
+  | 'the quota limit is reached'
+  | 'held back for the quota guarantees of other roles'
+  | 'below the minimum allocatable resources'
+  | 'declined, and the filter has not expired';

@@ -88,15 +88,6 @@ export class OfferBook {
       .map((offer) => this.remove(offer));
   }
 
-  /** Offers to the framework, or of the agent. */
-  countOf(frameworkId: FrameworkId): number {
-    return this.byFramework.get(frameworkId)?.size ?? 0;
-  }
-
-  ofAgent(agentId: AgentId): ReadonlySet<Offer> {
-    return this.byAgent.get(agentId) ?? NO_OFFERS;
-  }
-
   private remove(offer: Offer): Offer {
     this.byId.delete(offer.offerId);
     unindex(this.byAgent, offer.agentId, offer);
@@ -105,5 +96,3 @@ export class OfferBook {
     return offer;
   }
 }
-
-const NO_OFFERS: ReadonlySet<Offer> = new Set();

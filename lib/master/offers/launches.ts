@@ -80,7 +80,7 @@ export class Launches implements LeaderLoop {
     this.desk.unused(call.frameworkId, call.offerIds);
     const offers = this.desk.take(call.frameworkId, call.offerIds);
     const refuseMs = Math.max(call.refuseMs, this.limits.shortestRefuseMs);
-    this.desk.decline(offers, (offer) => offer.resources, refuseMs);
+    this.desk.pass(offers, refuseMs);
     reply({ ok: true, revision: 0, body: DONE });
   }
 
@@ -136,6 +136,7 @@ export class Launches implements LeaderLoop {
     if (fault !== null) return refuse(fault);
     if (command.kind === 'accept' && command.operations.length === 0) {
       // Every step was invalid. A framework that repeats its mistake must not spin.
+      for (const offer of offers) this.desk.allocator.passed(offer);
       this.desk.decline(offers, () => held, Math.max(call.refuseMs, this.limits.shortestRefuseMs));
       return reply({ ok: true, revision: 0, body: DONE });
     }
@@ -213,7 +214,7 @@ export class Launches implements LeaderLoop {
 
   /** Others may have them at once. */
   private giveBack(offers: readonly Offer[]): void {
-    this.desk.decline(offers, (offer) => offer.resources, this.limits.refusedLaunchMs);
+    this.desk.pass(offers, this.limits.refusedLaunchMs);
   }
 
   private decided(key: string, open: Open, outcome: Outcome): void {
@@ -222,7 +223,7 @@ export class Launches implements LeaderLoop {
     open.waiters = [];
     if (outcome.kind === 'unknown') {
       // Kept: a repetition proposes it again, and the machine runs it once. Apply judges what is then left.
-      this.desk.release(open.offers);
+      this.desk.releaseUndecided(open.offers);
       open.offers = [];
       for (const reply of waiters) reply(lost(outcome.message));
       return;

@@ -1,13 +1,15 @@
 import { assert, type AgentId, type FrameworkId, type MemberId } from '../../base/index.js';
 import { LEVEL_OF_ACCEPT } from '../../state/index.js';
 import { Allocator, type AllocatorLimits } from '../allocator/allocator.js';
-import { explainOffers, type OfferExplanation } from '../allocator/explain.js';
+import { explain, type Explanation, type ExplainTarget } from '../allocator/explain.js';
 import { Filters } from '../allocator/filters.js';
 import { Inventory } from '../allocator/inventory.js';
+import { guarded, DRF_SORTER } from '../allocator/sorter.js';
 import type { Grant } from '../allocator/types.js';
 import type { MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { PUSH_TOPICS } from '../numbers.js';
+import { Deadlines } from '../time/deadlines.js';
 import { OfferBook } from './book.js';
 import { offerIdOf } from './offer-id.js';
 import { encodeOfferNews, encodeRescindNews, encodeVoidNews } from './push-codec.js';
@@ -15,14 +17,18 @@ import type { Offer, OfferLimits } from './types.js';
 
 /** Makes offers, withdraws them and takes back what is not used. All of it is soft: a new leader starts afresh. */
 export class OfferDesk implements LeaderLoop {
-  readonly inventory: Inventory;
+  /** Replaced with each term. */
+  inventory: Inventory;
   readonly filters: Filters;
   readonly allocator: Allocator;
   private readonly context: MasterContext;
-  private readonly limits: OfferLimits;
+  private readonly limits: OfferLimits & AllocatorLimits;
   private readonly nowMs: () => number;
   private readonly book: OfferBook;
-  private readonly reachableMembers: Set<MemberId> = new Set();
+  /** Offers of launches whose outcome is unknown. */
+  private readonly undecided: Deadlines<Offer>;
+  /** Made in the allocator's current slice. */
+  private unsent: Map<MemberId, Offer[]> = new Map();
   private term: number | null = null;
   private lastNumber = 0;
 
@@ -33,26 +39,29 @@ export class OfferDesk implements LeaderLoop {
     nowMs: () => number,
   ) {
     this.context = context;
-    this.limits = limits;
+    const failed = (why: string): void =>
+      context.logger.error({ why }, 'the sorter failed; DRF is used wherever it does');
+    this.limits =
+      limits.sorter === DRF_SORTER ? limits : { ...limits, sorter: guarded(limits.sorter, failed) };
     this.nowMs = nowMs;
     this.book = new OfferBook(slotMs);
     this.filters = new Filters(slotMs);
-    this.inventory = new Inventory(() => context.replica.machine);
-    this.allocator = new Allocator(context, limits, this.inventory, this.filters, {
-      reachable: (member) => this.reachableMembers.has(member),
-      silent: () => this.filters.silent(this.nowMs()),
-      grant: (grants) => this.make(grants),
+    this.undecided = new Deadlines(slotMs);
+    this.inventory = this.newInventory();
+    this.allocator = new Allocator(context, limits, this.filters, {
+      inventory: () => this.inventory,
+      nowMs,
+      grant: (grant) => this.make(grant),
+      flush: () => this.send(),
     });
   }
 
   start(term: number): void {
     this.term = term;
     this.lastNumber = 0;
-    for (const { id, connected } of this.context.replica.status().members) {
-      if (connected) this.reachableMembers.add(id);
-    }
-    this.reachableMembers.add(this.context.replica.memberId);
-    this.inventory.rebuild();
+    const { replica } = this.context;
+    const connected = replica.status().members.filter((member) => member.connected);
+    this.inventory.load([replica.memberId, ...connected.map(({ id }) => id)]);
     this.allocator.start(term);
   }
 
@@ -61,8 +70,8 @@ export class OfferDesk implements LeaderLoop {
     this.allocator.stop();
     this.book.clear();
     this.filters.clear();
-    this.inventory.clear();
-    this.reachableMembers.clear();
+    this.undecided.clear();
+    this.inventory = this.newInventory();
   }
 
   outstanding(): Offer[] {
@@ -84,10 +93,18 @@ export class OfferDesk implements LeaderLoop {
     const late = this.book.takeTimedOut(nowMs);
     this.withdraw(late);
     const untilMs = nowMs + this.limits.timeoutRefuseMs;
-    for (const { frameworkId, role, agentId, resources } of late) {
+    for (const offer of late) {
+      const { frameworkId, role, agentId, resources } = offer;
+      this.allocator.passed(offer);
       this.filters.refuse(frameworkId, role, agentId, resources, untilMs);
       this.filters.unanswered(frameworkId, this.limits.offerTimeoutMs, nowMs);
     }
+    for (const { role, resources, agentId } of this.undecided.expired(nowMs)) {
+      this.inventory.ledger.consume(role, resources, -1);
+      this.allocator.offerAgent(agentId);
+    }
+    // Not at once: the offer that a framework has just reserved from would be counted twice.
+    if (this.inventory.reservationsChanged) this.withdrawOverdrawn();
     this.allocator.tick(nowMs);
   }
 
@@ -95,14 +112,14 @@ export class OfferDesk implements LeaderLoop {
     if (this.term === null) return;
     // Offers that were on their way may be lost, and withdrawals too: that member begins with a clean sheet.
     this.context.replica.push(member, PUSH_TOPICS.offersVoid, encodeVoidNews(this.term));
-    this.reachableMembers.add(member);
+    this.inventory.setReachable(member, true);
     this.release(this.book.takeOfMember(member));
     this.allocator.offerEverything();
   }
 
   memberDown(member: MemberId): void {
     if (this.term === null) return;
-    this.reachableMembers.delete(member);
+    this.inventory.setReachable(member, false);
     this.release(this.book.takeOfMember(member));
   }
 
@@ -130,6 +147,24 @@ export class OfferDesk implements LeaderLoop {
     }
   }
 
+  /**
+   * As `release`, for a launch that may still be committed. Apply keeps the agent from being over-committed but knows no
+   * quota, so the offers count against that for as long again as an offer lasts.
+   */
+  releaseUndecided(offers: readonly Offer[]): void {
+    for (const offer of offers) {
+      this.inventory.ledger.consume(offer.role, offer.resources, 1);
+      this.undecided.set(offer, this.nowMs() + this.limits.offerTimeoutMs);
+    }
+    this.release(offers);
+  }
+
+  /** As `decline`, for offers of which the framework has used nothing. */
+  pass(offers: readonly Offer[], refuseMs: number): void {
+    for (const offer of offers) this.allocator.passed(offer);
+    this.decline(offers, (offer) => offer.resources, refuseMs);
+  }
+
   /** As `release`, but `rest` stays away from the framework for a while. */
   decline(offers: readonly Offer[], rest: (offer: Offer) => Grant['resources'], refuseMs: number): void {
     if (refuseMs > 0) {
@@ -152,31 +187,52 @@ export class OfferDesk implements LeaderLoop {
     this.withdraw(this.book.takeOfFramework(frameworkId, roles));
   }
 
-  explain(frameworkId: FrameworkId): OfferExplanation {
-    return explainOffers(frameworkId, {
-      input: this.allocator.input([]),
-      framework: this.inventory.frameworks.get(frameworkId),
-      agents: this.inventory.agents.values(),
-      offers: this.book.countOf(frameworkId),
-      reachable: (member) => this.reachableMembers.has(member),
-      offeredElsewhere: ({ agentId }) => this.book.ofAgent(agentId).size > 0,
-    });
+  quotasChanged(): void {
+    this.inventory.refreshQuotas();
+    this.withdrawOverdrawn();
+    this.allocator.offerEverything();
   }
 
-  private make(grants: readonly Grant[]): void {
+  /** Withdraws offers, the newest first, that are above a limit or keep a guarantee from being met. */
+  private withdrawOverdrawn(): void {
+    this.inventory.reservationsChanged = false;
+    if (!this.inventory.ledger.inForce) return;
+    const withdrawn: Offer[] = [];
+    for (const { frameworkId, offerId, role, resources } of this.book.all().reverse()) {
+      if (!this.inventory.ledger.isOverdrawn(role, resources)) continue;
+      const offers = this.book.take(frameworkId, [offerId]);
+      this.release(offers);
+      withdrawn.push(...offers);
+    }
+    this.rescind(withdrawn);
+  }
+
+  explain(target: ExplainTarget): Generator<void, Explanation> {
+    return explain(target, this.inventory, this.allocator.input(), this.book.all());
+  }
+
+  private newInventory(): Inventory {
+    const { replica, domain } = this.context;
+    return new Inventory(() => replica.machine, this.limits, domain?.fault_domain?.region.name ?? null);
+  }
+
+  private make(grant: Grant): void {
     const { term } = this;
     assert(term !== null, 'offers are made by a leader only');
-    if (grants.length === 0) return;
-    const timeoutAtMs = this.nowMs() + this.limits.offerTimeoutMs;
-    const byMember = new Map<MemberId, Offer[]>();
-    for (const grant of grants) {
-      const { member, subscription } = this.inventory.frameworks.get(grant.frameworkId)!;
-      assert(member !== null, () => `${grant.frameworkId} is not connected and was granted an offer`);
-      const offer = { ...grant, offerId: offerIdOf(term, ++this.lastNumber), subscription, member };
-      this.book.add(offer, timeoutAtMs);
-      this.inventory.offer(grant);
-      group(byMember, offer);
-    }
+    const { frameworkId, role, agentId, resources } = grant;
+    const { member, subscription } = this.inventory.frameworks.get(frameworkId)!;
+    assert(member !== null, () => `${frameworkId} is not connected and was granted an offer`);
+    const offerId = offerIdOf(term, ++this.lastNumber);
+    const offer = { offerId, frameworkId, role, agentId, resources, subscription, member };
+    this.book.add(offer, this.nowMs() + this.limits.offerTimeoutMs);
+    this.inventory.offer(offer);
+    group(this.unsent, offer);
+  }
+
+  private send(): void {
+    const byMember = this.unsent;
+    if (byMember.size === 0) return;
+    this.unsent = new Map();
     const { revision } = this.context.replica.machine;
     const scalar = !this.context.replica.allKnow(LEVEL_OF_ACCEPT);
     const topic = scalar ? PUSH_TOPICS.scalarOffers : PUSH_TOPICS.offers;
@@ -186,12 +242,16 @@ export class OfferDesk implements LeaderLoop {
   }
 
   private withdraw(offers: readonly Offer[]): void {
+    this.rescind(offers);
+    this.release(offers);
+  }
+
+  private rescind(offers: readonly Offer[]): void {
     const byMember = new Map<MemberId, Offer[]>();
     for (const offer of offers) group(byMember, offer);
     for (const [member, list] of byMember) {
       this.context.replica.push(member, PUSH_TOPICS.rescind, encodeRescindNews({ offers: list }));
     }
-    this.release(offers);
   }
 }
 

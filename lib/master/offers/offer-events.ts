@@ -1,6 +1,7 @@
 import type { AgentId, FrameworkId } from '../../base/index.js';
 import type { StateEvent } from '../../state/index.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
+import { QUOTA_NAMESPACE } from '../quota/index.js';
 import type { OfferDesk } from './offer-desk.js';
 
 /** Keeps the offers in step with the log: one refresh per agent and framework, whatever happened to them. */
@@ -11,12 +12,15 @@ export class OfferEvents {
   /** Frameworks that want offers again. */
   private readonly hopeful: Set<FrameworkId> = new Set();
   private readonly handlers: EventHandlers;
+  private quotasChanged = false;
+  private weightsChanged = false;
 
   constructor(desk: OfferDesk) {
     this.desk = desk;
     const agent = ({ agentId }: { readonly agentId: AgentId }): void => void this.agents.add(agentId);
     const changedAgent = (event: { readonly agentId: AgentId }): void => {
       this.desk.filters.agentChanged(event.agentId);
+      this.desk.allocator.endLap(event.agentId);
       agent(event);
     };
     const framework = ({ frameworkId }: { readonly frameworkId: FrameworkId }): void => {
@@ -48,20 +52,33 @@ export class OfferEvents {
         if (event.change === 'revived') this.revived(event.frameworkId, event.roles);
         else framework(event);
       },
-      'task-launched': both,
+      'record-changed': ({ namespace }) => {
+        this.quotasChanged ||= namespace === QUOTA_NAMESPACE;
+      },
+      'role-weight-changed': () => {
+        this.weightsChanged = true;
+      },
+      'task-launched': (event) => {
+        this.desk.allocator.endLap(event.agentId);
+        both(event);
+      },
       'resources-freed': both,
     };
   }
 
   applied(events: readonly StateEvent[]): void {
     dispatchEvents(events, this.handlers);
-    if (this.frameworks.size + this.agents.size + this.hopeful.size === 0) return;
     for (const frameworkId of this.frameworks) this.desk.inventory.refreshFramework(frameworkId);
     for (const agentId of this.agents) {
       this.desk.inventory.refreshAgent(agentId);
       this.desk.allocator.offerAgent(agentId);
     }
     for (const frameworkId of this.hopeful) this.desk.allocator.offerTo(frameworkId);
+    if (this.quotasChanged) this.desk.quotasChanged();
+    if (this.weightsChanged) this.desk.inventory.rerank();
+    this.quotasChanged = false;
+    this.weightsChanged = false;
+    if (this.frameworks.size + this.agents.size + this.hopeful.size === 0) return;
     this.frameworks.clear();
     this.agents.clear();
     this.hopeful.clear();

@@ -38,6 +38,7 @@ export function mesosOffer(machine: Machine, offer: Offer): mesos.Offer | null {
   // Mesos names the role of an offer only to frameworks that may have several.
   const namesRole = !overHttp || (framework.capabilities & FRAMEWORK_CAPABILITY.multiRole) !== 0;
   const attributes = attributesOf(agent);
+  const domain = agentInfoOf(agent)?.domain;
   const executorIds = machine.executors
     .ofAgent(offer.agentId)
     .filter(({ frameworkId }) => frameworkId === offer.frameworkId)
@@ -47,6 +48,7 @@ export function mesosOffer(machine: Machine, offer: Offer): mesos.Offer | null {
     framework_id: { value: offer.frameworkId },
     agent_id: { value: offer.agentId },
     hostname: agent.hostname,
+    ...(domain && { domain }),
     ...(overHttp ? { url: urlOf(agent) } : {}),
     resources: toMesos(offer.resources, namesRole ? { allocatedTo: offer.role, unrefined } : { unrefined }),
     ...(attributes.length === 0 ? {} : { attributes }),

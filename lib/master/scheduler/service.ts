@@ -339,7 +339,10 @@ export class MemberScheduler implements SchedulerService {
       subscribed: {
         framework_id: { value: frameworkId },
         heartbeat_interval_seconds: this.limits.heartbeatMs / 1000,
-        master_info: masterInfoOf(this.context.replica.status().self, stream.overHttp),
+        master_info: {
+          ...masterInfoOf(this.context.replica.status().self, stream.overHttp),
+          ...(this.context.domain && { domain: this.context.domain }),
+        },
       },
     });
   }

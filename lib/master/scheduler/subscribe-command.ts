@@ -10,6 +10,8 @@ import {
   type Machine,
 } from '../../state/index.js';
 import { mesosCodecs, type mesos } from '../../wire/index.js';
+import { compileConstraints } from '../allocator/constraints.js';
+import { offerFiltersFault } from '../allocator/minimum.js';
 import type { MasterContext } from '../context.js';
 import { frameworkInfoOf } from '../mesos/index.js';
 import type { CallOf } from './job.js';
@@ -56,7 +58,12 @@ export function subscribeCommand(
     ...factsOf(frameworkId, info, subscribe, overHttp),
     connection,
   } as const;
-  return overHttp || replica.allKnow(LEVEL_OF_ACCEPT) ? { ...command, commandVersion: 2, streamId } : command;
+  if (overHttp || replica.allKnow(LEVEL_OF_ACCEPT)) return { ...command, commandVersion: 2, streamId };
+  if (command.constraints === undefined) return command;
+  throw new TepuiError(
+    'UNSUPPORTED',
+    'offer constraints need all masters to run this release; finish the upgrade first',
+  );
 }
 
 /** UPDATE_FRAMEWORK as a command. Throws INVALID_ARGUMENT or UNSUPPORTED. */
@@ -88,13 +95,8 @@ function factsOf(
   call: mesos.CallSubscribe,
   overHttp: boolean,
 ): FrameworkFacts {
-  // Frameworks of Mesos cope with masters that ignore both, as Mesos did before 1.8 and 1.11.
-  if (!overHttp && Object.keys(call.offer_constraints?.role_constraints ?? {}).length > 0) {
-    throw new TepuiError('UNSUPPORTED', 'offer constraints are not supported by this release');
-  }
-  if (!overHttp && Object.keys(info.offer_filters ?? {}).length > 0) {
-    throw new TepuiError('UNSUPPORTED', 'offer filters of a framework are not supported by this release');
-  }
+  const fault = offerFiltersFault(info);
+  if (fault !== null) invalid(fault);
   const capabilities = capabilitiesOf(info);
   const roles = rolesOf(info, (capabilities & FRAMEWORK_CAPABILITY.multiRole) !== 0);
   if (overHttp && roles.length < (info.roles?.length ?? 0))
@@ -109,7 +111,18 @@ function factsOf(
     failoverTimeoutMs: failoverMsOf(info.failover_timeout ?? 0, overHttp),
     capabilities,
     spec: mesosCodecs.frameworkInfo.encode({ ...info, id: { value: frameworkId } }),
+    ...constraintsOf(call.offer_constraints ?? {}, roles),
   };
+}
+
+function constraintsOf(
+  constraints: mesos.OfferConstraints,
+  roles: readonly string[],
+): Pick<FrameworkFacts, 'constraints'> {
+  const constrained = [...compileConstraints(constraints).keys()];
+  const foreign = constrained.find((role) => !roles.includes(role));
+  if (foreign !== undefined) invalid(`offer_constraints: role ${foreign} is none of the framework's`);
+  return constrained.length === 0 ? {} : { constraints: mesosCodecs.offerConstraints.encode(constraints) };
 }
 
 function idOf(ofCall: string | undefined, ofInfo: string | undefined, random: Random): FrameworkId {

@@ -3,6 +3,7 @@ import type { IsolationSettings } from '../../agent/isolation/settings.js';
 import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
+import { domainSchema, type DomainConfig } from './domain.js';
 import { httpSchema, type HttpConfig } from './http.js';
 import { executorsSchema } from './executors.js';
 import { fetcherSchema } from './fetcher.js';
@@ -59,6 +60,7 @@ export interface MasterConfig {
   readonly zookeeper: ZooKeeperConfig;
   readonly http: HttpConfig;
   readonly mesos: MesosConfig;
+  readonly domain?: DomainConfig | undefined;
   /** Scheduled backups: snapshot files in a folder. */
   readonly backup?: BackupConfig | undefined;
   /** Memory that the replicated state may take on this member. */
@@ -74,6 +76,7 @@ export interface AgentConfig {
   readonly hostname?: string | undefined;
   readonly resources: ResourcesConfig;
   readonly attributes: AttributesConfig;
+  readonly domain?: DomainConfig | undefined;
   readonly listen: { readonly http?: string | undefined };
   readonly executors: ExecutorTiming;
   readonly fetcher: FetcherLimits;
@@ -207,6 +210,11 @@ const masterKeys = z.strictObject({
   zookeeper: zookeeperSchema.prefault({}).describe('Settings of the ZooKeeper port.'),
   http: httpSchema.prefault({}).describe('Who may use the scheduler API on the HTTP listener.'),
   mesos: mesosSchema.prefault({}).describe('Settings for Mesos frameworks.'),
+  domain: domainSchema
+    .optional()
+    .describe(
+      'The fault domain of this master. Give all masters the same region: agents in another one are offered only to frameworks with the capability `REGION_AWARE`.',
+    ),
   backup: z
     .strictObject({
       dir: localPath.describe('The directory that snapshot files are written to.'),
@@ -298,6 +306,7 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .describe(
       'Labels that frameworks place tasks by: `rack: r1`, `level: 2`, `slots: [1-4]`, `zones: {a, b}`.',
     ),
+  domain: domainSchema.optional().describe('The fault domain of this agent, which its offers carry.'),
   listen: z
     .strictObject({
       http: z

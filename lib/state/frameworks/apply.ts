@@ -45,6 +45,7 @@ function factsFault(turn: Turn, facts: FrameworkFacts, version: 1 | 2): Refusal 
       : mesosIdFault('framework_info.id', facts.frameworkId, limits),
     ...texts.map((text) => textFault('a name, user, principal or role', text, limits.messageBytes)),
     lengthFault('a framework spec', facts.spec.length, limits.specBytes),
+    lengthFault('offer constraints (bytes)', facts.constraints?.length ?? 0, limits.specBytes),
     lengthFault('capabilities', facts.capabilities, CAPABILITY_MASK),
     rolesFault(facts, version),
   );
@@ -53,7 +54,19 @@ function factsFault(turn: Turn, facts: FrameworkFacts, version: 1 | 2): Refusal 
 function factsOf(facts: FrameworkFacts): FrameworkFacts {
   const { frameworkId, name, user, principal, roles, suppressed, failoverTimeoutMs, capabilities, spec } =
     facts;
-  return { frameworkId, name, user, principal, roles, suppressed, failoverTimeoutMs, capabilities, spec };
+  const { constraints } = facts;
+  return {
+    frameworkId,
+    name,
+    user,
+    principal,
+    roles,
+    suppressed,
+    failoverTimeoutMs,
+    capabilities,
+    spec,
+    ...(constraints && { constraints }),
+  };
 }
 
 function identityFault(before: FrameworkView, facts: FrameworkFacts): Refusal | null {
@@ -119,7 +132,8 @@ export function applyUpdate(state: State, turn: Turn, command: FrameworkUpdate):
   const fault = factsFault(turn, command, 2) ?? identityFault(before, command);
   if (fault !== null) return refuseWith(turn, fault);
   const { revision } = turn;
-  state.frameworks.put({ ...before, ...factsOf(command), revision });
+  const { constraints: _replaced, ...kept } = before;
+  state.frameworks.put({ ...kept, ...factsOf(command), revision });
   const removedRoles = before.roles.filter((role) => !command.roles.includes(role));
   const wasOffered = (role: string): boolean =>
     before.roles.includes(role) && !before.suppressed.includes(role);

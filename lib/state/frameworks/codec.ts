@@ -41,6 +41,19 @@ function readFacts(r: ByteReader): FrameworkFacts {
   };
 }
 
+function writeConstraints(w: ByteWriter, { constraints }: FrameworkFacts): void {
+  w.bytes(constraints ?? new Uint8Array(0));
+}
+
+function readConstraints(r: ByteReader): Pick<FrameworkFacts, 'constraints'> {
+  const bytes = r.bytes();
+  return bytes.length === 0 ? {} : { constraints: bytes.slice() };
+}
+
+function recordVersionOf({ streamId, constraints }: FrameworkView): number {
+  return streamId === '' && constraints === undefined ? 1 : 2;
+}
+
 function writeStatus(w: ByteWriter, status: FrameworkStatus): void {
   writeChoice(w, STATUSES, status.kind);
   if (status.kind === 'connected') {
@@ -64,9 +77,9 @@ export const FRAMEWORK_RECORD: RecordCodec<FrameworkView> = {
     writeStatus(w, framework.status);
     w.uint(framework.subscription).uint(framework.registeredMs).uint(framework.reregisteredMs);
     w.uint(framework.revision);
-    if (framework.streamId !== '') w.text(framework.streamId);
+    if (recordVersionOf(framework) === 2) writeConstraints(w.text(framework.streamId), framework);
   },
-  versionOf: ({ streamId }) => (streamId === '' ? 1 : 2),
+  versionOf: recordVersionOf,
   read: (r, version) => ({
     ...readFacts(r),
     status: readStatus(r),
@@ -74,7 +87,7 @@ export const FRAMEWORK_RECORD: RecordCodec<FrameworkView> = {
     registeredMs: r.uint(),
     reregisteredMs: r.uint(),
     revision: r.uint(),
-    streamId: version === 1 ? '' : r.text(),
+    ...(version === 1 ? { streamId: '' } : { streamId: r.text(), ...readConstraints(r) }),
   }),
 };
 
@@ -84,17 +97,22 @@ export const FRAMEWORK_CODECS: CodecsOf<FrameworkCommand> = {
     write: (w, c) => {
       writeFacts(w, c);
       writeConnection(w, c.connection);
-      if (c.commandVersion === 2) w.text(c.streamId);
+      if (c.commandVersion === 2) writeConstraints(w.text(c.streamId), c);
     },
     read: (r, version) => {
       const first = { kind: 'framework-subscribe' as const, ...readFacts(r), connection: readConnection(r) };
-      return version === 1 ? first : { ...first, commandVersion: 2, streamId: r.text() };
+      return version === 1
+        ? first
+        : { ...first, commandVersion: 2, streamId: r.text(), ...readConstraints(r) };
     },
   },
   'framework-update': {
     grows: false,
-    write: writeFacts,
-    read: (r) => ({ kind: 'framework-update', ...readFacts(r) }),
+    write: (w, c) => {
+      writeFacts(w, c);
+      writeConstraints(w, c);
+    },
+    read: (r) => ({ kind: 'framework-update', ...readFacts(r), ...readConstraints(r) }),
   },
   'framework-disconnect': {
     grows: false,

@@ -39,6 +39,8 @@ export interface FrameworkFacts {
   readonly capabilities: number;
   /** Opaque: handed out, never decoded here. */
   readonly spec: Uint8Array;
+  /** Its offer constraints, opaque too; absent when it has none. Version 1 cannot carry them. */
+  readonly constraints?: Uint8Array;
 }
 
 /**
@@ -124,6 +126,7 @@ export interface FrameworkView {
   readonly failoverTimeoutMs: number;
   readonly capabilities: number;
   readonly spec: Uint8Array;
+  readonly constraints?: Uint8Array;
   readonly status: FrameworkStatus;
   /** `Mesos-Stream-Id` of its last subscription; empty when that came over gRPC. */
   readonly streamId: string;

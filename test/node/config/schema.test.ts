@@ -39,7 +39,12 @@ describe("a master's configuration", () => {
         saslUsers: {},
       },
       http: { open: false, allowedHosts: [] },
-      mesos: { offerTimeoutMs: 30_000 },
+      mesos: {
+        offerTimeoutMs: 30_000,
+        minAllocatableResources: 'cpus:0.01|mem:32',
+        filterGpuResources: true,
+        fairSharingExcludedResources: [],
+      },
       memoryBudgetMb: defaultBudgetMb(),
       logLevel: 'info',
     });

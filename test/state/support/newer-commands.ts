@@ -36,7 +36,8 @@ export function newerCommand(random: SeededRandom, machine: Machine, command: Pl
       const { connection: _, ...facts } = command;
       const known = machine.frameworks.get(command.frameworkId) !== null;
       if (known && chance(random, 0.3)) return { ...facts, kind: 'framework-update' };
-      return { ...command, commandVersion: 2, streamId: chance(random, 0.7) ? 'stream' : '' };
+      const constraints = facts.name.length % 2 === 0 ? { constraints: Uint8Array.of(10, 0) } : {};
+      return { ...command, ...constraints, commandVersion: 2, streamId: chance(random, 0.7) ? 'stream' : '' };
     }
     case 'framework-disconnect':
       return { ...command, commandVersion: 2, graceMs: 90_000 };

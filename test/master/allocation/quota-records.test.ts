@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { quotaWrite, quotas, roleTree } from '../../lib/master/index.js';
-import { formatResources, parseResources } from '../../lib/resources/index.js';
+import { quotaWrite, quotas, roleTree } from '../../../lib/master/index.js';
+import { formatResources, parseResources } from '../../../lib/resources/index.js';
 import { quota, setQuota } from './quota-support.js';
-import { World, acceptedAt, taskInfo } from './world.js';
+import { World, acceptedAt, taskInfo } from '../world.js';
 
 function cluster(): World {
   const world = new World();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { quotaWrite } from '../../lib/master/index.js';
-import type { mesos, quota as wire } from '../../lib/wire/index.js';
-import type { World } from './world.js';
+import { quotaWrite } from '../../../lib/master/index.js';
+import type { mesos, quota as wire } from '../../../lib/wire/index.js';
+import type { World } from '../world.js';
 
 type Units = Readonly<Record<string, number>>;
 
