@@ -151,6 +151,7 @@ export class Agent {
     if (state.kind !== 'starting') return;
     this.state = { ...state, kind: 'running' };
     warnOfShortage(this.options, state.parts.containers.running());
+    state.parts.oversubscription.start();
     state.session.start();
     this.settleStart?.resolve();
   }
@@ -173,6 +174,8 @@ export class Agent {
         onRegistered: (registered, send) => onRegistered(parts, registered, send),
         onDisconnected: () => {
           parts.outbox.disconnected();
+          parts.volumes.disconnected();
+          parts.oversubscription.disconnected();
           parts.table.executors.disconnected();
         },
         onOrder: (order) => onOrder(parts, order),
@@ -219,7 +222,7 @@ export class Agent {
 }
 
 function onRegistered(
-  { checkpoint, table, outbox }: AgentParts,
+  { checkpoint, table, outbox, volumes, oversubscription }: AgentParts,
   registered: Registered,
   send: (message: AgentMessage) => void,
 ): void {
@@ -228,17 +231,21 @@ function onRegistered(
   table.seen(revision);
   table.abandon(registered.unknownTasks);
   table.allowStarts();
+  volumes.connected(send);
+  oversubscription.connected(send);
   outbox.connected((update) => send({ kind: 'update', update }));
   table.executors.connected(send);
 }
 
-function onOrder({ table, containers }: AgentParts, order: Order): void {
+function onOrder({ table, volumes, containers }: AgentParts, order: Order): void {
   switch (order.kind) {
     case 'launch':
       table.launch(order);
       return order.executor && containers.update(executorProcess(order.executor));
     case 'kill':
       return table.kill(order);
+    case 'deleteVolume':
+      return void volumes.delete(order);
     case 'update-committed':
       return table.committed(order);
     case 'shutdown-executor':
@@ -251,8 +258,9 @@ function onOrder({ table, containers }: AgentParts, order: Order): void {
 }
 
 /** Closes every connection. Tasks and executors run on. */
-function letGo({ listener, table, holder }: AgentParts, session: Session): void {
+function letGo({ listener, table, oversubscription, holder }: AgentParts, session: Session): void {
   session.stop();
+  oversubscription.close();
   table.close();
   listener.close();
   holder.close();

@@ -1,4 +1,5 @@
 import type { AgentId, ClusterId } from '../base/index.js';
+import type { VolumeName, mesos } from '../wire/index.js';
 import type {
   ExecutorRef,
   ExecutorToRun,
@@ -55,6 +56,7 @@ export type Order =
   | Kill
   | UpdateCommitted
   | ExecutorMessage
+  | ({ readonly kind: 'deleteVolume' } & VolumeName)
   | { readonly kind: 'shutdown-executor'; readonly run: RunRef }
   | { readonly kind: 'executor-exit-committed'; readonly run: RunRef; readonly revision: number };
 
@@ -74,6 +76,8 @@ export type MasterMessage = Registered | Order | Refused | MasterHeartbeat;
 
 export type AgentMessage =
   | { readonly kind: 'update'; readonly update: StatusUpdate }
+  | ({ readonly kind: 'volumeDeleted' } & VolumeName)
+  | { readonly kind: 'estimate'; readonly resources: readonly mesos.Resource[] }
   | { readonly kind: 'executor-exit'; readonly run: RunRef; readonly waitStatus: number | null }
   | ExecutorMessage
   | { readonly kind: 'heartbeat'; readonly sentAtMs: number };

@@ -8,6 +8,7 @@ import type { Holder } from './holder/port.js';
 import type { IsolationSettings } from './isolation/settings.js';
 import type { MasterConnector } from './link.js';
 import type { Platform } from './platform/index.js';
+import type { Estimator } from './revocable/estimator.js';
 import { SESSION_TIMING, type SessionTiming } from './session/timing.js';
 
 export interface AgentLimits {
@@ -77,6 +78,9 @@ export interface AgentOptions {
   /** What tasks get as PATH, HOME and LANG. Default: that of this process. */
   readonly host?: HostEnvironment;
   readonly limits?: Partial<AgentLimits>;
+  /** Absent: the agent has no revocable resources. */
+  readonly estimator?: Estimator | undefined;
+  readonly estimateIntervalMs?: number | undefined;
   readonly fetcher?: Partial<FetcherLimits>;
   readonly isolation?: Partial<IsolationSettings>;
   readonly executors?: Partial<ExecutorTiming>;

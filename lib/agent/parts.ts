@@ -21,8 +21,11 @@ import { executorOrder, taskOrder, type OrderContext } from './processes/order.j
 import { PreparingHolder } from './processes/preparing-holder.js';
 import { makeSandboxesReachable } from './processes/reachable.js';
 import { Sandboxes } from './processes/sandboxes.js';
+import { ESTIMATE_INTERVAL_MS, Oversubscription } from './revocable/oversubscription.js';
 import { TaskTable } from './tasks/table.js';
 import { Outbox } from './updates/outbox.js';
+import { VolumeIsolator } from './volumes/isolator.js';
+import { VolumeStore } from './volumes/store.js';
 
 /** What a running agent consists of, besides its way to the masters. */
 export interface AgentParts {
@@ -31,6 +34,8 @@ export interface AgentParts {
   readonly checkpoint: Checkpoint;
   readonly holder: Holder;
   readonly containers: Containers;
+  readonly volumes: VolumeStore;
+  readonly oversubscription: Oversubscription;
   readonly outbox: Outbox;
   readonly table: TaskTable;
   /** Started only if the options ask for it. */
@@ -54,19 +59,36 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const supervisor = options.holder ?? makeHolder(options, folder, platform);
     const listener = new AgentListener({ listen: options.http?.listen, folder, logger });
     const context = orderContext(options, { folder, platform, listener });
+    const records = new ContainerRecords(checkpoint.model, context);
+    const volumes = new VolumeStore(folder.root, () => checkpoint.model.agentId, logger);
     const containers = new Containers({
-      isolators: isolatorChain(options, folder),
-      records: new ContainerRecords(checkpoint.model, context),
+      isolators: [
+        new VolumeIsolator(volumes, (container) => records.volumesOf(container)),
+        ...isolatorChain(options, folder),
+      ],
+      records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
       clock: options.clock,
       timers,
       logger,
     });
     const holder = new PreparingHolder(supervisor, sandboxes, fetcher, containers);
+    const oversubscription = makeOversubscription(options, containers, records, supervisor);
     const outbox = makeOutbox(options);
     const table = makeTable(options, { context, checkpoint, holder, outbox, sandboxes });
     load(options, platform, checkpoint, table);
-    return { platform, lock, checkpoint, holder, containers, outbox, table, listener };
+    return {
+      platform,
+      lock,
+      checkpoint,
+      holder,
+      containers,
+      volumes,
+      oversubscription,
+      outbox,
+      table,
+      listener,
+    };
   } catch (error) {
     lock.release();
     throw error;
@@ -99,6 +121,25 @@ function holderClient(options: AgentOptions, folder: AgentFolder, platform: Plat
     ...(holderMain === undefined ? {} : { mainFile: holderMain }),
   });
   return new HolderClient({ folder, platform, launch, clock, timers, logger });
+}
+
+function makeOversubscription(
+  options: AgentOptions,
+  containers: Containers,
+  records: ContainerRecords,
+  supervisor: Holder,
+): Oversubscription {
+  const { estimator, estimateIntervalMs = ESTIMATE_INTERVAL_MS, resources, timers, logger } = options;
+  return new Oversubscription({
+    estimator,
+    intervalMs: estimateIntervalMs,
+    resources,
+    containers,
+    revisionOf: (container) => records.revisionOf(container),
+    kill: ({ name }, limitation) => supervisor.kill(name, 0, limitation),
+    timers,
+    logger,
+  });
 }
 
 function makeOutbox(options: AgentOptions): Outbox {

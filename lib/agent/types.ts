@@ -1,6 +1,6 @@
 import type { AgentId, ClusterId, ExecutorId, FrameworkId, TaskId } from '../base/index.js';
 import type { MesosAttribute, Resources } from '../resources/index.js';
-import type { mesos } from '../wire/index.js';
+import type { VolumeUse, mesos } from '../wire/index.js';
 
 /** What names a task: its id is unique within its framework only. */
 export interface TaskRef {
@@ -66,6 +66,8 @@ export interface TaskToRun extends TaskRef {
   readonly resources: ResourceAmounts;
   /** From SIGTERM to SIGKILL when the task is killed. */
   readonly killGraceMs: number;
+  /** Its persistent volumes. Absent if there are none. */
+  readonly volumes?: readonly VolumeUse[];
   /** Counts where the agent can switch users. */
   readonly frameworkUser?: string;
   /** `FrameworkInfo.checkpoint`. */
@@ -83,7 +85,8 @@ export interface TaskToRun extends TaskRef {
   readonly executor?: { readonly run: RunRef; readonly taskInfo: string };
 }
 
-export interface ExecutorToRun extends RunRef, Pick<TaskToRun, 'command' | 'frameworkUser' | 'checkpoint'> {
+export interface ExecutorToRun
+  extends RunRef, Pick<TaskToRun, 'command' | 'volumes' | 'frameworkUser' | 'checkpoint'> {
   /** Absent: the agent's default. */
   readonly shutdownGraceMs?: number;
   /** For the SUBSCRIBED event: protobuf as base64. */
@@ -121,6 +124,7 @@ export type Reason =
   | 'EXECUTOR_REREGISTRATION_TIMEOUT'
   | 'AGENT_RESTARTED'
   | 'CONTAINER_LAUNCH_FAILED'
+  | 'CONTAINER_PREEMPTED'
   | 'CONTAINER_LIMITATION_MEMORY'
   | 'CONTAINER_LIMITATION_DISK'
   | 'MAX_COMPLETION_TIME_REACHED'

@@ -10,6 +10,7 @@ import { FailoverTimers } from './failover/failover-timers.js';
 import type { LeaderLoop } from './leader-loop.js';
 import type { MasterLimits } from './limits.js';
 import { LivenessLoop } from './liveness/index.js';
+import { MaintenanceLoop } from './maintenance/index.js';
 import { CALL_METHODS } from './numbers.js';
 import { decodeAcceptCall, decodeDeclineCall } from './offers/call-codec.js';
 import { answerExplanation } from './offers/explain-call.js';
@@ -34,6 +35,7 @@ export class LeaderOffice {
   private readonly failover: FailoverTimers;
   private readonly sweeps: Sweeps;
   private readonly collector: Collector;
+  private readonly maintenance: MaintenanceLoop;
   private readonly serverList: ServerList;
   private readonly desk: OfferDesk;
   private readonly offerEvents: OfferEvents;
@@ -58,7 +60,18 @@ export class LeaderOffice {
     this.desk = new OfferDesk(context, { ...limits.offers, ...limits.allocator }, sweepMs, nowMs);
     this.offerEvents = new OfferEvents(this.desk);
     this.launches = new Launches(context, limits.offers, this.desk);
-    this.resting = [this.liveness, this.failover, this.sweeps, this.collector, this.serverList];
+    this.maintenance = new MaintenanceLoop(context, (agentId) => {
+      this.desk.filters.agentChanged(agentId);
+      this.desk.withdrawAgent(agentId);
+    });
+    this.resting = [
+      this.liveness,
+      this.failover,
+      this.sweeps,
+      this.collector,
+      this.serverList,
+      this.maintenance,
+    ];
     this.loops = [
       time,
       this.liveness,
@@ -69,6 +82,7 @@ export class LeaderOffice {
       new SoftQuotas(context, limits.softQuotas),
       this.desk,
       this.launches,
+      this.maintenance,
       checkpoints,
     ];
   }
@@ -127,6 +141,7 @@ export class LeaderOffice {
     this.liveness.applied(events);
     this.failover.applied(events);
     this.sweeps.applied(events);
+    this.maintenance.applied(events);
     this.offerEvents.applied(events);
     if (events.some((event) => event.kind === 'alarm-raised' || event.kind === 'alarm-cleared'))
       this.review();

@@ -1,9 +1,12 @@
 import { hostname, totalmem, availableParallelism } from 'node:os';
 import { statfsSync } from 'node:fs';
-import { lifelineFd, runAgentProcess } from '../agent/index.js';
+import { fixedEstimator, lifelineFd, runAgentProcess } from '../agent/index.js';
 import { SYSTEM } from '../client/internal.js';
+import { add } from '../resources/index.js';
 import { loadTls } from '../wire/index.js';
 import { domainInfoOf } from './config/domain.js';
+import { checkDisks, diskResources } from './config/disks.js';
+import { fixedAmounts } from './config/oversubscription.js';
 import { attributesOf, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
 import { dieOnUncaught } from './fatal.js';
@@ -18,6 +21,7 @@ const SPARE_MEMORY_MB = 512;
 /** The checks that need neither the masters nor the data directory; `tepui config check` makes them too. */
 export function checkAgent(config: AgentConfig): void {
   if (config.tls !== undefined) loadTls(config.tls);
+  checkDisks(config.disks ?? []);
 }
 
 /** Runs an agent as the business of this process; see `runAgentProcess` for signals and exit codes. */
@@ -28,10 +32,16 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   const logger = echoWarnings(fileLogger(config.dataDir, config.logLevel, { agent: config.id }));
   dieOnUncaught(logger);
   const fd = lifelineFd(process.env);
+  const revocable = fixedAmounts(config.oversubscription);
   await runAgentProcess({
     folder: config.dataDir,
     hostname: config.hostname ?? hostname(),
-    resources: resourcesOf(config.resources, { ...hostAmounts(config.dataDir), ...deviceCounts(config) }),
+    resources: add(
+      resourcesOf(config.resources, { ...hostAmounts(config.dataDir), ...deviceCounts(config) }),
+      diskResources(config.disks ?? []),
+    ),
+    estimator: revocable === null ? undefined : fixedEstimator(revocable),
+    estimateIntervalMs: config.oversubscription?.intervalMs,
     // The name that its operator gave it: lists show it beside the id that the group gave it.
     attributes: attributesOf({ name: config.id, ...config.attributes }),
     domain: domainInfoOf(config.domain),

@@ -49,6 +49,20 @@ export interface ExecutorExit {
   readonly waitStatus: number | null;
 }
 
+/** The directory behind a persistent volume. */
+export interface VolumeName {
+  readonly id: string;
+  readonly instance: number;
+  /** Of its disk; empty for the agent's data directory. */
+  readonly root: string;
+}
+
+export interface VolumeUse {
+  readonly volume: VolumeName;
+  readonly containerPath: string;
+  readonly readOnly: boolean;
+}
+
 export interface TaskReport {
   readonly frameworkId: FrameworkId;
   readonly taskId: TaskId;
@@ -99,6 +113,8 @@ export type AgentMessage =
   | ({ readonly kind: 'register' } & RegisterAgent)
   | ({ readonly kind: 'update' } & StatusUpdate)
   | { readonly kind: 'heartbeat'; readonly sentAtMs: number }
+  | ({ readonly kind: 'volumeDeleted' } & VolumeName)
+  | { readonly kind: 'estimate'; readonly resources: readonly Resource[] }
   | ({ readonly kind: 'executorExit' } & ExecutorExit)
   | ({ readonly kind: 'executorMessage' } & ExecutorMessage);
 
@@ -127,6 +143,8 @@ export type MasterMessage =
       readonly frameworkUser: string;
       /** Null from masters of release 0.1.0. */
       readonly framework: FrameworkInfo | null;
+      readonly volumes: readonly VolumeUse[];
+      readonly executorVolumes: readonly VolumeUse[];
       readonly reportStarting: boolean;
       /** Of the executor run that is to get the task; 0 for a command task. */
       readonly executorRevision: number;
@@ -138,6 +156,7 @@ export type MasterMessage =
       readonly revision: number;
       readonly launchRevision: number;
     } & TaskRef)
+  | ({ readonly kind: 'deleteVolume' } & VolumeName)
   | ({ readonly kind: 'refused' } & Refusal)
   | { readonly kind: 'heartbeat'; readonly revision: number }
   | ({ readonly kind: 'shutdownExecutor' } & ExecutorRun)
@@ -158,6 +177,14 @@ const executorMessage: Codec<ExecutorMessage> = struct<ExecutorMessage>({
   frameworkId: branded(),
   executorId: branded(),
   data: bytes,
+});
+
+const volumeName: Codec<VolumeName> = struct<VolumeName>({ id: text, instance: uint64, root: text });
+
+const volumeUse: Codec<VolumeUse> = struct<VolumeUse>({
+  volume: nested(volumeName),
+  containerPath: text,
+  readOnly: bool,
 });
 
 const statusUpdate: Codec<StatusUpdate> = struct<StatusUpdate>({
@@ -199,6 +226,8 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
 const agentMessage: Codec<AgentMessage> = union<AgentMessage>('message', {
   register: nested(register),
   update: nested(statusUpdate),
+  volumeDeleted: nested(volumeName),
+  estimate: nested(struct({ resources: repeated(foreign<Resource>()) })),
   heartbeat: nested(struct({ sentAtMs: uint64 })),
   executorExit: nested(struct<ExecutorExit>({ run: nested(executorRun), waitStatus: uint64OrNull })),
   executorMessage: nested(executorMessage),
@@ -222,6 +251,8 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       revision: uint64,
       frameworkUser: text,
       framework: nestedOrNull(foreign<FrameworkInfo>()),
+      volumes: repeated(volumeUse),
+      executorVolumes: repeated(volumeUse),
       reportStarting: bool,
       executorRevision: uint64,
     }),
@@ -243,6 +274,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       launchRevision: uint64,
     }),
   ),
+  deleteVolume: nested(volumeName),
   refused: nested(refusal),
   heartbeat: nested(struct({ revision: uint64 })),
   shutdownExecutor: nested(executorRun),

@@ -15,6 +15,8 @@ export {
   type TaskExit,
   type TaskRef,
   type TaskReport,
+  type VolumeName,
+  type VolumeUse,
 } from './agent.js';
 export { GrpcChannel, type CallOptions, type GrpcChannelOptions } from './channel.js';
 export { type ClientStream, type ClientStreamListener } from './client-stream.js';
@@ -69,6 +71,7 @@ export {
   TASK_STATUS_REASON_NUMBERS,
   TASK_STATUS_SOURCE_NUMBERS,
 } from './mesos/generated/numbers.js';
+export type * as maintenance from './mesos/generated/maintenance.js';
 export type * as master from './mesos/generated/master.js';
 export type * as quota from './mesos/generated/quota.js';
 export type * as mesos from './mesos/index.js';

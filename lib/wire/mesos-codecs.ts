@@ -2,6 +2,7 @@ import { MalformedError } from '../base/index.js';
 import { jsonCodec, messageCodec, type JsonCodec, type MessageCodec } from './codec.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
 import type * as executor from './mesos/generated/executor.js';
+import type * as maintenance from './mesos/generated/maintenance.js';
 import type * as master from './mesos/generated/master.js';
 import type * as quota from './mesos/generated/quota.js';
 import type * as mesos from './mesos/index.js';
@@ -66,6 +67,8 @@ export interface MesosMessages {
   readonly executorInfo: mesos.ExecutorInfo;
   readonly taskInfo: mesos.TaskInfo;
   readonly taskStatus: mesos.TaskStatus;
+  readonly maintenanceSchedule: maintenance.Schedule;
+  readonly maintenanceStatus: maintenance.ClusterStatus;
   readonly quotaConfig: quota.QuotaConfig;
   readonly offerConstraints: mesos.OfferConstraints;
   readonly resource: mesos.Resource;
@@ -90,6 +93,8 @@ const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessag
   executorInfo: ['mesos', 'ExecutorInfo', foreign()],
   taskInfo: ['mesos', 'TaskInfo', foreign()],
   taskStatus: ['mesos', 'TaskStatus', taskStatus],
+  maintenanceSchedule: ['master', 'maintenance.Schedule', foreign()],
+  maintenanceStatus: ['master', 'maintenance.ClusterStatus', foreign()],
   quotaConfig: ['quota', 'quota.QuotaConfig', foreign()],
   offerConstraints: ['mesos', 'scheduler.OfferConstraints', foreign()],
   resource: ['mesos', 'Resource', foreign()],

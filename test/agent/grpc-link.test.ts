@@ -101,6 +101,8 @@ describe('stream of an agent over gRPC', () => {
       frameworkUser,
       framework: null,
       reportStarting: false,
+      volumes: [],
+      executorVolumes: [],
       executorRevision: 0,
     });
   }

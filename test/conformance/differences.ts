@@ -8,12 +8,6 @@ const FINISHED = 'update of t: TASK_FINISHED SOURCE_EXECUTOR uuid agent_id';
 export const DIFFERENCES: Readonly<Record<string, readonly Difference[]>> = {
   'a Content-Type with a charset': [['REVIVE: 415', 'REVIVE: 202']],
   'an unknown name in an optional enum': [['ACCEPT: 202', 'ACCEPT: 400']],
-  'calls about inverse offers and operations': [
-    'ACCEPT_INVERSE_OFFERS',
-    'DECLINE_INVERSE_OFFERS',
-    'RECONCILE_OPERATIONS',
-    'ACKNOWLEDGE_OPERATION_STATUS',
-  ].map((type) => [`${type}: 202`, `${type}: 501`]),
   'a subscription starts with SUBSCRIBED and a heartbeat': [
     ['heartbeat interval: 15', 'heartbeat interval: 2'],
   ],

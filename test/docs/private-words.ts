@@ -6,7 +6,7 @@ const PRIVATE_WORDS: readonly (readonly [pattern: RegExp, instead: string])[] = 
   [/(?<!power )\bcuts?\b(?! (off|short))/gi, 'state flush; network partition'],
   [/\bholders?\b/gi, 'task supervisor'],
   [/\bwitness(es)?\b/gi, 'vote file'],
-  [/(?<!state |virtual )\bmachines?\b/gi, 'state machine; host'],
+  [/(?<!state |virtual |\/)\bmachines?\b/gi, 'state machine; host'],
   [/\b(stood|stands?) still\b/gi, 'the event loop stalled'],
   [/\bupkeep\b/gi, 'autopilot'],
   [/\b(process|master|member|agent|task|command) (ends|ended)\b(?! (an?|the|its) )/gi, 'exits'],

@@ -219,14 +219,10 @@ describe('every request gets exactly one answer', () => {
     assert.equal(refusalCode(scheduler.ask({ type: 'REVIVE' })), 'INVALID_ARGUMENT');
   });
 
-  it('calls that this release does not serve are refused by name', () => {
+  it('a call of an unknown type is refused', () => {
     const world = new World();
     const scheduler = world.subscribe('F');
-    const calls: mesos.Call[] = [
-      { type: 'UNKNOWN' },
-      { type: 'ACCEPT_INVERSE_OFFERS', accept_inverse_offers: {} },
-    ];
-    for (const call of calls) assert.equal(refusalCode(scheduler.ask(call)), 'UNSUPPORTED', call.type);
+    assert.equal(refusalCode(scheduler.ask({ type: 'UNKNOWN' })), 'UNSUPPORTED');
   });
 
   it('REQUEST is accepted and without effect, as in Mesos', () => {

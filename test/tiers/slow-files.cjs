@@ -20,6 +20,7 @@ const SAMPLE = [
   'processes/run',
   'processes/three-hosts',
   'processes/two-hundred-tasks',
+  'processes/volumes-and-drain',
   'processes/zk',
   'replica/membership-changes',
   'storage/blobs',

@@ -1,6 +1,6 @@
 import { signalNumber } from '../platform/signal-names.js';
 import type { Ending } from '../processes/processes.js';
-import { endingStatus } from '../tasks/statuses.js';
+import { endingStatus, limitedState } from '../tasks/statuses.js';
 import type { Status } from '../types.js';
 
 /** What the agent itself reports about the tasks of an executor: states and reasons as Mesos pairs them. */
@@ -40,7 +40,8 @@ export function executorEndingStatus(ending: Ending): Status {
   switch (ending.kind) {
     case 'exited': {
       const { exit, limitation } = ending;
-      if (limitation !== undefined) return { state: 'FAILED', source: 'AGENT', ...limitation };
+      if (limitation !== undefined)
+        return { state: limitedState(limitation), source: 'AGENT', ...limitation };
       const how = 'signal' in exit ? `signal ${exit.signal}` : `exit status ${exit.exitCode}`;
       return failed('EXECUTOR_TERMINATED', `Executor terminated with ${how}`);
     }

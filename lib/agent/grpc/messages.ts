@@ -36,6 +36,8 @@ export function agentMessage(message: AgentMessage): wire.AgentMessage {
       return { ...message, kind: 'executorExit' };
     case 'executor-message':
       return { ...message, kind: 'executorMessage' };
+    case 'volumeDeleted':
+    case 'estimate':
     case 'heartbeat':
       return message;
   }
@@ -89,6 +91,7 @@ function wireExit(exit: Exit): wire.TaskExit {
 export function masterMessage(message: wire.MasterMessage): MasterMessage {
   switch (message.kind) {
     case 'registered':
+    case 'deleteVolume':
     case 'heartbeat':
       return message;
     case 'launch':

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mesosCodecs, type mesos } from '../../wire/index.js';
+import { mesosCodecs, type VolumeUse, type mesos } from '../../wire/index.js';
 import type { AgentModel, ExecutorRecord } from '../checkpoint/model.js';
 import type { SpawnOrder } from '../holder/port.js';
 import { executorSandboxOf, sandboxOf } from '../names.js';
@@ -38,6 +38,22 @@ export class ContainerRecords {
         ? task && taskOrder(this.context, agentId, task)
         : executorOrder(this.context, agentId, run.executor, run.token);
     return order === undefined || 'problem' in order ? undefined : order;
+  }
+
+  /** The persistent volumes of a command task, or of an executor and its tasks that are not terminal. */
+  volumesOf({ name }: Container): VolumeUse[] {
+    const run = this.executorOf(name)?.executor;
+    if (run === undefined) return [...(this.taskOf(name)?.volumes ?? [])];
+    const tasks = [...this.model.tasks.values()].filter(
+      ({ task, terminal }) =>
+        task.volumes && !terminal && task.executor && runKey(task.executor.run) === runKey(run),
+    );
+    return [run, ...tasks.map(({ task }) => task)].flatMap(({ volumes = [] }) => volumes);
+  }
+
+  /** Of the launch that brought the container about. */
+  revisionOf({ name }: Container): number {
+    return this.executorOf(name)?.executor.revision ?? this.taskOf(name)?.launchRevision ?? 0;
   }
 
   private executorOf({ frameworkId, taskId }: TaskRef): ExecutorRecord | undefined {

@@ -70,7 +70,12 @@ export function endingStatus(outcome: Ending): Status {
 /** In Mesos the command executor watches the completion time, and the agent all other limits. */
 function limitedStatus(exit: Exit, limitation: Limitation): Status {
   const source = limitation.reason === 'MAX_COMPLETION_TIME_REACHED' ? 'EXECUTOR' : 'AGENT';
-  return { state: 'FAILED', source, ...limitation, exit };
+  return { state: limitedState(limitation), source, ...limitation, exit };
+}
+
+/** An evicted task did nothing wrong. */
+export function limitedState({ reason }: Limitation): Status['state'] {
+  return reason === 'CONTAINER_PREEMPTED' ? 'GONE' : 'FAILED';
 }
 
 function exitedStatus(exit: Exit, killed: boolean): Status {

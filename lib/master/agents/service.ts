@@ -23,16 +23,19 @@ import {
 import { proposeCommand, proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import type { LivenessReporter } from '../liveness/index.js';
+import { scheduledMachine, withDrainReason } from '../maintenance/index.js';
 import { frameworkInfoOf } from '../mesos/index.js';
 import { PUSH_TOPICS, type StreamNumbers } from '../numbers.js';
 import { firstAgentId, registerCommand, updateCommand } from './commands.js';
 import { compareReport } from './differences.js';
+import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
 import { ForgottenTasks } from './forgotten-tasks.js';
 import { LostTasks } from './lost-tasks.js';
 import { findRival } from './rival.js';
 import { AgentStream } from './stream.js';
 import type { AgentConnection, AgentServiceLimits, AgentSink } from './types.js';
+import { VolumeDeletions, volumeUses } from './volumes.js';
 
 /** A heartbeat takes some 50 µs, so thousands at once would keep this member from all else: they go in so many parts. */
 const HEARTBEAT_PARTS = 20;
@@ -50,6 +53,7 @@ export class AgentService {
   private readonly all = new Set<AgentStream>();
   private readonly attached = new Map<AgentId, AgentStream>();
   private readonly lost: LostTasks;
+  private readonly deletions: VolumeDeletions;
   private readonly forgotten: ForgottenTasks;
   private readonly executors: AgentExecutors;
   /** Streams of newer agents that registered with their plain scalars alone, since some member knew no more. */
@@ -75,6 +79,7 @@ export class AgentService {
     'shutdown-requested': (name) => this.executors.shutdownRequested(name),
     'framework-subscribed': ({ frameworkId }) => this.forgotten.send(frameworkId),
     'framework-tearing-down': ({ frameworkId }) => this.executors.frameworkRemoved(frameworkId),
+    'agent-changed': ({ agentId }) => this.deletions.send(agentId),
     'agent-registered': ({ agentId }) => this.reviewAttachment(agentId),
     'agent-unreachable': ({ agentId }) => this.reviewAttachment(agentId),
     'agent-removed': ({ agentId }) => this.reviewAttachment(agentId),
@@ -90,6 +95,7 @@ export class AgentService {
     this.limits = limits;
     this.numbers = numbers;
     this.liveness = liveness;
+    this.deletions = new VolumeDeletions(context, this.attached);
     this.forgotten = new ForgottenTasks(context);
     this.lost = new LostTasks(context, limits.retryMs);
     this.executors = new AgentExecutors(context, this.attached, limits.retryMs);
@@ -112,6 +118,7 @@ export class AgentService {
   stop(): void {
     this.timer?.cancel();
     this.stopListening?.();
+    this.deletions.stop();
     this.dismissAll('SHUTTING_DOWN', 'this master is stopping');
   }
 
@@ -158,6 +165,8 @@ export class AgentService {
     }
     this.alive(state.agentId);
     if (message.kind === 'update') this.update(stream, state.agentId, state.attachment, message);
+    else if (message.kind === 'volumeDeleted') this.deletions.deleted(state.agentId, message.instance);
+    else if (message.kind === 'estimate') recordEstimate(this.context, stream, message.resources);
     else if (message.kind === 'executorExit') this.executors.exited(stream, message);
     else if (message.kind === 'executorMessage') this.executors.fromExecutor(state.agentId, message);
   }
@@ -183,6 +192,9 @@ export class AgentService {
     }
     const alarm = this.machine.alarmFault();
     if (alarm !== null) return stream.refuse(alarm.code, alarm.message);
+    const { hostname } = request.info;
+    if (scheduledMachine(this.machine, hostname)?.down === true)
+      return stream.refuse('AGENT_REMOVED', `${hostname} is down for maintenance; post it to /machine/up`);
     const agentId = request.agentId ?? firstAgentId(request, this.machine, this.context.random);
     // An agent behind a member that is cut off is silent for `leaderSilenceMs`, and then finds another one.
     findRival(this.context.replica, agentId, request.bootId, 2 * this.limits.leaderSilenceMs, (refusal) => {
@@ -249,6 +261,8 @@ export class AgentService {
     }
     this.executors.compare(stream, agentId, request.executors, launches);
     this.forgotten.report(agentId, forgotten);
+    this.deletions.send(agentId);
+    recordEstimate(this.context, stream, []);
     for (const task of lost) this.lost.report(task, () => this.attached.get(agentId) === stream);
   }
 
@@ -272,9 +286,9 @@ export class AgentService {
 
   private launch(
     stream: AgentStream,
-    { frameworkId, agentId, executorId, spec, launchedRevision }: TaskView,
+    { frameworkId, agentId, executorId, spec, launchedRevision, resources }: TaskView,
   ): void {
-    const { frameworks, executors } = this.machine;
+    const { agents, frameworks, executors } = this.machine;
     const framework = frameworks.get(frameworkId);
     const executor = executorId === null ? null : executors.get({ agentId, frameworkId, executorId });
     stream.write({
@@ -284,6 +298,8 @@ export class AgentService {
       revision: launchedRevision,
       frameworkUser: framework?.user ?? '',
       framework: framework && frameworkInfoOf(framework),
+      volumes: volumeUses(agents.get(agentId), resources),
+      executorVolumes: volumeUses(agents.get(agentId), executor?.resources ?? []),
       // Programs that use gRPC have never seen that state.
       reportStarting: framework !== null && framework.streamId !== '',
       executorRevision: executor?.launchedRevision ?? 0,
@@ -291,7 +307,13 @@ export class AgentService {
   }
 
   private update(stream: AgentStream, agentId: AgentId, attachment: number, update: StatusUpdate): void {
-    const command = updateCommand(this.closeGap(update), agentId, attachment, this.context.replica);
+    const status = withDrainReason(this.machine, agentId, update.status);
+    const command = updateCommand(
+      this.closeGap({ ...update, status }),
+      agentId,
+      attachment,
+      this.context.replica,
+    );
     // It stays with the agent, which sends it again: an entry of the log for each time would gain nothing.
     if (this.machine.alarm !== null) return;
     if (!stream.beginUpdate()) return;

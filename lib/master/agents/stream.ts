@@ -14,6 +14,8 @@ export class AgentStream {
   /** `Connection.stream` of the registration it makes. */
   readonly number: number;
   readonly openedMs: number;
+  /** Estimates of revocable resources that are proposed and not yet committed. */
+  estimatesInFlight = 0;
   private readonly sink: AgentSink;
   private readonly limits: AgentServiceLimits;
   private current: AgentStreamState = { kind: 'new' };

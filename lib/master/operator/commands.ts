@@ -15,6 +15,14 @@ import {
 } from '../../resources/index.js';
 import type { Machine, PlainCommand } from '../../state/index.js';
 import type { master, mesos, quota } from '../../wire/index.js';
+import {
+  deactivateCommands,
+  drainCommand,
+  machinesDownWrite,
+  machinesUpWrite,
+  reactivateCommand,
+  scheduleWrite,
+} from '../maintenance/index.js';
 import { quotaOf, quotaWrite } from '../quota/index.js';
 import { isCompleted } from './cluster-view.js';
 
@@ -70,8 +78,18 @@ export function commandsOf(machine: Machine, call: ChangeCall): PlainCommand[] {
       return [
         { kind: 'agent-remove', agentId: call.mark_agent_gone.agent_id.value as AgentId, cause: 'gone' },
       ];
-    default:
-      throw new TepuiError('UNSUPPORTED', `${call.type} is not supported by this release`);
+    case 'UPDATE_MAINTENANCE_SCHEDULE':
+      return [scheduleWrite(machine, call.update_maintenance_schedule.schedule)];
+    case 'START_MAINTENANCE':
+      return [machinesDownWrite(machine, call.start_maintenance.machines ?? [])];
+    case 'STOP_MAINTENANCE':
+      return [machinesUpWrite(machine, call.stop_maintenance.machines ?? [])];
+    case 'DRAIN_AGENT':
+      return [drainCommand(machine, call.drain_agent)];
+    case 'DEACTIVATE_AGENT':
+      return deactivateCommands(machine, call.deactivate_agent.agent_id);
+    case 'REACTIVATE_AGENT':
+      return [reactivateCommand(machine, call.reactivate_agent.agent_id)];
   }
 }
 

@@ -2,6 +2,7 @@
 import { toMesos, type Resources } from '../../resources/index.js';
 import type { AgentView, ExecutorView, FeedbackView, FrameworkView, Machine } from '../../state/index.js';
 import { MESOS_VERSION, mesosCodecs, nanosecondsOf, type master, type mesos } from '../../wire/index.js';
+import { inverseOffers, isDrained, mesosInverseOffer } from '../maintenance/index.js';
 import { agentInfoOf, frameworkInfoOf } from '../mesos/index.js';
 import { mesosOffer } from '../scheduler/offer-events.js';
 import { byRole, isActive, type ClusterView, type Holding } from './cluster-view.js';
@@ -52,7 +53,7 @@ function drainFields(machine: Machine, { agentId, mode }: AgentView): Partial<ma
   const grace = mode.maxGraceMs === null ? {} : { max_grace_period: nanosecondsOf(mode.maxGraceMs) };
   return {
     drain_info: {
-      state: machine.tasks.countOfAgent(agentId) === 0 ? 'DRAINED' : 'DRAINING',
+      state: isDrained(machine, agentId) ? 'DRAINED' : 'DRAINING',
       config: { ...grace, mark_gone: mode.markGone },
     },
     estimated_drain_start_time: nanosecondsOf(mode.sinceMs),
@@ -81,6 +82,9 @@ export function frameworkMessage(
     reregistered_time: nanosecondsOf(Math.max(registeredMs, reregisteredMs)),
     ...(ended ? { unregistered_time: nanosecondsOf(status.sinceMs) } : {}),
     offers: offers.flatMap((offer) => mesosOffer(cluster.machine, offer) ?? []),
+    inverse_offers: inverseOffers(cluster.machine, framework.frameworkId).flatMap(
+      (offer) => mesosInverseOffer(cluster.machine, offer) ?? [],
+    ),
     allocated_resources: heldResources(held),
     offered_resources: heldResources(byRole(offers)),
     offer_constraints: {},

@@ -4,6 +4,7 @@ import { LEVEL_OF_ACCEPT, type PlainCommand, type StateEvent } from '../../state
 import type { PeerHello } from '../../transport/types.js';
 import { mesosVersion, type Lazy, type master, type mesos } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
+import { maintenanceSchedule, maintenanceStatus } from '../maintenance/index.js';
 import { CALL_METHODS } from '../numbers.js';
 import { decodeOfferNews } from '../offers/push-codec.js';
 import type { Offer } from '../offers/types.js';
@@ -118,8 +119,15 @@ export class OperatorService implements MesosOperator {
       case 'GET_QUOTA':
         return { type, get_quota: { status: answers.quotaStatus((await this.withoutOffers()).machine) } };
       case 'GET_MAINTENANCE_SCHEDULE':
+        return {
+          type,
+          get_maintenance_schedule: { schedule: maintenanceSchedule((await this.withoutOffers()).machine) },
+        };
       case 'GET_MAINTENANCE_STATUS':
-        throw new TepuiError('UNSUPPORTED', `${type} is not supported by this release`);
+        return {
+          type,
+          get_maintenance_status: { status: maintenanceStatus((await this.withoutOffers()).machine) },
+        };
       case 'LIST_FILES':
       case 'READ_FILE':
         throw new TepuiError(

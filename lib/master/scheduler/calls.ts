@@ -9,7 +9,9 @@ import {
 import { LEVEL_OF_ACCEPT, encodeCommand, type PlainCommand } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { encodeForExecutor } from '../agents/messages.js';
+import { refuseMsOf } from '../allocator/filters.js';
 import type { MasterContext } from '../context.js';
+import { answerWrite } from '../maintenance/index.js';
 import { PUSH_TOPICS } from '../numbers.js';
 import { Accepts } from './accepts.js';
 import { checkCallSize, checkedStamp, type CallOf, type Job } from './job.js';
@@ -26,6 +28,8 @@ import type { AskedTask } from './update-feed.js';
 
 /** Their statuses wait in the queue of the framework's stream. */
 const OPERATIONS_PER_RECONCILIATION = 2_000;
+
+const INVERSE_OFFERS_PER_CALL = 2_000;
 
 type Notify = (frameworkId: FrameworkId, notice: Notice) => void;
 
@@ -116,9 +120,37 @@ export class SchedulerCalls {
       case 'UNKNOWN':
         return job.answered(refused('UNSUPPORTED', 'a call of a type that this release does not know'));
       case 'ACCEPT_INVERSE_OFFERS':
+        return this.answerInverseOffers(job, 'ACCEPT', call.accept_inverse_offers);
       case 'DECLINE_INVERSE_OFFERS':
-        return job.answered(refused('UNSUPPORTED', `${call.type} is not supported by this release`));
+        return this.answerInverseOffers(job, 'DECLINE', call.decline_inverse_offers);
     }
+  }
+
+  private answerInverseOffers(
+    job: Job,
+    status: 'ACCEPT' | 'DECLINE',
+    call: mesos.CallAcceptInverseOffers,
+  ): void {
+    const { replica, clock } = this.context;
+    const ids = call.inverse_offer_ids ?? [];
+    if (ids.length > INVERSE_OFFERS_PER_CALL)
+      return job.answered(
+        refused('TOO_LARGE', `${ids.length} inverse offers; answer ${INVERSE_OFFERS_PER_CALL} at a time`),
+      );
+    const refuseMs = refuseMsOf(call.filters?.refuse_seconds);
+    replica.read((refusal) => {
+      if (refusal !== null) return job.answered(refused(refusal.code, refusal.message));
+      const nowMs = Math.floor(clock.wallMs());
+      const command = answerWrite(replica.machine, job.frameworkId, { status, ids, nowMs, refuseMs });
+      if (command.writes.length === 0) return job.answered(accepted(replica.machine.revision));
+      // It needs no session: an inverse offer that is answered is no longer outstanding.
+      replica.proposeWhile(job.counts, encodeCommand(command), (outcome) => {
+        const answer = answerOfOutcome(outcome);
+        const changed = answer.kind === 'refused' && answer.code === 'BAD_VERSION';
+        if (changed) this.answerInverseOffers(job, status, call);
+        else job.answered(answer);
+      });
+    });
   }
 
   private kill(job: Job, { kill }: CallOf<'KILL'>): void {

@@ -1,6 +1,7 @@
 import { TepuiError, assert, type FrameworkId, type OfferId } from '../../base/index.js';
 import type { Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
+import { InverseOfferFeed } from '../maintenance/index.js';
 import { termOf } from '../offers/offer-id.js';
 import { finishedEvent } from './operations.js';
 import { Outbox } from './outbox.js';
@@ -13,6 +14,7 @@ export interface Subscribed {
   readonly frameworkId: FrameworkId;
   readonly subscription: number;
   readonly updates: UpdateFeed;
+  readonly inverseOffers: InverseOfferFeed;
 }
 
 export type StreamState =
@@ -124,7 +126,9 @@ export class FrameworkStream {
   subscribed(frameworkId: FrameworkId, subscription: number, greeting: mesos.Event): void {
     const updates = new UpdateFeed(this.host.machine, frameworkId);
     updates.everything();
-    this.current = { kind: 'subscribed', frameworkId, subscription, updates };
+    const inverseOffers = new InverseOfferFeed(this.host.machine, frameworkId);
+    inverseOffers.everything();
+    this.current = { kind: 'subscribed', frameworkId, subscription, updates, inverseOffers };
     this.event(greeting);
     this.resendOperations(OPERATION_RESEND_MS);
   }
@@ -249,11 +253,8 @@ export class FrameworkStream {
   private pull(): { kind: 'event'; index: number; event: mesos.Event } | null {
     if (this.current.kind !== 'subscribed') return null;
     const status = this.current.updates.next();
-    if (status === null) return null;
-    return {
-      kind: 'event',
-      index: this.host.machine().revision,
-      event: { type: 'UPDATE', update: { status } },
-    };
+    const event: mesos.Event | null =
+      status === null ? this.current.inverseOffers.next() : { type: 'UPDATE', update: { status } };
+    return event && { kind: 'event', index: this.host.machine().revision, event };
   }
 }

@@ -2,6 +2,7 @@ import { utf8Length } from '../../base/index.js';
 import { toMesos } from '../../resources/index.js';
 import { FRAMEWORK_CAPABILITY, type AgentView, type Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
+import { unavailabilityOf } from '../maintenance/index.js';
 import { agentInfoOf } from '../mesos/index.js';
 import type { Offer } from '../offers/types.js';
 
@@ -39,6 +40,7 @@ export function mesosOffer(machine: Machine, offer: Offer): mesos.Offer | null {
   const namesRole = !overHttp || (framework.capabilities & FRAMEWORK_CAPABILITY.multiRole) !== 0;
   const attributes = attributesOf(agent);
   const domain = agentInfoOf(agent)?.domain;
+  const unavailability = unavailabilityOf(machine, agent);
   const executorIds = machine.executors
     .ofAgent(offer.agentId)
     .filter(({ frameworkId }) => frameworkId === offer.frameworkId)
@@ -53,6 +55,7 @@ export function mesosOffer(machine: Machine, offer: Offer): mesos.Offer | null {
     resources: toMesos(offer.resources, namesRole ? { allocatedTo: offer.role, unrefined } : { unrefined }),
     ...(attributes.length === 0 ? {} : { attributes }),
     ...(executorIds.length === 0 ? {} : { executor_ids: executorIds }),
+    ...(unavailability === null ? {} : { unavailability }),
     ...(namesRole ? { allocation_info: { role: offer.role } } : {}),
   };
 }

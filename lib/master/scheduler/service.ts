@@ -5,6 +5,7 @@ import { LEVEL_OF_ACCEPT, isOfFormerHistory, type Connection, type StateEvent } 
 import type { SchedulerReply, SchedulerRequest, mesos } from '../../wire/index.js';
 import { proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
+import { INVERSE_OFFER_NAMESPACE, nameOfKey } from '../maintenance/index.js';
 import { PUSH_TOPICS, bootOfStream, type StreamNumbers } from '../numbers.js';
 import { SchedulerCalls } from './calls.js';
 import { Disconnects } from './disconnects.js';
@@ -67,6 +68,14 @@ export class MemberScheduler implements SchedulerService {
       const status = waitStatus === null ? {} : { status: waitStatus };
       const failure = { agent_id: { value: agentId }, executor_id: { value: executorId }, ...status };
       this.streams.of(frameworkId)?.event({ type: 'FAILURE', failure });
+    },
+    'record-changed': ({ namespace, key }) => {
+      if (namespace !== INVERSE_OFFER_NAMESPACE) return;
+      const { frameworkId, agentId } = nameOfKey(key);
+      const stream = this.streams.of(frameworkId);
+      if (stream?.state.kind !== 'subscribed') return;
+      stream.state.inverseOffers.touch(agentId);
+      this.touched.add(stream);
     },
     'agent-unreachable': ({ agentId }) => this.failure(agentId),
     'agent-removed': ({ agentId }) => this.failure(agentId),
@@ -312,7 +321,7 @@ export class MemberScheduler implements SchedulerService {
     const connection = framework?.status.kind === 'connected' ? framework.status.connection : null;
     if (framework !== null && connection?.member === this.node() && connection.stream === number) {
       if (state.kind === 'subscribing') this.welcome(stream, state.frameworkId, framework.subscription);
-      else state.updates.everything();
+      else for (const feed of [state.updates, state.inverseOffers]) feed.everything();
       stream.flush();
     } else if (state.kind === 'subscribed') {
       // After a restore the stream on record is an older one: nobody took the place of this one.

@@ -9,6 +9,8 @@ import {
   parseAttributes,
   parseMesosResources,
   parseValue,
+  reservedRole,
+  roleFault,
   type MesosAttribute,
   type MesosResource,
   type Resources,
@@ -37,6 +39,7 @@ const DEFAULT_PORTS = '31000-32000';
 const NO_PORTS = /^(off|false|no|none)$/i;
 const LAST_PORT = 65_535;
 const RANGE = /^\s*\d+\s*(-\s*\d+\s*)?$/;
+const RESERVED = /^([^()]*)\(([^()]*)\)$/;
 const NAME = /^[^\p{Cc}\s():;]+$/u;
 
 /** Names that would be offered as resources of their own, though a built-in one is surely meant. */
@@ -101,16 +104,27 @@ function eachEntry(read: (name: string, value: Written) => unknown) {
 /** What an agent offers; `host` has the amounts for what its configuration leaves out. */
 export function resourcesOf(config: ResourcesConfig, host: Readonly<Record<string, number>>): Resources {
   const given = Object.entries(config).filter((entry): entry is [string, Written] => entry[1] !== undefined);
-  const all = { ...host, ports: DEFAULT_PORTS, ...Object.fromEntries(given) };
-  return fromMesos(Object.entries(all).map(([name, value]) => resourceOf(name, value)));
+  // As in Mesos, an amount for any role turns the default off.
+  const named = new Set(given.map(([key]) => RESERVED.exec(key)?.[1] ?? key));
+  const defaults = Object.entries({ ...host, ports: DEFAULT_PORTS }).filter(([name]) => !named.has(name));
+  return fromMesos([...defaults, ...given].map(([name, value]) => resourceOf(name, value)));
 }
 
 export function attributesOf(config: AttributesConfig): MesosAttribute[] {
   return Object.entries(config).map(([name, value]) => ({ name, ...attributeValue(value) }));
 }
 
-function resourceOf(name: string, value: Written): MesosResource {
-  if (/\(.*\)/.test(name)) invalid('is reserved for a role, and reservations are not supported');
+function resourceOf(key: string, value: Written): MesosResource {
+  const [, name, role] = RESERVED.exec(key) ?? [];
+  if (name === undefined || role === undefined) return unreservedOf(key, value);
+  const fault = roleFault(role);
+  if (fault !== null) invalid(fault);
+  const resource = unreservedOf(name, value);
+  if (['cpus', 'mem', 'disk'].includes(name) && resource.type !== 'SCALAR') invalid('must be a number');
+  return { ...resource, role };
+}
+
+function unreservedOf(name: string, value: Written): MesosResource {
   if (!NAME.test(name)) invalid('must be a name without spaces, parentheses, ":" or ";"');
   const meant = MISSPELT.find(([pattern]) => pattern.test(name))?.[1] ?? name;
   if (meant !== name) invalid(`is not a built-in resource: write ${meant}`);
@@ -165,20 +179,17 @@ function invalid(message: string): never {
 export function resourcesFlag(text: string): Overrides {
   return readFlag('--resources', () => {
     const entries = parseMesosResources(text);
-    const reserved = entries.find(({ role = '*' }) => role !== '*');
-    if (reserved !== undefined) {
-      invalid(
-        `${reserved.name}(${reserved.role}) is reserved for a role, and reservations are not supported`,
-      );
-    }
     const sums = fromMesos(entries);
     return entries.map((entry) => {
-      const { name } = entry;
+      const { name, role = '*' } = entry;
       if (entries.some((other) => other.name === name && other.type !== entry.type)) {
         invalid(`resource "${name}" is given with two types`);
       }
-      const sum = sums.find((one) => one.name === name);
-      return [name, sum === undefined ? formatValue(entry) : formatAmount(sum.amount)];
+      const sum = sums.find((one) => one.name === name && (reservedRole(one) ?? '*') === role);
+      return [
+        role === '*' ? name : `${name}(${role})`,
+        sum === undefined ? formatValue(entry) : formatAmount(sum.amount),
+      ];
     });
   });
 }

@@ -5,11 +5,13 @@ import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import { domainSchema, type DomainConfig } from './domain.js';
 import { httpSchema, type HttpConfig } from './http.js';
+import { disksSchema, type DiskConfig } from './disks.js';
 import { executorsSchema } from './executors.js';
 import { fetcherSchema } from './fetcher.js';
 import { isolationSchema } from './isolation.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { mesosSchema, type MesosConfig } from './mesos.js';
+import { oversubscriptionSchema, type OversubscriptionConfig } from './oversubscription.js';
 import {
   attributesSchema,
   resourcesSchema,
@@ -75,6 +77,8 @@ export interface AgentConfig {
   readonly masters: readonly string[];
   readonly hostname?: string | undefined;
   readonly resources: ResourcesConfig;
+  readonly disks?: readonly DiskConfig[] | undefined;
+  readonly oversubscription?: OversubscriptionConfig | undefined;
   readonly attributes: AttributesConfig;
   readonly domain?: DomainConfig | undefined;
   readonly listen: { readonly http?: string | undefined };
@@ -299,8 +303,12 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
   resources: resourcesSchema
     .prefault({})
     .describe(
-      'What the agent offers. Any other key is a named resource: `gpus: 2`, `slots: [1-4]`, `cards: {a, b}`.',
+      'What the agent offers. Any other key is a named resource: `gpus: 2`, `slots: [1-4]`, `cards: {a, b}`. A key such as `cpus(web)` reserves for a role.',
     ),
+  disks: disksSchema.optional().describe('Further disks for persistent volumes.'),
+  oversubscription: oversubscriptionSchema
+    .optional()
+    .describe('Revocable resources, which the agent offers in addition and may take back.'),
   attributes: attributesSchema
     .default({})
     .describe(

@@ -74,16 +74,28 @@ describe("an agent's resources", () => {
     ['{cards: {a: 1}}', /resources.cards: .*write a set as/],
     ['{cpu: 4}', /resources.cpu: .*write cpus/],
     ['{memory: 4096}', /resources.memory: .*write mem/],
-    ['{cpus(web): 4}', /reservations are not supported/],
+    ['{cpus(-web): 4}', /resources.cpus\(-web\): .*role/],
+    ['{"mem(web)": [1-4]}', /must be a number/],
   ] as const) {
     it(`are refused as ${yaml}`, () => {
       assert.throws(() => load(`resources: ${yaml}`), { code: 'CONFIG', message });
     });
   }
 
+  it('are reserved for the role in parentheses, which turns the default amount off', () => {
+    const config = load('resources: {mem(web): 64}', {
+      resources: 'cpus(web):2;cpus(web):1;cpus(*):4;ports(a/b):[80]',
+    });
+    assert.deepEqual(offered(config).split(';').sort(), [
+      'cpus(web):3',
+      'cpus:4',
+      'mem(web):64',
+      'ports(a/b):[80-80]',
+    ]);
+  });
+
   for (const [resources, message] of [
     ['cpus=4', /--resources: resource "cpus=4": write name:value/],
-    ['cpus(web):4', /--resources: cpus\(web\) is reserved/],
     ['a:1;a:{x}', /--resources: resource "a" is given with two types/],
     ['cpus:[1-2]', /resources.cpus: must be .* \(set by a flag or variable\)/],
     ['ports:{a}', /resources.ports: has the range/],

@@ -156,6 +156,7 @@ export class SimAgent {
       case 'shutdownExecutor':
       case 'executorExitCommitted':
       case 'executorMessage':
+      case 'deleteVolume':
         throw new Error(`${message.kind} for an agent that runs no executor`);
       case 'registered':
         this.agentId = message.agentId;

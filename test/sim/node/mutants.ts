@@ -395,11 +395,12 @@ const REVIEWED: readonly Mutant[] = [
     'if (before.length === 0)',
     'if (true)',
   ]),
-  mutant('smaller-agents-refused', 'an agent that has less than its tasks hold is not let in', [
-    'master/agents/commands',
-    "smaller ? 'agent-reregister-smaller' : 'agent-reregister'",
-    "'agent-reregister'",
-  ]),
+  mutant(
+    'smaller-agents-refused',
+    'an agent that has less than its tasks hold is not let in',
+    ['master/agents/commands', 'if (replica.allKnow(LEVEL_OF_ACCEPT))', 'if (false)'],
+    ['master/agents/commands', 'return smaller ?', 'return false ?'],
+  ),
   mutant('older-records-trusted', 'an end that an agent made up from older records passes for RUNNING', [
     'master/agents/differences',
     'terminal ? lastSequence - 1 : lastSequence',
@@ -412,8 +413,8 @@ const REVIEWED: readonly Mutant[] = [
   ]),
   mutant('gap-after-a-restore', 'an update waits for those before it, which went with the former history', [
     'master/agents/service',
-    'updateCommand(this.closeGap(update), agentId, attachment)',
-    'updateCommand(update, agentId, attachment)',
+    'this.closeGap({ ...update, status })',
+    '{ ...update, status }',
   ]),
   mutant('time-stands-still', 'the time of the group waits for clocks that one of them was ahead of', [
     'replica/running',

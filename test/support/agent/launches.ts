@@ -24,6 +24,8 @@ export function launch(master: MasterDouble, taskId: string, options: LaunchOpti
     frameworkUser: '',
     framework: { user: '', name: 'f', ...options.framework },
     reportStarting: options.reportStarting ?? false,
+    volumes: [],
+    executorVolumes: [],
     executorRevision: options.executorRevision ?? revision,
   });
   master.connection?.deliver(order);

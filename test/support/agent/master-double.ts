@@ -71,6 +71,7 @@ export class MasterDouble {
     }
     if (message.kind === 'executor-message') return void this.messages.push(message);
     if (message.kind === 'executor-exit') return this.exited(connection, message);
+    if (message.kind !== 'update') return;
     this.received.push(message.update);
     if (this.commits) this.commit(message.update, connection);
     this.onReceived(message.update);

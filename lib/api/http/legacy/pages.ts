@@ -13,7 +13,7 @@ import {
 } from '../../../master/index.js';
 import { NO_RESOURCES, add } from '../../../resources/index.js';
 import type { FrameworkView, TaskView } from '../../../state/index.js';
-import { legacyPartJson, mesosVersion } from '../../../wire/index.js';
+import { legacyPartJson, mesosVersion, type maintenance } from '../../../wire/index.js';
 import { inSlices } from '../../operator-encoding.js';
 import type { Exchange } from '../exchange.js';
 import type { HttpSource } from '../route.js';
@@ -145,6 +145,19 @@ export async function quota({ operator }: HttpSource): Promise<string> {
 
 export async function weights({ operator }: HttpSource): Promise<object> {
   return weightInfos((await operator.cluster()).machine);
+}
+
+export async function maintenanceSchedule({ operator }: HttpSource): Promise<string> {
+  const answer = await operator.call({ type: 'GET_MAINTENANCE_SCHEDULE' });
+  const schedule =
+    answer?.type === 'GET_MAINTENANCE_SCHEDULE' ? answer.get_maintenance_schedule.schedule : {};
+  return legacyPartJson('maintenance.Schedule', schedule as maintenance.Schedule);
+}
+
+export async function maintenanceStatus({ operator }: HttpSource): Promise<string> {
+  const answer = await operator.call({ type: 'GET_MAINTENANCE_STATUS' });
+  const status = answer?.type === 'GET_MAINTENANCE_STATUS' ? answer.get_maintenance_status.status : {};
+  return legacyPartJson('maintenance.ClusterStatus', status as maintenance.ClusterStatus);
 }
 
 export async function flags({ operator }: HttpSource): Promise<object> {

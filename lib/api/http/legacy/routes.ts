@@ -19,6 +19,18 @@ export const LEGACY_ROUTES: readonly Route[] = [
   { ...GET, path: '/roles', action: 'role.read', serve: jsonPage(pages.roles) },
   { ...GET, path: '/quota', action: 'role.read', serve: jsonPage(pages.quota) },
   { ...GET, path: '/weights', action: 'role.read', serve: jsonPage(pages.weights) },
+  {
+    ...GET,
+    path: '/maintenance/schedule',
+    action: 'maintenance.read',
+    serve: jsonPage(pages.maintenanceSchedule),
+  },
+  {
+    ...GET,
+    path: '/maintenance/status',
+    action: 'maintenance.read',
+    serve: jsonPage(pages.maintenanceStatus),
+  },
   { ...GET, path: '/flags', action: 'config.read', serve: jsonPage(pages.flags) },
   {
     ...GET,

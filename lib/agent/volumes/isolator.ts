@@ -1,0 +1,124 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import type { VolumeUse } from '../../wire/index.js';
+import type { Mount, Owner, SpawnOrder } from '../holder/port.js';
+import type { Container, Isolator } from '../isolation/types.js';
+import { atSandboxEntry } from './sandbox-entry.js';
+import type { VolumeStore } from './store.js';
+
+/** The directory of each volume, by `container_path`. */
+type Attached = Map<string, string>;
+
+/** Shows persistent volumes in sandboxes: as links, or as mounts where a link would not do. */
+export class VolumeIsolator implements Isolator {
+  private readonly store: VolumeStore;
+  private readonly usesOf: (container: Container) => readonly VolumeUse[];
+  private readonly attached: Map<Container, Attached> = new Map();
+
+  /** `usesOf`: the volumes of a container and of its tasks that are not terminal. */
+  constructor(store: VolumeStore, usesOf: (container: Container) => readonly VolumeUse[]) {
+    this.store = store;
+    this.usesOf = usesOf;
+  }
+
+  recover(containers: readonly Container[]): void {
+    for (const container of containers) {
+      const present = this.usesOf(container).filter(({ containerPath }) =>
+        fs.existsSync(path.join(container.sandbox, containerPath)),
+      );
+      for (const use of present) this.of(container).set(use.containerPath, this.store.pathOf(use.volume));
+    }
+  }
+
+  prepare(container: Container, order: SpawnOrder): SpawnOrder {
+    const uses = this.usesOf(container);
+    if (uses.length === 0) return order;
+    const { uid, gid } = order.owner ?? order;
+    const owner = uid === undefined || gid === undefined ? undefined : { uid, gid };
+    fs.mkdirSync(container.sandbox, { recursive: true });
+    if (owner !== undefined && isRoot()) fs.chownSync(container.sandbox, owner.uid, owner.gid);
+    const hasImage = (container.task ?? container.executor)?.container?.mesos?.image !== undefined;
+    const mounts: Mount[] = [];
+    for (const use of uses) {
+      if (use.readOnly && !(isRoot() && process.platform === 'linux'))
+        throw new Error(
+          `volume ${use.volume.id} is read-only, which needs an agent that runs as root on Linux`,
+        );
+      const mounted = hasImage || use.readOnly;
+      const source = this.attach(container, use, mounted, owner);
+      const target = path.join(container.sandbox, use.containerPath);
+      if (mounted && source !== null) mounts.push({ source, target, readOnly: use.readOnly });
+    }
+    return mounts.length === 0 ? order : { ...order, mounts: [...(order.mounts ?? []), ...mounts] };
+  }
+
+  /** The tasks of a running executor come and go with their volumes. */
+  update(container: Container): void {
+    if (container.executor === undefined) return;
+    const uses = this.usesOf(container);
+    for (const [containerPath, directory] of this.attached.get(container) ?? []) {
+      const used = uses.some(
+        (use) => use.containerPath === containerPath && this.store.pathOf(use.volume) === directory,
+      );
+      if (!used) this.detach(container, containerPath);
+    }
+    for (const use of uses) this.attach(container, use, false);
+  }
+
+  destroy(container: Container): void {
+    try {
+      for (const containerPath of this.attached.get(container)?.keys() ?? [])
+        this.detach(container, containerPath);
+    } finally {
+      this.attached.delete(container);
+    }
+  }
+
+  /** Returns the volume's directory, or null if it is attached already. */
+  private attach(container: Container, use: VolumeUse, mounted: boolean, owner?: Owner): string | null {
+    const { volume, containerPath } = use;
+    if (this.of(container).get(containerPath) === this.store.pathOf(volume)) return null;
+    const directory = this.store.open(volume);
+    // As in Mesos: only the directory itself changes hands, and not while another container shares it.
+    if (isRoot() && !use.readOnly && !this.inUse(directory)) {
+      const { uid, gid } = owner ?? fs.statSync(container.sandbox);
+      fs.chownSync(directory, uid, gid);
+    }
+    atSandboxEntry(container.sandbox, containerPath, (entry) => {
+      const found = fs.lstatSync(entry, { throwIfNoEntry: false });
+      // The task that it was made for may have finished while the agent was down.
+      if (found?.isSymbolicLink() === true && !this.of(container).has(containerPath)) fs.unlinkSync(entry);
+      else if (found !== undefined)
+        throw new Error(
+          `volume ${volume.id}: the sandbox already has ${containerPath}; use another container_path`,
+        );
+      if (mounted) fs.mkdirSync(entry);
+      else fs.symlinkSync(directory, entry);
+    });
+    this.of(container).set(containerPath, directory);
+    return directory;
+  }
+
+  /** A mount ends with its container. */
+  private detach(container: Container, containerPath: string): void {
+    this.of(container).delete(containerPath);
+    if (!fs.existsSync(container.sandbox)) return;
+    atSandboxEntry(container.sandbox, containerPath, (entry) => {
+      if (fs.lstatSync(entry, { throwIfNoEntry: false })?.isSymbolicLink() === true) fs.unlinkSync(entry);
+    });
+  }
+
+  private inUse(directory: string): boolean {
+    return [...this.attached.values()].some((one) => [...one.values()].includes(directory));
+  }
+
+  private of(container: Container): Attached {
+    const attached = this.attached.get(container) ?? new Map<string, string>();
+    this.attached.set(container, attached);
+    return attached;
+  }
+}
+
+function isRoot(): boolean {
+  return process.getuid?.() === 0;
+}

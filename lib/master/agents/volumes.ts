@@ -1,0 +1,65 @@
+import type { AgentId, TimerHandle } from '../../base/index.js';
+import type { Resources } from '../../resources/index.js';
+import { isVolume, type AgentView } from '../../state/index.js';
+import type { VolumeUse } from '../../wire/index.js';
+import { proposeCommand, type MasterContext } from '../context.js';
+import type { AgentStream } from './stream.js';
+
+const RESEND_MS = 10_000;
+
+/** The directories behind the persistent volumes among `resources`. */
+export function volumeUses(agent: AgentView | null, resources: Resources): VolumeUse[] {
+  return resources.flatMap((resource) => {
+    const use = resource.traits?.disk?.volume;
+    const volume = use && agent?.volumes.find((one) => isVolume(resource, one));
+    if (!use || !volume) return [];
+    const { id, instance, root } = volume;
+    return [
+      { volume: { id, instance, root }, containerPath: use.containerPath, readOnly: use.mode === 'RO' },
+    ];
+  });
+}
+
+/** Asks agents to delete the directories of destroyed volumes, until their answers are committed. */
+export class VolumeDeletions {
+  private readonly context: MasterContext;
+  private readonly attached: ReadonlyMap<AgentId, AgentStream>;
+  /** The instances that were sent since the timer last fired. */
+  private readonly sent: Map<AgentStream, Set<number>> = new Map();
+  private timer: TimerHandle | null = null;
+
+  constructor(context: MasterContext, attached: ReadonlyMap<AgentId, AgentStream>) {
+    this.context = context;
+    this.attached = attached;
+  }
+
+  stop(): void {
+    this.timer?.cancel();
+    this.timer = null;
+  }
+
+  send(agentId: AgentId): void {
+    const stream = this.attached.get(agentId);
+    const agent = stream && this.context.replica.machine.agents.get(agentId);
+    if (!stream || !agent || agent.protocol === 0) return;
+    for (const { id, instance, root, destroyed } of agent.volumes) {
+      if (!destroyed || this.sent.get(stream)?.has(instance) === true) continue;
+      this.sent.set(stream, (this.sent.get(stream) ?? new Set<number>()).add(instance));
+      stream.write({ kind: 'deleteVolume', id, instance, root });
+      this.timer ??= this.context.timers.after(RESEND_MS, () => this.resend());
+    }
+  }
+
+  deleted(agentId: AgentId, instance: number): void {
+    const volumes = this.context.replica.machine.agents.get(agentId)?.volumes ?? [];
+    if (volumes.some((one) => one.destroyed && one.instance === instance))
+      proposeCommand(this.context, { kind: 'volume-deleted', agentId, instance }, () => undefined);
+  }
+
+  private resend(): void {
+    const streams = [...this.sent.keys()];
+    this.timer = null;
+    this.sent.clear();
+    for (const { state } of streams) if (state.kind === 'attached') this.send(state.agentId);
+  }
+}

@@ -1,0 +1,18 @@
+export { deactivateCommands, drainCommand, isDrained, reactivateCommand, withDrainReason } from './drain.js';
+export { InverseOfferFeed } from './inverse-offer-feed.js';
+export {
+  INVERSE_OFFER_NAMESPACE,
+  answerWrite,
+  inverseOffers,
+  mesosInverseOffer,
+  nameOfKey,
+} from './inverse-offers.js';
+export { MaintenanceLoop } from './loop.js';
+export {
+  machinesDownWrite,
+  machinesUpWrite,
+  maintenanceSchedule,
+  maintenanceStatus,
+  scheduleWrite,
+} from './machines.js';
+export { scheduledMachine, unavailabilityOf } from './schedule.js';

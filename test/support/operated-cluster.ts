@@ -1,0 +1,182 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { stringify } from 'yaml';
+import type { master, mesos } from '../../lib/wire/index.js';
+import { DevCluster } from './dev-cluster.js';
+import { eventually } from './eventually.js';
+import { Subscription } from './mesos-client.js';
+import { TepuiProcess } from './tepui-process.js';
+
+export const PATIENCE_MS = 90_000;
+
+/** Three masters that are restarted when they die, one agent, and one framework in role `db` on the HTTP API. */
+export class OperatedCluster {
+  readonly dev: DevCluster;
+  readonly agentDir: string;
+  readonly updates: mesos.TaskStatus[] = [];
+  private readonly agents: TepuiProcess[] = [];
+  private readonly offers: Map<string, mesos.Offer> = new Map();
+  private subscription: Subscription | null = null;
+  private frameworkId = '';
+  private turn = 0;
+  private stopped = false;
+
+  private constructor(dev: DevCluster) {
+    this.dev = dev;
+    this.agentDir = path.join(dev.dir, 'own-agent');
+  }
+
+  static async start(): Promise<OperatedCluster> {
+    const cluster = new OperatedCluster(await DevCluster.start({ respawn: true }));
+    void cluster.staySubscribed();
+    return cluster;
+  }
+
+  async stop(): Promise<void> {
+    this.stopped = true;
+    this.subscription?.close();
+    for (const agent of this.agents.toReversed()) await agent.end('SIGINT');
+    await this.dev.stop();
+  }
+
+  /** Kills the agent if one runs, but not its tasks, and starts one with this configuration. */
+  async restartAgent(config: object): Promise<void> {
+    this.agents.at(-1)?.child.kill('SIGKILL');
+    await this.agents.at(-1)?.whenEnded;
+    const file = path.join(this.dev.dir, 'own-agent.yaml');
+    const base = { id: 'own', dataDir: this.agentDir, hostname: 'own.test', listen: { http: '127.0.0.1:0' } };
+    fs.writeFileSync(file, stringify({ ...base, masters: this.dev.grpcAddresses, ...config }));
+    this.agents.push(new TepuiProcess(['agent', '--config', file]));
+  }
+
+  async killLeader(): Promise<void> {
+    const { get_master } = await this.read('GET_MASTER');
+    const { port } = get_master.master_info!;
+    this.dev.signal(
+      this.dev.announcement.masters.find(({ http }) => http?.endsWith(`:${port}`))!.id,
+      'SIGKILL',
+    );
+  }
+
+  /** Tries the masters in turn until one of them can serve the request. */
+  async request(route: string, body?: object): Promise<{ status: number; text: string }> {
+    const post = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    };
+    return eventually(async () => {
+      const response = await fetch(`http://${this.nextAddress()}${route}`, body === undefined ? {} : post);
+      const text = await response.text();
+      return response.status !== 503 && { status: response.status, text };
+    }, PATIENCE_MS);
+  }
+
+  async change(route: string, body: object): Promise<void> {
+    const { status, text } = await this.request(route, body);
+    assert.ok(status < 300, `${status}: ${text}`);
+  }
+
+  async read<T extends 'GET_MASTER' | 'GET_AGENTS'>(type: T): Promise<Extract<master.Response, { type: T }>> {
+    return JSON.parse((await this.request('/api/v1', { type })).text) as Extract<
+      master.Response,
+      { type: T }
+    >;
+  }
+
+  /** Waits for an outstanding offer with such a resource, and declines the others. */
+  offer(wanted: (resource: mesos.Resource) => boolean): Promise<mesos.Offer> {
+    const find = async (): Promise<mesos.Offer | undefined> => {
+      for (const offer of this.offers.values()) {
+        if (offer.resources?.some(wanted) === true) return offer;
+        this.offers.delete(offer.id.value);
+        await this.subscription?.call({
+          type: 'DECLINE',
+          decline: { offer_ids: [offer.id], filters: { refuse_seconds: 0.2 } },
+        });
+      }
+      return undefined;
+    };
+    return eventually(find, PATIENCE_MS, `an offer with ${String(wanted)}`);
+  }
+
+  /** Launches until an offer is still valid, and resolves with the task's first update in `state`. */
+  async run(
+    id: string,
+    wanted: (resource: mesos.Resource) => boolean,
+    task: (offer: mesos.Offer) => Partial<mesos.TaskInfo>,
+    state: mesos.TaskState,
+  ): Promise<mesos.TaskStatus> {
+    for (;;) {
+      const offer = await this.offer(wanted);
+      const seen = this.updates.length;
+      const info = { name: id, task_id: { value: id }, agent_id: offer.agent_id, ...task(offer) };
+      const operations = [{ type: 'LAUNCH', launch: { task_infos: [info] } }] as const;
+      this.offers.delete(offer.id.value);
+      const accept = { offer_ids: [offer.id], operations, filters: { refuse_seconds: 0 } };
+      const reply = await this.subscription?.call({ type: 'ACCEPT', accept }).catch(() => null);
+      if (reply?.status !== 202) continue;
+      const status = await this.update(id, state, seen);
+      if (status.state !== 'TASK_DROPPED') return status;
+    }
+  }
+
+  /** Resolves with the task's update in `state`, or with one in which it is over. */
+  update(id: string, state: mesos.TaskState, from = 0): Promise<mesos.TaskStatus> {
+    const counts = (one: mesos.TaskStatus): boolean =>
+      one.task_id.value === id &&
+      (one.state === state || !/STAGING|STARTING|RUNNING|KILLING|UNREACHABLE/.test(one.state));
+    return eventually(() => this.updates.slice(from).find(counts), PATIENCE_MS, `${id} in ${state}`);
+  }
+
+  private nextAddress(): string {
+    const { masters } = this.dev.announcement;
+    return masters[this.turn++ % masters.length]!.http!;
+  }
+
+  private async staySubscribed(): Promise<void> {
+    while (!this.stopped) {
+      this.offers.clear();
+      this.subscription = await eventually(() => (this.stopped ? null : this.subscribe()), PATIENCE_MS);
+      this.frameworkId = this.subscription?.frameworkId ?? '';
+      await this.subscription?.closed;
+      this.subscription?.close();
+    }
+  }
+
+  private subscribe(): Promise<Subscription> {
+    const capabilities = (
+      ['MULTI_ROLE', 'PARTITION_AWARE', 'RESERVATION_REFINEMENT', 'REVOCABLE_RESOURCES'] as const
+    ).map((type) => ({ type }));
+    const id = this.frameworkId === '' ? {} : { id: { value: this.frameworkId } };
+    const info = {
+      user: '',
+      name: 'db',
+      roles: ['db'],
+      checkpoint: true,
+      failover_timeout: 3600,
+      capabilities,
+      ...id,
+    };
+    return Subscription.open({
+      address: this.nextAddress(),
+      info,
+      onEvent: (event, one) => this.event(event, one),
+    });
+  }
+
+  private event(event: mesos.Event, subscription: Subscription): void {
+    if (event.type === 'OFFERS')
+      for (const offer of event.offers.offers ?? []) this.offers.set(offer.id.value, offer);
+    else if (event.type === 'RESCIND') this.offers.delete(event.rescind.offer_id.value);
+    else if (event.type === 'UPDATE') {
+      const { status } = event.update;
+      this.updates.push(status);
+      const acknowledged = async (): Promise<boolean> =>
+        this.stopped ||
+        ((await (this.subscription ?? subscription).acknowledge(status))?.status ?? 202) === 202;
+      void eventually(acknowledged, PATIENCE_MS);
+    }
+  }
+}
