@@ -100,6 +100,26 @@ describe('an agent that enforces limits', () => {
     }
   });
 
+  it('starts a program without a shell in its cgroups, with its own name and variables', async () => {
+    const files = ['/proc/self/cmdline', '/proc/self/environ', '/proc/self/cgroup'];
+    const cases = [
+      ['cat', 'A'],
+      ['cat', 'a.b'],
+      ['cat', 'PWD'],
+      ['./cat', 'A'],
+    ] as const;
+    for (const [i, [argv0, name]] of cases.entries()) {
+      const environment = { variables: [{ name, value: 'mine' }] };
+      const command = { shell: false, value: 'cat', arguments: [argv0, ...files], environment };
+      await ending(rig, run(rig, `plain-${i}`, 'cpus:1;mem:64', '', { command }));
+      const seen = rig.read(`plain-${i}`, 'stdout').split('\0');
+      assert.deepEqual([seen[0], seen.filter((one) => /=mine|^PWD=/.test(one))], [argv0, [`${name}=mine`]]);
+      assert.match(seen.at(-1)!, /tepui-[0-9a-f]{32}/);
+    }
+    const missing = run(rig, 'missing', 'cpus:1;mem:64', '', { command: { shell: false, value: 'nothing' } });
+    assert.equal((await ending(rig, missing)).state, 'ERROR');
+  });
+
   it('stops a bounded fork loop at the pids limit', async () => {
     const loop = 'i=0; while [ $i -lt 100 ]; do sleep 600 & i=$((i + 1)); echo $i > forks; done';
     await ending(rig, run(rig, 'forks', 'cpus:1;mem:64', loop));

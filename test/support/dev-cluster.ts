@@ -37,6 +37,7 @@ export interface DevClusterOptions {
   readonly agents?: number;
   readonly sample?: boolean;
   readonly respawn?: boolean;
+  readonly limits?: boolean;
   /** Kept between two clusters; a new temporary folder otherwise, removed at the end. */
   readonly dir?: string;
 }
@@ -62,6 +63,7 @@ export class DevCluster {
     const args = [TEPUI, 'dev', '--json', '--dir', dir, '--port-offset', String(offset)];
     args.push('--masters', String(masters), '--agents', String(options.agents ?? 0));
     if (options.sample !== true) args.push('--no-sample');
+    if (options.limits === true) args.push('--limits');
     if (options.respawn === true) args.push('--respawn');
     const env = { ...process.env, XDG_STATE_HOME: STATE_HOME };
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });

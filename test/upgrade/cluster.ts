@@ -54,11 +54,14 @@ export class MixedCluster {
   }
 
   /** Starts the processes with `program`, and waits until masters are healthy and agents registered. */
-  async start(ids: readonly string[], program: string = TEPUI): Promise<void> {
+  async start(ids: readonly string[], program: string = TEPUI, more: object = {}): Promise<void> {
     for (const id of ids) {
       const isMaster = this.masters.includes(id);
       const file = path.join(this.dir, `${id}.yaml`);
-      fs.writeFileSync(file, stringify(isMaster ? this.masterConfig(id) : this.agentConfig(id)));
+      fs.writeFileSync(
+        file,
+        stringify({ ...(isMaster ? this.masterConfig(id) : this.agentConfig(id)), ...more }),
+      );
       const process = new TepuiProcess([isMaster ? 'master' : 'agent', '--config', file], { program });
       this.running.set(id, process);
       this.everStarted.push(process);

@@ -20,7 +20,6 @@ const SHORT_TASKS_AT_ONCE = 6;
 /** They start before the first upgrade and are killed after the last. */
 const LONG_TASKS = ['long-0', 'long-1', 'long-2', 'long-3'];
 
-/** The task supervisor that starts it is still that of 0.1.0. */
 const WITH_EXECUTOR: Partial<TaskInfo> = {
   executor: {
     executor_id: { value: 'e' },

@@ -5,6 +5,7 @@ import type { Readable } from 'node:stream';
 import { createCgroup, entryOf } from '../platform/cgroup-files.js';
 import { markProcess } from '../platform/rlimits.js';
 import { throughHelper } from './exec/command.js';
+import { fitsPrologue, withPrologue } from './exec/prologue.js';
 import { openOutput } from './output.js';
 import type { Command, Owner, SpawnOrder } from './port.js';
 import { reap } from './reaper.js';
@@ -45,25 +46,18 @@ function needsHelper(order: SpawnOrder): boolean {
   const { groups = [], rlimits = [], namespaces = [], mounts = [], cgroups = [] } = order;
   if (groups.some((group) => group !== order.gid)) return true;
   if (rlimits.length + namespaces.length + mounts.length > 0) return true;
-  return cgroups.length > 0 && !(order.file === '/bin/sh' && order.argv[0] === 'sh');
+  return cgroups.length > 0 && !fitsPrologue(order);
 }
 
 function startDirectly(order: SpawnOrder, opened: number[], events: SpawnEvents): void {
   const entries = (order.cgroups ?? []).map(entryOf);
   for (const entry of entries) opened.push(fs.openSync(entry, 'w'));
-  const command = entries.length === 0 ? order : enteringShell(order, entries.length);
+  const fds = entries.map((_, i) => FIRST_EXTRA_FD + i);
+  const command = fds.length === 0 ? order : withPrologue(order, fds);
   const child = start(command, order.sandbox, opened, userOf(order), events);
   if (child.pid === undefined) return;
   reap(child, (code, signal) => events.onExited(code, signal));
   events.onStarted(child.pid);
-}
-
-/** A shell that enters cgroups through files that it inherits, closes them, and becomes the task's shell. */
-function enteringShell({ file, argv, env }: Command, count: number): Command {
-  const fds = Array.from({ length: count }, (_, i) => FIRST_EXTRA_FD + i);
-  const enter = fds.map((fd) => `echo 0 >&${fd} && `).join('');
-  const close = fds.map((fd) => ` ${fd}>&-`).join('');
-  return { file, env, argv: ['sh', '-c', `${enter}exec "$@"${close}`, 'sh', file, ...argv.slice(1)] };
 }
 
 function startThroughHelper(order: SpawnOrder, opened: readonly number[], events: SpawnEvents): void {

@@ -1,0 +1,127 @@
+import { execFileSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { Command, InvalidArgumentError } from 'commander';
+import { lockOwner } from '../../lib/agent/lock.js';
+import { agentFolder } from '../../lib/agent/names.js';
+import { thisPlatform } from '../../lib/agent/platform/index.js';
+import type { AgentJson, TaskJson } from '../../lib/cli/shapes.js';
+import { condaPackage } from '../../test/frameworks/install.js';
+import { DevCluster } from '../../test/support/dev-cluster.js';
+import { eventually } from '../../test/support/eventually.js';
+import { TepuiProcess, tepui } from '../../test/support/tepui-process.js';
+import { report } from '../support/report.js';
+import { round } from '../support/statistics.js';
+
+/** What two agents of `tepui dev` have memory for. */
+const MOST_TASKS = 256;
+const LIMIT_MS = 600_000;
+
+function count(text: string): number {
+  if (!/^[1-9]\d*$/.test(text) || Number(text) > MOST_TASKS)
+    throw new InvalidArgumentError(`a number from 1 to ${MOST_TASKS} is needed`);
+  return Number(text);
+}
+
+function at(cluster: DevCluster, command: string, ...args: string[]): string[] {
+  return [command, '--masters', cluster.grpcAddresses.join(','), ...args];
+}
+
+async function output(args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await tepui(args);
+  if (code !== 0) throw new Error(`tepui ${args.join(' ')} exited with ${code}: ${stderr}`);
+  return stdout;
+}
+
+async function list<T>(cluster: DevCluster, command: string): Promise<T[]> {
+  return (JSON.parse(await output(at(cluster, command, '--json'))) as { items: T[] }).items;
+}
+
+async function withCluster<T>(measure: (cluster: DevCluster) => Promise<T>): Promise<T> {
+  const cluster = await DevCluster.start({ masters: 1, agents: 2, limits: true });
+  try {
+    const lax = (await list<AgentJson>(cluster, 'agents')).flatMap(({ notEnforced }) => notEnforced);
+    if (lax.length > 0) throw new Error(`this host does not enforce ${lax.join(', ')}; run as root on Linux`);
+    return await measure(cluster);
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** The whole of `tepui run`, with its own start. */
+async function runTrue(cluster: DevCluster, name: string, tasks: number): Promise<number> {
+  const startedMs = performance.now();
+  await output(at(cluster, 'run', '--name', name, '--instances', String(tasks), '--', '/bin/true'));
+  return performance.now() - startedMs;
+}
+
+/** The resident memory of the agents and their task supervisors. */
+function residentKib(cluster: DevCluster): number {
+  const pids = cluster.announcement.agents.flatMap(({ id, pid }) => [
+    pid,
+    lockOwner(agentFolder(path.join(cluster.dir, id)).holderLock, thisPlatform())!.pid,
+  ]);
+  const sizes = pids.map(
+    (pid) => /^VmRSS:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8'))![1],
+  );
+  return sizes.reduce((sum, size) => sum + Number(size), 0);
+}
+
+async function memoryOf(
+  cluster: DevCluster,
+  tasks: number,
+): Promise<{ idleKib: number; kibPerTask: number }> {
+  const idleKib = residentKib(cluster);
+  const flags = ['--name', 'idle', '--instances', String(tasks), '--cpus', '0.03'];
+  const run = new TepuiProcess(at(cluster, 'run', ...flags, '--', 'sleep', '3600'));
+  try {
+    const allRun = async (): Promise<boolean> => {
+      await pause(1000);
+      return (
+        (await list<TaskJson>(cluster, 'tasks')).filter(({ state }) => state.endsWith('RUNNING')).length ===
+        tasks
+      );
+    };
+    await eventually(allRun, LIMIT_MS, 'all tasks run');
+    return { idleKib, kibPerTask: Math.round((residentKib(cluster) - idleKib) / tasks) };
+  } finally {
+    await run.end('SIGINT');
+  }
+}
+
+function nomadMs(tasks: number): number {
+  const nomad = path.join(condaPackage('nomad=1.6.3'), 'nomad');
+  const main = fileURLToPath(new URL('./nomad-main.js', import.meta.url));
+  // The pid namespace takes Nomad's helper processes with it.
+  const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+  const args = [...namespaces, process.execPath, main, nomad, String(tasks)];
+  return Number(execFileSync('unshare', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }));
+}
+
+const { tasks, nomad, json } = new Command('bench:agent')
+  .description(
+    'Runs short tasks on two agents with limits on, and on Nomad; measures memory per task. Needs root.',
+  )
+  .option('--tasks <n>', 'tasks per measurement', count, 200)
+  .option('--no-nomad', 'measure Tepui only')
+  .option('--json', 'one JSON line', false)
+  .parse()
+  .opts<{ tasks: number; nomad: boolean; json: boolean }>();
+
+const tepuiMs = await withCluster(async (cluster) => {
+  await runTrue(cluster, 'warm-up', 4);
+  return Math.round(await runTrue(cluster, 'measured', tasks));
+});
+const memory = await withCluster((cluster) => memoryOf(cluster, tasks));
+const peerMs = nomad ? Math.round(nomadMs(tasks)) : null;
+const timesAsFast = peerMs === null ? null : round(peerMs / tepuiMs, 2);
+const lines = [
+  `${tasks} × true on two agents, with limits: ${tepuiMs} ms`,
+  ...(peerMs === null
+    ? []
+    : [`Nomad 1.6.3 with raw_exec: ${peerMs} ms; Tepui is ${timesAsFast} times as fast`]),
+  `agents and supervisors: ${Math.round(memory.idleKib / 1024)} MiB idle, ${memory.kibPerTask} KiB more per running task`,
+];
+report(lines, { tasks, tepuiMs, nomadMs: peerMs, timesAsFast, ...memory }, json);

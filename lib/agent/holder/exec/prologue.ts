@@ -1,0 +1,37 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import type { Command, SpawnOrder } from '../port.js';
+
+/** Variables that a shell sets by itself. The prologue removes the first three again. */
+const SHELL_VARIABLES = /^(PWD|OLDPWD|SHLVL|IFS|OPTIND|PPID|PS\d|LINENO|_|BASH\w*|SHELLOPTS)$/;
+const SHELL_NAME = /^[A-Za-z_]\w*$/;
+
+/** Whether the command can be started by a shell without noticing. A missing program is left to a start that reports why. */
+export function fitsPrologue(order: SpawnOrder): boolean {
+  const { file, argv, env } = order;
+  if (file === '/bin/sh' && argv[0] === 'sh') return true;
+  if (argv[0] !== file || file.startsWith('-')) return false;
+  return (
+    Object.keys(env).every((name) => SHELL_NAME.test(name) && !SHELL_VARIABLES.test(name)) && isFound(order)
+  );
+}
+
+/** A shell that enters cgroups through files that it inherits, closes them, and becomes the command. It costs about 1 ms. */
+export function withPrologue({ file, argv, env }: Command, fds: readonly number[]): Command {
+  const enter = fds.map((fd) => `echo 0 >&${fd} && `).join('');
+  const close = fds.map((fd) => ` ${fd}>&-`).join('');
+  const script = `${enter}unset PWD OLDPWD SHLVL && exec "$@"${close}`;
+  return { file: '/bin/sh', env, argv: ['sh', '-c', script, 'sh', file, ...argv.slice(1)] };
+}
+
+function isFound({ file, env, sandbox }: SpawnOrder): boolean {
+  const directories = file.includes('/') ? [''] : (env['PATH']?.split(':') ?? []);
+  return directories.some((directory) => {
+    try {
+      const stat = fs.statSync(path.resolve(sandbox, directory, file), { throwIfNoEntry: false });
+      return stat?.isFile() === true && (stat.mode & 0o111) === 0o111;
+    } catch {
+      return false;
+    }
+  });
+}
