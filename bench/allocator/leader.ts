@@ -1,0 +1,88 @@
+import { SeededRandom, memberOf, type TimerHandle } from '../../lib/base/index.js';
+import { MASTER_LIMITS, type MasterContext } from '../../lib/master/index.js';
+import { OfferDesk } from '../../lib/master/offers/offer-desk.js';
+import type { Offer } from '../../lib/master/offers/types.js';
+import type { Replica } from '../../lib/replica/types.js';
+import type { Machine } from '../../lib/state/index.js';
+import { M1 } from '../../test/state/support/driver.js';
+import { quiet } from '../../test/support/quiet.js';
+
+export interface Cost {
+  readonly wallMs: number;
+  /** Of the whole process, so with the threads of the compiler and the garbage collector. */
+  readonly cpuMs: number;
+}
+
+export interface RoundCost extends Cost {
+  /** For each slice, the smaller of its wall time and its CPU time, which leaves out waiting for a core. */
+  readonly slicesMs: readonly number[];
+}
+
+const YEAR_MS = 365 * 86_400_000;
+
+export function measure(work: () => void): Cost {
+  const cpu = process.cpuUsage();
+  const startMs = performance.now();
+  work();
+  const wallMs = performance.now() - startMs;
+  const { user, system } = process.cpuUsage(cpu);
+  return { wallMs, cpuMs: (user + system) / 1000 };
+}
+
+/** The leader's offer desk on a real state machine. Offers are encoded for their master, and then dropped. */
+export class Leader {
+  readonly desk: OfferDesk;
+  private readonly due: (() => void)[] = [];
+
+  constructor(machine: Machine) {
+    const replica = {
+      machine,
+      memberId: memberOf(M1),
+      status: () => ({ members: [] }),
+      allKnow: () => true,
+      push: () => {},
+    };
+    const context: MasterContext = {
+      replica: replica as unknown as Replica,
+      clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
+      timers: {
+        soon: (callback) => void this.due.push(callback),
+        after: (): TimerHandle => {
+          throw new Error('the allocator sets no timers');
+        },
+      },
+      random: new SeededRandom(1),
+      logger: quiet,
+    };
+    const limits = { ...MASTER_LIMITS.offers, ...MASTER_LIMITS.allocator };
+    this.desk = new OfferDesk(context, limits, MASTER_LIMITS.liveness.sweepMs, () => 0);
+  }
+
+  /** Runs slices until nothing more can be offered. */
+  round(): RoundCost {
+    const slicesMs: number[] = [];
+    const cost = measure(() => {
+      for (let slice = this.due.shift(); slice !== undefined; slice = this.due.shift()) {
+        const { wallMs, cpuMs } = measure(slice);
+        slicesMs.push(Math.min(wallMs, cpuMs));
+      }
+    });
+    return { ...cost, slicesMs };
+  }
+
+  decline(offers: readonly Offer[]): void {
+    for (const { frameworkId, offerId } of offers)
+      this.desk.pass(this.desk.take(frameworkId, [offerId]), YEAR_MS);
+  }
+
+  /** Every offer is declined for good, until none is made. Returns how many there were. */
+  lap(): number {
+    for (let count = 0; ;) {
+      for (let slice = this.due.shift(); slice !== undefined; slice = this.due.shift()) slice();
+      const offers = this.desk.outstanding();
+      if (offers.length === 0) return count;
+      count += offers.length;
+      this.decline(offers);
+    }
+  }
+}
