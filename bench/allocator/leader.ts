@@ -58,12 +58,22 @@ export class Leader {
     this.desk = new OfferDesk(context, limits, MASTER_LIMITS.liveness.sweepMs, () => 0);
   }
 
+  /** What a new leader does before its first offer. */
+  load(): RoundCost {
+    this.desk.start(1);
+    return this.run(() => this.desk.inventory.isLoading);
+  }
+
   /** Runs slices until nothing more can be offered. */
   round(): RoundCost {
+    return this.run(() => this.due.length > 0);
+  }
+
+  private run(more: () => boolean): RoundCost {
     const slicesMs: number[] = [];
     const cost = measure(() => {
-      for (let slice = this.due.shift(); slice !== undefined; slice = this.due.shift()) {
-        const { wallMs, cpuMs } = measure(slice);
+      while (more()) {
+        const { wallMs, cpuMs } = measure(this.due.shift()!);
         slicesMs.push(Math.min(wallMs, cpuMs));
       }
     });

@@ -14,7 +14,7 @@ interface Options {
   readonly json: boolean;
 }
 
-/** Those of the benchmarks in Mesos's hierarchical_allocator_tests.cpp. */
+/** Those of the benchmarks in Mesos's hierarchical_allocator_benchmarks.cpp. */
 const AGENTS = [1_000, 5_000, 10_000, 20_000, 30_000, 50_000];
 const FRAMEWORKS = [1, 50, 100, 200, 500, 1_000, 3_000, 6_000];
 const ROUNDS = 5;
@@ -31,7 +31,7 @@ function sizesOf(text: string): Size[] {
 /** Each round offers the whole cluster, and every offer is declined for good before the next. */
 function rounds(shape: Shape, [agents, frameworks]: Size) {
   const leader = new Leader(cluster(shape, agents, frameworks));
-  const load = measure(() => leader.desk.start(1));
+  const load = leader.load();
   const costs: RoundCost[] = [];
   let offers = 0;
   while (costs.length < Math.min(ROUNDS, Math.ceil(frameworks / 2))) {
@@ -41,7 +41,7 @@ function rounds(shape: Shape, [agents, frameworks]: Size) {
     leader.decline(made);
   }
   const median = (of: (cost: RoundCost) => number): number => round(percentile(costs.map(of), 50));
-  const slicesMs = costs.flatMap((cost) => cost.slicesMs);
+  const slicesMs = [load, ...costs].flatMap((cost) => cost.slicesMs);
   return {
     shape,
     agents,
@@ -60,7 +60,7 @@ function lap(frameworks: number) {
   const machine = cluster('one-role', 1, frameworks);
   const costs = Array.from({ length: ROUNDS }, () => {
     const leader = new Leader(machine);
-    leader.desk.start(1);
+    leader.load();
     return measure(() => {
       if (leader.lap() !== frameworks) throw new Error('the lap did not visit each framework once');
     });

@@ -102,14 +102,16 @@ class Search {
     if (this.guaranteesOnly && !owedAbove && (account === undefined || account.unmet.size === 0)) return null;
     const owed = owedAbove || account?.owed === true;
     const little = tooLittle || (this.governed && account?.full === true);
-    const { queue } = node;
-    const start = this.lap?.startIn(node) ?? 0;
-    for (let step = 0; step < queue.length; step++) {
-      const position = (start + step) % queue.length;
-      const grant = this.visit(queue[position]!, owed, little);
-      if (grant === null) continue;
-      this.lap?.foundAt(node, position);
-      return grant;
+    const { chunks } = node.queue;
+    const start = chunks.length === 1 ? 0 : (this.lap?.startIn(node) ?? 0);
+    for (let step = 0; step < chunks.length; step++) {
+      const at = (start + step) % chunks.length;
+      for (const child of chunks[at]!) {
+        const grant = this.visit(child, owed, little);
+        if (grant === null) continue;
+        this.lap?.foundAt(node, at);
+        return grant;
+      }
     }
     return null;
   }

@@ -162,7 +162,7 @@ export class Allocator implements LeaderLoop {
 
   private schedule(): void {
     const waiting = this.due.size + this.candidates.size + this.hopeful.size + this.round.length;
-    if (this.scheduled || this.term === null || waiting === 0) return;
+    if (this.scheduled || this.term === null || (waiting === 0 && !this.host.inventory().isLoading)) return;
     this.scheduled = true;
     this.context.timers.soon(() => {
       this.scheduled = false;
@@ -174,9 +174,15 @@ export class Allocator implements LeaderLoop {
     const { clock } = this.context;
     const endMs = clock.monotonicMs() + this.limits.sliceMs;
     const late = (): boolean => clock.monotonicMs() >= endMs;
-    if (this.round.length === 0) this.begin(late);
     const inventory = this.host.inventory();
-    if (inventory.order.root.queue.length === 0) this.round = [];
+    if (inventory.isLoading) {
+      inventory.loadMore(late);
+      if (inventory.isLoading) this.schedule();
+      else this.offerEverything();
+      return;
+    }
+    if (this.round.length === 0) this.begin(late);
+    if (inventory.order.root.queue.size === 0) this.round = [];
     else {
       inventory.rerankBeyond(TOTAL_DRIFT);
       this.serve(inventory, late);

@@ -1,6 +1,7 @@
 import type { FrameworkId } from '../../base/index.js';
 import type { Resources } from '../../resources/index.js';
 import type { Amounts } from '../quota/amounts.js';
+import { RankedQueue } from './ranked-queue.js';
 import type { SortCandidate, Sorter } from './sorter.js';
 import { count, type Sign, type Tally } from './tally.js';
 import type { Client } from './types.js';
@@ -10,7 +11,7 @@ export interface TreeNode extends SortCandidate {
   readonly parent: TreeNode | null;
   readonly children: Map<string, TreeNode>;
   /** The children with a client at or below them, lowest rank first. */
-  readonly queue: TreeNode[];
+  readonly queue: RankedQueue<TreeNode>;
   readonly held: Tally;
   weight: number;
   /** Valid while the node is in its parent's queue. */
@@ -71,7 +72,7 @@ export class FairOrder {
         if (node.queued) node.rank = this.sorter.rank(node, this.rankedTotal);
         visit(node);
       }
-      if (parent.queue.length > 1) parent.queue.sort((a, b) => (precedes(a, b) ? -1 : 1));
+      parent.queue.sort();
     };
     visit(this.root);
   }
@@ -97,16 +98,16 @@ export class FairOrder {
     const { parent } = node;
     if (parent === null) return;
     const { queue } = parent;
-    const wanted = node.client !== null || node.queue.length > 0;
-    if (node.queued && wanted && queue.length === 1) {
+    const wanted = node.client !== null || node.queue.size > 0;
+    if (node.queued && wanted && queue.size === 1) {
       node.rank = this.sorter.rank(node, this.rankedTotal);
       return;
     }
-    if (node.queued) queue.splice(positionOf(queue, node), 1);
+    if (node.queued) queue.delete(node);
     node.queued = wanted;
     if (wanted) {
       node.rank = this.sorter.rank(node, this.rankedTotal);
-      queue.splice(positionOf(queue, node), 0, node);
+      queue.add(node);
     } else if (node.held.size + node.children.size === 0) {
       parent.children.delete(node.name);
       if (this.groups.get(node.role) === node) this.groups.delete(node.role);
@@ -128,7 +129,7 @@ function newNode(
     weight,
     parent,
     children: new Map(),
-    queue: [],
+    queue: new RankedQueue(),
     held: new Map(),
     rank: 0,
     queued: false,
@@ -141,19 +142,4 @@ function newNode(
 
 function hasOwnMinimum(client: Client | null): number {
   return client === null || client.minimum === null ? 0 : 1;
-}
-
-function precedes(a: TreeNode, b: TreeNode): boolean {
-  return a.rank === b.rank ? a.name < b.name : a.rank < b.rank;
-}
-
-function positionOf(queue: readonly TreeNode[], node: TreeNode): number {
-  let low = 0;
-  let high = queue.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (precedes(queue[middle]!, node)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -70,6 +70,7 @@ export class Inventory {
   private readonly total: Tally = new Map();
   /** The most that any agent has had of each resource. */
   private readonly largest: Tally = new Map();
+  private loading: Generator<void, void> | null = null;
   /** What was last counted of the state machine's sums. */
   private readonly heldByFramework: Map<FrameworkId, readonly RoleShare[]> = new Map();
   private readonly heldByRole: Map<string, Resources> = new Map();
@@ -83,14 +84,20 @@ export class Inventory {
     this.ledger = new QuotaLedger(policy.minimum);
   }
 
-  load(reachable: Iterable<MemberId>): void {
-    const machine = this.machine();
+  get isLoading(): boolean {
+    return this.loading !== null;
+  }
+
+  /** Nothing may be offered until `loadMore` has read all of the state. Changes may be reported meanwhile. */
+  beginLoading(reachable: Iterable<MemberId>): void {
     for (const member of reachable) this.reachable.add(member);
-    for (const { agentId } of machine.agents.list()) this.refreshAgent(agentId);
-    this.rerank();
-    for (const { frameworkId } of machine.frameworks.list()) this.refreshFramework(frameworkId);
-    for (const role of machine.frameworks.heldByRole().keys()) this.refreshRole(role);
-    this.refreshQuotas();
+    this.loading = this.load();
+  }
+
+  loadMore(late: () => boolean): void {
+    do {
+      if (this.loading?.next().done === true) this.loading = null;
+    } while (this.loading !== null && !late());
   }
 
   isReachable(member: MemberId): boolean {
@@ -167,6 +174,20 @@ export class Inventory {
   /** The offer of this grant is no longer outstanding. */
   release(grant: Grant): void {
     this.countOffer(grant, -1);
+  }
+
+  private *load(): Generator<void, void> {
+    for (const { agentId } of this.machine().agents.list()) {
+      this.refreshAgent(agentId);
+      yield;
+    }
+    this.rerank();
+    for (const { frameworkId } of this.machine().frameworks.list()) {
+      this.refreshFramework(frameworkId);
+      yield;
+    }
+    for (const role of this.machine().frameworks.heldByRole().keys()) this.refreshRole(role);
+    this.refreshQuotas();
   }
 
   private countOffer({ agentId, frameworkId, role, resources }: Grant, sign: Sign): void {

@@ -13,7 +13,7 @@ const STEPS_PER_OFFER = 32;
 export class Lap {
   /** The keys of the clients that declined the agent or left its offer unanswered. */
   readonly passed: Set<string> = new Set();
-  /** Where the last search succeeded in each queue. Stepping over all of `passed` for each offer would be quadratic. */
+  /** The chunk of each queue in which the last search succeeded. Stepping over all of `passed` for each offer would be quadratic. */
   private resumeAt: Map<TreeNode, number> | null = null;
   private resumed = 0;
 

@@ -61,7 +61,7 @@ export class OfferDesk implements LeaderLoop {
     this.lastNumber = 0;
     const { replica } = this.context;
     const connected = replica.status().members.filter((member) => member.connected);
-    this.inventory.load([replica.memberId, ...connected.map(({ id }) => id)]);
+    this.inventory.beginLoading([replica.memberId, ...connected.map(({ id }) => id)]);
     this.allocator.start(term);
   }
 

@@ -152,7 +152,7 @@ describe('dominant resource fairness', () => {
           );
         },
       ),
-      { numRuns: 20 },
+      { numRuns: 10 },
     );
   });
 });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { MASTER_LIMITS } from '../../../lib/master/index.js';
 import { NO_RESOURCES, add, formatResources, fromMesos, quantities } from '../../../lib/resources/index.js';
 import { World } from '../world.js';
 import { quota, setQuota } from './quota-support.js';
@@ -11,7 +12,8 @@ function total(team: Team): string {
 }
 
 function cluster(agents: number, members = 1): World {
-  const world = new World({ members });
+  // Every slice ends after one step, as in a large cluster.
+  const world = new World({ members, limits: { allocator: { ...MASTER_LIMITS.allocator, sliceMs: 0 } } });
   for (let i = 1; i <= agents; i++) addAgent(world, `a${i}`, 'cpus:4;mem:400');
   return world;
 }
@@ -63,6 +65,17 @@ describe('a quota limit', () => {
     world.group.elect(2);
     world.advance(500);
     assert.equal(total(team), 'cpus:1;mem:300');
+  });
+
+  it('holds while a new leader reads the state in many slices', () => {
+    const world = cluster(20, 3);
+    addAgent(world, 'read-last', 'cpus(a/db):3');
+    setQuota(world, quota('a', {}, { cpus: 4, mem: 0 }));
+    const team = new Team(world, 'F', 'a', { at: 3 });
+    world.group.elect(2);
+    world.advance(500);
+    assert.equal(total(team), 'cpus:1');
+    assert.match(team.offers()[0]!.id.value, /^2-/);
   });
 
   it('counts a launch in flight, also once its outcome is reported as unknown', () => {

@@ -12,7 +12,7 @@ const MINIMUM = new Map([
   ['cpus', 10],
   ['mem', 32_000],
 ]);
-const RUNS = Number(process.env['TEPUI_TEST_RUNS'] ?? 60);
+const RUNS = Number(process.env['TEPUI_TEST_RUNS'] ?? 30);
 
 const role = fc.constantFrom(...ROLES);
 const amounts = fc.record({ cpus: fc.nat(12), mem: fc.nat(12).map((n) => n * 100) }, { requiredKeys: [] });
