@@ -1,4 +1,6 @@
 import { TepuiError, assert, randomHex, type Timers } from '../base/index.js';
+import type { CallContext } from './calls/context.js';
+import { RelayedCalls } from './calls/relayed.js';
 import { wholeAgentInfo } from './grpc/agent-info.js';
 import type { HolderEvents } from './holder/port.js';
 import { warnOfShortage } from './isolation/shortage.js';
@@ -33,13 +35,17 @@ type State =
 export class Agent {
   private readonly options: AgentOptions;
   private readonly timing: AgentTiming;
+  private readonly startedAtMs: number;
   private incarnation: string;
+  /** Of the present stream to a master. */
+  private relayed: RelayedCalls | undefined;
   private state: State = { kind: 'new' };
   private stopped: Promise<void> | undefined;
   private settleStart: { resolve: () => void; reject: (error: Error) => void } | undefined;
 
   constructor(options: AgentOptions) {
     this.options = options;
+    this.startedAtMs = options.clock.wallMs();
     this.timing = { ...AGENT_TIMING, ...options.timing };
     this.incarnation = randomHex(options.random, 8);
   }
@@ -125,12 +131,34 @@ export class Agent {
     if (http === undefined) return;
     await parts.listener.start({
       release: http.release,
+      access: http.access,
+      calls: this.callContext(parts),
       executors: parts.table.executors,
       platform: parts.platform,
       clock,
       agentId: () => parts.checkpoint.model.agentId,
       agentInfo: () => wholeAgentInfo(this.description(parts)),
     });
+  }
+
+  private callContext(parts: AgentParts): CallContext {
+    const {
+      folder,
+      containers,
+      nested,
+      checkpoint: { model },
+    } = parts;
+    return {
+      folder,
+      model,
+      containers,
+      nested,
+      locator: parts.locator,
+      clock: this.options.clock,
+      startedAtMs: this.startedAtMs,
+      agentInfo: () => wholeAgentInfo(this.description(parts)),
+      isRegistered: () => this.status().registered,
+    };
   }
 
   private holderEvents({ table: { processes } }: AgentParts): HolderEvents {
@@ -171,14 +199,21 @@ export class Agent {
       random,
       logger,
       events: {
-        onRegistered: (registered, send) => onRegistered(parts, registered, send),
+        onRegistered: (registered, send) => {
+          this.relayed = new RelayedCalls(
+            this.callContext(parts),
+            (reply) => new Promise((onSent) => send({ kind: 'relayed-reply', reply, onSent })),
+          );
+          onRegistered(parts, registered, send);
+        },
         onDisconnected: () => {
           parts.outbox.disconnected();
           parts.volumes.disconnected();
           parts.oversubscription.disconnected();
           parts.table.executors.disconnected();
         },
-        onOrder: (order) => onOrder(parts, order),
+        onOrder: (order) =>
+          order.kind === 'relayed-call' ? void this.relayed?.serve(order.call) : onOrder(parts, order),
         onRemoved: (code, message) => this.removed(parts, code, message),
         onForeign: (message) => this.fail(new TepuiError('FOREIGN_CLUSTER', message)),
       },
@@ -237,7 +272,10 @@ function onRegistered(
   table.executors.connected(send);
 }
 
-function onOrder({ table, volumes, containers }: AgentParts, order: Order): void {
+function onOrder(
+  { table, volumes, containers }: AgentParts,
+  order: Exclude<Order, { kind: 'relayed-call' }>,
+): void {
   switch (order.kind) {
     case 'launch':
       table.launch(order);
@@ -258,11 +296,16 @@ function onOrder({ table, volumes, containers }: AgentParts, order: Order): void
 }
 
 /** Closes every connection. Tasks and executors run on. */
-function letGo({ listener, table, oversubscription, holder }: AgentParts, session: Session): void {
+function letGo(
+  { nested, sandboxes, listener, table, oversubscription, holder }: AgentParts,
+  session: Session,
+): void {
   session.stop();
   oversubscription.close();
   table.close();
   listener.close();
+  nested.close();
+  sandboxes.close();
   holder.close();
 }
 

@@ -1,5 +1,5 @@
 import type { AgentId, ClusterId } from '../base/index.js';
-import type { VolumeName, mesos } from '../wire/index.js';
+import type { RelayedCall, VolumeName, mesos } from '../wire/index.js';
 import type {
   ExecutorRef,
   ExecutorToRun,
@@ -55,6 +55,7 @@ export type Order =
   | Launch
   | Kill
   | UpdateCommitted
+  | { readonly kind: 'relayed-call'; readonly call: RelayedCall }
   | ExecutorMessage
   | ({ readonly kind: 'deleteVolume' } & VolumeName)
   | { readonly kind: 'shutdown-executor'; readonly run: RunRef }
@@ -75,6 +76,7 @@ export interface MasterHeartbeat {
 export type MasterMessage = Registered | Order | Refused | MasterHeartbeat;
 
 export type AgentMessage =
+  | { readonly kind: 'relayed-reply'; readonly reply: RelayedCall; readonly onSent: () => void }
   | { readonly kind: 'update'; readonly update: StatusUpdate }
   | ({ readonly kind: 'volumeDeleted' } & VolumeName)
   | { readonly kind: 'estimate'; readonly resources: readonly mesos.Resource[] }

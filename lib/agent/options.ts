@@ -1,12 +1,14 @@
 import type { BackoffOptions, Clock, Logger, Random, Timers } from '../base/index.js';
 import type { MesosAttribute, Resources } from '../resources/index.js';
 import type { mesos } from '../wire/index.js';
+import type { AgentAccess } from './api/access.js';
 import type { HostEnvironment } from './environment.js';
 import type { ExecutorTiming } from './executors/types.js';
 import type { Fetcher, FetcherLimits } from './fetcher/index.js';
 import type { Holder } from './holder/port.js';
 import type { IsolationSettings } from './isolation/settings.js';
 import type { MasterConnector } from './link.js';
+import type { LogSettings, SandboxSettings } from './logs/settings.js';
 import type { Platform } from './platform/index.js';
 import type { Estimator } from './revocable/estimator.js';
 import { SESSION_TIMING, type SessionTiming } from './session/timing.js';
@@ -18,8 +20,6 @@ export interface AgentLimits {
   readonly maxStarts: number;
   /** Status updates sent and not yet known to be committed. */
   readonly updateWindow: number;
-  /** Sandboxes of ended tasks that are kept; the oldest go first. */
-  readonly keptSandboxes: number;
 }
 
 export const AGENT_LIMITS: AgentLimits = {
@@ -28,7 +28,6 @@ export const AGENT_LIMITS: AgentLimits = {
   maxStarts: 32,
   // With repeats, well below what a master takes of one stream (`updatesInFlight` of its agent service).
   updateWindow: 128,
-  keptSandboxes: 1000,
 };
 
 export interface AgentTiming {
@@ -84,12 +83,17 @@ export interface AgentOptions {
   readonly fetcher?: Partial<FetcherLimits>;
   readonly isolation?: Partial<IsolationSettings>;
   readonly executors?: Partial<ExecutorTiming>;
+  /** Absent: output is not rotated. */
+  readonly logs?: LogSettings;
+  readonly sandboxes?: Partial<SandboxSettings>;
   /** Absent: no HTTP listener, and so no executors. */
   readonly http?: {
     /** host:port. Port 0: any free one, the same after a restart. Undefined: 127.0.0.1:5051, or a free port. */
     readonly listen: string | undefined;
     /** The release of this package, for `/version`. */
     readonly release: string;
+    /** Absent: only executors and status are served. */
+    readonly access?: AgentAccess;
   };
   readonly timing?: Partial<AgentTiming>;
   /** The holder's program; default: `holder/main.js`. */

@@ -13,6 +13,10 @@ import { isolatorChain } from './isolation/chain.js';
 import { Containers } from './isolation/containers.js';
 import { ContainerRecords } from './isolation/records.js';
 import { acquireLock, lockOwner, type FolderLock } from './lock.js';
+import { Locator } from './logs/locator.js';
+import { rotationIsolator } from './logs/rotation.js';
+import { SANDBOX_SETTINGS } from './logs/settings.js';
+import { NestedContainers } from './nested/containers.js';
 import { FORMER_SUPERVISOR, agentFolder, executorSandboxOf, sandboxOf, type AgentFolder } from './names.js';
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
 import { refuseCopy } from './origin.js';
@@ -36,6 +40,10 @@ export interface AgentParts {
   readonly containers: Containers;
   readonly volumes: VolumeStore;
   readonly oversubscription: Oversubscription;
+  readonly nested: NestedContainers;
+  readonly locator: Locator;
+  readonly sandboxes: Sandboxes;
+  readonly folder: AgentFolder;
   readonly outbox: Outbox;
   readonly table: TaskTable;
   /** Started only if the options ask for it. */
@@ -61,11 +69,9 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const context = orderContext(options, { folder, platform, listener });
     const records = new ContainerRecords(checkpoint.model, context);
     const volumes = new VolumeStore(folder.root, () => checkpoint.model.agentId, logger);
+    const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
     const containers = new Containers({
-      isolators: [
-        new VolumeIsolator(volumes, (container) => records.volumesOf(container)),
-        ...isolatorChain(options, folder),
-      ],
+      isolators: [rotationIsolator(options.logs), volumeIsolator, ...isolatorChain(options, folder)],
       records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
       clock: options.clock,
@@ -77,7 +83,15 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const outbox = makeOutbox(options);
     const table = makeTable(options, { context, checkpoint, holder, outbox, sandboxes });
     load(options, platform, checkpoint, table);
+    const nested = new NestedContainers(containers, options);
+    const locator = new Locator(folder, checkpoint.model, containers, (sandbox) =>
+      volumeIsolator.directoriesIn(sandbox),
+    );
     return {
+      folder,
+      sandboxes,
+      nested,
+      locator,
       platform,
       lock,
       checkpoint,
@@ -158,8 +172,7 @@ function makeOutbox(options: AgentOptions): Outbox {
 }
 
 function loadSandboxes(options: AgentOptions, folder: AgentFolder, { model }: Checkpoint): Sandboxes {
-  const { keptSandboxes } = { ...AGENT_LIMITS, ...options.limits };
-  const sandboxes = new Sandboxes(folder, keptSandboxes, options.logger);
+  const sandboxes = new Sandboxes(folder, { ...SANDBOX_SETTINGS, ...options.sandboxes }, options);
   sandboxes.load([
     ...[...model.tasks.values()].map(({ task }) => sandboxOf(folder, task)),
     ...[...model.executors.values()].map(({ executor }) => executorSandboxOf(folder, executor)),

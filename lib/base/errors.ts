@@ -63,6 +63,8 @@ export type ErrorCode =
   | 'INSUFFICIENT_RESOURCES'
   | 'TASK_EXISTS'
   | 'UNKNOWN_TASK'
+  | 'UNKNOWN_CONTAINER'
+  | 'NO_FILE'
   | 'FOREIGN_CLUSTER'
   | 'FOREIGN_MEMBER'
   | 'UNKNOWN_MEMBER'
@@ -329,6 +331,16 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'The framework has no task with this id.',
     remedy: 'Reconcile to learn which tasks exist.',
+  },
+  UNKNOWN_CONTAINER: {
+    certainty: 'not-done',
+    meaning: 'The task is not running, or the agent has no such container.',
+    remedy: 'Check that the task is running, and start the command again.',
+  },
+  NO_FILE: {
+    certainty: 'not-done',
+    meaning: 'The sandbox or the file does not exist, or the path leads out of the sandbox.',
+    remedy: 'Check the path. Agents delete the sandboxes of ended tasks after a while.',
   },
   // Identity and disk
   FOREIGN_CLUSTER: {

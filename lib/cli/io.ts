@@ -1,6 +1,14 @@
-import type { ConnectionOptions, TlsOptions } from '../client/index.js';
+import { once } from 'node:events';
+import type { ConnectionOptions, TlsOptions, WindowSize } from '../client/index.js';
 import { SYSTEM, systemPorts, type Ports } from '../client/internal.js';
 import { socketWires, type SessionPorts } from '../client/zookeeper/index.js';
+
+/** Standard input as it comes. */
+export interface Input {
+  readonly data: AsyncIterable<Uint8Array>;
+  /** Stops reading, and restores the terminal. */
+  close(): void;
+}
 
 /** What a command touches of the process it runs in. Tests bring their own. */
 export interface CliIo {
@@ -10,6 +18,12 @@ export interface CliIo {
   outBytes(bytes: Uint8Array): void;
   /** Writes to standard error: warnings, errors, notes to the person. */
   err(text: string): void;
+  errBytes(bytes: Uint8Array): void;
+  /** Resolves when standard output has room for more. */
+  outDrained(): Promise<void>;
+  /** `raw`: a terminal passes on every key, Ctrl-C too, and reports changes of its size. */
+  openInput(options: { readonly raw: boolean; readonly onResize: () => void }): Input;
+  windowSize(): WindowSize;
   /** Standard input, to its end. */
   input(): Promise<Uint8Array>;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -41,6 +55,13 @@ export function processIo(): CliIo {
     err: (text) => {
       process.stderr.write(text);
     },
+    errBytes: (bytes) => void process.stderr.write(bytes),
+    outDrained: async () => {
+      if (!readerIsGone && process.stdout.writableNeedDrain)
+        await once(process.stdout, 'drain').catch(() => {});
+    },
+    openInput,
+    windowSize: () => ({ rows: process.stdout.rows || 24, columns: process.stdout.columns || 80 }),
     input: async () => {
       const chunks: Buffer[] = [];
       for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
@@ -59,5 +80,20 @@ export function processIo(): CliIo {
     },
     ports: systemPorts,
     zooKeeper: (tls) => ({ connect: socketWires(tls), world: SYSTEM }),
+  };
+}
+
+function openInput({ raw, onResize }: Parameters<CliIo['openInput']>[0]): Input {
+  const { stdin, stdout } = process;
+  const isRaw = raw && stdin.isTTY;
+  if (isRaw) stdin.setRawMode(true);
+  if (raw) stdout.on('resize', onResize);
+  return {
+    data: stdin,
+    close: () => {
+      stdout.off('resize', onResize);
+      if (isRaw && !stdin.destroyed) stdin.setRawMode(false);
+      stdin.destroy();
+    },
   };
 }

@@ -4,12 +4,15 @@ import { addAgents } from './commands/agents.js';
 import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
 import { addDriver } from './commands/driver.js';
 import { addEvents } from './commands/events.js';
+import { addExec } from './commands/exec.js';
 import { addFrameworks } from './commands/frameworks.js';
+import { addLogs } from './commands/logs.js';
 import { addMembers } from './commands/members.js';
 import { addRun } from './commands/run.js';
 import { addSample } from './commands/sample.js';
 import { addStatus } from './commands/status.js';
 import { addTasks } from './commands/tasks.js';
+import { addTop } from './commands/top.js';
 import { addZk } from './commands/zk.js';
 import { CLIENT_VARIABLES, Context, type Run } from './context.js';
 import { EXIT, describeError, errorJson, exitCodeOf } from './exit.js';
@@ -64,6 +67,9 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addFrameworks,
     addTasks,
     addRun,
+    addLogs,
+    addExec,
+    addTop,
     addEvents,
     addSample,
     addZk,

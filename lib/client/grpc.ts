@@ -5,6 +5,8 @@ import {
   channelCredentials,
   coordinationService,
   operatorService,
+  relayService,
+  type RelayMethods,
   type CoordinationMethods,
   type OperatorMethods,
   type Unary,
@@ -114,9 +116,14 @@ class GrpcDoor implements Door {
 }
 
 type UnaryMethods = Pick<CoordinationMethods, 'openSession' | 'closeSession'> &
+  RelayMethods &
   Omit<OperatorMethods, 'events' | 'saveSnapshot'>;
 
-const UNARY_METHODS: UnaryMethods = { ...coordinationService.methods, ...operatorService.methods };
+const UNARY_METHODS: UnaryMethods = {
+  ...coordinationService.methods,
+  ...relayService.methods,
+  ...operatorService.methods,
+};
 
 /** Only with `cert` and `key` the client shows a certificate. */
 function materialOf({ ca, cert, key }: TlsOptions): { ca: Buffer; cert: Buffer; key: Buffer } {

@@ -26,6 +26,7 @@ export type { ClusterStatus } from './cluster-status.js';
 export type { ConnectionOptions, TlsOptions } from './connection.js';
 export { Tree, type ReadOptions, type TreeOptions, type Written } from './coordination.js';
 export type { EventHandlers } from './events.js';
+export type { ExecOptions, ExecOutput, ExecSession, WindowSize } from './exec.js';
 export { Framework, type Accepted, type KillOptions } from './framework.js';
 export type { FrameworkHandlers, FrameworkOptions, SubscribedEvent } from './framework-options.js';
 export type {
@@ -43,6 +44,7 @@ export type {
 } from './mesos.js';
 export { Operator, type ListOptions, type ListTasksOptions, type OperatorOptions } from './operator.js';
 export type { Found } from './reads.js';
+export type { LogOptions, TaskFiles } from './task-files.js';
 export type { SnapshotSink } from './snapshot.js';
 export {
   amount,

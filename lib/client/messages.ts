@@ -1,5 +1,7 @@
 import type {
   AgentMessage,
+  AgentReply,
+  AgentRequest,
   AgentSummary,
   ChangeMembersReply,
   ChangeMembersRequest,
@@ -43,6 +45,7 @@ interface Exchange<Request, Reply> {
 export interface UnaryTypes {
   readonly openSession: Exchange<OpenSessionRequest, OpenSessionReply>;
   readonly closeSession: Exchange<CloseSessionRequest, CloseSessionReply>;
+  readonly callAgent: Exchange<AgentRequest, AgentReply>;
   readonly status: Exchange<object, StatusReply>;
   readonly listAgents: Exchange<ListRequest, ListReply<AgentSummary>>;
   readonly listFrameworks: Exchange<ListRequest, ListReply<FrameworkSummary>>;

@@ -1,4 +1,5 @@
 import type {
+  agent,
   AgentSummary,
   FrameworkSummary,
   ListReply,
@@ -10,18 +11,20 @@ import type {
   ChangeMembersRequest,
   TransferLeadershipReply,
 } from '../wire/index.js';
-import { TepuiError, type ErrorCode } from '../base/index.js';
+import { TepuiError, randomHex, type ErrorCode } from '../base/index.js';
 import type { AgentId, FrameworkId, MemberId, TaskId } from '../base/index.js';
 import { clusterStatus, type ClusterStatus } from './cluster-status.js';
 import { checkAddresses, systemPorts, type ConnectionOptions, type Ports } from './connection.js';
 import type { Door } from './door.js';
 import { Endpoints } from './endpoints.js';
 import { EventFeed, type EventHandlers } from './events.js';
+import { ExecSession, type ExecOptions } from './exec.js';
 import { MemberDoors } from './member-doors.js';
 import type { UnaryTypes } from './messages.js';
 import { asTepuiError } from '../wire/index.js';
 import { isRepeatable, memberAnswered } from './refusals.js';
 import { receiveSnapshot, type SnapshotSink } from './snapshot.js';
+import { TaskFiles, type AskAgent } from './task-files.js';
 
 export interface OperatorOptions extends ConnectionOptions {
   /** How long a request is tried, in ms. Default 10 s. */
@@ -156,6 +159,23 @@ export class Operator {
     }
   }
 
+  /** A task's output and sandbox. `timeoutMs`: how long each read is tried while no master or the agent answers. */
+  taskFiles(frameworkId: string, taskId: string, timeoutMs: number = this.timeoutMs): TaskFiles {
+    return new TaskFiles(this.askAgentOf(frameworkId, taskId, timeoutMs));
+  }
+
+  /** Starts a command inside a running task, as the task's user. */
+  exec(frameworkId: string, taskId: string, options: ExecOptions): Promise<ExecSession> {
+    const ask = this.askAgentOf(frameworkId, taskId, Math.max(this.timeoutMs, EXEC_TIMEOUT_MS));
+    return ExecSession.start(ask, `exec-${randomHex(this.ports.world.random, 16)}`, options);
+  }
+
+  /** A call of Mesos's agent API, through a master. Null if it has no response. A WAIT call rejects with DEADLINE after a second. */
+  async callAgent(agentId: string, call: agent.Call): Promise<agent.Response | null> {
+    const request = { agentId, task: null, request: { kind: 'call', value: call } } as const;
+    return (await this.ask('callAgent', request, !/^(?:KILL|REMOVE|WAIT)_/.test(call.type))).response;
+  }
+
   /** Without `to`: to the most up-to-date voter. */
   transferLeadership(to?: string): Promise<TransferLeadershipReply> {
     return this.ask('transferLeadership', { to: (to ?? null) as MemberId | null }, false);
@@ -252,6 +272,23 @@ export class Operator {
     }
   }
 
+  private askAgentOf(frameworkId: string, taskId: string, timeoutMs: number): AskAgent {
+    const { clock } = this.ports.world;
+    const task = { frameworkId, taskId, executorId: '', launchRevision: 0, terminal: false };
+    return async (request) => {
+      const deadlineAt = clock.monotonicMs() + timeoutMs;
+      for (;;) {
+        try {
+          return await this.ask('callAgent', { agentId: '', task, request }, true, timeoutMs);
+        } catch (error) {
+          if (asTepuiError(error).code !== 'AGENT_UNREACHABLE' || clock.monotonicMs() >= deadlineAt)
+            throw error;
+          await this.pause(AGENT_RETRY_MS);
+        }
+      }
+    };
+  }
+
   private async pause(delayMs: number): Promise<void> {
     if (delayMs === 0) return;
     await new Promise<void>((resolve) => {
@@ -267,6 +304,9 @@ const REFUSED_RESTORE: ReadonlySet<ErrorCode> = new Set(['RESTORE_LOST', 'INVALI
 const CHANGE_TIMEOUT_MS = 6000;
 const CHANGE_RETRY_MS = 200;
 const STATUS_RETRY_MS = 200;
+const AGENT_RETRY_MS = 200;
+/** Long enough for an agent to find another master, and within the time for which it keeps an unread session. */
+const EXEC_TIMEOUT_MS = 25_000;
 
 /** Refusals that do not tell whether an earlier attempt, of which no answer came, took effect. */
 const UNDECIDED: ReadonlySet<ErrorCode> = new Set([

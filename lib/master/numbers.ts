@@ -26,6 +26,8 @@ export const PUSH_TOPICS = {
   offers: 4,
   toFramework: 5,
   toExecutor: 6,
+  agentRequest: 20,
+  agentReply: 21,
 } as const;
 
 const STREAMS_PER_BOOT = 2 ** 32;

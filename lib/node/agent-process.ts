@@ -7,6 +7,7 @@ import { loadTls } from '../wire/index.js';
 import { domainInfoOf } from './config/domain.js';
 import { checkDisks, diskResources } from './config/disks.js';
 import { fixedAmounts } from './config/oversubscription.js';
+import { isLoopback } from './addresses.js';
 import { attributesOf, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
 import { dieOnUncaught } from './fatal.js';
@@ -48,8 +49,21 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     masters: config.masters,
     fetcher: config.fetcher,
     executors: config.executors,
+    logs: config.logs,
+    sandboxes: config.sandboxes,
     isolation: config.isolation,
-    ...(config.listen.http === OFF ? {} : { http: { listen: config.listen.http, release: release() } }),
+    ...(config.listen.http === OFF
+      ? {}
+      : {
+          http: {
+            listen: config.listen.http,
+            release: release(),
+            access: {
+              ...config.http,
+              loopback: config.listen.http === undefined || isLoopback(config.listen.http),
+            },
+          },
+        }),
     tls: config.tls ?? null,
     logger,
     ...SYSTEM,

@@ -1,6 +1,7 @@
 import { TepuiError, type MemberId } from '../base/index.js';
 import { GrpcDoor, HttpDoor, ZooKeeperDoor } from '../api/index.js';
 import { agentHandlers } from '../api/grpc/agent.js';
+import { relayHandlers } from '../api/grpc/relay.js';
 import { schedulerHandlers } from '../api/grpc/scheduler.js';
 import { lifelineFd, watchLifeline } from '../agent/lifeline.js';
 import { SYSTEM } from '../client/internal.js';
@@ -297,6 +298,7 @@ class MasterProcess {
       changes: master.operator.changes,
       coordination: new CoordinationService(replica, SYSTEM.random, master.liveness),
       scheduler: schedulerHandlers(master.scheduler),
+      relay: relayHandlers(agents),
       agents: agentHandlers(agents, this.secrets.tls !== null),
       backups,
       warnings: () => [

@@ -109,7 +109,17 @@ export interface StatusUpdate {
   readonly launchRevision: number;
 }
 
+/** A call to an agent, or its reply: see agent.proto. */
+export interface RelayedCall {
+  readonly origin: string;
+  readonly id: number;
+  readonly agentId: string;
+  readonly body: Uint8Array;
+  readonly refused: Refusal | null;
+}
+
 export type AgentMessage =
+  | ({ readonly kind: 'relayedReply' } & RelayedCall)
   | ({ readonly kind: 'register' } & RegisterAgent)
   | ({ readonly kind: 'update' } & StatusUpdate)
   | { readonly kind: 'heartbeat'; readonly sentAtMs: number }
@@ -134,6 +144,7 @@ export interface AgentRegistered {
 
 /** `graceMs` of a kill is null when the task's own kill policy holds. */
 export type MasterMessage =
+  | ({ readonly kind: 'relayedCall' } & RelayedCall)
   | ({ readonly kind: 'registered' } & AgentRegistered)
   | {
       readonly kind: 'launch';
@@ -187,6 +198,22 @@ const volumeUse: Codec<VolumeUse> = struct<VolumeUse>({
   readOnly: bool,
 });
 
+const relayed: Codec<RelayedCall> = struct<RelayedCall>({
+  origin: text,
+  id: uint64,
+  agentId: text,
+  body: bytes,
+  refused: nestedOrNull(refusal),
+});
+
+/** As it travels between masters. */
+export const relayedCall: MessageCodec<RelayedCall> = messageCodec(
+  'agent',
+  'tepui.v1.RelayedCall',
+  relayed,
+  AGENT_MESSAGE_LIMIT_BYTES,
+);
+
 const statusUpdate: Codec<StatusUpdate> = struct<StatusUpdate>({
   frameworkId: branded(),
   taskId: branded(),
@@ -225,6 +252,7 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
 
 const agentMessage: Codec<AgentMessage> = union<AgentMessage>('message', {
   register: nested(register),
+  relayedReply: nested(relayed),
   update: nested(statusUpdate),
   volumeDeleted: nested(volumeName),
   estimate: nested(struct({ resources: repeated(foreign<Resource>()) })),
@@ -276,6 +304,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
   ),
   deleteVolume: nested(volumeName),
   refused: nested(refusal),
+  relayedCall: nested(relayed),
   heartbeat: nested(struct({ revision: uint64 })),
   shutdownExecutor: nested(executorRun),
   executorExitCommitted: nested(struct({ run: nested(executorRun), revision: uint64 })),

@@ -3,6 +3,8 @@ export {
   AGENT_PROTOCOL,
   agentInfoExtension,
   agentService,
+  relayedCall,
+  type RelayedCall,
   type AgentMessage,
   type AgentMethods,
   type AgentRegistered,
@@ -129,6 +131,21 @@ export {
 } from './peer.js';
 export { clientDescriptors } from './protos.js';
 export { decodeMessages, encodeMessages } from './raft-codec.js';
+export { fileModeText } from './file-mode.js';
+export type * as agent from './mesos/generated/agent.js';
+export {
+  RELAY_CHUNK_BYTES,
+  agentReply,
+  agentRequest,
+  relayService,
+  type AgentReply,
+  type AgentRequest,
+  type ReadOutput,
+  type RelayMethods,
+  type SessionOutput,
+  type TaskOutput,
+  type TaskTarget,
+} from './relay.js';
 export { RecordIoReader, recordIo } from './record-io.js';
 export {
   schedulerService,

@@ -1,6 +1,7 @@
 import { MalformedError } from '../base/index.js';
 import { jsonCodec, messageCodec, type JsonCodec, type MessageCodec } from './codec.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
+import type * as agent from './mesos/generated/agent.js';
 import type * as executor from './mesos/generated/executor.js';
 import type * as maintenance from './mesos/generated/maintenance.js';
 import type * as master from './mesos/generated/master.js';
@@ -40,6 +41,15 @@ export const call: Codec<mesos.Call> = typed<mesos.Call>(CALLS_WITHOUT_BODY, 'UN
 export const event: Codec<mesos.Event> = typed<mesos.Event>(['UNKNOWN', 'HEARTBEAT'], 'UNKNOWN');
 export const taskStatus: Codec<mesos.TaskStatus> = foreign();
 
+const strictAgentCall = typed<agent.Call>(['UNKNOWN'], 'refuse');
+
+/** No call that begins with GET_ needs a body. */
+export const agentCall: Codec<agent.Call> = {
+  ...strictAgentCall,
+  fromWire: (raw) =>
+    String(raw['type']).startsWith('GET_') ? (raw as agent.Call) : strictAgentCall.fromWire(raw),
+};
+
 const strictExecutorCall = typed<executor.Call>(['UNKNOWN', 'HEARTBEAT'], 'refuse');
 
 /** Some executor libraries leave out the empty `subscribe` of their first call. */
@@ -72,6 +82,10 @@ export interface MesosMessages {
   readonly quotaConfig: quota.QuotaConfig;
   readonly offerConstraints: mesos.OfferConstraints;
   readonly resource: mesos.Resource;
+  readonly resourceStatistics: mesos.ResourceStatistics;
+  readonly agentCall: agent.Call;
+  readonly agentResponse: agent.Response;
+  readonly processIo: agent.ProcessIO;
   readonly offer: mesos.Offer;
   readonly operation: mesos.OfferOperation;
   readonly call: mesos.Call;
@@ -98,6 +112,10 @@ const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessag
   quotaConfig: ['quota', 'quota.QuotaConfig', foreign()],
   offerConstraints: ['mesos', 'scheduler.OfferConstraints', foreign()],
   resource: ['mesos', 'Resource', foreign()],
+  resourceStatistics: ['mesos', 'ResourceStatistics', foreign()],
+  agentCall: ['relay', 'agent.Call', agentCall],
+  agentResponse: ['relay', 'agent.Response', foreign()],
+  processIo: ['relay', 'agent.ProcessIO', foreign()],
   offer: ['mesos', 'Offer', foreign()],
   operation: ['mesos', 'Offer.Operation', foreign()],
   call: ['mesos', 'scheduler.Call', typed<mesos.Call>(CALLS_WITHOUT_BODY, 'refuse')],

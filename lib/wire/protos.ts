@@ -18,11 +18,21 @@ const NUMBERS: IConversionOptions = { longs: Number, enums: String, oneofs: true
 const MESOS: IConversionOptions = { ...NUMBERS, longs: String };
 
 export type SchemaFile =
-  'coordination' | 'operator' | 'peer' | 'scheduler' | 'agent' | 'mesos' | 'executor' | 'quota' | 'master';
+  | 'coordination'
+  | 'operator'
+  | 'peer'
+  | 'scheduler'
+  | 'agent'
+  | 'mesos'
+  | 'executor'
+  | 'relay'
+  | 'quota'
+  | 'master';
 
 const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly reading: IConversionOptions }>> = {
   coordination: { path: 'tepui/v1/coordination.proto', reading: NUMBERS },
   operator: { path: 'tepui/v1/operator.proto', reading: NUMBERS },
+  relay: { path: 'tepui/v1/relay.proto', reading: MESOS },
   peer: { path: 'tepui/peer/v1/peer.proto', reading: NUMBERS },
   scheduler: { path: 'tepui/v1/scheduler.proto', reading: MESOS },
   agent: { path: 'tepui/v1/agent.proto', reading: MESOS },
@@ -76,7 +86,9 @@ export function messageType(file: SchemaFile, name: string): MessageType {
 /** Encoded descriptors of the services for clients, of the files `others`, and of all that they import. */
 export function clientDescriptors(others: readonly string[]): Buffer[] {
   const described = newRoot();
-  const files = (['scheduler', 'agent', 'coordination', 'operator'] as const).map((file) => FILES[file].path);
+  const files = (['scheduler', 'agent', 'coordination', 'operator', 'relay'] as const).map(
+    (file) => FILES[file].path,
+  );
   described.loadSync([...files, ...others], { keepCase: true });
   return fileDescriptors(described, (path) =>
     path.startsWith(PROTOS) ? path.slice(PROTOS.length) : basename(path),

@@ -28,10 +28,10 @@ describe("an agent's HTTP listener", () => {
       body: typeof body === 'string' ? body : JSON.stringify(body),
     });
 
-  it('serves /health and /version, also under /slave(1), and nothing else to read', async () => {
+  it('serves /health and /version, also under /slave(1), and no state without http.open', async () => {
     const paths = ['/health', '/slave(1)/health', '/slave%281%29/version?x=1', '/state', '/api/v1/executor'];
     const statuses = await Promise.all(paths.map(async (path) => (await fetch(url(path))).status));
-    assert.deepEqual(statuses, [200, 200, 200, 404, 405]);
+    assert.deepEqual(statuses, [200, 200, 200, 403, 405]);
     const version = (await (await fetch(url('/version'))).json()) as Record<string, unknown>;
     assert.deepEqual([version['version'], version['tepui_version']], ['1.11.0', '9.9.9']);
   });

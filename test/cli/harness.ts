@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import type { CliIo } from '../../lib/cli/index.js';
 import { main } from '../../lib/cli/index.js';
 import { SYSTEM } from '../../lib/client/internal.js';
@@ -35,6 +36,12 @@ export class Harness {
     err: (text) => {
       this.err += text;
     },
+    errBytes: (bytes) => {
+      this.err += Buffer.from(bytes).toString();
+    },
+    outDrained: () => Promise.resolve(),
+    openInput: () => ({ data: Readable.from([Buffer.from(this.input)]), close: () => {} }),
+    windowSize: () => ({ rows: 24, columns: 80 }),
     input: () => Promise.resolve(Buffer.from(this.input)),
     env: this.env,
     onInterrupt: (handler) => {

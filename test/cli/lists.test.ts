@@ -285,7 +285,6 @@ describe('a command line that is wrong', () => {
     ['status', '--timeout', 'soon'],
     ['status', '--cert', '/nowhere'],
     ['status', '--ca', '/nowhere'],
-    ['run', '--', 'true'],
     ['run', '--name', 'a b', '--', 'true'],
     ['run', '--name', 'a', '--instances', '0', '--', 'true'],
     ['run', '--name', 'a'],

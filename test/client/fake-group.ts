@@ -134,6 +134,8 @@ export class FakeGroup implements Behind {
         resolve(answer(address, request) as UnaryTypes[M]['reply']);
       });
     }
+    if (method === 'callAgent')
+      return Promise.reject(new TepuiError('NO_FILE', 'these tasks have no sandboxes'));
     if (method === 'closeSession') this.closedSessions.push((request as { session: string }).session);
     return Promise.resolve({ index: ++this.revision } as never);
   }

@@ -12,6 +12,7 @@ const SAMPLE = [
   'processes/agent-tasks',
   'processes/bad-configuration',
   'processes/bad-input',
+  'processes/debug-a-task',
   'processes/example-framework',
   'processes/first-steps',
   'processes/http',

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, type ErrorCode } from '../../base/index.js';
+import type { MesosMediaType, Negotiation } from '../../wire/index.js';
 
 /** One HTTP request with its whole body. */
 export interface Exchange {
@@ -28,12 +29,21 @@ export function codecRefusal(error: unknown): HttpRefusal {
   return new HttpRefusal(tooLarge ? 413 : 400, error instanceof Error ? error.message : String(error));
 }
 
+export function agreed(negotiation: Negotiation): MesosMediaType {
+  if (!negotiation.ok) throw new HttpRefusal(negotiation.status, negotiation.message);
+  return negotiation.mediaType;
+}
+
+export function queryOf({ url = '' }: IncomingMessage): URLSearchParams {
+  return new URLSearchParams(url.includes('?') ? url.slice(url.indexOf('?')) : '');
+}
+
 export const COMMON_HEADERS = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
 
 export function respond(
   response: ServerResponse,
   status: number,
-  body: string = '',
+  body: string | Buffer = '',
   headers: Readonly<Record<string, string>> = {},
 ): void {
   response.writeHead(status, {
@@ -53,4 +63,23 @@ export function guarded(response: ServerResponse, serve: () => void): void {
     if (!(error instanceof HttpRefusal)) throw error;
     respond(response, error.status, error.message, error.headers);
   }
+}
+
+const STATUS: Partial<Record<ErrorCode, number>> = {
+  MALFORMED: 400,
+  INVALID_ARGUMENT: 400,
+  NO_FILE: 404,
+  UNKNOWN_CONTAINER: 404,
+  TOO_LARGE: 413,
+  UNSUPPORTED: 501,
+  OVERLOADED: 503,
+};
+
+/** Answers with whatever an asynchronous route rejects with. */
+export function respondWithError(response: ServerResponse, error: unknown): void {
+  if (response.writableEnded) return;
+  if (response.headersSent) return void response.destroy();
+  if (error instanceof HttpRefusal) return respond(response, error.status, error.message, error.headers);
+  if (error instanceof TepuiError) return respond(response, STATUS[error.code] ?? 500, error.message);
+  respond(response, 500, String(error));
 }

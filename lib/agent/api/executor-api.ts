@@ -10,8 +10,6 @@ import {
   decodeMesos,
   negotiateRequest,
   negotiateResponse,
-  type MesosMediaType,
-  type Negotiation,
   type executor as api,
   type mesos,
 } from '../../wire/index.js';
@@ -20,7 +18,7 @@ import type { ExecutorTable } from '../executors/table.js';
 import { PENDING_LIMITS } from '../executors/tasks.js';
 import type { Platform } from '../platform/index.js';
 import { isFrom, notTheExecutor } from './authenticate.js';
-import { HttpRefusal, codecRefusal, guarded, respond, type Exchange } from './exchange.js';
+import { HttpRefusal, agreed, codecRefusal, guarded, respond, type Exchange } from './exchange.js';
 import { openEventStream } from './executor-events.js';
 import { updateOf, type UpdateOrigin } from './executor-updates.js';
 
@@ -53,11 +51,6 @@ function decodeCall({ request, body }: Exchange): api.Call {
   } catch (error) {
     throw codecRefusal(error);
   }
-}
-
-function agreed(negotiation: Negotiation): MesosMediaType {
-  if (!negotiation.ok) throw new HttpRefusal(negotiation.status, negotiation.message);
-  return negotiation.mediaType;
 }
 
 function serveWhenKnown(exchange: Exchange, call: api.Call, context: ExecutorApiContext): void {

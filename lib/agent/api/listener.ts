@@ -4,8 +4,9 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Logger } from '../../base/index.js';
 import { Places, listenError } from '../../wire/index.js';
 import type { AgentFolder } from '../names.js';
+import { authorize } from './access.js';
 import { candidates, localAddress, rememberAddress, rememberedAddress } from './address.js';
-import { guarded, respond } from './exchange.js';
+import { guarded, respond, respondWithError } from './exchange.js';
 import { routeOf, type RouteContext } from './routes.js';
 
 export interface ListenerOptions {
@@ -36,7 +37,8 @@ export class AgentListener {
   private readonly options: ListenerOptions;
   private readonly server: Server = createServer({
     headersTimeout: LIMITS.headersMs,
-    requestTimeout: LIMITS.requestMs,
+    // Input for a container streams for any time. `limitTime` limits all other requests.
+    requestTimeout: 0,
     // Mesos never closes an idle connection, and pymesos loses an update that it sends on a closed one.
     keepAliveTimeout: 0,
   });
@@ -96,12 +98,21 @@ export class AgentListener {
     const { socket } = request;
     if (this.countUnanswered(socket, 1) > LIMITS.pipelined) return void socket.destroy();
     response.once('close', () => this.countUnanswered(socket, -1));
+    // The rest of a body that is still coming after the answer gets a limited time.
+    response.once('finish', () => limitTime(request));
     guarded(response, () => {
       const route = routeOf(request.method ?? '', request.url ?? '');
+      if (route.action !== 'executor.call' && route.action !== 'agent.call')
+        authorize(request, route.action, context.access);
       const keepConnection = (): void => this.places.known(socket);
-      this.readBody(request, response, (body) =>
-        guarded(response, () => route.serve({ request, body, response, keepConnection }, context)),
-      );
+      const serve = (body: Buffer): void =>
+        guarded(response, () => {
+          const serving = route.serve({ request, body, response, keepConnection }, context);
+          if (serving instanceof Promise)
+            serving.catch((error: unknown) => respondWithError(response, error));
+        });
+      if (route.streams?.(request) === true) serve(Buffer.alloc(0));
+      else this.readBody(request, response, serve);
     });
   }
 
@@ -112,6 +123,7 @@ export class AgentListener {
   }
 
   private readBody(request: IncomingMessage, response: ServerResponse, onBody: (body: Buffer) => void): void {
+    limitTime(request);
     const chunks: Buffer[] = [];
     let bytes = 0;
     const release = (): void => {
@@ -136,4 +148,12 @@ export class AgentListener {
     });
     request.once('close', release);
   }
+}
+
+function limitTime(request: IncomingMessage): void {
+  if (request.complete) return;
+  const timer = setTimeout(() => {
+    if (!request.complete) request.socket.destroy();
+  }, LIMITS.requestMs).unref();
+  request.once('close', () => clearTimeout(timer));
 }

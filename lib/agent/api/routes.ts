@@ -1,8 +1,15 @@
+import type { IncomingMessage } from 'node:http';
 import { mesosVersion } from '../../wire/index.js';
-import { HttpRefusal, respond, type Exchange } from './exchange.js';
+import type { CallContext } from '../calls/context.js';
+import { flagsOf, metricsOf } from '../calls/state.js';
+import type { AgentAction } from '../calls/table.js';
+import { isStreamed, serveAgentCall, type AgentApiContext } from './agent-api.js';
+import { HttpRefusal, queryOf, respond, type Exchange } from './exchange.js';
 import { serveExecutorCall, type ExecutorApiContext } from './executor-api.js';
+import { browseJson, readJson, serveDownload } from './files.js';
+import { containersJson, stateJson } from './legacy.js';
 
-export interface RouteContext extends ExecutorApiContext {
+export interface RouteContext extends ExecutorApiContext, AgentApiContext {
   /** The release of this package. */
   readonly release: string;
 }
@@ -10,9 +17,11 @@ export interface RouteContext extends ExecutorApiContext {
 export interface Route {
   readonly path: string;
   readonly methods: readonly string[];
-  /** What a client does by it. `status.read` is open to everyone; `executor.call` only to that executor. */
-  readonly action: 'status.read' | 'executor.call';
-  readonly serve: (exchange: Exchange, context: RouteContext) => void;
+  /** What a client does by it. `status.read` is open to everyone; `executor.call` only to that executor. `agent.call`: see the call's own row. */
+  readonly action: AgentAction | 'executor.call' | 'agent.call';
+  /** Whether the route reads this request's body itself, for as long as it takes. */
+  readonly streams?: (request: IncomingMessage) => boolean;
+  readonly serve: (exchange: Exchange, context: RouteContext) => void | Promise<void>;
 }
 
 const READ = ['GET', 'HEAD'];
@@ -21,7 +30,28 @@ export const AGENT_ROUTES: readonly Route[] = [
   { path: '/api/v1/executor', methods: ['POST'], action: 'executor.call', serve: serveExecutorCall },
   { path: '/health', methods: READ, action: 'status.read', serve: ({ response }) => respond(response, 200) },
   { path: '/version', methods: READ, action: 'status.read', serve: serveVersion },
+  { path: '/api/v1', methods: ['POST'], action: 'agent.call', streams: isStreamed, serve: serveAgentCall },
+  jsonRoute('/metrics/snapshot', 'status.read', metricsOf),
+  jsonRoute('/state', 'state.read', stateJson),
+  jsonRoute('/flags', 'state.read', (calls) => ({ flags: flagsOf(calls) })),
+  jsonRoute('/containers', 'state.read', containersJson),
+  jsonRoute('/monitor/statistics', 'state.read', containersJson),
+  jsonRoute('/files/browse', 'sandbox.read', browseJson),
+  jsonRoute('/files/read', 'sandbox.read', readJson),
+  { path: '/files/download', methods: ['GET'], action: 'sandbox.read', serve: serveDownload },
 ];
+
+function jsonRoute(
+  path: string,
+  action: AgentAction,
+  body: (calls: CallContext, query: URLSearchParams) => object | Promise<object>,
+): Route {
+  const serve: Route['serve'] = async ({ request, response }, { calls }) =>
+    respond(response, 200, JSON.stringify(await body(calls, queryOf(request))), {
+      'Content-Type': 'application/json',
+    });
+  return { path, methods: READ, action, serve };
+}
 
 /** Mesos serves each route under the name of its agent process too. Some clients escape the brackets. */
 const PROCESS_PREFIX = /^\/slave(?:\(|%28)1(?:\)|%29)(?=\/)/;

@@ -66,6 +66,7 @@ class GrpcLink implements MasterLink {
   }
 
   send(message: AgentMessage): void {
+    if (message.kind === 'relayed-reply') return this.stream.writeThen(agentMessage(message), message.onSent);
     if (message.kind !== 'executor-message') return this.write(agentMessage(message));
     const bytes = message.data.length + MESSAGE_OVERHEAD_BYTES;
     if (this.messageBytes + bytes > MESSAGES_LIMIT_BYTES) return;

@@ -78,7 +78,7 @@ function frameworkPart({
   return { frameworkId, checkpoint, ...(frameworkUser === '' ? {} : { frameworkUser }) };
 }
 
-function commandOf(
+export function commandOf(
   { command, container }: Pick<mesos.TaskInfo, 'command' | 'container'>,
   owner: 'task' | 'executor',
 ): CommandToRun | Unrunnable {

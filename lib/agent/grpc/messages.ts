@@ -32,6 +32,8 @@ export function agentMessage(message: AgentMessage): wire.AgentMessage {
   switch (message.kind) {
     case 'update':
       return updateMessage(message.update);
+    case 'relayed-reply':
+      return { ...message.reply, kind: 'relayedReply' };
     case 'executor-exit':
       return { ...message, kind: 'executorExit' };
     case 'executor-message':
@@ -105,6 +107,8 @@ export function masterMessage(message: wire.MasterMessage): MasterMessage {
       const { launchRevision, ...rest } = message;
       return { ...rest, kind: 'update-committed', ...(launchRevision === 0 ? {} : { launchRevision }) };
     }
+    case 'relayedCall':
+      return { kind: 'relayed-call', call: message };
     case 'shutdownExecutor':
       return { kind: 'shutdown-executor', run: runOf(message) };
     case 'executorExitCommitted':

@@ -97,7 +97,7 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
 }
 
 /** The meaning of `CommandInfo.shell`, `value` and `arguments` is Mesos's. */
-function argvOf(command: CommandToRun): { file: string; argv: readonly string[] } {
+export function argvOf(command: CommandToRun): { file: string; argv: readonly string[] } {
   if (command.shell) return { file: '/bin/sh', argv: ['sh', '-c', command.value] };
   return { file: command.value, argv: command.arguments.length > 0 ? command.arguments : [command.value] };
 }
@@ -108,7 +108,7 @@ function idProblem(ids: readonly string[]): Unrunnable | undefined {
 }
 
 /** What execve(2) could only answer with EINVAL, or not at all. */
-function commandProblem(command: CommandToRun): string | undefined {
+export function commandProblem(command: CommandToRun): string | undefined {
   if (command.value === '') return 'the command is empty';
   if ([command.value, ...command.arguments].some((text) => text.includes('\0')))
     return 'the command contains a NUL';

@@ -1,25 +1,33 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import type { Logger } from '../../base/index.js';
+import type { Clock, Logger, TimerHandle, Timers } from '../../base/index.js';
+import type { SandboxSettings } from '../logs/settings.js';
 import { foldersIn, listSandboxes, type AgentFolder } from '../names.js';
 
-/**
- * Keeps the sandboxes of the tasks that ended last, for people to look into, and deletes older ones, so that an
- * agent that runs short tasks for years does not fill its disk.
- */
+interface Ports {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+const CHECK_MS = 10_000;
+
+/** Keeps the sandboxes of ended tasks for people to look into, and deletes them, oldest first, by count, age and disk pressure. */
 export class Sandboxes {
   private readonly folder: AgentFolder;
-  private readonly keep: number;
-  private readonly logger: Logger;
-  /** Sandboxes of ended tasks, oldest first. */
-  private readonly ended: Set<string> = new Set<string>();
+  private readonly settings: SandboxSettings;
+  private readonly ports: Ports;
+  /** Sandboxes of ended tasks, oldest first, with the Unix time of the end in milliseconds. */
+  private readonly ended: Map<string, number> = new Map();
+  private timer: TimerHandle | null = null;
   private deleting = false;
+  private closed = false;
 
-  constructor(folder: AgentFolder, keep: number, logger: Logger) {
+  constructor(folder: AgentFolder, settings: SandboxSettings, ports: Ports) {
     this.folder = folder;
-    this.keep = keep;
-    this.logger = logger;
+    this.settings = settings;
+    this.ports = ports;
   }
 
   /** Finds what earlier processes left, and removes folders of frameworks without a sandbox. To be called before any task is started. */
@@ -30,7 +38,8 @@ export class Sandboxes {
     const found = listSandboxes(this.folder)
       .filter((sandbox) => !used.has(sandbox))
       .map((sandbox) => ({ sandbox, changedMs: fs.statSync(sandbox).mtimeMs }));
-    for (const { sandbox } of found.sort((a, b) => a.changedMs - b.changedMs)) this.ended.add(sandbox);
+    for (const { sandbox, changedMs } of found.sort((a, b) => a.changedMs - b.changedMs))
+      this.ended.set(sandbox, changedMs);
     this.trim();
   }
 
@@ -42,23 +51,59 @@ export class Sandboxes {
 
   /** Its task or executor is gone. */
   retire(sandbox: string): void {
-    this.ended.add(sandbox);
+    const nowMs = this.ports.clock.wallMs();
+    this.ended.delete(sandbox);
+    this.ended.set(sandbox, nowMs);
+    try {
+      // The next agent process takes this for the time of the end.
+      fs.lutimesSync(sandbox, nowMs / 1000, nowMs / 1000);
+    } catch {
+      // The task never got a sandbox.
+    }
     this.trim();
   }
 
+  close(): void {
+    this.closed = true;
+    this.timer?.cancel();
+  }
+
   private trim(): void {
-    if (this.deleting || this.ended.size <= this.keep) return;
     const [oldest] = this.ended;
-    this.ended.delete(oldest!);
+    if (this.deleting || this.closed || oldest === undefined) return;
+    const [sandbox, endedMs] = oldest;
+    if (!this.isDue(this.ports.clock.wallMs() - endedMs)) {
+      this.timer ??= this.ports.timers.after(CHECK_MS, () => {
+        this.timer = null;
+        this.trim();
+      });
+      return;
+    }
+    this.ended.delete(sandbox);
     this.deleting = true;
-    void deleteSandbox(oldest!)
+    void deleteSandbox(sandbox)
       .catch((error: unknown) =>
-        this.logger.warn({ sandbox: oldest, error: String(error) }, 'cannot delete a sandbox'),
+        this.ports.logger.warn({ sandbox, error: String(error) }, 'cannot delete a sandbox'),
       )
       .then(() => {
         this.deleting = false;
         this.trim();
       });
+  }
+
+  private isDue(ageMs: number): boolean {
+    const { maxCount, maxAgeMs, minAgeMs, minFreePercent } = this.settings;
+    if (this.ended.size > maxCount || ageMs >= maxAgeMs) return true;
+    return ageMs >= minAgeMs && freePercent(this.folder.tasks) < minFreePercent;
+  }
+}
+
+function freePercent(directory: string): number {
+  try {
+    const { bavail, blocks } = fs.statfsSync(directory);
+    return (100 * bavail) / blocks;
+  } catch {
+    return 100;
   }
 }
 

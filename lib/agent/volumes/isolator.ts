@@ -74,6 +74,13 @@ export class VolumeIsolator implements Isolator {
     }
   }
 
+  /** The directories of the volumes that a sandbox has now. */
+  directoriesIn(sandbox: string): string[] {
+    return [...this.attached].flatMap(([container, one]) =>
+      container.sandbox === sandbox ? [...one.values()] : [],
+    );
+  }
+
   /** Returns the volume's directory, or null if it is attached already. */
   private attach(container: Container, use: VolumeUse, mounted: boolean, owner?: Owner): string | null {
     const { volume, containerPath } = use;

@@ -8,11 +8,13 @@ import {
   agentService,
   coordinationService,
   operatorService,
+  relayService,
   schedulerService,
   renewCredentials,
   serverCredentials,
   type AgentMethods,
   type Handlers,
+  type RelayMethods,
   type SchedulerMethods,
   type TlsMaterial,
 } from '../../wire/index.js';
@@ -31,6 +33,7 @@ export interface GrpcDoorOptions {
   readonly coordination: CoordinationService;
   readonly scheduler: Handlers<SchedulerMethods>;
   readonly agents: Handlers<AgentMethods>;
+  readonly relay: Handlers<RelayMethods>;
   readonly backups: Backups;
   /** What an operator should look at here, besides what the group says. */
   readonly warnings: () => readonly string[];
@@ -69,7 +72,8 @@ export class GrpcDoor {
     this.server.add(operatorService, operator);
     this.server.add(schedulerService, scheduler);
     this.server.add(agentService, agents);
-    this.services = [coordinationService, operatorService, schedulerService, agentService].map(
+    this.server.add(relayService, options.relay);
+    this.services = [coordinationService, operatorService, schedulerService, agentService, relayService].map(
       ({ name }) => name,
     );
     this.health = new HealthImplementation();

@@ -1,3 +1,4 @@
+import path from 'node:path';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import {
@@ -11,7 +12,8 @@ import {
 import { TaskRunner, type RunSpec } from '../run/runner.js';
 
 interface RunFlags extends ClientFlags {
-  readonly name: string;
+  readonly name?: string;
+  readonly output: boolean;
   readonly instances: string;
   readonly cpus: string;
   readonly mem: string;
@@ -28,7 +30,11 @@ export function addRun(program: Command, run: Run): void {
     .command('run')
     .description('Run a command as tasks and wait for them to finish, across failovers')
     .argument('<command...>', 'the program and its arguments, after --; they are not passed to a shell')
-    .requiredOption('--name <name>', 'the tasks are named NAME-0, NAME-1, …')
+    .option('--name <name>', 'the tasks are named NAME-0, NAME-1, … (default: the name of the program)')
+    .option(
+      '--no-output',
+      'show neither the output of a single instance nor the end of the stderr of failed ones',
+    )
     .option('--instances <count>', 'the number of tasks', '1')
     .option('--cpus <number>', 'CPUs for each task', '0.1')
     .option('--mem <megabytes>', 'memory for each task', '32')
@@ -77,13 +83,19 @@ function scalarsOf({ resource }: RunFlags): Record<string, number> {
   return Object.fromEntries(scalars);
 }
 
+function nameOf(program: string): string {
+  const name = path.basename(program).replaceAll(/[^\w.-]/g, '-');
+  return NAME.test(name) ? name : 'run';
+}
+
 function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec {
   const [program, ...args] = argv;
   if (program === undefined || program === '') throw new TepuiError('USAGE', 'no command given after --');
-  if (!NAME.test(flags.name)) {
+  const name = flags.name ?? nameOf(program);
+  if (!NAME.test(name)) {
     throw new TepuiError(
       'USAGE',
-      `--name "${flags.name}" must be letters, digits, ".", "_" or "-", at most 200 characters`,
+      `--name "${name}" must be letters, digits, ".", "_" or "-", at most 200 characters`,
     );
   }
   const instances = wholeNumber('--instances', flags.instances, 1);
@@ -94,7 +106,8 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
   if (portCount > MOST_PORTS) throw new TepuiError('USAGE', `--ports ${portCount} is above ${MOST_PORTS}`);
   if (flags.role === '') throw new TepuiError('USAGE', '--role must not be empty');
   return {
-    name: flags.name,
+    name,
+    output: !flags.output || flags.json === true ? 'none' : instances === 1 ? 'all' : 'failures',
     instances,
     cpus: positive('--cpus', flags.cpus),
     memMb: positive('--mem', flags.mem),

@@ -15,6 +15,7 @@ import type { Context } from '../context.js';
 import { EXIT, describeError, errorJson } from '../exit.js';
 import { count } from '../table.js';
 import { Instances, type Instance } from './instances.js';
+import { RunOutput, type OutputMode } from './output.js';
 
 export interface RunSpec {
   readonly name: string;
@@ -27,6 +28,7 @@ export interface RunSpec {
   readonly env: Readonly<Record<string, string>>;
   readonly role: string;
   readonly retries: number;
+  readonly output: OutputMode;
   /** Absent: that of this process. */
   readonly user?: string;
   readonly command: readonly [string, ...string[]];
@@ -64,6 +66,8 @@ export class TaskRunner {
   private readonly ports: Ports;
   private readonly instances: Instances;
   private readonly framework: Framework;
+  private readonly output: RunOutput;
+  private frameworkId = '';
   private readonly outcome: Deferred<number> = new Deferred();
   private readonly startedAtMs: number;
   private check: TimerHandle | null = null;
@@ -87,6 +91,7 @@ export class TaskRunner {
     this.mostAtOnce = Math.max(1, Math.floor(LAUNCH_BYTES / taskBytes));
     this.instances = new Instances(spec.name, spec.instances, spec.retries);
     this.startedAtMs = this.now();
+    this.output = new RunOutput(context, spec.output, this.ports.world.timers);
     this.framework = new Framework(
       {
         ...context.connection,
@@ -98,7 +103,8 @@ export class TaskRunner {
         failoverTimeoutMs: FAILOVER_TIMEOUT_MS,
         callTimeoutMs: FAILOVER_TIMEOUT_MS,
         handlers: {
-          subscribed: ({ resumed }) => {
+          subscribed: ({ resumed, frameworkId }) => {
+            this.frameworkId = frameworkId;
             this.subscribed = true;
             if (resumed) this.reconcile([...this.instances.at('launched'), ...this.instances.at('doubtful')]);
           },
@@ -127,6 +133,7 @@ export class TaskRunner {
     } finally {
       forget();
       this.check?.cancel();
+      await this.output.close();
       await this.framework.close();
     }
   }
@@ -208,12 +215,14 @@ export class TaskRunner {
     const { state, reason, message, agent_id: agent } = status;
     const task = status.task_id.value;
     const agentId = agent?.value ?? null;
-    this.context.print(
-      { task, state, agentId, reason: reason ?? null, message: message ?? null, index },
-      () => {
-        const why = [reason, message].filter((text) => text !== undefined && text !== '').join(': ');
-        return `${task}  ${state}${agentId === null ? '' : `  on ${agentId}`}${why === '' ? '' : `  (${why})`}\n`;
-      },
+    this.output.update(this.frameworkId, task, state, () =>
+      this.context.print(
+        { task, state, agentId, reason: reason ?? null, message: message ?? null, index },
+        () => {
+          const why = [reason, message].filter((text) => text !== undefined && text !== '').join(': ');
+          return `${task}  ${state}${agentId === null ? '' : `  on ${agentId}`}${why === '' ? '' : `  (${why})`}\n`;
+        },
+      ),
     );
     // The update is acknowledged first, when this handler has returned.
     queueMicrotask(() => this.goOn());
@@ -270,6 +279,9 @@ export class TaskRunner {
     if (this.stage !== 'running') return;
     this.stage = 'finishing';
     const tally = this.instances.tally();
+    // Before the teardown, after which the masters may forget the tasks.
+    await this.output.flushed();
+    if (this.stage !== 'finishing') return;
     // The tasks have ended whatever becomes of this; the group removes the framework later by itself.
     await this.framework.teardown().catch(() => undefined);
     this.printTally();
@@ -295,8 +307,11 @@ export class TaskRunner {
 
   private printTally(): void {
     const { finished, failed, lost } = this.instances.tally();
-    this.context.print({ finished, failed, lost }, () => {
-      return `${finished} finished, ${failed} failed, ${lost} lost\n`;
-    });
+    this.output.line(() =>
+      this.context.print(
+        { finished, failed, lost },
+        () => `${finished} finished, ${failed} failed, ${lost} lost\n`,
+      ),
+    );
   }
 }

@@ -32,6 +32,7 @@ import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
 import { ForgottenTasks } from './forgotten-tasks.js';
 import { LostTasks } from './lost-tasks.js';
+import { AgentRelay } from './relay.js';
 import { findRival } from './rival.js';
 import { AgentStream } from './stream.js';
 import type { AgentConnection, AgentServiceLimits, AgentSink } from './types.js';
@@ -46,6 +47,7 @@ const REGISTRATIONS_PER_BEAT = 25;
  * when their entry is applied, updates are answered when they are. `DESIGN.md` beside this file has the why.
  */
 export class AgentService {
+  readonly relay: AgentRelay;
   private readonly context: MasterContext;
   private readonly limits: AgentServiceLimits;
   private readonly numbers: StreamNumbers;
@@ -96,6 +98,7 @@ export class AgentService {
     this.numbers = numbers;
     this.liveness = liveness;
     this.deletions = new VolumeDeletions(context, this.attached);
+    this.relay = new AgentRelay(context, this.attached);
     this.forgotten = new ForgottenTasks(context);
     this.lost = new LostTasks(context, limits.retryMs);
     this.executors = new AgentExecutors(context, this.attached, limits.retryMs);
@@ -107,6 +110,7 @@ export class AgentService {
       reset: () => this.dismissAll('NO_LEADER', 'this master reloaded its state from a snapshot'),
       push: (from, topic, body) => {
         if (topic === PUSH_TOPICS.toExecutor) this.executors.toExecutor(from, body);
+        else this.relay.pushed(topic, body);
       },
       livenessAcknowledged: (sentAtMs) => {
         if (this.unheardSinceMs !== null && this.unheardSinceMs <= sentAtMs) this.unheardSinceMs = null;
@@ -119,6 +123,7 @@ export class AgentService {
     this.timer?.cancel();
     this.stopListening?.();
     this.deletions.stop();
+    this.relay.stop();
     this.dismissAll('SHUTTING_DOWN', 'this master is stopping');
   }
 
@@ -167,6 +172,7 @@ export class AgentService {
     if (message.kind === 'update') this.update(stream, state.agentId, state.attachment, message);
     else if (message.kind === 'volumeDeleted') this.deletions.deleted(state.agentId, message.instance);
     else if (message.kind === 'estimate') recordEstimate(this.context, stream, message.resources);
+    else if (message.kind === 'relayedReply') this.relay.fromAgent(state.agentId, message);
     else if (message.kind === 'executorExit') this.executors.exited(stream, message);
     else if (message.kind === 'executorMessage') this.executors.fromExecutor(state.agentId, message);
   }

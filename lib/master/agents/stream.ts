@@ -33,6 +33,11 @@ export class AgentStream {
     return this.current;
   }
 
+  /** Messages that wait to be sent. */
+  get unread(): number {
+    return this.sink.queued;
+  }
+
   become(state: Exclude<AgentStreamState, { kind: 'new' }>): void {
     if (this.current.kind !== 'closed') this.current = state;
   }

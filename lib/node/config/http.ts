@@ -14,18 +14,12 @@ const hostName = z
     'must be a host name or IP address without scheme, port or wildcard, such as mesos.example.org',
   );
 
-export const httpSchema: z.ZodType<HttpConfig> = z.strictObject({
+const access = {
   open: z
     .boolean()
     .default(false)
     .describe(
       'Serve the endpoints that change the cluster or show task data without authentication. On a master this is needed only if `listen.http` is not a loopback address.',
-    ),
-  jsonp: z
-    .boolean()
-    .default(false)
-    .describe(
-      "Answer `?jsonp=` on a master's legacy endpoints, as older Mesos web UIs need. Any web page that you open can then read those endpoints.",
     ),
   allowedHosts: z
     .array(hostName)
@@ -34,4 +28,16 @@ export const httpSchema: z.ZodType<HttpConfig> = z.strictObject({
     .describe(
       "Host names, besides the cluster's own, that those endpoints accept in the `Host` and `Origin` headers, such as that of a reverse proxy.",
     ),
+};
+
+export const httpSchema: z.ZodType<HttpConfig> = z.strictObject({
+  ...access,
+  jsonp: z
+    .boolean()
+    .default(false)
+    .describe(
+      "Answer `?jsonp=` on a master's legacy endpoints, as older Mesos web UIs need. Any web page that you open can then read those endpoints.",
+    ),
 });
+
+export const agentHttpSchema: z.ZodType<Omit<HttpConfig, 'jsonp'>> = z.strictObject(access);

@@ -4,10 +4,12 @@ import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import { domainSchema, type DomainConfig } from './domain.js';
-import { httpSchema, type HttpConfig } from './http.js';
 import { disksSchema, type DiskConfig } from './disks.js';
+import { agentHttpSchema, httpSchema, type HttpConfig } from './http.js';
+import type { LogSettings, SandboxSettings } from '../../agent/logs/settings.js';
 import { executorsSchema } from './executors.js';
 import { fetcherSchema } from './fetcher.js';
+import { logsSchema, sandboxesSchema } from './sandboxes.js';
 import { isolationSchema } from './isolation.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { mesosSchema, type MesosConfig } from './mesos.js';
@@ -82,6 +84,9 @@ export interface AgentConfig {
   readonly attributes: AttributesConfig;
   readonly domain?: DomainConfig | undefined;
   readonly listen: { readonly http?: string | undefined };
+  readonly http: Omit<HttpConfig, 'jsonp'>;
+  readonly logs: LogSettings;
+  readonly sandboxes: SandboxSettings;
   readonly executors: ExecutorTiming;
   readonly fetcher: FetcherLimits;
   readonly isolation: IsolationSettings;
@@ -328,6 +333,15 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .default({})
     .describe('The address to listen on, as `host:port`.'),
   isolation: isolationSchema.prefault({}).describe('The enforcement of resource limits.'),
+  http: agentHttpSchema
+    .prefault({})
+    .describe('Who may read state and sandboxes, and run commands in tasks, through the HTTP listener.'),
+  logs: logsSchema
+    .prefault({})
+    .describe('Rotation of the stdout and stderr of tasks. A change applies to tasks that start after it.'),
+  sandboxes: sandboxesSchema
+    .prefault({})
+    .describe('When the sandboxes of ended tasks are deleted. The oldest go first.'),
   executors: executorsSchema.prefault({}).describe('Time limits for the executors of frameworks.'),
   fetcher: fetcherSchema.prefault({}).describe('Limits on downloading and unpacking the `uris` of tasks.'),
   tls: tls.optional().describe('Turns TLS on for the connection to the masters.'),

@@ -143,6 +143,7 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       dataDir: literalPath(folder),
       masters,
       listen,
+      http: { open: true },
       resources,
       ...limits,
     });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { NodeId } from '../../../lib/base/index.js';
 import { EXECUTOR_TIMING } from '../../../lib/agent/executors/types.js';
+import { LOG_SETTINGS, SANDBOX_SETTINGS } from '../../../lib/agent/logs/settings.js';
 import { FETCHER_LIMITS } from '../../../lib/agent/fetcher/limits.js';
 import { ISOLATION_SETTINGS } from '../../../lib/agent/isolation/settings.js';
 import { defaultBudgetMb } from '../../../lib/node/config/memory.js';
@@ -159,6 +160,9 @@ describe("an agent's configuration", () => {
       resources: {},
       attributes: {},
       listen: {},
+      http: { open: false, allowedHosts: [] },
+      logs: LOG_SETTINGS,
+      sandboxes: SANDBOX_SETTINGS,
       executors: EXECUTOR_TIMING,
       fetcher: FETCHER_LIMITS,
       isolation: ISOLATION_SETTINGS,

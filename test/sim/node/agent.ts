@@ -157,6 +157,7 @@ export class SimAgent {
       case 'executorExitCommitted':
       case 'executorMessage':
       case 'deleteVolume':
+      case 'relayedCall':
         throw new Error(`${message.kind} for an agent that runs no executor`);
       case 'registered':
         this.agentId = message.agentId;

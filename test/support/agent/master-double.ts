@@ -69,6 +69,7 @@ export class MasterDouble {
       connection.deliver({ kind: 'heartbeat', revision: this.revision });
       return;
     }
+    if (message.kind === 'relayed-reply') return message.onSent();
     if (message.kind === 'executor-message') return void this.messages.push(message);
     if (message.kind === 'executor-exit') return this.exited(connection, message);
     if (message.kind !== 'update') return;

@@ -1,0 +1,147 @@
+import { once } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { TepuiError } from '../../base/index.js';
+import {
+  RecordIoReader,
+  decodeMesos,
+  encodeMesos,
+  negotiateRequest,
+  negotiateResponse,
+  recordIo,
+  type agent,
+} from '../../wire/index.js';
+import type { CallContext } from '../calls/context.js';
+import { rowOf } from '../calls/table.js';
+import type { NestedContainer } from '../nested/containers.js';
+import { authorize, type AgentAccess } from './access.js';
+import { COMMON_HEADERS, HttpRefusal, agreed, respond, type Exchange } from './exchange.js';
+
+export interface AgentApiContext {
+  readonly calls: CallContext;
+  readonly access: AgentAccess | undefined;
+}
+
+const RECORD_IO = 'application/recordio';
+const INPUT_RECORD_LIMIT_BYTES = 1 << 20;
+
+export function isStreamed(request: IncomingMessage): boolean {
+  return request.headers['content-type']?.toLowerCase().startsWith(RECORD_IO) ?? false;
+}
+
+/** `POST /api/v1`, with Mesos's status codes. */
+export async function serveAgentCall(exchange: Exchange, context: AgentApiContext): Promise<void> {
+  const { request, response, body } = exchange;
+  if (isStreamed(request)) return attachInput(exchange, context);
+  const call = decodeMesos('agentCall', agreed(negotiateRequest(request.headers['content-type'])), body);
+  const row = rowOf(call);
+  authorize(request, row.action, context.access);
+  const scope = { task: null, signal: closing(response) };
+  const { nested } = context.calls;
+  if (call.type === 'ATTACH_CONTAINER_INPUT')
+    throw new HttpRefusal(415, `Expecting 'Content-Type' of ${RECORD_IO} for ${call.type}`);
+  if (call.type === 'ATTACH_CONTAINER_OUTPUT') {
+    return sendOutput(exchange, nested.get(call.attach_container_output.container_id), scope.signal, false);
+  }
+  if (call.type === 'LAUNCH_NESTED_CONTAINER_SESSION') {
+    const id = call.launch_nested_container_session.container_id;
+    if (nested.has(id)) throw new HttpRefusal(400, "'container_id' is already in use");
+    outputTypes(request);
+    await row.serve(call, context.calls, scope);
+    const container = nested.get(id);
+    container.leasedAtMs = null;
+    return sendOutput(exchange, container, scope.signal, true).finally(() => container.process.stop());
+  }
+  const mediaType = agreed(negotiateResponse(request.headers.accept));
+  const existed = call.type === 'LAUNCH_CONTAINER' && nested.has(call.launch_container.container_id);
+  const answer = await row.serve(call, context.calls, scope);
+  if (answer === null) respond(response, existed ? 202 : 200);
+  else respond(response, 200, encodeMesos('agentResponse', mediaType, answer), { 'Content-Type': mediaType });
+}
+
+function closing(response: ServerResponse): AbortSignal {
+  const abort = new AbortController();
+  response.once('close', () => abort.abort());
+  return abort.signal;
+}
+
+/** Newer clients accept RecordIO and name the records' type apart; older ones accept that type itself. */
+function outputTypes({ headers }: IncomingMessage): {
+  mediaType: ReturnType<typeof agreed>;
+  headers: Record<string, string>;
+} {
+  const framed = headers.accept?.toLowerCase().includes(RECORD_IO) ?? false;
+  const mediaType = agreed(
+    negotiateResponse(framed ? headers['message-accept']?.toString() : headers.accept),
+  );
+  return {
+    mediaType,
+    headers: framed
+      ? { 'Content-Type': RECORD_IO, 'Message-Content-Type': mediaType }
+      : { 'Content-Type': mediaType },
+  };
+}
+
+/** Only the reader that launched a session sets the pace of its process. */
+async function sendOutput(
+  exchange: Exchange,
+  { process }: NestedContainer,
+  signal: AbortSignal,
+  launched: boolean,
+): Promise<void> {
+  const { request, response } = exchange;
+  const { mediaType, headers } = outputTypes(request);
+  exchange.keepConnection();
+  response.writeHead(200, { ...COMMON_HEADERS, ...headers }).flushHeaders();
+  for (let position = 0; !signal.aborted;) {
+    const output = await process.read(position, signal);
+    for (const data of output.chunks)
+      response.write(recordIo(encodeMesos('processIo', mediaType, { type: 'DATA', data })));
+    if (output.waitStatus !== null) return void response.end();
+    if (response.writableNeedDrain) await once(response, 'drain', { signal }).catch(() => {});
+    position = output.position;
+    if (launched) process.acknowledge(position);
+  }
+}
+
+async function attachInput(exchange: Exchange, { calls, access }: AgentApiContext): Promise<void> {
+  const { request, response } = exchange;
+  authorize(request, 'container.exec', access);
+  const type = request.headers['message-content-type']?.toString();
+  if (type === undefined)
+    throw new HttpRefusal(400, "Expecting a 'Message-Content-Type' header in a streaming request");
+  const mediaType = agreed(negotiateRequest(type));
+  const [reader, signal] = [new RecordIoReader(INPUT_RECORD_LIMIT_BYTES), closing(response)];
+  let container: NestedContainer | undefined;
+  for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+    for (const record of reader.push(chunk as Buffer)) {
+      const { container_id: id, process_io: io } = inputOf(decodeMesos('agentCall', mediaType, record));
+      if (container !== undefined && io !== undefined) await container.process.write(io, signal);
+      else if (container === undefined && id !== undefined)
+        container = attach(exchange, calls.nested.get(id), signal);
+      else
+        throw new TepuiError(
+          'MALFORMED',
+          "the first record must have 'container_id', and all others 'process_io'",
+        );
+    }
+  }
+  if (!response.headersSent) respond(response, 200);
+}
+
+/** As in Mesos, the request is answered when the container exits, even if its client goes on sending. */
+function attach(
+  { response, ...exchange }: Exchange,
+  container: NestedContainer,
+  signal: AbortSignal,
+): NestedContainer {
+  exchange.keepConnection();
+  void container.process.wait(signal).then((status) => {
+    if (status !== null && !response.headersSent) respond(response, 200);
+  });
+  return container;
+}
+
+function inputOf(call: agent.Call): agent.CallAttachContainerInput {
+  if (call.type === 'ATTACH_CONTAINER_INPUT') return call.attach_container_input;
+  throw new HttpRefusal(415, `Only ATTACH_CONTAINER_INPUT is sent as ${RECORD_IO}, not ${call.type}`);
+}

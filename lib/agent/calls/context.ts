@@ -1,0 +1,29 @@
+import type { Clock } from '../../base/index.js';
+import type { TaskTarget, mesos } from '../../wire/index.js';
+import type { AgentModel } from '../checkpoint/model.js';
+import type { Containers } from '../isolation/containers.js';
+import type { Locator } from '../logs/locator.js';
+import type { AgentFolder } from '../names.js';
+import type { NestedContainers } from '../nested/containers.js';
+
+/** What the calls of the agent API work with. */
+export interface CallContext {
+  readonly folder: AgentFolder;
+  readonly model: AgentModel;
+  readonly containers: Containers;
+  readonly nested: NestedContainers;
+  readonly locator: Locator;
+  readonly clock: Clock;
+  readonly startedAtMs: number;
+  /** Without the id. */
+  readonly agentInfo: () => mesos.AgentInfo;
+  readonly isRegistered: () => boolean;
+}
+
+/** One call. */
+export interface CallScope {
+  /** See `AgentRequest.task` in relay.proto. */
+  readonly task: TaskTarget | null;
+  /** Aborts when nobody waits for the answer. */
+  readonly signal: AbortSignal;
+}

@@ -1,0 +1,63 @@
+import { TepuiError } from '../../base/index.js';
+import type { agent, mesos } from '../../wire/index.js';
+import type { NestedContainer } from '../nested/containers.js';
+import type { CallContext, CallScope } from './context.js';
+
+type Named = { readonly container_id: mesos.ContainerID };
+
+const HIGHEST_SIGNAL = 64;
+
+export function launch(
+  call: agent.CallLaunchContainer,
+  context: CallContext,
+  { task }: CallScope,
+  session = false,
+): null {
+  let id = call.container_id;
+  if (task !== null && id.parent === undefined) {
+    const parent = context.locator.container(task);
+    if (task.terminal || parent === undefined || parent.pid === null)
+      throw new TepuiError('UNKNOWN_CONTAINER', `task ${task.taskId} is not running`);
+    id = { value: id.value, parent: { value: parent.id } };
+  }
+  context.nested.launch({ ...call, container_id: id }, session);
+  return null;
+}
+
+/** The parent of a task's nested container may have ended, so it is matched by its framework and executor. */
+export function find(
+  { container_id: id }: Named,
+  { nested }: CallContext,
+  { task }: CallScope,
+): NestedContainer {
+  if (task === null || id.parent !== undefined) return nested.get(id);
+  const isOfTask = ({ parent }: NestedContainer): boolean =>
+    parent.frameworkId === task.frameworkId && parent.executorId === (task.executorId || task.taskId);
+  return nested.all().findLast((one) => one.id.value === id.value && isOfTask(one)) ?? nested.get(id);
+}
+
+export async function wait(
+  call: Named,
+  context: CallContext,
+  scope: CallScope,
+): Promise<agent.ResponseWaitContainer> {
+  const status = await find(call, context, scope).process.wait(scope.signal);
+  if (status === null) throw new TepuiError('DEADLINE', 'the container is still running: wait again');
+  return { exit_status: status, state: status === 0 ? 'TASK_FINISHED' : 'TASK_FAILED' };
+}
+
+export function kill(call: agent.CallKillContainer, context: CallContext, scope: CallScope): null {
+  const { signal } = call;
+  if (signal !== undefined && (signal < 1 || signal > HIGHEST_SIGNAL))
+    throw new TepuiError('INVALID_ARGUMENT', `'signal' must be 1 to ${HIGHEST_SIGNAL}, not ${signal}`);
+  find(call, context, scope).process.kill(signal);
+  return null;
+}
+
+export function remove(call: Named, context: CallContext, scope: CallScope): null {
+  const container = find(call, context, scope);
+  if (container.process.waitStatus === null)
+    throw new TepuiError('INVALID_ARGUMENT', 'the container is still running: kill it first');
+  context.nested.destroy(container);
+  return null;
+}

@@ -1,0 +1,145 @@
+import { mesosCodecs, type agent, type mesos } from '../../wire/index.js';
+import type { TaskRecord } from '../checkpoint/model.js';
+import type { Container } from '../isolation/types.js';
+import type { CallContext } from './context.js';
+
+// The agent's records as the messages of the Mesos agent API.
+
+export function agentInfoOf({ model, agentInfo }: CallContext): mesos.AgentInfo {
+  return { ...agentInfo(), ...(model.agentId === null ? {} : { id: { value: model.agentId } }) };
+}
+
+export function taskOf({ model }: CallContext, { task, lastState }: TaskRecord): mesos.Task {
+  const encoded = task.info ?? task.executor?.taskInfo;
+  const info =
+    encoded === undefined ? undefined : mesosCodecs.taskInfo.decode(Buffer.from(encoded, 'base64'));
+  const { cpus, memMb: mem, diskMb: disk } = task.resources;
+  const scalars = Object.entries({ cpus, mem, disk }).map(([name, value]) => ({
+    name,
+    type: 'SCALAR' as const,
+    scalar: { value },
+  }));
+  return {
+    name: task.name,
+    task_id: { value: task.taskId },
+    framework_id: { value: task.frameworkId },
+    agent_id: { value: model.agentId ?? '' },
+    ...(task.executor === undefined ? {} : { executor_id: { value: task.executor.run.executorId } }),
+    state: `TASK_${lastState ?? 'STAGING'}`,
+    resources: info?.resources ?? scalars,
+    ...(info?.labels === undefined ? {} : { labels: info.labels }),
+  };
+}
+
+export function tasksOf(context: CallContext): agent.ResponseGetTasks {
+  const records = [...context.model.tasks.values()];
+  const those = (terminal: boolean): mesos.Task[] =>
+    records.filter((record) => record.terminal === terminal).map((record) => taskOf(context, record));
+  return { launched_tasks: those(false), terminated_tasks: those(true) };
+}
+
+/** As in Mesos, a command task has an executor with its own id. */
+export function executorOf({ executor, task, executorId, frameworkId }: Container): mesos.ExecutorInfo {
+  const name = `Command Executor (Task: ${executorId})`;
+  const command = task?.command === undefined ? {} : { command: task.command };
+  return (
+    executor ?? { executor_id: { value: executorId }, framework_id: { value: frameworkId }, name, ...command }
+  );
+}
+
+export function executorsOf({ containers }: CallContext): agent.ResponseGetExecutors {
+  return { executors: containers.running().map((container) => ({ executor_info: executorOf(container) })) };
+}
+
+/** The agent keeps the FrameworkInfo only of frameworks with executors. Others have an id and a user, but no name. */
+export function frameworksOf({ model }: CallContext): agent.ResponseGetFrameworks {
+  const infos = new Map<string, mesos.FrameworkInfo>();
+  for (const { task } of model.tasks.values())
+    infos.set(task.frameworkId, {
+      id: { value: task.frameworkId },
+      user: task.frameworkUser ?? '',
+      name: '',
+      checkpoint: task.checkpoint ?? false,
+    });
+  for (const { executor } of model.executors.values())
+    infos.set(
+      executor.frameworkId,
+      mesosCodecs.frameworkInfo.decode(Buffer.from(executor.frameworkInfo, 'base64')),
+    );
+  return { frameworks: [...infos.values()].map((framework_info) => ({ framework_info })) };
+}
+
+export function containersOf(
+  { containers, nested }: CallContext,
+  withNested: boolean,
+): agent.ResponseGetContainersContainer[] {
+  const describe = (
+    owner: Container,
+    container_id: mesos.ContainerID,
+    pid: number,
+  ): agent.ResponseGetContainersContainer => ({
+    framework_id: { value: owner.frameworkId },
+    executor_id: { value: owner.executorId },
+    executor_name: executorOf(owner).name ?? '',
+    container_id,
+    container_status: { container_id, executor_pid: pid },
+  });
+  const children = withNested ? nested.all().filter(({ process }) => process.waitStatus === null) : [];
+  return [
+    ...containers.running().map((one) => ({
+      ...describe(one, { value: one.id }, one.pid!),
+      resource_statistics: containers.usage(one),
+    })),
+    ...children.map(({ parent, id, process }) => describe(parent, id, process.pid ?? 0)),
+  ];
+}
+
+export function flagsOf({ folder, agentInfo }: CallContext): Record<string, string> {
+  const { hostname, port } = agentInfo();
+  return { hostname, work_dir: folder.root, ...(port === undefined ? {} : { port: String(port) }) };
+}
+
+/** The gauges of a Mesos agent that mean the same here. */
+export function metricsOf(context: CallContext): Record<string, number> {
+  const { model, containers, clock } = context;
+  const records = [...model.tasks.values()];
+  const frameworks = new Set([
+    ...records.map(({ task }) => task.frameworkId),
+    ...containers.running().map(({ frameworkId }) => frameworkId),
+  ]);
+  const metrics: Record<string, number> = {
+    'slave/registered': context.isRegistered() ? 1 : 0,
+    'slave/uptime_secs': (clock.wallMs() - context.startedAtMs) / 1000,
+    'slave/frameworks_active': frameworks.size,
+    'slave/executors_running': containers.running().length,
+  };
+  for (const state of ['STAGING', 'STARTING', 'RUNNING', 'KILLING'])
+    metrics[`slave/tasks_${state.toLowerCase()}`] = records.filter(
+      ({ lastState }) => (lastState ?? 'STAGING') === state,
+    ).length;
+  const total = scalarsOf(context.agentInfo().resources ?? []);
+  const used = scalarsOf(containers.running().flatMap(resourcesOf));
+  for (const name of ['cpus', 'mem', 'disk', 'gpus'] as const) {
+    metrics[`slave/${name}_total`] = total[name];
+    metrics[`slave/${name}_used`] = used[name];
+    metrics[`slave/${name}_percent`] = total[name] === 0 ? 0 : used[name] / total[name];
+  }
+  return metrics;
+}
+
+export function resourcesOf(container: Container): mesos.Resource[] {
+  return [container.executor ?? {}, ...container.tasks()].flatMap(
+    ({ resources = [] }: Pick<mesos.TaskInfo, 'resources'>) => resources,
+  );
+}
+
+export function scalarsOf(
+  resources: readonly mesos.Resource[],
+): Record<'cpus' | 'mem' | 'disk' | 'gpus', number> {
+  const sum = (wanted: string): number =>
+    resources.reduce(
+      (total, { name, scalar }) => total + (name === wanted ? Math.round((scalar?.value ?? 0) * 1000) : 0),
+      0,
+    ) / 1000;
+  return { cpus: sum('cpus'), mem: sum('mem'), disk: sum('disk'), gpus: sum('gpus') };
+}

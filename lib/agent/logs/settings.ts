@@ -1,0 +1,24 @@
+export interface LogSettings {
+  /** 0: no rotation. */
+  readonly maxFileMb: number;
+  readonly maxFiles: number;
+}
+
+export const LOG_SETTINGS: LogSettings = { maxFileMb: 50, maxFiles: 5 };
+
+export const MAX_LOG_FILES = 100;
+
+/** When the sandboxes of ended tasks are deleted. */
+export interface SandboxSettings {
+  readonly maxCount: number;
+  readonly maxAgeMs: number;
+  readonly minFreePercent: number;
+  readonly minAgeMs: number;
+}
+
+export const SANDBOX_SETTINGS: SandboxSettings = {
+  maxCount: 1000,
+  maxAgeMs: 7 * 86_400_000,
+  minFreePercent: 10,
+  minAgeMs: 600_000,
+};

@@ -1,0 +1,167 @@
+import {
+  TepuiError,
+  memberOf,
+  type AgentId,
+  type FrameworkId,
+  type MemberId,
+  type TaskId,
+} from '../../base/index.js';
+import { isTerminal } from '../../state/index.js';
+import {
+  agentRequest,
+  errorOf,
+  refusalOf,
+  relayedCall,
+  type AgentRequest,
+  type RelayedCall,
+} from '../../wire/index.js';
+import type { MasterContext } from '../context.js';
+import { PUSH_TOPICS } from '../numbers.js';
+import type { AgentStream } from './stream.js';
+
+const LIMITS = {
+  /** Calls of this master's clients that wait for their agents. */
+  calls: 1024,
+  replyMs: 10_000,
+  /** Messages that an agent may have left unread when it is sent a call. */
+  unread: 64,
+} as const;
+
+/** The encoded AgentReply, or why there is none. */
+type Answer = Uint8Array | TepuiError;
+
+interface Pending {
+  readonly agentId: string;
+  readonly settle: (answer: Answer) => void;
+}
+
+/**
+ * Carries calls from this master's clients to agents, by way of the master that has the agent's stream. Only the
+ * client's master remembers a call: the agent returns its origin with the reply.
+ */
+export class AgentRelay {
+  private readonly context: MasterContext;
+  private readonly attached: ReadonlyMap<AgentId, AgentStream>;
+  private readonly pending: Map<number, Pending> = new Map();
+  private lastId: number | null = null;
+
+  constructor(context: MasterContext, attached: ReadonlyMap<AgentId, AgentStream>) {
+    this.context = context;
+    this.attached = attached;
+  }
+
+  call(request: AgentRequest, done: (answer: Answer) => void): void {
+    if (this.attempt(request, done) === null) return;
+    // This master may lag behind the one from which the client learned of the task or agent.
+    this.context.replica.read((refusal) => {
+      const error =
+        refusal === null ? this.attempt(request, done) : new TepuiError(refusal.code, refusal.message);
+      if (error !== null) done(error);
+    });
+  }
+
+  pushed(topic: number, body: Uint8Array): void {
+    if (topic !== PUSH_TOPICS.agentRequest && topic !== PUSH_TOPICS.agentReply) return;
+    try {
+      const call = relayedCall.decode(body);
+      if (topic === PUSH_TOPICS.agentRequest) return this.toAgent(call);
+      const pending = this.pending.get(call.id);
+      if (pending?.agentId === call.agentId)
+        pending.settle(call.refused === null ? call.body : errorOf(call.refused));
+    } catch (error) {
+      if (!(error instanceof TepuiError)) throw error;
+      this.context.logger.warn({ why: error.message }, 'a relayed call could not be read');
+    }
+  }
+
+  fromAgent(agentId: string, call: RelayedCall): void {
+    const { replica } = this.context;
+    const { self, members } = replica.status();
+    if (call.origin !== self.memberId && !members.some(({ id }) => id === call.origin)) return;
+    replica.push(call.origin as MemberId, PUSH_TOPICS.agentReply, relayedCall.encode({ ...call, agentId }));
+  }
+
+  stop(): void {
+    for (const { settle } of this.pending.values())
+      settle(new TepuiError('OUTCOME_UNKNOWN', 'this master is stopping'));
+  }
+
+  private attempt(request: AgentRequest, done: (answer: Answer) => void): TepuiError | null {
+    try {
+      this.send(this.completed(request), done);
+      return null;
+    } catch (error) {
+      if (error instanceof TepuiError) return error;
+      throw error;
+    }
+  }
+
+  private completed(request: AgentRequest): AgentRequest {
+    if (request.task === null) return request;
+    const { frameworkId, taskId } = request.task;
+    const task = this.context.replica.machine.tasks.get(frameworkId as FrameworkId, taskId as TaskId);
+    if (task === null) throw new TepuiError('UNKNOWN_TASK', `framework ${frameworkId} has no task ${taskId}`);
+    const facts = {
+      executorId: task.executorId ?? '',
+      launchRevision: task.launchedRevision,
+      terminal: isTerminal(task.state),
+    };
+    return { ...request, agentId: task.agentId, task: { frameworkId, taskId, ...facts } };
+  }
+
+  private send(request: AgentRequest, done: (answer: Answer) => void): void {
+    const { replica, timers, random } = this.context;
+    const { agentId } = request;
+    const member = this.masterOf(agentId);
+    if (this.pending.size >= LIMITS.calls)
+      throw new TepuiError('OVERLOADED', `${LIMITS.calls} calls to agents wait at this master`);
+    const body = agentRequest.encode(request);
+    // A random start keeps a late reply to an earlier process from matching.
+    const id = (this.lastId = (this.lastId ?? random.uint32() * 2 ** 20) + 1);
+    const settle = (answer: Answer): void => {
+      timer.cancel();
+      this.pending.delete(id);
+      done(answer);
+    };
+    const timer = timers.after(LIMITS.replyMs, () =>
+      settle(new TepuiError('DEADLINE', `agent ${agentId} did not reply within ${LIMITS.replyMs} ms`)),
+    );
+    this.pending.set(id, { agentId, settle });
+    const origin = replica.status().self.memberId;
+    replica.push(
+      member,
+      PUSH_TOPICS.agentRequest,
+      relayedCall.encode({ origin, id, agentId, body, refused: null }),
+    );
+  }
+
+  private masterOf(agentId: string): MemberId {
+    const agent = this.context.replica.machine.agents.get(agentId as AgentId);
+    if (agent === null)
+      throw new TepuiError('UNKNOWN_AGENT', `no agent has the id ${JSON.stringify(agentId)}`);
+    const { status, protocol } = agent;
+    if (status.kind === 'removed')
+      throw new TepuiError('UNKNOWN_AGENT', `agent ${agentId} was removed from the cluster`);
+    if (status.kind !== 'connected') throw notConnected(agentId);
+    if (protocol > 0) return memberOf(status.connection.member);
+    throw new TepuiError(
+      'UNSUPPORTED',
+      `agent ${agentId} serves no logs, files or exec: upgrade it and all masters`,
+    );
+  }
+
+  private toAgent(call: RelayedCall): void {
+    const stream = this.attached.get(call.agentId as AgentId);
+    if (stream !== undefined && stream.unread < LIMITS.unread)
+      return stream.write({ ...call, kind: 'relayedCall' });
+    const error =
+      stream === undefined
+        ? notConnected(call.agentId)
+        : new TepuiError('OVERLOADED', `agent ${call.agentId} is not reading its messages`);
+    this.fromAgent(call.agentId, { ...call, body: new Uint8Array(0), refused: refusalOf(error) });
+  }
+}
+
+function notConnected(agentId: string): TepuiError {
+  return new TepuiError('AGENT_UNREACHABLE', `agent ${agentId} is not connected to a master`);
+}
