@@ -17,6 +17,7 @@ const SAMPLE = [
   'processes/first-steps',
   'processes/http',
   'processes/mesos-conformance',
+  'processes/resources',
   'processes/restore-kills-tasks',
   'processes/run',
   'processes/three-hosts',
@@ -27,6 +28,7 @@ const SAMPLE = [
   'storage/blobs',
   'storage/damage/batches',
   'storage/log-damage',
+  'upgrade/fixture',
 ];
 
 const NIGHTLY_ONLY = [
