@@ -66,9 +66,13 @@ export interface Response<Event> {
   close(): void;
 }
 
-const CODECS = { scheduler: ['call', 'event'], executor: ['executorCall', 'executorEvent'] } as const;
+const CODECS = {
+  scheduler: ['call', 'event'],
+  executor: ['executorCall', 'executorEvent'],
+  operator: ['masterCall', 'masterEvent'],
+} as const;
 
-/** One of the two APIs at one address. */
+/** One of the APIs at one address. */
 export class Endpoint<Event> {
   private readonly api: keyof typeof CODECS;
   private readonly url: string;

@@ -174,6 +174,8 @@ export class FakeReplica implements Replica {
   /** Committed entries that are not applied yet; null: it keeps up. */
   private behind: (() => void)[] | null = null;
 
+  trouble: string | null = null;
+
   constructor(group: FakeGroup, memberId: MemberId) {
     this.group = group;
     this.memberId = memberId;
@@ -221,7 +223,7 @@ export class FakeReplica implements Replica {
       members,
       synced: [],
       group: this.group.configured ?? { voters: members.map(({ id }) => id), learners: [], changing: false },
-      trouble: null,
+      trouble: this.trouble,
       interruptions: { loopGaps: 0, longestLoopGapMs: 0, doubts: 0, diskHandOvers: 0, quorumLosses: 0 },
       lease: { leaseMs: 0, held: false, reads: 0 },
     };

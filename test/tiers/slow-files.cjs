@@ -18,6 +18,7 @@ const SAMPLE = [
   'processes/http',
   'processes/mesos-conformance',
   'processes/resources',
+  'processes/operator-conformance',
   'processes/restore-kills-tasks',
   'processes/run',
   'processes/three-hosts',

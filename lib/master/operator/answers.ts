@@ -18,7 +18,11 @@ export function getState(cluster: ClusterView): Lazy<master.ResponseGetState> {
 }
 
 export function getAgents(cluster: ClusterView): Lazy<master.ResponseGetAgents> {
-  return { agents: mapListing(cluster.agents(), (agent) => agentMessage(cluster, agent)) };
+  return {
+    agents: mapListing(cluster.agents(), (agent) => agentMessage(cluster, agent)),
+    // A failover forgets no agent, so none is ever only recovered.
+    recovered_agents: mapListing<never, never>([], (none) => none),
+  };
 }
 
 export function getFrameworks(cluster: ClusterView): Lazy<master.ResponseGetFrameworks> {

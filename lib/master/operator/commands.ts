@@ -1,6 +1,7 @@
 // From the calls that change the cluster to the commands to propose.
 import { TepuiError, utf8Length, type AgentId, type FrameworkId } from '../../base/index.js';
 import {
+  contains,
   createVolumes,
   destroyVolumes,
   formatResources,
@@ -49,8 +50,10 @@ export function commandsOf(machine: Machine, call: ChangeCall): PlainCommand[] {
       return convert(call.unreserve_resources.agent_id, unreserve(call.unreserve_resources.resources));
     case 'CREATE_VOLUMES':
       return convert(call.create_volumes.agent_id, createVolumes(call.create_volumes.volumes));
-    case 'DESTROY_VOLUMES':
-      return convert(call.destroy_volumes.agent_id, destroyVolumes(call.destroy_volumes.volumes));
+    case 'DESTROY_VOLUMES': {
+      const { agent_id, volumes } = call.destroy_volumes;
+      return convert(agent_id, existing(machine, agent_id, destroyVolumes(volumes)));
+    }
     case 'GROW_VOLUME': {
       const { agent_id, volume, addition } = call.grow_volume;
       return convert(agent_id, growVolume(volume, addition));
@@ -63,10 +66,8 @@ export function commandsOf(machine: Machine, call: ChangeCall): PlainCommand[] {
       return weightCommands(machine, call.update_weights.weight_infos ?? []);
     case 'UPDATE_QUOTA':
       return [quotaWrite(machine, call.update_quota.quota_configs ?? [], call.update_quota.force ?? false)];
-    case 'SET_QUOTA': {
-      const request = call.set_quota.quota_request;
-      return [quotaWrite(machine, [configOf(machine, request)], request.force ?? false)];
-    }
+    case 'SET_QUOTA':
+      return [setQuota(machine, call.set_quota.quota_request)];
     case 'REMOVE_QUOTA': {
       const { role } = call.remove_quota;
       if (quotaOf(machine, role) === null) invalid(`role ${JSON.stringify(role)} has no quota to remove`);
@@ -96,6 +97,25 @@ export function commandsOf(machine: Machine, call: ChangeCall): PlainCommand[] {
 function convert(agent: mesos.AgentID | undefined, conversion: Conversion): PlainCommand[] {
   if (agent === undefined) invalid('agent_id is missing; volumes of resource providers are not supported');
   return [{ kind: 'agent-convert', agentId: agent.value as AgentId, conversions: [conversion] }];
+}
+
+function existing(machine: Machine, { value }: mesos.AgentID, conversion: Conversion): Conversion {
+  const resources = machine.agents.get(value as AgentId)?.resources;
+  const absent = resources && conversion.consumed.find((volume) => !contains(resources, [volume]));
+  if (absent !== undefined)
+    invalid(`agent ${value} has no volume ${formatResources([absent])}; GET_AGENTS lists its volumes`);
+  return conversion;
+}
+
+/** Unlike UPDATE_QUOTA, the deprecated call reports a lack of capacity as a conflict. */
+function setQuota(machine: Machine, request: quota.QuotaRequest): PlainCommand {
+  const configs = [configOf(machine, request)];
+  const forced = quotaWrite(machine, configs, true);
+  try {
+    return request.force === true ? forced : quotaWrite(machine, configs, false);
+  } catch (error) {
+    throw error instanceof TepuiError ? new TepuiError('INSUFFICIENT_RESOURCES', error.message) : error;
+  }
 }
 
 /** One command each, so all are checked before the first is proposed. */

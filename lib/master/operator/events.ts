@@ -39,7 +39,8 @@ export function eventOf(cluster: ClusterView, event: StateEvent): master.Event |
       const held = machine.frameworks
         .allocated(event.frameworkId)
         .map(({ role, allocated }) => ({ role, resources: allocated }));
-      const framework = frameworkMessage(cluster, view, held);
+      // Mesos's events always have `unregistered_time`.
+      const framework = { unregistered_time: { nanoseconds: '0' }, ...frameworkMessage(cluster, view, held) };
       return event.kind === 'framework-subscribed' && !event.again
         ? { type: 'FRAMEWORK_ADDED', framework_added: { framework } }
         : { type: 'FRAMEWORK_UPDATED', framework_updated: { framework } };

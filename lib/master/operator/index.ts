@@ -2,7 +2,13 @@ export { OPERATOR_ACTIONS, type OperatorAction } from './actions.js';
 export { offeredByRole, quotaStatus, weightInfos } from './answers.js';
 export { ChangeRecord, type Change, type NumberedChange } from './change-record.js';
 export { isActive, isCompleted, mapListing, type ClusterView, type Holding } from './cluster-view.js';
-export { agentMessage, endpointResources, executorInfo, frameworkInfo } from './messages.js';
+export {
+  agentMessage,
+  endpointResources,
+  executorInfo,
+  frameworkInfo,
+  offerConstraints,
+} from './messages.js';
 export { unreachableAgents } from './metrics.js';
 export { OperatorService } from './service.js';
 export { taskMessage } from './task-messages.js';

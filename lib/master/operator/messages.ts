@@ -16,6 +16,7 @@ const AGENT_CAPABILITIES: readonly mesos.AgentInfoCapability[] = [
   { type: 'RESIZE_VOLUME' },
   { type: 'AGENT_OPERATION_FEEDBACK' },
   { type: 'AGENT_DRAINING' },
+  { type: 'TASK_RESOURCE_LIMITS' },
 ];
 
 /** Mesos's endpoints show a reservation in both of its forms, unless it is refined. */
@@ -65,6 +66,10 @@ export function frameworkInfo(framework: FrameworkView): mesos.FrameworkInfo {
   return frameworkInfoOf(framework) ?? { user, name, id: { value: frameworkId } };
 }
 
+export function offerConstraints({ constraints }: FrameworkView): mesos.OfferConstraints {
+  return constraints === undefined ? {} : mesosCodecs.offerConstraints.decode(constraints);
+}
+
 export function frameworkMessage(
   cluster: ClusterView,
   framework: FrameworkView,
@@ -87,7 +92,7 @@ export function frameworkMessage(
     ),
     allocated_resources: heldResources(held),
     offered_resources: heldResources(byRole(offers)),
-    offer_constraints: {},
+    offer_constraints: offerConstraints(framework),
   };
 }
 

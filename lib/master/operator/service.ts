@@ -197,12 +197,12 @@ export class OperatorService implements MesosOperator {
   }
 
   private view(offers: readonly Offer[]): ClusterView {
-    const { replica } = this.context;
+    const { replica, domain } = this.context;
     const { self, leader, members } = replica.status();
     const hello = leader === self.memberId ? self : members.find(({ id }) => id === leader)?.hello;
     const master = {
-      self: masterInfo(self),
-      leader: hello ? masterInfo(hello) : null,
+      self: masterInfo(self, domain),
+      leader: hello ? masterInfo(hello, hello === self ? domain : undefined) : null,
       startedMs: this.startedMs,
       electedMs: this.elected?.atMs ?? null,
       release: self.release,
@@ -225,9 +225,10 @@ export class OperatorService implements MesosOperator {
   }
 }
 
-function masterInfo(hello: PeerHello): mesos.MasterInfo {
+function masterInfo(hello: PeerHello, domain: mesos.DomainInfo | undefined): mesos.MasterInfo {
   return {
     ...masterInfoOf(hello, true),
+    ...(domain && { domain }),
     capabilities: [{ type: 'AGENT_UPDATE' }, { type: 'AGENT_DRAINING' }],
   };
 }

@@ -25,30 +25,28 @@ function hasListing(value: unknown): boolean {
   return isListing(value) || Object.values(value).some(hasListing);
 }
 
-/** Mesos's JSON, in pieces of at most one item. An empty piece stands for a null of a listing. */
+/**
+ * Mesos's JSON, in pieces of at most one item. An empty piece stands for a null of a listing. An empty listing is written
+ * as `[]`, as Mesos writes its lists of tasks, frameworks and agents.
+ */
 export function* jsonPieces(layout: MessageLayout, message: object): Generator<string, void> {
   const { plain, lazy } = split(layout, message);
   const head = encodeJson(layout, plain).slice(0, -1);
   let comma = head === '{' ? '' : ',';
   yield head;
   for (const [field, value] of lazy) {
-    const key = `${comma}"${field.name}":`;
+    yield `${comma}"${field.name}":`;
+    comma = ',';
     if (!isListing(value)) {
-      yield key;
       yield* jsonPieces(field.message!, value);
-      comma = ',';
       continue;
     }
+    yield '[';
     let count = 0;
     for (const item of value) {
-      yield item === null
-        ? ''
-        : (count++ === 0 ? `${key}[` : ',') + encodeJson(field.message!, item as object);
+      yield item === null ? '' : (count++ === 0 ? '' : ',') + encodeJson(field.message!, item as object);
     }
-    // As in Mesos, an empty list is left out.
-    if (count === 0) continue;
     yield ']';
-    comma = ',';
   }
   yield '}';
 }

@@ -39,7 +39,7 @@ describe("a master's configuration", () => {
         words: ['conf', 'envi', 'isro', 'mntr', 'ruok', 'srvr'],
         saslUsers: {},
       },
-      http: { open: false, allowedHosts: [] },
+      http: { open: false, allowedHosts: [], jsonp: false },
       mesos: {
         offerTimeoutMs: 30_000,
         minAllocatableResources: 'cpus:0.01|mem:32',

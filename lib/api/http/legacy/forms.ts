@@ -5,6 +5,7 @@ import {
   executorInfo,
   frameworkInfo,
   mapListing,
+  offerConstraints,
   taskMessage,
   type ClusterView,
 } from '../../../master/index.js';
@@ -107,7 +108,7 @@ function frameworkForm(cluster: ClusterView, framework: FrameworkView, used: Res
     })),
     executors: mapListing(cluster.machine.executors.ofFramework(frameworkId), executorForm),
     labels: labelList(info.labels),
-    offer_constraints: {},
+    offer_constraints: offerConstraints(framework),
   };
 }
 
