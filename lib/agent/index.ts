@@ -5,5 +5,6 @@ export { lifelineFd, type Lifeline } from './lifeline.js';
 export type { MasterConnector } from './link.js';
 export type { AgentLimits, AgentOptions, AgentTiming } from './options.js';
 export { fixedEstimator, type Estimator, type EstimatorInput } from './revocable/estimator.js';
+export { UsageEstimator } from './revocable/usage-estimator.js';
 export { runAgentProcess } from './run-process.js';
 export type { AgentSetup } from './setup.js';

@@ -1,6 +1,12 @@
 import { hostname, totalmem, availableParallelism } from 'node:os';
 import { statfsSync } from 'node:fs';
-import { fixedEstimator, lifelineFd, runAgentProcess } from '../agent/index.js';
+import {
+  UsageEstimator,
+  fixedEstimator,
+  lifelineFd,
+  runAgentProcess,
+  type AgentOptions,
+} from '../agent/index.js';
 import { SYSTEM } from '../client/internal.js';
 import { add } from '../resources/index.js';
 import { loadTls } from '../wire/index.js';
@@ -33,7 +39,6 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   const logger = echoWarnings(fileLogger(config.dataDir, config.logLevel, { agent: config.id }));
   dieOnUncaught(logger);
   const fd = lifelineFd(process.env);
-  const revocable = fixedAmounts(config.oversubscription);
   await runAgentProcess({
     folder: config.dataDir,
     hostname: config.hostname ?? hostname(),
@@ -41,7 +46,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
       resourcesOf(config.resources, { ...hostAmounts(config.dataDir), ...deviceCounts(config) }),
       diskResources(config.disks ?? []),
     ),
-    estimator: revocable === null ? undefined : fixedEstimator(revocable),
+    estimator: estimatorOf(config),
     estimateIntervalMs: config.oversubscription?.intervalMs,
     // The name that its operator gave it: lists show it beside the id that the group gave it.
     attributes: attributesOf({ name: config.id, ...config.attributes }),
@@ -70,6 +75,12 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     ...(fd === undefined ? {} : { lifelineFd: fd }),
   });
   writePid(config.dataDir);
+}
+
+function estimatorOf({ oversubscription }: AgentConfig): AgentOptions['estimator'] {
+  if (oversubscription?.estimator === 'usage') return new UsageEstimator();
+  const amounts = fixedAmounts(oversubscription);
+  return amounts === null ? undefined : fixedEstimator(amounts);
 }
 
 function deviceCounts({ isolation }: AgentConfig): Record<string, number> {

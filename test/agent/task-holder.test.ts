@@ -83,6 +83,24 @@ describe('the holder’s tasks', () => {
       return outcomes[0];
     }, LIMIT_MS);
 
+  it('have their clean-up commands run in order before a failed start is reported, though one fails', async () => {
+    const file = path.join(folder.path, 'cleaned');
+    const hook = (line: string, input: string) => ({
+      file: '/bin/sh',
+      argv: ['sh', '-c', line, file],
+      env: {},
+      input,
+    });
+    const afterExit = [
+      hook('read a; echo $a >> "$0"; exit 1', 'one\n'),
+      hook('read a; echo $a >> "$0"', 'two\n'),
+    ];
+    holder.run({ ...order(), afterExit });
+    (await eventually(() => spawned[0], LIMIT_MS)).events.onFailed('ENOENT', 'missing');
+    await ended();
+    assert.equal(fs.readFileSync(file, 'utf8'), 'one\ntwo\n');
+  });
+
   it('are started only when the intent is on the disk, and once however often they are ordered', async () => {
     holder.run(order());
     holder.run(order());

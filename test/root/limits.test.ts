@@ -8,7 +8,7 @@ import {
   hierarchiesIn,
   type Controller,
 } from '../../lib/agent/isolation/cgroups/hierarchies.js';
-import { readControl, readCounters } from '../../lib/agent/platform/cgroup-files.js';
+import { readControl, readCounters, writeControl } from '../../lib/agent/platform/cgroup-files.js';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { launch } from '../support/agent/launches.js';
 import { DAEMON, WAIT_MS, ending, resources, run, written } from '../support/agent/limited-tasks.js';
@@ -129,8 +129,14 @@ describe('an agent that enforces limits', () => {
   it('holds a busy loop to its CPU quota', async () => {
     const task = run(rig, 'busy', 'cpus:0.05;mem:64', 'echo $$ > pid; while :; do :; done');
     const pid = await written(rig, 'busy', 'pid');
+    const cgroup = cgroupOf(pid, 'cpu');
+    const [file, share] =
+      readControl(cgroup, 'cpu.weight') === undefined ? ['cpu.shares', '51'] : ['cpu.weight', '5'];
+    assert.equal(readControl(cgroup, file), share);
+    // On a busy host, that small a share would hold the loop back before its quota does.
+    writeControl(cgroup, file, '10000');
     const sample = (): [number, number, number] => {
-      const { nr_periods = 0, nr_throttled = 0 } = readCounters(cgroupOf(pid, 'cpu'), 'cpu.stat');
+      const { nr_periods = 0, nr_throttled = 0 } = readCounters(cgroup, 'cpu.stat');
       const [user, system] = readControl(`/proc/${pid}`, 'stat')!.split(' ').slice(13, 15).map(Number);
       return [nr_periods, nr_throttled, 10 * (user! + system!)];
     };

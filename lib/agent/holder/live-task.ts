@@ -28,6 +28,8 @@ const GROUP_LOOK_MS = 20;
 export class LiveTask {
   /** Set if the first kill was for a limit. */
   limitation: Limitation | undefined;
+  /** See `SpawnOrder.relaysSignals`. */
+  relaysSignals = false;
   private readonly clock: Clock;
   private readonly timers: Timers;
   private readonly groups: Groups;
@@ -128,7 +130,8 @@ export class LiveTask {
     earlier?.timer.cancel();
     const strays = earlier?.strays ?? this.strays.of(pid);
     if (earlier === undefined && graceMs > 0) {
-      this.signal(pid, strays, 'SIGTERM');
+      if (this.relaysSignals && strays.length > 0) this.signalStrays(strays, 'SIGTERM');
+      else this.signal(pid, strays, 'SIGTERM');
       // A stopped process would not notice the SIGTERM before its grace period is over.
       this.signal(pid, strays, 'SIGCONT');
     }
@@ -140,6 +143,10 @@ export class LiveTask {
   private signal(leader: number, strays: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
     // While strays are waited for, the group may be gone and its number another's.
     if (this.groupGoneMs === undefined) killGroup(leader, signal);
+    this.signalStrays(strays, signal);
+  }
+
+  private signalStrays(strays: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
     for (const stray of strays) if (this.strays.lives(stray)) killProcess(stray.pid, signal);
   }
 }

@@ -60,6 +60,8 @@ export interface SpawnOrder extends TaskRef, Command {
   readonly namespaces?: readonly string[];
   /** Made in a mount namespace of the process's own. */
   readonly mounts?: readonly Mount[];
+  /** The process is a wrapper that passes SIGTERM on, so it gets one only if its descendants did not. */
+  readonly relaysSignals?: boolean;
   /** The process is killed this long after its start. */
   readonly maxRunMs?: number;
   /** Absent: stdout and stderr are plain files that grow. */

@@ -124,6 +124,7 @@ export class TaskHolder {
   private spawn(key: string, order: SpawnOrder, task: LiveTask): void {
     const env = { ...order.env, [RUN_VARIABLE]: this.record(key).run };
     const { maxRunMs } = order;
+    task.relaysSignals = order.relaysSignals === true;
     this.options.spawn(
       { ...order, env },
       {

@@ -3,3 +3,4 @@ import { after, before, describe, it } from 'node:test';
 
 Object.assign(globalThis, { after, before, describe, it });
 await import('../limits.test.js');
+await import('../usage.test.js');

@@ -2,13 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { Logger } from '../../../base/index.js';
 import type { Limitation, SpawnOrder } from '../../holder/port.js';
-import {
-  oomMessage,
-  processesIn,
-  readControl,
-  readCounters,
-  writeControl,
-} from '../../platform/cgroup-files.js';
+import { oomMessage, processesIn, readControl, writeControl } from '../../platform/cgroup-files.js';
 import { hasOwnLimit, isRevocable, limitOf, requestOf } from '../demand.js';
 import type { IsolationSettings } from '../settings.js';
 import type { Container, Isolator, Usage } from '../types.js';
@@ -89,9 +83,7 @@ export class CgroupsIsolator implements Isolator {
     const placement = this.placementsOf(container).find(({ parent }) =>
       parent.files.has('memory.oom_control'),
     );
-    if (placement === undefined || !readCounters(placement.cgroup, 'memory.oom_control')['oom_kill'])
-      return undefined;
-    const message = oomMessage(placement.cgroup);
+    const message = placement && oomMessage(placement.cgroup);
     return message === undefined ? undefined : { reason: 'CONTAINER_LIMITATION_MEMORY', message };
   }
 

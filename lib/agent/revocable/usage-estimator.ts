@@ -1,0 +1,58 @@
+import type { EstimatedContainer, Estimator, EstimatorInput, Quantities } from './estimator.js';
+
+/** What a container's recent measurements were, oldest first. */
+interface History {
+  readonly atSeconds: number;
+  readonly cpuSeconds: number;
+  readonly cpus: readonly number[];
+  readonly mem: readonly number[];
+}
+
+/** Five minutes at the default interval. */
+const SAMPLES = 20;
+/** A container keeps this much more than its recent peak. */
+const HEADROOM = 1.25;
+
+/** Offers the CPUs and memory that containers hold and have not used lately. */
+export class UsageEstimator implements Estimator {
+  private histories: ReadonlyMap<string, History> = new Map();
+
+  estimate(input: EstimatorInput): Quantities {
+    const firm = input.containers.filter(({ allocated }) => Object.keys(allocated).length > 0);
+    this.histories = new Map(firm.map((one) => [keyOf(one), measured(one, this.histories.get(keyOf(one)))]));
+    return { cpus: this.amountOf('cpus', input), mem: Math.floor(this.amountOf('mem', input)) };
+  }
+
+  private amountOf(name: 'cpus' | 'mem', { total, containers }: EstimatorInput): number {
+    const sum = (amount: (one: EstimatedContainer) => number | undefined): number =>
+      containers.reduce((all, one) => all + (amount(one) ?? 0), 0);
+    const unused = sum((one) => {
+      const samples = this.histories.get(keyOf(one))?.[name] ?? [];
+      return samples.length === 0
+        ? 0
+        : Math.max(0, (one.allocated[name] ?? 0) - HEADROOM * Math.max(...samples));
+    });
+    // Unallocated resources are offered as usual. Until somebody takes them, they spare revocable tasks an eviction.
+    const unallocated = Math.max(0, (total[name] ?? 0) - sum(({ allocated }) => allocated[name]));
+    const held = sum(({ revocable }) => revocable[name]);
+    return Math.max(Math.floor(100 * unused) / 100, Math.min(held, unused + unallocated));
+  }
+}
+
+function keyOf({ frameworkId, executorId }: EstimatedContainer): string {
+  return `${frameworkId}\0${executorId}`;
+}
+
+/** The first measurement yields no sample, so a container that has just started counts as using all that it holds. */
+function measured(container: EstimatedContainer, before: History | undefined): History {
+  const usage = container.usage();
+  const cpuSeconds = (usage.cpus_user_time_secs ?? 0) + (usage.cpus_system_time_secs ?? 0);
+  const now = { atSeconds: usage.timestamp, cpuSeconds };
+  // Less CPU time than before: another task has taken the id, or a busy process has left the measurement.
+  const continues =
+    before !== undefined && now.atSeconds > before.atSeconds && cpuSeconds >= before.cpuSeconds;
+  if (!continues || usage.mem_rss_bytes === undefined) return { ...now, cpus: [], mem: [] };
+  const cpus = (cpuSeconds - before.cpuSeconds) / (now.atSeconds - before.atSeconds);
+  const mem = Number(usage.mem_rss_bytes) / 2 ** 20;
+  return { ...now, cpus: [...before.cpus, cpus].slice(-SAMPLES), mem: [...before.mem, mem].slice(-SAMPLES) };
+}
