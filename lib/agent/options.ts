@@ -6,6 +6,7 @@ import type { HostEnvironment } from './environment.js';
 import type { ExecutorTiming } from './executors/types.js';
 import type { Fetcher, FetcherLimits } from './fetcher/index.js';
 import type { Holder } from './holder/port.js';
+import type { ContainerSettings } from './images/settings.js';
 import type { IsolationSettings } from './isolation/settings.js';
 import type { MasterConnector } from './link.js';
 import type { LogSettings, SandboxSettings } from './logs/settings.js';
@@ -82,6 +83,7 @@ export interface AgentOptions {
   readonly estimateIntervalMs?: number | undefined;
   readonly fetcher?: Partial<FetcherLimits>;
   readonly isolation?: Partial<IsolationSettings>;
+  readonly containers?: Partial<ContainerSettings>;
   readonly executors?: Partial<ExecutorTiming>;
   /** Absent: output is not rotated. */
   readonly logs?: LogSettings;

@@ -21,6 +21,7 @@ import { FORMER_SUPERVISOR, agentFolder, executorSandboxOf, sandboxOf, type Agen
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
 import { refuseCopy } from './origin.js';
 import { thisPlatform, type Platform } from './platform/index.js';
+import { executorProcess, taskProcess } from './processes/names.js';
 import { executorOrder, taskOrder, type OrderContext } from './processes/order.js';
 import { PreparingHolder } from './processes/preparing-holder.js';
 import { makeSandboxesReachable } from './processes/reachable.js';
@@ -71,7 +72,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const volumes = new VolumeStore(folder.root, () => checkpoint.model.agentId, logger);
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
     const containers = new Containers({
-      isolators: [rotationIsolator(options.logs), volumeIsolator, ...isolatorChain(options, folder)],
+      isolators: [rotationIsolator(options.logs), ...isolatorChain(options, folder, volumeIsolator)],
       records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
       clock: options.clock,
@@ -81,7 +82,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const holder = new PreparingHolder(supervisor, sandboxes, fetcher, containers);
     const oversubscription = makeOversubscription(options, containers, records, supervisor);
     const outbox = makeOutbox(options);
-    const table = makeTable(options, { context, checkpoint, holder, outbox, sandboxes });
+    const table = makeTable(options, { context, checkpoint, holder, outbox, sandboxes, containers });
     load(options, platform, checkpoint, table);
     const nested = new NestedContainers(containers, options);
     const locator = new Locator(folder, checkpoint.model, containers, (sandbox) =>
@@ -195,7 +196,7 @@ function orderContext(
 
 function makeTable(
   options: AgentOptions,
-  parts: Pick<AgentParts, 'checkpoint' | 'holder' | 'outbox'> & {
+  parts: Pick<AgentParts, 'checkpoint' | 'holder' | 'outbox' | 'containers'> & {
     readonly context: OrderContext;
     readonly sandboxes: Sandboxes;
   },
@@ -203,7 +204,7 @@ function makeTable(
   const { maxTasks, maxStarts } = { ...AGENT_LIMITS, ...options.limits };
   const executorTiming = { ...EXECUTOR_TIMING, ...options.executors };
   const { clock, timers, random, logger } = options;
-  const { context, checkpoint, holder, outbox, sandboxes } = parts;
+  const { context, checkpoint, holder, outbox, sandboxes, containers } = parts;
   const { folder } = context;
   return new TaskTable({
     checkpoint,
@@ -218,6 +219,12 @@ function makeTable(
     executorTiming,
     taskOrder: (agentId, task) => taskOrder(context, agentId, task),
     executorOrder: (agentId, executor, token) => executorOrder(context, agentId, executor, token),
+    networksOf: (task) => {
+      const container =
+        containers.get(taskProcess(task)) ??
+        (task.executor && containers.get(executorProcess(task.executor.run)));
+      return container === undefined ? [] : containers.networks(container);
+    },
     onTaskRemoved: (task) => sandboxes.retire(sandboxOf(folder, task)),
     onExecutorRemoved: (run) => sandboxes.retire(executorSandboxOf(folder, run)),
   });

@@ -45,6 +45,8 @@ export interface CommandToRun {
   readonly environment: Readonly<Record<string, string>>;
   /** Absent: `frameworkUser` of its task, or else the user of the agent. */
   readonly user?: string;
+  /** It runs in a container image, whose entrypoint may stand in for `value`. */
+  readonly inImage?: true;
   /** Fetched into the sandbox before the start. Absent if there are none. */
   readonly uris?: NonNullable<mesos.CommandInfo['uris']>;
 }
@@ -153,6 +155,8 @@ export interface StatusUpdate extends TaskRef, Status {
   /** Unix time in milliseconds. */
   readonly timestampMs: number;
   readonly launchRevision?: number;
+  /** Absent in the host's network. */
+  readonly networks?: readonly mesos.NetworkInfo[];
   /** Absent for a command task. */
   readonly executorId?: ExecutorId;
 }

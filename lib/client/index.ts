@@ -54,5 +54,6 @@ export {
   taskInfo,
   timesFitting,
   type Demand,
+  type ImageTaskSpec,
   type TaskSpec,
 } from './tasks.js';

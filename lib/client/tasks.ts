@@ -1,3 +1,4 @@
+import { TepuiError } from '../base/index.js';
 import type { CommandInfo, Offer, Resource, TaskInfo, TaskState } from './mesos.js';
 
 /** A task in the terms people think in. */
@@ -7,6 +8,10 @@ export interface TaskSpec {
   readonly name?: string;
   /** A command line for /bin/sh, or the program and its arguments, which no shell touches. */
   readonly command: string | readonly [string, ...string[]];
+  /** A container image to run the command in, such as `redis:7`. The command replaces the image's entrypoint. */
+  readonly image?: string;
+  /** A user of the agent's host. Default: the image's user, or without an image the framework's. */
+  readonly user?: string;
   readonly cpus: number;
   readonly memMb: number;
   readonly env?: Readonly<Record<string, string>>;
@@ -14,6 +19,15 @@ export interface TaskSpec {
   readonly scalars?: Readonly<Record<string, number>>;
   /** Ports of the offer (see `offeredPorts`). The task finds them in `PORT0`, `PORT1`, …, `PORT` and `PORTS`. */
   readonly ports?: readonly number[];
+}
+
+/** A task in a container image. */
+export interface ImageTaskSpec extends Omit<TaskSpec, 'command' | 'image'> {
+  readonly image: string;
+  /** Default: the image's entrypoint and command. */
+  readonly command?: TaskSpec['command'];
+  /** Puts the task on the agent's bridge network, and maps each of `ports` to the TCP port at the same position here. */
+  readonly containerPorts?: readonly number[];
 }
 
 export interface Demand {
@@ -85,7 +99,7 @@ function portVariables(ports: readonly number[]): Record<string, string> {
 }
 
 /** A task for the agent of an offer, out of the offer's role. */
-export function taskInfo(offer: Offer, spec: TaskSpec): TaskInfo {
+export function taskInfo(offer: Offer, spec: TaskSpec | ImageTaskSpec): TaskInfo {
   const role = offer.allocation_info?.role;
   const allocated = role === undefined ? {} : { allocation_info: { role } };
   const scalars = scalarsOf(spec).map(([name, value]) => scalar(name, value));
@@ -95,17 +109,41 @@ export function taskInfo(offer: Offer, spec: TaskSpec): TaskInfo {
     agent_id: offer.agent_id,
     resources: [...scalars, ...portResources(spec.ports ?? [])].map((one) => ({ ...one, ...allocated })),
     command: commandInfo(spec),
+    ...(spec.image === undefined ? {} : { container: containerInfo({ ...spec, image: spec.image }) }),
   };
 }
 
-function commandInfo({ command, env, ports = [] }: TaskSpec): CommandInfo {
+function containerInfo({
+  image,
+  ports = [],
+  containerPorts,
+}: ImageTaskSpec): NonNullable<TaskInfo['container']> {
+  if (containerPorts === undefined) return { type: 'DOCKER', docker: { image } };
+  if (containerPorts.length > ports.length)
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `${containerPorts.length} containerPorts need as many ports, not ${ports.length}`,
+    );
+  const port_mappings = containerPorts.map((container_port, i) => ({ host_port: ports[i]!, container_port }));
+  return { type: 'DOCKER', docker: { image, network: 'BRIDGE', port_mappings } };
+}
+
+function commandInfo({ command, env, ports = [], image, user }: TaskSpec | ImageTaskSpec): CommandInfo {
   const variables = Object.entries({ ...portVariables(ports), ...env }).map(([name, value]) => ({
     name,
     value,
   }));
   const environment = variables.length === 0 ? {} : { environment: { variables } };
-  if (typeof command === 'string') return { shell: true, value: command, ...environment };
-  return { shell: false, value: command[0], arguments: command, ...environment };
+  const common = { ...environment, ...(user === undefined ? {} : { user }) };
+  if (command === undefined) return { shell: false, ...common };
+  if (typeof command === 'string') return { shell: true, value: command, ...common };
+  // In a container of type DOCKER, the arguments do not begin with the program's name.
+  return {
+    shell: false,
+    value: command[0],
+    arguments: image === undefined ? command : command.slice(1),
+    ...common,
+  };
 }
 
 /** States after which a task never runs again, for frameworks that tell partitions apart (as the SDK's do). */

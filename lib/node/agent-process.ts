@@ -57,6 +57,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     logs: config.logs,
     sandboxes: config.sandboxes,
     isolation: config.isolation,
+    containers: config.containers,
     ...(config.listen.http === OFF
       ? {}
       : {

@@ -170,3 +170,11 @@ export {
 export { Places } from './places.js';
 export { accessRefusal, type HttpAccess } from './http-access.js';
 export { MESOS_VERSION, mesosVersion } from './mesos-version.js';
+export { BRIDGE_NETWORK, networkOf, type NetworkSpec, type PortMapping } from './containers/network.js';
+export {
+  REGISTRY_NAME,
+  imageReferenceOf,
+  namesRegistry,
+  type ImageReference,
+} from './containers/reference.js';
+export { containerSpecOf, hasImage, type ContainerSpec } from './containers/spec.js';

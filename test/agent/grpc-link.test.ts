@@ -186,10 +186,7 @@ describe('stream of an agent over gRPC', () => {
 
   it('calls what this release cannot honour unrunnable, by name', async () => {
     const cases: [Partial<mesos.TaskInfo>, RegExp][] = [
-      [{ container: { type: 'DOCKER' } }, /Docker/],
-      [{ container: { type: 'MESOS', mesos: { image: { type: 'DOCKER' } } } }, /images/],
       [{ container: { type: 'MESOS', hostname: 'h' } }, /container.hostname/],
-      [{ container: { type: 'MESOS', network_infos: [{ name: 'n' }] } }, /container.network_infos/],
       [{ health_check: {} }, /checks/],
       [{ command: { environment: { variables: [{ name: 'S', type: 'SECRET' }] } } }, /variable S/],
     ];

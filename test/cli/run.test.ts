@@ -72,6 +72,20 @@ describe('tepui run', () => {
     );
   }
 
+  it('runs a command in an image, with a port of the offer for each published one', async () => {
+    await start('--image', 'nginx:1', '--publish', '80');
+    await offer(4, 4096, 'ports:[31000-31009]');
+    const [task] = harness.group.calls.flatMap((call) =>
+      call.type === 'ACCEPT' ? (call.accept.operations?.[0]?.launch?.task_infos ?? []) : [],
+    );
+    const { image, network, port_mappings } = task!.container!.docker!;
+    assert.deepEqual(
+      [image, network, port_mappings],
+      ['nginx:1', 'BRIDGE', [{ host_port: 31_000, container_port: 80 }]],
+    );
+    assert.deepEqual([task!.command!.value, task!.command!.arguments], ['echo', ['-n', 'hello world']]);
+  });
+
   it('subscribes as the user that it is told', async () => {
     await start('--user', 'batch');
     assert.equal(harness.group.user, 'batch');

@@ -1,5 +1,5 @@
 import type { ExecutorId, TaskId } from '../../base/index.js';
-import { mesosCodecs, millisecondsOf, type MasterMessage, type mesos } from '../../wire/index.js';
+import { hasImage, mesosCodecs, millisecondsOf, type MasterMessage, type mesos } from '../../wire/index.js';
 import type { Launch } from '../link.js';
 import type { CommandToRun, ExecutorToRun, ResourceAmounts, TaskToRun, Unrunnable } from '../types.js';
 
@@ -82,7 +82,9 @@ export function commandOf(
   { command, container }: Pick<mesos.TaskInfo, 'command' | 'container'>,
   owner: 'task' | 'executor',
 ): CommandToRun | Unrunnable {
-  const refusal = container === undefined ? undefined : unsupported(unsupportedOfContainer(container));
+  const inImage = hasImage(container);
+  const refusal =
+    container === undefined || inImage ? undefined : unsupported(unsupportedOfContainer(container));
   if (refusal !== undefined) return refusal;
   if (command === undefined) return { problem: `the ${owner} has no command` };
   const variables = command.environment?.variables ?? [];
@@ -96,6 +98,7 @@ export function commandOf(
     environment: Object.fromEntries(variables.map(({ name, value }) => [name, value ?? ''])),
     ...(command.user === undefined ? {} : { user: command.user }),
     ...(uris.length === 0 ? {} : { uris }),
+    ...(inImage ? { inImage } : {}),
   };
 }
 
@@ -110,11 +113,7 @@ function unsupportedOfTask(info: mesos.TaskInfo): string | undefined {
 
 /** A MESOS container that asks for nothing is a plain process. Spark gives one to every task. */
 function unsupportedOfContainer(container: mesos.ContainerInfo): string | undefined {
-  if (container.type !== 'MESOS') return 'Docker containers';
-  if (container.mesos?.image !== undefined) return 'container images';
-  for (const field of ['volumes', 'network_infos'] as const) {
-    if ((container[field] ?? []).length > 0) return `container.${field}`;
-  }
+  if ((container.volumes ?? []).length > 0) return 'container.volumes';
   for (const field of ['hostname', 'linux_info', 'tty_info'] as const) {
     if (Object.keys(container[field] ?? {}).length > 0) return `container.${field}`;
   }

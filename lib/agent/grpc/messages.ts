@@ -8,6 +8,8 @@ import { clampGrace, launchOf } from './launch-of.js';
 
 /** Characters, of up to four bytes. */
 const LONGEST_MESSAGE = 1000;
+/** Characters of base64: three quarters of the 256 KiB that masters take. */
+const ROOMY_STATUS = 256 << 10;
 
 /** The domain's messages as the protocol has them, and the other way round. */
 
@@ -52,10 +54,19 @@ function updateMessage(update: StatusUpdate): wire.AgentMessage {
     frameworkId,
     taskId,
     sequence,
-    status: statusOf(update),
+    status: withNetworks(statusOf(update), update),
     exit: exit === undefined ? null : wireExit(exit),
     launchRevision,
   };
+}
+
+/** An executor's status that is near the masters' limit on size stays as it is. */
+function withNetworks(
+  status: wire.mesos.TaskStatus,
+  { networks, encoded = '' }: StatusUpdate,
+): wire.mesos.TaskStatus {
+  if (networks === undefined || encoded.length > ROOMY_STATUS) return status;
+  return { ...status, container_status: { ...status.container_status, network_infos: networks } };
 }
 
 function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { imageIsolators } from '../images/index.js';
 import type { AgentFolder } from '../names.js';
 import type { AgentOptions } from '../options.js';
 import { CgroupsIsolator, openParents } from './cgroups/isolator.js';
@@ -10,15 +11,20 @@ import type { Isolator } from './types.js';
 import { UsageIsolator } from './usage.js';
 
 /** The isolators of an agent, in the order in which they prepare a container. */
-export function isolatorChain(options: AgentOptions, folder: AgentFolder): Isolator[] {
+export function isolatorChain(options: AgentOptions, folder: AgentFolder, volumes: Isolator): Isolator[] {
   const { clock, logger } = options;
   const settings = { ...ISOLATION_SETTINGS, ...options.isolation };
   const cgroups = new CgroupsIsolator(settings, openParents(settings, logger));
+  const devices = new DevicesIsolator(settings, path.join(folder.meta, 'devices.json'));
+  const images = imageIsolators(options, folder, (container) => devices.of(container));
   return [
+    images.image,
+    volumes,
     new UsageIsolator(clock, (container) => cgroups.contains(container)),
     cgroups,
-    new DiskIsolator(settings, clock, logger),
-    new DevicesIsolator(settings, path.join(folder.meta, 'devices.json')),
+    new DiskIsolator(settings, clock, logger, images.layersOf),
+    devices,
     processLimitsIsolator,
+    ...images.last,
   ];
 }

@@ -49,6 +49,11 @@ export class Containers {
     return usage;
   }
 
+  /** Empty for a container in the host's network. */
+  networks(container: Container): mesos.NetworkInfo[] {
+    return this.options.isolators.flatMap((isolator) => isolator.networks?.(container) ?? []);
+  }
+
   /**
    * Returns what to spawn, as the agent's user, for `command` to run inside the container: in its cgroups, namespaces and
    * sandbox, as its user, and with its environment plus `command.env`. The process is killed with the container.

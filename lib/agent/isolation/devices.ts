@@ -61,6 +61,11 @@ export class DevicesIsolator implements Isolator {
     };
   }
 
+  /** The device files that a container was given. */
+  of({ id }: Container): string[] {
+    return [...this.holders].filter(([, holder]) => holder === id).map(([device]) => device);
+  }
+
   destroy({ id }: Container): void {
     for (const [device, holder] of this.holders) if (holder === id) this.holders.delete(device);
   }

@@ -17,6 +17,7 @@ export class DiskIsolator implements Isolator {
   private readonly settings: IsolationSettings;
   private readonly clock: Clock;
   private readonly logger: Logger;
+  private readonly directoriesOf: (container: Container) => string[];
   /** Bytes; undefined before the first measurement. */
   private readonly used: Map<Container, number | undefined> = new Map();
   /** The highest that the container has had: the files of an executor's finished tasks stay. */
@@ -24,7 +25,14 @@ export class DiskIsolator implements Isolator {
   private readonly closed: AbortController = new AbortController();
   private nextMs = -Infinity;
 
-  constructor(settings: IsolationSettings, clock: Clock, logger: Logger) {
+  /** `layersOf`: further directories that count as part of a container's sandbox. */
+  constructor(
+    settings: IsolationSettings,
+    clock: Clock,
+    logger: Logger,
+    layersOf: (container: Container) => string[],
+  ) {
+    this.directoriesOf = (container) => [container.sandbox, ...layersOf(container)];
     this.settings = settings;
     this.clock = clock;
     this.logger = logger;
@@ -78,8 +86,11 @@ export class DiskIsolator implements Isolator {
     const waiting = [...this.used.keys()];
     while (waiting.length > 0 && !this.closed.signal.aborted) {
       const batch = waiting.splice(0, SANDBOXES_PER_RUN);
-      const sizes = await this.du(batch.map(({ sandbox }) => sandbox));
-      for (const one of batch) if (this.used.has(one)) this.used.set(one, sizes.get(one.sandbox));
+      const sizes = await this.du(batch.flatMap(this.directoriesOf));
+      const sizeOf = (one: Container): number =>
+        this.directoriesOf(one).reduce((sum, directory) => sum + (sizes.get(directory) ?? 0), 0);
+      for (const one of batch)
+        if (this.used.has(one)) this.used.set(one, sizes.has(one.sandbox) ? sizeOf(one) : undefined);
     }
     const tookMs = this.clock.monotonicMs() - startedMs;
     this.nextMs = startedMs + Math.max(this.settings.diskCheckMs, PAUSE_FACTOR * tookMs);

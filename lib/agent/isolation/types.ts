@@ -40,6 +40,8 @@ export interface Isolator {
   check?(container: Container): Limitation | undefined;
   /** Later isolators overwrite the fields of earlier ones. */
   usage?(container: Container): Usage;
+  /** The networks in which the container has an address of its own. */
+  networks?(container: Container): mesos.NetworkInfo[];
   /** The container is gone or was never started. Not called if the agent dies first: see `recover` and `afterExit`. */
   destroy?(container: Container): void | Promise<void>;
   /** The agent process exits. */

@@ -16,6 +16,7 @@ const PROTOTYPES = {
   setns: 'int setns(int fd, int type)',
   setrlimit: 'int setrlimit(int resource, void *limits)',
   signal: 'intptr_t signal(int signal, intptr_t handler)',
+  umount2: 'int umount2(const char *target, int flags)',
   unlockpt: 'int unlockpt(int fd)',
   unshare: 'int unshare(int flags)',
   waitpid: 'int waitpid(int pid, void *status, int options)',

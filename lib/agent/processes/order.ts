@@ -11,7 +11,7 @@ import type { Platform } from '../platform/index.js';
 import type { CommandToRun, ExecutorToRun, TaskRef, TaskToRun, Unrunnable } from '../types.js';
 import { executorProcess, taskProcess } from './names.js';
 
-/** An order for the task supervisor, and what to fetch into the sandbox first. */
+/** An order for the task supervisor, and what to fetch first. With an image to pull, `uris` is set even if it is empty. */
 export type StartOrder = SpawnOrder & Pick<CommandToRun, 'uris'>;
 
 export interface OrderContext {
@@ -92,7 +92,7 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
     env: program.environment({ host, agentId, endpoint, sandbox, declared, shutdownGraceMs }),
     ...(user === undefined ? {} : { uid: user.uid, gid: user.gid }),
     ...(user === undefined || !platform.switchesUsers ? {} : { groups: user.groups }),
-    ...(command.uris === undefined ? {} : { uris: command.uris }),
+    ...(command.uris === undefined && !command.inImage ? {} : { uris: command.uris ?? [] }),
   };
 }
 
@@ -109,7 +109,7 @@ function idProblem(ids: readonly string[]): Unrunnable | undefined {
 
 /** What execve(2) could only answer with EINVAL, or not at all. */
 export function commandProblem(command: CommandToRun): string | undefined {
-  if (command.value === '') return 'the command is empty';
+  if (command.value === '' && (command.shell || !command.inImage)) return 'the command is empty';
   if ([command.value, ...command.arguments].some((text) => text.includes('\0')))
     return 'the command contains a NUL';
   for (const [name, value] of Object.entries(command.environment)) {

@@ -1,4 +1,5 @@
 import { assert, must, randomHex, type Clock, type Random } from '../../base/index.js';
+import type { mesos } from '../../wire/index.js';
 import type { Checkpoint } from '../checkpoint/checkpoint.js';
 import type { TaskRecord } from '../checkpoint/model.js';
 import { refOf, taskKey, type Status, type TaskRef, type TaskReport, type TaskToRun } from '../types.js';
@@ -25,6 +26,8 @@ export interface LedgerOptions {
   readonly outbox: Outbox;
   readonly clock: Clock;
   readonly random: Random;
+  /** The networks in which the task's container has an address. */
+  readonly networksOf?: (task: TaskToRun) => readonly mesos.NetworkInfo[];
 }
 
 interface Watcher {
@@ -95,6 +98,7 @@ export class TaskLedger {
     if (task.unwanted) return onDurable?.();
     const { checkpoint, outbox, clock, random } = this.options;
     const { launchRevision, executor } = task.record.task;
+    const networks = this.options.networksOf?.(task.record.task) ?? [];
     const update = {
       ...task.ref,
       ...status,
@@ -102,6 +106,7 @@ export class TaskLedger {
       uuid: status.uuid ?? randomHex(random, 16),
       timestampMs: clock.wallMs(),
       ...(launchRevision === undefined ? {} : { launchRevision }),
+      ...(networks.length === 0 ? {} : { networks }),
       ...(executor === undefined ? {} : { executorId: executor.run.executorId }),
     };
     checkpoint.write({ op: 'update', update }, () => {

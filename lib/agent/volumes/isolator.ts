@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import type { VolumeUse } from '../../wire/index.js';
+import { hasImage, type VolumeUse } from '../../wire/index.js';
 import type { Mount, Owner, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import { atSandboxEntry } from './sandbox-entry.js';
@@ -37,14 +37,14 @@ export class VolumeIsolator implements Isolator {
     const owner = uid === undefined || gid === undefined ? undefined : { uid, gid };
     fs.mkdirSync(container.sandbox, { recursive: true });
     if (owner !== undefined && isRoot()) fs.chownSync(container.sandbox, owner.uid, owner.gid);
-    const hasImage = (container.task ?? container.executor)?.container?.mesos?.image !== undefined;
+    const inImage = hasImage((container.task ?? container.executor)?.container);
     const mounts: Mount[] = [];
     for (const use of uses) {
       if (use.readOnly && !(isRoot() && process.platform === 'linux'))
         throw new Error(
           `volume ${use.volume.id} is read-only, which needs an agent that runs as root on Linux`,
         );
-      const mounted = hasImage || use.readOnly;
+      const mounted = inImage || use.readOnly;
       const source = this.attach(container, use, mounted, owner);
       const target = path.join(container.sandbox, use.containerPath);
       if (mounted && source !== null) mounts.push({ source, target, readOnly: use.readOnly });

@@ -1,6 +1,7 @@
 import path from 'node:path';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
+import { imageReferenceOf } from '../../wire/index.js';
 import {
   addClientFlags,
   positive,
@@ -9,7 +10,7 @@ import {
   type Context,
   type Run,
 } from '../context.js';
-import { TaskRunner, type RunSpec } from '../run/runner.js';
+import { TaskRunner, type Program, type RunSpec } from '../run/runner.js';
 
 interface RunFlags extends ClientFlags {
   readonly name?: string;
@@ -23,14 +24,28 @@ interface RunFlags extends ClientFlags {
   readonly role: string;
   readonly retry: string;
   readonly user?: string;
+  readonly image?: string;
+  readonly publish?: readonly string[];
 }
 
 export function addRun(program: Command, run: Run): void {
   const command = program
     .command('run')
     .description('Run a command as tasks and wait for them to finish, across failovers')
-    .argument('<command...>', 'the program and its arguments, after --; they are not passed to a shell')
-    .option('--name <name>', 'the tasks are named NAME-0, NAME-1, … (default: the name of the program)')
+    .argument(
+      '[command...]',
+      'the program and its arguments, after --; they are not passed to a shell. Optional with --image',
+    )
+    .option(
+      '--name <name>',
+      'the tasks are named NAME-0, NAME-1, … (default: the name of the program or image)',
+    )
+    .option('--image <reference>', "run in this container image; a command replaces the image's entrypoint")
+    .option(
+      '--publish <port>',
+      'with --image: use a bridge network, and map a port of the agent to this TCP port; repeatable',
+      collect,
+    )
     .option(
       '--no-output',
       'show neither the output of a single instance nor the end of the stderr of failed ones',
@@ -47,7 +62,10 @@ export function addRun(program: Command, run: Run): void {
     .option('--env <name=value>', 'an environment variable of each instance; repeatable', collect)
     .option('--role <role>', 'the role to which the resources are allocated', '*')
     .option('--retry <count>', 'how often to relaunch a task that failed or was lost', '0')
-    .option('--user <name>', 'the user to run as on agents that run as root (default: your user)');
+    .option(
+      '--user <name>',
+      "the user to run as on agents that run as root (default: your user, or the image's)",
+    );
   addClientFlags(command).action((argv: string[], flags: RunFlags) =>
     run(flags, async (context) => {
       const spec = specOf(context, argv);
@@ -88,10 +106,33 @@ function nameOf(program: string): string {
   return NAME.test(name) ? name : 'run';
 }
 
+function programOf({ image, publish, user }: RunFlags, [file, ...args]: readonly string[]): Program {
+  if (file === '' || (file ?? image) === undefined)
+    throw new TepuiError('USAGE', 'no command given after --');
+  if (image === undefined) {
+    if (publish !== undefined)
+      throw new TepuiError('USAGE', '--publish needs --image; without one, use --ports');
+    return { command: [file!, ...args] };
+  }
+  if (imageReferenceOf(image) === null)
+    throw new TepuiError(
+      'USAGE',
+      `--image "${image}" must be [REGISTRY/]NAME[:TAG][@sha256:DIGEST], with NAME in lower case`,
+    );
+  const containerPorts = publish?.map((port) => wholeNumber('--publish', port, 1));
+  if (containerPorts?.some((port) => port > 65_535))
+    throw new TepuiError('USAGE', '--publish takes ports up to 65535');
+  return {
+    image,
+    ...(file === undefined ? {} : { command: [file, ...args] }),
+    ...(containerPorts === undefined ? {} : { containerPorts }),
+    ...(user === undefined ? {} : { user }),
+  };
+}
+
 function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec {
-  const [program, ...args] = argv;
-  if (program === undefined || program === '') throw new TepuiError('USAGE', 'no command given after --');
-  const name = flags.name ?? nameOf(program);
+  const program = programOf(flags, argv);
+  const name = flags.name ?? nameOf(argv[0] ?? imageReferenceOf(flags.image ?? '')?.path ?? '');
   if (!NAME.test(name)) {
     throw new TepuiError(
       'USAGE',
@@ -102,7 +143,7 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
   if (instances > MOST_INSTANCES) {
     throw new TepuiError('USAGE', `--instances ${instances} is above the limit of ${MOST_INSTANCES}`);
   }
-  const portCount = wholeNumber('--ports', flags.ports, 0);
+  const portCount = Math.max(wholeNumber('--ports', flags.ports, 0), flags.publish?.length ?? 0);
   if (portCount > MOST_PORTS) throw new TepuiError('USAGE', `--ports ${portCount} is above ${MOST_PORTS}`);
   if (flags.role === '') throw new TepuiError('USAGE', '--role must not be empty');
   return {
@@ -117,6 +158,6 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
     role: flags.role,
     retries: wholeNumber('--retry', flags.retry, 0),
     ...(flags.user === undefined ? {} : { user: flags.user }),
-    command: [program, ...args],
+    program,
   };
 }

@@ -6,7 +6,9 @@ import {
   taskInfo,
   timesFitting,
   type Demand,
+  type ImageTaskSpec,
   type Offer,
+  type TaskSpec,
   type TaskStatus,
 } from '../../client/index.js';
 import type { Ports } from '../../client/internal.js';
@@ -16,6 +18,9 @@ import { EXIT, describeError, errorJson } from '../exit.js';
 import { count } from '../table.js';
 import { Instances, type Instance } from './instances.js';
 import { RunOutput, type OutputMode } from './output.js';
+
+export type Program =
+  Pick<TaskSpec, 'command'> | Pick<ImageTaskSpec, 'image' | 'command' | 'containerPorts' | 'user'>;
 
 export interface RunSpec {
   readonly name: string;
@@ -31,7 +36,7 @@ export interface RunSpec {
   readonly output: OutputMode;
   /** Absent: that of this process. */
   readonly user?: string;
-  readonly command: readonly [string, ...string[]];
+  readonly program: Program;
 }
 
 /** For so long the group keeps the tasks if this program dies, and waits for an unreachable agent. */
@@ -87,7 +92,7 @@ export class TaskRunner {
     const taskBytes =
       1024 +
       PORT_BYTES * spec.portCount +
-      Buffer.byteLength(JSON.stringify([spec.command, spec.env, spec.scalars]));
+      Buffer.byteLength(JSON.stringify([spec.program, spec.env, spec.scalars]));
     this.mostAtOnce = Math.max(1, Math.floor(LAUNCH_BYTES / taskBytes));
     this.instances = new Instances(spec.name, spec.instances, spec.retries);
     this.startedAtMs = this.now();
@@ -174,13 +179,13 @@ export class TaskRunner {
     chosen: readonly Instance[],
     filters: { readonly refuse_seconds: number },
   ): Promise<void> {
-    const { cpus, memMb, scalars, portCount, env, command } = this.spec;
+    const { cpus, memMb, scalars, portCount, env, program } = this.spec;
     const ports = offeredPorts(offer, chosen.length * portCount);
     const taskIds = chosen.map(({ taskId }) => taskId);
     for (const instance of chosen) instance.stage = { kind: 'launching' };
     try {
       const tasks = taskIds.map((id) =>
-        taskInfo(offer, { id, cpus, memMb, scalars, ports: ports.splice(0, portCount), env, command }),
+        taskInfo(offer, { id, cpus, memMb, scalars, ports: ports.splice(0, portCount), env, ...program }),
       );
       await this.framework.accept([offer.id.value], tasks, filters);
       this.instances.accepted(taskIds);

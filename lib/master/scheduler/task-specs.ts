@@ -13,7 +13,8 @@ import {
   type Resources,
 } from '../../resources/index.js';
 import type { AcceptExecutor, AcceptTask } from '../../state/index.js';
-import { AGENT_PROTOCOL, millisecondsOf, mesosCodecs, type mesos } from '../../wire/index.js';
+import { AGENT_PROTOCOL, hasImage, millisecondsOf, mesosCodecs, type mesos } from '../../wire/index.js';
+import { checkImage } from './task-images.js';
 import { checkLimits, hasLimits } from './task-limits.js';
 
 /** Mesos's own default between SIGTERM and SIGKILL. */
@@ -22,7 +23,7 @@ const LONGEST_KILL_GRACE_MS = 24 * 3_600_000;
 
 /** The agent would have to provide these for a command task. A custom executor provides them itself. */
 const EXECUTOR_DUTIES = ['health_check', 'check'] as const;
-const ISOLATION = ['docker', 'volumes', 'network_infos', 'linux_info', 'tty_info'] as const;
+const ISOLATION = ['docker', 'volumes', 'linux_info', 'tty_info'] as const;
 
 /** Validates what can be told from the TaskInfo alone. Throws INVALID_ARGUMENT or UNSUPPORTED, naming the field. */
 export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): AcceptTask {
@@ -34,6 +35,7 @@ export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): A
   const duty = EXECUTOR_DUTIES.find((name) => executor === undefined && isSet(info[name]));
   if (duty !== undefined) unsupported(`${duty} of a command task`);
   checkLimits(info);
+  checkImage(info);
   checkProcess(info, '');
   const plain = executor === undefined && container === undefined && !isSet(command?.uris);
   return {
@@ -106,11 +108,9 @@ function checkProcess(
     if (type === 'SECRET') unsupported(`${field} of type SECRET`);
     if (value === undefined) invalid(`${field} has no value`);
   }
-  if (container === undefined) return;
-  if (container.type !== 'MESOS') unsupported(`${path}container of type ${container.type}`);
-  if (container.mesos?.image !== undefined) unsupported(`${path}container.mesos.image`);
+  if (container === undefined || hasImage(container)) return;
   const isolation = ISOLATION.find((name) => isSet(container[name]));
-  if (isolation !== undefined) unsupported(`${path}container.${isolation}`);
+  if (isolation !== undefined) unsupported(`${path}container.${isolation} without an image`);
 }
 
 function isSet(value: object | undefined): boolean {

@@ -1,10 +1,12 @@
 import { z } from 'zod';
+import type { ContainerSettings } from '../../agent/images/settings.js';
 import type { IsolationSettings } from '../../agent/isolation/settings.js';
 import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import { domainSchema, type DomainConfig } from './domain.js';
 import { disksSchema, type DiskConfig } from './disks.js';
+import { containersSchema } from './containers.js';
 import { agentHttpSchema, httpSchema, type HttpConfig } from './http.js';
 import type { LogSettings, SandboxSettings } from '../../agent/logs/settings.js';
 import { executorsSchema } from './executors.js';
@@ -90,6 +92,7 @@ export interface AgentConfig {
   readonly executors: ExecutorTiming;
   readonly fetcher: FetcherLimits;
   readonly isolation: IsolationSettings;
+  readonly containers: ContainerSettings;
   readonly tls?: TlsFiles | undefined;
   readonly logLevel: LogLevel;
 }
@@ -333,6 +336,9 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .default({})
     .describe('The address to listen on, as `host:port`.'),
   isolation: isolationSchema.prefault({}).describe('The enforcement of resource limits.'),
+  containers: containersSchema
+    .prefault({})
+    .describe('Container images: registries, networks, and what containers may do.'),
   http: agentHttpSchema
     .prefault({})
     .describe('Who may read state and sandboxes, and run commands in tasks, through the HTTP listener.'),

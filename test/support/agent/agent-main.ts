@@ -39,6 +39,7 @@ process.on('disconnect', () => {});
 
 const lifeline = lifelineFd(process.env);
 const [folder, holderMain] = process.argv.slice(2);
+const containers = process.env['CONTAINERS'];
 const isolation = process.env['ISOLATION'];
 await runAgentProcess({
   folder: folder!,
@@ -55,5 +56,6 @@ await runAgentProcess({
   ...(isolation === undefined
     ? {}
     : { isolation: JSON.parse(isolation) as object, http: { listen: '127.0.0.1:0', release: 'test' } }),
+  ...(containers === undefined ? {} : { containers: JSON.parse(containers) as object }),
   ...(holderMain === undefined ? {} : { holderMain }),
 });

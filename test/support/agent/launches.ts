@@ -1,12 +1,13 @@
 import { launchOf } from '../../../lib/agent/grpc/launch-of.js';
 import type { Launch } from '../../../lib/agent/link.js';
 import type { FrameworkId } from '../../../lib/base/index.js';
-import type { mesos } from '../../../lib/wire/index.js';
+import type { VolumeUse, mesos } from '../../../lib/wire/index.js';
 import type { MasterDouble } from './master-double.js';
 
 export interface LaunchOptions {
   readonly task?: Partial<mesos.TaskInfo>;
   readonly framework?: Partial<mesos.FrameworkInfo>;
+  readonly volumes?: readonly VolumeUse[];
   readonly reportStarting?: boolean;
   /** Default: the revision of this launch, which begins a new run. */
   readonly executorRevision?: number;
@@ -24,7 +25,7 @@ export function launch(master: MasterDouble, taskId: string, options: LaunchOpti
     frameworkUser: '',
     framework: { user: '', name: 'f', ...options.framework },
     reportStarting: options.reportStarting ?? false,
-    volumes: [],
+    volumes: options.volumes ?? [],
     executorVolumes: [],
     executorRevision: options.executorRevision ?? revision,
   });

@@ -1,0 +1,70 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import type { Logger } from '../../base/index.js';
+import type { SpawnOrder } from '../holder/port.js';
+import type { Container, Isolator } from '../isolation/types.js';
+import { foldersIn } from '../names.js';
+import { removeBundle } from './runtime/bundle.js';
+import { removeCommand } from './runtime/commands.js';
+
+/** The bundles of an agent's containers. As an isolator, it removes those that the supervisor has not. */
+export class Bundles implements Isolator {
+  private readonly root: string;
+  private readonly logger: Logger;
+  /** By bundle. A launch that is prepared again has the same bundle as its interrupted attempt. */
+  private readonly removals: Map<string, Promise<void>> = new Map();
+  private readonly inUse: WeakSet<Container> = new WeakSet();
+
+  constructor(root: string, logger: Logger) {
+    this.root = root;
+    this.logger = logger;
+  }
+
+  pathOf({ id }: Container): string {
+    return path.join(this.root, id);
+  }
+
+  has(container: Container): boolean {
+    return this.inUse.has(container);
+  }
+
+  /** Makes the container's bundle unless it has one, and orders its removal after the exit. */
+  async open(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
+    if (this.has(container)) return order;
+    const bundle = this.pathOf(container);
+    await this.remove(bundle);
+    if (fs.existsSync(bundle))
+      throw new Error(`${bundle} is left from an earlier attempt; see the agent's log`);
+    this.inUse.add(container);
+    fs.mkdirSync(bundle, { recursive: true, mode: 0o700 });
+    return { ...order, afterExit: [removeCommand(bundle), ...(order.afterExit ?? [])] };
+  }
+
+  recover(containers: readonly Container[]): void {
+    const live = new Map(containers.map((container) => [this.pathOf(container), container]));
+    for (const bundle of foldersIn(this.root)) {
+      const container = live.get(bundle);
+      if (container === undefined) void this.remove(bundle);
+      else this.inUse.add(container);
+    }
+  }
+
+  destroy(container: Container): Promise<void> | undefined {
+    return this.inUse.delete(container) ? this.remove(this.pathOf(container)) : undefined;
+  }
+
+  private remove(bundle: string): Promise<void> {
+    const warn = (error: unknown): void =>
+      this.logger.warn(
+        { bundle, error: String(error) },
+        'cannot remove a container; the next start of the agent tries again',
+      );
+    const removal =
+      this.removals.get(bundle) ??
+      removeBundle(bundle)
+        .catch(warn)
+        .finally(() => this.removals.delete(bundle));
+    this.removals.set(bundle, removal);
+    return removal;
+  }
+}

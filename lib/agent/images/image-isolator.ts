@@ -1,0 +1,79 @@
+import { must } from '../../base/index.js';
+import { containerSpecOf, hasImage, type ContainerSpec, type mesos } from '../../wire/index.js';
+import type { SpawnOrder } from '../holder/port.js';
+import type { Container, Isolator } from '../isolation/types.js';
+import { networkFor } from './network/networks.js';
+import { imageOfBundle } from './runtime/bundle.js';
+import { checkPrivileges } from './runtime/capabilities.js';
+import type { ContainerSettings } from './settings.js';
+import { sourceOf } from './store/source.js';
+import type { Image, ImageStore } from './store/store.js';
+import { imageObstacle } from './tools.js';
+import { imageUser } from './user.js';
+
+export interface Provision {
+  readonly spec: ContainerSpec;
+  readonly command: mesos.CommandInfo;
+  readonly image: Image;
+}
+
+/** Pulls a container's image and settles its user, whom later isolators give the volumes. */
+export class ImageIsolator implements Isolator {
+  private readonly settings: ContainerSettings;
+  private readonly store: ImageStore;
+  private readonly bundleOf: (container: Container) => string;
+  private readonly provisions: WeakMap<Container, Provision> = new WeakMap();
+
+  constructor(settings: ContainerSettings, store: ImageStore, bundleOf: (container: Container) => string) {
+    this.settings = settings;
+    this.store = store;
+    this.bundleOf = bundleOf;
+  }
+
+  /** For a container that this agent process has prepared, if it has an image. */
+  provisionOf(container: Container): Provision | undefined {
+    return this.provisions.get(container);
+  }
+
+  recover(containers: readonly Container[]): void {
+    const used = containers.flatMap((container) => {
+      const rootfs = hasImage(infoOf(container)) ? imageOfBundle(this.bundleOf(container)) : undefined;
+      return rootfs === undefined ? [] : [[container.id, rootfs] as const];
+    });
+    this.store.recover(used);
+  }
+
+  async prepare(container: Container, order: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
+    const info = infoOf(container);
+    if (info === undefined || !hasImage(info)) return order;
+    const spec = containerSpecOf(info);
+    const command = must((container.task ?? container.executor)?.command, 'what is started has a command');
+    this.refuseEarly(spec);
+    const image = await this.store.acquire(
+      container.id,
+      sourceOf(spec, this.settings),
+      spec.forcePull,
+      signal,
+    );
+    this.provisions.set(container, { spec, command, image });
+    // The order has the user of the command, or else of the framework.
+    const keepsUser = command.user !== undefined || (image.config.user === '' && spec.type === 'MESOS');
+    return keepsUser ? order : { ...order, ...imageUser(image.rootfs, image.config.user || '0') };
+  }
+
+  destroy({ id }: Container): void {
+    this.store.release(id);
+  }
+
+  /** What can be refused without the image is refused before the pull. */
+  private refuseEarly(spec: ContainerSpec): void {
+    checkPrivileges(spec, this.settings);
+    const obstacle = imageObstacle(this.settings);
+    if (obstacle !== undefined) throw new Error(obstacle);
+    if (spec.network.kind === 'cni') networkFor(spec.network, this.settings);
+  }
+}
+
+export function infoOf({ task, executor }: Container): mesos.ContainerInfo | undefined {
+  return (task ?? executor)?.container;
+}

@@ -1,0 +1,50 @@
+import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { Logger } from '../../base/index.js';
+import { hasImage } from '../../wire/index.js';
+import type { Container, Isolator } from '../isolation/types.js';
+import type { AgentFolder } from '../names.js';
+import { Bundles } from './bundles.js';
+import { ImageIsolator, infoOf } from './image-isolator.js';
+import { NetworkIsolator } from './network-isolator.js';
+import { bridgeObstacle } from './network/networks.js';
+import { RuntimeIsolator } from './runtime-isolator.js';
+import { CONTAINER_SETTINGS, type ContainerSettings } from './settings.js';
+import { ImageStore } from './store/store.js';
+import { imageObstacle } from './tools.js';
+
+export interface ImageIsolators {
+  /** Before the isolators that need to know the container's user. */
+  readonly image: Isolator;
+  /** After all others. */
+  readonly last: readonly Isolator[];
+  /** The directory with what a container has written over its image, if it has one. */
+  readonly layersOf: (container: Container) => string[];
+}
+
+export function imageIsolators(
+  { containers, logger }: { readonly containers?: Partial<ContainerSettings>; readonly logger: Logger },
+  folder: AgentFolder,
+  devicesOf: (container: Container) => readonly string[],
+): ImageIsolators {
+  const settings = { ...CONTAINER_SETTINGS, ...containers };
+  const obstacle = imageObstacle(settings) ?? bridgeObstacle(settings);
+  // An operator who has configured nothing for containers may not want any.
+  if (obstacle !== undefined)
+    logger[isDeepStrictEqual(settings, CONTAINER_SETTINGS) ? 'info' : 'warn']({}, obstacle);
+  const bundles = new Bundles(path.join(folder.meta, 'containers'), logger);
+  const store = new ImageStore(path.join(folder.meta, 'image-cache'), settings, logger);
+  const image = new ImageIsolator(settings, store, (container) => bundles.pathOf(container));
+  const runtime = new RuntimeIsolator({
+    bundles,
+    settings,
+    provisionOf: image.provisionOf.bind(image),
+    devicesOf,
+  });
+  return {
+    image,
+    last: [bundles, new NetworkIsolator(settings, bundles), runtime],
+    layersOf: (container) =>
+      hasImage(infoOf(container)) ? [path.join(bundles.pathOf(container), 'upper')] : [],
+  };
+}

@@ -1,0 +1,98 @@
+import fs from 'node:fs';
+import { libc } from '../../platform/libc.js';
+import type { PortMapping } from '../../../wire/index.js';
+import { findTool, runTool } from '../tools.js';
+
+export interface Plugin {
+  readonly type: string;
+  readonly capabilities?: Readonly<Record<string, boolean>> | undefined;
+  readonly [key: string]: unknown;
+}
+
+/** A network configuration list of the CNI specification. */
+export interface Network {
+  readonly name: string;
+  readonly cniVersion: string;
+  readonly plugins: readonly Plugin[];
+}
+
+export interface CniResult {
+  readonly ips?: readonly { readonly address: string }[];
+  readonly dns?: { readonly nameservers?: readonly string[]; readonly search?: readonly string[] };
+}
+
+/** One container in one network. */
+export interface Attachment {
+  readonly containerId: string;
+  /** What the framework calls the network. */
+  readonly name: string;
+  /** The file at which its network namespace is mounted. */
+  readonly netns: string;
+  readonly network: Network;
+  readonly pluginDirs: readonly string[];
+  readonly ports: readonly PortMapping[];
+  /** Absent until every plug-in has succeeded. */
+  readonly result?: CniResult;
+}
+
+const PLUGIN_LIMIT_MS = 45_000;
+const MNT_DETACH = 2;
+
+/** Creates the namespace and connects it. After a failure, `detach` undoes the part that was done. */
+export async function attach(attachment: Attachment): Promise<Attachment> {
+  fs.writeFileSync(attachment.netns, '');
+  await runTool('unshare', [`--net=${attachment.netns}`, 'true']);
+  let done = attachment;
+  for (const plugin of attachment.network.plugins)
+    done = { ...done, result: JSON.parse(await call('ADD', plugin, done)) as CniResult };
+  return done;
+}
+
+/** May be repeated, also after a reboot. Calls every plug-in even if one fails. */
+export async function detach(attachment: Attachment): Promise<void> {
+  const { netns, network } = attachment;
+  const mounted = isNamespace(netns);
+  const failures: Error[] = [];
+  for (const plugin of network.plugins.toReversed())
+    await call('DEL', plugin, mounted ? attachment : { ...attachment, netns: '' }).catch((error: Error) =>
+      failures.push(error),
+    );
+  if (mounted) libc('umount2', netns, MNT_DETACH);
+  if (failures.length > 0) throw failures[0]!;
+}
+
+/** Without their prefix lengths. */
+export function addressesOf({ result }: Attachment): string[] {
+  return (result?.ips ?? []).map(({ address }) => address.split('/')[0]!);
+}
+
+function isNamespace(file: string): boolean {
+  return fs.statSync(file, { throwIfNoEntry: false })?.dev === fs.statSync('/proc/self/ns/net').dev;
+}
+
+async function call(command: 'ADD' | 'DEL', plugin: Plugin, attachment: Attachment): Promise<string> {
+  const { containerId, netns, network, pluginDirs, ports, result } = attachment;
+  const file = findTool(plugin.type, pluginDirs);
+  if (file === undefined)
+    throw new Error(`the CNI plug-in ${plugin.type} is not in ${pluginDirs.join(', ')}`);
+  const portMappings = ports.map((one) => ({
+    hostPort: one.host_port,
+    containerPort: one.container_port,
+    protocol: one.protocol,
+  }));
+  const input = JSON.stringify({
+    ...plugin,
+    name: network.name,
+    cniVersion: network.cniVersion,
+    prevResult: result,
+    ...(plugin.capabilities?.['portMappings'] === true ? { runtimeConfig: { portMappings } } : {}),
+  });
+  const env = {
+    CNI_COMMAND: command,
+    CNI_CONTAINERID: containerId,
+    CNI_NETNS: netns,
+    CNI_IFNAME: 'eth0',
+    CNI_PATH: pluginDirs.join(':'),
+  };
+  return (await runTool(file, [], { env, input, timeoutMs: PLUGIN_LIMIT_MS })).toString();
+}

@@ -1,0 +1,47 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import type { Mount } from '../../holder/port.js';
+import { addressesOf, type Attachment } from './cni.js';
+
+const NAMES = ['hostname', 'hosts', 'resolv.conf'] as const;
+/** With systemd-resolved, /etc/resolv.conf names a server on loopback, and this file the real ones. */
+const UPSTREAM_SERVERS = '/run/systemd/resolve/resolv.conf';
+const LOOPBACK_SERVER = /^\s*nameserver\s+(127\.|::1\b).*$/gm;
+
+/** Writes the files of a container's /etc that resolve names. */
+export function writeNameFiles(
+  bundle: string,
+  hostname: string,
+  onHostNetwork: boolean,
+  attachment?: Attachment,
+): void {
+  const own = `${(attachment && addressesOf(attachment)[0]) ?? '127.0.1.1'} ${hostname}\n`;
+  const texts = {
+    hostname: `${hostname}\n`,
+    hosts: onHostNetwork ? `${read('/etc/hosts')}\n${own}` : `127.0.0.1 localhost\n::1 localhost\n${own}`,
+    'resolv.conf': onHostNetwork ? read('/etc/resolv.conf') : resolverOf(attachment),
+  };
+  for (const name of NAMES) {
+    fs.writeFileSync(path.join(bundle, name), texts[name]);
+    fs.chmodSync(path.join(bundle, name), 0o644);
+  }
+}
+
+export function nameMounts(bundle: string): Mount[] {
+  return NAMES.map((name) => ({ source: path.join(bundle, name), target: `/etc/${name}`, readOnly: true }));
+}
+
+function resolverOf(attachment: Attachment | undefined): string {
+  const { nameservers = [], search = [] } = attachment?.result?.dns ?? {};
+  const lines = [
+    ...nameservers.map((one) => `nameserver ${one}\n`),
+    search.length > 0 ? `search ${search.join(' ')}\n` : '',
+  ];
+  if (nameservers.length > 0) return lines.join('');
+  const reachable = read('/etc/resolv.conf').replaceAll(LOOPBACK_SERVER, '');
+  return /^\s*nameserver/m.test(reachable) ? reachable : read(UPSTREAM_SERVERS) || reachable;
+}
+
+function read(file: string): string {
+  return fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
+}

@@ -1,0 +1,94 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import { z } from 'zod';
+import { BRIDGE_NETWORK, type NetworkSpec } from '../../../wire/index.js';
+import type { ContainerSettings } from '../settings.js';
+import { findTool } from '../tools.js';
+import type { Network } from './cni.js';
+
+/** Marathon calls its bridge `mesos-bridge`. */
+const BRIDGE_NAMES = [BRIDGE_NETWORK, 'mesos-bridge'];
+
+const head = { name: z.string(), cniVersion: z.string() };
+const plugin = z.looseObject({
+  type: z.string(),
+  capabilities: z.record(z.string(), z.boolean()).optional(),
+});
+const fileSchema = z.union([z.object({ ...head, plugins: z.array(plugin).min(1) }), plugin.extend(head)]);
+
+/** The network that a container asks for. Throws if the host lacks it or one of its plug-ins. */
+export function networkFor(
+  { name, ports }: Extract<NetworkSpec, { kind: 'cni' }>,
+  settings: ContainerSettings,
+): Network {
+  const configured = configuredNetwork(name, settings);
+  if (configured === undefined && !BRIDGE_NAMES.includes(name))
+    throw new Error(
+      `this agent has no network ${name}; use ${BRIDGE_NETWORK}, or add it to containers.cniConfigDir`,
+    );
+  const network = configured ?? bridge(settings);
+  const obstacle = configured === undefined ? bridgeObstacle(settings) : missingPlugins(network, settings);
+  if (obstacle !== undefined) throw new Error(obstacle);
+  if (ports.length > 0 && !network.plugins.some(({ capabilities }) => capabilities?.['portMappings']))
+    throw new Error(`the network ${name} cannot map ports; add the portmap plug-in to its configuration`);
+  return network;
+}
+
+/** Why this agent cannot connect containers to its bridge, with the remedy. */
+export function bridgeObstacle(settings: ContainerSettings): string | undefined {
+  const iptables =
+    findTool('iptables') === undefined
+      ? "bridge networks need iptables; install it on the agent's host"
+      : undefined;
+  const obstacles = [missingPlugins(bridge(settings), settings), iptables].filter(Boolean);
+  return obstacles.length === 0 ? undefined : obstacles.join('; ');
+}
+
+function missingPlugins({ plugins }: Network, { cniPluginDirs }: ContainerSettings): string | undefined {
+  const missing = plugins
+    .map(({ type }) => type)
+    .filter((type) => findTool(type, cniPluginDirs) === undefined);
+  if (missing.length === 0) return undefined;
+  return `the CNI plug-ins ${missing.join(', ')} are not in containers.cniPluginDirs; install containernetworking-plugins`;
+}
+
+function bridge({ bridgeSubnet }: ContainerSettings): Network {
+  // All agents of a host share the bridge, and so its addresses. A reboot frees them.
+  const ipam = {
+    type: 'host-local',
+    subnet: bridgeSubnet,
+    routes: [{ dst: '0.0.0.0/0' }],
+    dataDir: '/run/tepui/cni',
+  };
+  return {
+    name: 'tepui',
+    cniVersion: '0.4.0',
+    plugins: [
+      { type: 'bridge', bridge: 'tepui0', isGateway: true, ipMasq: true, hairpinMode: true, ipam },
+      // For hosts that drop forwarded packets by default, as those with Docker do.
+      { type: 'firewall', backend: 'iptables' },
+      { type: 'portmap', capabilities: { portMappings: true } },
+    ],
+  };
+}
+
+function configuredNetwork(name: string, { cniConfigDir }: ContainerSettings): Network | undefined {
+  if (cniConfigDir === undefined) return undefined;
+  return fs
+    .readdirSync(cniConfigDir)
+    .filter((file) => /\.(conf|conflist|json)$/.test(file))
+    .sort()
+    .map((file) => readNetwork(path.join(cniConfigDir, file)))
+    .find((network) => network.name === name);
+}
+
+function readNetwork(file: string): Network {
+  try {
+    const parsed = fileSchema.parse(JSON.parse(fs.readFileSync(file, 'utf8')));
+    return 'type' in parsed
+      ? { name: parsed.name, cniVersion: parsed.cniVersion, plugins: [parsed] }
+      : parsed;
+  } catch (cause) {
+    throw new Error(`${file} must be JSON with name, cniVersion, and either type or plugins`, { cause });
+  }
+}

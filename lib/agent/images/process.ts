@@ -1,0 +1,53 @@
+import path from 'node:path';
+import type { ContainerSpec, mesos } from '../../wire/index.js';
+import type { ImageConfig } from './store/pull.js';
+
+/** How a command combines with its image, by the rules of Mesos's two containerizers. */
+
+type Environment = Readonly<Record<string, string>>;
+
+/** Where a container sees its sandbox. */
+export const SANDBOX = '/mnt/mesos/sandbox';
+
+const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+const HOST_VARIABLES = new Set(['PATH', 'HOME', 'LANG', 'USER', 'LOGNAME']);
+
+export function argsOf(
+  type: ContainerSpec['type'],
+  command: mesos.CommandInfo,
+  image: ImageConfig,
+): string[] {
+  const { shell = true, value = '', arguments: given = [] } = command;
+  if (shell) return ['/bin/sh', '-c', value];
+  // With MESOS, `arguments` begins with the program's name, which an OCI runtime cannot set apart from its file.
+  if (value !== '') return [value, ...(type === 'MESOS' ? given.slice(1) : given)];
+  const keepsProgram = type === 'MESOS' && image.entrypoint.length === 0;
+  if (image.entrypoint.length + image.cmd.length === 0 && (keepsProgram || given.length === 0))
+    throw new Error('the image has no entrypoint and no command; set command.value');
+  if (given.length === 0) return [...image.entrypoint, ...image.cmd];
+  return [...(keepsProgram ? image.cmd.slice(0, 1) : image.entrypoint), ...given];
+}
+
+export function workingDirOf(type: ContainerSpec['type'], { workingDir }: ImageConfig): string {
+  return workingDir === '' && type === 'MESOS' ? SANDBOX : path.resolve('/', workingDir);
+}
+
+/** The variables of an order that describe the host, and so mean nothing in an image. */
+export function hostVariables(env: Environment, command: mesos.CommandInfo): Environment {
+  const declared = new Set(command.environment?.variables?.map(({ name }) => name));
+  return Object.fromEntries(
+    Object.entries(env).filter(([name]) => HOST_VARIABLES.has(name) && !declared.has(name)),
+  );
+}
+
+/** `NAME=value` for each variable. The order's win over the image's. The runtime adds the user's HOME. */
+export function environmentOf(image: readonly string[], order: Environment, ofHost: Environment): string[] {
+  const all = new Map([['PATH', DEFAULT_PATH]]);
+  for (const entry of image) {
+    const equals = entry.indexOf('=');
+    if (equals > 0) all.set(entry.slice(0, equals), entry.slice(equals + 1));
+  }
+  for (const [name, value] of Object.entries(order)) if (ofHost[name] !== value) all.set(name, value);
+  all.set('MESOS_SANDBOX', SANDBOX);
+  return [...all].map(([name, value]) => `${name}=${value}`);
+}

@@ -1,0 +1,120 @@
+import fs from 'node:fs';
+import { hostname as hostName } from 'node:os';
+import path from 'node:path';
+import { TepuiError, must } from '../../base/index.js';
+import { hasImage, type ContainerSpec } from '../../wire/index.js';
+import type { Command, Mount, SpawnOrder } from '../holder/port.js';
+import type { Container, Isolator } from '../isolation/types.js';
+import type { Bundles } from './bundles.js';
+import { infoOf, type Provision } from './image-isolator.js';
+import { nameMounts, writeNameFiles } from './network/name-files.js';
+import { argsOf, environmentOf, hostVariables, workingDirOf } from './process.js';
+import { bindsOf } from './runtime/binds.js';
+import { makeLayers, readAttachment, readRecord, writeRecord, type BundleRecord } from './runtime/bundle.js';
+import { capabilitiesOf } from './runtime/capabilities.js';
+import { execCommand, runtimeCall, startCommand } from './runtime/commands.js';
+import { ociConfig, ociProcess, processJson, type OciProcess } from './runtime/oci-config.js';
+import type { ContainerSettings } from './settings.js';
+import { findRuntime } from './tools.js';
+
+export interface RuntimeOptions {
+  readonly bundles: Bundles;
+  readonly settings: ContainerSettings;
+  readonly provisionOf: (container: Container) => Provision | undefined;
+  readonly devicesOf: (container: Container) => readonly string[];
+}
+
+/** Turns the order of a container with an image into a call of the OCI runtime. It must be the last of the chain. */
+export class RuntimeIsolator implements Isolator {
+  private readonly options: RuntimeOptions;
+
+  constructor(options: RuntimeOptions) {
+    this.options = options;
+  }
+
+  async prepare(container: Container, given: SpawnOrder): Promise<SpawnOrder> {
+    const { bundles, settings, provisionOf } = this.options;
+    const provision = provisionOf(container);
+    if (provision === undefined) return given;
+    const bundle = bundles.pathOf(container);
+    const owner = { uid: given.uid ?? 0, gid: given.gid ?? 0 };
+    fs.mkdirSync(given.sandbox, { recursive: true });
+    const binds = bindsOf(provision.spec, given, owner, settings);
+    const record = this.recordOf(container, given, provision, binds);
+    const order = await bundles.open(container, given);
+    makeLayers(bundle, provision.image.rootfs);
+    writeRecord(bundle, record);
+    this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds });
+    return { ...asRoot(order, startCommand(bundle)), owner };
+  }
+
+  enter(container: Container, order: SpawnOrder): SpawnOrder {
+    if (!hasImage(infoOf(container))) return order;
+    const bundle = this.options.bundles.pathOf(container);
+    const record = readRecord(bundle);
+    if (record === undefined)
+      throw new TepuiError('UNKNOWN_TASK', `container ${container.id} is not running`);
+    const env = environmentOf(record.imageEnv, order.env, record.hostVariables);
+    const process = { ...record.process, args: [order.file, ...order.argv.slice(1)], env };
+    return asRoot(order, execCommand(bundle, record, processJson(process, order.rlimits)));
+  }
+
+  private recordOf(
+    container: Container,
+    order: SpawnOrder,
+    { spec, command, image: { config } }: Provision,
+    binds: readonly Mount[],
+  ): BundleRecord {
+    const ofHost = hostVariables(order.env, command);
+    const program = {
+      args: argsOf(spec.type, command, config),
+      env: environmentOf(config.env, order.env, ofHost),
+      cwd: workingDirOf(spec.type, config),
+    };
+    const runtime = must(findRuntime(this.options.settings), 'the runtime was found before the pull');
+    return {
+      id: container.id,
+      ...runtimeCall(runtime, this.options.bundles.pathOf(container), order),
+      sources: binds.map(({ source }) => source),
+      process: ociProcess(program, order, capabilitiesOf(spec, order.uid ?? 0), spec.privileged),
+      imageEnv: config.env,
+      hostVariables: ofHost,
+    };
+  }
+
+  private writeConfig(
+    container: Container,
+    order: SpawnOrder,
+    { spec, process, binds }: { spec: ContainerSpec; process: OciProcess; binds: readonly Mount[] },
+  ): void {
+    const bundle = this.options.bundles.pathOf(container);
+    // Each file has the name that its kind has in /proc/PID/ns.
+    const joined = Object.fromEntries(
+      (order.namespaces ?? []).map((file) => [path.basename(file).replace(/^net$/, 'network'), file]),
+    );
+    const onHost = spec.network.kind === 'host' && joined['network'] === undefined;
+    const hostname = spec.hostname ?? (onHost ? hostName() : container.id.slice(0, 12));
+    writeNameFiles(bundle, hostname, onHost, readAttachment(bundle));
+    const input = {
+      spec,
+      process,
+      capabilities: capabilitiesOf(spec, order.uid ?? 0),
+      hostname,
+      binds: [
+        ...nameMounts(bundle),
+        ...binds.map((bind, i) => ({ ...bind, source: path.join(bundle, 'binds', String(i)) })),
+      ],
+      joined,
+      devices: this.options.devicesOf(container),
+      // Relative, and so below the cgroups that have the container's limits.
+      cgroupsPath: `oci-${container.id}`,
+    };
+    fs.writeFileSync(path.join(bundle, 'config.json'), ociConfig(input, order.rlimits));
+  }
+}
+
+/** The runtime gives the container its user, rlimits, namespaces and mounts. */
+function asRoot(order: SpawnOrder, command: Command): SpawnOrder {
+  const { uid: _uid, gid: _gid, ...rest } = order;
+  return { ...rest, ...command, groups: [], rlimits: [], namespaces: [], mounts: [], relaysSignals: true };
+}

@@ -1,0 +1,88 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import { detach, type Attachment } from '../network/cni.js';
+import { runTool } from '../tools.js';
+import type { OciProcess } from './oci-config.js';
+
+/**
+ * A bundle is the directory of one container. All that is needed to enter or remove the container is in it, so the
+ * supervisor can remove it while the agent is down.
+ *
+ *     network.json    written before the network is touched
+ *     net             the network namespace
+ *     record.json     this and the following: only with an image
+ *     lower           a link to the image's files
+ *     upper, work     the writable layer
+ *     rootfs, binds   mount points, used only in the runtime's own mount namespace
+ *     state, pid      the runtime's
+ */
+export interface BundleRecord {
+  readonly id: string;
+  /** The runtime with its global options. */
+  readonly runtime: readonly [string, ...string[]];
+  readonly runOptions: readonly string[];
+  /** What is mounted at `binds/0`, `binds/1`, …. */
+  readonly sources: readonly string[];
+  readonly process: OciProcess;
+  readonly imageEnv: readonly string[];
+  readonly hostVariables: Readonly<Record<string, string>>;
+}
+
+const DELETE_LIMIT_MS = 20_000;
+
+export function writeRecord(bundle: string, record: BundleRecord): void {
+  write(path.join(bundle, 'record.json'), record);
+}
+
+export function readRecord(bundle: string): BundleRecord | undefined {
+  return read(path.join(bundle, 'record.json')) as BundleRecord | undefined;
+}
+
+export function writeAttachment(bundle: string, attachment: Attachment): void {
+  write(path.join(bundle, 'network.json'), attachment);
+}
+
+export function readAttachment(bundle: string): Attachment | undefined {
+  return read(path.join(bundle, 'network.json')) as Attachment | undefined;
+}
+
+export function makeLayers(bundle: string, rootfs: string): void {
+  for (const name of ['upper', 'work', 'rootfs', 'binds', 'state'])
+    fs.mkdirSync(path.join(bundle, name), { recursive: true, mode: 0o700 });
+  // This becomes the container's root directory.
+  fs.chmodSync(path.join(bundle, 'upper'), 0o755);
+  fs.symlinkSync(rootfs, path.join(bundle, 'lower'));
+}
+
+/** The files of the container's image; undefined for a container without a bundle. */
+export function imageOfBundle(bundle: string): string | undefined {
+  const link = path.join(bundle, 'lower');
+  return fs.existsSync(link) ? fs.readlinkSync(link) : undefined;
+}
+
+/** Kills the container and removes its cgroups, network and files. May be repeated; after a failure the bundle stays. */
+export async function removeBundle(bundle: string): Promise<void> {
+  const record = readRecord(bundle);
+  if (record !== undefined) {
+    const [runtime, ...options] = record.runtime;
+    if (fs.existsSync(path.join(bundle, 'state', record.id)))
+      await runTool(runtime, [...options, 'delete', '--force', record.id], { timeoutMs: DELETE_LIMIT_MS });
+  }
+  const attachment = readAttachment(bundle);
+  if (attachment !== undefined) await detach(attachment);
+  await fs.promises.rm(bundle, { recursive: true, force: true });
+}
+
+function write(file: string, value: object): void {
+  fs.writeFileSync(`${file}.new`, JSON.stringify(value));
+  fs.renameSync(`${file}.new`, file);
+}
+
+/** Undefined if it is missing, or a power failure has left it empty. */
+function read(file: string): unknown {
+  try {
+    return JSON.parse(fs.readFileSync(file, 'utf8'));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,53 @@
+import fs from 'node:fs';
+import type { ContainerSpec } from '../../../wire/index.js';
+import type { ContainerSettings } from '../settings.js';
+
+/** Names without `CAP_`. */
+export interface Capabilities {
+  readonly effective: readonly string[];
+  readonly bounding: readonly string[];
+}
+
+/** In the order of their numbers in linux/capability.h. */
+export const CAPABILITIES: readonly string[] =
+  `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID
+  SETPCAP LINUX_IMMUTABLE NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO
+  SYS_CHROOT SYS_PTRACE SYS_PACCT SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG MKNOD LEASE
+  AUDIT_WRITE AUDIT_CONTROL SETFCAP MAC_OVERRIDE MAC_ADMIN SYSLOG WAKE_ALARM BLOCK_SUSPEND AUDIT_READ PERFMON BPF
+  CHECKPOINT_RESTORE`.split(/\s+/);
+
+/** Enough for an entrypoint that changes owners and then switches users. No raw sockets and no device files. */
+const DEFAULTS = `CHOWN DAC_OVERRIDE FOWNER FSETID KILL SETGID SETUID SETPCAP NET_BIND_SERVICE SYS_CHROOT
+  AUDIT_WRITE SETFCAP`.split(/\s+/);
+
+/** Throws if the container asks for more than the agent's configuration allows. */
+export function checkPrivileges(spec: ContainerSpec, settings: ContainerSettings): void {
+  if (settings.allowPrivileged) return;
+  const asked = {
+    'docker.privileged': spec.privileged,
+    'linux_info.seccomp.unconfined': spec.unconfined,
+    'linux_info.share_pid_namespace': spec.hostPid,
+    'linux_info.ipc_mode SHARE_PARENT': spec.hostIpc,
+  };
+  for (const [field, set] of Object.entries(asked))
+    if (set) throw new Error(`${field} needs containers.allowPrivileged in the agent's configuration`);
+  for (const name of [...(spec.effectiveCapabilities ?? []), ...(spec.boundingCapabilities ?? [])]) {
+    if (!DEFAULTS.includes(name) && !settings.allowedCapabilities.includes(name))
+      throw new Error(
+        `the capability ${name} is not in containers.allowedCapabilities of the agent's configuration`,
+      );
+  }
+}
+
+/** A user other than root has only the effective capabilities that were asked for. */
+export function capabilitiesOf(spec: ContainerSpec, uid: number): Capabilities {
+  const bounding = spec.privileged
+    ? ownCapabilities()
+    : (spec.boundingCapabilities ?? spec.effectiveCapabilities ?? DEFAULTS);
+  return { bounding, effective: spec.effectiveCapabilities ?? (uid === 0 ? bounding : []) };
+}
+
+function ownCapabilities(): string[] {
+  const bits = BigInt(`0x${/^CapBnd:\s*(\w+)/m.exec(fs.readFileSync('/proc/self/status', 'utf8'))![1]}`);
+  return CAPABILITIES.filter((_, i) => ((bits >> BigInt(i)) & 1n) === 1n);
+}

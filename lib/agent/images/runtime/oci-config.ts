@@ -1,0 +1,159 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import type { ContainerSpec } from '../../../wire/index.js';
+import type { Mount, SpawnOrder } from '../../holder/port.js';
+import type { Rlimit } from '../../platform/rlimits.js';
+import type { Capabilities } from './capabilities.js';
+import { seccompProfile } from './seccomp.js';
+
+/** The `config.json` of the OCI runtime specification. */
+
+export interface OciProcess {
+  readonly args: readonly string[];
+  readonly env: readonly string[];
+  readonly cwd: string;
+  readonly user: { readonly uid: number; readonly gid: number; readonly additionalGids: readonly number[] };
+  readonly capabilities: Readonly<Record<string, readonly string[]>>;
+  readonly noNewPrivileges: boolean;
+}
+
+export interface OciInput {
+  readonly spec: ContainerSpec;
+  readonly process: OciProcess;
+  readonly capabilities: Capabilities;
+  readonly hostname: string;
+  /** Their sources are in the bundle. */
+  readonly binds: readonly Mount[];
+  /** Files of namespaces to join, by OCI type. */
+  readonly joined: Readonly<Partial<Record<string, string>>>;
+  readonly devices: readonly string[];
+  readonly cgroupsPath: string;
+}
+
+const SAFE = ['nosuid', 'noexec', 'nodev'];
+/** These show or change the host, whatever the namespaces. */
+const MASKED =
+  `/proc/acpi /proc/asound /proc/kcore /proc/keys /proc/latency_stats /proc/sched_debug /proc/scsi
+  /proc/timer_list /proc/timer_stats /sys/firmware /sys/devices/virtual/powercap`.split(/\s+/);
+const READ_ONLY = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
+
+export function ociProcess(
+  command: Pick<OciProcess, 'args' | 'env' | 'cwd'>,
+  { uid = 0, gid = 0, groups = [] }: SpawnOrder,
+  capabilities: Capabilities,
+  privileged: boolean,
+): OciProcess {
+  const effective = capabilities.effective.map((name) => `CAP_${name}`);
+  const bounding = capabilities.bounding.map((name) => `CAP_${name}`);
+  // Only ambient capabilities survive the exec of a user other than root.
+  const ambient = uid === 0 ? [] : effective;
+  return {
+    ...command,
+    user: { uid, gid, additionalGids: groups },
+    capabilities: { bounding, effective, permitted: effective, inheritable: ambient, ambient },
+    noNewPrivileges: !privileged,
+  };
+}
+
+/** As text, since an rlimit may be too large for a number of JavaScript. */
+export function processJson(process: object, rlimits: readonly Rlimit[] = []): string {
+  const unlimited = 2n ** 64n - 1n;
+  const entries = rlimits.map(
+    ({ name, soft, hard }) =>
+      `{"type":"RLIMIT_${name}","soft":${BigInt(soft ?? unlimited)},"hard":${BigInt(hard ?? unlimited)}}`,
+  );
+  return `${JSON.stringify(process).slice(0, -1)},"rlimits":[${entries.join()}]}`;
+}
+
+export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefined): string {
+  const { spec, hostname, joined, cgroupsPath, capabilities } = input;
+  const devices = (spec.privileged ? hostDevices() : input.devices).flatMap(deviceOf);
+  const rules = devices.map(({ type, major, minor }) => ({ allow: true, type, major, minor, access: 'rw' }));
+  const rest = JSON.stringify({
+    ociVersion: '1.0.2',
+    root: { path: 'rootfs' },
+    ...(joined['uts'] === undefined ? { hostname } : {}),
+    mounts: mountsOf(input),
+    linux: {
+      namespaces: namespacesOf(input),
+      cgroupsPath,
+      devices,
+      resources: { devices: [{ allow: spec.privileged, access: 'rwm' }, ...(spec.privileged ? [] : rules)] },
+      ...(spec.privileged ? {} : { maskedPaths: MASKED, readonlyPaths: READ_ONLY }),
+      ...(spec.privileged || spec.unconfined ? {} : { seccomp: seccompProfile(capabilities.bounding) }),
+    },
+  });
+  return `{"process":${processJson(input.process, rlimits)},${rest.slice(1)}`;
+}
+
+function namespacesOf({ spec, joined }: OciInput): object[] {
+  const own = {
+    mount: true,
+    uts: true,
+    cgroup: true,
+    pid: !spec.hostPid,
+    ipc: !spec.hostIpc,
+    network: spec.network.kind !== 'host',
+  };
+  return Object.entries(own)
+    .filter(([type, isOwn]) => isOwn || joined[type] !== undefined)
+    .map(([type]) => ({ type, path: joined[type] }));
+}
+
+function mountsOf({ spec, binds }: OciInput): object[] {
+  const mount = (destination: string, type: string, options: readonly string[], source = type): object => ({
+    destination,
+    type,
+    source,
+    options,
+  });
+  const system = [...SAFE, spec.privileged ? 'rw' : 'ro'];
+  return [
+    mount('/proc', 'proc', SAFE),
+    mount('/dev', 'tmpfs', ['nosuid', 'mode=755', 'size=64m']),
+    mount('/dev/pts', 'devpts', ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620', 'gid=5']),
+    spec.hostIpc
+      ? mount('/dev/shm', 'bind', ['rbind', ...SAFE], '/dev/shm')
+      : mount('/dev/shm', 'tmpfs', [...SAFE, 'mode=1777', `size=${spec.shmMb}m`]),
+    mount('/dev/mqueue', 'mqueue', SAFE),
+    mount('/sys', 'sysfs', system),
+    mount('/sys/fs/cgroup', 'cgroup', system),
+    // Not recursive: a mount below a read-only one would stay writable.
+    ...binds.map(({ source, target, readOnly }) =>
+      mount(
+        target,
+        'bind',
+        [...(readOnly ? ['bind', 'ro'] : ['rbind']), 'rprivate', 'nosuid', 'nodev'],
+        source,
+      ),
+    ),
+  ];
+}
+
+function hostDevices(): string[] {
+  return fs
+    .readdirSync('/dev', { withFileTypes: true })
+    .filter(
+      (entry) =>
+        (entry.isCharacterDevice() || entry.isBlockDevice()) && !['ptmx', 'console'].includes(entry.name),
+    )
+    .map(({ name }) => path.join('/dev', name));
+}
+
+function deviceOf(
+  file: string,
+): { path: string; type: string; major: number; minor: number; fileMode: number }[] {
+  const stats = fs.statSync(file, { bigint: true, throwIfNoEntry: false });
+  if (stats === undefined || !(stats.isCharacterDevice() || stats.isBlockDevice())) return [];
+  const major = Number((stats.rdev >> 8n) & 0xfffn);
+  const minor = Number((stats.rdev & 0xffn) | ((stats.rdev >> 12n) & 0xfff00n));
+  return [
+    {
+      path: file,
+      type: stats.isBlockDevice() ? 'b' : 'c',
+      major,
+      minor,
+      fileMode: Number(stats.mode & 0o777n),
+    },
+  ];
+}

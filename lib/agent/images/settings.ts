@@ -1,0 +1,38 @@
+export interface RegistrySettings {
+  /** `host` or `host:port`, as in image references. */
+  readonly host: string;
+  readonly username?: string | undefined;
+  readonly password?: string | undefined;
+  /** Allows plain HTTP, and certificates that cannot be verified. */
+  readonly insecure?: boolean | undefined;
+}
+
+export interface ContainerSettings {
+  /** Absent: runc, or else crun. */
+  readonly runtime?: 'runc' | 'crun' | undefined;
+  readonly defaultRegistry: string;
+  readonly registries: readonly RegistrySettings[];
+  readonly pullTimeoutMs: number;
+  readonly imageCacheMb: number;
+  readonly hostPaths: readonly string[];
+  readonly readOnlyHostPaths: readonly string[];
+  readonly allowPrivileged: boolean;
+  /** Beyond the default ones; without `CAP_`. */
+  readonly allowedCapabilities: readonly string[];
+  readonly bridgeSubnet: string;
+  readonly cniPluginDirs: readonly string[];
+  readonly cniConfigDir?: string | undefined;
+}
+
+export const CONTAINER_SETTINGS: ContainerSettings = {
+  defaultRegistry: 'docker.io',
+  registries: [],
+  pullTimeoutMs: 600_000,
+  imageCacheMb: 10_240,
+  hostPaths: [],
+  readOnlyHostPaths: [],
+  allowPrivileged: false,
+  allowedCapabilities: [],
+  bridgeSubnet: '172.27.64.0/20',
+  cniPluginDirs: ['/opt/cni/bin', '/usr/lib/cni', '/usr/libexec/cni'],
+};

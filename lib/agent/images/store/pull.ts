@@ -1,0 +1,100 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import { z } from 'zod';
+import { runTool } from '../tools.js';
+import { sha256, type ImageSource } from './source.js';
+
+/** What an image says about its process. */
+export interface ImageConfig {
+  readonly user: string;
+  readonly env: readonly string[];
+  readonly entrypoint: readonly string[];
+  readonly cmd: readonly string[];
+  readonly workingDir: string;
+}
+
+export interface ImageFacts {
+  readonly config: ImageConfig;
+  /** Unpacked. */
+  readonly bytes: number;
+}
+
+const MOST_JSON_BYTES = 4 << 20;
+const descriptor = z.object({ digest: z.string().regex(/^sha256:[0-9a-f]{64}$/) });
+const strings = z.array(z.string()).nullish();
+const configSchema = z.object({
+  config: z
+    .object({
+      User: z.string().nullish(),
+      Env: strings,
+      Entrypoint: strings,
+      Cmd: strings,
+      WorkingDir: z.string().nullish(),
+    })
+    .nullish(),
+});
+
+/** One pull, in an empty directory that only root can read. */
+export class Pull {
+  private readonly source: ImageSource;
+  private readonly cwd: string;
+  private readonly signal: AbortSignal;
+
+  constructor(source: ImageSource, directory: string, signal: AbortSignal) {
+    this.source = source;
+    this.cwd = directory;
+    this.signal = signal;
+  }
+
+  /** Asks the registry which manifest the name stands for now. */
+  async digest(): Promise<string> {
+    const { registry, name, auth, insecure } = this.source;
+    // In a file, since every user of the host can read the arguments of a process.
+    const auths = auth === undefined ? {} : { [registry]: { auth } };
+    fs.writeFileSync(path.join(this.cwd, 'auth.json'), JSON.stringify({ auths }), { mode: 0o600 });
+    const pinned = name.split('@')[1];
+    const options = ['--raw', '--authfile=auth.json', `--tls-verify=${!insecure}`];
+    const manifest = await this.run('skopeo', 'inspect', ...options, `docker://${name}`);
+    return pinned ?? `sha256:${sha256(manifest)}`;
+  }
+
+  /** Leaves the image's files in `image/rootfs`. */
+  async unpack(digest: string): Promise<ImageFacts> {
+    const { repository, insecure } = this.source;
+    const options = ['--quiet', '--remove-signatures', '--retry-times=2', '--src-authfile=auth.json'];
+    const from = [`--src-tls-verify=${!insecure}`, `docker://${repository}@${digest}`];
+    await this.run('skopeo', 'copy', ...options, ...from, 'oci:layout:pulled');
+    const config = this.config();
+    fs.mkdirSync(path.join(this.cwd, 'image'));
+    await this.run('umoci', 'raw', 'unpack', '--image', 'layout:pulled', 'image/rootfs');
+    const kilobytes = Number.parseInt((await this.run('du', '-sk', 'image')).toString(), 10);
+    return { config, bytes: kilobytes * 1024 };
+  }
+
+  private config(): ImageConfig {
+    const blob = ({ digest }: { digest: string }): string => `blobs/${digest.replace(':', '/')}`;
+    const index = this.read('index.json', z.object({ manifests: z.tuple([descriptor]) }));
+    const manifest = this.read(blob(index.manifests[0]), z.object({ config: descriptor }));
+    const { User, Env, Entrypoint, Cmd, WorkingDir } =
+      this.read(blob(manifest.config), configSchema).config ?? {};
+    return {
+      user: User ?? '',
+      env: Env ?? [],
+      entrypoint: Entrypoint ?? [],
+      cmd: Cmd ?? [],
+      workingDir: WorkingDir ?? '',
+    };
+  }
+
+  private read<T>(name: string, schema: z.ZodType<T>): T {
+    const file = path.join(this.cwd, 'layout', name);
+    if (fs.statSync(file).size > MOST_JSON_BYTES) throw new Error('its configuration is larger than 4 MiB');
+    const { data } = schema.safeParse(JSON.parse(fs.readFileSync(file, 'utf8')));
+    if (data === undefined) throw new Error('its manifest or configuration is not that of a container image');
+    return data;
+  }
+
+  private run(tool: string, ...args: string[]): Promise<Buffer> {
+    return runTool(tool, args, { cwd: this.cwd, signal: this.signal });
+  }
+}

@@ -1,0 +1,52 @@
+import { createHash } from 'node:crypto';
+import type { ContainerSpec } from '../../../wire/index.js';
+import type { ContainerSettings } from '../settings.js';
+
+/** Where and how an image is pulled. */
+export interface ImageSource {
+  readonly registry: string;
+  /** With the registry. */
+  readonly repository: string;
+  /** The repository with a tag or a digest. */
+  readonly name: string;
+  /** `user:password` as base64. */
+  readonly auth: string | undefined;
+  readonly insecure: boolean;
+  /** Its key in the cache. What one framework's password pulled is not found without that password. */
+  readonly key: string;
+}
+
+const DOCKER_HUB = 'docker.io';
+
+export function sourceOf({ image, auths }: ContainerSpec, settings: ContainerSettings): ImageSource {
+  const registry = canonical(image.registry ?? settings.defaultRegistry);
+  const prefix = registry === DOCKER_HUB && !image.path.includes('/') ? 'library/' : '';
+  const repository = `${registry}/${prefix}${image.path}`;
+  const name = image.digest === undefined ? `${repository}:${image.tag}` : `${repository}@${image.digest}`;
+  const {
+    username,
+    password,
+    insecure = false,
+  } = settings.registries.find(({ host }) => canonical(host) === registry) ?? {};
+  const own = Object.entries(auths).find(([key]) => canonical(key) === registry)?.[1];
+  const configured =
+    username === undefined ? undefined : Buffer.from(`${username}:${password}`).toString('base64');
+  return {
+    registry,
+    repository,
+    name,
+    auth: own ?? configured,
+    insecure,
+    key: sha256(`${name}\0${own ?? ''}`),
+  };
+}
+
+export function sha256(data: string | Buffer): string {
+  return createHash('sha256').update(data).digest('hex');
+}
+
+/** The keys of a Docker `config.json` may be URLs, and Docker Hub has three names. */
+function canonical(registry: string): string {
+  const [host = ''] = registry.replace(/^https?:\/\//, '').split('/');
+  return host.replace(/^(index|registry-1)\.docker\.io$/, DOCKER_HUB);
+}

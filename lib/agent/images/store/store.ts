@@ -1,0 +1,197 @@
+import { randomUUID } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import type { Logger } from '../../../base/index.js';
+import { Gate } from '../../holder/gate.js';
+import { foldersIn } from '../../names.js';
+import type { ContainerSettings } from '../settings.js';
+import { runTool } from '../tools.js';
+import { Pull, type ImageFacts } from './pull.js';
+import { SharedWork } from './shared-work.js';
+import { sha256, type ImageSource } from './source.js';
+
+export interface Image extends ImageFacts {
+  /** Never written to: containers see it through an overlay. */
+  readonly rootfs: string;
+}
+
+const CONCURRENT_PULLS = 3;
+const MEGABYTE = 2 ** 20;
+
+/**
+ * The agent's unpacked images. Only the directory holds state, and each change of it is one rename.
+ *
+ *     images/ID/{rootfs, facts.json}    ID: a hash of repository and digest. The time of facts.json is the last use.
+ *     images/ID/synced                  its files have reached the disk
+ *     names/KEY                         a link to the image that a name stood for at the last pull
+ *     scratch/                          pulls under way, and pruned images
+ */
+export class ImageStore {
+  private readonly root: string;
+  private readonly settings: ContainerSettings;
+  private readonly logger: Logger;
+  private readonly pulls: SharedWork<string> = new SharedWork();
+  private readonly gate: Gate = new Gate(CONCURRENT_PULLS);
+  /** The rootfs that each container uses, by container id. */
+  private readonly used: Map<string, string> = new Map();
+
+  constructor(root: string, settings: ContainerSettings, logger: Logger) {
+    this.root = root;
+    this.settings = settings;
+    this.logger = logger;
+  }
+
+  /** To be called before any pull. */
+  recover(used: readonly (readonly [containerId: string, rootfs: string])[]): void {
+    for (const [id, rootfs] of used) this.used.set(id, rootfs);
+    for (const directory of foldersIn(path.join(this.root, 'scratch'))) this.discard(directory);
+    this.prune(true);
+  }
+
+  /** The image is not pruned until the container is released. */
+  async acquire(
+    containerId: string,
+    source: ImageSource,
+    force: boolean,
+    signal: AbortSignal,
+  ): Promise<Image> {
+    const cached = force ? undefined : this.lookUp(source.key);
+    const directory =
+      cached ?? (await this.pulls.run(source.key, signal, (own) => this.pullInTurn(source, own)));
+    const rootfs = path.join(directory, 'rootfs');
+    this.used.set(containerId, rootfs);
+    fs.utimesSync(factsFile(directory), new Date(), new Date());
+    return { ...factsOf(directory), rootfs };
+  }
+
+  release(containerId: string): void {
+    if (this.used.delete(containerId)) this.prune();
+  }
+
+  private lookUp(key: string): string | undefined {
+    const link = path.join(this.root, 'names', key);
+    return fs.existsSync(link) ? path.resolve(path.dirname(link), fs.readlinkSync(link)) : undefined;
+  }
+
+  private async pullInTurn(source: ImageSource, signal: AbortSignal): Promise<string> {
+    let directory = '';
+    await this.gate.run(async () => void (directory = await this.pull(source, signal)));
+    // After those who waited have marked the image as used.
+    setImmediate(() => this.prune());
+    return directory;
+  }
+
+  private async pull(source: ImageSource, signal: AbortSignal): Promise<string> {
+    const { pullTimeoutMs } = this.settings;
+    const deadline = AbortSignal.timeout(pullTimeoutMs);
+    const scratch = this.scratch();
+    try {
+      const pull = new Pull(source, scratch, AbortSignal.any([signal, deadline]));
+      const digest = await pull.digest();
+      const directory = path.join(this.root, 'images', sha256(`${source.repository}@${digest}`));
+      if (!fs.existsSync(directory)) {
+        this.add(path.join(scratch, 'image'), await pull.unpack(digest), directory);
+        this.logger.info({ image: source.name, digest }, 'pulled an image');
+      }
+      fs.symlinkSync(path.join('../images', path.basename(directory)), path.join(scratch, 'link'));
+      fs.renameSync(path.join(scratch, 'link'), path.join(this.root, 'names', source.key));
+      return directory;
+    } catch (cause) {
+      const why = deadline.aborted
+        ? `it took longer than containers.pullTimeoutMs, ${pullTimeoutMs} ms`
+        : explained((cause as Error).message, source);
+      throw new Error(`cannot pull ${source.name}: ${why}`, { cause });
+    } finally {
+      this.discard(scratch);
+    }
+  }
+
+  private add(unpacked: string, facts: ImageFacts, directory: string): void {
+    fs.writeFileSync(factsFile(unpacked), JSON.stringify(facts));
+    // The pull of another tag may have brought the same image meanwhile.
+    if (fs.existsSync(directory)) return;
+    fs.renameSync(unpacked, directory);
+    void this.sync(directory);
+  }
+
+  /** No task waits for this: it takes long on a busy disk. */
+  private async sync(directory: string): Promise<void> {
+    const [pending, done] = [path.join(directory, `syncing-${randomUUID()}`), path.join(directory, 'synced')];
+    try {
+      fs.writeFileSync(pending, '');
+      await runTool('sync', ['-f', directory]);
+      fs.renameSync(pending, done);
+    } catch (error) {
+      this.logger.debug(
+        { directory, error: String(error) },
+        'an image was not synced, or was pruned meanwhile',
+      );
+    }
+  }
+
+  private isUsed(directory: string): boolean {
+    return [...this.used.values()].includes(path.join(directory, 'rootfs'));
+  }
+
+  /** Removes unused images, least recently used first, until the cache is within its size. */
+  private prune(atStart = false): void {
+    try {
+      // A power failure may have left these with empty files.
+      for (const directory of atStart ? foldersIn(path.join(this.root, 'images')) : [])
+        if (!fs.existsSync(path.join(directory, 'synced')) && !this.isUsed(directory)) this.remove(directory);
+      const images = foldersIn(path.join(this.root, 'images'))
+        .map((one) => ({
+          directory: one,
+          bytes: factsOf(one).bytes,
+          usedMs: fs.statSync(factsFile(one)).mtimeMs,
+        }))
+        .sort((a, b) => a.usedMs - b.usedMs);
+      let excess = images.reduce((sum, { bytes }) => sum + bytes, -this.settings.imageCacheMb * MEGABYTE);
+      for (const { directory, bytes } of images) {
+        if (excess <= 0 || this.isUsed(directory)) continue;
+        this.remove(directory);
+        excess -= bytes;
+      }
+    } catch (error) {
+      this.logger.warn({ error: String(error) }, 'cannot prune the image cache');
+    }
+  }
+
+  private remove(directory: string): void {
+    const scratch = this.scratch();
+    fs.renameSync(directory, path.join(scratch, 'image'));
+    this.discard(scratch);
+    for (const key of fs.readdirSync(path.join(this.root, 'names')))
+      if (this.lookUp(key) === undefined) fs.unlinkSync(path.join(this.root, 'names', key));
+  }
+
+  private scratch(): string {
+    for (const name of ['images', 'names', 'scratch'])
+      fs.mkdirSync(path.join(this.root, name), { recursive: true, mode: 0o700 });
+    return fs.mkdtempSync(path.join(this.root, 'scratch/'));
+  }
+
+  private discard(directory: string): void {
+    fs.promises
+      .rm(directory, { recursive: true, force: true })
+      .catch((error: unknown) =>
+        this.logger.warn({ directory, error: String(error) }, 'cannot remove a directory'),
+      );
+  }
+}
+
+function factsFile(directory: string): string {
+  return path.join(directory, 'facts.json');
+}
+
+function factsOf(directory: string): ImageFacts {
+  return JSON.parse(fs.readFileSync(factsFile(directory), 'utf8')) as ImageFacts;
+}
+
+function explained(message: string, { registry }: ImageSource): string {
+  const entry = `the entry for ${registry} in containers.registries`;
+  if (message.includes('HTTP response to HTTPS client')) return `${message}; set insecure in ${entry}`;
+  if (/unauthorized|authentication required/i.test(message))
+    return `${message}; check username and password in ${entry}`;
+  return message;
+}

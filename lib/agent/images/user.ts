@@ -1,0 +1,67 @@
+import fs from 'node:fs';
+import path from 'node:path';
+
+export interface ImageUser {
+  readonly uid: number;
+  readonly gid: number;
+  readonly groups: readonly number[];
+}
+
+const MOST_LINKS = 32;
+const MOST_FILE_BYTES = 1 << 20;
+
+/** Looks up an image's `USER`, which is `name`, `uid`, or either with `:group` or `:gid`, in the image's own files. */
+export function imageUser(rootfs: string, written: string): ImageUser {
+  const [user = '', group] = written.split(':');
+  const account = rowsOf(rootfs, '/etc/passwd').find(([name, , id]) => user === name || user === id);
+  const uid = idOf(account?.[2] ?? user, `user ${JSON.stringify(user)}`);
+  const all = rowsOf(rootfs, '/etc/group');
+  if (group !== undefined) {
+    const gid = idOf(all.find(([name]) => name === group)?.[2] ?? group, `group ${JSON.stringify(group)}`);
+    return { uid, gid, groups: [gid] };
+  }
+  const gid = idOf(account?.[3] ?? '0', `group for the user ${uid}`);
+  const others = all.filter(
+    ([, , , members = '']) => account !== undefined && members.split(',').includes(account[0]!),
+  );
+  return {
+    uid,
+    gid,
+    groups: [...new Set([gid, ...others.map(([name, , id = '']) => idOf(id, `group ${name}`))])],
+  };
+}
+
+function idOf(text: string, what: string): number {
+  if (!/^\d+$/.test(text) || Number(text) >= 2 ** 31)
+    throw new Error(`the image has no ${what}; set command.user`);
+  return Number(text);
+}
+
+function rowsOf(rootfs: string, name: string): string[][] {
+  const file = resolveIn(rootfs, name);
+  const stats = fs.lstatSync(file, { throwIfNoEntry: false });
+  if (stats?.isFile() !== true || stats.size > MOST_FILE_BYTES) return [];
+  return fs
+    .readFileSync(file, 'utf8')
+    .split('\n')
+    .map((line) => line.split(':'))
+    .filter((fields) => fields.length >= 3);
+}
+
+/** Follows links as the container would, so that none leads to a file of the host. */
+function resolveIn(rootfs: string, name: string): string {
+  const parts = name.split('/');
+  let inside = '/';
+  for (let links = 0; parts.length > 0;) {
+    const next = path.join(inside, parts.shift()!);
+    if (fs.lstatSync(rootfs + next, { throwIfNoEntry: false })?.isSymbolicLink() !== true) {
+      inside = next;
+      continue;
+    }
+    if (++links > MOST_LINKS) throw new Error(`${name} of the image is a loop of links`);
+    const target = fs.readlinkSync(rootfs + next);
+    if (target.startsWith('/')) inside = '/';
+    parts.unshift(...target.split('/'));
+  }
+  return rootfs + inside;
+}

@@ -1,0 +1,26 @@
+import { TepuiError } from '../../base/index.js';
+import { containerSpecOf, hasImage, networkOf, type mesos } from '../../wire/index.js';
+
+/** Validates the image and network of a task and of its executor. Throws INVALID_ARGUMENT or UNSUPPORTED. */
+export function checkImage({ container, executor, resources = [] }: mesos.TaskInfo): void {
+  checkContainer(container, 'container', resources);
+  if (executor !== undefined)
+    checkContainer(executor.container, 'executor.container', [...resources, ...(executor.resources ?? [])]);
+}
+
+function checkContainer(
+  container: mesos.ContainerInfo | undefined,
+  path: string,
+  resources: readonly mesos.Resource[],
+): void {
+  if (container === undefined) return;
+  const network = hasImage(container) ? containerSpecOf(container, path).network : networkOf(container, path);
+  const owned = resources.flatMap(({ name, ranges }) => (name === 'ports' ? (ranges?.range ?? []) : []));
+  for (const { host_port: port } of network.kind === 'cni' ? network.ports : []) {
+    if (!owned.some(({ begin, end }) => Number(begin) <= port && port <= Number(end)))
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        `${path} maps the host port ${port}; add it to the ports of resources`,
+      );
+  }
+}

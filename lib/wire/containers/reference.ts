@@ -1,0 +1,33 @@
+/** The name of an image in a registry: `[REGISTRY/]PATH[:TAG][@DIGEST]`. */
+export interface ImageReference {
+  /** `host` or `host:port`. Absent: the agent's default. */
+  readonly registry?: string;
+  readonly path: string;
+  readonly tag: string;
+  /** Wins over the tag. */
+  readonly digest?: string;
+}
+
+const LONGEST = 512;
+const HOST_LABEL = '[a-z0-9]([a-z0-9-]*[a-z0-9])?';
+const PATH_PART = /^[a-z0-9]+(([._]|__|-+)[a-z0-9]+)*$/;
+const PARTS = /^([^:@]+)(?::(\w[\w.-]{0,127}))?(?:@(sha256:[0-9a-f]{64}))?$/;
+
+export const REGISTRY_NAME: RegExp = new RegExp(`^${HOST_LABEL}(\\.${HOST_LABEL})*(:\\d{1,5})?$`);
+
+/** Null if the text is no reference. What is accepted cannot be taken for an option, a transport or a file. */
+export function imageReferenceOf(text: string): ImageReference | null {
+  if (text.length > LONGEST) return null;
+  const [first = '', ...others] = text.split('/');
+  const hasRegistry = others.length > 0 && namesRegistry(first);
+  const registry = first.toLowerCase();
+  if (hasRegistry && !REGISTRY_NAME.test(registry)) return null;
+  const [, path, tag = 'latest', digest] = PARTS.exec(hasRegistry ? others.join('/') : text) ?? [];
+  if (path === undefined || !path.split('/').every((part) => PATH_PART.test(part))) return null;
+  return { ...(hasRegistry ? { registry } : {}), path, tag, ...(digest === undefined ? {} : { digest }) };
+}
+
+/** Without a dot or a port, the first part of a reference belongs to its path. */
+export function namesRegistry(part: string): boolean {
+  return /[.:]/.test(part) || part === 'localhost';
+}

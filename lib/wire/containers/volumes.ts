@@ -1,0 +1,50 @@
+import type * as mesos from '../mesos/index.js';
+import { invalid, quoted, unsupported } from './faults.js';
+
+export interface VolumeSpec {
+  /** Absolute: on the host. Relative: in the sandbox. */
+  readonly source: string;
+  /** Absolute: in the image. Relative: in the sandbox. */
+  readonly target: string;
+  readonly readOnly: boolean;
+}
+
+const MOST_VOLUMES = 64;
+const LONGEST_PATH = 1024;
+
+export function volumesOf(volumes: readonly mesos.Volume[], path: string): VolumeSpec[] {
+  if (volumes.length > MOST_VOLUMES)
+    invalid(`${path} has ${volumes.length} entries; the limit is ${MOST_VOLUMES}`);
+  return volumes.map((volume, i) => {
+    const target = plainPath(volume.container_path, `${path}[${i}].container_path`);
+    if (/^(\.|\/|\/(proc|sys)(\/.*)?)$/.test(target))
+      invalid(`${path}[${i}].container_path is ${quoted(target)}; choose a path outside /proc and /sys`);
+    return { source: sourceOf(volume, `${path}[${i}]`), target, readOnly: volume.mode === 'RO' };
+  });
+}
+
+function sourceOf({ host_path, image, source }: mesos.Volume, path: string): string {
+  if (image !== undefined) unsupported(`${path}.image`);
+  if ((host_path === undefined) === (source === undefined))
+    invalid(`${path} needs either host_path or source, and not both`);
+  if (source === undefined) return plainPath(host_path!, `${path}.host_path`);
+  const { type = 'UNKNOWN', host_path: onHost, sandbox_path: inSandbox } = source;
+  if (type === 'HOST_PATH') {
+    if (onHost?.path.startsWith('/') !== true) invalid(`${path}.source.host_path.path must be absolute`);
+    if (onHost.mount_propagation?.mode === 'BIDIRECTIONAL')
+      unsupported(`${path} with BIDIRECTIONAL propagation`);
+    return plainPath(onHost.path, `${path}.source.host_path.path`);
+  }
+  if (type !== 'SANDBOX_PATH') unsupported(`${path}.source of type ${type}`);
+  if (inSandbox?.path.startsWith('/') !== false) invalid(`${path}.source.sandbox_path.path must be relative`);
+  if (inSandbox.type === 'PARENT') unsupported(`${path}.source.sandbox_path of type PARENT`);
+  return plainPath(inSandbox.path, `${path}.source.sandbox_path.path`);
+}
+
+/** Without empty parts and dots. */
+function plainPath(text: string, field: string): string {
+  const parts = text.split('/').filter((part) => part !== '' && part !== '.');
+  if (text === '' || text.length > LONGEST_PATH || text.includes('\0') || parts.includes('..'))
+    invalid(`${field} is ${quoted(text)}; a path has 1 to ${LONGEST_PATH} characters, and no ".." or NUL`);
+  return text.startsWith('/') ? `/${parts.join('/')}` : parts.join('/') || '.';
+}

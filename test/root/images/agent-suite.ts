@@ -1,0 +1,400 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import http from 'node:http';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { ContainerSettings } from '../../../lib/agent/images/settings.js';
+import type { Launch } from '../../../lib/agent/link.js';
+import type { mesos } from '../../../lib/wire/index.js';
+import { runTool } from '../../frameworks/install.js';
+import { AgentRig } from '../../support/agent/agent-process.js';
+import { launch } from '../../support/agent/launches.js';
+import { WAIT_MS, ending, resources, written } from '../../support/agent/limited-tasks.js';
+import { eventually } from '../../support/eventually.js';
+import { tempFolder } from '../../support/temp-folder.js';
+import { NO_TRACES, traces } from './box.js';
+import { ACCOUNT, REGISTRY, Registry } from './registry.js';
+
+const REPOSITORY = fileURLToPath(new URL('../../../../', import.meta.url));
+const IDLE = 'echo up; sleep 600';
+
+type More = Partial<mesos.ContainerInfo>;
+
+function docker(
+  image: string,
+  more: More = {},
+  options: Partial<mesos.ContainerInfo['docker']> = {},
+): mesos.ContainerInfo {
+  return { type: 'DOCKER', docker: { image, ...options }, ...more };
+}
+
+function unified(name: string, more: More = {}, options: Partial<mesos.Image> = {}): mesos.ContainerInfo {
+  return { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name }, ...options } }, ...more };
+}
+
+describe('an agent with images', () => {
+  const scratch = tempFolder();
+  const at = (name: string): string => path.join(scratch.path, name);
+  const registry = new Registry(at('registry'));
+  const registries = [{ host: REGISTRY, insecure: true, ...ACCOUNT }];
+  let rig: AgentRig;
+  let plain: string;
+  let launches = 0;
+
+  function start(
+    container: mesos.ContainerInfo,
+    command: string | mesos.CommandInfo,
+    size = 'cpus:1;mem:64',
+  ): Launch {
+    const info = typeof command === 'string' ? { value: command } : command;
+    return launch(rig.master, `t${++launches}`, {
+      task: { container, command: info, resources: resources(size) },
+    });
+  }
+
+  async function output(
+    container: mesos.ContainerInfo,
+    command: string | mesos.CommandInfo,
+  ): Promise<string[]> {
+    const launched = start(container, command);
+    const { state, message } = await ending(rig, launched);
+    const { taskId } = launched.task;
+    const errors = fs.existsSync(rig.sandbox(taskId, 'stderr')) ? rig.read(taskId, 'stderr') : '';
+    assert.equal(state, 'FINISHED', `${message}\n${errors}`);
+    return rig.read(taskId, 'stdout').trim().split('\n');
+  }
+
+  async function refusal(container: mesos.ContainerInfo): Promise<string> {
+    const { reason, message } = await ending(rig, start(container, 'true'));
+    assert.equal(reason, 'CONTAINER_LAUNCH_FAILED', message);
+    return message;
+  }
+
+  function withAgent(containers: Partial<ContainerSettings>, enforce = true): void {
+    before(async () => {
+      const env = { CONTAINERS: JSON.stringify({ registries, cniConfigDir: at('cni'), ...containers }) };
+      rig = new AgentRig({ env, isolation: { enforce, diskCheckMs: 1000 } });
+      await rig.start();
+    });
+    afterEach(() => {
+      assert.deepEqual(traces(), NO_TRACES);
+      assert.doesNotMatch(rig.log(), /clean-up command failed|isolator failed|cannot remove/);
+    });
+    after(() => rig.stop());
+  }
+
+  before(async () => {
+    for (const name of ['open', 'shown', 'cni']) fs.mkdirSync(at(name));
+    await registry.start();
+    plain = registry.push('plain');
+  });
+
+  after(() => {
+    registry.stop();
+    scratch.remove();
+  });
+
+  describe('and runc', () => {
+    const host = [
+      '/usr',
+      '/lib',
+      '/lib64',
+      path.dirname(process.execPath),
+      REPOSITORY,
+      fs.realpathSync(`${REPOSITORY}/node_modules`),
+    ].filter((one) => fs.existsSync(one));
+    withAgent({
+      hostPaths: [at('open')],
+      readOnlyHostPaths: [at('shown'), ...host],
+      allowedCapabilities: ['NET_RAW'],
+    });
+
+    it('pulls once for concurrent tasks, and gives each a writable layer of its own', async () => {
+      const image = registry.push('shared');
+      const script = 'echo $MESOS_TASK_ID >> /www/index.html; wc -l < /www/index.html';
+      const together = await Promise.all([1, 2, 3].map(() => output(docker(image), script)));
+      assert.deepEqual([...together.flat(), ...(await output(docker(image), script))], ['2', '2', '2', '2']);
+      assert.deepEqual([registry.requests('shared', '1'), registry.requests('shared', 'sha256')], [1, 1]);
+    });
+
+    it('follows a moved tag only if the pull is forced, and downloads nothing that it has', async () => {
+      const image = registry.push('moving', '--config.env=V=1');
+      const forced = docker(image, {}, { force_pull_image: true });
+      assert.deepEqual(await output(forced, 'echo $V'), ['1']);
+      registry.push('moving', '--config.env=V=2');
+      assert.deepEqual(await output(docker(image), 'echo $V'), ['1']);
+      for (const container of [forced, unified(image, {}, { cached: false })])
+        assert.deepEqual(await output(container, 'echo $V'), ['2']);
+      assert.equal(registry.requests('moving', 'sha256'), 2);
+    });
+
+    it('takes entrypoint, user, directory and environment from the image, unless the command has its own', async () => {
+      const script = 'echo $(id -u) $(id -G) $PWD $HOME $A $B $0; touch $MESOS_SANDBOX/made';
+      const entrypoint = ['sh', '-c', script].map((word) => `--config.entrypoint=${word}`);
+      const settings = ['cmd=default', 'user=app', 'workingdir=/www', 'env=A=image', 'env=B=image'];
+      const image = registry.push('full', ...entrypoint, ...settings.map((one) => `--config.${one}`));
+      assert.deepEqual(await output(docker(image), { shell: false }), [
+        '1234 2345 3456 /www /home/app image image default',
+      ]);
+      assert.equal(fs.statSync(rig.sandbox(`t${launches}`, 'made')).uid, 1234);
+      const environment = { variables: [{ name: 'B', value: 'task' }] };
+      const own = { shell: false, arguments: ['given'], user: 'nobody', environment };
+      assert.deepEqual(await output(unified(image), own), ['65534 65534 /www / image task given']);
+    });
+
+    it('drops capabilities and filters system calls, but grants a capability that is allowed', async () => {
+      const script =
+        "awk '/^(CapEff|NoNewPrivs|Seccomp):/ {print $2}' /proc/self/status; unshare -U true || echo refused; echo $$";
+      assert.deepEqual(await output(docker(plain), script), ['00000000a00405fb', '1', '2', 'refused', '1']);
+      const linux_info = { effective_capabilities: { capabilities: ['NET_RAW' as const] } };
+      const [granted] = await output(unified(plain, { linux_info }), { value: script, user: 'nobody' });
+      assert.equal(granted, '0000000000002000');
+    });
+
+    it('applies rlimits and the host name', async () => {
+      const rlimit_info = { rlimits: [{ type: 'RLMT_NOFILE' as const, soft: '100', hard: '200' }] };
+      const container = unified(plain, { rlimit_info, hostname: 'web-1' });
+      assert.deepEqual(await output(container, 'ulimit -n; hostname; pwd'), [
+        '100',
+        'web-1',
+        '/mnt/mesos/sandbox',
+      ]);
+    });
+
+    it('mounts allowed host paths and directories of the sandbox', async () => {
+      fs.writeFileSync(at('shown/file'), 'shown\n');
+      const volumes: mesos.Volume[] = [
+        { host_path: at('open'), container_path: '/open', mode: 'RW' },
+        { host_path: at('shown/file'), container_path: '/etc/shown', mode: 'RO' },
+        { host_path: 'a/b', container_path: '/var/data', mode: 'RW' },
+      ];
+      const script =
+        'echo 1 > /open/f; echo 2 > /var/data/f; cat /etc/shown; touch /etc/shown || echo read-only';
+      assert.deepEqual(await output(docker(plain, { volumes }), script), ['shown', 'read-only']);
+      assert.deepEqual(
+        [fs.readFileSync(at('open/f'), 'utf8'), rig.read(`t${launches}`, 'a/b/f')],
+        ['1\n', '2\n'],
+      );
+    });
+
+    it("keeps a persistent volume between containers, for the image's user", async () => {
+      const image = registry.push('keeper', '--config.user=app');
+      const container = docker(image, {
+        volumes: [{ host_path: 'data', container_path: '/var/db', mode: 'RW' }],
+      });
+      const volumes = [
+        { volume: { id: 'v', instance: 1, root: '' }, containerPath: 'data', readOnly: false },
+      ];
+      const command = { value: 'echo $MESOS_TASK_ID >> /var/db/log; cat $MESOS_SANDBOX/data/log' };
+      for (const id of ['first', 'second'])
+        await ending(rig, launch(rig.master, id, { task: { container, command }, volumes }));
+      assert.equal(rig.read('second', 'stdout'), 'first\nsecond\n');
+    });
+
+    it('refuses what its configuration does not allow, and names the key', async () => {
+      fs.symlinkSync(at('cni'), at('open/link'));
+      for (const name of ['cni', 'shown', 'open/link', 'opener']) {
+        const volumes = [{ host_path: at(name), container_path: '/x', mode: 'RW' as const }];
+        assert.match(await refusal(docker(plain, { volumes })), /is not under containers\.hostPaths/);
+      }
+      assert.match(await refusal(docker(plain, {}, { privileged: true })), /containers\.allowPrivileged/);
+      const linux_info = { bounding_capabilities: { capabilities: ['SYS_ADMIN' as const] } };
+      assert.match(
+        await refusal(unified(plain, { linux_info })),
+        /SYS_ADMIN is not in containers\.allowedCap/,
+      );
+      assert.match(await refusal(unified(plain, { network_infos: [{ name: 'other' }] })), /no network other/);
+      assert.match(
+        await refusal(docker(`${REGISTRY}/absent`)),
+        /cannot pull 127.0.0.1:5000\/absent:latest: .*manifest unknown/,
+      );
+    });
+
+    it('reports exit codes, and tells a memory kill from exit 137', async () => {
+      const chosen = await ending(rig, start(docker(plain), 'exit 137'));
+      assert.deepEqual(
+        [chosen.reason, chosen.message],
+        ['COMMAND_EXECUTOR_FAILED', 'Command exited with status 137'],
+      );
+      const hog = 'dd if=/dev/zero of=/dev/null bs=200M count=1';
+      for (const script of [hog, `${hog}; sleep 600; true`])
+        assert.equal((await ending(rig, start(docker(plain), script))).reason, 'CONTAINER_LIMITATION_MEMORY');
+    });
+
+    it('counts the writable layer against the disk limit', async () => {
+      const launched = start(
+        docker(plain),
+        'dd if=/dev/zero of=/big bs=1M count=5; sleep 600',
+        'cpus:1;mem:64;disk:1',
+      );
+      assert.equal((await ending(rig, launched)).reason, 'CONTAINER_LIMITATION_DISK');
+    });
+
+    it('gives a killed container SIGTERM, and SIGKILL if it ignores that', async () => {
+      const polite = start(
+        docker(plain),
+        'trap "echo term; exit 3" TERM; echo up; while :; do sleep 1; done',
+      );
+      const deaf = start(docker(plain), `trap "" TERM; ${IDLE}`);
+      for (const { task } of [polite, deaf]) await written(rig, task.taskId);
+      rig.master.kill(polite.task, WAIT_MS);
+      rig.master.kill(deaf.task, 100);
+      const ends = await Promise.all([polite, deaf].map((one) => ending(rig, one)));
+      assert.deepEqual(
+        ends.map(({ state }) => state),
+        ['KILLED', 'KILLED'],
+      );
+      assert.deepEqual(
+        [ends[0]!.message, rig.read(polite.task.taskId, 'stdout')],
+        ['Command exited with status 3', 'up\nterm\n'],
+      );
+    });
+
+    it("shares the host's network by default, and has only loopback with NONE", async () => {
+      const server = http.createServer((_, response) => response.end('host\n')).listen(8123, '127.0.0.1');
+      const script = 'wget -qO- http://127.0.0.1:8123/ || ls /sys/class/net';
+      try {
+        assert.deepEqual(await output(docker(plain), script), ['host']);
+        assert.deepEqual(await output(docker(plain, {}, { network: 'NONE' }), script), ['lo']);
+      } finally {
+        server.close();
+      }
+    });
+
+    it("joins an operator's CNI network, and reports the address", async () => {
+      const ipam = { type: 'host-local', subnet: '10.77.0.0/24', dataDir: at('addresses') };
+      fs.writeFileSync(
+        at('cni/own.conf'),
+        JSON.stringify({ name: 'own', cniVersion: '1.0.0', type: 'ptp', ipam }),
+      );
+      assert.deepEqual(await output(unified(plain, { network_infos: [{ name: 'own' }] }), 'hostname -i'), [
+        '10.77.0.2',
+      ]);
+      const running = rig.master.updatesOf({
+        frameworkId: 'F1',
+        taskId: `t${launches}`,
+      } as Launch['task'])[0]!;
+      assert.deepEqual(running.networks?.[0]?.ip_addresses, [{ ip_address: '10.77.0.2', protocol: 'IPv4' }]);
+    });
+
+    it('connects a container without an image to the bridge', async () => {
+      const network_infos = [{ name: 'bridge', port_mappings: [{ host_port: 31_001, container_port: 80 }] }];
+      const launched = start(
+        { type: 'MESOS', network_infos },
+        { value: 'echo plain > index.html; exec busybox httpd -f' },
+      );
+      await eventually(
+        async () => (await (await fetch('http://127.0.0.1:31001/')).text()) === 'plain\n',
+        WAIT_MS,
+      );
+      rig.master.kill(launched.task, 0);
+      await ending(rig, launched);
+    });
+
+    it('removes a container whose supervisor has died', async () => {
+      const launched = start(docker(plain, {}, { network: 'BRIDGE' }), IDLE);
+      await written(rig, launched.task.taskId);
+      process.kill(rig.holderPid(), 'SIGKILL');
+      assert.equal((await ending(rig, launched)).reason, 'EXECUTOR_TERMINATED');
+    });
+
+    it('runs a custom executor in an image', async () => {
+      const volumes = host.map((one) => ({ host_path: one, container_path: one, mode: 'RO' as const }));
+      const main = path.join(REPOSITORY, 'dist/test/support/agent/plain-executor.js');
+      const command = { value: `cat /www/index.html > /open/seen; exec ${process.execPath} ${main}` };
+      const container = unified(plain, {
+        volumes: [...volumes, { host_path: at('open'), container_path: '/open', mode: 'RW' }],
+      });
+      const executor = {
+        executor_id: { value: 'e' },
+        command,
+        container,
+        resources: resources('cpus:1;mem:256'),
+      };
+      const launched = launch(rig.master, 'of-executor', { task: { executor } });
+      await eventually(
+        () => rig.master.statesOf(launched.task).includes('RUNNING'),
+        WAIT_MS,
+        'the task runs',
+      );
+      assert.equal(fs.readFileSync(at('open/seen'), 'utf8'), 'hello\n');
+      rig.master.connection!.deliver({ kind: 'shutdown-executor', run: launched.executor! });
+      await eventually(() => fs.readdirSync(path.join(rig.folder, 'meta/containers')).length === 0, WAIT_MS);
+      await eventually(() => traces()['cgroups']!.length === 0, WAIT_MS);
+    });
+  });
+
+  describe('and crun', () => {
+    withAgent({ runtime: 'crun' });
+
+    it('holds a container to its memory limit and its seccomp profile', async () => {
+      assert.deepEqual(await output(docker(plain), 'unshare -U true || echo refused'), ['refused']);
+      const hog = start(docker(plain), 'dd if=/dev/zero of=/dev/null bs=200M count=1');
+      assert.equal((await ending(rig, hog)).reason, 'CONTAINER_LIMITATION_MEMORY');
+    });
+  });
+
+  describe('that has no limits, no password and no room in its cache', () => {
+    withAgent(
+      { registries: [{ host: REGISTRY, insecure: true }], imageCacheMb: 0, allowPrivileged: true },
+      false,
+    );
+    const auth = Buffer.from(`${ACCOUNT.username}:${ACCOUNT.password}`).toString('base64');
+    const config = {
+      value: { data: Buffer.from(JSON.stringify({ auths: { [`http://${REGISTRY}`]: { auth } } })) },
+    };
+    const withPassword = (more: More = {}): mesos.ContainerInfo =>
+      unified(plain, more, { docker: { name: plain, config } });
+    const cached = (): number => fs.readdirSync(path.join(rig.folder, 'meta/image-cache/images')).length;
+
+    it("pulls with a framework's password for that framework alone, and prunes the image only after its use", async () => {
+      const launched = start(withPassword(), IDLE);
+      await written(rig, launched.task.taskId);
+      await rig.signal('SIGKILL');
+      await rig.start();
+      assert.match(await refusal(unified(plain)), /check username and password/);
+      assert.equal(cached(), 1);
+      rig.master.kill(launched.task, 0);
+      await ending(rig, launched);
+      await eventually(() => cached() === 0, WAIT_MS, 'the image is pruned');
+    });
+
+    it('runs a container without seccomp where that is allowed', async () => {
+      const container = withPassword({ linux_info: { seccomp: { unconfined: true } } });
+      const [own] = /^Seccomp_filters:.*/m.exec(fs.readFileSync('/proc/self/status', 'utf8'))!;
+      assert.deepEqual(await output(container, 'grep Seccomp_filters /proc/self/status'), [own]);
+    });
+  });
+
+  describe('whose host lacks CNI plug-ins', () => {
+    withAgent({ cniPluginDirs: [at('shown')] });
+
+    it('names them at its start and in the failure of a task that needs them', async () => {
+      const missing = /plug-ins bridge, firewall, portmap are not in .*install containernetworking-plugins/;
+      assert.match(rig.log(), missing);
+      assert.match(await refusal(docker(plain, {}, { network: 'BRIDGE' })), missing);
+    });
+  });
+
+  describe('whose host lacks umoci', () => {
+    // In the mount namespace of the box only.
+    before(() => runTool('mount', ['--bind', '/dev/null', '/usr/bin/umoci']));
+    after(() => runTool('umount', ['/usr/bin/umoci']));
+    withAgent({});
+
+    it('names it at its start and in the failure of a task', async () => {
+      assert.match(rig.log(), /install umoci on its host/);
+      assert.match(await refusal(docker(plain)), /install umoci on its host/);
+    });
+  });
+
+  describe('that allows privileged containers', () => {
+    withAgent({ allowPrivileged: true });
+
+    it('lets only those mount a file system', async () => {
+      const script = 'mount -t tmpfs none /www && echo mounted || echo refused';
+      assert.deepEqual(await output(docker(plain, {}, { privileged: true }), script), ['mounted']);
+      assert.deepEqual(await output(docker(plain), script), ['refused']);
+    });
+  });
+});

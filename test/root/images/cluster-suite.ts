@@ -1,0 +1,167 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { stringify } from 'yaml';
+import {
+  Framework,
+  hasEnded,
+  taskInfo,
+  type Offer,
+  type TaskInfo,
+  type TaskStatus,
+} from '../../../lib/client/index.js';
+import { eventually } from '../../support/eventually.js';
+import { LoneMaster } from '../../support/lone-master.js';
+import { tempFolder } from '../../support/temp-folder.js';
+import { TepuiProcess } from '../../support/tepui-process.js';
+import { NO_TRACES, traces } from './box.js';
+import { ACCOUNT, REGISTRY, Registry } from './registry.js';
+
+const WAIT_MS = 90_000;
+const PORT = 31_000;
+
+async function page(address: string): Promise<string> {
+  const response = await fetch(`http://${address}/`, { signal: AbortSignal.timeout(10_000) });
+  return response.text();
+}
+
+describe('a cluster with an image in a local registry', () => {
+  const scratch = tempFolder();
+  const registry = new Registry(path.join(scratch.path, 'registry'));
+  const config = path.join(scratch.path, 'a1.yaml');
+  let master: LoneMaster;
+  let agent: TepuiProcess;
+  let web: string;
+
+  async function tepui(
+    command: string,
+    ...args: string[]
+  ): Promise<{ code: number | null; stdout: string; stderr: string }> {
+    const process = new TepuiProcess([command, '--masters', master.address, ...args]);
+    const { code } = await process.whenEnded;
+    return { code, stdout: process.stdout, stderr: process.stderr };
+  }
+
+  before(async () => {
+    await registry.start();
+    web = registry.push(
+      'web',
+      ...['httpd', '-f', '-p', '80', '-h', '/www'].map((word) => `--config.cmd=${word}`),
+    );
+    master = await LoneMaster.in(scratch.path);
+    await master.start();
+    const containers = { registries: [{ host: REGISTRY, insecure: true, ...ACCOUNT }] };
+    const dataDir = path.join(scratch.path, 'a1');
+    fs.writeFileSync(
+      config,
+      stringify({ id: 'a1', dataDir, masters: [master.address], isolation: { enforce: true }, containers }),
+    );
+    agent = new TepuiProcess(['agent', '--config', config]);
+  });
+
+  after(async () => {
+    agent.child.kill('SIGKILL');
+    await master.end();
+    registry.stop();
+    scratch.remove();
+  });
+
+  it('runs a command in the image with tepui run', async () => {
+    const { code, stdout, stderr } = await tepui(
+      'run',
+      '--name',
+      'once',
+      '--image',
+      web,
+      '--',
+      'cat',
+      '/www/index.html',
+    );
+    assert.equal(code, 0, stdout + stderr);
+    assert.match(stdout, /^hello$/m);
+  });
+
+  it('serves HTTP on a mapped port, through kill -9 of the agent, and leaves nothing behind when killed', async () => {
+    const offers: Offer[] = [];
+    const updates: TaskStatus[] = [];
+    const handlers = {
+      offers: (more: readonly Offer[]) => void offers.push(...more),
+      update: (status: TaskStatus) => void updates.push(status),
+    };
+    const framework = new Framework({ addresses: [master.address], name: 'web', handlers });
+    await framework.start();
+    await eventually(() => offers.length > 0, WAIT_MS, 'an offer');
+    const task: TaskInfo = taskInfo(offers[0]!, {
+      id: 'web',
+      image: web,
+      cpus: 1,
+      memMb: 64,
+      ports: [PORT],
+      containerPorts: [80],
+    });
+    await framework.accept([offers[0]!.id.value], [task]);
+    await eventually(
+      () => updates.some(({ state }) => state === 'TASK_RUNNING' || hasEnded(state)),
+      WAIT_MS,
+      'the task runs',
+    );
+    const { state, message, container_status: status } = updates.at(-1)!;
+    assert.equal(state, 'TASK_RUNNING', message);
+    await eventually(
+      async () => (await page(`127.0.0.1:${PORT}`)) === 'hello\n',
+      WAIT_MS,
+      'the mapped port answers',
+    );
+    assert.equal(await page(status!.network_infos![0]!.ip_addresses![0]!.ip_address!), 'hello\n');
+    const running = traces();
+    assert.deepEqual(
+      Object.keys(running).filter((kind) => running[kind]!.length === 0),
+      [],
+    );
+
+    agent.child.kill('SIGKILL');
+    await agent.whenEnded;
+    assert.equal(await page(`127.0.0.1:${PORT}`), 'hello\n');
+    agent = new TepuiProcess(['agent', '--config', config]);
+    await eventually(
+      async () => (await tepui('exec', 'web', '--', 'true')).code === 0,
+      WAIT_MS,
+      'the agent is back',
+    );
+
+    const inside = await tepui(
+      'exec',
+      'web',
+      '--',
+      'sh',
+      '-c',
+      'cat /www/index.html; echo $MESOS_SANDBOX; grep Seccomp: /proc/self/status; exit 7',
+    );
+    assert.deepEqual(inside, { code: 7, stdout: 'hello\n/mnt/mesos/sandbox\nSeccomp:\t2\n', stderr: '' });
+    assert.match((await tepui('exec', '--tty', 'web', '--', 'tty')).stdout, /\/dev\/pts\/0\r\n/);
+    const abandoned = new TepuiProcess([
+      'exec',
+      '--masters',
+      master.address,
+      'web',
+      '--',
+      'sh',
+      '-c',
+      'trap "" TERM HUP; echo up; exec sleep 600',
+    ]);
+    await eventually(() => abandoned.stdout === 'up\n', WAIT_MS, 'the command runs');
+    abandoned.child.kill('SIGKILL');
+    await eventually(
+      () => traces()['processes']!.length === running['processes']!.length,
+      WAIT_MS,
+      'it is killed',
+    );
+
+    await framework.kill('web');
+    await eventually(() => hasEnded(updates.at(-1)!.state), WAIT_MS, 'the task ends');
+    assert.equal(updates.at(-1)!.state, 'TASK_KILLED');
+    assert.deepEqual(traces(), NO_TRACES);
+    assert.deepEqual(fs.readdirSync(path.join(scratch.path, 'a1/meta/containers')), []);
+    await framework.teardown();
+  });
+});

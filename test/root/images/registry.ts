@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { spawn, type ChildProcess } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { stringify } from 'yaml';
+import { runTool } from '../../frameworks/install.js';
+import { eventually } from '../../support/eventually.js';
+
+/** The box has its own loopback, so this port is free. */
+export const REGISTRY = '127.0.0.1:5000';
+export const ACCOUNT = { username: 'tester', password: 'open sesame' };
+/** The line for ACCOUNT, with bcrypt at its lowest cost. */
+const HTPASSWD = 'tester:$2b$04$Igs5RjKeKhcCsEidQCXh3.NtFSsgza.8Mnauz8n02k4Znfkzh0L.m\n';
+
+/** A registry with a password and without TLS, and images of BusyBox to put in it. */
+export class Registry {
+  private readonly directory: string;
+  private server: ChildProcess | undefined;
+
+  constructor(directory: string) {
+    this.directory = directory;
+  }
+
+  async start(): Promise<void> {
+    assert.equal(process.env['IN_BOX'], '1', 'run this suite through test/root/images.test.ts');
+    fs.mkdirSync(this.directory, { recursive: true });
+    fs.writeFileSync(this.path('htpasswd'), HTPASSWD);
+    const config = {
+      version: '0.1',
+      storage: { filesystem: { rootdirectory: this.path('data') } },
+      http: { addr: REGISTRY },
+      auth: { htpasswd: { realm: 'test', path: this.path('htpasswd') } },
+    };
+    fs.writeFileSync(this.path('config.yml'), stringify(config));
+    const log = fs.openSync(this.path('log'), 'a');
+    this.server = spawn('docker-registry', ['serve', this.path('config.yml')], {
+      stdio: ['ignore', log, log],
+    });
+    fs.closeSync(log);
+    await eventually(
+      async () => (await fetch(`http://${REGISTRY}/v2/`)).status === 401,
+      60_000,
+      'the registry listens',
+    );
+    this.makeBase();
+  }
+
+  /** Pushes BusyBox with these options of `umoci config`, and returns its reference. */
+  push(name: string, ...options: string[]): string {
+    const tagged = `${this.path('layout')}:${name}`;
+    runTool('umoci', ['config', '--image', `${this.path('layout')}:base`, '--tag', name, ...options]);
+    const access = ['--dest-tls-verify=false', `--dest-creds=${ACCOUNT.username}:${ACCOUNT.password}`];
+    runTool('skopeo', ['copy', '--quiet', ...access, `oci:${tagged}`, `docker://${REGISTRY}/${name}:1`]);
+    return `${REGISTRY}/${name}:1`;
+  }
+
+  /** How often a manifest of the repository was fetched by tag, or by digest, as each download does once. */
+  requests(name: string, by: '1' | 'sha256'): number {
+    return fs.readFileSync(this.path('log'), 'utf8').split(`"GET /v2/${name}/manifests/${by}`).length - 1;
+  }
+
+  stop(): void {
+    this.server?.kill('SIGKILL');
+  }
+
+  private makeBase(): void {
+    const root = this.path('files');
+    for (const name of ['bin', 'etc', 'www']) fs.mkdirSync(path.join(root, name), { recursive: true });
+    fs.copyFileSync('/bin/busybox', path.join(root, 'bin/busybox'));
+    for (const applet of runTool('/bin/busybox', ['--list']).trim().split('\n'))
+      if (applet !== 'busybox') fs.symlinkSync('busybox', path.join(root, 'bin', applet));
+    fs.writeFileSync(
+      path.join(root, 'etc/passwd'),
+      'root:x:0:0::/root:/bin/sh\napp:x:1234:2345::/home/app:/bin/sh\n',
+    );
+    fs.writeFileSync(path.join(root, 'etc/group'), 'root:x:0:\napp:x:2345:\nextra:x:3456:app\n');
+    fs.writeFileSync(path.join(root, 'www/index.html'), 'hello\n');
+    runTool('chmod', ['-R', 'a+rX', root]);
+    const base = `${this.path('layout')}:base`;
+    runTool('umoci', ['init', '--layout', this.path('layout')]);
+    runTool('umoci', ['new', '--image', base]);
+    runTool('tar', ['-C', root, '-cf', this.path('layer.tar'), '.']);
+    runTool('umoci', ['raw', 'add-layer', '--image', base, this.path('layer.tar')]);
+  }
+
+  private path(name: string): string {
+    return path.join(this.directory, name);
+  }
+}
