@@ -1,6 +1,15 @@
 import { userInfo } from 'node:os';
 import type { TepuiError } from '../base/index.js';
-import type { EventFailure, EventMessage, FrameworkInfo, Labels, Offer, TaskStatus } from './mesos.js';
+import type {
+  EventFailure,
+  EventMessage,
+  FrameworkInfo,
+  Labels,
+  Offer,
+  OfferConstraints,
+  OfferFilters,
+  TaskStatus,
+} from './mesos.js';
 import type { ConnectionOptions } from './connection.js';
 
 export interface FrameworkOptions extends ConnectionOptions {
@@ -11,6 +20,12 @@ export interface FrameworkOptions extends ConnectionOptions {
   readonly user?: string;
   /** Also get offers of agents that have `gpus`. As in Mesos, other frameworks get nothing of those agents. */
   readonly gpus?: boolean;
+  /** Also get offers of agents outside the masters' region. */
+  readonly regionAware?: boolean;
+  /** By role: which agents may be offered. */
+  readonly offerConstraints?: OfferConstraints;
+  /** By role: the smallest offer that is of use. */
+  readonly offerFilters?: Readonly<Record<string, OfferFilters>>;
   readonly principal?: string;
   readonly hostname?: string;
   readonly webuiUrl?: string;
@@ -67,9 +82,12 @@ export function frameworkInfo(options: FrameworkOptions): FrameworkInfo {
     roles: options.roles ?? ['*'],
     failover_timeout: (options.failoverTimeoutMs ?? DEFAULT_FAILOVER_TIMEOUT_MS) / 1000,
     checkpoint: true,
-    capabilities: [...CAPABILITIES, ...(options.gpus === true ? (['GPU_RESOURCES'] as const) : [])].map(
-      (type) => ({ type }),
-    ),
+    capabilities: [
+      ...CAPABILITIES,
+      ...(options.gpus === true ? (['GPU_RESOURCES'] as const) : []),
+      ...(options.regionAware === true ? (['REGION_AWARE'] as const) : []),
+    ].map((type) => ({ type })),
+    ...(options.offerFilters === undefined ? {} : { offer_filters: options.offerFilters }),
     ...(options.principal === undefined ? {} : { principal: options.principal }),
     ...(options.hostname === undefined ? {} : { hostname: options.hostname }),
     ...(options.webuiUrl === undefined ? {} : { webui_url: options.webuiUrl }),

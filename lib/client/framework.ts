@@ -70,6 +70,7 @@ export class Framework {
       endpoints: this.endpoints,
       world: ports.world,
       info,
+      constraints: options.offerConstraints,
       suppressed: () => this.suppressed.list,
       id: this.id,
       callTimeoutMs: options.callTimeoutMs ?? 30_000,

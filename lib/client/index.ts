@@ -37,6 +37,8 @@ export type {
   Filters,
   Labels,
   Offer,
+  OfferConstraints,
+  OfferFilters,
   Resource,
   TaskInfo,
   TaskState,

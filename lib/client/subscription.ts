@@ -3,7 +3,7 @@ import { errorOf, type SchedulerReply } from '../wire/index.js';
 import type { Door, DoorStream } from './door.js';
 import type { Endpoints } from './endpoints.js';
 import { Link } from './link.js';
-import type { Call, Event, FrameworkInfo } from './mesos.js';
+import type { Call, Event, FrameworkInfo, OfferConstraints } from './mesos.js';
 import type { StreamTypes } from './messages.js';
 import { isRepeatable } from './refusals.js';
 import { Session } from './session.js';
@@ -16,6 +16,7 @@ export interface SubscriptionOptions {
   readonly world: World;
   /** Without the id. */
   readonly info: FrameworkInfo;
+  readonly constraints?: OfferConstraints | undefined;
   readonly id: string;
   /** Roles that are to get no offers, asked for at each subscription. */
   readonly suppressed: () => readonly string[];
@@ -100,11 +101,15 @@ export class Subscription {
   }
 
   private subscribe(stream: SchedulerStream, door: Door): void {
-    const { id: value, info, suppressed } = this.options;
+    const { id: value, info, suppressed, constraints } = this.options;
     const number = this.session.numberOutside();
     this.stream = { door, stream };
     this.stage = { kind: 'subscribing', sequence: number.sequence };
-    const subscribe = { framework_info: { ...info, id: { value } }, suppressed_roles: suppressed() };
+    const subscribe = {
+      framework_info: { ...info, id: { value } },
+      suppressed_roles: suppressed(),
+      ...(constraints && { offer_constraints: constraints }),
+    };
     stream.write({ ...number, call: { type: 'SUBSCRIBE', framework_id: { value }, subscribe } });
   }
 

@@ -14,6 +14,7 @@ const SAMPLE = [
   'processes/bad-input',
   'processes/debug-a-task',
   'processes/example-framework',
+  'processes/fault-domains',
   'processes/first-steps',
   'processes/http',
   'processes/mesos-conformance',
