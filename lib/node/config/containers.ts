@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { CAPABILITIES } from '../../agent/images/runtime/capabilities.js';
 import { CONTAINER_SETTINGS as DEFAULTS, type ContainerSettings } from '../../agent/images/settings.js';
 import { REGISTRY_NAME, namesRegistry } from '../../wire/index.js';
-import { secret } from './fields.js';
+import { localPath, secret } from './fields.js';
 
 const registryName = z
   .string()
@@ -79,7 +79,5 @@ export const containersSchema: z.ZodType<ContainerSettings, object> = z.strictOb
     .array(absolutePath)
     .default([...DEFAULTS.cniPluginDirs])
     .describe('The directories with CNI plug-ins.'),
-  cniConfigDir: absolutePath
-    .optional()
-    .describe('A directory with the configurations of further CNI networks.'),
+  cniConfigDir: localPath.optional().describe('A directory with the configurations of further CNI networks.'),
 });

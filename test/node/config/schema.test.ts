@@ -4,6 +4,7 @@ import type { NodeId } from '../../../lib/base/index.js';
 import { EXECUTOR_TIMING } from '../../../lib/agent/executors/types.js';
 import { LOG_SETTINGS, SANDBOX_SETTINGS } from '../../../lib/agent/logs/settings.js';
 import { FETCHER_LIMITS } from '../../../lib/agent/fetcher/limits.js';
+import { CONTAINER_SETTINGS } from '../../../lib/agent/images/settings.js';
 import { ISOLATION_SETTINGS } from '../../../lib/agent/isolation/settings.js';
 import { defaultBudgetMb } from '../../../lib/node/config/memory.js';
 import { agentSchema, masterSchema } from '../../../lib/node/config/schema.js';
@@ -166,6 +167,7 @@ describe("an agent's configuration", () => {
       executors: EXECUTOR_TIMING,
       fetcher: FETCHER_LIMITS,
       isolation: ISOLATION_SETTINGS,
+      containers: CONTAINER_SETTINGS,
       logLevel: 'info',
     });
   });

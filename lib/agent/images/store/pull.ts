@@ -53,7 +53,7 @@ export class Pull {
     const auths = auth === undefined ? {} : { [registry]: { auth } };
     fs.writeFileSync(path.join(this.cwd, 'auth.json'), JSON.stringify({ auths }), { mode: 0o600 });
     const pinned = name.split('@')[1];
-    const options = ['--raw', '--authfile=auth.json', `--tls-verify=${!insecure}`];
+    const options = ['--raw', '--authfile=auth.json', ...(insecure ? ['--tls-verify=false'] : [])];
     const manifest = await this.run('skopeo', 'inspect', ...options, `docker://${name}`);
     return pinned ?? `sha256:${sha256(manifest)}`;
   }
@@ -62,7 +62,7 @@ export class Pull {
   async unpack(digest: string): Promise<ImageFacts> {
     const { repository, insecure } = this.source;
     const options = ['--quiet', '--remove-signatures', '--retry-times=2', '--src-authfile=auth.json'];
-    const from = [`--src-tls-verify=${!insecure}`, `docker://${repository}@${digest}`];
+    const from = [...(insecure ? ['--src-tls-verify=false'] : []), `docker://${repository}@${digest}`];
     await this.run('skopeo', 'copy', ...options, ...from, 'oci:layout:pulled');
     const config = this.config();
     fs.mkdirSync(path.join(this.cwd, 'image'));
