@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { must, type AgentId, type TaskId } from '../../lib/base/index.js';
 import { isDrained, maintenanceSchedule, maintenanceStatus } from '../../lib/master/maintenance/index.js';
 import { commandsOf, type ChangeCall } from '../../lib/master/operator/commands.js';
+import { scalars } from '../../lib/resources/index.js';
 import { TASK_STATE } from '../../lib/state/index.js';
 import { nanosecondsOf, type master, type mesos } from '../../lib/wire/index.js';
+import { reserved, volume } from '../state/support/accepts.js';
 import { HttpScheduler } from './http-scheduler.js';
 import { World, keepAlive, resources, taskInfo } from './world.js';
 
@@ -150,6 +152,24 @@ describe('a maintenance schedule', () => {
     assert.throws(() => cluster.operate(schedule([])), /is down; keep it in the schedule/);
     cluster.operate(UP);
     assert.deepEqual(maintenanceSchedule(machine), {});
+  });
+
+  it('does not take down an agent that has a persistent volume', () => {
+    const cluster = new Cluster();
+    cluster.world.addAgent('a2', scalars({ disk: 100 }));
+    const agent_id = { value: 'a2' };
+    cluster.operate({
+      type: 'RESERVE_RESOURCES',
+      reserve_resources: { agent_id, resources: reserved('disk:10', 'db') },
+    });
+    cluster.operate({
+      type: 'CREATE_VOLUMES',
+      create_volumes: { agent_id, volumes: [volume('v', 10, 'db')] },
+    });
+    const machines = [{ hostname: 'a2.test' }];
+    cluster.operate(schedule(machines));
+    const down = { type: 'START_MAINTENANCE', start_maintenance: { machines } } as const;
+    assert.throws(() => cluster.operate(down), /a2.test would lose its persistent volumes \(1\)/);
   });
 
   it('refuses calls that make no sense', () => {

@@ -29,6 +29,7 @@ export function machinesDownWrite(machine: Machine, ids: readonly mesos.MachineI
   const named = scheduled(machine, ids);
   const already = named.find(({ down }) => down);
   if (already !== undefined) invalid(`${nameOf(already.id)} is already down`);
+  checkNoVolumes(machine, ids);
   const { schedule, down } = planOf(machine);
   return planWrite(machine, { schedule, down: [...down, ...named.map(({ id }) => id)] });
 }
@@ -71,6 +72,18 @@ export function maintenanceStatus(machine: Machine): maintenance.ClusterStatus {
     })),
     down_machines: down,
   };
+}
+
+/** Volumes belong to an agent's id, which does not outlive the agent's removal. */
+function checkNoVolumes(machine: Machine, ids: readonly mesos.MachineID[]): void {
+  const hosts = new Set(ids.flatMap(({ hostname, ip }) => [hostname?.toLowerCase(), ip]));
+  for (const { agentId, hostname, volumes } of machine.agents.list()) {
+    const count = volumes.filter(({ destroyed }) => !destroyed).length;
+    if (count > 0 && hosts.has(hostname.toLowerCase()))
+      invalid(
+        `agent ${agentId} on ${hostname} would lose its persistent volumes (${count}); use DRAIN_AGENT to keep them, or MARK_AGENT_GONE first to give them up`,
+      );
+  }
 }
 
 function scheduled(machine: Machine, ids: readonly mesos.MachineID[]): ScheduledMachine[] {

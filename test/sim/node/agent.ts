@@ -13,10 +13,14 @@ import type { Ledger } from './ledger.js';
 import { Line } from './line.js';
 import type { Mark } from './marks.js';
 import type { SimNode } from './node.js';
+import type { TenantRules } from './tenant-rules.js';
+import { DISK_MB } from './tenant.js';
 
 export interface AgentPorts {
   readonly calls: Calls;
   readonly ledger: Ledger;
+  /** Null in runs without tenants. */
+  readonly tenants: TenantRules | null;
   readonly note: (what: 'call' | 'answer', x: number, y: number, text: string) => void;
   readonly mark: (mark: Mark) => void;
   /** A rule was broken in a callback of this agent. */
@@ -130,8 +134,8 @@ export class SimAgent {
       }),
       incarnation: (this.machine * 4096 + this.incarnation).toString(16).padStart(16, '0'),
       clusterId: this.clusterId,
-      protocol: 0,
-      moreResources: [],
+      protocol: this.ports.tenants === null ? 0 : 1,
+      moreResources: this.ports.tenants === null ? [] : [DISK],
       enforced: [],
       executors: [],
     });
@@ -156,9 +160,11 @@ export class SimAgent {
       case 'shutdownExecutor':
       case 'executorExitCommitted':
       case 'executorMessage':
-      case 'deleteVolume':
       case 'relayedCall':
         throw new Error(`${message.kind} for an agent that runs no executor`);
+      case 'deleteVolume':
+        this.ports.tenants?.deletes(this.agentId!, message);
+        return this.line?.send({ ...message, kind: 'volumeDeleted' });
       case 'registered':
         this.agentId = message.agentId;
         this.clusterId = message.clusterId;
@@ -168,7 +174,7 @@ export class SimAgent {
           this.tasks.delete(`${frameworkId} ${taskId}`);
         return this.resend();
       case 'launch':
-        this.launch(message.frameworkId, message.task.task_id.value as TaskId);
+        this.launch(message);
         return this.knows(message.revision);
       case 'kill':
         this.end(`${message.frameworkId} ${message.taskId}`, 'TASK_KILLED');
@@ -182,10 +188,12 @@ export class SimAgent {
     }
   }
 
-  private launch(frameworkId: FrameworkId, taskId: TaskId): void {
+  private launch({ frameworkId, task, volumes }: Extract<MasterMessage, { kind: 'launch' }>): void {
+    const taskId = task.task_id.value as TaskId;
     const name = `${frameworkId} ${taskId}`;
     if (this.tasks.has(name)) return;
     this.ports.ledger.starts(this.agentId!, frameworkId, taskId);
+    this.ports.tenants?.starts(this.agentId!, task, volumes);
     this.tasks.set(name, { frameworkId, taskId, updates: [], committed: 0, ended: false });
     this.former = copyOf(this.tasks);
     this.update(name, 'TASK_RUNNING');
@@ -279,6 +287,7 @@ export class SimAgent {
   }
 }
 
+const DISK: mesos.Resource = { name: 'disk', type: 'SCALAR', scalar: { value: DISK_MB } };
 const INFO = infoOf(4, 1024);
 /** Enough for one task. */
 const LITTLE = infoOf(0.5, 64);

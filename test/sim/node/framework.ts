@@ -7,12 +7,15 @@ import {
   type Random,
   type SessionId,
 } from '../../../lib/base/index.js';
+import { quotaWrite } from '../../../lib/master/index.js';
+import { encodeCommand } from '../../../lib/state/index.js';
 import type { SchedulerReply, SchedulerRequest, mesos } from '../../../lib/wire/index.js';
 import { isRepeatable } from '../../../lib/client/refusals.js';
 import { check } from '../violation.js';
 import type { AgentPorts } from './agent.js';
 import { Line } from './line.js';
 import type { SimNode } from './node.js';
+import { LIMITS, ROLE, tenantPlan } from './tenant.js';
 
 type Refusal = Extract<SchedulerReply, { readonly kind: 'refused' }>['refusal'];
 
@@ -59,7 +62,8 @@ export class SimFramework {
   }
 
   start(): void {
-    this.connect();
+    if (this.ports.tenants === null) this.connect();
+    else this.setQuota();
     this.look();
   }
 
@@ -119,9 +123,27 @@ export class SimFramework {
           name: `f${this.machine}`,
           failover_timeout: 3600,
           capabilities: [{ type: 'PARTITION_AWARE' }],
+          ...(this.ports.tenants === null ? {} : { role: ROLE }),
           ...(this.id === null ? {} : { id: { value: this.id } }),
         },
       },
+    });
+  }
+
+  /** Before it subscribes, so that the limits hold from its first offer. */
+  private setQuota(): void {
+    const { calls } = this.ports;
+    const limits = { cpus: { value: LIMITS.cpus }, disk: { value: LIMITS.disk } };
+    const to = pick(this.random, calls.nodes).number;
+    const asked = calls.ask<boolean>(this.machine, to, 2000, ({ member }, done) => {
+      const command = quotaWrite(member.machine, [{ role: ROLE, limits }], true);
+      member.propose(encodeCommand(command), (outcome) =>
+        done(outcome.kind === 'applied' && outcome.result.ok),
+      );
+    });
+    void asked.then((reply) => {
+      const isSet = reply.kind === 'answer' && reply.value;
+      calls.after(RECONNECT_MS, () => (isSet ? this.connect() : this.setQuota()));
     });
   }
 
@@ -244,12 +266,14 @@ export class SimFramework {
 
   private accept(offer: mesos.Offer): void {
     const names = Array.from({ length: between(this.random, 1, 3) }, () => `t${++this.names}`);
+    const plan = this.ports.tenants && tenantPlan(this.random, offer);
+    const task_infos = names.map((name, i) => task(name, offer, i === 0 ? plan?.volumes : []));
     this.call(
       {
         type: 'ACCEPT',
         accept: {
           offer_ids: [offer.id],
-          operations: [{ type: 'LAUNCH', launch: { task_infos: names.map((name) => task(name, offer)) } }],
+          operations: [...(plan?.operations ?? []), { type: 'LAUNCH', launch: { task_infos } }],
           filters: { refuse_seconds: 1 },
         },
       },
@@ -296,7 +320,7 @@ export class SimFramework {
   }
 }
 
-function task(name: string, offer: mesos.Offer): mesos.TaskInfo {
+function task(name: string, offer: mesos.Offer, volumes: readonly mesos.Resource[] = []): mesos.TaskInfo {
   const scalar = (resource: string, value: number): mesos.Resource => {
     return { name: resource, type: 'SCALAR', scalar: { value } };
   };
@@ -304,7 +328,7 @@ function task(name: string, offer: mesos.Offer): mesos.TaskInfo {
     name,
     task_id: { value: name },
     agent_id: offer.agent_id,
-    resources: [scalar('cpus', 0.5), scalar('mem', 64)],
+    resources: [scalar('cpus', 0.5), scalar('mem', 64), ...volumes],
     command: { value: 'true' },
   };
 }

@@ -423,6 +423,34 @@ const REVIEWED: readonly Mutant[] = [
   ]),
 ];
 
+const TENANTS: readonly Mutant[] = [
+  mutant('reservations-not-carried-over', 'an agent that registers again has only what it declares', [
+    'state/agents/apply',
+    'carriedOver(before.resources, declared.resources)',
+    'declared.resources',
+  ]),
+  mutant('live-volume-deleted', 'agents are asked to delete volumes that were not destroyed', [
+    'master/agents/volumes',
+    '!destroyed || ',
+    '',
+  ]),
+  mutant('volume-instance-reused', 'a new volume gets the directory of one that was destroyed', [
+    'state/conversions/draft',
+    'Math.max(revision, ',
+    'Math.max(1, ',
+  ]),
+  mutant('quota-lost-at-failover', 'a new leader knows only the quotas that are set in its term', [
+    'master/allocator/inventory',
+    'this.refreshQuotas();',
+    '',
+  ]),
+  mutant('reservations-outside-quota', 'reserved resources do not count against the limit of their role', [
+    'master/allocator/inventory',
+    'this.ledger.consume(role, quantities([resource]), sign);',
+    '',
+  ]),
+];
+
 /** Faults in what surrounds consensus, found by simulating whole nodes. */
 export const NODE_MUTANTS: readonly Mutant[] = [
   ...DURABILITY,
@@ -438,4 +466,5 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   ...NUMBERS,
   ...SESSIONS,
   ...REVIEWED,
+  ...TENANTS,
 ];

@@ -52,6 +52,8 @@ export interface ClusterOptions {
   readonly taskMs: number;
   /** Frameworks kill tasks, and ask about them, right behind the call that launches them. */
   readonly hasty: boolean;
+  /** Frameworks share a role with a quota, reserve disk and use volumes. */
+  readonly tenants: boolean;
 }
 
 /** Clients of ZooKeeper's protocol. */
@@ -155,7 +157,7 @@ function clients(random: Random): ClientOptions {
   };
 }
 
-function cluster(random: Random): Omit<ClusterOptions, 'hasty'> {
+function cluster(random: Random): Omit<ClusterOptions, 'hasty' | 'tenants'> {
   const on = chance(random, 0.4);
   const [agents, frameworks] = [between(random, 1, 3), between(random, 1, 2)];
   return { agents: on ? agents : 0, frameworks: on ? frameworks : 0, taskMs: pick(random, [500, 2000]) };
@@ -245,12 +247,14 @@ export function drawNodeOptions(random: Random): NodeOptions {
   const agentMs = sometimes(random, 1500, 8000);
   const act = pick(random, ACTS);
   const cutLagBytes = pick(random, [1, limited.cutLagBytes]);
+  const packBytes = pick(random, [100, 1000, PACK_BYTES, PACK_BYTES]);
+  const tenants = chance(random, 0.5);
   return {
     ...options,
     limits: { ...limited, cutLagBytes },
-    cluster: { ...options.cluster, hasty },
+    cluster: { ...options.cluster, hasty, tenants },
     faults: { ...options.faults, agentMs },
     act,
-    packBytes: pick(random, [100, 1000, PACK_BYTES, PACK_BYTES]),
+    packBytes,
   };
 }

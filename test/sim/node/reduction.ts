@@ -19,6 +19,7 @@ export const PARTS = [
   'operator',
   'partial-heal',
   'haste',
+  'tenants',
   'last-act',
 ] as const;
 
@@ -45,6 +46,7 @@ export function reduced(options: NodeOptions, { without, clients }: Reduction): 
       ...cluster,
       ...(off('tasks') ? { agents: 0, frameworks: 0 } : {}),
       hasty: cluster.hasty && !off('haste'),
+      tenants: cluster.tenants && !off('tenants'),
     },
     sessions: { ...options.sessions, clients: kept('sessions', options.sessions.clients) },
     operator: off('operator') ? { ...options.operator, changeMs: 0, spares: 0 } : options.operator,

@@ -10,6 +10,7 @@ import { LastAct } from './last-act.js';
 import { drawNodeOptions, type NodeOptions } from './options.js';
 import { reduced, type Reduction } from './reduction.js';
 import { PartialHealing, type Phases } from './partial-heal.js';
+import { hasUndeletedVolumes } from './tenant-rules.js';
 import { NodeTrace } from './trace.js';
 import { World } from './world.js';
 
@@ -125,6 +126,12 @@ class NodeRun {
     await this.quiet();
     await this.drained(Promise.all(clients));
     await this.demand('L5', 'end of every task', () => this.tasksEnded(), 40 * SECOND);
+    await this.demand(
+      'L5',
+      'deletion of every destroyed volume',
+      () => !hasUndeletedVolumes(world.oracle.machine),
+      30 * SECOND,
+    );
     this.finish();
     await this.lastAct.play();
   }

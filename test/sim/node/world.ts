@@ -39,6 +39,7 @@ import { attach, consensusOf } from './observe.js';
 import { readDisk } from './on-disk.js';
 import type { NodeOptions } from './options.js';
 import { Oracle } from './oracle.js';
+import { TenantRules } from './tenant-rules.js';
 import type { NodeTrace } from './trace.js';
 import { describe as describeMessage } from '../trace.js';
 import { SimWires } from './wire.js';
@@ -63,8 +64,13 @@ export class World {
   readonly nodes: readonly SimNode[];
   readonly wires: SimWires;
   readonly ledger: Ledger = new Ledger();
+  /** Null in runs without tenants. */
+  readonly tenants: TenantRules | null;
   readonly oracle: Oracle = new Oracle(
-    (events, machine) => this.ledger.applied(events, machine),
+    (events, machine) => {
+      this.ledger.applied(events, machine);
+      this.tenants?.applied(events, machine);
+    },
     (index, configuration) => this.council.committed(index, configuration),
   );
   readonly council: Council = new Council(
@@ -113,6 +119,7 @@ export class World {
     this.options = options;
     this.schedule = schedule;
     this.trace = trace;
+    this.tenants = options.cluster.tenants ? new TenantRules((mark) => this.marks.see(mark)) : null;
     this.bounds = new Bounds(options.limits, () => schedule.now);
     const { members, clients } = options;
     const { agents, frameworks } = options.cluster;
@@ -603,6 +610,7 @@ export class World {
     return {
       calls: this.calls,
       ledger: this.ledger,
+      tenants: this.tenants,
       note: (what, x, y, text) => this.trace.event(this.schedule.now, what, 64 + i, x, y, text),
       mark: (mark) => this.marks.see(mark),
       fail: (error) => this.fail(error),

@@ -8,6 +8,7 @@ export interface LaunchOptions {
   readonly task?: Partial<mesos.TaskInfo>;
   readonly framework?: Partial<mesos.FrameworkInfo>;
   readonly volumes?: readonly VolumeUse[];
+  readonly executorVolumes?: readonly VolumeUse[];
   readonly reportStarting?: boolean;
   /** Default: the revision of this launch, which begins a new run. */
   readonly executorRevision?: number;
@@ -26,7 +27,7 @@ export function launch(master: MasterDouble, taskId: string, options: LaunchOpti
     framework: { user: '', name: 'f', ...options.framework },
     reportStarting: options.reportStarting ?? false,
     volumes: options.volumes ?? [],
-    executorVolumes: [],
+    executorVolumes: options.executorVolumes ?? [],
     executorRevision: options.executorRevision ?? revision,
   });
   master.connection?.deliver(order);

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import type { Launch } from '../../lib/agent/link.js';
+import { atSandboxEntry } from '../../lib/agent/volumes/sandbox-entry.js';
+import type { VolumeUse } from '../../lib/wire/index.js';
+import { statusOf } from '../support/agent/executor-client.js';
+import { ExecutorHarness, LIMIT_MS } from '../support/agent/executor-harness.js';
+import { launch } from '../support/agent/launches.js';
+import { eventually } from '../support/eventually.js';
+import { tempFolder } from '../support/temp-folder.js';
+
+function use(id: string, containerPath: string, root = ''): VolumeUse {
+  return { volume: { id, instance: 7, root }, containerPath, readOnly: false };
+}
+
+describe('a persistent volume', () => {
+  let rig: ExecutorHarness;
+  beforeEach(async () => {
+    rig = new ExecutorHarness();
+    await rig.up();
+  });
+  afterEach(() => rig.close());
+
+  const failureOf = async (order: Launch): Promise<string> =>
+    (await eventually(() => rig.master.lastOf(order.task), LIMIT_MS)).message;
+
+  it("is in an executor's sandbox for as long as the executor or its task has it", async () => {
+    const volumes = { volumes: [use('first', 'data')], executorVolumes: [use('own', 'state')] };
+    const { first, order, client } = await rig.running(rig.launch('t', {}, volumes));
+    const targets = (): string[] =>
+      ['data', 'state'].map((name) => path.basename(fs.realpathSync(path.join(order.sandbox, name))));
+    assert.deepEqual(targets(), ['first@7', 'own@7']);
+    const directory = fs.realpathSync(path.join(order.sandbox, 'data'));
+
+    await client.update(statusOf('t', 'TASK_FINISHED'));
+    rig.launch('u', {}, { executorRevision: first.revision, volumes: [use('second', 'data')] });
+    await rig.settled();
+    assert.deepEqual(targets(), ['second@7', 'own@7']);
+    assert.ok(fs.existsSync(directory));
+  });
+
+  it('fails the launch if its disk is missing, or its path is taken', async () => {
+    const missing = launch(rig.master, 't', { volumes: [use('v', 'data', '/no/such/disk')] });
+    assert.match(await failureOf(missing), /the disk \/no\/such\/disk of volume v is missing/);
+    const twice = launch(rig.master, 'u', { volumes: [use('v', 'data'), use('w', 'data')] });
+    assert.match(await failureOf(twice), /the sandbox already has data/);
+  });
+
+  it('is never attached through a link in the sandbox', () => {
+    const folder = tempFolder();
+    try {
+      fs.mkdirSync(path.join(folder.path, 'sandbox'));
+      fs.symlinkSync(folder.path, path.join(folder.path, 'sandbox/out'));
+      const attach = (): void => atSandboxEntry(path.join(folder.path, 'sandbox'), 'out/data', fs.mkdirSync);
+      assert.throws(attach, /out is not a directory/);
+      assert.deepEqual(fs.readdirSync(folder.path), ['sandbox']);
+    } finally {
+      folder.remove();
+    }
+  });
+});
