@@ -1,10 +1,13 @@
 import { memberOf, type MemberId } from '../base/index.js';
+import { isDrained } from '../master/maintenance/index.js';
 import { bootOfStream } from '../master/numbers.js';
 import {
   NO_RESOURCES,
   add,
   countOf,
   formatAmount,
+  makeResource,
+  normalize,
   quantities,
   quantityOf,
   shortages,
@@ -40,7 +43,9 @@ export function amounts(resources: Resources): NamedAmount[] {
 }
 
 function nonScalar(resources: Resources): NonScalarResource[] {
-  return resources.flatMap(({ name, amount }) =>
+  // One entry for each name, whatever is reserved.
+  const merged = normalize(resources.map(({ name, amount }) => makeResource(name, amount)));
+  return merged.flatMap(({ name, amount }) =>
     amount.type === 'SCALAR' ? [] : [{ name, text: formatAmount(amount), count: countOf(amount) }],
   );
 }
@@ -79,6 +84,7 @@ export function summarizeAgent(machine: Machine, agent: AgentView, boots: Member
     name,
     hostname,
     state,
+    mode: agent.mode.kind === 'draining' && isDrained(machine, agentId) ? 'drained' : agent.mode.kind,
     total: amounts(resources),
     used: amounts(used),
     totalNonScalar: nonScalar(resources),

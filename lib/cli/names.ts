@@ -40,6 +40,11 @@ export async function agentId(operator: Operator, text: string): Promise<string>
   return onlyOne(await agentsCalled(operator, text), 'agents', text);
 }
 
+/** The names of all agents, by id. */
+export async function agentNames(operator: Operator): Promise<ReadonlyMap<string, string>> {
+  return new Map((await operator.agents()).items.map(({ id, name }) => [id, name]));
+}
+
 /** The id of the one framework that a change is meant for. Earlier runs under the same name do not count. */
 export async function frameworkId(operator: Operator, text: string): Promise<string> {
   const all = await frameworksCalled(operator, text);

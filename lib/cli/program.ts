@@ -5,14 +5,20 @@ import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
 import { addDriver } from './commands/driver.js';
 import { addEvents } from './commands/events.js';
 import { addExec } from './commands/exec.js';
+import { addExplain } from './commands/explain.js';
 import { addFrameworks } from './commands/frameworks.js';
 import { addLogs } from './commands/logs.js';
 import { addMembers } from './commands/members.js';
+import { addQuota } from './commands/quota.js';
+import { addReservations } from './commands/reservations.js';
+import { addRoles } from './commands/roles.js';
 import { addRun } from './commands/run.js';
 import { addSample } from './commands/sample.js';
 import { addStatus } from './commands/status.js';
 import { addTasks } from './commands/tasks.js';
 import { addTop } from './commands/top.js';
+import { addVolumes } from './commands/volumes.js';
+import { addWeights } from './commands/weights.js';
 import { addZk } from './commands/zk.js';
 import { CLIENT_VARIABLES, Context, type Run } from './context.js';
 import { EXIT, describeError, errorJson, exitCodeOf } from './exit.js';
@@ -70,6 +76,12 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addLogs,
     addExec,
     addTop,
+    addRoles,
+    addQuota,
+    addWeights,
+    addReservations,
+    addVolumes,
+    addExplain,
     addEvents,
     addSample,
     addZk,

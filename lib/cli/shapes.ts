@@ -96,6 +96,7 @@ export interface AgentJson {
   readonly name: string;
   readonly hostname: string;
   readonly state: string;
+  readonly mode: string;
   readonly total: Amounts;
   readonly used: Amounts;
   readonly totalNonScalar: NonScalars;
@@ -148,14 +149,14 @@ function nonScalars(list: readonly NonScalarResource[]): NonScalars {
 }
 
 export function agentJson(agent: AgentSummary): AgentJson {
-  const { id, name, hostname, state, total, used, tasks, http, master, notEnforced, warnings } = agent;
+  const { id, name, hostname, state, mode, total, used, tasks, http, master, notEnforced, warnings } = agent;
   const resources = {
     total: amounts(total),
     used: amounts(used),
     totalNonScalar: nonScalars(agent.totalNonScalar),
     usedNonScalar: nonScalars(agent.usedNonScalar),
   };
-  return { id, name, hostname, state, ...resources, tasks, http, master, notEnforced, warnings };
+  return { id, name, hostname, state, mode, ...resources, tasks, http, master, notEnforced, warnings };
 }
 
 export function frameworkJson(framework: FrameworkSummary): FrameworkJson {

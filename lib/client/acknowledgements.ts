@@ -1,6 +1,6 @@
 import { KeyedQueue, type TimerHandle, type Timers } from '../base/index.js';
 import type { Settle } from './calls.js';
-import type { Call, TaskStatus } from './mesos.js';
+import type { Call, OperationStatus, TaskStatus } from './mesos.js';
 import { isRepeatable } from './refusals.js';
 
 /** Before acknowledgements that could not be delivered are sent again. */
@@ -15,9 +15,9 @@ const AT_ONCE = 1000;
 export class Acknowledgements {
   private readonly timers: Timers;
   private readonly submit: (call: Call, settle: Settle<number>) => void;
-  private readonly waiting: KeyedQueue<TaskStatus, Call> = new KeyedQueue();
+  private readonly waiting: KeyedQueue<Call, Call> = new KeyedQueue();
   private underWay = 0;
-  private failed: TaskStatus[] = [];
+  private failed: Call[] = [];
   private timer: TimerHandle | null = null;
   private stopped = false;
 
@@ -26,9 +26,8 @@ export class Acknowledgements {
     this.submit = submit;
   }
 
-  send(status: TaskStatus): void {
-    const call = acknowledgeCall(status);
-    if (call !== null) this.waiting.set(status, call);
+  send(call: Call | null): void {
+    if (call !== null) this.waiting.set(call, call);
     this.next();
   }
 
@@ -41,18 +40,18 @@ export class Acknowledgements {
     while (!this.stopped && this.underWay < AT_ONCE) {
       const next = this.waiting.shift();
       if (next === undefined) return;
-      this.submitOne(...next);
+      this.submitOne(next[1]);
     }
   }
 
-  private submitOne(status: TaskStatus, call: Call): void {
+  private submitOne(call: Call): void {
     this.underWay++;
     this.submit(call, (error) => {
       this.underWay--;
       // Unless it is done, the group has judged it: the update is not known, or was acknowledged before.
       if (error === null || (error.certainty === 'not-done' && !isRepeatable(error))) return this.next();
       if (this.stopped) return;
-      this.failed.push(status);
+      this.failed.push(call);
       this.timer ??= this.timers.after(AGAIN_MS, () => this.sendAgain());
     });
   }
@@ -61,7 +60,7 @@ export class Acknowledgements {
     this.timer = null;
     const { failed } = this;
     this.failed = [];
-    for (const status of failed) this.send(status);
+    for (const call of failed) this.send(call);
   }
 }
 
@@ -70,4 +69,14 @@ export function acknowledgeCall(status: TaskStatus): Call | null {
   const { agent_id: agentId, task_id: taskId, uuid } = status;
   if (uuid === undefined || agentId === undefined) return null;
   return { type: 'ACKNOWLEDGE', acknowledge: { agent_id: agentId, task_id: taskId, uuid } };
+}
+
+/** The same for the status of an operation. */
+export function acknowledgeOperationCall({ agent_id, operation_id, uuid }: OperationStatus): Call | null {
+  if (uuid === undefined || operation_id === undefined) return null;
+  const agent = agent_id === undefined ? {} : { agent_id };
+  return {
+    type: 'ACKNOWLEDGE_OPERATION_STATUS',
+    acknowledge_operation_status: { ...agent, operation_id, uuid: uuid.value },
+  };
 }

@@ -8,6 +8,7 @@ import type {
   Offer,
   OfferConstraints,
   OfferFilters,
+  OperationStatus,
   TaskStatus,
 } from './mesos.js';
 import type { ConnectionOptions } from './connection.js';
@@ -26,6 +27,8 @@ export interface FrameworkOptions extends ConnectionOptions {
   readonly offerConstraints?: OfferConstraints;
   /** By role: the smallest offer that is of use. */
   readonly offerFilters?: Readonly<Record<string, OfferFilters>>;
+  /** Also get offers of refined reservations, of shared volumes, or of revocable resources. */
+  readonly capabilities?: readonly ('RESERVATION_REFINEMENT' | 'SHARED_RESOURCES' | 'REVOCABLE_RESOURCES')[];
   readonly principal?: string;
   readonly hostname?: string;
   readonly webuiUrl?: string;
@@ -55,6 +58,8 @@ export interface FrameworkHandlers {
    * comes again with the next connection, and the task's later ones wait behind it.
    */
   update?(status: TaskStatus, index: number): void | Promise<void>;
+  /** The status of an operation that has an `id`. It is delivered and acknowledged like `update`. */
+  operationUpdate?(status: OperationStatus, index: number): void | Promise<void>;
   message?(message: EventMessage): void | Promise<void>;
   failure?(failure: EventFailure): void;
   /** The connection is lost; the next one is on its way. */
@@ -84,6 +89,7 @@ export function frameworkInfo(options: FrameworkOptions): FrameworkInfo {
     checkpoint: true,
     capabilities: [
       ...CAPABILITIES,
+      ...(options.capabilities ?? []),
       ...(options.gpus === true ? (['GPU_RESOURCES'] as const) : []),
       ...(options.regionAware === true ? (['REGION_AWARE'] as const) : []),
     ].map((type) => ({ type })),

@@ -1,12 +1,12 @@
 import { TepuiError, randomHex } from '../base/index.js';
 import { nanosecondsOf } from '../wire/index.js';
-import { Acknowledgements, acknowledgeCall } from './acknowledgements.js';
+import { Acknowledgements, acknowledgeCall, acknowledgeOperationCall } from './acknowledgements.js';
 import { closeSession } from './close-session.js';
 import { checkAddresses, systemPorts, type Ports } from './connection.js';
 import { Deferred } from './deferred.js';
 import { Endpoints } from './endpoints.js';
 import { frameworkInfo, type FrameworkHandlers, type FrameworkOptions } from './framework-options.js';
-import type { Call, Event, Filters, TaskInfo, TaskStatus } from './mesos.js';
+import type { Call, Event, Filters, Operation, OperationStatus, TaskInfo, TaskStatus } from './mesos.js';
 import { Subscription } from './subscription.js';
 import { SuppressedRoles } from './suppressed-roles.js';
 import { UpdateDesk } from './updates.js';
@@ -37,7 +37,8 @@ export class Framework {
   private readonly saveId: ((id: string) => void | Promise<void>) | null;
   private readonly endpoints: Endpoints;
   private readonly subscription: Subscription;
-  private readonly updates: UpdateDesk;
+  private readonly updates: UpdateDesk<TaskStatus>;
+  private readonly operationUpdates: UpdateDesk<OperationStatus>;
   private readonly ports: Ports;
   /** Offers that were received and neither used nor taken back. */
   private readonly offers: Set<string> = new Set();
@@ -58,10 +59,18 @@ export class Framework {
     this.everSubscribed = options.id !== undefined;
     this.ports = ports;
     this.endpoints = new Endpoints(options.addresses, ports.dial, ports.world);
-    this.updates = new UpdateDesk({
+    this.updates = new UpdateDesk<TaskStatus>({
+      uuidOf: ({ uuid }) => uuid,
       automatic: options.acknowledge !== 'manual',
       handle: (status, index) => this.handlers.update?.(status, index),
-      acknowledge: (status) => this.acknowledgements.send(status),
+      acknowledge: (status) => this.acknowledgements.send(acknowledgeCall(status)),
+      failed: (error) => this.handlerFailed(error),
+    });
+    this.operationUpdates = new UpdateDesk<OperationStatus>({
+      uuidOf: ({ uuid }) => uuid?.value,
+      automatic: options.acknowledge !== 'manual',
+      handle: (status, index) => this.handlers.operationUpdate?.(status, index),
+      acknowledge: (status) => this.acknowledgements.send(acknowledgeOperationCall(status)),
       failed: (error) => this.handlerFailed(error),
     });
     const info = frameworkInfo(options);
@@ -104,7 +113,18 @@ export class Framework {
 
   /** Launches tasks on offers of one agent; what they leave is declined with `filters`. */
   accept(offerIds: readonly string[], tasks: readonly TaskInfo[], filters: Filters = {}): Promise<Accepted> {
-    const operations = [{ type: 'LAUNCH' as const, launch: { task_infos: tasks } }];
+    return this.acceptOperations(offerIds, [{ type: 'LAUNCH', launch: { task_infos: tasks } }], filters);
+  }
+
+  /**
+   * Reserves, creates volumes and launches in one commit: all operations in order, or none. Each may use what the ones
+   * before it made. One that has an `id` is reported to `operationUpdate`.
+   */
+  acceptOperations(
+    offerIds: readonly string[],
+    operations: readonly Operation[],
+    filters: Filters = {},
+  ): Promise<Accepted> {
     return this.useOffers(offerIds, {
       type: 'ACCEPT',
       accept: { offer_ids: identifiers(offerIds), operations, filters },
@@ -134,6 +154,20 @@ export class Framework {
     if (call === null) return Promise.resolve({ index: 0 });
     this.updates.acknowledged(status);
     return this.call(call);
+  }
+
+  /** As `acknowledge`, for the status of an operation. */
+  acknowledgeOperation(status: OperationStatus): Promise<Accepted> {
+    const call = acknowledgeOperationCall(status);
+    if (call === null) return Promise.resolve({ index: 0 });
+    this.operationUpdates.acknowledged(status);
+    return this.call(call);
+  }
+
+  /** Asks for a status per operation; without `operationIds` for all that are not acknowledged. */
+  reconcileOperations(operationIds: readonly string[] = []): Promise<Accepted> {
+    const operations = operationIds.map((value) => ({ operation_id: { value } }));
+    return this.call({ type: 'RECONCILE_OPERATIONS', reconcile_operations: { operations } });
   }
 
   /** Asks for an update per task; without `taskIds` for all that have not ended. */
@@ -245,6 +279,9 @@ export class Framework {
       case 'UPDATE':
         this.updates.receive(event.update.status, index);
         break;
+      case 'UPDATE_OPERATION_STATUS':
+        this.operationUpdates.receive(event.update_operation_status.status, index);
+        break;
       case 'MESSAGE':
         this.deliver(() => this.handlers.message?.(event.message));
         break;
@@ -258,7 +295,6 @@ export class Framework {
         break;
       case 'INVERSE_OFFERS':
       case 'RESCIND_INVERSE_OFFER':
-      case 'UPDATE_OPERATION_STATUS':
       case 'UNKNOWN':
         // Only for frameworks that made calls which this driver does not offer.
         break;

@@ -2,6 +2,7 @@ import { TepuiError } from '../base/index.js';
 import {
   agentService,
   coordinationService,
+  mesosOperatorService,
   operatorService,
   schedulerService,
   type Bidi,
@@ -28,9 +29,8 @@ export function openGrpcStream<M extends keyof StreamTypes>(
   type Request = StreamTypes[M]['request'];
   type Reply = StreamTypes[M]['reply'];
   const stream = new GrpcStream<Request, Reply>(channel.address, handlers, gone);
-  if (method === 'events' || method === 'saveSnapshot') {
-    const name: 'events' | 'saveSnapshot' = method;
-    const exchange: unknown = operatorService.methods[name];
+  if (method in SERVER_STREAMS) {
+    const exchange = SERVER_STREAMS[method as ServerStreamName];
     stream.beginAtFirstWrite((request) =>
       channel.subscribe(exchange as ServerStreaming<Request, Reply>, request),
     );
@@ -41,7 +41,14 @@ export function openGrpcStream<M extends keyof StreamTypes>(
   return stream;
 }
 
-type BidiName = Exclude<keyof StreamTypes, 'events' | 'saveSnapshot'>;
+type ServerStreamName = 'events' | 'saveSnapshot' | 'subscribe';
+type BidiName = Exclude<keyof StreamTypes, ServerStreamName>;
+
+const SERVER_STREAMS: Record<ServerStreamName, unknown> = {
+  events: operatorService.methods.events,
+  saveSnapshot: operatorService.methods.saveSnapshot,
+  subscribe: mesosOperatorService.methods.subscribe,
+};
 
 const BIDI_METHODS: Record<BidiName, unknown> = {
   scheduler: schedulerService.methods.connect,

@@ -4,10 +4,12 @@ import {
   asTepuiError,
   channelCredentials,
   coordinationService,
+  mesosOperatorService,
   operatorService,
   relayService,
   type RelayMethods,
   type CoordinationMethods,
+  type MesosOperatorMethods,
   type OperatorMethods,
   type Unary,
 } from '../wire/index.js';
@@ -117,12 +119,14 @@ class GrpcDoor implements Door {
 
 type UnaryMethods = Pick<CoordinationMethods, 'openSession' | 'closeSession'> &
   RelayMethods &
+  Omit<MesosOperatorMethods, 'subscribe'> &
   Omit<OperatorMethods, 'events' | 'saveSnapshot'>;
 
 const UNARY_METHODS: UnaryMethods = {
   ...coordinationService.methods,
   ...relayService.methods,
   ...operatorService.methods,
+  ...mesosOperatorService.methods,
 };
 
 /** Only with `cert` and `key` the client shows a certificate. */

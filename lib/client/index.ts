@@ -7,6 +7,7 @@ export type {
   RestoreReply,
   RestoreStep,
   WireSnapshotFacts,
+  ExplainReply,
   FrameworkSummary,
   ListReply,
   MemberRole,
@@ -15,12 +16,25 @@ export type {
   NamedAmount,
   NonScalarResource,
   OperatorEvent,
+  Quantities,
   ReadConsistency,
+  RoleStatus,
   Stat,
   TaskSummary,
   ChangeMembersReply,
   ChangeMembersRequest,
   TransferLeadershipReply,
+  master,
+} from '../wire/index.js';
+export type {
+  EstimatedContainer,
+  Estimator,
+  EstimatorInput,
+  Launch,
+  LaunchAdditions,
+  LaunchHook,
+  SortCandidate,
+  Sorter,
 } from '../wire/index.js';
 export type { ClusterStatus } from './cluster-status.js';
 export type { ConnectionOptions, TlsOptions } from './connection.js';
@@ -39,12 +53,20 @@ export type {
   Offer,
   OfferConstraints,
   OfferFilters,
+  Operation,
+  OperationStatus,
   Resource,
   TaskInfo,
   TaskState,
   TaskStatus,
 } from './mesos.js';
 export { Operator, type ListOptions, type ListTasksOptions, type OperatorOptions } from './operator.js';
+export type { SubscriptionHandlers } from './operator-subscription.js';
+export type { DrainOptions } from './sharing/drain.js';
+export type { Quota, QuotaOptions, Quotas } from './sharing/quotas.js';
+export type { Reservation, Reservations, ReserveOptions, UnreserveOptions } from './sharing/reservations.js';
+export type { Volume, VolumeName, VolumeSpec, Volumes } from './sharing/volumes.js';
+export type { Weights } from './sharing/weights.js';
 export type { Found } from './reads.js';
 export type { LogOptions, TaskFiles } from './task-files.js';
 export type { SnapshotSink } from './snapshot.js';
@@ -54,6 +76,7 @@ export {
   offeredPorts,
   scalar,
   taskInfo,
+  taskInfos,
   timesFitting,
   type Demand,
   type ImageTaskSpec,

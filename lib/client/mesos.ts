@@ -17,3 +17,5 @@ export type Resource = mesos.Resource;
 export type TaskInfo = mesos.TaskInfo;
 export type TaskState = mesos.TaskState;
 export type TaskStatus = mesos.TaskStatus;
+export type Operation = mesos.OfferOperation;
+export type OperationStatus = mesos.OperationStatus;

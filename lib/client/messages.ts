@@ -9,6 +9,8 @@ import type {
   CloseSessionReply,
   CloseSessionRequest,
   EventsRequest,
+  ExplainReply,
+  ExplainRequest,
   FrameworkSummary,
   KillTaskRequest,
   ListReply,
@@ -23,6 +25,7 @@ import type {
   RemoveAgentRequest,
   RestoreReply,
   RestoreRequest,
+  RoleStatus,
   SaveSnapshotRequest,
   SchedulerReply,
   SchedulerRequest,
@@ -34,6 +37,7 @@ import type {
   TransferLeadershipRequest,
   WriteReply,
   WriteRequest,
+  master,
 } from '../wire/index.js';
 
 interface Exchange<Request, Reply> {
@@ -54,16 +58,20 @@ export interface UnaryTypes {
   readonly teardownFramework: Exchange<TeardownFrameworkRequest, ChangeReply>;
   readonly removeAgent: Exchange<RemoveAgentRequest, ChangeReply>;
   readonly changeMembers: Exchange<ChangeMembersRequest, ChangeMembersReply>;
+  readonly call: Exchange<master.Call, master.Response>;
+  readonly listRoles: Exchange<object, ListReply<RoleStatus>>;
+  readonly explain: Exchange<ExplainRequest, ExplainReply>;
   readonly restore: Exchange<RestoreRequest, RestoreReply>;
   readonly transferLeadership: Exchange<TransferLeadershipRequest, TransferLeadershipReply>;
 }
 
-/** Streams. Those of `events` and `saveSnapshot` take one request, their first. */
+/** Streams. Those of `events`, `subscribe` and `saveSnapshot` take one request, their first. */
 export interface StreamTypes {
   readonly scheduler: Exchange<SchedulerRequest, SchedulerReply>;
   readonly agent: Exchange<AgentMessage, MasterMessage>;
   readonly write: Exchange<WriteRequest, WriteReply>;
   readonly read: Exchange<ReadRequest, ReadReply>;
   readonly events: Exchange<EventsRequest, OperatorEvent>;
+  readonly subscribe: Exchange<EventsRequest, master.Event>;
   readonly saveSnapshot: Exchange<SaveSnapshotRequest, SnapshotData>;
 }

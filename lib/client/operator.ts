@@ -1,15 +1,18 @@
 import type {
   agent,
   AgentSummary,
+  ExplainReply,
   FrameworkSummary,
   ListReply,
   ReadConsistency,
   RestoreReply,
   RestoreStep,
+  RoleStatus,
   TaskSummary,
   ChangeMembersReply,
   ChangeMembersRequest,
   TransferLeadershipReply,
+  master,
 } from '../wire/index.js';
 import { TepuiError, randomHex, type ErrorCode } from '../base/index.js';
 import type { AgentId, FrameworkId, MemberId, TaskId } from '../base/index.js';
@@ -22,7 +25,14 @@ import { ExecSession, type ExecOptions } from './exec.js';
 import { MemberDoors } from './member-doors.js';
 import type { UnaryTypes } from './messages.js';
 import { asTepuiError } from '../wire/index.js';
+import { operatorSubscription, type SubscriptionHandlers } from './operator-subscription.js';
 import { isRepeatable, memberAnswered } from './refusals.js';
+import { isRead } from './sharing/calls.js';
+import { drainCall, type DrainOptions } from './sharing/drain.js';
+import { Quotas } from './sharing/quotas.js';
+import { Reservations } from './sharing/reservations.js';
+import { Volumes } from './sharing/volumes.js';
+import { Weights } from './sharing/weights.js';
 import { receiveSnapshot, type SnapshotSink } from './snapshot.js';
 import { TaskFiles, type AskAgent } from './task-files.js';
 
@@ -48,11 +58,15 @@ export interface ListTasksOptions extends ListOptions {
  * up; a change is repeated only while it surely was not done. Rejections are {@link TepuiError}s.
  */
 export class Operator {
+  readonly quotas: Quotas = new Quotas((call) => this.call(call));
+  readonly weights: Weights = new Weights((call) => this.call(call));
+  readonly reservations: Reservations = new Reservations((call) => this.call(call));
+  readonly volumes: Volumes = new Volumes((call) => this.call(call));
   private readonly ports: Ports;
   private readonly endpoints: Endpoints;
   private readonly doors: MemberDoors;
   private readonly timeoutMs: number;
-  private readonly feeds: Set<EventFeed> = new Set();
+  private readonly feeds: Set<{ stop(): void }> = new Set();
   private closed = false;
 
   constructor(options: OperatorOptions, ports: Ports = systemPorts(options)) {
@@ -110,6 +124,42 @@ export class Operator {
   /** The agent is gone for good: its tasks end, and what it had is forgotten. */
   removeAgent(agentId: string): Promise<{ readonly index: number }> {
     return this.ask('removeAgent', { agentId: agentId as AgentId }, false);
+  }
+
+  /** Any call of Mesos's operator API but SUBSCRIBE. A change resolves with null once it is committed. */
+  async call(call: master.Call): Promise<master.Response | null> {
+    const response = await this.ask('call', call, isRead(call));
+    return response.type === 'UNKNOWN' ? null : response;
+  }
+
+  /** The events of Mesos's operator API, over any number of reconnections, until the returned function is called. */
+  subscribe(handlers: SubscriptionHandlers): () => void {
+    return this.follow(operatorSubscription(this.endpoints, this.ports.world, handlers));
+  }
+
+  /** Every role that has a weight, a quota, a reservation or a framework. A parent precedes its children. */
+  roles(): Promise<ListReply<RoleStatus>> {
+    return this.ask('listRoles', {}, true);
+  }
+
+  /** Why there are no more offers. `name` is the framework's or the agent's id, or the role. */
+  explain(kind: 'framework' | 'role' | 'agent', name: string): Promise<ExplainReply> {
+    return this.ask('explain', { kind, name }, true);
+  }
+
+  /** Stops the agent's offers and kills its tasks. Resolves when the drain has begun; `agents` shows its end. */
+  async drainAgent(agentId: string, options: DrainOptions = {}): Promise<void> {
+    await this.call(drainCall(agentId, options));
+  }
+
+  /** Stops the agent's offers. Its tasks keep running. */
+  async deactivateAgent(agentId: string): Promise<void> {
+    await this.call({ type: 'DEACTIVATE_AGENT', deactivate_agent: { agent_id: { value: agentId } } });
+  }
+
+  /** Offers a deactivated or drained agent again, or cancels a drain before its deadline. */
+  async reactivateAgent(agentId: string): Promise<void> {
+    await this.call({ type: 'REACTIVATE_AGENT', reactivate_agent: { agent_id: { value: agentId } } });
   }
 
   /** Who is in the group, and what it does about that by itself. Resolves when the change is committed. */
@@ -186,13 +236,7 @@ export class Operator {
    * any number of reconnections, until the returned function is called.
    */
   events(afterIndex: number, handlers: EventHandlers): () => void {
-    const feed = new EventFeed(this.endpoints, this.ports.world, afterIndex, handlers);
-    this.feeds.add(feed);
-    feed.start();
-    return () => {
-      this.feeds.delete(feed);
-      feed.stop();
-    };
+    return this.follow(new EventFeed(this.endpoints, this.ports.world, afterIndex, handlers));
   }
 
   /**
@@ -232,6 +276,15 @@ export class Operator {
     for (const feed of this.feeds) feed.stop();
     this.endpoints.close();
     this.doors.close();
+  }
+
+  private follow(feed: { start(): void; stop(): void }): () => void {
+    this.feeds.add(feed);
+    feed.start();
+    return () => {
+      this.feeds.delete(feed);
+      feed.stop();
+    };
   }
 
   private door(): Door {

@@ -1,5 +1,6 @@
 import { TepuiError } from '../base/index.js';
 import type { CommandInfo, Offer, Resource, TaskInfo, TaskState } from './mesos.js';
+import { OfferPool, offeredVolume, ordinaryResources } from './offer-pool.js';
 
 /** A task in the terms people think in. */
 export interface TaskSpec {
@@ -19,6 +20,8 @@ export interface TaskSpec {
   readonly scalars?: Readonly<Record<string, number>>;
   /** Ports of the offer (see `offeredPorts`). The task finds them in `PORT0`, `PORT1`, …, `PORT` and `PORTS`. */
   readonly ports?: readonly number[];
+  /** The ids of persistent volumes of the offer. Each appears in the sandbox at its `container_path`. */
+  readonly volumes?: readonly string[];
 }
 
 /** A task in a container image. */
@@ -37,16 +40,18 @@ export interface Demand {
   readonly scalars?: Readonly<Record<string, number>>;
   /** How many ports each task needs. */
   readonly portCount?: number;
+  /** The ids of the persistent volumes that each task needs. */
+  readonly volumes?: readonly string[];
 }
 
 export function scalar(name: string, value: number): Resource {
   return { name, type: 'SCALAR', scalar: { value } };
 }
 
-/** The sum of an offer's scalar resource `name`; 0 if it has none. */
+/** The sum of an offer's scalar resource `name`, reserved or not, without volumes and revocable resources. */
 export function amount(offer: Pick<Offer, 'resources'>, name: string): number {
   let sum = 0;
-  for (const resource of offer.resources ?? []) {
+  for (const resource of ordinaryResources(offer)) {
     if (resource.name === name) sum += resource.scalar?.value ?? 0;
   }
   return Math.round(sum * 1000) / 1000;
@@ -79,16 +84,17 @@ export function timesFitting(offer: Pick<Offer, 'resources'>, demand: Demand): n
     TASKS_PER_LAUNCH,
     ...scalarsOf(demand).map(([name, want]) => times(amount(offer, name), want)),
     times(offeredPorts(offer, TASKS_PER_LAUNCH * portCount).length, portCount),
+    ...(demand.volumes ?? []).map((id) => timesUsable(offeredVolume(offer, id))),
   );
+}
+
+function timesUsable(volume: Resource | null): number {
+  if (volume === null) return 0;
+  return volume.shared === undefined ? 1 : Infinity;
 }
 
 function scalarsOf({ cpus, memMb, scalars }: Demand): [string, number][] {
   return Object.entries({ cpus, mem: memMb, ...scalars });
-}
-
-function portResources(ports: readonly number[]): Resource[] {
-  const range = ports.map((port) => ({ begin: String(port), end: String(port) }));
-  return range.length === 0 ? [] : [{ name: 'ports', type: 'RANGES', ranges: { range } }];
 }
 
 /** The variables that Marathon sets. */
@@ -98,16 +104,30 @@ function portVariables(ports: readonly number[]): Record<string, string> {
   return { ...each, PORT: String(ports[0]), PORTS: ports.join(',') };
 }
 
-/** A task for the agent of an offer, out of the offer's role. */
+/** A task for the agent of an offer, out of the offer's role. It takes reserved resources only where others are lacking. */
 export function taskInfo(offer: Offer, spec: TaskSpec | ImageTaskSpec): TaskInfo {
+  return taskOf(offer, new OfferPool(offer, 'unreserved'), spec);
+}
+
+/** Tasks that share one offer. They take its reserved resources first. */
+export function taskInfos(offer: Offer, specs: readonly (TaskSpec | ImageTaskSpec)[]): TaskInfo[] {
+  const pool = new OfferPool(offer, 'reserved');
+  return specs.map((spec) => taskOf(offer, pool, spec));
+}
+
+function taskOf(offer: Offer, pool: OfferPool, spec: TaskSpec | ImageTaskSpec): TaskInfo {
   const role = offer.allocation_info?.role;
   const allocated = role === undefined ? {} : { allocation_info: { role } };
-  const scalars = scalarsOf(spec).map(([name, value]) => scalar(name, value));
+  const resources = [
+    ...scalarsOf(spec).flatMap(([name, value]) => pool.scalar(name, value)),
+    ...pool.ports(spec.ports ?? []),
+    ...(spec.volumes ?? []).map((id) => pool.volume(id)),
+  ];
   return {
     name: spec.name ?? spec.id,
     task_id: { value: spec.id },
     agent_id: offer.agent_id,
-    resources: [...scalars, ...portResources(spec.ports ?? [])].map((one) => ({ ...one, ...allocated })),
+    resources: resources.map((one) => ({ ...one, ...allocated })),
     command: commandInfo(spec),
     ...(spec.image === undefined ? {} : { container: containerInfo({ ...spec, image: spec.image }) }),
   };

@@ -1,8 +1,7 @@
-import type { TaskStatus } from './mesos.js';
-
-export interface UpdateDeskOptions {
-  handle(status: TaskStatus, index: number): void | Promise<void>;
-  acknowledge(status: TaskStatus): void;
+export interface UpdateDeskOptions<Status> {
+  uuidOf(status: Status): Uint8Array | undefined;
+  handle(status: Status, index: number): void | Promise<void>;
+  acknowledge(status: Status): void;
   failed(error: unknown): void;
   readonly automatic: boolean;
 }
@@ -15,23 +14,24 @@ const REMEMBERED = 10_000;
  * one that is known is acknowledged again and goes no further. An update whose handler failed is forgotten:
  * it was not acknowledged, and comes again with the next connection.
  */
-export class UpdateDesk {
-  private readonly options: UpdateDeskOptions;
+export class UpdateDesk<Status> {
+  private readonly options: UpdateDeskOptions<Status>;
   /** By uuid: handed over and not acknowledged. The group sends no more than one of each task. */
   private readonly open: Set<string> = new Set();
   /** Oldest first. */
   private readonly past: Set<string> = new Set();
 
-  constructor(options: UpdateDeskOptions) {
+  constructor(options: UpdateDeskOptions<Status>) {
     this.options = options;
   }
 
-  receive(status: TaskStatus, index: number): void {
-    if (status.uuid === undefined) {
+  receive(status: Status, index: number): void {
+    const uuid = this.options.uuidOf(status);
+    if (uuid === undefined) {
       this.handle(status, index, null);
       return;
     }
-    const key = keyOf(status.uuid);
+    const key = keyOf(uuid);
     if (this.past.has(key)) {
       this.options.acknowledge(status);
     } else if (!this.open.has(key)) {
@@ -41,11 +41,12 @@ export class UpdateDesk {
   }
 
   /** The program acknowledges the update by itself. */
-  acknowledged(status: TaskStatus): void {
-    if (status.uuid !== undefined) this.remember(keyOf(status.uuid));
+  acknowledged(status: Status): void {
+    const uuid = this.options.uuidOf(status);
+    if (uuid !== undefined) this.remember(keyOf(uuid));
   }
 
-  private handle(status: TaskStatus, index: number, key: string | null): void {
+  private handle(status: Status, index: number, key: string | null): void {
     try {
       const running = this.options.handle(status, index);
       if (running === undefined) this.handled(status, key);
@@ -60,7 +61,7 @@ export class UpdateDesk {
     }
   }
 
-  private handled(status: TaskStatus, key: string | null): void {
+  private handled(status: Status, key: string | null): void {
     if (key === null || !this.options.automatic || this.past.has(key)) return;
     this.remember(key);
     this.options.acknowledge(status);

@@ -1,7 +1,7 @@
 import type { Clock, Logger, Random, Timers } from '../base/index.js';
 import type { Outcome, Replica, Wanted } from '../replica/types.js';
 import { encodeCommand, type Command } from '../state/index.js';
-import type { mesos } from '../wire/index.js';
+import type { LaunchHook, mesos } from '../wire/index.js';
 
 /** What every loop and service of this room works with. */
 export interface MasterContext {
@@ -12,6 +12,7 @@ export interface MasterContext {
   readonly logger: Logger;
   /** This master's fault domain. */
   readonly domain?: mesos.DomainInfo | undefined;
+  readonly launchHook?: LaunchHook | undefined;
 }
 
 export function proposeCommand(

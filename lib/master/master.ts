@@ -67,7 +67,15 @@ class MemberMaster implements Master {
     const { replica, clock, timers, random, logger, machineLimits } = options;
     const limits = options.limits ?? MASTER_LIMITS;
     checkMasterLimits(limits);
-    this.context = { replica, clock, timers, random, logger, domain: options.domain };
+    this.context = {
+      replica,
+      clock,
+      timers,
+      random,
+      logger,
+      domain: options.domain,
+      launchHook: options.launchHook,
+    };
     this.streams = new StreamNumbers(replica);
     this.liveness = new BatchingReporter({
       timers,

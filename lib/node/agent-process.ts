@@ -18,6 +18,7 @@ import { attributesOf, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
 import { dieOnUncaught } from './fatal.js';
 import { echoWarnings, fileLogger } from './logging.js';
+import { loadEstimator } from './modules.js';
 import { keepDirectoriesSearchable, openProcessFolder, writePid } from './process-folder.js';
 import { release } from './release.js';
 
@@ -29,6 +30,7 @@ const SPARE_MEMORY_MB = 512;
 export function checkAgent(config: AgentConfig): void {
   if (config.tls !== undefined) loadTls(config.tls);
   checkDisks(config.disks ?? []);
+  loadEstimator(config.modules);
 }
 
 /** Runs an agent as the business of this process; see `runAgentProcess` for signals and exit codes. */
@@ -46,7 +48,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
       resourcesOf(config.resources, { ...hostAmounts(config.dataDir), ...deviceCounts(config) }),
       diskResources(config.disks ?? []),
     ),
-    estimator: estimatorOf(config),
+    estimator: loadEstimator(config.modules) ?? estimatorOf(config),
     estimateIntervalMs: config.oversubscription?.intervalMs,
     // The name that its operator gave it: lists show it beside the id that the group gave it.
     attributes: attributesOf({ name: config.id, ...config.attributes }),

@@ -2,6 +2,7 @@ import { TepuiError, type MemberId } from '../base/index.js';
 import { GrpcDoor, HttpDoor, ZooKeeperDoor } from '../api/index.js';
 import { agentHandlers } from '../api/grpc/agent.js';
 import { relayHandlers } from '../api/grpc/relay.js';
+import { mesosOperatorHandlers } from '../api/grpc/mesos-operator.js';
 import { schedulerHandlers } from '../api/grpc/scheduler.js';
 import { lifelineFd, watchLifeline } from '../agent/lifeline.js';
 import { SYSTEM } from '../client/internal.js';
@@ -35,6 +36,7 @@ import { tuneEngine } from './engine.js';
 import { die, dieOnUncaught } from './fatal.js';
 import { FolderSize } from './folder-size.js';
 import { fileLogger, type FileLogger } from './logging.js';
+import { loadMasterModules } from './modules.js';
 import { checkPortsFree } from './ports.js';
 import { completeExchange } from './offline/place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
@@ -65,6 +67,7 @@ export function checkMaster(config: MasterConfig): {
   const doors = LISTENERS.map((key) => listen[key]).filter((address) => address !== null);
   checkApart(doors);
   const warnings = checkExposure(doors, config.tls !== undefined, config.insecure);
+  loadMasterModules(config.modules);
   return { warnings, secrets: readSecrets(config) };
 }
 
@@ -170,6 +173,7 @@ class MasterProcess {
       verdict,
       zkPath,
       settings,
+      ...loadMasterModules(config.modules),
       domain: domainInfoOf(config.domain),
     });
     const agents = new AgentService(
@@ -297,6 +301,7 @@ class MasterProcess {
       replica,
       changes: master.operator.changes,
       coordination: new CoordinationService(replica, SYSTEM.random, master.liveness),
+      mesosOperator: mesosOperatorHandlers(master),
       scheduler: schedulerHandlers(master.scheduler),
       relay: relayHandlers(agents),
       agents: agentHandlers(agents, this.secrets.tls !== null),

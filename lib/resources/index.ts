@@ -33,6 +33,7 @@ export {
   parseValue,
 } from './text.js';
 export { shortages } from './shortages.js';
+export { take } from './take.js';
 export { inUsualOrder, toMesos } from './to-mesos.js';
 export {
   containerPathFault,

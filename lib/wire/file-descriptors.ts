@@ -20,8 +20,8 @@ export function fileDescriptors(root: Root, nameOf: (path: string) => string): B
   root.resolveAll();
   const definitions = topLevel(root);
   return root.files.map((path) => {
-    const own = definitions.filter(({ filename }) => filename === path);
-    const used = new Set(own.flatMap(referencesOf).map(({ filename }) => filename!));
+    const own = definitions.filter((node) => fileOf(node) === path);
+    const used = new Set(own.flatMap(referencesOf).map(fileOf));
     const packageName = own[0]!.parent!.fullName.slice(1);
     const file = descriptor.FileDescriptorProto.fromObject({
       name: nameOf(path),
@@ -34,6 +34,11 @@ export function fileDescriptors(root: Root, nameOf: (path: string) => string): B
     });
     return Buffer.from(descriptor.FileDescriptorProto.encode(file).finish());
   });
+}
+
+/** protobufjs has the well-known types built in, and records no file for them. */
+function fileOf({ filename, name }: ReflectionObject): string {
+  return filename ?? `google/protobuf/${name.toLowerCase()}.proto`;
 }
 
 const isType = (node: ReflectionObject): node is Type => node instanceof protobuf.Type;

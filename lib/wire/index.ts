@@ -44,6 +44,7 @@ export { FrameBatch, decodeFrames, type NumberedFrame } from './frames.js';
 export { framesWithLength, withLength } from './frames-message.js';
 export {
   CLIENT_MESSAGE_LIMIT_BYTES,
+  CLIENT_REPLY_LIMIT_BYTES,
   FRAME_BATCH_BYTES,
   FRAME_LIMIT_BYTES,
   PEER_MESSAGE_LIMIT_BYTES,
@@ -65,6 +66,14 @@ export {
   type LegacyParts,
   type OperatorMessages,
 } from './mesos-operator.js';
+export {
+  mesosOperatorService,
+  type ExplainReply,
+  type ExplainRequest,
+  type MesosOperatorMethods,
+  type Quantities,
+  type RoleStatus,
+} from './mesos-operator-service.js';
 export { isListing, type Lazy, type Listing } from './message/listing.js';
 export { millisecondsOf, nanosecondsOf } from './mesos-time.js';
 export type * as executor from './mesos/generated/executor.js';
@@ -77,6 +86,16 @@ export type * as maintenance from './mesos/generated/maintenance.js';
 export type * as master from './mesos/generated/master.js';
 export type * as quota from './mesos/generated/quota.js';
 export type * as mesos from './mesos/index.js';
+export type {
+  EstimatedContainer,
+  Estimator,
+  EstimatorInput,
+  Launch,
+  LaunchAdditions,
+  LaunchHook,
+  SortCandidate,
+  Sorter,
+} from './module-types.js';
 export type { Bidi, Method, ServerStreaming, Service, Shape, Unary } from './methods.js';
 export {
   operatorService,

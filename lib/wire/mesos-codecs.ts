@@ -62,11 +62,14 @@ const executorCall: Codec<executor.Call> = {
 const strictMasterCall = typed<master.Call>(['UNKNOWN', 'SUBSCRIBE'], 'refuse');
 
 /** Of the calls that begin with GET_, only GET_METRICS has a body. */
-const masterCall: Codec<master.Call> = {
+export const masterCall: Codec<master.Call> = {
   ...strictMasterCall,
   fromWire: (raw) =>
     /^GET_(?!METRICS)/.test(String(raw['type'])) ? (raw as master.Call) : strictMasterCall.fromWire(raw),
 };
+
+export const masterResponse: Codec<master.Response> = typed<master.Response>(['UNKNOWN'], 'UNKNOWN');
+export const masterEvent: Codec<master.Event> = typed<master.Event>(['UNKNOWN', 'HEARTBEAT'], 'UNKNOWN');
 
 /** The Mesos messages that are coded on their own: as HTTP bodies, or as the specs that the state keeps. */
 export interface MesosMessages {
@@ -121,8 +124,8 @@ const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessag
   call: ['mesos', 'scheduler.Call', typed<mesos.Call>(CALLS_WITHOUT_BODY, 'refuse')],
   event: ['mesos', 'scheduler.Event', event],
   masterCall: ['master', 'master.Call', masterCall],
-  masterResponse: ['master', 'master.Response', typed<master.Response>(['UNKNOWN'], 'UNKNOWN')],
-  masterEvent: ['master', 'master.Event', typed<master.Event>(['UNKNOWN', 'HEARTBEAT'], 'UNKNOWN')],
+  masterResponse: ['master', 'master.Response', masterResponse],
+  masterEvent: ['master', 'master.Event', masterEvent],
   executorCall: ['executor', 'executor.Call', executorCall],
   executorEvent: [
     'executor',

@@ -64,6 +64,8 @@ export interface AgentSummary {
   readonly hostname: string;
   /** registered | disconnected | unreachable */
   readonly state: string;
+  /** active | deactivated | draining | drained */
+  readonly mode: string;
   readonly total: readonly NamedAmount[];
   readonly used: readonly NamedAmount[];
   readonly totalNonScalar: readonly NonScalarResource[];
@@ -178,6 +180,7 @@ const agentSummary: Codec<AgentSummary> = struct<AgentSummary>({
   name: text,
   hostname: text,
   state: text,
+  mode: text,
   total: amounts,
   used: amounts,
   totalNonScalar: nonScalar,

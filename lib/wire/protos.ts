@@ -1,4 +1,4 @@
-import { basename, resolve } from 'node:path';
+import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import protobuf, { type IConversionOptions, type Root } from 'protobufjs';
 import { fileDescriptors } from './file-descriptors.js';
@@ -26,6 +26,7 @@ export type SchemaFile =
   | 'mesos'
   | 'executor'
   | 'relay'
+  | 'mesosOperator'
   | 'quota'
   | 'master';
 
@@ -36,6 +37,7 @@ const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly readi
   peer: { path: 'tepui/peer/v1/peer.proto', reading: NUMBERS },
   scheduler: { path: 'tepui/v1/scheduler.proto', reading: MESOS },
   agent: { path: 'tepui/v1/agent.proto', reading: MESOS },
+  mesosOperator: { path: 'tepui/v1/mesos_operator.proto', reading: MESOS },
   master: { path: 'mesos/v1/master/master.proto', reading: MESOS },
   quota: { path: 'mesos/v1/quota/quota.proto', reading: MESOS },
   mesos: { path: 'mesos/v1/scheduler/scheduler.proto', reading: MESOS },
@@ -86,11 +88,11 @@ export function messageType(file: SchemaFile, name: string): MessageType {
 /** Encoded descriptors of the services for clients, of the files `others`, and of all that they import. */
 export function clientDescriptors(others: readonly string[]): Buffer[] {
   const described = newRoot();
-  const files = (['scheduler', 'agent', 'coordination', 'operator', 'relay'] as const).map(
+  const files = (['scheduler', 'agent', 'coordination', 'operator', 'mesosOperator', 'relay'] as const).map(
     (file) => FILES[file].path,
   );
   described.loadSync([...files, ...others], { keepCase: true });
   return fileDescriptors(described, (path) =>
-    path.startsWith(PROTOS) ? path.slice(PROTOS.length) : basename(path),
+    path.startsWith(PROTOS) ? path.slice(PROTOS.length) : isAbsolute(path) ? basename(path) : path,
   );
 }

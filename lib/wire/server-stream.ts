@@ -100,6 +100,11 @@ export class ServerStream<Request, Response> {
     return this.open && this.raw.write(this.responses.encode(message));
   }
 
+  /** As `write`, for a message that the handler has encoded itself. */
+  writeEncoded(bytes: Buffer): boolean {
+    return this.open && this.raw.write(bytes);
+  }
+
   /** As `write`, and calls back when the message is with the system, or lost. Returns its size in bytes. */
   writeThen(message: Response, gone: () => void): number {
     if (!this.open) return 0;

@@ -2,6 +2,7 @@ import { SeededRandom, TepuiError } from '../../lib/base/index.js';
 import { agentHandlers } from '../../lib/api/grpc/agent.js';
 import { GrpcDoor, type GrpcDoorOptions } from '../../lib/api/grpc/door.js';
 import { relayHandlers } from '../../lib/api/grpc/relay.js';
+import { mesosOperatorHandlers } from '../../lib/api/grpc/mesos-operator.js';
 import { schedulerHandlers } from '../../lib/api/grpc/scheduler.js';
 import { CoordinationService } from '../../lib/coordination/index.js';
 import { GrpcChannel, channelCredentials, type ClientStream } from '../../lib/wire/index.js';
@@ -34,6 +35,7 @@ export class DoorWorld extends AgentWorld {
       replica: this.replica,
       changes: master.operator.changes,
       coordination: new CoordinationService(this.replica, new SeededRandom(7), master.liveness),
+      mesosOperator: mesosOperatorHandlers(master),
       scheduler: schedulerHandlers(master.scheduler),
       relay: relayHandlers(this.services[0]!),
       agents: agentHandlers(this.services[0]!, false),

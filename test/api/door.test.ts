@@ -117,7 +117,13 @@ describe('the gRPC door', () => {
     stream.write({ listServices: '' });
     const names = (await reply).listServicesResponse.service.map(({ name }) => name);
     stream.end();
-    for (const name of ['tepui.v1.Agent', 'tepui.v1.Scheduler', 'tepui.v1.Operator', 'tepui.v1.Coordination'])
+    for (const name of [
+      'tepui.v1.Agent',
+      'tepui.v1.Scheduler',
+      'tepui.v1.Operator',
+      'tepui.v1.MesosOperator',
+      'tepui.v1.Coordination',
+    ])
       assert.ok(names.includes(name), `${name} is not among ${names.join(', ')}`);
   });
 

@@ -169,6 +169,7 @@ export function documentedCluster(harness: Harness): void {
     state: 'registered',
     totalNonScalar: [],
     usedNonScalar: [],
+    mode: 'active',
     notEnforced: [],
     warnings: [],
     total: amounts(4, 4096),

@@ -17,6 +17,7 @@ const AGENT = {
   ],
   totalNonScalar: [],
   usedNonScalar: [],
+  mode: 'active',
   notEnforced: [],
   warnings: [],
   tasks: 5,
@@ -71,6 +72,7 @@ describe('tepui agents, frameworks, tasks, members', () => {
       used: { cpus: 0.5, mem: 160 },
       totalNonScalar: {},
       usedNonScalar: {},
+      mode: 'active',
       notEnforced: [],
       warnings: [],
     };

@@ -1,5 +1,5 @@
 import { Operator, type TaskSummary } from '../../lib/client/index.js';
-import { DevCluster } from '../support/dev-cluster.js';
+import { DevCluster, type DevClusterOptions } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { PATIENCE_MS } from './program.js';
 
@@ -13,8 +13,8 @@ export class FrameworkCluster {
     this.operator = new Operator({ addresses: dev.grpcAddresses, timeoutMs: PATIENCE_MS });
   }
 
-  static async start(agents: number): Promise<FrameworkCluster> {
-    return new FrameworkCluster(await DevCluster.start({ agents, respawn: true }));
+  static async start(agents: number, options: DevClusterOptions = {}): Promise<FrameworkCluster> {
+    return new FrameworkCluster(await DevCluster.start({ agents, respawn: true, ...options }));
   }
 
   get zooKeeper(): string {

@@ -91,13 +91,26 @@ export function mavenJars(coordinates: string): string {
       <groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version>
     </dependency></dependencies></project>`;
   return cached(`maven-${coordinates}`, (directory) => {
-    const mvn = onPath('mvn') ?? path.join(condaPackage('maven'), 'mvn');
     const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
     mkdirSync(directory);
     writeFileSync(path.join(directory, 'pom.xml'), pom);
-    const args = ['--batch-mode', '--quiet', '--file', directory, goal, `-DoutputDirectory=${directory}`];
-    runTool(mvn, args, { ...process.env, JAVA_HOME: javaHome() });
+    maven(['--file', directory, goal, `-DoutputDirectory=${directory}`]);
   });
+}
+
+/** Downloads the one jar `group:artifact:version:jar:classifier` from Maven Central. Returns its path. */
+export function mavenJar(coordinates: string): string {
+  const [, artifact, version, , classifier] = coordinates.split(':');
+  const found = cached(`maven-${coordinates}`, (directory) => {
+    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy';
+    maven([goal, `-Dartifact=${coordinates}`, `-DoutputDirectory=${directory}`]);
+  });
+  return path.join(found, `${artifact}-${version}-${classifier}.jar`);
+}
+
+function maven(args: readonly string[]): void {
+  const mvn = onPath('mvn') ?? path.join(condaPackage('maven'), 'mvn');
+  runTool(mvn, ['--batch-mode', '--quiet', ...args], { ...process.env, JAVA_HOME: javaHome() });
 }
 
 /** SPARK_HOME of Apache Spark, as PyPI ships it. */

@@ -40,6 +40,8 @@ export interface DevClusterOptions {
   readonly limits?: boolean;
   /** Kept between two clusters; a new temporary folder otherwise, removed at the end. */
   readonly dir?: string;
+  /** Default: one at which the ports are free. */
+  readonly portOffset?: number;
 }
 
 /** A real cluster started by `tepui dev --json`, on ports of its own. */
@@ -59,7 +61,7 @@ export class DevCluster {
   static async start(options: DevClusterOptions = {}): Promise<DevCluster> {
     const dir = options.dir ?? mkdtempSync(path.join(tmpdir(), 'tepui-test-'));
     const masters = options.masters ?? 3;
-    const offset = await freeOffset(masters);
+    const offset = options.portOffset ?? (await freeOffset(masters));
     const args = [TEPUI, 'dev', '--json', '--dir', dir, '--port-offset', String(offset)];
     args.push('--masters', String(masters), '--agents', String(options.agents ?? 0));
     if (options.sample !== true) args.push('--no-sample');

@@ -21,7 +21,7 @@ export class LoneMaster {
   private tree: Tree | null = null;
   private created = 0;
 
-  private constructor(folder: string, offset: number) {
+  private constructor(folder: string, offset: number, more: object) {
     this.dataDir = path.join(folder, 'm1');
     this.address = `127.0.0.1:${5060 + offset}`;
     this.config = path.join(folder, 'm1.yaml');
@@ -30,11 +30,12 @@ export class LoneMaster {
     this.door = `127.0.0.1:${2181 + offset}`;
     const listen = { grpc: this.address, peer, zookeeper: this.door, http: 'off' };
     const { dataDir } = this;
-    writeFileSync(this.config, stringify({ id: 'm1', dataDir, listen, members: { m1: peer } }));
+    writeFileSync(this.config, stringify({ id: 'm1', dataDir, listen, members: { m1: peer }, ...more }));
   }
 
-  static async in(folder: string): Promise<LoneMaster> {
-    return new LoneMaster(folder, await freeOffset(1));
+  /** `more`: further keys of its configuration. */
+  static async in(folder: string, more: object = {}): Promise<LoneMaster> {
+    return new LoneMaster(folder, await freeOffset(1), more);
   }
 
   /** Starts it and waits until it leads; `before`: commands of bash that run first, limits mostly. */

@@ -22,6 +22,7 @@ const SAMPLE = [
   'processes/operator-conformance',
   'processes/restore-kills-tasks',
   'processes/run',
+  'processes/sharing',
   'processes/three-hosts',
   'processes/two-hundred-tasks',
   'processes/volumes-and-drain',

@@ -3,6 +3,7 @@ import type { ServiceDefinition } from '@grpc/proto-loader';
 import {
   agentService,
   coordinationService,
+  mesosOperatorService,
   operatorService,
   peerService,
   schedulerService,
@@ -13,6 +14,7 @@ import { describedSchemas } from '../support/described-schemas.js';
 const SERVICES: readonly (readonly [string, Service<object>])[] = [
   ['tepui/v1/agent.proto', agentService],
   ['tepui/v1/coordination.proto', coordinationService],
+  ['tepui/v1/mesos_operator.proto', mesosOperatorService],
   ['tepui/v1/operator.proto', operatorService],
   ['tepui/peer/v1/peer.proto', peerService],
   ['tepui/v1/scheduler.proto', schedulerService],

@@ -7,6 +7,7 @@ import {
   GrpcServer,
   agentService,
   coordinationService,
+  mesosOperatorService,
   operatorService,
   relayService,
   schedulerService,
@@ -15,6 +16,7 @@ import {
   type AgentMethods,
   type Handlers,
   type RelayMethods,
+  type MesosOperatorMethods,
   type SchedulerMethods,
   type TlsMaterial,
 } from '../../wire/index.js';
@@ -31,6 +33,7 @@ export interface GrpcDoorOptions {
   /** Stopped with this listener, so that its event streams end with a reason. */
   readonly changes: ChangeRecord;
   readonly coordination: CoordinationService;
+  readonly mesosOperator: Handlers<MesosOperatorMethods>;
   readonly scheduler: Handlers<SchedulerMethods>;
   readonly agents: Handlers<AgentMethods>;
   readonly relay: Handlers<RelayMethods>;
@@ -70,12 +73,18 @@ export class GrpcDoor {
     const operator = operatorHandlers({ replica, changes: this.changes, backups, warnings, every });
     this.server.add(coordinationService, coordinationHandlers(coordination));
     this.server.add(operatorService, operator);
+    this.server.add(mesosOperatorService, options.mesosOperator);
     this.server.add(schedulerService, scheduler);
     this.server.add(agentService, agents);
     this.server.add(relayService, options.relay);
-    this.services = [coordinationService, operatorService, schedulerService, agentService, relayService].map(
-      ({ name }) => name,
-    );
+    this.services = [
+      coordinationService,
+      operatorService,
+      mesosOperatorService,
+      schedulerService,
+      agentService,
+      relayService,
+    ].map(({ name }) => name);
     this.health = new HealthImplementation();
     this.health.addToServer(this.server.raw);
     addReflection(this.server.raw, servedDescriptors);

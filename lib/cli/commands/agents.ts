@@ -13,6 +13,7 @@ import { agentId, byIdOrName } from '../names.js';
 import { RESOURCE_COLUMNS, agentResourceCells } from '../resource-cells.js';
 import { agentJson, amounts } from '../shapes.js';
 import { printable, share, table, type Column } from '../table.js';
+import { addDrainVerbs } from './agents-drain.js';
 import { withOperator } from './with-operator.js';
 
 export function addAgents(program: Command, run: Run): void {
@@ -20,6 +21,7 @@ export function addAgents(program: Command, run: Run): void {
   addClientFlags(command)
     .option('--local', "read one master's own state: works without a leader, may be stale")
     .action((flags: ListFlags) => run(flags, listAgents));
+  addDrainVerbs(command, run);
   const verb = command
     .command('remove')
     .description('Remove an agent that is gone for good, and mark its tasks as gone')
@@ -59,6 +61,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'NAME' },
   { title: 'HOST' },
   { title: 'STATE' },
+  { title: 'MODE', optional: true },
   { title: 'TASKS', right: true },
   { title: 'CPUS', right: true },
   { title: 'MEMORY', right: true },
@@ -86,5 +89,6 @@ function agentRow(agent: AgentSummary): string[] {
   const [inUse, all] = [amounts(used), amounts(total)];
   const cpus = share(inUse['cpus'] ?? 0, all['cpus'] ?? 0);
   const memory = `${share(inUse['mem'] ?? 0, all['mem'] ?? 0)} MB`;
-  return [id, name, hostname, state, String(tasks), cpus, memory, ...agentResourceCells(agent), master];
+  const mode = agent.mode === 'active' ? '' : agent.mode;
+  return [id, name, hostname, state, mode, String(tasks), cpus, memory, ...agentResourceCells(agent), master];
 }

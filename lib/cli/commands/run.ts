@@ -22,6 +22,7 @@ interface RunFlags extends ClientFlags {
   readonly resource?: readonly string[];
   readonly env?: readonly string[];
   readonly role: string;
+  readonly volume?: readonly string[];
   readonly retry: string;
   readonly user?: string;
   readonly image?: string;
@@ -61,6 +62,7 @@ export function addRun(program: Command, run: Run): void {
     )
     .option('--env <name=value>', 'an environment variable of each instance; repeatable', collect)
     .option('--role <role>', 'the role to which the resources are allocated', '*')
+    .option('--volume <id>', 'a persistent volume of the role for each instance; repeatable', collect)
     .option('--retry <count>', 'how often to relaunch a task that failed or was lost', '0')
     .option(
       '--user <name>',
@@ -156,6 +158,7 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
     portCount,
     env: Object.fromEntries(pairsOf('--env', flags.env)),
     role: flags.role,
+    volumes: [...new Set(flags.volume)],
     retries: wholeNumber('--retry', flags.retry, 0),
     ...(flags.user === undefined ? {} : { user: flags.user }),
     program,

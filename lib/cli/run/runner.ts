@@ -3,7 +3,7 @@ import {
   Framework,
   amount,
   offeredPorts,
-  taskInfo,
+  taskInfos,
   timesFitting,
   type Demand,
   type ImageTaskSpec,
@@ -30,6 +30,7 @@ export interface RunSpec {
   /** Other scalar resources of each instance. */
   readonly scalars: Readonly<Record<string, number>>;
   readonly portCount: number;
+  readonly volumes: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly role: string;
   readonly retries: number;
@@ -104,6 +105,7 @@ export class TaskRunner {
         roles: [spec.role],
         // Without it, a cluster in which every agent has GPUs would make no offer.
         gpus: true,
+        capabilities: ['RESERVATION_REFINEMENT', 'SHARED_RESOURCES'],
         ...(spec.user === undefined ? {} : { user: spec.user }),
         failoverTimeoutMs: FAILOVER_TIMEOUT_MS,
         callTimeoutMs: FAILOVER_TIMEOUT_MS,
@@ -179,13 +181,23 @@ export class TaskRunner {
     chosen: readonly Instance[],
     filters: { readonly refuse_seconds: number },
   ): Promise<void> {
-    const { cpus, memMb, scalars, portCount, env, program } = this.spec;
+    const { cpus, memMb, scalars, portCount, env, program, volumes } = this.spec;
     const ports = offeredPorts(offer, chosen.length * portCount);
     const taskIds = chosen.map(({ taskId }) => taskId);
     for (const instance of chosen) instance.stage = { kind: 'launching' };
     try {
-      const tasks = taskIds.map((id) =>
-        taskInfo(offer, { id, cpus, memMb, scalars, ports: ports.splice(0, portCount), env, ...program }),
+      const tasks = taskInfos(
+        offer,
+        taskIds.map((id) => ({
+          id,
+          cpus,
+          memMb,
+          scalars,
+          ports: ports.splice(0, portCount),
+          env,
+          volumes,
+          ...program,
+        })),
       );
       await this.framework.accept([offer.id.value], tasks, filters);
       this.instances.accepted(taskIds);
@@ -268,7 +280,10 @@ export class TaskRunner {
     if (this.noted || waiting === 0 || this.now() - this.startedAtMs < NO_OFFER_NOTE_MS) return;
     this.noted = true;
     const [wanted, seen] = [this.describe(this.spec), this.describe(this.largest)];
-    this.note(`${waiting} instances wait for an offer of ${wanted}; the largest so far had ${seen}`);
+    const volumes = this.spec.volumes.map((id) => ` with the volume ${id}`).join('');
+    this.note(
+      `${waiting} instances wait for an offer of ${wanted}${volumes}; the largest so far had ${seen}`,
+    );
   }
 
   private describe({ cpus, memMb, scalars, portCount = 0 }: Demand): string {

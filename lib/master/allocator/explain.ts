@@ -1,5 +1,5 @@
 import type { AgentId, FrameworkId } from '../../base/index.js';
-import { isSubrole } from '../../resources/index.js';
+import { isSubrole, isUnreservedScalar, quantityOf } from '../../resources/index.js';
 import type { AgentStock, FrameworkStock, Inventory } from './inventory.js';
 import { offerable, type OfferRules } from './offerable.js';
 import type { Client, Grant } from './types.js';
@@ -104,6 +104,21 @@ function stateFault({ state }: AgentStock): string | null {
 function reasonOf(rules: OfferRules, client: Client, agent: AgentStock): string {
   const result = offerable(rules, client, agent);
   if (typeof result !== 'string') return 'free, and about to be offered';
+  if (result === 'declined, and the filter has not expired')
+    return quotaShortage(rules, client, agent) ?? result;
   const scarce = result === 'nothing is free' || result === 'below the minimum allocatable resources';
   return scarce && agent.offered.length > 0 ? 'offered and not answered yet' : result;
+}
+
+/** A role at its limit of one resource is still offered the others. Its frameworks decline those, but quota is the cause. */
+function quotaShortage({ ledger }: OfferRules, { role }: Client, { free }: AgentStock): string | null {
+  if (!ledger.inForce) return null;
+  for (const resource of free.filter(isUnreservedScalar)) {
+    const { name } = resource;
+    const { most, byLimits } = ledger.allowance(role, name);
+    if (most >= quantityOf([resource], name)) continue;
+    const cause = most < byLimits ? 'the quota guarantees of other roles' : 'the quota limit';
+    return `declined an offer with ${name} reduced by ${cause}`;
+  }
+  return null;
 }

@@ -1,23 +1,6 @@
-/** A role among its sibling roles, or a framework among those of its role. */
-export interface SortCandidate {
-  readonly kind: 'role' | 'framework';
-  /** The role's full name, or the framework's id. A role's own frameworks compete with its child roles as `role/.`. */
-  readonly name: string;
-  readonly role: string;
-  /** 1 for frameworks. */
-  readonly weight: number;
-  /** Thousandths by resource name, of tasks, executors and outstanding offers, with those of the roles below. */
-  readonly held: ReadonlyMap<string, number>;
-}
+import type { Sorter } from '../../wire/index.js';
 
-/** Decides who is served first. Quota, reservations and filters apply whatever it says. */
-export interface Sorter {
-  /**
-   * The lowest rank is served first, and equal ranks in order of names. It is called when the candidate or the cluster's
-   * `total` changes, three times or more for each offer, so it must be quick. It must not keep its arguments.
-   */
-  rank(candidate: SortCandidate, total: ReadonlyMap<string, number>): number;
-}
+export type { Sorter, SortCandidate } from '../../wire/index.js';
 
 /** Weighted dominant resource fairness (Ghodsi et al., NSDI 2011, sections 4 and 4.3). */
 export const DRF_SORTER: Sorter = {

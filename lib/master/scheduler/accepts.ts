@@ -18,6 +18,7 @@ import { termOf } from '../offers/offer-id.js';
 import { stepsOf, validated, type Step } from './accept-steps.js';
 import { checkCallSize, checkedStamp, type CallOf, type Job, type SessionStamp } from './job.js';
 import { droppedNotices, errorNotices, type StepError } from './launch-faults.js';
+import { withLaunchHook } from './launch-hook.js';
 import type { LaunchesUnderWay } from './launches-under-way.js';
 import type { LeaderCalls } from './leader-calls.js';
 import type { Notice } from './notices.js';
@@ -45,7 +46,7 @@ export class Accepts {
   /** Throws a coded error when nothing was sent to the leader. */
   accept(job: Job, call: AcceptCall): void {
     const { tasksPerLaunch } = this.host.context.replica.machine.limits;
-    const steps = stepsOf(call.operations ?? []);
+    let steps = stepsOf(call.operations ?? []);
     const tasks = steps.filter(({ kind }) => kind === 'task').length;
     // Apply refuses them too, but a call has room for so many that encoding them would stall this master for seconds.
     if (tasks > tasksPerLaunch)
@@ -55,6 +56,9 @@ export class Accepts {
         'TOO_LARGE',
         `${steps.length - tasks} operations in one ACCEPT; the limit is ${CONVERSIONS_PER_COMMAND}`,
       );
+    const { context } = this.host;
+    if (context.launchHook !== undefined)
+      steps = stepsOf(withLaunchHook(context, context.launchHook, job.frameworkId, call.operations ?? []));
     if (steps.length === 0) this.decline(job, call);
     else if (job.stamp === null) this.acceptEach(job, call, steps);
     else this.acceptWhole(job, checkedStamp(job.stamp), call, steps);

@@ -15,6 +15,12 @@ import { logsSchema, sandboxesSchema } from './sandboxes.js';
 import { isolationSchema } from './isolation.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { mesosSchema, type MesosConfig } from './mesos.js';
+import {
+  agentModulesSchema,
+  masterModulesSchema,
+  type AgentModulesConfig,
+  type MasterModulesConfig,
+} from './modules.js';
 import { oversubscriptionSchema, type OversubscriptionConfig } from './oversubscription.js';
 import {
   attributesSchema,
@@ -66,6 +72,7 @@ export interface MasterConfig {
   readonly zookeeper: ZooKeeperConfig;
   readonly http: HttpConfig;
   readonly mesos: MesosConfig;
+  readonly modules?: MasterModulesConfig | undefined;
   readonly domain?: DomainConfig | undefined;
   /** Scheduled backups: snapshot files in a folder. */
   readonly backup?: BackupConfig | undefined;
@@ -83,6 +90,7 @@ export interface AgentConfig {
   readonly resources: ResourcesConfig;
   readonly disks?: readonly DiskConfig[] | undefined;
   readonly oversubscription?: OversubscriptionConfig | undefined;
+  readonly modules?: AgentModulesConfig | undefined;
   readonly attributes: AttributesConfig;
   readonly domain?: DomainConfig | undefined;
   readonly listen: { readonly http?: string | undefined };
@@ -222,6 +230,9 @@ const masterKeys = z.strictObject({
   zookeeper: zookeeperSchema.prefault({}).describe('Settings of the ZooKeeper port.'),
   http: httpSchema.prefault({}).describe('Who may use the scheduler API on the HTTP listener.'),
   mesos: mesosSchema.prefault({}).describe('Settings for Mesos frameworks.'),
+  modules: masterModulesSchema
+    .optional()
+    .describe('JavaScript modules that replace or extend parts of the master. They run with its privileges.'),
   domain: domainSchema
     .optional()
     .describe(
@@ -317,6 +328,9 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
   oversubscription: oversubscriptionSchema
     .optional()
     .describe('Revocable resources, which the agent offers in addition and may take back.'),
+  modules: agentModulesSchema
+    .optional()
+    .describe('JavaScript modules that replace or extend parts of the agent. They run with its privileges.'),
   attributes: attributesSchema
     .default({})
     .describe(

@@ -81,6 +81,7 @@ export function agent(name: string, change: Partial<AgentSummary> = {}): AgentSu
     state: 'registered',
     totalNonScalar: [],
     usedNonScalar: [],
+    mode: 'active',
     notEnforced: [],
     warnings: [],
     total: [

@@ -1,0 +1,107 @@
+import { TepuiError } from '../../base/index.js';
+import { roleTree, type Master, type MesosOperator, type RoleSummary } from '../../master/index.js';
+import { quantityOf, type Resources } from '../../resources/index.js';
+import {
+  CLIENT_REPLY_LIMIT_BYTES,
+  EncodedMessage,
+  asTepuiError,
+  type ExplainReply,
+  type ExplainRequest,
+  type Handlers,
+  type MesosOperatorMethods,
+  type Quantities,
+  type RoleStatus,
+  type ServerStream,
+  type master,
+} from '../../wire/index.js';
+import { protobufInSlices } from '../operator-encoding.js';
+
+const KINDS = ['framework', 'role', 'agent'] as const;
+
+export function mesosOperatorHandlers(
+  source: Pick<Master, 'operator' | 'explain'>,
+): Handlers<MesosOperatorMethods> {
+  const { operator } = source;
+  return {
+    call: async (call) => {
+      const response = await operator.call(call);
+      return new EncodedMessage(
+        response === null ? [] : checked(await protobufInSlices('master.Response', response)),
+      );
+    },
+    subscribe: ({ afterIndex }, stream) => {
+      sendEvents(operator, afterIndex, stream).catch((error: unknown) => stream.fail(asTepuiError(error)));
+    },
+    listRoles: async () => {
+      const { machine } = await operator.cluster();
+      return { index: machine.revision, items: roleTree(machine).map(roleStatus) };
+    },
+    explain: (request) => explain(source, request),
+  };
+}
+
+async function sendEvents(
+  operator: MesosOperator,
+  after: number,
+  stream: ServerStream<never, master.Event>,
+): Promise<void> {
+  const closing = new AbortController();
+  const { signal } = closing;
+  let resume = (): void => {};
+  stream.listen({
+    message: () => {},
+    closed: () => {
+      closing.abort();
+      resume();
+    },
+  });
+  for await (const event of operator.subscribe({ after, signal })) {
+    const parts = checked(await protobufInSlices('master.Event', event, signal));
+    if (signal.aborted) return;
+    if (stream.writeEncoded(Buffer.concat(parts))) continue;
+    await new Promise<void>((resolve) => stream.drained((resume = resolve)));
+  }
+}
+
+function checked(parts: Buffer[]): Buffer[] {
+  const bytes = parts.reduce((sum, part) => sum + part.length, 0);
+  if (bytes <= CLIENT_REPLY_LIMIT_BYTES) return parts;
+  throw new TepuiError(
+    'TOO_LARGE',
+    `the answer has ${bytes} bytes, and the limit over gRPC is ${CLIENT_REPLY_LIMIT_BYTES}; ask /api/v1 over HTTP`,
+  );
+}
+
+function explain(source: Pick<Master, 'explain'>, request: ExplainRequest): Promise<ExplainReply> {
+  return new Promise((resolve, reject) => {
+    const kind = KINDS.find((one) => one === request.kind);
+    if (kind === undefined)
+      throw new TepuiError('INVALID_ARGUMENT', `kind must be one of ${KINDS.join(', ')}`);
+    source.explain({ kind, name: request.name }, (answer) =>
+      'code' in answer ? reject(new TepuiError(answer.code, answer.message)) : resolve(answer),
+    );
+  });
+}
+
+function roleStatus(summary: RoleSummary): RoleStatus {
+  const { role, weight, share, frameworks, quota } = summary;
+  return {
+    role,
+    weight,
+    share,
+    guarantees: inUnits([...(quota?.guarantees ?? [])]),
+    limits: inUnits([...(quota?.limits ?? [])]),
+    allocated: quantitiesOf(summary.allocated),
+    reserved: quantitiesOf(summary.reserved),
+    consumed: quantitiesOf(summary.consumed),
+    frameworks,
+  };
+}
+
+function quantitiesOf(resources: Resources): Quantities {
+  return inUnits(resources.map(({ name }) => [name, quantityOf(resources, name)]));
+}
+
+function inUnits(thousandths: readonly (readonly [string, number])[]): Quantities {
+  return Object.fromEntries(thousandths.map(([name, milli]) => [name, milli / 1000]));
+}

@@ -1,0 +1,135 @@
+import type { Command } from 'commander';
+import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { agentId } from '../names.js';
+import { age } from '../table.js';
+import { withOperator } from './with-operator.js';
+
+interface DrainFlags extends ClientFlags {
+  readonly deadline?: string;
+  readonly maxGrace?: string;
+  readonly markGone?: boolean;
+  readonly detach?: boolean;
+}
+
+const POLL_MS = 1000;
+const UNITS_MS: Readonly<Record<string, number>> = { '': 1000, s: 1000, m: 60_000, h: 3_600_000 };
+
+export function addDrainVerbs(agents: Command, run: Run): void {
+  const verb = (name: string, description: string): Command =>
+    agents.command(name).description(description).argument('<agent>', 'its id, name or host name');
+  const drainVerb = verb('drain', 'Stop the offers of an agent, kill its tasks, and wait until it is empty')
+    .option(
+      '--deadline <duration>',
+      'let tasks finish by themselves for this long, such as 90s or 10m (default: 0)',
+    )
+    .option(
+      '--max-grace <duration>',
+      "the longest time between SIGTERM and SIGKILL (default: each task's own)",
+    )
+    .option('--mark-gone', 'remove the agent for good once it is empty')
+    .option('--detach', 'return as soon as the drain has begun');
+  addClientFlags(drainVerb).action((agent: string) =>
+    run(drainVerb.optsWithGlobals<DrainFlags>(), (context) => drain(context, agent)),
+  );
+  for (const [command, mode] of [
+    [verb('deactivate', 'Stop the offers of an agent; its tasks keep running'), 'deactivated'],
+    [
+      verb('reactivate', 'Offer a deactivated or drained agent again, or cancel a drain before its deadline'),
+      'active',
+    ],
+  ] as const) {
+    addClientFlags(command).action((agent: string) =>
+      run(command.optsWithGlobals<ClientFlags>(), (context) => setMode(context, agent, mode)),
+    );
+  }
+}
+
+function setMode(context: Context, agent: string, mode: 'active' | 'deactivated'): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const id = await agentId(operator, agent);
+    await (mode === 'active' ? operator.reactivateAgent(id) : operator.deactivateAgent(id));
+    report(context, agent, await progress(operator, id));
+    return EXIT.done;
+  });
+}
+
+function drain(context: Context<DrainFlags>, agent: string): Promise<number> {
+  const { deadline, maxGrace, markGone = false, detach } = context.flags;
+  const deadlineMs = durationMs('--deadline', deadline) ?? 0;
+  const maxGraceMs = durationMs('--max-grace', maxGrace);
+  return withOperator(context, async (operator) => {
+    const id = await agentId(operator, agent);
+    await operator.drainAgent(id, { deadlineMs, maxGraceMs, markGone });
+    if (deadlineMs > 0 && !context.json)
+      context.io.err(`tepui: tasks that still run in ${age(deadlineMs)} are killed\n`);
+    if (detach !== true) return follow(context, agent, () => progress(operator, id), markGone);
+    report(context, agent, await progress(operator, id));
+    return EXIT.done;
+  });
+}
+
+interface Progress {
+  readonly agentId: string;
+  /** That of `tepui agents`, or `removed`. */
+  readonly mode: string;
+  readonly tasks: number;
+}
+
+async function progress(operator: Operator, id: string): Promise<Progress> {
+  const found = (await operator.agents()).items.find((one) => one.id === id);
+  return { agentId: id, mode: found?.mode ?? 'removed', tasks: found?.tasks ?? 0 };
+}
+
+function report(context: Context, agent: string, now: Progress): void {
+  const left = now.mode === 'draining' ? `: ${now.tasks} ${now.tasks === 1 ? 'task' : 'tasks'} left` : '';
+  context.print(now, () => `agent ${agent} is ${now.mode}${left}\n`);
+}
+
+/** Prints each change until the drain is over. The cluster drains on without this command. */
+async function follow(
+  context: Context,
+  agent: string,
+  look: () => Promise<Progress>,
+  markGone: boolean,
+): Promise<number> {
+  const { io } = context;
+  const { timers } = io.ports(context.connection).world;
+  const interruption = new AbortController();
+  const release = io.onInterrupt(() => interruption.abort());
+  try {
+    for (let last: Progress | null = null; !interruption.signal.aborted;) {
+      const now: Progress | null = await look().catch(duringOutage);
+      if (now !== null && (now.mode !== last?.mode || now.tasks !== last.tasks)) report(context, agent, now);
+      if (now?.mode === 'removed' || (now?.mode === 'drained' && !markGone)) return EXIT.done;
+      if (now?.mode === 'active' || now?.mode === 'deactivated') {
+        io.err('tepui: the drain was cancelled\n');
+        return EXIT.endedBadly;
+      }
+      last = now ?? last;
+      await new Promise<void>((resolve) => timers.after(POLL_MS, resolve));
+    }
+    io.err('tepui: the drain goes on; `tepui agents` shows its progress\n');
+    return EXIT.interrupted;
+  } finally {
+    release();
+  }
+}
+
+function duringOutage(error: unknown): null {
+  if (error instanceof TepuiError && (error.code === 'NO_LEADER' || error.code === 'UNREACHABLE'))
+    return null;
+  throw error;
+}
+
+function durationMs(flag: string, text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const [, amount, unit = ''] = /^(\d{1,9}(?:\.\d+)?)([smh]?)$/.exec(text) ?? [];
+  if (amount !== undefined) return Number(amount) * UNITS_MS[unit]!;
+  throw new TepuiError(
+    'USAGE',
+    `${flag} must be seconds, or a duration such as 90s, 10m or 2h, not "${text}"`,
+  );
+}

@@ -1,0 +1,77 @@
+import { Option, type Command } from 'commander';
+import { TepuiError } from '../../base/index.js';
+import type { ExplainReply, Operator } from '../../client/index.js';
+import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { agentId, frameworkId } from '../names.js';
+import { count, printable, table, type Column } from '../table.js';
+import { withOperator } from './with-operator.js';
+
+const KINDS = ['framework', 'role', 'agent'] as const;
+
+type Kind = (typeof KINDS)[number];
+
+interface ExplainFlags extends ClientFlags {
+  readonly kind?: Kind;
+}
+
+export function addExplain(program: Command, run: Run): void {
+  const command = program
+    .command('explain')
+    .description('Say why a framework, a role or an agent has no offers, with a count for each reason')
+    .argument('<name>', 'the id or name of a framework or an agent, or a role')
+    .addOption(
+      new Option('--kind <kind>', 'what the name refers to (default: all that have it)').choices(KINDS),
+    );
+  addClientFlags(command).action((name: string, flags: ExplainFlags) =>
+    run(flags, (context) => explain(context, name)),
+  );
+}
+
+function explain(context: Context<ExplainFlags>, name: string): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const { kind: wanted } = context.flags;
+    const kinds = wanted === undefined ? KINDS : [wanted];
+    const found = await Promise.all(
+      kinds.map(async (kind) => {
+        const id = await idOf(operator, kind, name);
+        return id === null ? [] : [{ kind, id, ...(await operator.explain(kind, id)) }];
+      }),
+    );
+    const items = found.flat();
+    if (items.length === 0) {
+      const what = wanted ?? 'framework, role or agent';
+      const listings = kinds.map((kind) => `\`tepui ${kind}s\``).join(', ');
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        `no ${what} is called ${JSON.stringify(name)}; see ${listings}`,
+      );
+    }
+    context.print({ items }, () => items.map((item) => describe(`${item.kind} ${name}`, item)).join('\n'));
+    return EXIT.done;
+  });
+}
+
+async function idOf(operator: Operator, kind: Kind, name: string): Promise<string | null> {
+  if (kind === 'role') return (await operator.roles()).items.some(({ role }) => role === name) ? name : null;
+  try {
+    return await (kind === 'agent' ? agentId : frameworkId)(operator, name);
+  } catch (error) {
+    if (error instanceof TepuiError && (error.code === 'UNKNOWN_AGENT' || error.code === 'UNKNOWN_FRAMEWORK'))
+      return null;
+    throw error;
+  }
+}
+
+const COLUMNS: readonly Column[] = [{ title: 'COUNT', right: true }, { title: 'REASON' }];
+
+function describe(subject: string, { offers, agents, frameworks, obstacle, reasons }: ExplainReply): string {
+  const head = `${printable(subject)} has ${counted(offers, 'outstanding offer')}`;
+  if (obstacle !== null) return `${head}: ${printable(obstacle)}\n`;
+  const rows = reasons.map((one) => [count(one.count), one.reason]);
+  return `${head}. Why there are no more, for ${counted(agents, 'agent')} and ${counted(frameworks, 'framework')}:\n${table(COLUMNS, rows)}`;
+}
+
+function counted(amount: number, noun: string): string {
+  return `${count(amount)} ${noun}${amount === 1 ? '' : 's'}`;
+}

@@ -1,0 +1,90 @@
+import type { Command } from 'commander';
+import { TepuiError } from '../../base/index.js';
+import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { formatQuantities, quantitiesArgument } from '../quantities.js';
+import { table, type Column } from '../table.js';
+import { withOperator } from './with-operator.js';
+
+interface SetFlags extends ClientFlags {
+  readonly guarantee?: string;
+  readonly limit?: string;
+  readonly force?: boolean;
+}
+
+export function addQuota(program: Command, run: Run): void {
+  const command = program
+    .command('quota')
+    .description('List the quotas of roles and what counts against them');
+  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  const set = command
+    .command('set')
+    .description("Set a role's guarantee, its limit, or both; the one that is not given is kept")
+    .argument('<role>', 'the role; its quota includes the roles below it')
+    .option(
+      '--guarantee <resources>',
+      "what is kept free for the role, such as 'cpus:4;mem:8192'; '' for none",
+    )
+    .option('--limit <resources>', "the most that the role is offered; '' for no limit")
+    .option('--force', "accept a guarantee above the cluster's capacity, or a limit below the role's use");
+  addClientFlags(set).action((role: string) =>
+    run(set.optsWithGlobals<SetFlags>(), (context) => setQuota(context, role)),
+  );
+  const remove = command
+    .command('remove')
+    .description("Remove a role's guarantee and limit")
+    .argument('<role>', 'the role');
+  addClientFlags(remove).action((role: string) =>
+    run(remove.optsWithGlobals<ClientFlags>(), (context) => removeQuota(context, role)),
+  );
+}
+
+const COLUMNS: readonly Column[] = [
+  { title: 'ROLE' },
+  { title: 'GUARANTEE' },
+  { title: 'LIMIT' },
+  { title: 'CONSUMED' },
+];
+
+function list(context: Context): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const { index, items: roles } = await operator.roles();
+    const items = roles
+      .filter(({ guarantees, limits }) => Object.keys({ ...guarantees, ...limits }).length > 0)
+      .map(({ role, guarantees, limits, consumed }) => ({ role, guarantees, limits, consumed }));
+    const rows = items.map(({ role, guarantees, limits, consumed }) => [
+      role,
+      ...[guarantees, limits, consumed].map((one) => formatQuantities(one) || '-'),
+    ]);
+    context.print({ index, items }, () => table(COLUMNS, rows));
+    return EXIT.done;
+  });
+}
+
+function setQuota(context: Context<SetFlags>, role: string): Promise<number> {
+  const { guarantee, limit, force = false } = context.flags;
+  if (guarantee === undefined && limit === undefined)
+    throw new TepuiError('USAGE', 'give --guarantee, --limit or both');
+  const given = {
+    ...(guarantee === undefined ? {} : { guarantees: quantitiesArgument('--guarantee', guarantee) }),
+    ...(limit === undefined ? {} : { limits: quantitiesArgument('--limit', limit) }),
+  };
+  return withOperator(context, async (operator) => {
+    const before = (await operator.quotas.list()).find((one) => one.role === role);
+    const quota = { role, guarantees: {}, limits: {}, ...before, ...given };
+    await operator.quotas.set(role, quota, { force });
+    const [guaranteed, limited] = [quota.guarantees, quota.limits].map(
+      (one) => formatQuantities(one) || 'none',
+    );
+    context.print(quota, () => `role ${role}: guarantee ${guaranteed}, limit ${limited}\n`);
+    return EXIT.done;
+  });
+}
+
+function removeQuota(context: Context, role: string): Promise<number> {
+  return withOperator(context, async (operator) => {
+    await operator.quotas.remove(role);
+    context.print({ role }, () => `role ${role} has no quota now\n`);
+    return EXIT.done;
+  });
+}

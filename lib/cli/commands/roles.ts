@@ -1,0 +1,52 @@
+import type { Command } from 'commander';
+import type { RoleStatus } from '../../client/index.js';
+import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { formatQuantities } from '../quantities.js';
+import { count, table, type Column } from '../table.js';
+import { withOperator } from './with-operator.js';
+
+export function addRoles(program: Command, run: Run): void {
+  const command = program
+    .command('roles')
+    .description('Show the tree of roles with their share, weight, quota and use');
+  addClientFlags(command).action((flags: ClientFlags) => run(flags, listRoles));
+}
+
+function listRoles(context: Context): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const { index, items } = await operator.roles();
+    context.print({ index, items }, () => table(COLUMNS, items.map(roleRow)));
+    return EXIT.done;
+  });
+}
+
+const COLUMNS: readonly Column[] = [
+  { title: 'ROLE' },
+  { title: 'SHARE', right: true },
+  { title: 'WEIGHT', right: true },
+  { title: 'FRAMEWORKS', right: true },
+  { title: 'ALLOCATED', optional: true },
+  { title: 'RESERVED', optional: true },
+  { title: 'GUARANTEE', optional: true },
+  { title: 'LIMIT', optional: true },
+];
+
+function roleRow({
+  role,
+  share,
+  weight,
+  frameworks,
+  allocated,
+  reserved,
+  guarantees,
+  limits,
+}: RoleStatus): string[] {
+  return [
+    '  '.repeat(role.split('/').length - 1) + role,
+    `${count(share * 100)}%`,
+    String(weight),
+    String(frameworks.length),
+    ...[allocated, reserved, guarantees, limits].map(formatQuantities),
+  ];
+}

@@ -1,0 +1,96 @@
+import type { Command } from 'commander';
+import type { Operator, Volume } from '../../client/index.js';
+import { addClientFlags, positive, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { agentId, agentNames } from '../names.js';
+import { count, table, type Column } from '../table.js';
+import { withOperator } from './with-operator.js';
+
+interface VolumeFlags extends ClientFlags {
+  readonly role: string;
+  readonly size: string;
+  readonly path?: string;
+  readonly shared?: boolean;
+  readonly disk?: string;
+}
+
+/** Checks the flags, and returns the change. */
+type Verb = (id: string, flags: VolumeFlags) => (operator: Operator, agent: string) => Promise<void>;
+
+const WHICH_ROLE = 'its role, if several roles have a volume with this id';
+
+export function addVolumes(program: Command, run: Run): void {
+  const command = program.command('volumes').description('List the persistent volumes');
+  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  const verb = (name: string, description: string): Command =>
+    command
+      .command(name)
+      .description(description)
+      .argument('<agent>', 'its id, name or host name')
+      .argument('<volume>', "the volume's id");
+  const act = (sub: Command, done: string, prepare: Verb): Command =>
+    addClientFlags(sub).action((agent: string, id: string) =>
+      run(sub.optsWithGlobals<VolumeFlags>(), (context) => {
+        const change = prepare(id, context.flags);
+        return withOperator(context, async (operator) => {
+          const found = await agentId(operator, agent);
+          await change(operator, found);
+          context.print({ agentId: found, id }, () => `volume ${id} on agent ${agent} is ${done}\n`);
+          return EXIT.done;
+        });
+      }),
+    );
+  const create = verb('create', 'Create a volume in disk space that is reserved for its role')
+    .requiredOption('--role <role>', 'the role that is offered the volume')
+    .requiredOption('--size <megabytes>', 'its size')
+    .option('--path <path>', "where it appears in a task's sandbox (default: its id)")
+    .option('--shared', 'let several tasks use it at once')
+    .option('--disk <root>', "the disk that it is made on (default: the agent's data directory)");
+  act(create, 'created', (id, { role, size, path, shared, disk }) => {
+    const spec = { id, role, sizeMb: positive('--size', size), path, shared, disk };
+    return (operator, agent) => operator.volumes.create(agent, spec);
+  });
+  const resize = verb('resize', 'Grow or shrink a volume that no task uses')
+    .requiredOption('--size <megabytes>', 'its new size')
+    .option('--role <role>', WHICH_ROLE);
+  act(resize, 'resized', (id, { role, size }) => {
+    const sizeMb = positive('--size', size);
+    return (operator, agent) => operator.volumes.resize(agent, { id, role }, sizeMb);
+  });
+  const destroy = verb(
+    'destroy',
+    'Delete a volume that no task uses, with its data; its disk space stays reserved',
+  ).option('--role <role>', WHICH_ROLE);
+  act(
+    destroy,
+    'destroyed',
+    (id, { role }) =>
+      (operator, agent) =>
+        operator.volumes.destroy(agent, { id, role }),
+  );
+}
+
+const COLUMNS: readonly Column[] = [
+  { title: 'VOLUME' },
+  { title: 'AGENT' },
+  { title: 'ROLE' },
+  { title: 'SIZE', right: true },
+  { title: 'PATH' },
+  { title: 'STATE' },
+  { title: 'DISK', optional: true },
+];
+
+function list(context: Context): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const [volumes, names] = await Promise.all([operator.volumes.list(), agentNames(operator)]);
+    const items = volumes.map((one) => ({ ...one, agentName: names.get(one.agentId) ?? one.agentId }));
+    context.print({ items }, () => table(COLUMNS, items.map(volumeRow)));
+    return EXIT.done;
+  });
+}
+
+function volumeRow(volume: Volume & { readonly agentName: string }): string[] {
+  const { id, agentName, role, sizeMb, path, shared, inUse, disk } = volume;
+  const state = (inUse ? 'in use' : 'free') + (shared ? ', shared' : '');
+  return [id, agentName, role, `${count(sizeMb)} MB`, path, state, disk ?? ''];
+}

@@ -1,0 +1,54 @@
+import type { Command } from 'commander';
+import { TepuiError } from '../../base/index.js';
+import { addClientFlags, positive, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { table, type Column } from '../table.js';
+import { withOperator } from './with-operator.js';
+
+export function addWeights(program: Command, run: Run): void {
+  const command = program
+    .command('weights')
+    .description('List the weights of roles; any other role has the weight 1');
+  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  const set = command
+    .command('set')
+    .description('Set weights: a role with twice the weight of its sibling gets twice its share')
+    .argument('<role=weight...>', 'such as web=2 batch=0.5');
+  addClientFlags(set).action((pairs: string[]) =>
+    run(set.optsWithGlobals<ClientFlags>(), (context) => setWeights(context, pairs)),
+  );
+}
+
+const COLUMNS: readonly Column[] = [{ title: 'ROLE' }, { title: 'WEIGHT', right: true }];
+
+function list(context: Context): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const items = await operator.weights.list();
+    context.print({ items }, () =>
+      table(
+        COLUMNS,
+        items.map(({ role, weight }) => [role, String(weight)]),
+      ),
+    );
+    return EXIT.done;
+  });
+}
+
+function setWeights(context: Context, pairs: readonly string[]): Promise<number> {
+  const weights = new Map<string, number>();
+  for (const pair of pairs) {
+    const equals = pair.lastIndexOf('=');
+    if (equals < 1) throw new TepuiError('USAGE', `"${pair}" must have the form role=weight`);
+    const role = pair.slice(0, equals);
+    if (weights.has(role)) throw new TepuiError('USAGE', `role ${role} is given twice`);
+    weights.set(role, positive(`the weight of ${role}`, pair.slice(equals + 1)));
+  }
+  return withOperator(context, async (operator) => {
+    await operator.weights.set(Object.fromEntries(weights));
+    const items = [...weights].map(([role, weight]) => ({ role, weight }));
+    context.print({ items }, () =>
+      items.map(({ role, weight }) => `role ${role} has the weight ${weight}\n`).join(''),
+    );
+    return EXIT.done;
+  });
+}

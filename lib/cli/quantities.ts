@@ -1,0 +1,36 @@
+import { TepuiError } from '../base/index.js';
+import type { Quantities } from '../client/index.js';
+import { parseMesosResources, type MesosResource } from '../resources/index.js';
+
+const FIRST = ['cpus', 'mem', 'disk'];
+
+/** `cpus:2;mem:1024` */
+export function formatQuantities(quantities: Quantities): string {
+  const rank = (name: string): number => (FIRST.includes(name) ? FIRST.indexOf(name) : FIRST.length);
+  return Object.entries(quantities)
+    .sort(([a], [b]) => rank(a) - rank(b))
+    .map(([name, value]) => `${name}:${value}`)
+    .join(';');
+}
+
+/** Resources in Mesos's syntax, as they are written. Throws USAGE. */
+export function resourcesArgument(what: string, text: string): MesosResource[] {
+  try {
+    return parseMesosResources(text);
+  } catch (cause) {
+    if (!(cause instanceof TepuiError)) throw cause;
+    throw new TepuiError('USAGE', `${what}: ${cause.message}`, { cause });
+  }
+}
+
+/** Scalars without a role, each named once. Throws USAGE. */
+export function quantitiesArgument(what: string, text: string): Quantities {
+  const quantities = new Map<string, number>();
+  for (const { name, role, scalar } of resourcesArgument(what, text)) {
+    if (scalar === undefined || role !== undefined)
+      throw new TepuiError('USAGE', `${what}: write ${name} as a number without a role, such as ${name}:2`);
+    if (quantities.has(name)) throw new TepuiError('USAGE', `${what}: ${name} is given twice`);
+    quantities.set(name, scalar.value);
+  }
+  return Object.fromEntries(quantities);
+}

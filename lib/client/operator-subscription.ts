@@ -1,0 +1,46 @@
+import type { ErrorCode, TepuiError } from '../base/index.js';
+import type { master } from '../wire/index.js';
+import type { Endpoints } from './endpoints.js';
+import { Link } from './link.js';
+import type { World } from './system.js';
+
+export interface SubscriptionHandlers {
+  /**
+   * Every connection begins with SUBSCRIBED. If that has `get_state`, it replaces all that came before. Otherwise the
+   * events go on where they ended, and those of the last commit may be repeated.
+   */
+  event(event: master.Event): void;
+  /** The connection is lost; the next one is on its way. */
+  interrupted?(reason: TepuiError): void;
+  /** No master will serve the subscription. */
+  ended(error: TepuiError): void;
+}
+
+/** Masters send a heartbeat every 5 s. */
+const SILENCE_MS = 15_000;
+const FINAL: ReadonlySet<ErrorCode> = new Set(['UNSUPPORTED', 'UNAUTHENTICATED', 'TOO_LARGE']);
+
+/** The event stream of Mesos's operator API, resumed after every break. Not started yet. */
+export function operatorSubscription(
+  endpoints: Endpoints,
+  world: World,
+  handlers: SubscriptionHandlers,
+): Link<'subscribe'> {
+  let afterIndex = 0;
+  const link: Link<'subscribe'> = new Link('subscribe', endpoints, world, {
+    opened: (stream) => void stream.write({ afterIndex }),
+    message: (event) => {
+      link.serving();
+      afterIndex = Number(event.resume_index ?? afterIndex);
+      handlers.event(event);
+    },
+    drained: () => {},
+    lost: (error) => {
+      if (!FINAL.has(error.code)) return handlers.interrupted?.(error);
+      link.stop();
+      handlers.ended(error);
+    },
+    silenceMs: () => SILENCE_MS,
+  });
+  return link;
+}

@@ -1,0 +1,21 @@
+import { TepuiError } from '../../base/index.js';
+import type { master } from '../../wire/index.js';
+
+/** Sends one call of Mesos's operator API. A change resolves with null. */
+export type SendCall = (call: master.Call) => Promise<master.Response | null>;
+
+type Read = 'GET_AGENTS' | 'GET_QUOTA' | 'GET_WEIGHTS';
+
+export async function read<Type extends Read>(
+  send: SendCall,
+  type: Type,
+): Promise<Extract<master.Response, { readonly type: Type }>> {
+  const response = await send({ type });
+  if (response?.type === type) return response as Extract<master.Response, { readonly type: Type }>;
+  throw new TepuiError('MALFORMED', `${type} was answered with ${response?.type ?? 'nothing'}`);
+}
+
+/** Whether the call may be repeated after its answer was lost. */
+export function isRead({ type }: master.Call): boolean {
+  return /^(?:GET|LIST|READ)_/.test(type);
+}

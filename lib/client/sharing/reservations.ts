@@ -1,0 +1,159 @@
+import { TepuiError } from '../../base/index.js';
+import {
+  formatResources,
+  isDynamicallyReserved,
+  isRevocable,
+  makeResource,
+  normalize,
+  parseResources,
+  reservedRole,
+  roleFault,
+  subtract,
+  take,
+  toMesos,
+  volumeId,
+  withTraits,
+  type Resource,
+  type Resources,
+} from '../../resources/index.js';
+import { agentResources, allAgentResources, diskRoot, type AgentResources } from './agent-resources.js';
+import type { SendCall } from './calls.js';
+
+/** What one agent has reserved for one role, in one way. The resources are in Mesos's syntax, and include volumes. */
+export interface Reservation {
+  readonly agentId: string;
+  readonly role: string;
+  /** `static` ones come from the agent's configuration. */
+  readonly type: 'static' | 'dynamic';
+  readonly principal: string | null;
+  /** The root of the disk; null for the agent's default disk and for other resources. */
+  readonly disk: string | null;
+  readonly resources: string;
+  /** What tasks and executors hold of them. */
+  readonly used: string;
+}
+
+export interface UnreserveOptions {
+  /** The root of the disk that `disk:` refers to. Default: the agent's default disk. */
+  readonly disk?: string | undefined;
+}
+
+export interface ReserveOptions extends UnreserveOptions {
+  /** Refines the reservation of this role, which must be above the new one. Default: takes unreserved resources. */
+  readonly from?: string | undefined;
+  readonly principal?: string | undefined;
+}
+
+export class Reservations {
+  private readonly send: SendCall;
+
+  constructor(send: SendCall) {
+    this.send = send;
+  }
+
+  async list(): Promise<Reservation[]> {
+    return (await allAgentResources(this.send)).flatMap(reservationsOf);
+  }
+
+  /** `resources`: such as `cpus:2;mem:1024`. Offers that hold them are rescinded; tasks are never killed. */
+  async reserve(
+    agentId: string,
+    role: string,
+    resources: string,
+    options: ReserveOptions = {},
+  ): Promise<void> {
+    const { from = null, principal = null } = options;
+    checkRole(role);
+    const source = await this.find(agentId, resources, options, {
+      matches: (one) => reservedRole(one) === from,
+      text: from === null ? 'unreserved' : `reserved for ${from}`,
+    });
+    const added = { type: 'DYNAMIC', role, principal, labels: [] } as const;
+    const reserved = source.map((one) =>
+      withTraits(one, { reservations: [...(one.traits?.reservations ?? []), added] }),
+    );
+    await this.send({
+      type: 'RESERVE_RESOURCES',
+      reserve_resources: { agent_id: { value: agentId }, resources: toMesos(reserved) },
+    });
+  }
+
+  /** Undoes dynamic reservations of the role, whatever their principal and labels. */
+  async unreserve(
+    agentId: string,
+    role: string,
+    resources: string,
+    options: UnreserveOptions = {},
+  ): Promise<void> {
+    checkRole(role);
+    const reserved = await this.find(agentId, resources, options, {
+      matches: (one) => reservedRole(one) === role && isDynamicallyReserved(one),
+      text: `dynamically reserved for ${role}`,
+    });
+    await this.send({
+      type: 'UNRESERVE_RESOURCES',
+      unreserve_resources: { agent_id: { value: agentId }, resources: toMesos(reserved) },
+    });
+  }
+
+  private async find(
+    agentId: string,
+    text: string,
+    { disk }: UnreserveOptions,
+    kind: { readonly matches: (resource: Resource) => boolean; readonly text: string },
+  ): Promise<Resources> {
+    const wanted = parseResources(text);
+    if (wanted.length === 0 || wanted.some(({ traits }) => traits !== null))
+      invalid(`write the resources without a role and with an amount above 0, such as cpus:2;mem:1024`);
+    const { total, used } = await agentResources(this.send, agentId);
+    const fits = (one: Resource): boolean =>
+      kind.matches(one) &&
+      !isRevocable(one) &&
+      wanted.some(({ name }) => name === one.name) &&
+      (one.name !== 'disk' || diskRoot(one) === (disk ?? null));
+    const free = subtract(total, used).filter((one) => fits(one) && volumeId(one) === null);
+    const { taken, missing } = take(free, wanted);
+    if (missing.length === 0) return taken;
+    const all = total.filter(fits);
+    const rest =
+      subtract(all, free).length === 0
+        ? ''
+        : `, of which ${plain(free) || 'nothing'} is free of tasks and volumes`;
+    return invalid(
+      `${plain(wanted)} is asked for, but the agent has ${plain(all) || 'none of it'} ${kind.text}${rest}`,
+    );
+  }
+}
+
+function reservationsOf({ agentId, total, used }: AgentResources): Reservation[] {
+  const describe = (one: Resource): Omit<Reservation, 'resources' | 'used'> => ({
+    agentId,
+    role: reservedRole(one) ?? '',
+    type: isDynamicallyReserved(one) ? 'dynamic' : 'static',
+    principal: one.traits?.reservations.at(-1)?.principal ?? null,
+    disk: diskRoot(one),
+  });
+  const keyOf = (one: Resource): string => JSON.stringify(describe(one));
+  const groups = new Map(
+    total.filter((one) => reservedRole(one) !== null).map((one) => [keyOf(one), describe(one)]),
+  );
+  const held = subtract(total, subtract(total, used));
+  return [...groups].map(([key, group]) => ({
+    ...group,
+    resources: plain(total.filter((one) => keyOf(one) === key)),
+    used: plain(held.filter((one) => keyOf(one) === key)),
+  }));
+}
+
+function plain(resources: Resources): string {
+  return formatResources(normalize(resources.map(({ name, amount }) => makeResource(name, amount))));
+}
+
+function checkRole(role: string): void {
+  const fault = role === '*' ? 'nothing can be reserved for the role *; name another' : roleFault(role);
+  if (fault !== null) invalid(fault);
+}
+
+function invalid(message: string): never {
+  throw new TepuiError('INVALID_ARGUMENT', message);
+}

@@ -1,0 +1,21 @@
+import { read, type SendCall } from './calls.js';
+
+export class Weights {
+  private readonly send: SendCall;
+
+  constructor(send: SendCall) {
+    this.send = send;
+  }
+
+  /** The weights that were set. Every other role has the weight 1. */
+  async list(): Promise<{ readonly role: string; readonly weight: number }[]> {
+    const { weight_infos: infos = [] } = (await read(this.send, 'GET_WEIGHTS')).get_weights;
+    return infos.map(({ role = '', weight }) => ({ role, weight }));
+  }
+
+  /** By role. Other roles keep theirs. */
+  async set(weights: Readonly<Record<string, number>>): Promise<void> {
+    const infos = Object.entries(weights).map(([role, weight]) => ({ role, weight }));
+    await this.send({ type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: infos } });
+  }
+}
