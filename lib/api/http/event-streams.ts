@@ -13,8 +13,8 @@ export interface StreamListener {
 
 /** A response that stays open. All methods do nothing once the stream has ended. */
 export interface EventStream {
-  /** Sends status 200. */
-  open(headers: OutgoingHttpHeaders): void;
+  /** Sends status 200. With `stuckMs`, the connection is closed once nothing could be written for that long. */
+  open(headers: OutgoingHttpHeaders, stuckMs?: number): void;
   /** Sends exactly one HTTP chunk. False asks the caller to wait for `drained`. */
   write(chunk: Uint8Array): boolean;
   /** Ends the response if it was opened. */
@@ -47,11 +47,12 @@ export class EventStreams {
       listener.closed();
     };
     const stream: EventStream = {
-      open: (headers) => {
+      open: (headers, stuckMs = 0) => {
         if (state !== 'pending') return;
         state = 'open';
         response.writeHead(200, { ...headers, ...common });
         response.flushHeaders();
+        socket.setTimeout(stuckMs);
       },
       write: (chunk) => state === 'open' && response.write(chunk),
       end: () => {

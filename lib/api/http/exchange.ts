@@ -52,6 +52,11 @@ export class Exchange {
     return null;
   }
 
+  /** For a response that may take long to make: until it is sent, silence does not close the connection. */
+  takeTime(): void {
+    this.request.socket.setTimeout(0);
+  }
+
   send(status: number, headers: OutgoingHttpHeaders = {}, body: Text = ''): void {
     const { request, response } = this;
     if (request.socket.destroyed) return;
@@ -64,6 +69,7 @@ export class Exchange {
   /** Status 200, with a body that is already encoded. */
   sendParts(headers: OutgoingHttpHeaders, parts: readonly Buffer[]): void {
     const body = Buffer.concat(parts);
+    this.request.socket.setTimeout(this.context.limits.stuckMs);
     this.response.writeHead(200, { ...headers, 'content-length': body.length, ...COMMON_HEADERS }).end(body);
   }
 
@@ -71,14 +77,9 @@ export class Exchange {
     this.send(status, { 'content-type': 'text/plain; charset=utf-8', ...headers }, `${line}\n`);
   }
 
-  /**
-   * Prepares a response that stays open. Until `EventStream.open` is called, `send` may be used instead.
-   * `stuckMs`: the connection is closed once nothing could be written for this long; 0 for never.
-   */
-  stream(listener: StreamListener, stuckMs: number = 0): EventStream {
-    const stream = this.context.streams.create(this.request.socket, this.response, COMMON_HEADERS, listener);
-    this.request.socket.setTimeout(stuckMs);
-    return stream;
+  /** Prepares a response that stays open. Until `EventStream.open` is called, `send` may be used instead. */
+  stream(listener: StreamListener): EventStream {
+    return this.context.streams.create(this.request.socket, this.response, COMMON_HEADERS, listener);
   }
 
   /** A defect in a route ends its request, never the master. */

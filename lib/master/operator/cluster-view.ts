@@ -82,48 +82,45 @@ export class ClusterView {
   *heldByFramework(frameworkId: FrameworkId): Generator<null, Holding[]> {
     const sums = new Map<string, Resources>();
     for (const executor of this.machine.executors.ofFramework(frameworkId)) yield addTo(sums, executor);
-    for (const key of this.machine.tasks.keys(frameworkId, false)) {
-      const task = this.machine.tasks.byKey(key);
+    for (const task of this.machine.tasks.listing(frameworkId, false))
       yield task === null || isTerminal(task.state) ? null : addTo(sums, task);
-    }
     return holdingsOf(sums);
   }
 
   tasksOf(frameworkIds: readonly FrameworkId[]): TaskLists {
-    const unreachable: Uint8Array[] = [];
-    const histories: Uint8Array[][] = [];
+    const unreachable: TaskView[] = [];
+    const histories: Listing<TaskView>[] = [];
     return {
       tasks: this.presentTasks(frameworkIds, unreachable, histories),
-      unreachable: this.tasksByKey([unreachable]),
-      completed: this.tasksByKey(histories),
+      unreachable: joined([unreachable]),
+      completed: joined(histories),
     };
   }
 
-  *allTasksOf(frameworkIds: readonly FrameworkId[]): Listing<TaskView> {
+  allTasksOf(frameworkIds: readonly FrameworkId[]): Listing<TaskView> {
     const { tasks, unreachable, completed } = this.tasksOf(frameworkIds);
-    for (const list of [tasks, unreachable, completed]) yield* list;
+    return joined([tasks, unreachable, completed]);
   }
 
-  /** Takes the keys of a framework's history together with those of its tasks, so that one that ends meanwhile is listed once. */
+  /** Notes a framework's history at the same moment as its tasks, so that one that ends meanwhile is listed once. */
   private *presentTasks(
     frameworkIds: readonly FrameworkId[],
-    unreachable: Uint8Array[],
-    histories: Uint8Array[][],
+    unreachable: TaskView[],
+    histories: Listing<TaskView>[],
   ): Listing<TaskView> {
     for (const frameworkId of frameworkIds) {
-      histories.push(this.machine.tasks.keys(frameworkId, true));
-      for (const key of this.machine.tasks.keys(frameworkId, false)) {
-        const task = this.machine.tasks.byKey(key);
-        if (task?.state === TASK_STATE.UNREACHABLE) unreachable.push(key);
+      histories.push(this.machine.tasks.listing(frameworkId, true));
+      for (const task of this.machine.tasks.listing(frameworkId, false)) {
+        if (task?.state === TASK_STATE.UNREACHABLE) unreachable.push(task);
         yield task?.state === TASK_STATE.UNREACHABLE ? null : task;
       }
       yield null;
     }
   }
+}
 
-  private *tasksByKey(lists: readonly (readonly Uint8Array[])[]): Listing<TaskView> {
-    for (const keys of lists) for (const key of keys) yield this.machine.tasks.byKey(key);
-  }
+function* joined<Item>(lists: readonly Iterable<Item | null>[]): Listing<Item> {
+  for (const list of lists) yield* list;
 }
 
 function isRegistered({ status }: AgentView): boolean {

@@ -49,6 +49,20 @@ export class TaskTableView implements TasksView {
     return rows.map((row) => this.tasks.table.key(row));
   }
 
+  listing(frameworkId: FrameworkId, completed: boolean): Generator<TaskView | null, void> {
+    const { tasks } = this;
+    const rows = completed ? tasks.lists.ofFramework(frameworkId, 'completed') : this.unfinished(frameworkId);
+    // A row that is used again belongs to a later launch.
+    const launches = rows.map((row) => tasks.launchedRevision.get(row));
+    function* views(): Generator<TaskView | null, void> {
+      for (const [i, row] of rows.entries())
+        yield tasks.table.isLive(row) && tasks.launchedRevision.get(row) === launches[i]
+          ? tasks.view(row)
+          : null;
+    }
+    return views();
+  }
+
   byKey(key: Uint8Array): TaskView | null {
     const row = this.tasks.table.find(key, 0, key.length);
     return row < 0 ? null : this.tasks.view(row);
@@ -66,7 +80,7 @@ export class TaskTableView implements TasksView {
 
   private unfinished(frameworkId: FrameworkId): number[] {
     const { lists } = this.tasks;
-    return [...lists.ofFramework(frameworkId, 'leaving'), ...lists.ofFramework(frameworkId, 'active')];
+    return lists.ofFramework(frameworkId, 'leaving').concat(lists.ofFramework(frameworkId, 'active'));
   }
 
   private views(rows: readonly number[]): TaskView[] {

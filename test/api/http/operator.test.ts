@@ -138,6 +138,17 @@ describe('the operator API over HTTP', () => {
     );
   });
 
+  it('does not take a new task for a forgotten one whose row it got', () => {
+    const scheduler = launch(small(1));
+    world.masters.report(scheduler.frameworkId, 't0', 1, TASK_STATE.FINISHED);
+    scheduler.acknowledge(scheduler.updates()[0]!);
+    const history = world.masters.machine.tasks.listing(scheduler.frameworkId, true);
+    world.masters.machine.state.tasks.forgetHistory(scheduler.frameworkId);
+    world.masters.advance(10_000);
+    assert.equal(scheduler.accept(scheduler.offers().at(-1)!, [taskInfo('next', 'a1')])?.kind, 'accepted');
+    assert.deepEqual([...history], [null]);
+  });
+
   it('pages /tasks, and refuses a limit that is no number', async () => {
     launch(small(120));
     const ids = async (query: string): Promise<string[]> =>

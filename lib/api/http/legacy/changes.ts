@@ -18,6 +18,7 @@ export function change(
   const serve: Route['serve'] = async (exchange, { operator }) => {
     const body = await exchange.readBody();
     if (body === null) return;
+    exchange.takeTime();
     try {
       const fields = Object.entries(translate(body.toString(), exchange)).map(
         ([name, json]) => `"${name}":${json}`,

@@ -18,6 +18,7 @@ export function jsonPage(
         403,
         'JSONP is off, because it lets any web page read this answer. To allow it, set `http.jsonp: true`.',
       );
+    exchange.takeTime();
     try {
       if (callback !== null && !CALLBACK.test(callback))
         throw new TepuiError('INVALID_ARGUMENT', 'jsonp must be the name of a JavaScript function');

@@ -16,6 +16,7 @@ export async function serveOperator(exchange: Exchange, { operator }: HttpSource
   const accepted = negotiateResponse(exchange.headers.accept);
   if (!accepted.ok) return exchange.sendText(accepted.status, accepted.message);
   const headers = { 'content-type': accepted.mediaType };
+  exchange.takeTime();
   try {
     if (call.type === 'SUBSCRIBE') return await subscribe(exchange, operator, accepted.mediaType);
     const response = await operator.call(call);
@@ -42,14 +43,14 @@ async function subscribe(
     closing.abort();
     resume();
   };
-  const stream = exchange.stream({ drained: () => resume(), closed }, STUCK_MS);
+  const stream = exchange.stream({ drained: () => resume(), closed });
   const encode = mediaType === 'application/json' ? jsonInSlices : protobufInSlices;
   let opened = false;
   try {
     for await (const event of operator.subscribe({ after, signal })) {
       const parts = await encode('master.Event', event, signal);
       const length = parts.reduce((sum, part) => sum + part.length, 0);
-      stream.open({ 'content-type': mediaType });
+      stream.open({ 'content-type': mediaType }, STUCK_MS);
       opened = true;
       const flowing = stream.write(Buffer.concat([Buffer.from(`${length}\n`), ...parts]));
       if (signal.aborted) return;
