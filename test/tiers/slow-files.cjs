@@ -54,6 +54,7 @@ const NIGHTLY_ONLY = [
   'processes/launcher',
   'processes/load-generator',
   'processes/members',
+  'processes/operator-failover',
   'processes/reconfig',
   'processes/recover',
   'processes/recover-tls',

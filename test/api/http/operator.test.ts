@@ -143,7 +143,7 @@ describe('the operator API over HTTP', () => {
     world.masters.report(scheduler.frameworkId, 't0', 1, TASK_STATE.FINISHED);
     scheduler.acknowledge(scheduler.updates()[0]!);
     const history = world.masters.machine.tasks.listing(scheduler.frameworkId, true);
-    world.masters.machine.state.tasks.forgetHistory(scheduler.frameworkId);
+    world.masters.machine['state'].tasks.forgetHistory(scheduler.frameworkId);
     world.masters.advance(10_000);
     assert.equal(scheduler.accept(scheduler.offers().at(-1)!, [taskInfo('next', 'a1')])?.kind, 'accepted');
     assert.deepEqual([...history], [null]);
