@@ -19,7 +19,7 @@ export function getState(cluster: ClusterView): Lazy<master.ResponseGetState> {
 
 export function getAgents(cluster: ClusterView): Lazy<master.ResponseGetAgents> {
   return {
-    agents: mapListing(cluster.agents(), (agent) => agentMessage(cluster, agent)),
+    agents: cluster.mapAgents(cluster.agents(), (agent, held) => agentMessage(cluster, agent, held)),
     // A failover forgets no agent, so none is ever only recovered.
     recovered_agents: mapListing<never, never>([], (none) => none),
   };

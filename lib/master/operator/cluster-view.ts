@@ -72,6 +72,17 @@ export class ClusterView {
     return this.offersByFramework.get(frameworkId) ?? [];
   }
 
+  /** Converts each agent. That reads all of its tasks, so a null follows for each of them. */
+  *mapAgents<Item>(
+    agents: readonly AgentView[],
+    convert: (agent: AgentView, held: Holding[]) => Item,
+  ): Listing<Item> {
+    for (const agent of agents) {
+      yield convert(agent, this.heldOnAgent(agent.agentId));
+      for (let left = this.machine.tasks.countOfAgent(agent.agentId); left > 0; left--) yield null;
+    }
+  }
+
   /** What the agent's tasks and executors hold, by role. */
   heldOnAgent(agentId: AgentId): Holding[] {
     const { tasks, executors } = this.machine;

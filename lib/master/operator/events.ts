@@ -25,7 +25,12 @@ export function eventOf(cluster: ClusterView, event: StateEvent): master.Event |
     }
     case 'agent-registered': {
       const agent = event.again && !event.returned ? null : machine.agents.get(event.agentId);
-      return agent && { type: 'AGENT_ADDED', agent_added: { agent: agentMessage(cluster, agent) } };
+      return (
+        agent && {
+          type: 'AGENT_ADDED',
+          agent_added: { agent: agentMessage(cluster, agent, cluster.heldOnAgent(agent.agentId)) },
+        }
+      );
     }
     case 'agent-unreachable':
     case 'agent-removed':

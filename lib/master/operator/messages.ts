@@ -30,7 +30,11 @@ function heldResources(holdings: readonly Holding[]): mesos.Resource[] {
   return holdings.flatMap(({ role, resources }) => endpointResources(resources, role));
 }
 
-export function agentMessage(cluster: ClusterView, agent: AgentView): master.ResponseGetAgentsAgent {
+export function agentMessage(
+  cluster: ClusterView,
+  agent: AgentView,
+  held: readonly Holding[],
+): master.ResponseGetAgentsAgent {
   const { agentId, hostname, registeredMs, reregisteredMs, mode } = agent;
   const info = { hostname, port: AGENT_PORT, ...agentInfoOf(agent), id: { value: agentId } };
   return {
@@ -42,7 +46,7 @@ export function agentMessage(cluster: ClusterView, agent: AgentView): master.Res
     registered_time: nanosecondsOf(registeredMs),
     ...(agent.attachment > 1 ? { reregistered_time: nanosecondsOf(reregisteredMs) } : {}),
     total_resources: endpointResources(agent.resources),
-    allocated_resources: heldResources(cluster.heldOnAgent(agentId)),
+    allocated_resources: heldResources(held),
     offered_resources: heldResources(byRole(cluster.offersOfAgent(agentId))),
     capabilities: AGENT_CAPABILITIES,
     ...drainFields(cluster.machine, agent),

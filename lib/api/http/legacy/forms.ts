@@ -8,6 +8,7 @@ import {
   offerConstraints,
   taskMessage,
   type ClusterView,
+  type Holding,
 } from '../../../master/index.js';
 import { add, reservedRole, type Resource, type Resources } from '../../../resources/index.js';
 import {
@@ -20,9 +21,9 @@ import {
 import { millisecondsOf, type Listing, type mesos } from '../../../wire/index.js';
 import { attributeSummary, labelList, part, resourceSummary, sumOf } from './values.js';
 
-/** `full` adds the lists of resources that only `/slaves` has. */
-export function agentForm(cluster: ClusterView, agent: AgentView, full: boolean): object {
-  const message = agentMessage(cluster, agent);
+/** `held` adds the lists of resources that only `/slaves` has. */
+export function agentForm(cluster: ClusterView, agent: AgentView, held?: readonly Holding[]): object {
+  const message = agentMessage(cluster, agent, held ?? []);
   const { hostname, port, attributes = [], domain } = message.agent_info;
   const unreserved = agent.resources.filter((one) => reservedRole(one) === null);
   const perRole = <T>(form: (resources: Resources) => T): Record<string, T> =>
@@ -47,7 +48,7 @@ export function agentForm(cluster: ClusterView, agent: AgentView, full: boolean)
     capabilities: typesOf(message.capabilities),
     drain_info: part('DrainInfo', message.drain_info),
     estimated_drain_start_time_seconds: secondsOf(message.estimated_drain_start_time),
-    ...(full && {
+    ...(held && {
       reserved_resources_full: perRole((resources) => resourceList(endpointResources(resources))),
       unreserved_resources_full: resourceList(endpointResources(unreserved)),
       used_resources_full: resourceList(message.allocated_resources),

@@ -44,7 +44,7 @@ export async function state({ operator }: HttpSource): Promise<object> {
       leader_info: { id: leader.id, pid: leader.pid, port: leader.port, hostname: leader.hostname },
     }),
     flags,
-    slaves: mapListing(agents, (agent) => agentForm(cluster, agent, false)),
+    slaves: mapListing(agents, (agent) => agentForm(cluster, agent)),
     recovered_slaves: [],
     ...frameworkLists(cluster, cluster.machine.frameworks.list()),
     orphan_tasks: [],
@@ -54,7 +54,10 @@ export async function state({ operator }: HttpSource): Promise<object> {
 export async function slaves({ operator }: HttpSource, { query }: Exchange): Promise<object> {
   const cluster = await operator.cluster();
   const wanted = cluster.agents().filter(({ agentId }) => agentId === (query.get('slave_id') ?? agentId));
-  return { slaves: mapListing(wanted, (agent) => agentForm(cluster, agent, true)), recovered_slaves: [] };
+  return {
+    slaves: cluster.mapAgents(wanted, (agent, held) => agentForm(cluster, agent, held)),
+    recovered_slaves: [],
+  };
 }
 
 export async function frameworks({ operator }: HttpSource, exchange: Exchange): Promise<object> {

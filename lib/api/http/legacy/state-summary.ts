@@ -55,7 +55,7 @@ export async function stateSummary({ operator }: HttpSource): Promise<object> {
     hostname: cluster.master.self.hostname,
     slaves: mapListing(cluster.agents(), (agent) => {
       const { counts, others } = byAgent.of(agent.agentId);
-      return { ...agentForm(cluster, agent, false), ...counts, framework_ids: [...others] };
+      return { ...agentForm(cluster, agent), ...counts, framework_ids: [...others] };
     }),
     frameworks: summaries(),
   };
