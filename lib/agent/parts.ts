@@ -1,5 +1,6 @@
 import fs from 'node:fs';
-import type { TepuiError } from '../base/index.js';
+import { must, type TepuiError } from '../base/index.js';
+import type { mesos } from '../wire/index.js';
 import { AgentListener } from './api/listener.js';
 import { Checkpoint } from './checkpoint/checkpoint.js';
 import { hostEnvironment } from './environment.js';
@@ -21,6 +22,7 @@ import { FORMER_SUPERVISOR, agentFolder, executorSandboxOf, sandboxOf, type Agen
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
 import { refuseCopy } from './origin.js';
 import { thisPlatform, type Platform } from './platform/index.js';
+import { PodIsolator } from './pods/isolator.js';
 import { executorProcess, taskProcess } from './processes/names.js';
 import { executorOrder, taskOrder, type OrderContext } from './processes/order.js';
 import { PreparingHolder } from './processes/preparing-holder.js';
@@ -28,6 +30,7 @@ import { makeSandboxesReachable } from './processes/reachable.js';
 import { Sandboxes } from './processes/sandboxes.js';
 import { ESTIMATE_INTERVAL_MS, Oversubscription } from './revocable/oversubscription.js';
 import { TaskTable } from './tasks/table.js';
+import { runOfTask, type TaskToRun } from './types.js';
 import { Outbox } from './updates/outbox.js';
 import { VolumeIsolator } from './volumes/isolator.js';
 import { VolumeStore } from './volumes/store.js';
@@ -70,9 +73,14 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const context = orderContext(options, { folder, platform, listener });
     const records = new ContainerRecords(checkpoint.model, context);
     const volumes = new VolumeStore(folder.root, () => checkpoint.model.agentId, logger);
-    const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
+    const pods: PodIsolator = new PodIsolator({
+      podOf: (container) => records.podOf(container),
+      executorOf: ({ run }) => containers.get(executorProcess(run)),
+      settled: ({ run }, signal) => table.executors.settled(run, signal),
+    });
+    const persistent = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
     const containers = new Containers({
-      isolators: [rotationIsolator(options.logs), ...isolatorChain(options, folder, volumeIsolator)],
+      isolators: [rotationIsolator(options.logs), ...isolatorChain(options, folder, [persistent, pods])],
       records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
       clock: options.clock,
@@ -206,6 +214,11 @@ function makeTable(
   const { clock, timers, random, logger } = options;
   const { context, checkpoint, holder, outbox, sandboxes, containers } = parts;
   const { folder } = context;
+  const networksOf = (task: TaskToRun): readonly mesos.NetworkInfo[] => {
+    const run = runOfTask(task);
+    const names = [taskProcess(task), ...(run === undefined ? [] : [executorProcess(run)])];
+    return names.flatMap((name) => containers.get(name) ?? []).flatMap((one) => containers.networks(one));
+  };
   return new TaskTable({
     checkpoint,
     holder,
@@ -219,12 +232,12 @@ function makeTable(
     executorTiming,
     taskOrder: (agentId, task) => taskOrder(context, agentId, task),
     executorOrder: (agentId, executor, token) => executorOrder(context, agentId, executor, token),
-    networksOf: (task) => {
-      const container =
-        containers.get(taskProcess(task)) ??
-        (task.executor && containers.get(executorProcess(task.executor.run)));
-      return container === undefined ? [] : containers.networks(container);
-    },
+    networksOf,
+    probeTarget: (task) => ({
+      address: networksOf(task)[0]?.ip_addresses?.[0]?.ip_address ?? null,
+      inside: (command) =>
+        containers.inside(must(containers.get(taskProcess(task)), 'the task runs'), command),
+    }),
     onTaskRemoved: (task) => sandboxes.retire(sandboxOf(folder, task)),
     onExecutorRemoved: (run) => sandboxes.retire(executorSandboxOf(folder, run)),
   });

@@ -62,6 +62,22 @@ export interface ResourceAmounts {
   readonly diskMb: number;
 }
 
+/** A directory that tasks of a pod share through their executor's sandbox. */
+export interface SharedVolume {
+  readonly path: string;
+  readonly containerPath: string;
+  readonly readOnly: boolean;
+  readonly inImage: boolean;
+}
+
+export interface Pod {
+  /** Of the default executor. */
+  readonly run: RunRef;
+  /** The id of the group's first task. */
+  readonly group: string;
+  readonly volumes: readonly SharedVolume[];
+}
+
 export interface TaskToRun extends TaskRef {
   readonly name: string;
   readonly command: CommandToRun | Unrunnable;
@@ -83,12 +99,23 @@ export interface TaskToRun extends TaskRef {
   readonly reportsKilling?: boolean;
   /** The TaskInfo of a command task, without `data`: protobuf as base64. Absent in records of release 0.1.0. */
   readonly info?: string;
+  /** Whether `info` has a check or a health check. */
+  readonly checked?: true;
+  /** For a command task that was launched in a group. */
+  readonly pod?: Pod;
   /** The run that gets the task instead of a command, and the TaskInfo for it: protobuf as base64. */
   readonly executor?: { readonly run: RunRef; readonly taskInfo: string };
 }
 
+/** The executor run, custom or default, that a task belongs to. */
+export function runOfTask({ executor, pod }: TaskToRun): RunRef | undefined {
+  return (executor ?? pod)?.run;
+}
+
 export interface ExecutorToRun
   extends RunRef, Pick<TaskToRun, 'command' | 'volumes' | 'frameworkUser' | 'checkpoint'> {
+  /** The default executor: the agent runs its tasks, and its process only holds the pod's container. */
+  readonly builtin?: true;
   /** Absent: the agent's default. */
   readonly shutdownGraceMs?: number;
   /** For the SUBSCRIBED event: protobuf as base64. */
@@ -130,6 +157,8 @@ export type Reason =
   | 'CONTAINER_LIMITATION_MEMORY'
   | 'CONTAINER_LIMITATION_DISK'
   | 'MAX_COMPLETION_TIME_REACHED'
+  | 'TASK_CHECK_STATUS_UPDATED'
+  | 'TASK_HEALTH_CHECK_STATUS_UPDATED'
   | 'TASK_INVALID'
   | 'TASK_KILLED_DURING_LAUNCH';
 
@@ -140,6 +169,7 @@ export interface Status {
   readonly message: string;
   readonly reason?: Reason;
   readonly exit?: Exit;
+  readonly results?: Pick<mesos.TaskStatus, 'healthy' | 'check_status'>;
   /** Chosen by an executor; otherwise the agent draws one. */
   readonly uuid?: string;
   /** An executor's whole TaskStatus, which goes to the masters as it is: protobuf as base64. */

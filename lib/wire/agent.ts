@@ -157,6 +157,8 @@ export type MasterMessage =
       readonly volumes: readonly VolumeUse[];
       readonly executorVolumes: readonly VolumeUse[];
       readonly reportStarting: boolean;
+      /** For a task of a LAUNCH_GROUP, the id of the group's first task; otherwise empty. */
+      readonly group: string;
       /** Of the executor run that is to get the task; 0 for a command task. */
       readonly executorRevision: number;
     }
@@ -282,6 +284,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       volumes: repeated(volumeUse),
       executorVolumes: repeated(volumeUse),
       reportStarting: bool,
+      group: text,
       executorRevision: uint64,
     }),
   ),

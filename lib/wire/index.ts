@@ -197,3 +197,4 @@ export {
   type ImageReference,
 } from './containers/reference.js';
 export { containerSpecOf, hasImage, type ContainerSpec } from './containers/spec.js';
+export { splitPodTask } from './pod-volumes.js';

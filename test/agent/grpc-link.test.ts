@@ -103,6 +103,7 @@ describe('stream of an agent over gRPC', () => {
       reportStarting: false,
       volumes: [],
       executorVolumes: [],
+      group: '',
       executorRevision: 0,
     });
   }
@@ -187,7 +188,6 @@ describe('stream of an agent over gRPC', () => {
   it('calls what this release cannot honour unrunnable, by name', async () => {
     const cases: [Partial<mesos.TaskInfo>, RegExp][] = [
       [{ container: { type: 'MESOS', hostname: 'h' } }, /container.hostname/],
-      [{ health_check: {} }, /checks/],
       [{ command: { environment: { variables: [{ name: 'S', type: 'SECRET' }] } } }, /variable S/],
     ];
     for (const [changes, problem] of cases) {

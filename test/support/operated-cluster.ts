@@ -101,6 +101,24 @@ export class OperatedCluster {
     return eventually(find, PATIENCE_MS, `an offer with ${String(wanted)}`);
   }
 
+  /** Sends the operation with one offer after the other until a master takes the call. */
+  async accept(
+    wanted: (resource: mesos.Resource) => boolean,
+    operation: (offer: mesos.Offer) => mesos.OfferOperation,
+  ): Promise<void> {
+    for (;;) {
+      const offer = await this.offer(wanted);
+      this.offers.delete(offer.id.value);
+      const accept = {
+        offer_ids: [offer.id],
+        operations: [operation(offer)],
+        filters: { refuse_seconds: 0 },
+      };
+      const reply = await this.subscription?.call({ type: 'ACCEPT', accept }).catch(() => null);
+      if (reply?.status === 202) return;
+    }
+  }
+
   /** Launches until an offer is still valid, and resolves with the task's first update in `state`. */
   async run(
     id: string,
@@ -109,14 +127,11 @@ export class OperatedCluster {
     state: mesos.TaskState,
   ): Promise<mesos.TaskStatus> {
     for (;;) {
-      const offer = await this.offer(wanted);
       const seen = this.updates.length;
-      const info = { name: id, task_id: { value: id }, agent_id: offer.agent_id, ...task(offer) };
-      const operations = [{ type: 'LAUNCH', launch: { task_infos: [info] } }] as const;
-      this.offers.delete(offer.id.value);
-      const accept = { offer_ids: [offer.id], operations, filters: { refuse_seconds: 0 } };
-      const reply = await this.subscription?.call({ type: 'ACCEPT', accept }).catch(() => null);
-      if (reply?.status !== 202) continue;
+      await this.accept(wanted, (offer) => {
+        const info = { name: id, task_id: { value: id }, agent_id: offer.agent_id, ...task(offer) };
+        return { type: 'LAUNCH', launch: { task_infos: [info] } };
+      });
       const status = await this.update(id, state, seen);
       if (status.state !== 'TASK_DROPPED') return status;
     }

@@ -150,7 +150,7 @@ describe('TLS', () => {
     writeFileSync(files.ca, server1.cert);
     assert.throws(() => loadTls(files), {
       code: 'TLS',
-      message: /ca\.pem contains no self-signed root CA of a root/,
+      message: /ca\.pem contains no self-signed root CA certificate/,
     });
     writeFileSync(files.ca, Buffer.concat([Buffer.from('# Ours\n'), server1.cert, ours.key, ours.cert]));
     loadTls(files);

@@ -4,7 +4,7 @@ import type { ExecutorProgress, ExecutorRecord } from '../checkpoint/model.js';
 import { executorProcess } from '../processes/names.js';
 import type { StartOrder } from '../processes/order.js';
 import type { Ending, ProcessOwner, Processes } from '../processes/processes.js';
-import type { TaskLedger } from '../tasks/ledger.js';
+import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
 import {
   runOf,
   type ExecutorToRun,
@@ -39,6 +39,8 @@ export interface ExecutorContext extends ExecutorOptions {
   readonly processes: Processes;
   /** Whether the masters have confirmed, since the agent's start, which tasks they still want. */
   readonly deliveriesAllowed: () => boolean;
+  /** Kills a task of a pod, unless it is being killed or has ended. */
+  readonly killTask: (task: AgentTask) => void;
   /** The exit of the process is durable. */
   readonly onExited: (executor: Executor) => void;
 }
@@ -85,7 +87,7 @@ export class Executor implements ProcessOwner {
   recover(): void {
     const { exit, shuttingDown, started } = this.record;
     this.context.processes.recover(this, exit !== null);
-    if (exit === null && shuttingDown) this.killAfter(started ? this.shutdownGraceMs : 0);
+    if (exit === null && shuttingDown && !this.isBuiltin) this.killAfter(started ? this.shutdownGraceMs : 0);
   }
 
   /** Calls back once the process is known to run, or to be gone. Returns a function that cancels that. */
@@ -132,12 +134,33 @@ export class Executor implements ProcessOwner {
   /** Sends SHUTDOWN, and SIGKILL after the grace period. `taskStatus` is for the tasks that are left then. */
   shutDown(taskStatus: Status | null = null, limitMs: number = Infinity): void {
     if (this.record.exit !== null) return;
+    if (this.isBuiltin) {
+      if (!this.record.shuttingDown) this.change({ shuttingDown: true });
+      return this.alignPods();
+    }
     if (!this.record.shuttingDown) {
       this.change({ shuttingDown: true, taskStatus });
       this.cancelSubscribeTimer();
       this.stream?.send({ kind: 'shutdown' });
     } else if (limitMs === Infinity) return;
     this.killAfter(this.record.started ? Math.min(limitMs, this.shutdownGraceMs) : 0);
+  }
+
+  /**
+   * Does what Mesos's default executor does with its tasks, from their records alone: a task that fails or is killed
+   * takes its group with it, and the executor and its tasks end together.
+   */
+  alignPods(): void {
+    if (!this.isBuiltin) return;
+    const tasks = this.tasks.all;
+    const failed = tasks.filter(({ phase, record }) => phase === 'ended' && record.lastState !== 'FINISHED');
+    const doomed = new Set(failed.map(({ record }) => record.task.pod?.group));
+    for (const task of tasks) {
+      if (!this.acceptsTasks || doomed.has(task.record.task.pod?.group)) this.context.killTask(task);
+    }
+    if (this.record.exit !== null || !this.tasks.allEnded) return;
+    if (!this.record.shuttingDown) this.change({ shuttingDown: true });
+    this.killAfter(0);
   }
 
   /** Lets go of the stream and the timers. */
@@ -158,7 +181,7 @@ export class Executor implements ProcessOwner {
   onStarted(pid: number): void {
     this.pid = pid;
     if (!this.record.started) this.change({ started: true });
-    if (this.acceptsTasks) this.awaitSubscription();
+    if (this.acceptsTasks && !this.isBuiltin) this.awaitSubscription();
     this.settle();
   }
 
@@ -169,8 +192,13 @@ export class Executor implements ProcessOwner {
     this.pid = null;
     this.close();
     this.change({ exit: { waitStatus: waitStatusOf(ending) }, taskStatus: status }, () => onExited(this));
-    this.tasks.endAll(status);
+    if (this.isBuiltin) this.alignPods();
+    else this.tasks.endAll(status);
     this.settle();
+  }
+
+  private get isBuiltin(): boolean {
+    return this.record.executor.builtin === true;
   }
 
   /** All its tasks were killed before it got any. Many executors would wait for a first task for ever. */

@@ -4,7 +4,7 @@ import type { AgentMessage, Launch } from '../link.js';
 import type { Processes } from '../processes/processes.js';
 import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
 import type { TaskRunner } from '../tasks/runner.js';
-import { runKey, runOf, type ExecutorRef, type ExecutorToRun, type RunRef } from '../types.js';
+import { runKey, runOf, runOfTask, type ExecutorRef, type ExecutorToRun, type RunRef } from '../types.js';
 import { Executor, type ExecutorContext, type ExecutorOptions } from './executor.js';
 import { agentStoppedStatus, executorGoneStatus } from './statuses.js';
 
@@ -30,12 +30,18 @@ export class ExecutorTable implements TaskRunner {
   private deliveriesAllowed = false;
   private whenAllExited: (() => void)[] = [];
 
-  constructor(options: ExecutorTableOptions, ledger: TaskLedger, processes: Processes) {
+  constructor(
+    options: ExecutorTableOptions,
+    ledger: TaskLedger,
+    processes: Processes,
+    killTask: ExecutorContext['killTask'],
+  ) {
     this.options = options;
     this.context = {
       ...options,
       ledger,
       processes,
+      killTask,
       deliveriesAllowed: () => this.deliveriesAllowed,
       onExited: (executor) => this.onExited(executor),
     };
@@ -49,11 +55,14 @@ export class ExecutorTable implements TaskRunner {
     return [...this.runs.values()].map(({ ref }) => ref);
   }
 
-  /** Runs that have not exited. There are two only while one that the masters do not know is shutting down. */
+  /** Runs of custom executors that have not exited. There are two only while one that the masters do not know is shutting down. */
   live({ frameworkId, executorId }: ExecutorRef): Executor[] {
     return [...this.runs.values()].filter(
       ({ ref, record }) =>
-        ref.executorId === executorId && ref.frameworkId === frameworkId && record.exit === null,
+        ref.executorId === executorId &&
+        ref.frameworkId === frameworkId &&
+        record.exit === null &&
+        !record.executor.builtin,
     );
   }
 
@@ -81,7 +90,7 @@ export class ExecutorTable implements TaskRunner {
 
   /** Gives a task that was just launched to its run, if it names one. */
   assign(task: AgentTask): void {
-    if (task.record.task.executor === undefined) return;
+    if (runOfTask(task.record.task) === undefined) return;
     const executor = this.executorOf(task);
     if (executor?.acceptsTasks === true) executor.tasks.add(task, false);
     else this.context.ledger.end(task, executorGoneStatus());
@@ -95,6 +104,28 @@ export class ExecutorTable implements TaskRunner {
     if (executor?.record.exit !== null) {
       this.context.ledger.end(task, executor?.record.taskStatus ?? executorGoneStatus());
     } else if (task.record.killGraceMs !== null) executor.tasks.kill(task);
+  }
+
+  /** To be called once all tasks are recovered. */
+  recoverPods(): void {
+    for (const task of this.context.ledger.all()) {
+      if (task.record.task.pod !== undefined) this.executorOf(task)?.tasks.add(task, true);
+    }
+    for (const executor of this.runs.values()) executor.alignPods();
+  }
+
+  ended(task: AgentTask): void {
+    this.executorOf(task)?.alignPods();
+  }
+
+  /** Resolves when the run's process runs or is gone, or the signal is aborted. */
+  settled(run: RunRef, signal: AbortSignal): Promise<void> {
+    const executor = this.runs.get(runKey(run));
+    return new Promise((resolve) => {
+      if (executor?.pid !== null || executor.record.exit !== null || signal.aborted) return resolve();
+      executor.whenSettled(resolve);
+      signal.addEventListener('abort', () => resolve(), { once: true });
+    });
   }
 
   start(task: AgentTask): void {
@@ -192,8 +223,8 @@ export class ExecutorTable implements TaskRunner {
   }
 
   private executorOf({ record }: AgentTask): Executor | undefined {
-    const { executor } = record.task;
-    return executor === undefined ? undefined : this.runs.get(runKey(executor.run));
+    const run = runOfTask(record.task);
+    return run && this.runs.get(runKey(run));
   }
 
   private onExited(executor: Executor): void {

@@ -44,6 +44,10 @@ export class ExecutorTasks {
     return this.tasks.size === 0;
   }
 
+  get all(): AgentTask[] {
+    return [...this.tasks.values()];
+  }
+
   get allEnded(): boolean {
     return this.live().length === 0;
   }

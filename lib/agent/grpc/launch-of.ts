@@ -1,7 +1,21 @@
 import type { ExecutorId, TaskId } from '../../base/index.js';
-import { hasImage, mesosCodecs, millisecondsOf, type MasterMessage, type mesos } from '../../wire/index.js';
+import {
+  hasImage,
+  mesosCodecs,
+  millisecondsOf,
+  splitPodTask,
+  type MasterMessage,
+  type mesos,
+} from '../../wire/index.js';
 import type { Launch } from '../link.js';
-import type { CommandToRun, ExecutorToRun, ResourceAmounts, TaskToRun, Unrunnable } from '../types.js';
+import {
+  runOf,
+  type CommandToRun,
+  type ExecutorToRun,
+  type ResourceAmounts,
+  type TaskToRun,
+  type Unrunnable,
+} from '../types.js';
 
 type WireLaunch = Extract<MasterMessage, { kind: 'launch' }>;
 
@@ -10,27 +24,54 @@ const KILL_GRACE_MS = 3000;
 /** Longer periods do not fit a timer. */
 const LONGEST_GRACE_MS = 24 * 3_600_000;
 
+const PAUSE: CommandToRun = { shell: true, value: 'exec sleep 2147483647', arguments: [], environment: {} };
+
 /** A launch as the agent runs it. What this release cannot honour makes a command unrunnable, rather than ignored. */
 export function launchOf(message: WireLaunch): Launch {
   const { task: info, framework, revision } = message;
-  const task = taskOf(message);
   // Masters of release 0.1.0 send no framework, and know no executor runs.
-  if (info.executor === undefined || framework === null) {
-    const { data: _, ...kept } = info;
-    return {
-      kind: 'launch',
-      task: { ...task, info: mesosCodecs.taskInfo.encode(kept).toString('base64') },
-      revision,
-    };
-  }
+  if (info.executor === undefined || framework === null)
+    return { kind: 'launch', task: commandTaskOf(message), revision };
   const executor = executorOf(message, info.executor, framework);
-  const run = { frameworkId: task.frameworkId, executorId: executor.executorId, revision: executor.revision };
+  if (info.executor.type === 'DEFAULT') return podLaunchOf(message, executor);
+  const task = taskOf(message);
+  const run = runOf(executor);
   const taskInfo = mesosCodecs.taskInfo.encode(info).toString('base64');
   return { kind: 'launch', task: { ...task, executor: { run, taskInfo } }, executor, revision };
 }
 
 export function clampGrace(graceMs: number): number {
   return Math.min(Math.max(0, graceMs), LONGEST_GRACE_MS);
+}
+
+function commandTaskOf(message: WireLaunch): TaskToRun {
+  const { data: _, ...kept } = message.task;
+  const checked = (kept.check ?? kept.health_check) !== undefined;
+  return {
+    ...taskOf(message),
+    info: mesosCodecs.taskInfo.encode(kept).toString('base64'),
+    ...(checked ? { checked } : {}),
+  };
+}
+
+/** The executor's process runs as the agent's user, so that no task can change its sandbox. */
+function podLaunchOf(message: WireLaunch, { frameworkUser: _, ...executor }: ExecutorToRun): Launch {
+  const { task, shared } = splitPodTask(message.task);
+  const volumes = shared.map(({ source, container_path: containerPath, mode }) => ({
+    path: source?.sandbox_path?.path ?? '',
+    containerPath,
+    readOnly: mode === 'RO',
+    inImage: hasImage(task.container),
+  }));
+  return {
+    kind: 'launch',
+    task: {
+      ...commandTaskOf({ ...message, task }),
+      pod: { run: runOf(executor), group: message.group, volumes },
+    },
+    executor: { ...executor, command: PAUSE, builtin: true },
+    revision: message.revision,
+  };
 }
 
 function taskOf(message: WireLaunch): TaskToRun {
@@ -40,7 +81,7 @@ function taskOf(message: WireLaunch): TaskToRun {
     ...frameworkPart(message),
     taskId: info.task_id.value as TaskId,
     name: info.name,
-    command: unsupported(unsupportedOfTask(info)) ?? commandOf(info, 'task'),
+    command: commandOf(info, 'task'),
     resources: amountsOf(info.resources ?? []),
     killGraceMs: grace === undefined ? KILL_GRACE_MS : clampGrace(millisecondsOf(grace)),
     ...(message.volumes.length === 0 ? {} : { volumes: message.volumes }),
@@ -104,11 +145,6 @@ export function commandOf(
 
 function unsupported(part: string | undefined): Unrunnable | undefined {
   return part === undefined ? undefined : { problem: `this release does not support ${part}` };
-}
-
-function unsupportedOfTask(info: mesos.TaskInfo): string | undefined {
-  if (info.health_check !== undefined || info.check !== undefined) return 'checks';
-  return undefined;
 }
 
 /** A MESOS container that asks for nothing is a plain process. Spark gives one to every task. */

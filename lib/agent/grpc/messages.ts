@@ -81,6 +81,7 @@ function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
     executor_id: { value: update.executorId ?? update.taskId },
     uuid: Buffer.from(update.uuid, 'hex'),
     timestamp: update.timestampMs / 1000,
+    ...update.results,
     ...(update.reason === undefined ? {} : { reason: `REASON_${update.reason}` as const }),
   };
 }

@@ -11,7 +11,7 @@ import type { Isolator } from './types.js';
 import { UsageIsolator } from './usage.js';
 
 /** The isolators of an agent, in the order in which they prepare a container. */
-export function isolatorChain(options: AgentOptions, folder: AgentFolder, volumes: Isolator): Isolator[] {
+export function isolatorChain(options: AgentOptions, folder: AgentFolder, volumes: readonly Isolator[]): Isolator[] {
   const { clock, logger } = options;
   const settings = { ...ISOLATION_SETTINGS, ...options.isolation };
   const cgroups = new CgroupsIsolator(settings, openParents(settings, logger));
@@ -19,7 +19,7 @@ export function isolatorChain(options: AgentOptions, folder: AgentFolder, volume
   const images = imageIsolators(options, folder, (container) => devices.of(container));
   return [
     images.image,
-    volumes,
+    ...volumes,
     new UsageIsolator(clock, (container) => cgroups.contains(container)),
     cgroups,
     new DiskIsolator(settings, clock, logger, images.layersOf),

@@ -5,7 +5,7 @@ import type { SpawnOrder } from '../holder/port.js';
 import { executorSandboxOf, sandboxOf } from '../names.js';
 import { executorProcess, keyWithoutRevision, taskProcess } from '../processes/names.js';
 import { executorOrder, taskOrder, type OrderContext } from '../processes/order.js';
-import { runKey, taskKey, type RunRef, type TaskRef, type TaskToRun } from '../types.js';
+import { runKey, runOfTask, taskKey, type Pod, type RunRef, type TaskRef, type TaskToRun } from '../types.js';
 import type { Container } from './types.js';
 
 type Demand = ReturnType<Container['tasks']>[number];
@@ -51,6 +51,10 @@ export class ContainerRecords {
     return [run, ...tasks.map(({ task }) => task)].flatMap(({ volumes = [] }) => volumes);
   }
 
+  podOf({ name }: Container): Pod | undefined {
+    return this.taskOf(name)?.pod;
+  }
+
   /** Of the launch that brought the container about. */
   revisionOf({ name }: Container): number {
     return this.executorOf(name)?.executor.revision ?? this.taskOf(name)?.launchRevision ?? 0;
@@ -75,7 +79,7 @@ export class ContainerRecords {
       id: hash.digest('hex').slice(0, 32),
       name,
       frameworkId: task.frameworkId,
-      executorId: task.executor?.run.executorId ?? task.taskId,
+      executorId: runOfTask(task)?.executorId ?? task.taskId,
       sandbox: sandboxOf(folder, task),
       ...(info === undefined ? {} : { task: info }),
       pid: null,

@@ -1,4 +1,5 @@
 import type { AgentId } from '../../base/index.js';
+import type { Checks } from '../checks/checks.js';
 import { taskProcess } from '../processes/names.js';
 import type { StartOrder } from '../processes/order.js';
 import type { Ending, ProcessOwner, Processes } from '../processes/processes.js';
@@ -18,11 +19,13 @@ export class CommandTasks implements TaskRunner {
   private readonly options: CommandOptions;
   private readonly ledger: TaskLedger;
   private readonly processes: Processes;
+  private readonly checks: Checks;
 
-  constructor(options: CommandOptions, ledger: TaskLedger, processes: Processes) {
+  constructor(options: CommandOptions, ledger: TaskLedger, processes: Processes, checks: Checks) {
     this.options = options;
     this.ledger = ledger;
     this.processes = processes;
+    this.checks = checks;
   }
 
   recover(task: AgentTask): void {
@@ -37,6 +40,7 @@ export class CommandTasks implements TaskRunner {
   }
 
   kill(task: AgentTask, graceMs: number): void {
+    this.checks.pause(task);
     this.reportKilling(task);
     this.processes.kill(taskProcess(task.record.task), graceMs);
   }
@@ -52,6 +56,7 @@ export class CommandTasks implements TaskRunner {
       hasRun: () => hasRun(task),
       order: (agentId) => this.order(task, agentId),
       onStarted: () => {
+        this.checks.start(task);
         this.reportRunning(task);
         if (task.record.killGraceMs !== null) this.reportKilling(task);
       },
@@ -69,7 +74,7 @@ export class CommandTasks implements TaskRunner {
   private ended(task: AgentTask, ending: Ending): void {
     // It ran, though nobody may have seen it running.
     if (ending.kind === 'exited') this.reportRunning(task);
-    this.ledger.end(task, endingStatus(ending));
+    this.ledger.end(task, this.checks.annotate(task, endingStatus(ending)));
   }
 
   private reportStarting(task: AgentTask): void {
@@ -79,7 +84,7 @@ export class CommandTasks implements TaskRunner {
 
   private reportRunning(task: AgentTask): void {
     this.reportStarting(task);
-    if (!hasRun(task)) this.ledger.update(task, runningStatus());
+    if (!hasRun(task)) this.ledger.update(task, this.checks.annotate(task, runningStatus()));
   }
 
   private reportKilling(task: AgentTask): void {

@@ -2,7 +2,15 @@ import { assert, must, randomHex, type Clock, type Random } from '../../base/ind
 import type { mesos } from '../../wire/index.js';
 import type { Checkpoint } from '../checkpoint/checkpoint.js';
 import type { TaskRecord } from '../checkpoint/model.js';
-import { refOf, taskKey, type Status, type TaskRef, type TaskReport, type TaskToRun } from '../types.js';
+import {
+  refOf,
+  runOfTask,
+  taskKey,
+  type Status,
+  type TaskRef,
+  type TaskReport,
+  type TaskToRun,
+} from '../types.js';
 import type { Outbox } from '../updates/outbox.js';
 
 export type Phase =
@@ -30,6 +38,11 @@ export interface LedgerOptions {
   readonly networksOf?: (task: TaskToRun) => readonly mesos.NetworkInfo[];
 }
 
+export interface LedgerHooks {
+  readonly onEnded: (task: AgentTask) => void;
+  readonly onRemoved: (task: AgentTask) => void;
+}
+
 interface Watcher {
   readonly holds: () => boolean;
   readonly callback: () => void;
@@ -38,13 +51,13 @@ interface Watcher {
 /** The tasks of the agent, in memory and on disk, and the updates made about them. */
 export class TaskLedger {
   private readonly options: LedgerOptions;
-  private readonly onRemoved: (task: AgentTask) => void;
+  private readonly hooks: LedgerHooks;
   private readonly tasks: Map<string, AgentTask> = new Map<string, AgentTask>();
   private watchers: Watcher[] = [];
 
-  constructor(options: LedgerOptions, onRemoved: (task: AgentTask) => void) {
+  constructor(options: LedgerOptions, hooks: LedgerHooks) {
     this.options = options;
-    this.onRemoved = onRemoved;
+    this.hooks = hooks;
   }
 
   get size(): number {
@@ -97,7 +110,8 @@ export class TaskLedger {
   update(task: AgentTask, status: Status, onDurable?: () => void): void {
     if (task.unwanted) return onDurable?.();
     const { checkpoint, outbox, clock, random } = this.options;
-    const { launchRevision, executor } = task.record.task;
+    const { launchRevision } = task.record.task;
+    const run = runOfTask(task.record.task);
     const networks = this.options.networksOf?.(task.record.task) ?? [];
     const update = {
       ...task.ref,
@@ -107,7 +121,7 @@ export class TaskLedger {
       timestampMs: clock.wallMs(),
       ...(launchRevision === undefined ? {} : { launchRevision }),
       ...(networks.length === 0 ? {} : { networks }),
-      ...(executor === undefined ? {} : { executorId: executor.run.executorId }),
+      ...(run === undefined ? {} : { executorId: run.executorId }),
     };
     checkpoint.write({ op: 'update', update }, () => {
       if (!task.unwanted) outbox.add(update);
@@ -120,6 +134,7 @@ export class TaskLedger {
     assert(task.phase !== 'ended', () => `task ${task.ref.taskId} terminates twice`);
     task.phase = 'ended';
     this.update(task, status, onDurable);
+    this.hooks.onEnded(task);
     if (task.unwanted) this.remove(task);
     this.changed();
   }
@@ -128,7 +143,7 @@ export class TaskLedger {
     if (this.get(task.ref) !== task) return;
     this.options.checkpoint.write({ op: 'removed', ref: task.ref });
     this.tasks.delete(taskKey(task.ref));
-    this.onRemoved(task);
+    this.hooks.onRemoved(task);
     this.changed();
   }
 

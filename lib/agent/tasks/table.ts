@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/index.js';
+import { Checks, type ChecksOptions } from '../checks/checks.js';
 import { ExecutorTable, type ExecutorTableOptions } from '../executors/table.js';
 import type { Kill, Launch, UpdateCommitted } from '../link.js';
 import { Processes, type ProcessesOptions } from '../processes/processes.js';
@@ -8,7 +9,8 @@ import { TaskLedger, type AgentTask, type LedgerOptions } from './ledger.js';
 import type { TaskRunner } from './runner.js';
 import { killedUnstartedStatus, overLimitStatus } from './statuses.js';
 
-export interface TableOptions extends LedgerOptions, ProcessesOptions, CommandOptions, ExecutorTableOptions {
+export interface TableOptions
+  extends LedgerOptions, ProcessesOptions, CommandOptions, ChecksOptions, ExecutorTableOptions {
   readonly logger: Logger;
   /** Beyond this many tasks a launch fails; beyond twice as many it is not even recorded. */
   readonly maxTasks: number;
@@ -31,16 +33,21 @@ export class TaskTable {
   private readonly options: TableOptions;
   private readonly ledger: TaskLedger;
   private readonly commands: CommandTasks;
+  private readonly checks: Checks;
   /** By predecessor. They need no record: the masters repeat a launch that the agent does not report. */
   private readonly successors: Map<AgentTask, Successor> = new Map();
   private ending = false;
 
   constructor(options: TableOptions) {
     this.options = options;
-    this.ledger = new TaskLedger(options, (task) => this.removed(task));
+    this.ledger = new TaskLedger(options, {
+      onEnded: (task) => this.ended(task),
+      onRemoved: (task) => this.removed(task),
+    });
+    this.checks = new Checks(options, this.ledger, (task) => this.killOwn(task));
     this.processes = new Processes(options);
-    this.commands = new CommandTasks(options, this.ledger, this.processes);
-    this.executors = new ExecutorTable(options, this.ledger, this.processes);
+    this.commands = new CommandTasks(options, this.ledger, this.processes, this.checks);
+    this.executors = new ExecutorTable(options, this.ledger, this.processes, (task) => this.killOwn(task));
   }
 
   get size(): number {
@@ -57,6 +64,7 @@ export class TaskTable {
     this.ledger.load();
     this.executors.load();
     for (const task of this.ledger.all()) this.runnerOf(task).recover(task);
+    this.executors.recoverPods();
     for (const task of this.ledger.all()) {
       if (task.record.terminal && task.record.pending.length === 0) this.ledger.remove(task);
     }
@@ -85,6 +93,7 @@ export class TaskTable {
   /** The agent process ends: nothing more is started or sent. */
   close(): void {
     this.setStartsAllowed(false);
+    this.checks.close();
     this.executors.close();
   }
 
@@ -173,7 +182,28 @@ export class TaskTable {
     else this.stop(task, task.record.task.killGraceMs);
   }
 
+  /** A kill that the agent decides: for a failed health check, or for the task's pod. */
+  private killOwn(task: AgentTask): void {
+    const { checkpoint } = this.options;
+    if (task.phase === 'ended' || task.record.killGraceMs !== null) return;
+    const graceMs = task.record.task.killGraceMs;
+    checkpoint.write({
+      op: 'kill',
+      ref: task.ref,
+      graceMs,
+      overrides: false,
+      revision: checkpoint.model.knownRevision,
+    });
+    this.stop(task, graceMs);
+  }
+
+  private ended(task: AgentTask): void {
+    this.checks.forget(task);
+    this.executors.ended(task);
+  }
+
   private removed(task: AgentTask): void {
+    if (task.record.task.pod !== undefined) this.executors.removed(task);
     this.runnerOf(task).removed(task);
     const successor = this.successors.get(task);
     if (successor === undefined) return;

@@ -292,7 +292,7 @@ export class AgentService {
 
   private launch(
     stream: AgentStream,
-    { frameworkId, agentId, executorId, spec, launchedRevision, resources }: TaskView,
+    { frameworkId, agentId, executorId, spec, launchedRevision, resources, group }: TaskView,
   ): void {
     const { agents, frameworks, executors } = this.machine;
     const framework = frameworks.get(frameworkId);
@@ -309,6 +309,7 @@ export class AgentService {
       // Programs that use gRPC have never seen that state.
       reportStarting: framework !== null && framework.streamId !== '',
       executorRevision: executor?.launchedRevision ?? 0,
+      group: group ?? '',
     });
   }
 

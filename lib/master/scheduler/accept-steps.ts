@@ -1,22 +1,29 @@
-// An ACCEPT as a list of steps, each of which succeeds or fails by itself: one task, or one other operation.
+// An ACCEPT as a list of steps, each of which succeeds or fails by itself: one task, one group, or one other operation.
 import { TepuiError, type FrameworkId } from '../../base/index.js';
 import type { AcceptOperation } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { randomBytes16, type MasterContext } from '../context.js';
 import { convertOperationOf } from './operations.js';
+import { groupTasksOf, type LaunchGroup } from './task-groups.js';
 import { acceptTaskOf } from './task-specs.js';
 
 export type Step =
-  | { readonly kind: 'task'; readonly info: mesos.TaskInfo; readonly grouped: boolean }
+  | { readonly kind: 'task'; readonly info: mesos.TaskInfo }
+  | { readonly kind: 'group'; readonly group: LaunchGroup }
   | { readonly kind: 'operation'; readonly operation: mesos.OfferOperation };
 
 export function stepsOf(operations: readonly mesos.OfferOperation[]): Step[] {
   return operations.flatMap((operation): Step[] => {
     const { type, launch, launch_group: group } = operation;
-    if (type !== 'LAUNCH' && type !== 'LAUNCH_GROUP') return [{ kind: 'operation', operation }];
-    const infos = type === 'LAUNCH' ? launch?.task_infos : group?.task_group.tasks;
-    return (infos ?? []).map((info) => ({ kind: 'task', info, grouped: type === 'LAUNCH_GROUP' }));
+    if (type === 'LAUNCH') return (launch?.task_infos ?? []).map((info) => ({ kind: 'task', info }));
+    if (type !== 'LAUNCH_GROUP') return [{ kind: 'operation', operation }];
+    return group?.task_group.tasks?.length ? [{ kind: 'group', group }] : [];
   });
+}
+
+export function taskInfosOf(step: Step): readonly mesos.TaskInfo[] {
+  if (step.kind === 'operation') return [];
+  return step.kind === 'task' ? [step.info] : (step.group.task_group.tasks ?? []);
 }
 
 /** The step as the `accept` command carries it, or what is wrong with it. */
@@ -30,7 +37,7 @@ export function validated(
       const framework = context.replica.machine.frameworks.get(frameworkId);
       return convertOperationOf(step.operation, framework, randomBytes16(context));
     }
-    if (step.grouped) throw new TepuiError('UNSUPPORTED', 'LAUNCH_GROUP is not supported by this release');
+    if (step.kind === 'group') return { type: 'group', tasks: groupTasksOf(step.group, frameworkId) };
     return { type: 'launch', tasks: [acceptTaskOf(step.info, frameworkId)] };
   } catch (error) {
     if (error instanceof TepuiError) return error;

@@ -15,7 +15,7 @@ import type { MasterContext } from '../context.js';
 import { CALL_METHODS } from '../numbers.js';
 import { decodeRejected, encodeAcceptCall, encodeDeclineCall } from '../offers/call-codec.js';
 import { termOf } from '../offers/offer-id.js';
-import { stepsOf, validated, type Step } from './accept-steps.js';
+import { stepsOf, taskInfosOf, validated, type Step } from './accept-steps.js';
 import { checkCallSize, checkedStamp, type CallOf, type Job, type SessionStamp } from './job.js';
 import { droppedNotices, errorNotices, type StepError } from './launch-faults.js';
 import { withLaunchHook } from './launch-hook.js';
@@ -47,14 +47,15 @@ export class Accepts {
   accept(job: Job, call: AcceptCall): void {
     const { tasksPerLaunch } = this.host.context.replica.machine.limits;
     let steps = stepsOf(call.operations ?? []);
-    const tasks = steps.filter(({ kind }) => kind === 'task').length;
+    const tasks = steps.flatMap(taskInfosOf).length;
+    const others = steps.filter(({ kind }) => kind === 'operation').length;
     // Apply refuses them too, but a call has room for so many that encoding them would stall this master for seconds.
     if (tasks > tasksPerLaunch)
       throw new TepuiError('TOO_LARGE', `${tasks} tasks in one launch; the limit is ${tasksPerLaunch}`);
-    if (steps.length - tasks > CONVERSIONS_PER_COMMAND)
+    if (others > CONVERSIONS_PER_COMMAND)
       throw new TepuiError(
         'TOO_LARGE',
-        `${steps.length - tasks} operations in one ACCEPT; the limit is ${CONVERSIONS_PER_COMMAND}`,
+        `${others} operations in one ACCEPT; the limit is ${CONVERSIONS_PER_COMMAND}`,
       );
     const { context } = this.host;
     if (context.launchHook !== undefined)
@@ -187,7 +188,7 @@ function idsOf({ offer_ids: ids = [] }: mesos.CallDecline): OfferId[] {
 }
 
 function tasksOf(operations: readonly AcceptOperation[]): AcceptTask[] {
-  return operations.flatMap((operation) => (operation.type === 'launch' ? operation.tasks : []));
+  return operations.flatMap((operation) => (operation.type === 'convert' ? [] : operation.tasks));
 }
 
 /** The leader fills in what the offers say: agent, role, term, subscription and resources. */
@@ -213,13 +214,13 @@ function acceptCommand(
 /** The same launch for a cluster with masters that do not know `accept`. Throws UNSUPPORTED. */
 function taskLaunchOf({ frameworkId, agentId, role, term, operations }: Accept): TaskLaunch {
   if (operations.some(({ type }) => type !== 'launch'))
-    throw new TepuiError('UNSUPPORTED', 'upgrade all masters to use reservations and volumes');
+    throw new TepuiError('UNSUPPORTED', 'upgrade all masters to use reservations, volumes and task groups');
   const tasks = tasksOf(operations);
   const newer: TaskId | undefined = tasks.find(
     ({ protocol, resources }) => protocol > 0 || !resources.every(isPlainScalar),
   )?.taskId;
   if (newer !== undefined) {
-    const uses = 'uses ranges, sets, a container, URIs or an executor';
+    const uses = 'uses ranges, sets, a container, URIs, checks or an executor';
     throw new TepuiError('UNSUPPORTED', `task ${newer} ${uses}; upgrade all masters to launch it`);
   }
   return {

@@ -3,7 +3,7 @@ import type { ErrorCode, FrameworkId, TaskId } from '../../base/index.js';
 import { TASK_STATE, type Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { taskStateName } from '../mesos/index.js';
-import type { Step } from './accept-steps.js';
+import { taskInfosOf, type Step } from './accept-steps.js';
 import type { Notice } from './notices.js';
 import { operationEvent } from './operations.js';
 import type { Refused } from './replies.js';
@@ -29,8 +29,8 @@ const DROP_REASONS: Partial<Readonly<Record<ErrorCode, mesos.TaskStatusReason>>>
 
 export function errorNotices({ step, message }: StepError, nowMs: number): Notice[] {
   if (step.kind === 'operation') return operationNotices(step.operation, message);
-  const reason = step.grouped ? 'REASON_TASK_GROUP_INVALID' : 'REASON_TASK_INVALID';
-  return [updateNotice(step.info, { state: 'TASK_ERROR', reason, message }, nowMs)];
+  const reason = step.kind === 'group' ? 'REASON_TASK_GROUP_INVALID' : 'REASON_TASK_INVALID';
+  return taskInfosOf(step).map((info) => updateNotice(info, { state: 'TASK_ERROR', reason, message }, nowMs));
 }
 
 function operationNotices({ id }: mesos.OfferOperation, message: string): Notice[] {
@@ -50,15 +50,16 @@ export function droppedNotices(
   const framework = machine.frameworks.get(frameworkId);
   if (reason === undefined || framework === null) return null;
   const state = taskStateName(stateFor(framework, TASK_STATE.DROPPED));
-  return steps.flatMap((step): Notice | Notice[] => {
-    if (step.kind === 'operation') return operationNotices(step.operation, message);
-    const { info } = step;
+  const dropped = (info: mesos.TaskInfo): Notice => {
     const taskId = info.task_id.value as TaskId;
     // A client that repeats an ACCEPT whose response it lost must not hear that its running task is gone.
     if (machine.tasks.get(frameworkId, taskId)?.completed === false)
       return { kind: 'reconcile', tasks: [{ taskId, agentId: null }] };
     return updateNotice(info, { state, reason, message }, nowMs);
-  });
+  };
+  return steps.flatMap((step) =>
+    step.kind === 'operation' ? operationNotices(step.operation, message) : taskInfosOf(step).map(dropped),
+  );
 }
 
 function updateNotice(

@@ -14,6 +14,7 @@ import {
 } from '../../resources/index.js';
 import type { AcceptExecutor, AcceptTask } from '../../state/index.js';
 import { AGENT_PROTOCOL, hasImage, millisecondsOf, mesosCodecs, type mesos } from '../../wire/index.js';
+import { validateChecks } from './task-checks.js';
 import { checkImage } from './task-images.js';
 import { checkLimits, hasLimits } from './task-limits.js';
 
@@ -21,8 +22,6 @@ import { checkLimits, hasLimits } from './task-limits.js';
 const DEFAULT_KILL_GRACE_MS = 3_000;
 const LONGEST_KILL_GRACE_MS = 24 * 3_600_000;
 
-/** The agent would have to provide these for a command task. A custom executor provides them itself. */
-const EXECUTOR_DUTIES = ['health_check', 'check'] as const;
 const ISOLATION = ['docker', 'volumes', 'linux_info', 'tty_info'] as const;
 
 /** Validates what can be told from the TaskInfo alone. Throws INVALID_ARGUMENT or UNSUPPORTED, naming the field. */
@@ -32,8 +31,7 @@ export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): A
   const { command, container, executor } = info;
   if ((command === undefined) === (executor === undefined))
     invalid('a task needs either command or executor, and not both');
-  const duty = EXECUTOR_DUTIES.find((name) => executor === undefined && isSet(info[name]));
-  if (duty !== undefined) unsupported(`${duty} of a command task`);
+  validateChecks(info);
   checkLimits(info);
   checkImage(info);
   checkProcess(info, '');
@@ -45,7 +43,8 @@ export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): A
     resources: resourcesOf(info.resources, 'resources'),
     spec: mesosCodecs.taskInfo.encode(info),
     killGraceMs: killGraceMsOf(info.kill_policy) ?? DEFAULT_KILL_GRACE_MS,
-    protocol: plain && !hasLimits(info) ? 0 : AGENT_PROTOCOL,
+    protocol:
+      plain && !hasLimits(info) && (info.check ?? info.health_check) === undefined ? 0 : AGENT_PROTOCOL,
     executor: executor === undefined ? null : executorOf(executor),
   };
 }
@@ -78,17 +77,22 @@ function periodMs(period: mesos.DurationInfo, field: string): number {
   return ms;
 }
 
-function withFramework(executor: mesos.ExecutorInfo, frameworkId: FrameworkId): mesos.ExecutorInfo {
+export function withFramework(executor: mesos.ExecutorInfo, frameworkId: FrameworkId): mesos.ExecutorInfo {
   const named = executor.framework_id?.value ?? frameworkId;
   if (named !== frameworkId) invalid(`executor.framework_id is ${named}; leave it out or use ${frameworkId}`);
   return { ...executor, framework_id: { value: frameworkId } };
 }
 
 function executorOf(executor: mesos.ExecutorInfo): AcceptExecutor {
-  const { resources, ...rest } = executor;
   if (executor.type === 'DEFAULT')
     invalid('executor.type is DEFAULT; a task of LAUNCH needs a CUSTOM executor');
   if (executor.command === undefined) invalid('executor.command is missing');
+  return acceptExecutorOf(executor);
+}
+
+/** Validates what executors of every type have. */
+export function acceptExecutorOf(executor: mesos.ExecutorInfo): AcceptExecutor {
+  const { resources, ...rest } = executor;
   if (executor.shutdown_grace_period !== undefined)
     periodMs(executor.shutdown_grace_period, 'executor.shutdown_grace_period');
   checkProcess(executor, 'executor.');

@@ -8,20 +8,21 @@ import type { State } from '../state.js';
 import { launchFacts, roomFault, targetFault } from '../tasks/validate-launch.js';
 import { done, refuse, refuseWith, shortened, type Turn } from '../turn.js';
 import { AcceptPlan } from './plan.js';
-import type { Accept, AcceptTask, ConvertOperation, RejectedStep } from './types.js';
+import type { Accept, AcceptTask, ConvertOperation, GroupOperation, RejectedStep } from './types.js';
 
 /** The session keeps the reasons of up to `tasksPerLaunch` tasks. */
 const REASON_CHARACTERS = 1_000;
 
 export function applyAccept(state: State, turn: Turn, command: Accept): CommandResult {
-  const steps = command.operations.flatMap<AcceptTask | ConvertOperation>((one) =>
+  const steps = command.operations.flatMap<AcceptTask | GroupOperation | ConvertOperation>((one) =>
     one.type === 'launch' ? one.tasks : [one],
   );
   const conversions = command.operations.filter(({ type }) => type === 'convert').length;
+  const tasks = command.operations.reduce((sum, one) => sum + ('tasks' in one ? one.tasks.length : 0), 0);
   const facts = launchFacts(state, turn, command);
   const fault =
     targetFault(command, facts) ??
-    (steps.length > conversions ? roomFault(command, steps.length - conversions, facts) : null) ??
+    (tasks > 0 ? roomFault(command, tasks, facts) : null) ??
     lengthFault('a number of operations', conversions, CONVERSIONS_PER_COMMAND);
   if (fault !== null) return refuseWith(turn, fault);
   // A scheduler that comes back and reconciles must not hear that a task is unknown which then starts.
@@ -33,7 +34,12 @@ export function applyAccept(state: State, turn: Turn, command: Accept): CommandR
     return refuse(turn, 'INVALID_OFFER', 'the offered resources are no longer free');
   const rejected: RejectedStep[] = [];
   for (const [index, step] of steps.entries()) {
-    const refusal = 'taskId' in step ? plan.launch(step) : plan.convert(step);
+    const refusal =
+      'taskId' in step
+        ? plan.launch(step)
+        : step.type === 'group'
+          ? plan.launchGroup(step)
+          : plan.convert(step);
     if (refusal === null) continue;
     if (command.rules === 'whole') return refuseWith(turn, refusal);
     rejected.push({ index, code: refusal.code, message: shortened(refusal.message, REASON_CHARACTERS) });
@@ -75,7 +81,12 @@ function launch(state: State, turn: Turn, { frameworkId, agentId, role }: Accept
     };
     state.tasks.forgetCompleted(frameworkId, taskId);
     const row = state.tasks.launch(head, task, ++state.core.lastOrder, turn);
-    state.tasks.setAccepted(row, resources, task.executor?.executorId ?? null);
+    state.tasks.setAccepted(
+      row,
+      resources,
+      task.executor?.executorId ?? null,
+      plan.groups.get(taskId) ?? null,
+    );
     turn.events.push({ kind: 'task-launched', revision, frameworkId, taskId, agentId });
   }
 }

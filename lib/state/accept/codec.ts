@@ -5,7 +5,7 @@ import { readConversion, writeConversion } from '../conversions/codec.js';
 import type { Accept, AcceptOperation, AcceptTask } from './types.js';
 
 const RULES: readonly Accept['rules'][] = ['whole', 'mesos'];
-const OPERATIONS: readonly AcceptOperation['type'][] = ['launch', 'convert'];
+const OPERATIONS: readonly AcceptOperation['type'][] = ['launch', 'convert', 'group'];
 
 function writeTask(w: ByteWriter, task: AcceptTask): void {
   const { executor } = task;
@@ -36,7 +36,7 @@ function readTask(r: ByteReader): AcceptTask {
 
 function writeOperation(w: ByteWriter, operation: AcceptOperation): void {
   writeChoice(w, OPERATIONS, operation.type);
-  if (operation.type === 'launch') return writeList(w, operation.tasks, writeTask);
+  if (operation.type !== 'convert') return writeList(w, operation.tasks, writeTask);
   const { reserves, feedback } = operation;
   writeConversion(w, operation);
   w.bool(reserves).bool(feedback !== null);
@@ -45,7 +45,7 @@ function writeOperation(w: ByteWriter, operation: AcceptOperation): void {
 
 function readOperation(r: ByteReader): AcceptOperation {
   const type = readChoice(r, OPERATIONS);
-  if (type === 'launch') return { type, tasks: readList(r, readTask) };
+  if (type !== 'convert') return { type, tasks: readList(r, readTask) };
   return {
     type,
     ...readConversion(r),

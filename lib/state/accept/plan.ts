@@ -1,12 +1,12 @@
 import { equalBytes, type ExecutorId, type TaskId } from '../../base/index.js';
-import { add, equal, overlaps, reservedRole } from '../../resources/index.js';
+import { add, equal, overlaps, reservedRole, type Resources } from '../../resources/index.js';
 import type { AgentView } from '../agents/types.js';
 import { firstFault, lengthFault, mesosIdFault, resourceKindsFault, textFault } from '../checks.js';
 import { AgentDraft } from '../conversions/draft.js';
 import type { FeedbackView } from '../conversions/types.js';
 import type { State } from '../state.js';
 import type { Refusal, Turn } from '../turn.js';
-import type { Accept, AcceptExecutor, AcceptTask, ConvertOperation } from './types.js';
+import type { Accept, AcceptExecutor, AcceptTask, ConvertOperation, GroupOperation } from './types.js';
 
 /** The removal of an agent drops all its executors in one command. */
 const EXECUTORS_PER_AGENT = 2_000;
@@ -18,6 +18,8 @@ const PROTOCOL_OF_REUSED_IDS = 1;
 /** Decides the steps of one `accept` in order, each against what those before it left. It changes no state. */
 export class AcceptPlan {
   readonly tasks: Map<TaskId, AcceptTask> = new Map();
+  /** For each task of a group, the group's first task. */
+  readonly groups: Map<TaskId, TaskId> = new Map();
   /** Those that do not run yet. */
   readonly executors: Map<ExecutorId, AcceptExecutor> = new Map();
   readonly feedbacks: Map<string, FeedbackView> = new Map();
@@ -37,16 +39,31 @@ export class AcceptPlan {
 
   /** Adds the task, or returns why it cannot be launched. */
   launch(task: AcceptTask): Refusal | null {
-    const fault =
-      this.formFault(task) ?? this.idFault(task) ?? this.protocolFault(task) ?? this.executorFault(task);
-    if (fault !== null) return fault;
-    const starts = task.executor !== null && this.running(task.executor) === null ? task.executor : null;
-    const who = `task ${task.taskId}${starts === null ? '' : ' with its executor'}`;
-    const short = this.draft.take(who, add(task.resources, starts?.resources ?? []));
-    if (short !== null) return short;
-    this.tasks.set(task.taskId, task);
-    if (starts !== null) this.executors.set(starts.executorId, starts);
-    return null;
+    return this.taskFault(task) ?? this.admit(`task ${task.taskId}`, [task], task.resources);
+  }
+
+  /** Adds all the tasks, or returns why they cannot be launched together. */
+  launchGroup({ tasks }: GroupOperation): Refusal | null {
+    const [first] = tasks;
+    if (first === undefined) return invalid('a task group needs a task');
+    const ids = new Set<TaskId>();
+    let needed: Resources = [];
+    for (const task of tasks) {
+      const { taskId, resources } = task;
+      const fault = firstFault(
+        this.taskFault(task),
+        ids.has(taskId) ? invalid(`the group has two tasks with the id ${taskId}`) : null,
+        overlaps(needed, resources)
+          ? invalid(`the resources of task ${taskId} overlap others of its group`)
+          : null,
+      );
+      if (fault !== null) return fault;
+      ids.add(taskId);
+      needed = add(needed, resources);
+    }
+    const short = this.admit(`the group of task ${first.taskId}`, tasks, needed);
+    if (short === null) for (const taskId of ids) this.groups.set(taskId, first.taskId);
+    return short;
   }
 
   /** Adds the conversion, or returns why it cannot be made. */
@@ -68,6 +85,24 @@ export class AcceptPlan {
       spec: spec.slice(),
       converted,
     });
+    return null;
+  }
+
+  private taskFault(task: AcceptTask): Refusal | null {
+    return this.formFault(task) ?? this.idFault(task) ?? this.protocolFault(task) ?? this.executorFault(task);
+  }
+
+  /** Takes the resources of tasks that share an executor or have none, and those of the executor if it is new. */
+  private admit(who: string, tasks: readonly AcceptTask[], needed: Resources): Refusal | null {
+    const executor = tasks[0]?.executor ?? null;
+    const starts = executor !== null && this.running(executor) === null ? executor : null;
+    const short = this.draft.take(
+      starts === null ? who : `${who} with its executor`,
+      add(needed, starts?.resources ?? []),
+    );
+    if (short !== null) return short;
+    for (const task of tasks) this.tasks.set(task.taskId, task);
+    if (starts !== null) this.executors.set(starts.executorId, starts);
     return null;
   }
 
@@ -109,7 +144,7 @@ export class AcceptPlan {
 
   private protocolFault({ taskId, protocol }: AcceptTask): Refusal | null {
     if (protocol <= this.agent.protocol) return null;
-    const message = `task ${taskId} uses a container, URIs or an executor; upgrade agent ${this.agent.hostname} to run it`;
+    const message = `task ${taskId} uses a container, URIs, checks or an executor; upgrade agent ${this.agent.hostname} to run it`;
     return { code: 'UNSUPPORTED', message };
   }
 

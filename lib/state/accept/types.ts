@@ -29,6 +29,12 @@ export interface LaunchOperation {
   readonly tasks: readonly AcceptTask[];
 }
 
+/** Tasks of one executor, of which all are launched or none. It is one step. */
+export interface GroupOperation {
+  readonly type: 'group';
+  readonly tasks: readonly AcceptTask[];
+}
+
 /** Makes or undoes reservations or volumes. */
 export interface ConvertOperation extends Conversion {
   readonly type: 'convert';
@@ -42,7 +48,7 @@ export interface ConvertOperation extends Conversion {
   } | null;
 }
 
-export type AcceptOperation = LaunchOperation | ConvertOperation;
+export type AcceptOperation = LaunchOperation | GroupOperation | ConvertOperation;
 
 /** Runs operations, in order, on the resources of offers. It succeeds `task-launch`. */
 export interface Accept {
@@ -65,7 +71,7 @@ export interface Accept {
   readonly operations: readonly AcceptOperation[];
 }
 
-/** A task or conversion that was left out. `index` counts both, through all operations. */
+/** A task, group or conversion that was left out. `index` counts them through all operations. */
 export interface RejectedStep {
   readonly index: number;
   readonly code: ErrorCode;

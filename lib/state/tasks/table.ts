@@ -150,10 +150,11 @@ export class TaskTable {
   }
 
   /** Makes the record one of version 2. */
-  setAccepted(row: number, resources: Resources, executorId: ExecutorId | null): void {
+  setAccepted(row: number, resources: Resources, executorId: ExecutorId | null, group: TaskId | null): void {
     const w = this.writer;
     w.reset();
     writeResources(w.text(executorId ?? ''), resources);
+    if (group !== null) w.text(group);
     this.accepted.set(row, w.view());
   }
 
@@ -180,6 +181,14 @@ export class TaskTable {
   executorOf(row: number): ExecutorId | null {
     if (this.accepted.length(row) === 0) return null;
     return (new ByteReader(this.accepted.view(row)).text() as ExecutorId) || null;
+  }
+
+  private groupOf(row: number): TaskId | null {
+    if (this.accepted.length(row) === 0) return null;
+    const r = new ByteReader(this.accepted.view(row));
+    if (r.text() === '') return null;
+    readResources(r);
+    return r.remaining === 0 ? null : (r.text() as TaskId);
   }
 
   private acceptedResources(row: number): Resources | null {
@@ -367,6 +376,7 @@ export class TaskTable {
       name,
       resources,
       executorId: this.executorOf(row),
+      group: this.groupOf(row),
       spec: this.spec.get(row),
       killGraceMs: this.killGraceMs.get(row),
       state: this.state(row),

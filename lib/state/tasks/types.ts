@@ -195,6 +195,8 @@ export interface TaskView {
   readonly resources: Resources;
   /** Null for a command task. */
   readonly executorId: ExecutorId | null;
+  /** For a task that was launched in a group: the id of the group's first task. */
+  readonly group: TaskId | null;
   readonly spec: Uint8Array;
   readonly killGraceMs: number;
   readonly state: TaskState;

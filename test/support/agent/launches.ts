@@ -28,6 +28,7 @@ export function launch(master: MasterDouble, taskId: string, options: LaunchOpti
     reportStarting: options.reportStarting ?? false,
     volumes: options.volumes ?? [],
     executorVolumes: options.executorVolumes ?? [],
+    group: '',
     executorRevision: options.executorRevision ?? revision,
   });
   master.connection?.deliver(order);

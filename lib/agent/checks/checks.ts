@@ -1,0 +1,114 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock, Timers } from '../../base/index.js';
+import { mesosCodecs, type mesos } from '../../wire/index.js';
+import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
+import type { Status, TaskToRun } from '../types.js';
+import { Checker } from './checker.js';
+import type { ProbeTarget } from './probes.js';
+import { checkStatus, emptyStatus, healthFault } from './results.js';
+
+export interface ChecksOptions {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Throws when the task's container is not running. */
+  readonly probeTarget: (task: TaskToRun) => ProbeTarget;
+}
+
+/** While so many updates of a task are not committed, results are not reported. The next one says what holds then. */
+const BACKLOG = 8;
+
+interface Checked {
+  readonly checkers: { start(): void; stop(): void }[];
+  /** As last reported. */
+  results: NonNullable<Status['results']>;
+  /** Set when the task is killed for it. */
+  fatal: string | null;
+}
+
+/** Runs the check and the health check of each running command task, and reports their results as Mesos's executors do. */
+export class Checks {
+  private readonly options: ChecksOptions;
+  private readonly ledger: TaskLedger;
+  private readonly kill: (task: AgentTask) => void;
+  private readonly checked: Map<AgentTask, Checked> = new Map();
+
+  constructor(options: ChecksOptions, ledger: TaskLedger, kill: (task: AgentTask) => void) {
+    this.options = options;
+    this.ledger = ledger;
+    this.kill = kill;
+  }
+
+  /** The task's process runs. After a restart of the agent, delay and grace period begin anew. */
+  start(task: AgentTask): void {
+    const { info, checked: wanted } = task.record.task;
+    if (wanted !== true || info === undefined || task.record.killGraceMs !== null) return;
+    const { check, health_check: health } = mesosCodecs.taskInfo.decode(Buffer.from(info, 'base64'));
+    const checked: Checked = { checkers: [], results: check ? { check_status: emptyStatus(check) } : {}, fatal: null };
+    if (check !== undefined) checked.checkers.push(this.checker(task, checked, check));
+    if (health !== undefined) checked.checkers.push(this.healthChecker(task, checked, health));
+    this.checked.set(task, checked);
+    for (const checker of checked.checkers) checker.start();
+  }
+
+  /** The status with the task's latest results. */
+  annotate(task: AgentTask, status: Status): Status {
+    const checked = this.checked.get(task);
+    if (checked === undefined) return status;
+    if (status.state === 'RUNNING') return { ...status, results: checked.results };
+    if (checked.fatal === null) return status;
+    return { ...status, message: `${checked.fatal}. ${status.message}`, results: { healthy: false } };
+  }
+
+  /** A task that is being killed is not checked. */
+  pause(task: AgentTask): void {
+    for (const checker of this.checked.get(task)?.checkers ?? []) checker.stop();
+  }
+
+  forget(task: AgentTask): void {
+    this.pause(task);
+    this.checked.delete(task);
+  }
+
+  close(): void {
+    for (const task of this.checked.keys()) this.forget(task);
+  }
+
+  private checker(task: AgentTask, checked: Checked, check: mesos.CheckInfo): Checker<mesos.CheckStatusInfo> {
+    const probe = (signal: AbortSignal): Promise<mesos.CheckStatusInfo> =>
+      this.probe(task, (target) => checkStatus(check, target, signal)).catch(() => emptyStatus(check));
+    return new Checker(this.options.timers, check, probe, (status) => {
+      if (isDeepStrictEqual(status, checked.results.check_status)) return;
+      this.report(task, checked, { check_status: status }, 'TASK_CHECK_STATUS_UPDATED', 'The result of the check changed');
+    });
+  }
+
+  private healthChecker(task: AgentTask, checked: Checked, check: mesos.HealthCheck): Checker<string | null> {
+    const { clock, timers } = this.options;
+    let graceEndMs = clock.monotonicMs() + (check.grace_period_seconds ?? 10) * 1000;
+    let failures = 0;
+    const probe = (signal: AbortSignal): Promise<string | null> =>
+      this.probe(task, (target) => healthFault(check, target, signal)).catch(String);
+    return new Checker(timers, check, probe, (fault) => {
+      if (fault !== null && clock.monotonicMs() < graceEndMs) return;
+      // The grace period ends with the first success.
+      graceEndMs = -Infinity;
+      failures = fault === null ? 0 : failures + 1;
+      if (fault === null && checked.results.healthy === true) return;
+      const message = fault === null ? 'The health check passed' : `The health check failed (${failures} in a row): ${fault}`;
+      this.report(task, checked, { healthy: fault === null }, 'TASK_HEALTH_CHECK_STATUS_UPDATED', message);
+      if (fault === null || failures < (check.consecutive_failures ?? 3)) return;
+      checked.fatal = message;
+      this.kill(task);
+    });
+  }
+
+  private async probe<T>(task: AgentTask, run: (target: ProbeTarget) => Promise<T>): Promise<T> {
+    return run(this.options.probeTarget(task.record.task));
+  }
+
+  private report(task: AgentTask, checked: Checked, change: Checked['results'], reason: NonNullable<Status['reason']>, message: string): void {
+    if (task.record.pending.length >= BACKLOG) return;
+    checked.results = { ...checked.results, ...change };
+    this.ledger.update(task, { state: 'RUNNING', source: 'EXECUTOR', reason, message, results: checked.results });
+  }
+}

@@ -1,0 +1,93 @@
+import { spawn } from 'node:child_process';
+import http from 'node:http';
+import https from 'node:https';
+import net from 'node:net';
+import type { mesos } from '../../wire/index.js';
+import type { Command } from '../holder/port.js';
+
+/** From SIGTERM to SIGKILL for a check command that takes too long. */
+const KILL_AFTER_MS = 1000;
+const REDIRECTS = 10;
+
+/** What a probe is aimed at. */
+export interface ProbeTarget {
+  /** The task's address if it has a network of its own; otherwise null. */
+  readonly address: string | null;
+  /** What to spawn so that `command` runs inside the task's container. */
+  inside(command: Command): Command;
+}
+
+/** The exit code, or null if the command was ended by a signal or could not start. */
+export function probeCommand(target: ProbeTarget, info: mesos.CommandInfo, signal: AbortSignal): Promise<number | null> {
+  const { shell = true, value = '', arguments: args = [] } = info;
+  const variables = info.environment?.variables ?? [];
+  const { file, argv, env } = target.inside({
+    file: shell ? '/bin/sh' : value,
+    argv: shell ? ['sh', '-c', value] : args.length > 0 ? args : [value],
+    env: Object.fromEntries(variables.map((one) => [one.name, one.value ?? ''])),
+  });
+  return new Promise((resolve) => {
+    const child = spawn(file, argv.slice(1), { argv0: argv[0] ?? file, env, stdio: 'ignore', detached: true });
+    let timer: NodeJS.Timeout | undefined;
+    const abort = (): void => {
+      // An OCI runtime passes SIGTERM on to the command; SIGKILL would end only the runtime.
+      signalGroup(child.pid, 'SIGTERM');
+      timer = setTimeout(() => signalGroup(child.pid, 'SIGKILL'), KILL_AFTER_MS).unref();
+    };
+    const finish = (code: number | null): void => {
+      signal.removeEventListener('abort', abort);
+      clearTimeout(timer);
+      signalGroup(child.pid, 'SIGKILL');
+      resolve(signal.aborted ? null : code);
+    };
+    signal.addEventListener('abort', abort);
+    child.once('error', () => finish(null)).once('exit', finish);
+  });
+}
+
+function signalGroup(pid: number | undefined, name: NodeJS.Signals): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, name);
+  } catch {
+    // Nothing is left of the group.
+  }
+}
+
+export function probeTcp(host: string, port: number, signal: AbortSignal): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = net.connect({ host, port, signal });
+    socket.once('error', () => resolve(false));
+    socket.once('connect', () => {
+      socket.destroy();
+      resolve(true);
+    });
+  });
+}
+
+/**
+ * The status code, or null if no response came. Redirects are followed only to the same host and port, since the agent
+ * must not call whatever a task names.
+ */
+export async function probeHttp(first: URL, signal: AbortSignal): Promise<number | null> {
+  let url = first;
+  for (let left = REDIRECTS; ; left--) {
+    const response = await get(url, signal);
+    const { statusCode = null, headers: { location } = {} } = response ?? {};
+    const redirects = statusCode !== null && statusCode >= 300 && statusCode < 400 && location !== undefined;
+    if (!redirects || left === 0 || !URL.canParse(location, url.href)) return statusCode;
+    url = new URL(location, url);
+    if (url.origin !== first.origin) return statusCode;
+  }
+}
+
+function get(url: URL, signal: AbortSignal): Promise<http.IncomingMessage | null> {
+  return new Promise((resolve) => {
+    // As in Mesos: a task's certificate names its service, not the address that the agent calls.
+    const options = { agent: false, signal, rejectUnauthorized: false } as const;
+    const request = (url.protocol === 'https:' ? https : http).get(url, options, (response) => {
+      resolve(response);
+      request.destroy();
+    });
+    request.on('error', () => resolve(null));
+  });
+}
