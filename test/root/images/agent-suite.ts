@@ -291,6 +291,38 @@ describe('an agent with images', () => {
       await ending(rig, launched);
     });
 
+    it('gives the tasks of a pod one address and one volume, and removes the network when they fail', async () => {
+      const executor = {
+        type: 'DEFAULT',
+        executor_id: { value: 'pod' },
+        container: { type: 'MESOS', network_infos: [{ name: 'bridge' }] },
+      } as const;
+      const source = { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path: 'www' } } as const;
+      const inPod = { group: 'server', executorRevision: rig.master.revision + 1 };
+      const member = (id: string, container: mesos.ContainerInfo, value: string): Launch =>
+        launch(rig.master, id, {
+          ...inPod,
+          task: { executor, container, command: { value }, resources: resources('cpus:0.5;mem:64') },
+        });
+      const server = member(
+        'server',
+        unified(plain, { volumes: [{ container_path: '/srv/www', mode: 'RO', source }] }),
+        'httpd -f -p 127.0.0.1:8080 -h /srv/www',
+      );
+      const client = member(
+        'client',
+        { type: 'MESOS', volumes: [{ container_path: 'www', mode: 'RW', source }] },
+        'echo shared > www/page; until busybox wget -qO- http://127.0.0.1:8080/page; do sleep 0.1; done; exit 1',
+      );
+      assert.equal((await ending(rig, client)).state, 'FAILED');
+      assert.equal(rig.read('client', 'stdout'), 'shared\n');
+      assert.equal((await ending(rig, server)).state, 'KILLED');
+      const networks = [server, client].map(({ task }) => rig.master.updatesOf(task)[0]!.networks);
+      assert.equal(networks[0]?.[0]?.name, 'bridge');
+      assert.deepEqual(networks[0], networks[1]);
+      await eventually(() => Object.values(traces()).flat().length === 0, WAIT_MS, 'the network goes');
+    });
+
     it('removes a container whose supervisor has died', async () => {
       const launched = start(docker(plain, {}, { network: 'BRIDGE' }), IDLE);
       await written(rig, launched.task.taskId);

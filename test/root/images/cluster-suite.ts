@@ -81,7 +81,7 @@ describe('a cluster with an image in a local registry', () => {
     assert.match(stdout, /^hello$/m);
   });
 
-  it('serves HTTP on a mapped port, through kill -9 of the agent, and leaves nothing behind when killed', async () => {
+  it('serves HTTP on a mapped port, passes its health check, runs through kill -9 of the agent, and leaves nothing behind when killed', async () => {
     const offers: Offer[] = [];
     const updates: TaskStatus[] = [];
     const handlers = {
@@ -99,7 +99,14 @@ describe('a cluster with an image in a local registry', () => {
       ports: [PORT],
       containerPorts: [80],
     });
-    await framework.accept([offers[0]!.id.value], [task]);
+    const health_check = {
+      type: 'HTTP',
+      http: { port: 80 },
+      delay_seconds: 0,
+      interval_seconds: 0.2,
+      grace_period_seconds: 600,
+    } as const;
+    await framework.accept([offers[0]!.id.value], [{ ...task, health_check }]);
     await eventually(
       () => updates.some(({ state }) => state === 'TASK_RUNNING' || hasEnded(state)),
       WAIT_MS,
@@ -113,6 +120,11 @@ describe('a cluster with an image in a local registry', () => {
       'the mapped port answers',
     );
     assert.equal(await page(status!.network_infos![0]!.ip_addresses![0]!.ip_address!), 'hello\n');
+    await eventually(
+      () => updates.some(({ healthy }) => healthy === true),
+      WAIT_MS,
+      'the health check passes',
+    );
     const running = traces();
     assert.deepEqual(
       Object.keys(running).filter((kind) => running[kind]!.length === 0),

@@ -9,6 +9,7 @@ export interface LaunchOptions {
   readonly framework?: Partial<mesos.FrameworkInfo>;
   readonly volumes?: readonly VolumeUse[];
   readonly executorVolumes?: readonly VolumeUse[];
+  readonly group?: string;
   readonly reportStarting?: boolean;
   /** Default: the revision of this launch, which begins a new run. */
   readonly executorRevision?: number;
@@ -28,7 +29,7 @@ export function launch(master: MasterDouble, taskId: string, options: LaunchOpti
     reportStarting: options.reportStarting ?? false,
     volumes: options.volumes ?? [],
     executorVolumes: options.executorVolumes ?? [],
-    group: '',
+    group: options.group ?? '',
     executorRevision: options.executorRevision ?? revision,
   });
   master.connection?.deliver(order);
