@@ -78,9 +78,9 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       executorOf: ({ run }) => containers.get(executorProcess(run)),
       settled: ({ run }, signal) => table.executors.settled(run, signal),
     });
-    const persistent = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
+    const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
     const containers = new Containers({
-      isolators: [rotationIsolator(options.logs), ...isolatorChain(options, folder, [persistent, pods])],
+      isolators: [rotationIsolator(options.logs), ...isolatorChain(options, folder, [volumeIsolator, pods])],
       records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
       clock: options.clock,

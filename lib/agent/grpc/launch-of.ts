@@ -55,7 +55,8 @@ function commandTaskOf(message: WireLaunch): TaskToRun {
 }
 
 /** The executor's process runs as the agent's user, so that no task can change its sandbox. */
-function podLaunchOf(message: WireLaunch, { frameworkUser: _, ...executor }: ExecutorToRun): Launch {
+function podLaunchOf(message: WireLaunch, given: ExecutorToRun): Launch {
+  const { frameworkUser: _, ...executor } = given;
   const { task, shared } = splitPodTask(message.task);
   const volumes = shared.map(({ source, container_path: containerPath, mode }) => ({
     path: source?.sandbox_path?.path ?? '',

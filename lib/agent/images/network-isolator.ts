@@ -31,11 +31,13 @@ export class NetworkIsolator implements Isolator {
     if (process.platform !== 'linux' || process.getuid?.() !== 0)
       throw new Error('a CNI network needs an agent that runs as root on Linux');
     const bundle = this.bundles.pathOf(container);
+    const network = networkFor(wanted, this.settings);
     const planned: Attachment = {
       containerId: container.id,
       name: wanted.name,
       netns: path.join(bundle, 'net'),
-      network: networkFor(wanted, this.settings),
+      // An OCI runtime brings loopback up by itself. The plug-in passes the others' result on.
+      network: hasImage(info) ? network : { ...network, plugins: [...network.plugins, { type: 'loopback' }] },
       pluginDirs: this.settings.cniPluginDirs,
       ports: wanted.ports,
     };
