@@ -21,7 +21,12 @@ export class Checker<Result> {
   private running: AbortController | null = null;
 
   /** `probe` must settle soon after its signal is aborted, and never reject. */
-  constructor(timers: Timers, periods: Periods, probe: Checker<Result>['probe'], onResult: Checker<Result>['onResult']) {
+  constructor(
+    timers: Timers,
+    periods: Periods,
+    probe: Checker<Result>['probe'],
+    onResult: Checker<Result>['onResult'],
+  ) {
     this.timers = timers;
     this.periods = periods;
     this.probe = probe;

@@ -43,7 +43,11 @@ export class Checks {
     const { info, checked: wanted } = task.record.task;
     if (wanted !== true || info === undefined || task.record.killGraceMs !== null) return;
     const { check, health_check: health } = mesosCodecs.taskInfo.decode(Buffer.from(info, 'base64'));
-    const checked: Checked = { checkers: [], results: check ? { check_status: emptyStatus(check) } : {}, fatal: null };
+    const checked: Checked = {
+      checkers: [],
+      results: check ? { check_status: emptyStatus(check) } : {},
+      fatal: null,
+    };
     if (check !== undefined) checked.checkers.push(this.checker(task, checked, check));
     if (health !== undefined) checked.checkers.push(this.healthChecker(task, checked, health));
     this.checked.set(task, checked);
@@ -78,7 +82,13 @@ export class Checks {
       this.probe(task, (target) => checkStatus(check, target, signal)).catch(() => emptyStatus(check));
     return new Checker(this.options.timers, check, probe, (status) => {
       if (isDeepStrictEqual(status, checked.results.check_status)) return;
-      this.report(task, checked, { check_status: status }, 'TASK_CHECK_STATUS_UPDATED', 'The result of the check changed');
+      this.report(
+        task,
+        checked,
+        { check_status: status },
+        'TASK_CHECK_STATUS_UPDATED',
+        'The result of the check changed',
+      );
     });
   }
 
@@ -94,7 +104,10 @@ export class Checks {
       graceEndMs = -Infinity;
       failures = fault === null ? 0 : failures + 1;
       if (fault === null && checked.results.healthy === true) return;
-      const message = fault === null ? 'The health check passed' : `The health check failed (${failures} in a row): ${fault}`;
+      const message =
+        fault === null
+          ? 'The health check passed'
+          : `The health check failed (${failures} in a row): ${fault}`;
       this.report(task, checked, { healthy: fault === null }, 'TASK_HEALTH_CHECK_STATUS_UPDATED', message);
       if (fault === null || failures < (check.consecutive_failures ?? 3)) return;
       checked.fatal = message;
@@ -106,9 +119,21 @@ export class Checks {
     return run(this.options.probeTarget(task.record.task));
   }
 
-  private report(task: AgentTask, checked: Checked, change: Checked['results'], reason: NonNullable<Status['reason']>, message: string): void {
+  private report(
+    task: AgentTask,
+    checked: Checked,
+    change: Checked['results'],
+    reason: NonNullable<Status['reason']>,
+    message: string,
+  ): void {
     if (task.record.pending.length >= BACKLOG) return;
     checked.results = { ...checked.results, ...change };
-    this.ledger.update(task, { state: 'RUNNING', source: 'EXECUTOR', reason, message, results: checked.results });
+    this.ledger.update(task, {
+      state: 'RUNNING',
+      source: 'EXECUTOR',
+      reason,
+      message,
+      results: checked.results,
+    });
   }
 }

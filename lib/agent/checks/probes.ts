@@ -18,7 +18,11 @@ export interface ProbeTarget {
 }
 
 /** The exit code, or null if the command was ended by a signal or could not start. */
-export function probeCommand(target: ProbeTarget, info: mesos.CommandInfo, signal: AbortSignal): Promise<number | null> {
+export function probeCommand(
+  target: ProbeTarget,
+  info: mesos.CommandInfo,
+  signal: AbortSignal,
+): Promise<number | null> {
   const { shell = true, value = '', arguments: args = [] } = info;
   const variables = info.environment?.variables ?? [];
   const { file, argv, env } = target.inside({
@@ -27,7 +31,12 @@ export function probeCommand(target: ProbeTarget, info: mesos.CommandInfo, signa
     env: Object.fromEntries(variables.map((one) => [one.name, one.value ?? ''])),
   });
   return new Promise((resolve) => {
-    const child = spawn(file, argv.slice(1), { argv0: argv[0] ?? file, env, stdio: 'ignore', detached: true });
+    const child = spawn(file, argv.slice(1), {
+      argv0: argv[0] ?? file,
+      env,
+      stdio: 'ignore',
+      detached: true,
+    });
     let timer: NodeJS.Timeout | undefined;
     const abort = (): void => {
       // An OCI runtime passes SIGTERM on to the command; SIGKILL would end only the runtime.

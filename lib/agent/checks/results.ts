@@ -9,7 +9,11 @@ export function emptyStatus({ type }: mesos.CheckInfo): mesos.CheckStatusInfo {
   return type === 'TCP' ? { type, tcp: {} } : { type: 'COMMAND', command: {} };
 }
 
-export async function checkStatus(check: mesos.CheckInfo, target: ProbeTarget, signal: AbortSignal): Promise<mesos.CheckStatusInfo> {
+export async function checkStatus(
+  check: mesos.CheckInfo,
+  target: ProbeTarget,
+  signal: AbortSignal,
+): Promise<mesos.CheckStatusInfo> {
   const { type, command, http, tcp } = check;
   if (type === 'COMMAND' && command !== undefined) {
     const code = await probeCommand(target, command.command, signal);
@@ -25,19 +29,29 @@ export async function checkStatus(check: mesos.CheckInfo, target: ProbeTarget, s
 }
 
 /** Why the task is not healthy, or null if it is. */
-export async function healthFault(check: mesos.HealthCheck, target: ProbeTarget, signal: AbortSignal): Promise<string | null> {
+export async function healthFault(
+  check: mesos.HealthCheck,
+  target: ProbeTarget,
+  signal: AbortSignal,
+): Promise<string | null> {
   const fault = await probeHealth(check, target, signal);
   return fault !== null && signal.aborted ? 'it timed out' : fault;
 }
 
-async function probeHealth({ type, command, http, tcp }: mesos.HealthCheck, target: ProbeTarget, signal: AbortSignal): Promise<string | null> {
+async function probeHealth(
+  { type, command, http, tcp }: mesos.HealthCheck,
+  target: ProbeTarget,
+  signal: AbortSignal,
+): Promise<string | null> {
   if (type === 'HTTP' && http !== undefined) {
     const code = await probeHttp(urlOf(target, http), signal);
     if (code === null) return `port ${http.port} gave no HTTP response`;
     return code >= 200 && code < 400 ? null : `the response has status ${code}`;
   }
   if (type === 'TCP' && tcp !== undefined)
-    return (await probeTcp(hostOf(target, tcp.protocol), tcp.port, signal)) ? null : `port ${tcp.port} refused the connection`;
+    return (await probeTcp(hostOf(target, tcp.protocol), tcp.port, signal))
+      ? null
+      : `port ${tcp.port} refused the connection`;
   const code = await probeCommand(target, command ?? {}, signal);
   if (code === null) return 'its command was killed or could not start';
   return code === 0 ? null : `its command exited with status ${code}`;
@@ -47,7 +61,10 @@ function hostOf({ address }: ProbeTarget, protocol: string = 'IPv4'): string {
   return address ?? (protocol === 'IPv6' ? '::1' : '127.0.0.1');
 }
 
-function urlOf(target: ProbeTarget, { scheme, port, path = '', protocol }: NonNullable<mesos.HealthCheck['http']>): URL {
+function urlOf(
+  target: ProbeTarget,
+  { scheme, port, path = '', protocol }: NonNullable<mesos.HealthCheck['http']>,
+): URL {
   const host = hostOf(target, protocol);
   const origin = `${scheme === 'https' ? 'https' : 'http'}://${isIPv6(host) ? `[${host}]` : host}:${port}`;
   // The slash ends the authority, whatever the path begins with.

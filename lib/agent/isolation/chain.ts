@@ -11,7 +11,11 @@ import type { Isolator } from './types.js';
 import { UsageIsolator } from './usage.js';
 
 /** The isolators of an agent, in the order in which they prepare a container. */
-export function isolatorChain(options: AgentOptions, folder: AgentFolder, volumes: readonly Isolator[]): Isolator[] {
+export function isolatorChain(
+  options: AgentOptions,
+  folder: AgentFolder,
+  volumes: readonly Isolator[],
+): Isolator[] {
   const { clock, logger } = options;
   const settings = { ...ISOLATION_SETTINGS, ...options.isolation };
   const cgroups = new CgroupsIsolator(settings, openParents(settings, logger));

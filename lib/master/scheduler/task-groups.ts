@@ -1,14 +1,7 @@
 import { TepuiError, type FrameworkId } from '../../base/index.js';
 import { containerPathFault, quantityOf } from '../../resources/index.js';
 import type { AcceptTask } from '../../state/index.js';
-import {
-  AGENT_PROTOCOL,
-  hasImage,
-  mesosCodecs,
-  
-  splitPodTask,
-  type mesos,
-} from '../../wire/index.js';
+import { AGENT_PROTOCOL, hasImage, mesosCodecs, splitPodTask, type mesos } from '../../wire/index.js';
 import { checkImage } from './task-images.js';
 import { acceptExecutorOf, acceptTaskOf, withFramework } from './task-specs.js';
 

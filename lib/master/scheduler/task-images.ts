@@ -2,7 +2,11 @@ import { TepuiError } from '../../base/index.js';
 import { containerSpecOf, hasImage, networkOf, type mesos } from '../../wire/index.js';
 
 /** Validates the image and network of a task and of its executor. Throws INVALID_ARGUMENT or UNSUPPORTED. */
-export function checkImage({ container, executor, resources = [] }: Pick<mesos.TaskInfo, 'container' | 'executor' | 'resources'>): void {
+export function checkImage({
+  container,
+  executor,
+  resources = [],
+}: Pick<mesos.TaskInfo, 'container' | 'executor' | 'resources'>): void {
   checkContainer(container, 'container', resources);
   if (executor !== undefined)
     checkContainer(executor.container, 'executor.container', [...resources, ...(executor.resources ?? [])]);

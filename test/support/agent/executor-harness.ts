@@ -86,7 +86,9 @@ export class ExecutorHarness extends AgentHarness {
 
   /** Resolves once the agent has acted on everything that the masters sent before. */
   async settled(): Promise<void> {
-    const marker = launch(this.master, `marker ${this.master.revision}`, { task: { container: { type: 'MESOS', hostname: 'unsupported' } } });
+    const marker = launch(this.master, `marker ${this.master.revision}`, {
+      task: { container: { type: 'MESOS', hostname: 'unsupported' } },
+    });
     await this.states(marker, ['ERROR']);
   }
 }
