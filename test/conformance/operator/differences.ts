@@ -11,6 +11,7 @@ const DELIBERATE: readonly RegExp[] = [
   /statuses\[\]\.state: "TASK_STARTING"$/,
   /completed_tasks\[\]\.(status_update_|statuses\[\]\.(container_status|executor_id|source|uuid|state: "TASK_RUNNING"))/,
   /completed_tasks\[\]\.(discovery|labels|user|statuses\[\]\.(healthy|labels))/,
+  // Agents add nothing to the status of a task on the host's network.
   /container_status\./,
   /^\/roles: .*\.ports: /,
   /^GET_OPERATIONS: .*\.info\..*allocation_info/,
