@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { candidates } from '../../lib/agent/api/address.js';
+import { AGENT_ROUTES } from '../../lib/agent/api/routes.js';
+import { AGENT_CALLS } from '../../lib/agent/calls/table.js';
 import { PENDING_LIMITS } from '../../lib/agent/executors/tasks.js';
 import { DEFAULT_LIMITS } from '../../lib/state/index.js';
 import { mesosCodecs, type mesos } from '../../lib/wire/index.js';
@@ -34,6 +36,26 @@ describe("an agent's HTTP listener", () => {
     assert.deepEqual(statuses, [200, 200, 200, 403, 405]);
     const version = (await (await fetch(url('/version'))).json()) as Record<string, unknown>;
     assert.deepEqual([version['version'], version['tepui_version']], ['1.11.0', '9.9.9']);
+  });
+
+  it('serves no route or call without http.open, except for status and executors', async () => {
+    const routes = AGENT_ROUTES.filter(({ methods }) => methods.includes('GET'));
+    const open: string[] = [];
+    for (const { path } of routes) if ((await fetch(url(path))).status !== 403) open.push(path);
+    const id = { value: 'x' };
+    for (const type of Object.keys(AGENT_CALLS)) {
+      const call = { type, [type.toLowerCase()]: { container_id: id, path: '/', offset: 0 } };
+      if ((await post(call, {}, '/api/v1')).status !== 403) open.push(type);
+    }
+    assert.equal((await post('', { 'content-type': 'application/recordio' }, '/api/v1')).status, 403);
+    assert.deepEqual(open, [
+      '/health',
+      '/version',
+      '/metrics/snapshot',
+      'GET_HEALTH',
+      'GET_VERSION',
+      'GET_METRICS',
+    ]);
   });
 
   it('refuses to start on a configured port that is taken, and moves from a remembered one', async () => {

@@ -3,6 +3,7 @@
 
 /** .ci/run runs these too. Together they should take no more than four minutes. */
 const SAMPLE = [
+  'agent/agent-api',
   'agent/fetcher/download',
   'agent/fetcher/extract',
   'contracts/storage-state',

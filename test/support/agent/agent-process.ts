@@ -4,6 +4,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { IsolationSettings } from '../../../lib/agent/isolation/settings.js';
 import type { AgentMessage, MasterMessage } from '../../../lib/agent/link.js';
+import type { AgentOptions } from '../../../lib/agent/options.js';
 import type { Registration } from '../../../lib/agent/types.js';
 import { eventually } from '../eventually.js';
 import { tempFolder } from '../temp-folder.js';
@@ -31,6 +32,7 @@ export interface RigOptions {
   readonly env?: NodeJS.ProcessEnv;
   readonly holderMain?: string;
   readonly isolation?: Partial<IsolationSettings>;
+  readonly options?: Pick<AgentOptions, 'http' | 'logs'>;
   /** Below the folder of the rig. */
   readonly subfolder?: string;
 }
@@ -70,6 +72,7 @@ export class AgentRig {
         ...env,
         TEPUI_LIFELINE_FD: '3',
         ISOLATION: JSON.stringify(isolation),
+        OPTIONS: JSON.stringify(this.options.options),
       },
     });
     fs.closeSync(output);

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { TepuiError } from '../../lib/base/index.js';
+import { agentRequest, type AgentRequest } from '../../lib/wire/index.js';
+import { AgentWorld, type FakeAgent } from './agent-world.js';
+
+describe('the relay of calls to agents', () => {
+  let world: AgentWorld;
+  let agent: FakeAgent;
+  let answers: string[];
+
+  const call = (target: Partial<AgentRequest>): void => {
+    const request = {
+      agentId: '',
+      task: null,
+      request: { kind: 'call', value: { type: 'GET_HEALTH' } },
+      ...target,
+    } as const;
+    world.services[2]!.relay.call(request, (answer) =>
+      answers.push(answer instanceof TepuiError ? answer.code : Buffer.from(answer).toString()),
+    );
+  };
+  const reply = (from: FakeAgent, text: string): void => {
+    from.send({ ...agent.of('relayedCall').at(-1)!, kind: 'relayedReply', body: Buffer.from(text) });
+    world.settle();
+  };
+
+  beforeEach(() => {
+    world = new AgentWorld(3);
+    agent = world.join({ protocol: 1 }, 2);
+    answers = [];
+  });
+
+  it("brings a call to a task's agent at another master, and takes the reply only from that agent", () => {
+    const { frameworkId } = world.launch(agent.id, 't');
+    const other = world.join({ protocol: 1, incarnation: '00000000000000b2' });
+    call({ task: { frameworkId, taskId: 't', executorId: 'made up', launchRevision: 0, terminal: true } });
+    world.settle();
+    const { task } = agentRequest.decode(agent.of('relayedCall')[0]!.body);
+    assert.deepEqual(
+      [task?.executorId, task?.terminal, task?.launchRevision],
+      ['', false, agent.of('launch')[0]!.revision],
+    );
+    reply(other, 'not asked');
+    reply(agent, 'healthy');
+    assert.deepEqual(answers, ['healthy']);
+  });
+
+  it('sends nothing to an agent of release 0.1.0, or to one that is not reading', () => {
+    const old = world.join({ incarnation: '00000000000000b2' });
+    agent.unread = 100;
+    for (const agentId of [old.id, agent.id, 'nobody']) {
+      call({ agentId });
+      world.settle();
+    }
+    assert.deepEqual(answers, ['UNSUPPORTED', 'OVERLOADED', 'UNKNOWN_AGENT']);
+    assert.deepEqual([old.of('relayedCall'), agent.of('relayedCall')], [[], []]);
+  });
+
+  it('refuses calls beyond its limit, and gives up those without a reply', () => {
+    for (let i = 0; i <= 1024; i++) call({ agentId: agent.id });
+    world.settle();
+    assert.deepEqual(answers.splice(0), ['OVERLOADED']);
+    world.group.time.advance(10_000);
+    assert.deepEqual(answers, Array<string>(1024).fill('DEADLINE'));
+  });
+});
