@@ -56,6 +56,18 @@ describe('the relay of calls to agents', () => {
     assert.deepEqual([old.of('relayedCall'), agent.of('relayedCall')], [[], []]);
   });
 
+  it('relays at most 2 MiB at once to another master, and small replies always', () => {
+    for (let i = 0; i < 4; i++) call({ agentId: agent.id });
+    world.settle();
+    for (const [i, one] of agent.of('relayedCall').entries())
+      agent.send({ ...one, kind: 'relayedReply', body: Buffer.alloc(i < 3 ? 1 << 20 : 1, 'x') });
+    world.settle();
+    assert.deepEqual(
+      answers.map((text) => text.slice(0, 4)),
+      ['xxxx', 'xxxx', 'OVER', 'x'],
+    );
+  });
+
   it('refuses calls beyond its limit, and gives up those without a reply', () => {
     for (let i = 0; i <= 1024; i++) call({ agentId: agent.id });
     world.settle();

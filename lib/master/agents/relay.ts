@@ -25,6 +25,11 @@ const LIMITS = {
   replyMs: 10_000,
   /** Messages that an agent may have left unread when it is sent a call. */
   unread: 64,
+  /** Bulk data for other masters shares the connections of consensus, so it is limited to this much per window. */
+  bulkBytes: 2 << 20,
+  windowMs: 100,
+  /** Smaller bodies, such as keystrokes and all replies to changes, always pass. */
+  smallBytes: 4096,
 } as const;
 
 /** The encoded AgentReply, or why there is none. */
@@ -44,6 +49,7 @@ export class AgentRelay {
   private readonly attached: ReadonlyMap<AgentId, AgentStream>;
   private readonly pending: Map<number, Pending> = new Map();
   private lastId: number | null = null;
+  private window = { startMs: -Infinity, bytes: 0 };
 
   constructor(context: MasterContext, attached: ReadonlyMap<AgentId, AgentStream>) {
     this.context = context;
@@ -78,7 +84,8 @@ export class AgentRelay {
     const { replica } = this.context;
     const { self, members } = replica.status();
     if (call.origin !== self.memberId && !members.some(({ id }) => id === call.origin)) return;
-    replica.push(call.origin as MemberId, PUSH_TOPICS.agentReply, relayedCall.encode({ ...call, agentId }));
+    const reply = this.admits(call.origin, call.body) ? call : refused(call, tooMuchData());
+    replica.push(call.origin as MemberId, PUSH_TOPICS.agentReply, relayedCall.encode({ ...reply, agentId }));
   }
 
   stop(): void {
@@ -116,6 +123,7 @@ export class AgentRelay {
     if (this.pending.size >= LIMITS.calls)
       throw new TepuiError('OVERLOADED', `${LIMITS.calls} calls to agents wait at this master`);
     const body = agentRequest.encode(request);
+    if (!this.admits(member, body)) throw tooMuchData();
     // A random start keeps a late reply to an earlier process from matching.
     const id = (this.lastId = (this.lastId ?? random.uint32() * 2 ** 20) + 1);
     const settle = (answer: Answer): void => {
@@ -133,6 +141,16 @@ export class AgentRelay {
       PUSH_TOPICS.agentRequest,
       relayedCall.encode({ origin, id, agentId, body, refused: null }),
     );
+  }
+
+  private admits(member: string, { length }: Uint8Array): boolean {
+    const { replica, clock } = this.context;
+    if (length <= LIMITS.smallBytes || member === replica.status().self.memberId) return true;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.window.startMs >= LIMITS.windowMs) this.window = { startMs: nowMs, bytes: 0 };
+    if (this.window.bytes >= LIMITS.bulkBytes) return false;
+    this.window.bytes += length;
+    return true;
   }
 
   private masterOf(agentId: string): MemberId {
@@ -158,8 +176,16 @@ export class AgentRelay {
       stream === undefined
         ? notConnected(call.agentId)
         : new TepuiError('OVERLOADED', `agent ${call.agentId} is not reading its messages`);
-    this.fromAgent(call.agentId, { ...call, body: new Uint8Array(0), refused: refusalOf(error) });
+    this.fromAgent(call.agentId, refused(call, error));
   }
+}
+
+function refused(call: RelayedCall, error: TepuiError): RelayedCall {
+  return { ...call, body: new Uint8Array(0), refused: refusalOf(error) };
+}
+
+function tooMuchData(): TepuiError {
+  return new TepuiError('OVERLOADED', 'this master relays too much data to other masters');
 }
 
 function notConnected(agentId: string): TepuiError {
