@@ -101,6 +101,8 @@ describe('logs, files, exec and top through a master that does not have the stre
   it('exec exits as a shell does when the command is missing or killed', () => {
     assert.equal(exec('', 'web-0', '--', 'no-such-program').status, 127);
     assert.equal(exec('', 'web-0', '--', 'sh', '-c', 'kill -TERM $$').status, 143);
+    if (process.platform === 'linux')
+      assert.equal(exec('', 'web-0', '--', 'sh', '-c', 'kill -34 $$').status, 162);
   });
 
   it('a command with a terminal has its size, and gets Ctrl-C as a signal', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Operator } from '../../lib/client/index.js';
 import type { mesos } from '../../lib/wire/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
@@ -168,5 +169,15 @@ describe('a framework on the Mesos HTTP API and a real agent', () => {
     await states('stays', ['RUNNING', 'FAILED']);
     const { failure } = await eventually(() => events.find((event) => event.type === 'FAILURE'), LIMIT_MS);
     assert.deepEqual(failure, { agent_id: agentId, executor_id: executor.executor_id, status: 7 << 8 });
+  });
+
+  it("show an ended task of an executor that executor's sandbox", async () => {
+    const operator = new Operator({ addresses: cluster.grpcAddresses, timeoutMs: LIMIT_MS });
+    try {
+      const { data } = await operator.taskFiles(framework.frameworkId, 'killed').read('launches');
+      assert.equal(Buffer.from(data).toString(), read('plain', 'launches'));
+    } finally {
+      operator.close();
+    }
   });
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { Operator } from '../../lib/client/index.js';
 import type { master, mesos } from '../../lib/wire/index.js';
 import { eventually } from '../support/eventually.js';
 import { OperatedCluster, PATIENCE_MS } from '../support/operated-cluster.js';
@@ -62,6 +63,19 @@ describe('an agent with a reserved disk and revocable CPUs', function () {
 
     await Promise.all([cluster.killLeader(), cluster.restartAgent(configured(2))]);
     await run('reader', 'test "$(cat var/db/file)" = precious');
+
+    const waiter = (one: mesos.Offer): Partial<mesos.TaskInfo> => ({
+      resources: [part(one, isVolume, 10)],
+      command: { value: 'sleep 600' },
+    });
+    await cluster.run('waiter', isVolume, waiter, 'TASK_RUNNING');
+    const operator = new Operator({ addresses: cluster.dev.grpcAddresses, timeoutMs: PATIENCE_MS });
+    const { frameworkId } = (await operator.tasks()).items[0]!;
+    const { data } = await operator.taskFiles(frameworkId, 'waiter').read('var/db/file');
+    assert.equal(Buffer.from(data).toString(), 'precious\n');
+    await operator.killTask(frameworkId, 'waiter');
+    operator.close();
+    await cluster.update('waiter', 'TASK_KILLED');
 
     const volumes = path.join(disk, 'volumes', offer.agent_id.value);
     assert.equal(fs.readdirSync(volumes).length, 1);

@@ -4,6 +4,8 @@ import { constants } from 'node:os';
 import { TepuiError } from '../../base/index.js';
 import { RELAY_CHUNK_BYTES, type SessionOutput, type agent } from '../../wire/index.js';
 import type { Command } from '../holder/port.js';
+import { reap } from '../holder/reaper.js';
+import { signalNumber } from '../platform/signal-names.js';
 import { drain, type Output, type Stdio } from './stdio.js';
 
 const KEPT_BYTES = 1 << 20;
@@ -43,9 +45,8 @@ export class NestedProcess {
         detached: true,
       });
       child.once('error', (error) => this.notStarted(error));
-      child.once('exit', (code, signal) =>
-        this.exited(signal === null ? code! << 8 : constants.signals[signal]),
-      );
+      if (child.pid !== undefined)
+        reap(child, (code, signal) => this.exited(signal === null ? code! << 8 : signalNumber(signal)!));
       this.pid = child.pid;
     } catch (error) {
       this.notStarted(error as Error);
