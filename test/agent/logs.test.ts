@@ -124,6 +124,13 @@ describe('reading a sandbox', () => {
       assert.deepEqual([readOn(cursor).text, readOn(cursor).skipped], ['bc', true]);
     });
 
+    it('does not take other output in the same inode for the file of a cursor', () => {
+      write('stdout', 'old');
+      const { cursor } = readOn('');
+      fs.writeFileSync(at('stdout'), 'newer');
+      assert.deepEqual([readOn(cursor).text, readOn(cursor).skipped], ['newer', true]);
+    });
+
     it('counts the last lines across files', () => {
       write('stdout', '1\n2\n3');
       rotate('3\n4\n');

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { TepuiError } from '../../base/index.js';
 import { RELAY_CHUNK_BYTES, type ReadOutput, type TaskOutput } from '../../wire/index.js';
@@ -5,6 +6,7 @@ import { openConfined, readAt, type OpenFile, type Sandbox } from './confined.js
 import { MAX_LOG_FILES } from './settings.js';
 
 const TAIL_LIMIT_BYTES = 1 << 20;
+const FINGERPRINT_BYTES = 64;
 const LINE_FEED = 0x0a;
 
 /** `age` indexes the open files: 0 is the one being written. */
@@ -14,19 +16,24 @@ interface Position {
   readonly skipped: boolean;
 }
 
-/** The next piece of a task's stdout or stderr. A cursor is an inode and an offset, so it stays valid when files are renamed. */
+/** The next piece of a task's stdout or stderr. */
 export function readOutput(sandbox: Sandbox, request: Omit<ReadOutput, 'wait'>): Omit<TaskOutput, 'ended'> {
   const { cursor, tailLines } = request;
-  const parsed = /^(\d{1,20}):(\d{1,15})$/.exec(cursor);
+  const parsed = /^\d{1,20}:(\d{1,15}):\w{8}$/.exec(cursor);
   if (cursor !== '' && parsed === null)
     throw new TepuiError('INVALID_ARGUMENT', 'the cursor is not from an earlier reply');
   const name = request.stderr ? 'stderr' : 'stdout';
   const files: OpenFile[] = [];
   try {
-    const settled = openNewestFirst(sandbox, name, parsed?.[1], files);
+    const settled = openNewestFirst(
+      sandbox,
+      name,
+      (file) => parsed !== null && cursorOf(file, Number(parsed[1])) === cursor,
+      files,
+    );
     if (!settled || files.length === 0)
       return { data: Buffer.alloc(0), cursor, more: !settled, skipped: false };
-    const start = parsed === null ? startOf(files, tailLines) : resume(files, parsed[1]!, Number(parsed[2]));
+    const start = parsed === null ? startOf(files, tailLines) : resume(files, cursor, Number(parsed[1]));
     let { age, offset } = start;
     for (; age > 0 && offset >= files[age]!.stats.size; age--) offset = 0;
     const file = files[age]!;
@@ -34,7 +41,7 @@ export function readOutput(sandbox: Sandbox, request: Omit<ReadOutput, 'wait'>):
     const end = offset + data.length;
     return {
       data,
-      cursor: `${file.stats.ino}:${end}`,
+      cursor: cursorOf(file, end),
       more: age > 0 || end < file.stats.size,
       skipped: start.skipped,
     };
@@ -43,11 +50,11 @@ export function readOutput(sandbox: Sandbox, request: Omit<ReadOutput, 'wait'>):
   }
 }
 
-/** Opens the files back to the one with `inode`. False if a rotation came between, so that their order is in doubt. */
+/** Opens the files back to the one for which `isLast` holds. False if a rotation came between, so that their order is in doubt. */
 function openNewestFirst(
   sandbox: Sandbox,
   name: string,
-  inode: string | undefined,
+  isLast: (file: OpenFile) => boolean,
   files: OpenFile[],
 ): boolean {
   const current = (): number | undefined =>
@@ -58,19 +65,28 @@ function openNewestFirst(
     const file = openConfined(sandbox, age === 0 ? name : `${name}.${age}`);
     missing = file === null ? missing + 1 : 0;
     if (file === null) continue;
-    if (file.stats.isFile() && !files.some(({ stats }) => stats.ino === file.stats.ino)) files.push(file);
-    else fs.closeSync(file.fd);
-    if (String(file.stats.ino) === inode) break;
+    if (!file.stats.isFile() || files.some(({ stats }) => stats.ino === file.stats.ino)) {
+      fs.closeSync(file.fd);
+      continue;
+    }
+    files.push(file);
+    if (isLast(file)) break;
   }
   return current() === before;
 }
 
-function resume(files: readonly OpenFile[], inode: string, offset: number): Position {
-  const age = files.findIndex(({ stats }) => String(stats.ino) === inode);
-  if (age < 0) return { age: files.length - 1, offset: 0, skipped: true };
-  return offset <= files[age]!.stats.size
-    ? { age, offset, skipped: false }
-    : { age, offset: 0, skipped: true };
+/** The inode survives a rename. A digest of the bytes before the offset shows if it was truncated, or reused for a newer file. */
+function cursorOf(file: OpenFile, offset: number): string {
+  const length = Math.min(offset, FINGERPRINT_BYTES);
+  const digest = createHash('sha256')
+    .update(readAt(file, offset - length, length))
+    .digest('hex');
+  return `${file.stats.ino}:${offset}:${digest.slice(0, 8)}`;
+}
+
+function resume(files: readonly OpenFile[], cursor: string, offset: number): Position {
+  const age = files.findIndex((file) => cursorOf(file, offset) === cursor);
+  return age < 0 ? { age: files.length - 1, offset: 0, skipped: true } : { age, offset, skipped: false };
 }
 
 function startOf(files: readonly OpenFile[], tailLines: number | null): Position {
