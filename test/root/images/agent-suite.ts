@@ -3,8 +3,10 @@ import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { agentMessage } from '../../../lib/agent/grpc/messages.js';
 import type { ContainerSettings } from '../../../lib/agent/images/settings.js';
 import type { Launch } from '../../../lib/agent/link.js';
+import type { StatusUpdate } from '../../../lib/agent/types.js';
 import type { mesos } from '../../../lib/wire/index.js';
 import { runTool } from '../../frameworks/install.js';
 import { AgentRig } from '../../support/agent/agent-process.js';
@@ -187,7 +189,13 @@ describe('an agent with images', () => {
       ];
       const command = { value: 'echo $MESOS_TASK_ID >> /var/db/log; cat $MESOS_SANDBOX/data/log' };
       for (const id of ['first', 'second'])
-        await ending(rig, launch(rig.master, id, { task: { container, command }, volumes }));
+        await ending(
+          rig,
+          launch(rig.master, id, {
+            task: { container, command, resources: resources('cpus:1;mem:64') },
+            volumes,
+          }),
+        );
       assert.equal(rig.read('second', 'stdout'), 'first\nsecond\n');
     });
 
@@ -321,6 +329,30 @@ describe('an agent with images', () => {
       assert.equal(networks[0]?.[0]?.name, 'bridge');
       assert.deepEqual(networks[0], networks[1]);
       await eventually(() => Object.values(traces()).flat().length === 0, WAIT_MS, 'the network goes');
+    });
+
+    it('disconnects a container whose launch fails after its network was made', async () => {
+      const volumes = [{ host_path: at('open/absent'), container_path: '/x', mode: 'RW' as const }];
+      assert.match(await refusal(docker(plain, { volumes }, { network: 'BRIDGE' })), /does not exist/);
+      await eventually(() => fs.readdirSync(path.join(rig.folder, 'meta/containers')).length === 0, WAIT_MS);
+    });
+
+    it('runs a command check inside the container', async () => {
+      const command = { value: 'test -f /www/index.html' };
+      const health_check = { type: 'COMMAND' as const, command, delay_seconds: 0, interval_seconds: 1 };
+      const task = {
+        container: docker(plain),
+        command: { value: IDLE },
+        resources: resources('cpus:1;mem:64'),
+      };
+      const launched = launch(rig.master, 'checked', { task: { ...task, health_check } });
+      const isHealthy = (update: StatusUpdate): boolean => {
+        const sent = agentMessage({ kind: 'update', update });
+        return sent.kind === 'update' && sent.status.healthy === true;
+      };
+      await eventually(() => rig.master.updatesOf(launched.task).some(isHealthy), WAIT_MS, 'it is healthy');
+      rig.master.kill(launched.task, 0);
+      await ending(rig, launched);
     });
 
     it('removes a container whose supervisor has died', async () => {
