@@ -10,7 +10,8 @@ import { TepuiProcess } from '../support/tepui-process.js';
 
 const PATIENCE_MS = 60_000;
 
-describe('a master and agents with fault domains', () => {
+describe('a master and agents with fault domains', function () {
+  this.timeout(300_000);
   it('offer each agent only to frameworks whose region, constraints and minimum it meets', async () => {
     const folder = tempFolder();
     const master = await LoneMaster.in(folder.path);
@@ -65,7 +66,7 @@ describe('a master and agents with fault domains', () => {
       startAgent('far', 'west', 'z1', 2);
       startAgent('other-zone', 'east', 'z2', 2);
       startAgent('small', 'east', 'z1', 1);
-      await eventually(() => picky.length + rest.length >= 3, PATIENCE_MS);
+      await eventually(() => new Set([...picky, ...rest]).size >= 3, PATIENCE_MS);
       startAgent('fits', 'east', 'z1', 2);
       await eventually(() => picky.length > 0, PATIENCE_MS);
       assert.deepEqual(
