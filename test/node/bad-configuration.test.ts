@@ -205,7 +205,7 @@ describe('a bad configuration', () => {
   it('is told of unknown flags and commands, of lacking ones, and of numbers out of range', async () => {
     await refused(['master', '--lisen', 'x'], /unknown option '--lisen'/);
     await refused(['stauts'], /unknown command 'stauts'/);
-    await refused(['run', '--name', 'job'], /missing required argument/);
+    await refused(['run', '--name', 'job'], /no command given/);
     await refused(
       ['dev', '--masters', '9', '--dir', dataDir],
       /--masters must be a whole number from 1 to 7/,
