@@ -148,17 +148,6 @@ describe('an agent that enforces limits', () => {
     rig.master.kill(task.task, 0);
   });
 
-  it('kills a task whose sandbox is over its disk limit', async () => {
-    const task = run(
-      rig,
-      'writer',
-      'cpus:1;mem:128;disk:1',
-      'dd if=/dev/zero of=big bs=1M count=50; sleep 600',
-    );
-    const { state, reason } = await ending(rig, task);
-    assert.deepEqual([state, reason], ['FAILED', 'CONTAINER_LIMITATION_DISK']);
-  });
-
   it('lets a task open its own device only', async () => {
     const tries = cards.map((card) => `$(head -c 1 ${card} | wc -c)`).join(' ');
     run(rig, 'device', 'cpus:1;mem:64;cards:1', `echo $TEPUI_DEVICES_CARDS ${tries}`);
@@ -195,5 +184,24 @@ describe('an agent that enforces limits', () => {
       await ending(rig, task);
       assert.deepEqual([isRunning(pid), cgroups.filter((one) => fs.existsSync(one))], [false, []]);
     });
+  }
+});
+
+it('a task whose sandbox is over its disk limit fails with the disk reason, and its files are collected', async () => {
+  const env = { SANDBOXES: JSON.stringify({ maxCount: 0 }) };
+  const rig = new AgentRig({ env, isolation: { enforce: true, diskCheckMs: 1000 } });
+  try {
+    await rig.start();
+    const task = run(
+      rig,
+      'writer',
+      'cpus:1;mem:128;disk:1',
+      'dd if=/dev/zero of=big bs=1M count=50; sleep 600',
+    );
+    const { state, reason } = await ending(rig, task);
+    assert.deepEqual([state, reason], ['FAILED', 'CONTAINER_LIMITATION_DISK']);
+    await eventually(() => fs.readdirSync(rig.sandbox('')).length === 0, WAIT_MS);
+  } finally {
+    await rig.stop();
   }
 });
