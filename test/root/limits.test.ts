@@ -188,7 +188,7 @@ describe('an agent that enforces limits', () => {
 });
 
 it('a task whose sandbox is over its disk limit fails with the disk reason, and its files are collected', async () => {
-  const env = { SANDBOXES: JSON.stringify({ maxCount: 0 }) };
+  const env = { OPTIONS: JSON.stringify({ sandboxes: { maxCount: 0 } }) };
   const rig = new AgentRig({ env, isolation: { enforce: true, diskCheckMs: 1000 } });
   try {
     await rig.start();

@@ -58,6 +58,5 @@ await runAgentProcess({
     : { isolation: JSON.parse(isolation) as object, http: { listen: '127.0.0.1:0', release: 'test' } }),
   ...(containers === undefined ? {} : { containers: JSON.parse(containers) as object }),
   ...(JSON.parse(process.env['OPTIONS'] ?? '{}') as object),
-  sandboxes: JSON.parse(process.env['SANDBOXES'] ?? '{}') as object,
   ...(holderMain === undefined ? {} : { holderMain }),
 });
