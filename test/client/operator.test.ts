@@ -38,6 +38,36 @@ describe('the operator client', () => {
     assert.equal(group.network.doors.size, 0, 'a closed client leaves no connection');
   });
 
+  it('repeats a read of the operator API whose answer got lost, but never a change', async () => {
+    let asked = 0;
+    group.answers.set('call', () => {
+      if (++asked % 2 === 1) throw new TepuiError('OUTCOME_UNKNOWN', 'connection lost');
+      return { type: 'GET_WEIGHTS', get_weights: {} };
+    });
+    assert.deepEqual(await operator.weights.list(), []);
+    await assert.rejects(operator.weights.set({ web: 2 }), { code: 'OUTCOME_UNKNOWN' });
+    assert.equal(asked, 3);
+  });
+
+  it('resumes a subscription at the next master after the last resume_index', async () => {
+    const asked: unknown[] = [];
+    const streams: ServerEnd<'subscribe'>[] = [];
+    group.request = (stream, request) => {
+      streams.push(stream as unknown as ServerEnd<'subscribe'>);
+      asked.push([stream.address, request]);
+    };
+    operator.subscribe({ event: () => {}, ended: assert.ifError });
+    await world.settle();
+    streams[0]!.reply({ type: 'HEARTBEAT', resume_index: '15' });
+    await world.settle();
+    group.network.kill('m1:1');
+    await world.advance(10);
+    assert.deepEqual(asked, [
+      ['m1:1', { afterIndex: 0 }],
+      ['m2:2', { afterIndex: 15 }],
+    ]);
+  });
+
   it('asks the next member for a list when the answer of one got lost', async () => {
     const asked: string[] = [];
     group.answers.set('listAgents', (address) => {

@@ -14,6 +14,7 @@ import {
   MASTER_LIMITS,
   type Master,
   type MasterLimits,
+  type MasterOptions,
   type VerdictListener,
 } from '../../lib/master/index.js';
 import { scalars, type Resources } from '../../lib/resources/index.js';
@@ -42,6 +43,7 @@ export interface SchedulerWorldOptions {
   readonly verdict?: VerdictListener;
   readonly zkPath?: string;
   readonly domain?: mesos.DomainInfo;
+  readonly launchHook?: MasterOptions['launchHook'];
 }
 
 /** A group of masters in virtual time, with agents and frameworks that the tests play. */
@@ -65,6 +67,7 @@ export class World {
         limits,
         zkPath: options.zkPath,
         domain: options.domain,
+        launchHook: options.launchHook,
         ...(options.verdict === undefined ? {} : { verdict: options.verdict }),
       }),
     );
