@@ -25,6 +25,7 @@ writeFileSync(
       requestLog: { appenders: [] },
     },
     hostname: 'localhost',
+    checkUsageEveryMillis: 2000,
     mesos: {
       master: cluster.dev.announcement.masters.map(({ http }) => http).join(','),
       frameworkName: 'Singularity',
@@ -92,6 +93,10 @@ try {
     'the deploy to pass its health check',
   );
   const before = await instances(1);
+  await singularity.until(async () => {
+    const [usage] = await api<{ numTasks: number; memoryBytesUsed: number }[]>('GET', '/usage/slaves');
+    return usage?.numTasks === 1 && usage.memoryBytesUsed > 0;
+  }, "the task's usage from the agent");
   console.log('deployed');
 
   // A subscription at a follower outlives the leader, so the second kill is of the master that has it.
