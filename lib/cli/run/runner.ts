@@ -282,7 +282,7 @@ export class TaskRunner {
     const [wanted, seen] = [this.describe(this.spec), this.describe(this.largest)];
     const volumes = this.spec.volumes.map((id) => ` with the volume ${id}`).join('');
     this.note(
-      `${waiting} instances wait for an offer of ${wanted}${volumes}; the largest so far had ${seen}`,
+      `${waiting} instances wait for an offer of ${wanted}${volumes}; the largest so far had ${seen}; \`tepui explain ${this.spec.name}\` says why`,
     );
   }
 
