@@ -198,3 +198,4 @@ export {
 } from './containers/reference.js';
 export { containerSpecOf, hasImage, type ContainerSpec } from './containers/spec.js';
 export { splitPodTask } from './pod-volumes.js';
+export { systemMetrics } from './system-metrics.js';

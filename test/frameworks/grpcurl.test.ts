@@ -19,7 +19,7 @@ describe('grpcurl, by reflection', () => {
     JSON.parse(grpcurl(['-d', JSON.stringify(request)], method));
 
   it('lists every service, health included', () => {
-    const services = ['Agent', 'Coordination', 'Operator', 'Relay', 'Scheduler'].map(
+    const services = ['Agent', 'Coordination', 'MesosOperator', 'Operator', 'Relay', 'Scheduler'].map(
       (name) => `tepui.v1.${name}`,
     );
     assert.deepEqual(grpcurl([], 'list').trim().split('\n'), ['grpc.health.v1.Health', ...services]);

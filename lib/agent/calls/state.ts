@@ -1,4 +1,4 @@
-import { mesosCodecs, type agent, type mesos } from '../../wire/index.js';
+import { mesosCodecs, systemMetrics, type agent, type mesos } from '../../wire/index.js';
 import type { TaskRecord } from '../checkpoint/model.js';
 import type { Container } from '../isolation/types.js';
 import type { CallContext } from './context.js';
@@ -108,6 +108,7 @@ export function metricsOf(context: CallContext): Record<string, number> {
     ...containers.running().map(({ frameworkId }) => frameworkId),
   ]);
   const metrics: Record<string, number> = {
+    ...systemMetrics(),
     'slave/registered': context.isRegistered() ? 1 : 0,
     'slave/uptime_secs': (clock.wallMs() - context.startedAtMs) / 1000,
     'slave/frameworks_active': frameworks.size,

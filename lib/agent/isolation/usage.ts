@@ -46,6 +46,8 @@ export class UsageIsolator implements Isolator {
       cpus_user_time_secs: sum('userSeconds'),
       cpus_system_time_secs: sum('systemSeconds'),
       mem_rss_bytes: String(sum('rssBytes')),
+      // Without a cgroup, the page cache cannot be attributed. Singularity reads only this field.
+      mem_total_bytes: String(sum('rssBytes')),
       processes: family.size,
       threads: sum('threads'),
     };

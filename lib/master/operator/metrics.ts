@@ -1,8 +1,7 @@
 // The metrics of a master under Mesos's names. They come from this master's copy of the state, so they need no leader.
-import { cpus, freemem, loadavg, totalmem } from 'node:os';
 import { isRevocable, quantityOf, type Resources } from '../../resources/index.js';
 import { TASK_STATE, isTerminal, type StateEvent, type TaskState } from '../../state/index.js';
-import type { Listing, mesos } from '../../wire/index.js';
+import { systemMetrics, type Listing, type mesos } from '../../wire/index.js';
 import { taskStateName } from '../mesos/index.js';
 import { roleTree } from '../quota/index.js';
 import { isActive, isCompleted, type ClusterView } from './cluster-view.js';
@@ -53,7 +52,14 @@ function taskMetric(state: TaskState): string {
 
 /** `own`: the values that only the caller knows. */
 export function* metricsOf(cluster: ClusterView, own: Values): Listing<mesos.Metric> {
-  const groups = [own, counts(cluster), tasks(cluster), resources(cluster), roles(cluster), system()];
+  const groups = [
+    own,
+    counts(cluster),
+    tasks(cluster),
+    resources(cluster),
+    roles(cluster),
+    Object.entries(systemMetrics()),
+  ];
   for (const group of groups) for (const one of group) yield one && { name: one[0], value: one[1] };
 }
 
@@ -137,16 +143,4 @@ function* roles(cluster: ClusterView): Values {
     for (const name of new Set([...quota.guarantees.keys(), ...quota.limits.keys()]))
       yield [`${prefix}/${name}/consumed`, quantityOf(consumed, name) / 1000];
   }
-}
-
-function* system(): Values {
-  const [one = 0, five = 0, fifteen = 0] = loadavg();
-  yield* Object.entries({
-    'system/cpus_total': cpus().length,
-    'system/load_1min': one,
-    'system/load_5min': five,
-    'system/load_15min': fifteen,
-    'system/mem_free_bytes': freemem(),
-    'system/mem_total_bytes': totalmem(),
-  });
 }

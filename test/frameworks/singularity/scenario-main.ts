@@ -94,9 +94,9 @@ try {
   );
   const before = await instances(1);
   await singularity.until(async () => {
-    const [usage] = await api<{ numTasks: number; memoryBytesUsed: number }[]>('GET', '/usage/slaves');
-    return usage?.numTasks === 1 && usage.memoryBytesUsed > 0;
-  }, "the task's usage from the agent");
+    const [usage] = await api<{ memoryBytesUsed: number; systemCpusTotal: number }[]>('GET', '/usage/slaves');
+    return usage !== undefined && usage.memoryBytesUsed > 0 && usage.systemCpusTotal > 0;
+  }, 'the usage of the task and the host from the agent');
   console.log('deployed');
 
   // A subscription at a follower outlives the leader, so the second kill is of the master that has it.
