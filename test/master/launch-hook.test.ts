@@ -30,7 +30,9 @@ function launch(decorate: LaunchHook['decorate']): { task: Partial<mesos.TaskInf
   const world = new World({ logger, launchHook: { decorate } });
   addAgent(world, 'a', 'cpus:1;mem:64');
   const team = new Team(world, 'f', 'web');
-  acceptedAt(team.scheduler.accept(team.offers()[0]!, [{ ...taskInfo('t', 'a', 1, 32), ...structuredClone(OWN) }], 0));
+  acceptedAt(
+    team.scheduler.accept(team.offers()[0]!, [{ ...taskInfo('t', 'a', 1, 32), ...structuredClone(OWN) }], 0),
+  );
   const { spec } = world.group.member(1).machine.tasks.get(team.id, 't' as TaskId)!;
   const { labels, command } = mesosCodecs.taskInfo.decode(spec);
   return { task: { labels: labels!, command: command! }, warnings };
