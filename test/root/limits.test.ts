@@ -188,8 +188,8 @@ describe('an agent that enforces limits', () => {
 });
 
 it('a task whose sandbox is over its disk limit fails with the disk reason, and its files are collected', async () => {
-  const env = { OPTIONS: JSON.stringify({ sandboxes: { maxCount: 0 } }) };
-  const rig = new AgentRig({ env, isolation: { enforce: true, diskCheckMs: 1000 } });
+  const options = { sandboxes: { maxCount: 0 } };
+  const rig = new AgentRig({ options, isolation: { enforce: true, diskCheckMs: 1000 } });
   try {
     await rig.start();
     const task = run(
