@@ -34,7 +34,7 @@ export {
 } from './text.js';
 export { shortages } from './shortages.js';
 export { take } from './take.js';
-export { inUsualOrder, toMesos } from './to-mesos.js';
+export { toMesos } from './to-mesos.js';
 export {
   containerPathFault,
   conserves,

@@ -1,4 +1,3 @@
-import { makeResource, normalize, type Resources } from '../../resources/index.js';
 import type { mesos } from '../../wire/index.js';
 
 /** Thousandths by resource name. Unlike `Resources` it can hold a zero, which a limit needs. */
@@ -8,10 +7,6 @@ export const NO_AMOUNTS: Amounts = new Map();
 
 export function amountsOf(scalars: Readonly<Record<string, mesos.ValueScalar>> | undefined): Amounts {
   return new Map(Object.entries(scalars ?? {}).map(([name, { value }]) => [name, Math.round(value * 1000)]));
-}
-
-export function asResources(amounts: Amounts): Resources {
-  return normalize([...amounts].map(([name, milli]) => makeResource(name, { type: 'SCALAR', milli })));
 }
 
 /** Such as `cpus:1.5`. */
