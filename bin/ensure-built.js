@@ -1,6 +1,6 @@
 'use strict';
 // Builds dist/ once when it is missing and the compiler is installed; otherwise says what to do.
-const { existsSync } = require('node:fs');
+const { existsSync, readdirSync, rmSync } = require('node:fs');
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 const { isCurrent, root } = require('./bundle/manifest.js');
@@ -20,10 +20,21 @@ function run(...args) {
   return spawnSync(process.execPath, args, { cwd: root, stdio: ['ignore', 2, 2] }).status ?? 1;
 }
 
+/** The compiler keeps the output of a file that was moved or deleted, and Mocha would run it. */
+function removeStaleTests() {
+  const compiled = path.join(root, 'dist', 'test');
+  if (!existsSync(compiled)) return;
+  for (const file of readdirSync(compiled, { recursive: true })) {
+    if (file.endsWith('.test.js') && !existsSync(path.join(root, 'test', file.replace(/js$/, 'ts'))))
+      rmSync(path.join(compiled, file), { force: true });
+  }
+}
+
 /** Generates the types of the schemas, compiles what has changed, and bundles it; returns the compiler's exit status. */
 function build() {
   const status =
     run(path.join(__dirname, 'generate-types.js')) || run(compiler(), '-b', path.join(root, 'tsconfig.json'));
+  if (status === 0) removeStaleTests();
   if (status === 0 && !isCurrent()) run(path.join(__dirname, 'bundle', 'make.js'));
   return status;
 }
