@@ -28,7 +28,7 @@ done
 for directory in /bin /usr/bin; do
   for tool in sh bash env cat cp mv rm ln ls mkdir mktemp rmdir sed awk grep egrep fgrep sort uniq head tail tr cut wc \
     find xargs tar gzip date sleep kill ps uname dirname basename readlink chmod chown touch tee test expr id seq nice \
-    timeout setsid diff cmp od echo printf true false stat df du hostname which mkfifo; do
+    timeout setsid diff cmp od echo printf true false stat df du hostname which mkfifo stty; do
     [ -x "$directory/$tool" ] && [ ! -e "$tools/$tool" ] && ln -s "$directory/$tool" "$tools/$tool"
   done
 done
