@@ -190,6 +190,8 @@ export class Processes {
   private end(process: Process, ending: Ending): void {
     process.phase = 'ended';
     this.starts.remove(process);
-    process.owner.onEnded(ending);
+    // The supervisor reports a start before it has recorded it, so the agent may know more than its successor.
+    const ran = ending.kind === 'lost' && ending.reason === 'start-unknown' && process.owner.hasRun();
+    process.owner.onEnded(ran ? { kind: 'lost', reason: 'holder-died' } : ending);
   }
 }
