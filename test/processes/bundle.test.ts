@@ -46,8 +46,8 @@ describe('The bundle of a master', () => {
 
   it('is passed over once a module was changed', () => {
     const file = within('checkout/dist/lib/node/commands.js');
-    writeFileSync(file, readFileSync(file, 'utf8').replace('Runs a master.', 'Runs a MASTER.'));
-    assert.match(help(), /Runs a MASTER\./);
+    writeFileSync(file, readFileSync(file, 'utf8').replace('Run a master', 'Run a MASTER'));
+    assert.match(help(), /Run a MASTER/);
   });
 
   it('is passed over when it is not whole, and in a copy of the checkout', () => {
