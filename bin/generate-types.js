@@ -1,23 +1,26 @@
 'use strict';
-// Writes the TypeScript types and enum tables of protos/mesos into lib/wire/mesos/generated. The build runs this first.
-const { existsSync, mkdirSync, readFileSync, writeFileSync } = require('node:fs');
+// Writes the TypeScript types and enum tables of protos/mesos into lib/wire/mesos/generated, and the types and services of
+// protos/tepui/v1 into lib/wire/generated. The build runs this first.
+const { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } = require('node:fs');
 const path = require('node:path');
 const { Enum, Root, Type } = require('protobufjs');
+const { callsOf, servicesModule } = require('./generate-services.js');
 
 /** @typedef {import('protobufjs').Field} Field */
 /** @typedef {import('protobufjs').Namespace} Namespace */
 
 const PROTOS = path.join(__dirname, '..', 'protos');
-const OUTPUT = path.join(__dirname, '..', 'lib', 'wire', 'mesos', 'generated');
+const WIRE = path.join(__dirname, '..', 'lib', 'wire');
 const ENTRY_FILES = ['scheduler', 'executor', 'master', 'agent'].map((api) => `mesos/v1/${api}/${api}.proto`);
-const HEADER = '// Generated from protos/mesos by bin/generate-types.js. Do not edit.\n';
+const OWN_FILES = readdirSync(path.join(PROTOS, 'tepui', 'v1')).map((file) => `tepui/v1/${file}`);
+const HEADER = '// Generated from protos by bin/generate-types.js. Do not edit.\n';
 
 /** Messages whose `type` names the field that is set. They become discriminated unions. */
 const UNIONS = new Set(['Call', 'Event', 'Response']);
 /** Fields of those messages that may be absent although `type` names them. */
 const OPTIONAL_BODIES = new Set(['revive', 'suppress', 'get_containers', 'prune_images']);
 
-/** 64-bit integers are decimal strings: nanoseconds since 1970 do not fit a number. Other scalars are numbers. */
+/** Mesos's 64-bit integers are decimal strings: nanoseconds since 1970 do not fit a number. Other scalars are numbers. */
 const SCALARS = { string: 'string', bool: 'boolean', bytes: 'Uint8Array', int64: 'string', uint64: 'string' };
 
 /** @param {Namespace | Type | Enum} node @returns {node is Type | Enum} */
@@ -30,10 +33,10 @@ function nameOf({ name, parent }) {
   return isDefinition(parent) ? nameOf(parent) + name : name;
 }
 
-/** The last part of the package, or `mesos` for `mesos.v1`. @param {Type | Enum} definition @returns {string} */
+/** The last part of the package that is not `v1`. @param {Type | Enum} definition @returns {string} */
 function moduleOf({ parent }) {
   if (isDefinition(parent)) return moduleOf(parent);
-  return parent.name === 'v1' ? 'mesos' : parent.name;
+  return parent.name === 'v1' ? parent.parent.name : parent.name;
 }
 
 /** @param {Namespace} namespace @returns {(Type | Enum)[]} */
@@ -54,7 +57,7 @@ function comment(node, indent = '') {
 
 /** @param {Field} field */
 function typeOf({ resolvedType, type, parent, map, repeated }) {
-  let name = SCALARS[type] ?? 'number';
+  let name = moduleOf(parent) === 'tepui' && type.endsWith('int64') ? 'number' : (SCALARS[type] ?? 'number');
   if (resolvedType !== null) {
     const prefix = moduleOf(resolvedType) === moduleOf(parent) ? '' : `${moduleOf(resolvedType)}.`;
     name = prefix + nameOf(resolvedType);
@@ -62,8 +65,14 @@ function typeOf({ resolvedType, type, parent, map, repeated }) {
   return map ? `Readonly<Record<string, ${name}>>` : repeated ? `readonly ${name}[]` : name;
 }
 
+/** In our own messages, decoding gives every field its default, except those for which proto3 keeps presence. @param {Field} field */
+function isAlwaysSet(field) {
+  if (moduleOf(field.parent) !== 'tepui') return field.required;
+  return field.repeated || field.map || (field.partOf === null && !(field.resolvedType instanceof Type));
+}
+
 /** @param {Field} field @param {boolean} required */
-function property(field, required = field.required) {
+function property(field, required = isAlwaysSet(field)) {
   return `readonly ${field.name}${required ? '' : '?'}: ${typeOf(field)}`;
 }
 
@@ -94,22 +103,26 @@ function declaration(definition) {
       .map((value) => `'${value}'`)
       .join(' | ')};`;
   }
-  if (UNIONS.has(name)) return `export type ${name} = ${union(definition)};`;
+  if (UNIONS.has(name) && moduleOf(definition) !== 'tepui')
+    return `export type ${name} = ${union(definition)};`;
   if (definition.fieldsArray.length === 0) return `export type ${name} = object;`;
   return `export interface ${name} ${members(definition.fieldsArray)}`;
 }
 
-/** @param {string} name @param {(Type | Enum)[]} definitions */
-function typesModule(name, definitions) {
+/** @param {string} name @param {(Type | Enum)[]} definitions @param {Type[]} alsoUsed */
+function typesModule(name, definitions, alsoUsed = []) {
   const names = definitions.map(nameOf);
   const twice = names.find((each, index) => names.indexOf(each) !== index);
-  if (twice !== undefined) throw new Error(`two definitions of protos/mesos would both be named ${twice}`);
+  if (twice !== undefined) throw new Error(`two definitions of protos would both be named ${twice}`);
   const used = definitions.flatMap(({ fieldsArray = [] }) =>
     fieldsArray.flatMap(({ resolvedType }) => resolvedType ?? []),
   );
-  const imports = [...new Set(used.map(moduleOf))]
+  const imports = [...new Set([...used, ...alsoUsed].map(moduleOf))]
     .filter((other) => other !== name)
-    .map((other) => `import type * as ${other} from './${other}.js';\n`);
+    .map(
+      (other) =>
+        `import type * as ${other} from '${name === 'tepui' ? '../mesos/generated' : '.'}/${other}.js';\n`,
+    );
   return imports.join('') + definitions.map((each) => `\n${comment(each)}${declaration(each)}\n`).join('');
 }
 
@@ -123,27 +136,30 @@ function numbersTable(definition) {
 
 /** A file that has not changed keeps its time, so that the compiler has nothing to do. @param {string} name @param {string} body */
 function write(name, body) {
-  const file = path.join(OUTPUT, `${name}.ts`);
+  const file = path.join(WIRE, `${name}.ts`);
+  mkdirSync(path.dirname(file), { recursive: true });
   if (!existsSync(file) || readFileSync(file, 'utf8') !== HEADER + body) writeFileSync(file, HEADER + body);
 }
 
 function generate() {
   const root = new Root();
   root.resolvePath = (_importer, file) => path.join(PROTOS, file);
-  root.loadSync(ENTRY_FILES, { keepCase: true, alternateCommentMode: true }).resolveAll();
+  root.loadSync([...ENTRY_FILES, ...OWN_FILES], { keepCase: true, alternateCommentMode: true }).resolveAll();
   const definitions = definitionsIn(root);
-  mkdirSync(OUTPUT, { recursive: true });
+  const of = (name) => definitions.filter((each) => moduleOf(each) === name);
   for (const name of new Set(definitions.map(moduleOf))) {
-    write(
-      name,
-      typesModule(
-        name,
-        definitions.filter((each) => moduleOf(each) === name),
-      ),
-    );
+    if (name !== 'tepui') write(`mesos/generated/${name}`, typesModule(name, of(name)));
   }
+  const services = root.lookup('tepui.v1').nestedArray.filter(({ methods }) => methods !== undefined);
+  const exchanged = services.flatMap(({ methodsArray }) =>
+    methodsArray.flatMap((method) => [method.resolvedRequestType, method.resolvedResponseType]),
+  );
+  const qualified = (type) => (moduleOf(type) === 'tepui' ? '' : `${moduleOf(type)}.`) + nameOf(type);
+  const calls = services.map((service) => callsOf(service, qualified)).join('');
+  write('generated/tepui', typesModule('tepui', of('tepui'), exchanged) + calls);
+  write('generated/services', servicesModule(services));
   const enums = definitions.filter((each) => each instanceof Enum && moduleOf(each) === 'mesos');
-  write('numbers', enums.map(numbersTable).join(''));
+  write('mesos/generated/numbers', enums.map(numbersTable).join(''));
 }
 
 generate();

@@ -29,7 +29,12 @@ export function openGrpcStream<M extends keyof StreamTypes>(
   type Request = StreamTypes[M]['request'];
   type Reply = StreamTypes[M]['reply'];
   const stream = new GrpcStream<Request, Reply>(channel.address, handlers, gone);
-  if (method in SERVER_STREAMS) {
+  if (method === 'generated') {
+    stream.beginAtFirstWrite((first) => {
+      const addressed = first as StreamTypes['generated']['request'];
+      return channel.subscribe(addressed.method, addressed.request);
+    });
+  } else if (method in SERVER_STREAMS) {
     const exchange = SERVER_STREAMS[method as ServerStreamName];
     stream.beginAtFirstWrite((request) =>
       channel.subscribe(exchange as ServerStreaming<Request, Reply>, request),
@@ -42,7 +47,7 @@ export function openGrpcStream<M extends keyof StreamTypes>(
 }
 
 type ServerStreamName = 'events' | 'saveSnapshot' | 'subscribe';
-type BidiName = Exclude<keyof StreamTypes, ServerStreamName>;
+type BidiName = Exclude<keyof StreamTypes, ServerStreamName | 'generated'>;
 
 const SERVER_STREAMS: Record<ServerStreamName, unknown> = {
   events: operatorService.methods.events,

@@ -98,7 +98,12 @@ class GrpcDoor implements Door {
     request: UnaryTypes[M]['request'],
     timeoutMs: number,
   ): Promise<UnaryTypes[M]['reply']> {
-    const exchange = UNARY_METHODS[method] as unknown as Unary<typeof request, UnaryTypes[M]['reply']>;
+    if (method === 'generated') {
+      const addressed = request as UnaryTypes['generated']['request'];
+      return await this.channel.call(addressed.method, addressed.request, { deadlineMs: timeoutMs });
+    }
+    const name: keyof UnaryMethods = method;
+    const exchange = UNARY_METHODS[name] as unknown as Unary<typeof request, UnaryTypes[M]['reply']>;
     return await this.channel.call(exchange, request, { deadlineMs: timeoutMs });
   }
 

@@ -29,12 +29,14 @@ import type {
   SaveSnapshotRequest,
   SchedulerReply,
   SchedulerRequest,
+  ServerStreaming,
   SnapshotData,
   StatusReply,
   TaskSummary,
   TeardownFrameworkRequest,
   TransferLeadershipReply,
   TransferLeadershipRequest,
+  Unary,
   WriteReply,
   WriteRequest,
   master,
@@ -45,8 +47,15 @@ interface Exchange<Request, Reply> {
   readonly reply: Reply;
 }
 
+/** A request that names its method: one of a generated service. */
+export interface Addressed<M> {
+  readonly method: M;
+  readonly request: unknown;
+}
+
 /** Calls with one request and one reply. */
 export interface UnaryTypes {
+  readonly generated: Exchange<Addressed<Unary<unknown, unknown>>, unknown>;
   readonly openSession: Exchange<OpenSessionRequest, OpenSessionReply>;
   readonly closeSession: Exchange<CloseSessionRequest, CloseSessionReply>;
   readonly callAgent: Exchange<AgentRequest, AgentReply>;
@@ -65,8 +74,9 @@ export interface UnaryTypes {
   readonly transferLeadership: Exchange<TransferLeadershipRequest, TransferLeadershipReply>;
 }
 
-/** Streams. Those of `events`, `subscribe` and `saveSnapshot` take one request, their first. */
+/** Streams. Those of `generated`, `events`, `subscribe` and `saveSnapshot` take one request, their first. */
 export interface StreamTypes {
+  readonly generated: Exchange<Addressed<ServerStreaming<unknown, unknown>>, unknown>;
   readonly scheduler: Exchange<SchedulerRequest, SchedulerReply>;
   readonly agent: Exchange<AgentMessage, MasterMessage>;
   readonly write: Exchange<WriteRequest, WriteReply>;

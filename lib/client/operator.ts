@@ -3,12 +3,15 @@ import type {
   AgentSummary,
   ExplainReply,
   FrameworkSummary,
+  Given,
   ListReply,
   ReadConsistency,
   RestoreReply,
   RestoreStep,
   RoleStatus,
+  ServerStreaming,
   TaskSummary,
+  Unary,
   ChangeMembersReply,
   ChangeMembersRequest,
   TransferLeadershipReply,
@@ -22,6 +25,7 @@ import type { Door } from './door.js';
 import { Endpoints } from './endpoints.js';
 import { EventFeed, type EventHandlers } from './events.js';
 import { ExecSession, type ExecOptions } from './exec.js';
+import { followStream, type FollowHandlers } from './follow-stream.js';
 import { MemberDoors } from './member-doors.js';
 import type { UnaryTypes } from './messages.js';
 import { asTepuiError } from '../wire/index.js';
@@ -268,6 +272,23 @@ export class Operator {
         await this.pause(delayMs);
       }
     }
+  }
+
+  /** Any unary method of a generated service, such as `catalogService.methods.list`. Fields that are left out have their defaults. */
+  async invoke<Request, Reply>(
+    method: Unary<Request, Reply>,
+    request: Given<Request>,
+    timeoutMs: number = this.timeoutMs,
+  ): Promise<Reply> {
+    return (await this.ask('generated', { method, request }, method.repeatable === true, timeoutMs)) as Reply;
+  }
+
+  /** Any server stream of a generated service, opened anew at another master after every break, until the returned function is called. */
+  watch<Request, Reply>(
+    method: ServerStreaming<Request, Reply>,
+    handlers: FollowHandlers<Request, Reply>,
+  ): () => void {
+    return this.follow(followStream(this.endpoints, this.ports.world, method, handlers));
   }
 
   /** What is under way ends: as SHUTTING_DOWN where it surely was not done. */

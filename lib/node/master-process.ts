@@ -41,6 +41,7 @@ import { checkPortsFree } from './ports.js';
 import { completeExchange } from './offline/place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
 import { release } from './release.js';
+import { generatedServices } from './services.js';
 import { readSecrets, type Secrets } from './secrets.js';
 import { NO_ROOM_BYTES, SpaceWatch, absentWithoutRoom } from './space-watch.js';
 
@@ -197,7 +198,7 @@ class MasterProcess {
       await zookeeper.start();
       this.stops.push(() => zookeeper.stop());
     }
-    const http = this.makeHttpDoor(replica, master, zookeeper);
+    const http = this.makeHttpDoor(replica, master, zookeeper, door);
     if (http !== null) {
       await http.start();
       this.stops.push(() => http.stop());
@@ -305,6 +306,7 @@ class MasterProcess {
       scheduler: schedulerHandlers(master.scheduler),
       relay: relayHandlers(agents),
       agents: agentHandlers(agents, this.secrets.tls !== null),
+      more: generatedServices({ config: this.config, replica, master, agents, logger: this.logger }),
       backups,
       warnings: () => [
         ...space.warnings(),
@@ -344,7 +346,12 @@ class MasterProcess {
     });
   }
 
-  private makeHttpDoor(replica: Member, master: Master, zookeeper: ZooKeeperDoor | null): HttpDoor | null {
+  private makeHttpDoor(
+    replica: Member,
+    master: Master,
+    zookeeper: ZooKeeperDoor | null,
+    grpc: GrpcDoor,
+  ): HttpDoor | null {
     const { logger } = this;
     const tls = this.secrets.tls?.material ?? null;
     const listen = this.listen.http;
@@ -355,6 +362,7 @@ class MasterProcess {
       zookeeper: zookeeper?.source ?? null,
       mesos: master.mesos,
       operator: master.operator,
+      services: grpc.served,
       jsonp: this.config.http.jsonp,
       access: { ...this.config.http, loopback: isLoopback(listen) },
       tls,

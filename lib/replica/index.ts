@@ -25,3 +25,4 @@ export type {
 } from './types.js';
 export { GroupClock } from './leadership/group-clock.js';
 export { inThisTerm } from './proposals/wanted.js';
+export { commit, currentState, updateRecords } from './promises.js';

@@ -172,9 +172,9 @@ export {
   type SchedulerReply,
   type SchedulerRequest,
 } from './scheduler.js';
-export { type Caller, type ServerStream, type ServerStreamListener } from './server-stream.js';
+export { ServerStream, type Caller, type ServerStreamListener } from './server-stream.js';
 export { EncodedMessage, GrpcServer, listenError, type GrpcServerOptions, type Handlers } from './server.js';
-export { asTepuiError, errorFromStatus, statusOf } from './status.js';
+export { GRPC_STATUS, asTepuiError, errorFromStatus, statusOf } from './status.js';
 export {
   channelCredentials,
   loadTls,
@@ -199,3 +199,6 @@ export {
 export { containerSpecOf, hasImage, type ContainerSpec } from './containers/spec.js';
 export { splitPodTask } from './pod-volumes.js';
 export { systemMetrics } from './system-metrics.js';
+export type * as api from './generated/tepui.js';
+export * from './generated/services.js';
+export { methodJson, ownCodec, type Given, type MethodJson } from './generated-service.js';

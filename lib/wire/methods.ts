@@ -8,6 +8,8 @@ export interface Method<Request, Response, S extends Shape> {
   readonly shape: S;
   readonly request: MessageCodec<Request>;
   readonly response: MessageCodec<Response>;
+  /** The schema gives the method an `idempotency_level`, so a client may repeat it when no answer came. */
+  readonly repeatable?: boolean;
 }
 
 export type Unary<Request, Response> = Method<Request, Response, 'unary'>;

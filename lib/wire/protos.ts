@@ -1,6 +1,7 @@
+import { readdirSync } from 'node:fs';
 import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import protobuf, { type IConversionOptions, type Root } from 'protobufjs';
+import protobuf, { type IConversionOptions, type Method, type Root, type Type } from 'protobufjs';
 import { fileDescriptors } from './file-descriptors.js';
 import { layoutOf, type MessageLayout } from './message/layout.js';
 import { decodeProtobuf, encodeProtobuf } from './message/protobuf.js';
@@ -68,6 +69,25 @@ export function messageLayout(file: SchemaFile, name: string): MessageLayout {
   return layoutOf(rootWith(file).lookupType(name));
 }
 
+/** A message of protos/tepui/v1, or one that a file there imports. */
+export function ownLayout(name: string): MessageLayout {
+  const known =
+    root.lookup(name, [protobuf.Type]) ?? root.loadSync(ownFiles(), { keepCase: true }).lookupType(name);
+  return layoutOf(known as Type);
+}
+
+/** The request and the response of the method with this gRPC path. */
+export function methodLayouts(path: string): readonly [MessageLayout, MessageLayout] {
+  const name = path.replaceAll('/', '.');
+  const method = (root.lookup(name) ?? root.loadSync(ownFiles(), { keepCase: true }).lookup(name)) as Method;
+  method.resolve();
+  return [layoutOf(method.resolvedRequestType!), layoutOf(method.resolvedResponseType!)];
+}
+
+function ownFiles(): string[] {
+  return readdirSync(`${PROTOS}tepui/v1`).map((file) => `tepui/v1/${file}`);
+}
+
 /** A message of a schema file, by its full name. */
 export function messageType(file: SchemaFile, name: string): MessageType {
   const type = rootWith(file).lookupType(name);
@@ -88,10 +108,7 @@ export function messageType(file: SchemaFile, name: string): MessageType {
 /** Encoded descriptors of the services for clients, of the files `others`, and of all that they import. */
 export function clientDescriptors(others: readonly string[]): Buffer[] {
   const described = newRoot();
-  const files = (['scheduler', 'agent', 'coordination', 'operator', 'mesosOperator', 'relay'] as const).map(
-    (file) => FILES[file].path,
-  );
-  described.loadSync([...files, ...others], { keepCase: true });
+  described.loadSync([...ownFiles(), ...others], { keepCase: true });
   return fileDescriptors(described, (path) =>
     path.startsWith(PROTOS) ? path.slice(PROTOS.length) : isAbsolute(path) ? basename(path) : path,
   );

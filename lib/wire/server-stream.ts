@@ -4,6 +4,7 @@ import {
   type ServerUnaryCall,
   type ServerWritableStream,
 } from '@grpc/grpc-js';
+import { Readable, type Writable } from 'node:stream';
 import type { PeerCertificate } from 'node:tls';
 import { assert, type TepuiError } from '../base/index.js';
 import type { MessageCodec } from './codec.js';
@@ -19,9 +20,12 @@ export interface Caller {
   metadata(name: string): string | null;
 }
 
-type RawStream = ServerDuplexStream<Buffer, Buffer> | ServerWritableStream<Buffer, Buffer>;
+type GrpcStream = ServerDuplexStream<Buffer, Buffer> | ServerWritableStream<Buffer, Buffer>;
 
-export function callerOf(call: RawStream | ServerUnaryCall<Buffer, Buffer>): Caller {
+/** A stream of encoded messages, over gRPC or another protocol. It ends in failure with an `error` event that has a gRPC status. */
+type RawStream = Writable & { sendMetadata(metadata: Metadata): void };
+
+export function callerOf(call: GrpcStream | ServerUnaryCall<Buffer, Buffer>): Caller {
   return {
     peer: call.getPeer(),
     certificate: call.getAuthContext().sslPeerCertificate ?? null,
@@ -55,11 +59,16 @@ export class ServerStream<Request, Response> {
   private listener: ServerStreamListener<Request> | null = null;
   private open = true;
 
-  constructor(raw: RawStream, requests: MessageCodec<Request> | null, responses: MessageCodec<Response>) {
+  constructor(
+    raw: RawStream,
+    caller: Caller,
+    requests: MessageCodec<Request> | null,
+    responses: MessageCodec<Response>,
+  ) {
     this.raw = raw;
     this.requests = requests;
     this.responses = responses;
-    this.caller = callerOf(raw);
+    this.caller = caller;
     raw.on('cancelled', () => {
       this.close();
     });
@@ -83,7 +92,7 @@ export class ServerStream<Request, Response> {
     this.listener = listener;
     if (!this.open) listener.closed?.();
     const { raw, requests } = this;
-    if (requests === null || !('read' in raw)) return;
+    if (requests === null) return;
     raw.on('data', (bytes: Buffer) => {
       if (this.open) this.receive(bytes, requests);
     });
@@ -124,11 +133,11 @@ export class ServerStream<Request, Response> {
   }
 
   pause(): void {
-    if ('pause' in this.raw) this.raw.pause();
+    if (this.raw instanceof Readable) this.raw.pause();
   }
 
   resume(): void {
-    if (this.open && 'resume' in this.raw) this.raw.resume();
+    if (this.open && this.raw instanceof Readable) this.raw.resume();
   }
 
   /** Ends well, after everything that was written. */

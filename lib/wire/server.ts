@@ -212,7 +212,7 @@ function serverStream(
   handler: (request: unknown, stream: ServerStream<never, unknown>) => void,
 ) {
   return (call: ServerWritableStream<Buffer, Buffer>): void => {
-    const stream = new ServerStream<never, unknown>(call, null, method.response);
+    const stream = new ServerStream<never, unknown>(call, callerOf(call), null, method.response);
     try {
       handler(method.request.decode(call.request), stream);
     } catch (error) {
@@ -226,7 +226,7 @@ function bidi(
   handler: (stream: ServerStream<unknown, unknown>) => void,
 ) {
   return (call: ServerDuplexStream<Buffer, Buffer>): void => {
-    const stream = new ServerStream<unknown, unknown>(call, method.request, method.response);
+    const stream = new ServerStream<unknown, unknown>(call, callerOf(call), method.request, method.response);
     try {
       handler(stream);
     } catch (error) {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { SERVICES } from '../../lib/api/services.js';
 import path from 'node:path';
 import { DevCluster } from '../support/dev-cluster.js';
 import { condaPackage, runTool } from './install.js';
@@ -19,9 +20,7 @@ describe('grpcurl, by reflection', () => {
     JSON.parse(grpcurl(['-d', JSON.stringify(request)], method));
 
   it('lists every service, health included', () => {
-    const services = ['Agent', 'Coordination', 'MesosOperator', 'Operator', 'Relay', 'Scheduler'].map(
-      (name) => `tepui.v1.${name}`,
-    );
+    const services = SERVICES.map(({ service }) => service.name).sort();
     assert.deepEqual(grpcurl([], 'list').trim().split('\n'), ['grpc.health.v1.Health', ...services]);
   });
 

@@ -20,6 +20,7 @@ import {
   type SchedulerMethods,
   type TlsMaterial,
 } from '../../wire/index.js';
+import { serve, type ServedService } from '../services.js';
 import { coordinationHandlers } from './coordination.js';
 import { operatorHandlers } from './operator.js';
 import { addReflection, servedDescriptors } from './reflection.js';
@@ -37,6 +38,8 @@ export interface GrpcDoorOptions {
   readonly scheduler: Handlers<SchedulerMethods>;
   readonly agents: Handlers<AgentMethods>;
   readonly relay: Handlers<RelayMethods>;
+  /** The generated services. */
+  readonly more?: readonly ServedService[];
   readonly backups: Backups;
   /** What an operator should look at here, besides what the group says. */
   readonly warnings: () => readonly string[];
@@ -51,6 +54,8 @@ const HEALTH_INTERVAL_MS = 200;
 
 /** The gRPC door of a master: all client services, health and reflection on one listener. */
 export class GrpcDoor {
+  /** Every service of this listener. The HTTP listener serves the same handlers as JSON. */
+  readonly served: readonly ServedService[];
   private readonly options: GrpcDoorOptions;
   private readonly server: GrpcServer;
   private readonly credentials: ReturnType<typeof serverCredentials>;
@@ -71,20 +76,17 @@ export class GrpcDoor {
       silenceMs: SILENCE_MS,
     });
     const operator = operatorHandlers({ replica, changes: this.changes, backups, warnings, every });
-    this.server.add(coordinationService, coordinationHandlers(coordination));
-    this.server.add(operatorService, operator);
-    this.server.add(mesosOperatorService, options.mesosOperator);
-    this.server.add(schedulerService, scheduler);
-    this.server.add(agentService, agents);
-    this.server.add(relayService, options.relay);
-    this.services = [
-      coordinationService,
-      operatorService,
-      mesosOperatorService,
-      schedulerService,
-      agentService,
-      relayService,
-    ].map(({ name }) => name);
+    this.served = [
+      serve(coordinationService, coordinationHandlers(coordination)),
+      serve(operatorService, operator),
+      serve(mesosOperatorService, options.mesosOperator),
+      serve(schedulerService, scheduler),
+      serve(agentService, agents),
+      serve(relayService, options.relay),
+      ...(options.more ?? []),
+    ];
+    for (const { service, handlers } of this.served) this.server.add(service, handlers);
+    this.services = this.served.map(({ service }) => service.name);
     this.health = new HealthImplementation();
     this.health.addToServer(this.server.raw);
     addReflection(this.server.raw, servedDescriptors);

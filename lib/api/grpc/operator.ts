@@ -1,6 +1,6 @@
 import { TepuiError, memberOf, type MemberId } from '../../base/index.js';
-import type { Outcome, Replica, ReplicaStatus } from '../../replica/index.js';
-import { encodeCommand, type AlarmView, type Machine, type PlainCommand } from '../../state/index.js';
+import { commit, currentState, type Replica, type ReplicaStatus } from '../../replica/index.js';
+import type { AlarmView, Machine, PlainCommand } from '../../state/index.js';
 import type {
   Alarm,
   Handlers,
@@ -11,7 +11,6 @@ import type {
   ReadConsistency,
   StatusReply,
 } from '../../wire/index.js';
-import { answerOf } from '../../coordination/index.js';
 import type { Change, ChangeRecord } from '../../master/index.js';
 import { EventStream } from './event-stream.js';
 import { encodeAgents, encodeFrameworks, encodeTasks } from './listing.js';
@@ -88,33 +87,17 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
 }
 
 async function confirm(replica: Replica, consistency: ReadConsistency): Promise<void> {
-  if (consistency === 'LOCAL') return;
-  await new Promise<void>((resolve, reject) => {
-    replica.read((refusal) => {
-      if (refusal === null) resolve();
-      else reject(new TepuiError(refusal.code, refusal.message));
-    });
-  });
+  if (consistency !== 'LOCAL') await currentState(replica);
 }
 
-/**
- * Without a leader a change would wait here for one, perhaps for longer than its client, who could then only say that the
- * outcome is unknown. Told at once that surely nothing was done, clients ask again, and other members too.
- */
+/** See `commit` for why a change does not wait for a leader. */
 function expectLeader(replica: Replica): void {
   if (replica.leadership().kind !== 'none') return;
   throw new TepuiError('NO_LEADER', replica.status().trouble ?? 'there is no leader');
 }
 
-function change(replica: Replica, command: PlainCommand): Promise<{ index: number }> {
-  return new Promise((resolve, reject) => {
-    expectLeader(replica);
-    replica.propose(encodeCommand(command), (outcome: Outcome) => {
-      const answer = answerOf(outcome, (index) => ({ index }));
-      if (answer.kind === 'done') resolve(answer.value);
-      else reject(new TepuiError(answer.code, answer.message));
-    });
-  });
+async function change(replica: Replica, command: PlainCommand): Promise<{ index: number }> {
+  return { index: await commit(replica, command) };
 }
 
 function transfer(replica: Replica, to: MemberId | null): Promise<{ leader: MemberId | null; term: number }> {

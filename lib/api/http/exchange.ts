@@ -1,5 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import { TLSSocket } from 'node:tls';
 import { TepuiError, type Logger } from '../../base/index.js';
+import type { Caller } from '../../wire/index.js';
 import { endWith, type Text } from '../long-text.js';
 import type { Bodies } from './bodies.js';
 import type { EventStream, EventStreams, StreamListener } from './event-streams.js';
@@ -35,6 +37,16 @@ export class Exchange {
 
   get query(): URLSearchParams {
     return (this.parameters ??= new URLSearchParams(this.request.url?.replace(/^[^?]*/, '')));
+  }
+
+  /** The client as a gRPC handler sees it. */
+  get caller(): Caller {
+    const { socket, headers } = this.request;
+    return {
+      peer: `${socket.remoteAddress}:${socket.remotePort}`,
+      certificate: socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : null,
+      metadata: (name) => headers[name]?.toString() ?? null,
+    };
   }
 
   /** A parameter of the query that counts something; null if it is absent. Throws INVALID_ARGUMENT. */

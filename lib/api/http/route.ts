@@ -1,5 +1,6 @@
 import type { MesosOperator, MesosScheduler, OperatorAction } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
+import type { ServedService } from '../services.js';
 import type { WordSource } from '../zookeeper/words/index.js';
 import type { Exchange } from './exchange.js';
 
@@ -10,12 +11,14 @@ export interface HttpSource {
   readonly zookeeper: WordSource | null;
   readonly mesos: MesosScheduler;
   readonly operator: MesosOperator;
+  /** The gRPC services, which `/api/tepui/v1` serves as JSON. */
+  readonly services?: readonly ServedService[];
   /** The configuration key `http.jsonp`. */
   readonly jsonp?: boolean;
 }
 
 /** What a route does, as `subject.verb`. Behind `operator.call`, each call has its own: see `OPERATOR_ACTIONS`. */
-export type Action = OperatorAction | 'zookeeper.admin' | 'framework.call' | 'operator.call';
+export type Action = OperatorAction | 'zookeeper.admin' | 'framework.call' | 'operator.call' | 'api.call';
 
 export interface Route {
   readonly path: string;

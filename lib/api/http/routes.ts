@@ -1,4 +1,5 @@
 import { serveCommands } from './admin/page.js';
+import { serveGateway } from './gateway.js';
 import { serveLiveness, serveMetrics, serveReadiness } from './health.js';
 import { LEGACY_ROUTES } from './legacy/routes.js';
 import { serveOperator } from './mesos/operator.js';
@@ -27,5 +28,6 @@ export const ROUTES: readonly Route[] = [
     serve: serveScheduler,
   },
   { ...OPERATOR_API, path: '/api/v1', match: 'mesos', action: 'operator.call', serve: serveOperator },
+  { ...OPERATOR_API, path: '/api/tepui/v1', match: 'prefix', action: 'api.call', serve: serveGateway },
   ...LEGACY_ROUTES,
 ];

@@ -159,13 +159,18 @@ function writeMessage(layout: MessageLayout, message: unknown, depth: number): s
       continue;
     }
     try {
-      const text = writeField(field, value, depth);
+      const text = writeField(field, value, depth) ?? (layout.namesOneofs ? emptyOf(field) : null);
       if (text !== null) members += `${members === '' ? '' : ','}"${field.name}":${text}`;
     } catch (error) {
       throw inField(error, field.name);
     }
   }
   return `{${members}}`;
+}
+
+/** Mesos leaves out empty lists and maps. Our own messages keep them. */
+function emptyOf({ label }: FieldLayout): string {
+  return label === 'map' ? '{}' : '[]';
 }
 
 /** Null for an empty list or map. */

@@ -1,0 +1,70 @@
+import {
+  agentService,
+  catalogService,
+  coordinationService,
+  mesosOperatorService,
+  operatorService,
+  relayService,
+  schedulerService,
+  type Handlers,
+  type Method,
+  type Service,
+  type Shape,
+} from '../wire/index.js';
+
+type AnyMethods = Readonly<Record<string, Method<unknown, unknown, Shape>>>;
+
+/** A gRPC service, and what each of its methods does, as `subject.verb`. */
+export interface ServiceRow {
+  readonly service: Service<AnyMethods>;
+  readonly actions: Readonly<Record<string, string>>;
+}
+
+export interface ServedService extends ServiceRow {
+  readonly handlers: Handlers<AnyMethods>;
+}
+
+function row<M>(service: Service<M>, actions: Readonly<Record<keyof M, string>>): ServiceRow {
+  return { service: service as Service<AnyMethods>, actions };
+}
+
+/** Every service of a master's gRPC listener. The HTTP listener serves the same methods as JSON. */
+export const SERVICES: readonly ServiceRow[] = [
+  row(agentService, { connect: 'agent.register' }),
+  row(schedulerService, { connect: 'framework.call', call: 'framework.call' }),
+  row(coordinationService, {
+    openSession: 'tree.read',
+    closeSession: 'tree.read',
+    read: 'tree.read',
+    write: 'tree.write',
+  }),
+  row(operatorService, {
+    status: 'cluster.read',
+    listAgents: 'agent.read',
+    listFrameworks: 'framework.read',
+    listTasks: 'task.read',
+    killTask: 'task.kill',
+    teardownFramework: 'framework.teardown',
+    removeAgent: 'agent.remove',
+    transferLeadership: 'member.update',
+    changeMembers: 'member.update',
+    restore: 'snapshot.restore',
+    events: 'state.read',
+    saveSnapshot: 'snapshot.save',
+  }),
+  row(mesosOperatorService, {
+    call: 'operator.call',
+    subscribe: 'state.read',
+    listRoles: 'role.read',
+    explain: 'role.read',
+  }),
+  row(relayService, { callAgent: 'agent.call' }),
+  row(catalogService, { list: 'service.read', watch: 'service.read' }),
+];
+
+/** Joins a service of the table with its handlers. Both listeners call handlers only through the result. */
+export function serve<M>(service: Service<M>, handlers: Handlers<M>): ServedService {
+  const found = SERVICES.find((one) => one.service.name === service.name);
+  if (found === undefined) throw new TypeError(`${service.name} has no row in the table of services`);
+  return { ...found, handlers };
+}

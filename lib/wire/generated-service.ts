@@ -1,0 +1,84 @@
+// Services and messages whose codecs come from their schema alone. See bin/generate-services.js.
+import { checkSize, decodeError, type MessageCodec } from './codec.js';
+import { CLIENT_MESSAGE_LIMIT_BYTES, CLIENT_REPLY_LIMIT_BYTES } from './limits.js';
+import { withDefaults } from './message/defaults.js';
+import { decodeJson, encodeJson } from './message/json.js';
+import type { MessageLayout } from './message/layout.js';
+import { decodeProtobuf, encodeProtobuf } from './message/protobuf.js';
+import { serviceOf, type Method, type Service, type Shape } from './methods.js';
+import { methodLayouts, ownLayout } from './protos.js';
+
+/** A message as a sender may give it: fields that have their default can be left out. */
+export type Given<T> = T extends Uint8Array | string | number | boolean
+  ? T
+  : T extends readonly (infer Item)[]
+    ? readonly Given<Item>[]
+    : { readonly [K in keyof T]?: Given<T[K]> | undefined };
+
+export type MethodsOf<Calls> = {
+  readonly [K in keyof Calls]: Calls[K] extends {
+    shape: infer S extends Shape;
+    request: infer Request;
+    response: infer Response;
+  }
+    ? Method<Request, Response, S>
+    : never;
+};
+
+interface Outline {
+  readonly shape: Shape;
+  readonly request: string;
+  readonly response: string;
+  readonly repeatable: boolean;
+}
+
+function coded<T>(name: string, convert: () => T): T {
+  try {
+    return convert();
+  } catch (error) {
+    throw decodeError(name, error);
+  }
+}
+
+/** The codec of a message of protos/tepui/v1, by its full name: also for records. The schema is read at the first use. */
+export function ownCodec<T>(name: string, limitBytes: number = CLIENT_MESSAGE_LIMIT_BYTES): MessageCodec<T> {
+  let cached: MessageLayout | null = null;
+  const layout = (): MessageLayout => (cached ??= ownLayout(name));
+  return {
+    encode(value) {
+      const bytes = coded(name, () => encodeProtobuf(layout(), value as object));
+      checkSize(name, bytes.length, limitBytes);
+      return bytes;
+    },
+    decode(bytes) {
+      checkSize(name, bytes.length, limitBytes);
+      const whole = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      return coded(name, () => withDefaults(layout(), decodeProtobuf(layout(), whole)) as T);
+    },
+  };
+}
+
+export function generatedService<M>(name: string, outlines: Readonly<Record<keyof M, Outline>>): Service<M> {
+  const methods = Object.entries<Outline>(outlines).map(([key, outline]) => {
+    const request = ownCodec(outline.request);
+    return [key, { ...outline, request, response: ownCodec(outline.response, CLIENT_REPLY_LIMIT_BYTES) }];
+  });
+  return serviceOf<object>(name, Object.fromEntries(methods) as object) as Service<M>;
+}
+
+/** Converts between JSON and the bytes of a method's messages. Both throw MALFORMED. */
+export interface MethodJson {
+  request(json: string): Buffer;
+  response(bytes: Buffer): string;
+}
+
+export function methodJson(path: string): MethodJson {
+  const [request, response] = methodLayouts(path);
+  return {
+    request: (json) => coded(request.fullName, () => encodeProtobuf(request, decodeJson(request, json))),
+    response: (bytes) =>
+      coded(response.fullName, () =>
+        encodeJson(response, withDefaults(response, decodeProtobuf(response, bytes))),
+      ),
+  };
+}

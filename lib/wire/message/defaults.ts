@@ -1,0 +1,43 @@
+import type { FieldLayout, MessageLayout } from './layout.js';
+import type { Message } from './values.js';
+
+/**
+ * Completes a decoded message of our own, in place: what proto3 leaves out gets its default, and 64-bit integers become
+ * numbers. Mesos's messages inside it stay as they are.
+ */
+export function withDefaults(layout: MessageLayout, message: Message): Message {
+  if (!layout.namesOneofs) return message;
+  for (const field of layout.fields) {
+    const { name, label, oneof } = field;
+    const value = message[name];
+    if (oneof !== null) delete message[oneof.name];
+    if (label === 'repeated')
+      message[name] = ((value ?? []) as unknown[]).map((item) => completed(field, item));
+    else if (label === 'map') {
+      const entries = Object.entries((value ?? {}) as Message);
+      message[name] = Object.fromEntries(entries.map(([key, item]) => [key, completed(field, item)]));
+    } else if (value !== undefined) message[name] = completed(field, value);
+    else if (oneof === null && field.kind !== 'message') message[name] = defaultOf(field);
+  }
+  return message;
+}
+
+function completed({ kind, message }: FieldLayout, value: unknown): unknown {
+  if (message !== null) return withDefaults(message, value as Message);
+  return kind === 'int64' || kind === 'uint64' ? Number(value) : value;
+}
+
+function defaultOf(field: FieldLayout): unknown {
+  switch (field.kind) {
+    case 'string':
+      return '';
+    case 'bool':
+      return false;
+    case 'bytes':
+      return new Uint8Array();
+    case 'enum':
+      return field.enum!.numbers.keys().next().value;
+    default:
+      return 0;
+  }
+}

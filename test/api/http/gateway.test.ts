@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { HttpDoor } from '../../../lib/api/index.js';
+import { serve } from '../../../lib/api/services.js';
+import { TepuiError } from '../../../lib/base/index.js';
+import { Operator } from '../../../lib/client/index.js';
+import { GrpcServer, catalogService, serverCredentials } from '../../../lib/wire/index.js';
+import { quiet } from '../../support/quiet.js';
+import { DoorWorld } from '../door-world.js';
+
+/** Echoes its request, and ends its stream with an error after one message. */
+const echo = serve(catalogService, {
+  list: async ({ service }) => ({ index: 2 ** 40, services: [], unchanged: service === '' }),
+  watch: ({ service }, stream) => {
+    if (service !== 'refused') stream.write({ index: 1, services: [], unchanged: false });
+    setImmediate(() => stream.fail(new TepuiError('OUT_OF_RANGE', 'too far')));
+  },
+});
+
+describe('gRPC methods as JSON', () => {
+  let world: DoorWorld;
+  let http: HttpDoor;
+  let port: number;
+
+  before(async () => {
+    world = new DoorWorld();
+    await world.start();
+    const { mesos, operator } = world.master(1);
+    http = new HttpDoor({
+      host: '127.0.0.1',
+      port: 0,
+      tls: null,
+      logger: quiet,
+      access: { loopback: true, open: false, allowedHosts: [] },
+      replica: world.replica,
+      zookeeper: null,
+      mesos,
+      operator,
+      services: [echo, ...world.door.served],
+    });
+    port = await http.start();
+  });
+
+  after(async () => {
+    await http.stop();
+    await world.close();
+  });
+
+  const post = (path: string, body = '', headers = {}) =>
+    fetch(`http://127.0.0.1:${port}/api/tepui/v1/${path}`, { method: 'POST', body, headers });
+  const answer = async (path: string, body = '') => {
+    const response = await post(path, body);
+    return [response.status, await response.json()] as [
+      number,
+      { items: []; error: { code: string; message: string } },
+    ];
+  };
+
+  it('answers with every field, and with numbers for 64-bit integers', async () => {
+    assert.deepEqual(await answer('Catalog/List', '{"service": "web"}'), [
+      200,
+      { index: 2 ** 40, services: [], unchanged: false },
+    ]);
+  });
+
+  it('serves the services with hand-written codecs too', async () => {
+    const [status, { items }] = await answer('Operator/ListAgents');
+    assert.deepEqual([status, items], [200, []]);
+  });
+
+  it('names a wrong field', async () => {
+    const [status, { error }] = await answer('Catalog/List', '{"service": 7}');
+    assert.deepEqual([status, error.code], [400, 'MALFORMED']);
+    assert.match(error.message, /'service' must be a string/);
+  });
+
+  it("gives a handler's refusal with its code", async () => {
+    const [status, { error }] = await answer('Operator/RemoveAgent', '{"agent_id": "nobody"}');
+    assert.deepEqual([status, error.code], [404, 'UNKNOWN_AGENT']);
+  });
+
+  it('does not serve snapshots, request streams or unknown methods', async () => {
+    for (const path of [
+      'Operator/SaveSnapshot',
+      'Operator/Restore',
+      'Scheduler/Connect',
+      'Operator/Nothing',
+      '',
+    ])
+      assert.equal((await answer(path))[0], 404, path);
+  });
+
+  it('refuses a page of another origin', async () => {
+    assert.equal((await post('Catalog/List', '', { origin: 'http://example.org' })).status, 403);
+  });
+
+  it('sends a stream as lines, the last of which is its error', async () => {
+    const lines = (await (await post('Catalog/Watch')).text()).trim().split('\n');
+    assert.deepEqual(
+      lines.map((line) => JSON.parse(line) as unknown),
+      [
+        { result: { index: 1, services: [], unchanged: false } },
+        { error: { code: 'OUT_OF_RANGE', message: 'too far', outcome_unknown: false } },
+      ],
+    );
+  });
+
+  it('refuses a stream with a status if it fails before its first message', async () => {
+    assert.equal((await answer('Catalog/Watch', '{"service": "refused"}'))[0], 400);
+  });
+});
+
+describe('generated services in the SDK', () => {
+  it('are called with defaults for what is left out, and followed until a final error', async () => {
+    const server = new GrpcServer({
+      credentials: serverCredentials(null, 'ignored'),
+      messageLimitBytes: 1024,
+    });
+    server.add(echo.service, echo.handlers);
+    const operator = new Operator({ addresses: [`127.0.0.1:${await server.listen('127.0.0.1', 0)}`] });
+    try {
+      assert.deepEqual(await operator.invoke(catalogService.methods.list, {}), {
+        index: 2 ** 40,
+        services: [],
+        unchanged: true,
+      });
+      const seen: number[] = [];
+      const error = await new Promise<TepuiError>((ended) =>
+        operator.watch(catalogService.methods.watch, {
+          request: () => ({}),
+          message: ({ index }) => seen.push(index),
+          ended,
+        }),
+      );
+      assert.deepEqual([seen, error.code], [[1], 'OUT_OF_RANGE']);
+    } finally {
+      operator.close();
+      await server.stop(0);
+    }
+  });
+});
