@@ -82,3 +82,25 @@ export {
   type ImageTaskSpec,
   type TaskSpec,
 } from './tasks.js';
+export { agentFacts } from './placement/agent-facts.js';
+export { constraintFault } from './placement/constraints.js';
+export { binPacking, spreading } from './placement/fitness.js';
+export { describeWait, place } from './placement/place.js';
+export type {
+  Affinity,
+  AgentFacts,
+  AgentLoad,
+  Assignment,
+  Constraint,
+  ConstraintOperator,
+  Fitness,
+  Footprint,
+  PlacedTask,
+  Placement,
+  PlacementInput,
+  PlacementRequest,
+  PlacementRule,
+  Spread,
+  Waiting,
+  WaitReason,
+} from './placement/types.js';

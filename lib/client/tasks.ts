@@ -70,7 +70,7 @@ export function offeredPorts(offer: Pick<Offer, 'resources'>, count: number): nu
 }
 
 /** More in one ACCEPT are refused. */
-const TASKS_PER_LAUNCH = 500;
+export const TASKS_PER_LAUNCH = 500;
 
 /** How many such tasks can be launched on the offer: as many as fit, and as one ACCEPT may launch. */
 export function timesFitting(offer: Pick<Offer, 'resources'>, demand: Demand): number {

@@ -1,0 +1,131 @@
+import { TepuiError } from '../../base/index.js';
+import { TASKS_PER_LAUNCH } from '../tasks.js';
+import { Amounts } from './amounts.js';
+import { DEFAULT_WEIGHT, type Candidates } from './candidates.js';
+import { countTest, countsTasks, describeConstraint } from './constraints.js';
+import type { Bin } from './hosts.js';
+import type { Tallies, Tally } from './tallies.js';
+import type { PlacementInput, PlacementRequest, WaitReason } from './types.js';
+
+/** Below the default of affinities and spreads, so that the strategy only decides between equals. */
+const STRATEGY_WEIGHT = 10;
+
+type PlugIns = Required<Pick<PlacementInput, 'fitness' | 'rules'>>;
+
+/** One request against the agents as they are at this point of the round. */
+export class Attempt {
+  readonly request: PlacementRequest;
+  readonly group: string;
+  readonly amounts: Amounts;
+  readonly fixedPorts: readonly number[];
+  readonly candidates: Candidates;
+  private readonly plugIns: PlugIns;
+  private readonly volumes: readonly string[];
+  private readonly limits: { tally: Tally; allows: (count: number) => boolean; reason: string }[];
+  private readonly spreads: { tally: Tally; weight: number }[];
+  private readonly neighbours: { group: string; weight: number }[];
+
+  constructor(request: PlacementRequest, candidates: Candidates, tallies: Tallies, plugIns: PlugIns) {
+    const { constraints = [], spread = [], affinities = [] } = request;
+    this.request = request;
+    this.group = request.group ?? request.id;
+    this.amounts = Amounts.of(request);
+    this.fixedPorts = (request.ports ?? []).filter((port) => port !== 0);
+    this.volumes = request.volumes ?? [];
+    this.candidates = candidates;
+    this.plugIns = plugIns;
+    this.limits = constraints.filter(countsTasks).map((constraint) => {
+      const tally = tallies.of(this.group, constraint.field);
+      const reason = `constraint ${describeConstraint(constraint)}`;
+      return { tally, allows: countTest(constraint, tally), reason };
+    });
+    // GROUP_BY allows a second task in a group while another group is still empty, so it also prefers the empty one.
+    const grouped = constraints.filter(({ operator }) => operator === 'GROUP_BY');
+    this.spreads = [...spread, ...grouped.map(({ field }) => ({ field, weight: DEFAULT_WEIGHT }))].map(
+      ({ field, weight = DEFAULT_WEIGHT }) => ({ tally: tallies.of(this.group, field), weight }),
+    );
+    this.neighbours = affinities.flatMap((one) =>
+      'group' in one ? { group: one.group, weight: one.weight ?? DEFAULT_WEIGHT } : [],
+    );
+  }
+
+  /** The bin with the highest score that can take the request now. */
+  best(): Bin | null {
+    const { bins, affinity } = this.candidates;
+    let best: Bin | null = null;
+    let highest = -Infinity;
+    for (let i = 0; i < bins.length; i++) {
+      const bin = bins[i]!;
+      if (bin.left.lacking(this.amounts) !== null || this.forbidden(bin) !== null) continue;
+      if (this.unavailable(bin) !== null) continue;
+      const score = affinity[i]! + this.score(bin);
+      if (best !== null && !(score > highest)) continue;
+      best = bin;
+      highest = score;
+    }
+    return best;
+  }
+
+  /** The rule that keeps the request off the agent, however much is free there. */
+  forbidden(bin: Bin): string | null {
+    for (const { tally, allows, reason } of this.limits) if (!allows(tally.at(bin.host.index))) return reason;
+    for (const id of this.volumes) if (!bin.volumes.has(id)) return `volume ${id} is not offered`;
+    for (const rule of this.plugIns.rules) {
+      const reason = rule(this.request, bin);
+      if (reason !== null) return reason;
+    }
+    return null;
+  }
+
+  reasons(): WaitReason[] {
+    const counts = new Map(this.candidates.excluded);
+    const short = new Map<string, string>();
+    let previous: Bin | null = null;
+    for (const bin of this.candidates.bins) {
+      // The bins of one agent are adjacent.
+      if (previous?.host === bin.host) continue;
+      previous = bin;
+      const lacking = bin.left.lacking(this.amounts) ?? '';
+      if (!short.has(lacking)) short.set(lacking, `not enough ${lacking}`);
+      const reason = this.forbidden(bin) ?? this.unavailable(bin) ?? short.get(lacking)!;
+      counts.set(reason, (counts.get(reason) ?? 0) + 1);
+    }
+    return [...counts].map(([reason, agents]) => ({ reason, agents })).sort((a, b) => b.agents - a.agents);
+  }
+
+  private unavailable(bin: Bin): string | null {
+    if (bin.offers.length === 0) return 'nothing is offered';
+    if (bin.assigned.length >= TASKS_PER_LAUNCH) return 'the limit of tasks per launch is reached';
+    for (const port of this.fixedPorts) if (!bin.ports.has(port)) return `port ${port} is not offered`;
+    return null;
+  }
+
+  private score(bin: Bin): number {
+    const { left, host } = bin;
+    const { cpus, mem } = this.amounts;
+    const full = (share(host.used.cpus, cpus, left.cpus) + share(host.used.mem, mem, left.mem)) / 2;
+    let score = STRATEGY_WEIGHT * (this.request.strategy === 'binpack' ? full : 1 - full);
+    for (const { tally, weight } of this.spreads) score -= weight * tally.at(host.index);
+    for (const { group, weight } of this.neighbours) if (host.tasksByGroup.has(group)) score += weight;
+    for (const one of this.plugIns.fitness) score += one.weight * one.score(this.request, bin);
+    return score;
+  }
+}
+
+/** How much of what the framework uses or is offered on an agent would be in use. */
+export function share(used: number, wanted: number, free: number): number {
+  return used + free <= 0 ? 1 : (used + wanted) / (used + free);
+}
+
+/** Throws INVALID_ARGUMENT. */
+export function checkRequest({ id, cpus, memMb, scalars, ports = [] }: PlacementRequest): void {
+  const invalid = (fault: string): never => {
+    throw new TepuiError('INVALID_ARGUMENT', `request ${JSON.stringify(id)}: ${fault}`);
+  };
+  for (const [name, value] of Object.entries({ cpus, memMb, ...scalars }))
+    if (!(Number.isFinite(value) && value >= 0)) invalid(`${name} is ${value}; it must be 0 or more`);
+  for (const [i, port] of ports.entries()) {
+    if (!Number.isInteger(port) || port < 0) invalid(`${port} is not a port; write 0 for any port`);
+    if (port !== 0 && ports.indexOf(port) !== i) invalid(`port ${port} is asked for twice`);
+  }
+}

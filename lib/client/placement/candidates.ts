@@ -1,0 +1,69 @@
+import { fieldOf } from './agent-facts.js';
+import { checkConstraint, describeConstraint, valueTest } from './constraints.js';
+import type { Bin, Host } from './hosts.js';
+import type { Constraint, PlacementRequest } from './types.js';
+
+export const DEFAULT_WEIGHT = 50;
+
+/** The agents that suit a request by what they are, whatever runs on them. */
+export interface Candidates {
+  readonly bins: readonly Bin[];
+  /** For each bin: the weights of the affinities that its agent matches. */
+  readonly affinity: Float64Array;
+  /** By reason: how many agents are ruled out. */
+  readonly excluded: ReadonlyMap<string, number>;
+}
+
+/** Finds candidates once for all requests that ask the same, and tests each constraint once per agent. */
+export class CandidateFinder {
+  private readonly hosts: ReadonlyMap<string, Host>;
+  private readonly found: Map<string, Candidates> = new Map();
+  private readonly tests: Map<string, (host: Host) => boolean> = new Map();
+
+  constructor(hosts: ReadonlyMap<string, Host>) {
+    this.hosts = hosts;
+  }
+
+  of(request: PlacementRequest): Candidates {
+    const key = JSON.stringify([request.role, request.agentId, request.constraints, request.affinities]);
+    const candidates = this.found.get(key) ?? this.find(request);
+    this.found.set(key, candidates);
+    return candidates;
+  }
+
+  private find({ role, agentId, constraints = [], affinities = [] }: PlacementRequest): Candidates {
+    const excluded = new Map<string, number>();
+    let hosts = agentId === undefined ? [...this.hosts.values()] : [this.hosts.get(agentId) ?? []].flat();
+    if (agentId !== undefined && hosts.length === 0) excluded.set(`no offer from agent ${agentId}`, 1);
+    for (const constraint of constraints) {
+      const passed = hosts.filter(this.test(constraint));
+      if (passed.length < hosts.length)
+        excluded.set(`constraint ${describeConstraint(constraint)}`, hosts.length - passed.length);
+      hosts = passed;
+    }
+    const bins = hosts.flatMap((host) =>
+      role === undefined && host.bins.size > 0 ? [...host.bins.values()] : host.bin(role ?? '*'),
+    );
+    const affinity = new Float64Array(bins.length);
+    for (const one of affinities) {
+      if ('group' in one) continue;
+      const matches = this.test(one);
+      for (const [i, { host }] of bins.entries())
+        if (matches(host)) affinity[i]! += one.weight ?? DEFAULT_WEIGHT;
+    }
+    return { bins, affinity, excluded };
+  }
+
+  private test(constraint: Constraint): (host: Host) => boolean {
+    const key = JSON.stringify([constraint.field, constraint.operator, constraint.value]);
+    const known = this.tests.get(key);
+    if (known !== undefined) return known;
+    checkConstraint(constraint);
+    const holds = valueTest(constraint);
+    const results: (boolean | undefined)[] = Array.from({ length: this.hosts.size });
+    const test = ({ index, agent }: Host): boolean =>
+      (results[index] ??= holds(fieldOf(agent, constraint.field)));
+    this.tests.set(key, test);
+    return test;
+  }
+}

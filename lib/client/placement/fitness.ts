@@ -1,0 +1,21 @@
+import { share } from './attempt.js';
+import type { Fitness } from './types.js';
+
+/** Prefers the agent on which these resources would be used most, as in `binPacking('gpus')`. */
+export function binPacking(...names: readonly [string, ...string[]]): Fitness {
+  return (request, load) => {
+    let sum = 0;
+    for (const name of names) {
+      const wanted =
+        name === 'cpus' ? request.cpus : name === 'mem' ? request.memMb : request.scalars?.[name];
+      sum += share(load.used(name), wanted ?? 0, load.free(name));
+    }
+    return sum / names.length;
+  };
+}
+
+/** Prefers the agent on which these resources would be used least. */
+export function spreading(...names: readonly [string, ...string[]]): Fitness {
+  const packing = binPacking(...names);
+  return (request, load) => 1 - packing(request, load);
+}

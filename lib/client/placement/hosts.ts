@@ -1,0 +1,118 @@
+import type { Offer } from '../mesos.js';
+import { ordinaryResources } from '../offer-pool.js';
+import { agentFacts } from './agent-facts.js';
+import { Amounts } from './amounts.js';
+import { PortSet } from './port-set.js';
+import type { AgentFacts, AgentLoad, PlacedTask, PlacementRequest } from './types.js';
+
+export interface Tenant {
+  readonly task: PlacedTask;
+  readonly amounts: Amounts;
+}
+
+/** An agent that made an offer or runs a known task. */
+export class Host {
+  readonly agent: AgentFacts;
+  readonly index: number;
+  readonly used: Amounts = new Amounts();
+  readonly tasksByGroup: Map<string, number> = new Map();
+  /** By role. */
+  readonly bins: Map<string, Bin> = new Map();
+  /** The tasks that may be preempted, the lowest priority first. */
+  tenants: Tenant[] = [];
+  /** What the tasks that are being killed hold. */
+  readonly releasing: Amounts = new Amounts();
+  readonly releasingPorts: Set<number> = new Set();
+
+  constructor(agent: AgentFacts, index: number) {
+    this.agent = agent;
+    this.index = index;
+  }
+
+  add(group: string, amounts: Amounts): void {
+    this.used.add(amounts);
+    this.tasksByGroup.set(group, (this.tasksByGroup.get(group) ?? 0) + 1);
+  }
+
+  release({ task, amounts }: Tenant): void {
+    this.releasing.add(amounts);
+    for (const port of task.ports ?? []) this.releasingPorts.add(port);
+  }
+
+  bin(role: string): Bin {
+    const bin = this.bins.get(role) ?? new Bin(this);
+    this.bins.set(role, bin);
+    return bin;
+  }
+}
+
+/** The offers of one agent to one role, which one ACCEPT can use together. It may have none. */
+export class Bin implements AgentLoad {
+  readonly host: Host;
+  readonly agent: AgentFacts;
+  readonly offers: Offer[] = [];
+  readonly left: Amounts = new Amounts();
+  readonly ports: PortSet = new PortSet();
+  /** By id: whether the volume is shared. */
+  readonly volumes: Map<string, boolean> = new Map();
+  readonly assigned: { readonly request: PlacementRequest; readonly ports: readonly number[] }[] = [];
+
+  constructor(host: Host) {
+    this.host = host;
+    this.agent = host.agent;
+  }
+
+  addOffer(offer: Offer): void {
+    this.offers.push(offer);
+    for (const { name, scalar, ranges } of ordinaryResources(offer)) {
+      if (scalar !== undefined) this.left.addScalar(name, scalar.value);
+      if (name !== 'ports') continue;
+      for (const { begin, end } of ranges?.range ?? [])
+        this.left.ports += this.ports.addRange(Number(begin), Number(end));
+    }
+    for (const { disk, shared } of offer.resources ?? [])
+      if (disk?.persistence !== undefined) this.volumes.set(disk.persistence.id, shared !== undefined);
+  }
+
+  assign(request: PlacementRequest, amounts: Amounts): void {
+    this.left.add(amounts, -1);
+    for (const id of request.volumes ?? []) if (this.volumes.get(id) === false) this.volumes.delete(id);
+    this.assigned.push({ request, ports: this.ports.take(request.ports ?? [], request.id) });
+  }
+
+  free(name: string): number {
+    return Math.max(0, this.left.get(name));
+  }
+
+  used(name: string): number {
+    return this.host.used.get(name);
+  }
+
+  tasksOf(group: string): number {
+    return this.host.tasksByGroup.get(group) ?? 0;
+  }
+}
+
+/** By agent id. What an offer says about its agent is newer than what was stored with a task. */
+export function hostsOf(offers: readonly Offer[], running: readonly PlacedTask[]): Map<string, Host> {
+  const hosts = new Map<string, Host>();
+  const hostOf = (id: string, facts: () => AgentFacts): Host => {
+    const host = hosts.get(id) ?? new Host(facts(), hosts.size);
+    hosts.set(id, host);
+    return host;
+  };
+  for (const offer of offers)
+    hostOf(offer.agent_id.value, () => agentFacts(offer))
+      .bin(offer.allocation_info?.role ?? '*')
+      .addOffer(offer);
+  for (const task of running) {
+    const host = hostOf(task.agent.id, () => task.agent);
+    const tenant = { task, amounts: Amounts.of(task) };
+    host.add(task.group, tenant.amounts);
+    if (task.stopping === true) host.release(tenant);
+    else if (task.preemptible !== false) host.tenants.push(tenant);
+  }
+  for (const { tenants } of hosts.values())
+    tenants.sort((a, b) => (a.task.priority ?? 0) - (b.task.priority ?? 0));
+  return hosts;
+}

@@ -1,0 +1,94 @@
+import { Amounts } from './amounts.js';
+import type { Attempt } from './attempt.js';
+import type { Bin, Tenant } from './hosts.js';
+import type { Waiting } from './types.js';
+
+interface Choice {
+  readonly bin: Bin;
+  /** The lowest priority first. */
+  readonly victims: readonly Tenant[];
+}
+
+/** Chooses the tasks to kill for requests that do not fit. */
+export class Preemption {
+  private readonly budgets: Map<string, number>;
+
+  constructor(budgets: ReadonlyMap<string, number> = new Map()) {
+    this.budgets = new Map(budgets);
+  }
+
+  /** The agent whose most important victim is the least important; among those, the one with the fewest victims. */
+  choose(attempt: Attempt): Choice | null {
+    const priority = attempt.request.priority ?? 0;
+    let best: Choice | null = null;
+    for (const bin of attempt.candidates.bins) {
+      const { tenants, releasing } = bin.host;
+      const lowest = tenants.length === 0 ? Infinity : (tenants[0]!.task.priority ?? 0);
+      if (lowest >= priority && releasing.cpus === 0 && releasing.mem === 0) continue;
+      // No choice here can beat a single victim that is as unimportant as the agent's least important task.
+      if (best?.victims.length === 1 && lowest >= rankOf(best) && releasing.cpus + releasing.mem === 0)
+        continue;
+      if (attempt.forbidden(bin) !== null) continue;
+      const victims = this.victimsOn(bin, attempt, priority);
+      if (victims === null) continue;
+      const choice = { bin, victims };
+      if (victims.length === 0) return choice;
+      if (best === null || (rankOf(choice) - rankOf(best) || victims.length - best.victims.length) < 0)
+        best = choice;
+    }
+    return best;
+  }
+
+  /** Sets aside what the request needs, so that a less important one does not take it while the victims end. */
+  claim({ bin, victims }: Choice, attempt: Attempt): NonNullable<Waiting['preemption']> {
+    const { host } = bin;
+    host.tenants = host.tenants.filter((tenant) => !victims.includes(tenant));
+    for (const victim of victims) {
+      host.release(victim);
+      this.budgets.set(victim.task.group, this.budgetOf(victim) - 1);
+    }
+    bin.left.add(attempt.amounts, -1);
+    bin.ports.take(attempt.fixedPorts, '');
+    for (const port of attempt.fixedPorts) host.releasingPorts.delete(port);
+    return { agentId: host.agent.id, victims: victims.map(({ task }) => task) };
+  }
+
+  /** Takes the least important tasks until the request fits, then spares each one that turns out not to be needed. */
+  private victimsOn(bin: Bin, attempt: Attempt, priority: number): Tenant[] | null {
+    const { host } = bin;
+    const free = new Amounts().add(bin.left).add(host.releasing);
+    const heldPorts = attempt.fixedPorts.filter(
+      (port) => !bin.ports.has(port) && !host.releasingPorts.has(port),
+    );
+    const holdsPort = ({ task }: Tenant): boolean =>
+      heldPorts.some((port) => task.ports?.includes(port) === true);
+    const victims: Tenant[] = [];
+    const fits = (): boolean =>
+      free.lacking(attempt.amounts) === null &&
+      heldPorts.every((port) => victims.some(({ task }) => task.ports?.includes(port) === true));
+    for (const tenant of host.tenants) {
+      if (fits() || (tenant.task.priority ?? 0) >= priority) break;
+      const { group } = tenant.task;
+      if (group === attempt.group) continue;
+      if (victims.filter(({ task }) => task.group === group).length >= this.budgetOf(tenant)) continue;
+      victims.push(tenant);
+      free.add(tenant.amounts);
+    }
+    if (!fits()) return null;
+    for (const victim of victims.toReversed()) {
+      if (holdsPort(victim)) continue;
+      if (free.add(victim.amounts, -1).lacking(attempt.amounts) === null)
+        victims.splice(victims.indexOf(victim), 1);
+      else free.add(victim.amounts);
+    }
+    return victims;
+  }
+
+  private budgetOf({ task }: Tenant): number {
+    return this.budgets.get(task.group) ?? Infinity;
+  }
+}
+
+function rankOf({ victims }: Choice): number {
+  return victims.at(-1)!.task.priority ?? 0;
+}

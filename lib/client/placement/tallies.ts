@@ -1,0 +1,94 @@
+import { fieldOf } from './agent-facts.js';
+import type { AgentFacts } from './types.js';
+
+/** The values of one field, numbered, so that the inner loop compares no strings. */
+interface Column {
+  /** By the agent's index. -1: the agent lacks the field. */
+  readonly valueOfAgent: Int32Array;
+  readonly values: number;
+}
+
+/** How many tasks of one group are at each value of one field. */
+export class Tally {
+  total = 0;
+  private readonly column: Column;
+  private readonly counts: Int32Array;
+
+  constructor(column: Column) {
+    this.column = column;
+    this.counts = new Int32Array(column.values);
+  }
+
+  add(agentIndex: number): void {
+    const value = this.column.valueOfAgent[agentIndex]!;
+    if (value < 0) return;
+    this.counts[value]!++;
+    this.total++;
+  }
+
+  /** An agent that lacks the field counts as fuller than any other. */
+  at(agentIndex: number): number {
+    const value = this.column.valueOfAgent[agentIndex]!;
+    return value < 0 ? this.total + 1 : this.counts[value]!;
+  }
+
+  /** Of the values that have tasks: how many they are, and the tasks of the emptiest. */
+  smallestGroup(): { readonly groups: number; readonly fewest: number } {
+    let groups = 0;
+    let fewest = this.total;
+    for (const count of this.counts) {
+      if (count === 0) continue;
+      groups++;
+      if (count < fewest) fewest = count;
+    }
+    return { groups, fewest };
+  }
+}
+
+/** Where the tasks of each group are. */
+export class Tallies {
+  private readonly agents: readonly AgentFacts[];
+  private readonly columns: Map<string, Column> = new Map();
+  private readonly groups: Map<string, { agentIndexes: number[]; byField: Map<string, Tally> }> = new Map();
+
+  constructor(agents: readonly AgentFacts[]) {
+    this.agents = agents;
+  }
+
+  add(group: string, agentIndex: number): void {
+    const { agentIndexes, byField } = this.group(group);
+    agentIndexes.push(agentIndex);
+    for (const tally of byField.values()) tally.add(agentIndex);
+  }
+
+  of(group: string, field: string): Tally {
+    const { agentIndexes, byField } = this.group(group);
+    const known = byField.get(field);
+    if (known !== undefined) return known;
+    const tally = new Tally(this.column(field));
+    for (const index of agentIndexes) tally.add(index);
+    byField.set(field, tally);
+    return tally;
+  }
+
+  private group(name: string): { agentIndexes: number[]; byField: Map<string, Tally> } {
+    const group = this.groups.get(name) ?? { agentIndexes: [], byField: new Map<string, Tally>() };
+    this.groups.set(name, group);
+    return group;
+  }
+
+  private column(field: string): Column {
+    const known = this.columns.get(field);
+    if (known !== undefined) return known;
+    const numbers = new Map<string, number>();
+    const valueOfAgent = Int32Array.from(this.agents, (agent) => {
+      const value = fieldOf(agent, field);
+      if (value === undefined) return -1;
+      if (!numbers.has(value)) numbers.set(value, numbers.size);
+      return numbers.get(value)!;
+    });
+    const column = { valueOfAgent, values: numbers.size };
+    this.columns.set(field, column);
+    return column;
+  }
+}
