@@ -69,6 +69,7 @@ export type ErrorCode =
   | 'FOREIGN_MEMBER'
   | 'UNKNOWN_MEMBER'
   | 'TOKEN_REFUSED'
+  | 'KEY_MISSING'
   | 'CHANGE_PENDING'
   | 'RESTORING'
   | 'RESTORE_LOST'
@@ -362,6 +363,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'The join token is used, expired or from another cluster.',
     remedy: 'Get a new token with `tepui members add`.',
+  },
+  KEY_MISSING: {
+    certainty: 'not-done',
+    meaning: "A master lacks one of the cluster's keys, which backups do not contain.",
+    remedy: 'Give it the file of `tepui keys export` with `tepui keys import`.',
   },
   CHANGE_PENDING: {
     certainty: 'not-done',

@@ -36,6 +36,7 @@ import { tuneEngine } from './engine.js';
 import { die, dieOnUncaught } from './fatal.js';
 import { FolderSize } from './folder-size.js';
 import { fileLogger, type FileLogger } from './logging.js';
+import { MasterKeys } from './master-keys.js';
 import { loadMasterModules } from './modules.js';
 import { checkPortsFree } from './ports.js';
 import { completeExchange } from './offline/place.js';
@@ -109,6 +110,8 @@ class MasterProcess {
   private readonly listen: Listen;
   private readonly secrets: Secrets;
   private readonly logger: FileLogger;
+  private readonly keys: MasterKeys;
+  private transport: NetworkTransport | null = null;
   private stops: (() => Promise<void> | void)[] = [];
   private stopping = false;
   private schedule: BackupSchedule | null = null;
@@ -118,6 +121,7 @@ class MasterProcess {
     this.listen = listen;
     this.secrets = secrets;
     this.logger = logger;
+    this.keys = new MasterKeys(config, secrets.tls?.material ?? null, logger);
   }
 
   async start(): Promise<void> {
@@ -147,6 +151,7 @@ class MasterProcess {
     await space.check();
     this.stops.push(every(SPACE_INTERVAL_MS, () => this.checkSpace(space)));
     const replica = this.makeMember(disk);
+    this.stops.push(this.keys.start(replica));
     const machineLimits = { ...DEFAULT_LIMITS, memoryBudgetBytes: this.budgetBytes() };
     const { agentTimeoutMs, electionMs } = config.timing;
     const liveness = { ...MASTER_LIMITS.liveness, agentTimeoutMs, pauseMs: electionMs / 2 };
@@ -204,7 +209,7 @@ class MasterProcess {
       this.stops.push(() => http.stop());
     }
     this.watchCertificates(this.secrets.grpcTls, [door]);
-    this.watchCertificates(this.secrets.tls, [http]);
+    this.watchCertificates(this.secrets.tls, [http, this.transport, this.keys]);
     this.watchCertificates(this.secrets.zookeeperTls, [zookeeper]);
     const { backup } = config;
     if (backup !== undefined) {
@@ -255,7 +260,15 @@ class MasterProcess {
       // Told to the group, which refuses growth beyond what its smallest member can hold.
       memoryBudgetBytes: () => (disk.space.growthRefused ? NO_ROOM_BYTES : this.budgetBytes()),
       disk,
-      transport: (handlers) => new NetworkTransport({ host, port, tls, handlers, ...SYSTEM }),
+      transport: (handlers) =>
+        (this.transport = new NetworkTransport({
+          host,
+          port,
+          tls,
+          handlers,
+          addServices: (server) => this.keys.serve(server),
+          ...SYSTEM,
+        })),
       ...SYSTEM,
       logger,
       limits: { ...REPLICA_LIMITS, tickMs, electionTicks },

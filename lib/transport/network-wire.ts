@@ -1,5 +1,5 @@
 import { connect, isIP, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, type SecureContext } from 'node:tls';
 import {
   GrpcChannel,
   GrpcServer,
@@ -9,7 +9,6 @@ import {
   parseAddress,
   peerService,
   serverCredentials,
-  type ChannelSecurity,
   type Inbound,
   type Outbound,
   type TlsMaterial,
@@ -24,6 +23,8 @@ export interface NetworkWireOptions {
   readonly port: number;
   /** Null: without TLS. With it, both sides of every connection show certificates of the same authority. */
   readonly tls: TlsMaterial | null;
+  /** Adds further gRPC services for the other masters. */
+  readonly addServices?: (server: GrpcServer) => void;
 }
 
 /** Calls of other members that are under way get so long to end when this one stops. */
@@ -32,7 +33,7 @@ const STOP_GRACE_MS = 100;
 /** Connections to other members: streams of frames on bare sockets, calls and snapshots over gRPC, one port for both. */
 export class NetworkWire implements PeerWire {
   private readonly options: NetworkWireOptions;
-  private readonly security: ChannelSecurity;
+  private security: SecureContext | null;
   private readonly server: GrpcServer;
   private readonly streams = new Set<Socket>();
   private door: PeerPort | null = null;
@@ -68,6 +69,7 @@ export class NetworkWire implements PeerWire {
         door.sendSnapshot(stream);
       },
     });
+    this.options.addServices?.(this.server);
     this.door = new PeerPort(this.options.tls, {
       stream: (socket) => {
         this.streams.add(socket);
@@ -77,6 +79,12 @@ export class NetworkWire implements PeerWire {
       http2: this.server.injector(),
     });
     this.boundPort = await this.door.listen(this.options.host, this.options.port);
+  }
+
+  /** Uses another certificate for new connections, incoming and outgoing. */
+  renew(tls: TlsMaterial): void {
+    this.security = channelCredentials(tls, true);
+    this.door?.renew(tls);
   }
 
   async close(): Promise<void> {
@@ -91,7 +99,8 @@ export class NetworkWire implements PeerWire {
     let channel: GrpcChannel | null = null;
     let socket: Socket | null = null;
     const calls = (): GrpcChannel => {
-      const options = { credentials: this.security, windowBytes: PEER_WINDOW_BYTES };
+      const credentials = this.security === null ? null : () => this.security!;
+      const options = { credentials, windowBytes: PEER_WINDOW_BYTES };
       return (channel ??= new GrpcChannel(address, options));
     };
     return {

@@ -1,4 +1,5 @@
 import type { Clock, Random, Timers } from '../base/index.js';
+import type { TlsMaterial } from '../wire/index.js';
 import { NetworkWire, type NetworkWireOptions } from './network-wire.js';
 import { PeerTransport } from './peer-transport.js';
 import { TRANSPORT_TIMINGS, type TransportTimings } from './timings.js';
@@ -27,6 +28,10 @@ export class NetworkTransport extends PeerTransport {
     const wire = new NetworkWire(door);
     super({ wire, handlers, clock, timers, random, timings });
     this.networkWire = wire;
+  }
+
+  renew(tls: TlsMaterial): void {
+    this.networkWire.renew(tls);
   }
 
   /** The port that is listened at, once started. */

@@ -1,6 +1,6 @@
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
-import { listenError, Places, serverContext, type TlsMaterial } from '../wire/index.js';
+import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
+import { identityOf, listenError, Places, serverContext, type TlsMaterial } from '../wire/index.js';
 
 /** How a stream between members begins, in both directions. HTTP/2 begins with "PRI * HTTP/2.0". */
 export const PREFACE: Buffer = Buffer.from('TEPUI/1\n');
@@ -53,6 +53,10 @@ export class PeerPort {
     }
   }
 
+  renew(tls: TlsMaterial): void {
+    if (this.server instanceof TlsServer) this.server.setSecureContext(serverContext(tls));
+  }
+
   /** Takes nobody any more. Those who were taken are their takers' to end. */
   close(): void {
     this.server?.close();
@@ -70,7 +74,11 @@ export class PeerPort {
         ALPNProtocols: ['h2'],
         handshakeTimeout: SILENCE_MS,
       },
-      sort,
+      (socket) => {
+        // The CA also signs the certificates of agents and clients.
+        if ((identityOf(socket.getPeerCertificate())?.kind ?? 'master') === 'master') sort(socket);
+        else socket.destroy();
+      },
     );
     server.on('tlsClientError', (_, socket) => socket.destroy());
     return server;

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { isIP } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js';
-import type { ChannelSecurity } from './tls.js';
+import { secureContextOf, type ChannelSecurity } from './tls.js';
 
 type SecureConnector = ReturnType<ChannelCredentials['_createSecureConnector']>;
 
@@ -66,7 +66,7 @@ export class OwnedConnections extends ChannelCredentials {
     return new Promise((resolve, reject) => {
       const secured = connectTls({
         socket,
-        secureContext: security,
+        secureContext: secureContextOf(security),
         host: this.host,
         ALPNProtocols: ['h2'],
         ...(isIP(this.host) === 0 ? { servername: this.host } : {}),

@@ -136,7 +136,9 @@ export {
   PEER_PROTOCOL,
   inboundMessage,
   outboundMessage,
+  peerKeysService,
   peerService,
+  type PeerKeysMethods,
   type Hello,
   type Inbound,
   type Outbound,
@@ -178,6 +180,7 @@ export { GRPC_STATUS, asTepuiError, errorFromStatus, statusOf } from './status.j
 export {
   channelCredentials,
   loadTls,
+  secureContextOf,
   renewCredentials,
   serverContext,
   serverCredentials,
@@ -186,6 +189,7 @@ export {
   type TlsFiles,
   type TlsMaterial,
 } from './tls.js';
+export { identityOf, identityUri, type CertificateIdentity } from './identity.js';
 export { Places } from './places.js';
 export { accessRefusal, type HttpAccess } from './http-access.js';
 export { MESOS_VERSION, mesosVersion } from './mesos-version.js';

@@ -231,3 +231,25 @@ export const peerService: Service<PeerMethods> = serviceOf<PeerMethods>('tepui.p
     ),
   },
 });
+
+interface KeyExchange {
+  readonly clusterId: string;
+  readonly memberId: string;
+  readonly keys: string;
+}
+
+export interface PeerKeysMethods {
+  readonly exchange: Unary<KeyExchange, KeyExchange>;
+}
+
+const keyExchange = message(
+  'KeyExchange',
+  struct<KeyExchange>({ clusterId: text, memberId: text, keys: text }),
+);
+
+export const peerKeysService: Service<PeerKeysMethods> = serviceOf<PeerKeysMethods>(
+  'tepui.peer.v1.PeerKeys',
+  {
+    exchange: { shape: 'unary', request: keyExchange, response: keyExchange },
+  },
+);

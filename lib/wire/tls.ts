@@ -126,14 +126,18 @@ export function renewCredentials(credentials: ServerCredentials, material: TlsMa
   if (credentials instanceof OptionalCertificateCredentials) credentials.renew(material);
 }
 
-/** How a channel secures its connections; null: not at all. */
-export type ChannelSecurity = SecureContext | null;
+/** How a channel secures its connections; null: not at all. A function is asked for each, so that certificates can be renewed. */
+export type ChannelSecurity = SecureContext | (() => SecureContext) | null;
+
+export function secureContextOf(security: NonNullable<ChannelSecurity>): SecureContext {
+  return typeof security === 'function' ? security() : security;
+}
 
 /**
  * `null` material: no TLS. With `identify`, this process shows its own certificate, as the peer door demands
  * and the agent service may.
  */
-export function channelCredentials(material: TlsMaterial | null, identify: boolean): ChannelSecurity {
+export function channelCredentials(material: TlsMaterial | null, identify: boolean): SecureContext | null {
   if (material === null) return null;
   const { ca, cert, key } = material;
   return createSecureContext(identify ? { ca, cert, key } : { ca });

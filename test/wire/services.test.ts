@@ -5,6 +5,7 @@ import {
   coordinationService,
   mesosOperatorService,
   operatorService,
+  peerKeysService,
   peerService,
   schedulerService,
 } from '../../lib/wire/index.js';
@@ -17,6 +18,7 @@ const SERVICES: readonly (readonly [string, Service<object>])[] = [
   ['tepui/v1/mesos_operator.proto', mesosOperatorService],
   ['tepui/v1/operator.proto', operatorService],
   ['tepui/peer/v1/peer.proto', peerService],
+  ['tepui/peer/v1/peer.proto', peerKeysService],
   ['tepui/v1/scheduler.proto', schedulerService],
 ];
 

@@ -1,3 +1,4 @@
+import type { SecureContext } from 'node:tls';
 import { TepuiError } from '../../base/index.js';
 import {
   GrpcChannel,
@@ -23,7 +24,7 @@ const MESSAGE_OVERHEAD_BYTES = 512;
  * are of no use.
  */
 export function grpcConnector(tls: TlsFiles | null): MasterConnector {
-  const credentials = channelCredentials(tls === null ? null : loadTls(tls), true);
+  const credentials = tls === null ? null : renewing(tls);
   const open = new Set<GrpcLink>();
   return {
     connect: (address, registration, events) => {
@@ -35,6 +36,20 @@ export function grpcConnector(tls: TlsFiles | null): MasterConnector {
     close: () => {
       for (const link of open) link.close();
     },
+  };
+}
+
+/** Reads the files for each connection. While they do not fit each other, the last ones that did are used. */
+function renewing(files: TlsFiles): () => SecureContext {
+  const load = (): SecureContext => channelCredentials(loadTls(files), true)!;
+  let context = load();
+  return () => {
+    try {
+      context = load();
+    } catch (error) {
+      if (!(error instanceof TepuiError)) throw error;
+    }
+    return context;
   };
 }
 

@@ -53,6 +53,7 @@ export interface BackupConfig {
 export interface MasterConfig {
   readonly id: string;
   readonly dataDir: string;
+  readonly keysDir?: string | undefined;
   /**
    * Where a door opens; 127.0.0.1 and its default port when absent. Those for ZooKeeper clients and for HTTP may be `off`.
    */
@@ -155,6 +156,11 @@ const advertise = z.strictObject({
 const masterKeys = z.strictObject({
   id: id.describe('The name of this master. It cannot change after the first start.'),
   dataDir,
+  keysDir: localPath
+    .optional()
+    .describe(
+      "The directory for the cluster's secrets key and CA key, which no backup contains. Default: `keys` in the data directory.",
+    ),
   listen: listen.default({}).describe('The addresses to listen on, each as `host:port`.'),
   advertise: advertise
     .default({})
