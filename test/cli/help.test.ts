@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { buildProgram } from '../../lib/cli/program.js';
 import { processCommands } from '../../lib/node/commands.js';
 import { agentSchema, masterSchema } from '../../lib/node/config/schema.js';
-import { shapeOf } from '../../lib/node/config/shape.js';
+import { shapeOf } from '../../lib/documents/index.js';
 import { offlineCommands } from '../../lib/node/offline/commands.js';
 import { Harness } from './harness.js';
 

@@ -1,6 +1,6 @@
 import { redact } from './redact.js';
 import { masterSchema, type MasterConfig } from './schema.js';
-import { isRecord, shapeOf } from './shape.js';
+import { isRecord, shapeOf } from '../../documents/index.js';
 
 /** A master's configuration without its secrets, as texts by dotted key. */
 export function flatConfig(config: MasterConfig): Record<string, string> {

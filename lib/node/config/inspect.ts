@@ -9,7 +9,7 @@ import { readConfigFile, type ConfigFile } from './file.js';
 import { loadConfig, surroundingsOf, type Overrides } from './load.js';
 import { redact } from './redact.js';
 import { OFF, agentSchema, masterSchema } from './schema.js';
-import { definedKeys, isRecord, shapeOf } from './shape.js';
+import { definedKeys, isRecord, shapeOf } from '../../documents/index.js';
 
 export type ProcessKind = 'master' | 'agent';
 

@@ -1,11 +1,10 @@
 import type { z } from 'zod';
 import { TepuiError } from '../../base/index.js';
 import type { CliIo } from '../../cli/index.js';
-import { coerce, isBlank, withListenersOff } from './coerce.js';
+import { coerce, isBlank, isRecord, keyed, problemsOf, shapeOf, type KeyPath, type Problem } from '../../documents/index.js';
 import { readConfigFile, type ConfigFile } from './file.js';
-import type { Environment } from './paths.js';
-import { problemsOf, type Problem } from './problems.js';
-import { isRecord, shapeOf, type KeyPath } from './shape.js';
+import { withListenersOff } from './listeners-off.js';
+import { expandPath, type Environment } from './paths.js';
 
 /** Nested settings from flags and environment; they win over the file. */
 export type Overrides = {
@@ -34,7 +33,7 @@ export function loadConfig<T extends z.ZodType>(
   const source = typeof file === 'string' ? readConfigFile(file) : file;
   const shape = shapeOf(schema);
   const content = withListenersOff(source?.content ?? {}, shape);
-  const coerced = coerce(merge(content, overrides), shape, surroundings.env);
+  const coerced = coerce(merge(content, overrides), shape, (path) => expandPath(path, surroundings.env));
   const result = schema.safeParse(coerced.value, { reportInput: true });
   const found = [...coerced.problems, ...problemsOf(result.error?.issues ?? [], shape)];
 
@@ -51,10 +50,6 @@ export function loadConfig<T extends z.ZodType>(
   const shown = found.slice(0, MAX_PROBLEMS_SHOWN).map(located);
   if (found.length > shown.length) shown.push(`and ${found.length - shown.length} more`);
   throw new TepuiError('CONFIG', `${where}: ${shown.join('; ')}`, { fields: { problems: found.map(keyed) } });
-}
-
-function keyed({ path, text }: Problem): string {
-  return path.length === 0 ? text : `${path.join('.').replaceAll(/\p{Cc}/gu, '\u{fffd}')}: ${text}`;
 }
 
 function isOverridden(overrides: unknown, [key, ...rest]: KeyPath): boolean {

@@ -1,4 +1,4 @@
-import { alternativeOf, childOf, isRecord, type Shape } from './shape.js';
+import { alternativeOf, childOf, isRecord, type Shape } from '../../documents/index.js';
 
 /** A copy of the configuration without the values that its schema marks as `secret`. */
 export function redact(value: unknown, shape: Shape | undefined): unknown {

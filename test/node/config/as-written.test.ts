@@ -8,7 +8,7 @@ import { localPath } from '../../../lib/node/config/fields.js';
 import { loadConfig } from '../../../lib/node/config/load.js';
 import { literalPath } from '../../../lib/node/config/paths.js';
 import { agentSchema, masterSchema } from '../../../lib/node/config/schema.js';
-import { alternatives, childOf, definedKeys, shapeOf, type Shape } from '../../../lib/node/config/shape.js';
+import { alternatives, childOf, definedKeys, shapeOf, type Shape } from '../../../lib/documents/index.js';
 import { Harness, type Finished } from '../../cli/harness.js';
 import { tempFolder } from '../../support/temp-folder.js';
 

@@ -3,10 +3,9 @@
  * new key needs no code here. A value that cannot be converted is passed on, for the schema to refuse.
  */
 import { Unquoted } from './file.js';
-import { expandPath, type Environment } from './paths.js';
 import { alternativeOf, alternatives, childOf, definedKeys, isRecord, wordsIn } from './shape.js';
 import type { KeyPath, Shape } from './shape.js';
-import { parseQuantity } from './units.js';
+import { parseQuantity, unitOf } from './units.js';
 
 export interface Remark {
   readonly path: KeyPath;
@@ -29,7 +28,10 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['disabled', 'off'],
 ]);
 
-export function coerce(content: unknown, root: Shape, env: Environment): Coerced {
+/** Expands a value whose shape has the format `path`. */
+type ExpandPath = (written: string) => { readonly path: string; readonly problem?: string; readonly warning?: string };
+
+export function coerce(content: unknown, root: Shape, expandPath: ExpandPath = (path) => ({ path })): Coerced {
   const problems: Remark[] = [];
   const warnings: Remark[] = [];
 
@@ -41,16 +43,12 @@ export function coerce(content: unknown, root: Shape, env: Environment): Coerced
     if (isRecord(value)) return section(value, shape, path);
     const text = value instanceof Unquoted ? value.text : String(value);
     if (alternatives(shape).every(({ type }) => type === 'array')) {
-      return walk(
-        text.split(',').map((item) => item.trim()),
-        shape,
-        path,
-        key,
-      );
+      const items = shape['wholeItems'] === true ? [value] : text.split(',').map((item) => item.trim());
+ return walk(items, shape, path, key);
     }
     const converted = scalar(value instanceof Unquoted ? value.value : value, text, shape, key);
     if (typeof converted !== 'string' || alternativeOf(shape, 'string')?.format !== 'path') return converted;
-    const expansion = expandPath(converted, env);
+    const expansion = expandPath(converted);
     if (expansion.problem !== undefined) problems.push({ path, text: expansion.problem });
     if (expansion.warning !== undefined) warnings.push({ path, text: expansion.warning });
     return expansion.path;
@@ -68,25 +66,6 @@ export function coerce(content: unknown, root: Shape, env: Environment): Coerced
   }
 
   return { value: walk(content, root, [], ''), problems, warnings };
-}
-
-/** Reads `http: false` at the top as `listen: {http: off}`, and so for each listener that can be off. */
-export function withListenersOff(content: unknown, root: Shape): unknown {
-  if (!isRecord(content)) return content;
-  const listen = isBlank(content['listen']) ? {} : (content['listen'] ?? {});
-  if (!isRecord(listen)) return content;
-  const listeners = childOf(root, 'listen');
-  const off = definedKeys(listeners).filter((key) => {
-    const value = content[key] instanceof Unquoted ? content[key].text : content[key];
-    const canBeOff = wordsIn(childOf(listeners, key)).includes('off');
-    return canBeOff && listen[key] === undefined && typeof value === 'string' && FALSE.test(value);
-  });
-  if (off.length === 0) return content;
-  const rest = Object.entries(content).filter(([key]) => !off.includes(key));
-  return {
-    ...Object.fromEntries(rest),
-    listen: { ...listen, ...Object.fromEntries(off.map((key) => [key, 'off'])) },
-  };
 }
 
 /** YAML reads a key with nothing under it but comments as null. */
@@ -112,5 +91,5 @@ function scalar(value: unknown, text: string, shape: Shape, key: string): unknow
   if (word !== undefined) return word;
   if (takesText) return text;
   if (takesBoolean && (TRUE.test(lower) || FALSE.test(lower))) return TRUE.test(lower);
-  return (takesNumber ? parseQuantity(text, key) : undefined) ?? value;
+  return (takesNumber ? parseQuantity(text, unitOf(key, shape)) : undefined) ?? value;
 }

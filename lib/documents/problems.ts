@@ -27,6 +27,11 @@ export function problemsOf(issues: readonly Issue[], root: Shape, prefix: KeyPat
   });
 }
 
+/** `update.deadline: must be …` */
+export function keyed({ path, text }: Problem): string {
+  return path.length === 0 ? text : `${path.join('.').replaceAll(/\p{Cc}/gu, '\u{fffd}')}: ${text}`;
+}
+
 /** Whether a branch of a union failed because the value was not meant for it. */
 function isOtherKind({ code, path }: Issue): boolean {
   return path.length === 0 && (code === 'invalid_type' || code === 'invalid_value');
@@ -70,7 +75,7 @@ function expected(shape: Shape | undefined, key: string): string {
   const kinds = alternatives(shape).flatMap((one) => {
     const words = wordsIn(one);
     if (words.length > 0) return words;
-    if (one.type === 'number' || one.type === 'integer') return unitOf(key)?.hint ?? 'a number';
+    if (one.type === 'number' || one.type === 'integer') return unitOf(key, one)?.hint ?? 'a number';
     if (one.type === 'boolean') return ['true', 'false'];
     if (one.type === 'array') return 'a list';
     return one.type === 'object' ? 'a section of `key: value` lines' : 'text';

@@ -1,0 +1,149 @@
+import { closeSync, openSync, readSync } from 'node:fs';
+import { LineCounter, isAlias, isMap, isNode, isScalar, isSeq, parseAllDocuments, visit } from 'yaml';
+import type { Document, YAMLError } from 'yaml';
+import { TepuiError, type ErrorCode } from '../base/index.js';
+import type { KeyPath } from './shape.js';
+
+const MAX_FILE_BYTES = 1 << 20;
+
+/** A scalar that YAML reads as a number, a boolean or null, with its spelling: `id: 007` is the name "007". */
+export class Unquoted {
+  readonly value: unknown;
+  readonly text: string;
+
+  constructor(value: unknown, text: string) {
+    this.value = value;
+    this.text = text;
+  }
+}
+
+/** One YAML document of a file. */
+export interface SourceDocument {
+  /** The file's name. */
+  readonly name: string;
+  readonly firstLine: number;
+  /** Objects, arrays, strings and {@link Unquoted} scalars. */
+  readonly content: unknown;
+  /** The line of the key, or of the nearest section around it that the file has. */
+  lineOf(path: KeyPath): number | undefined;
+}
+
+/** What kind of file is read, for errors. */
+interface Purpose {
+  readonly code: ErrorCode;
+  readonly noun: string;
+}
+
+/** Reads YAML (and so JSON) in UTF-8 or UTF-16, with any line ends, and leaves out empty documents. */
+export function readDocuments(name: string, purpose: Purpose): SourceDocument[] {
+  const { code } = purpose;
+  const { text, lossy } = decode(name, readBytes(name, purpose), purpose);
+  const lines = new LineCounter();
+  const lineAt = (offset: number): number => lines.linePos(offset).line;
+  const refusal = (offset: number, why: string): TepuiError =>
+    new TepuiError(code, `${name}: line ${lineAt(offset)}: ${why}`);
+  // The parser's own excerpts could show a password.
+  const options = { lineCounter: lines, prettyErrors: false, merge: true, logLevel: 'error' } as const;
+  const documents = parseAllDocuments(withPlainSpacing(text), options);
+  const [error] = documents.flatMap(({ errors }) => errors);
+  if (error !== undefined) {
+    if (/^```/m.test(text))
+      throw new TepuiError(code, `${name} has Markdown fences: remove the lines with \`\`\``);
+    throw new TepuiError(
+      code,
+      `${name} is not YAML: line ${lineAt(error.pos[0])}: ${syntaxProblem(error)}`,
+    );
+  }
+  const filled = documents.filter(({ contents }) => !isScalar(contents) || contents.value !== null);
+  return filled.map((document) => {
+  visit(document, {
+    Scalar(role, scalar) {
+      const { value, source = '', range } = scalar;
+      if (lossy && source.includes('\u{fffd}')) {
+        throw refusal(
+          range?.[0] ?? 0,
+          'the text is not UTF-8 (Latin-1 or Windows-1252?): save the file as UTF-8',
+        );
+      }
+      if (typeof value === 'string' || typeof value === 'symbol') return;
+      scalar.value = role === 'key' ? source : new Unquoted(value, source);
+    },
+    Alias(_, alias) {
+      if (alias.resolve(document) !== undefined) return;
+      throw refusal(alias.range?.[0] ?? 0, 'a value that begins with * must be in quotes, or name an anchor');
+    },
+  });
+  const lineOf = (path: KeyPath): number | undefined => {
+    const offset = offsetOf(document, path);
+    return offset === undefined ? undefined : lineAt(offset);
+  };
+  try {
+    return { name, firstLine: lineAt(document.range[0]), content: document.toJS() as unknown, lineOf };
+  } catch (cause) {
+    throw new TepuiError(code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
+  }
+});
+}
+
+/** Reads without asking for the size first: the file may be a pipe. */
+function readBytes(name: string, { code, noun }: Purpose): Buffer {
+  const bytes = Buffer.alloc(MAX_FILE_BYTES + 1);
+  let length = 0;
+  try {
+    const fd = openSync(name, 'r');
+    try {
+      for (let read = -1; read !== 0 && length < bytes.length; length += read) {
+        read = readSync(fd, bytes, length, bytes.length - length, null);
+      }
+    } finally {
+      closeSync(fd);
+    }
+  } catch (cause) {
+    throw new TepuiError(code, `${name} cannot be read: ${(cause as Error).message}`, { cause });
+  }
+  if (length <= MAX_FILE_BYTES) return bytes.subarray(0, length);
+  throw new TepuiError(code, `${name} is larger than 1 MiB, the limit for a ${noun} file`);
+}
+
+/**
+ * Finds the encoding as YAML 1.2 does, by the byte order mark or the zero byte of the first character. Single-byte
+ * encodings cannot be told apart, so their characters are not guessed: `lossy` says that some became U+FFFD.
+ */
+function decode(name: string, bytes: Buffer, { code, noun }: Purpose): { readonly text: string; readonly lossy: boolean } {
+  const start = bytes.toString('hex', 0, 4);
+  let encoding = 'utf-8';
+  if (/^(?:fffe|..00)/.test(start)) encoding = 'utf-16le';
+  if (/^(?:feff|00)/.test(start)) encoding = 'utf-16be';
+  const text = new TextDecoder(encoding).decode(bytes);
+  if (text.includes('\0')) {
+    throw new TepuiError(code, `${name} is binary or UTF-32: save the ${noun} as UTF-8 text`);
+  }
+  return { text, lossy: text.includes('\u{fffd}') && !bytes.includes('\u{fffd}') };
+}
+
+/** Unix line ends, and ordinary spaces where text from a web page has non-breaking ones: in indents and after keys. */
+function withPlainSpacing(text: string): string {
+  return text
+    .replaceAll(/\r\n?/g, '\n')
+    .replaceAll(/^[ \u00a0-]*(?:[\w.][\w.-]*:[ \u00a0]+)?/gm, (start) => start.replaceAll('\u00a0', ' '));
+}
+
+function syntaxProblem({ code, message }: YAMLError): string {
+  if (code === 'TAB_AS_INDENT') return 'the line is indented with a tab: use spaces';
+  if (code === 'DUPLICATE_KEY') return 'this key appears twice in its section: remove one';
+  return message;
+}
+
+function offsetOf(document: Document, path: KeyPath): number | undefined {
+  let node: unknown = document.contents;
+  let offset: number | undefined;
+  for (const step of path) {
+    if (isAlias(node)) node = node.resolve(document);
+    const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.value === step) : undefined;
+    const found: unknown = isSeq(node) ? node.items[Number(step)] : pair?.key;
+    if (!isNode(found)) break;
+    offset = found.range?.[0];
+    node = pair === undefined ? found : pair.value;
+  }
+  return offset;
+}

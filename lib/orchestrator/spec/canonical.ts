@@ -1,0 +1,23 @@
+import { createHash } from 'node:crypto';
+import { isRecord } from '../../documents/index.js';
+import type { ServiceSpec } from './service.js';
+
+/** JSON with sorted keys and no spaces, so that equal specs are equal texts. */
+export function canonicalJson(value: unknown): string {
+  return JSON.stringify(value, (_, one: unknown) =>
+    isRecord(one) ? Object.fromEntries(Object.entries(one).sort(([a], [b]) => (a < b ? -1 : 1))) : one,
+  );
+}
+
+/** The keys that running instances do not depend on. */
+const CHANGED_IN_PLACE: ReadonlySet<string> = new Set<keyof ServiceSpec>([
+  'instances', 'description', 'annotations', 'dependsOn', 'update', 'restart', 'unreachable', 'drainDelay',
+  'maxUnavailable', 'autoscale', 'startOrder', 'affinity', 'spread', 'packing', 'priority', 'preempt',
+]);
+
+/** Equal for two specs if the instances of one can keep running under the other. */
+export function instanceHash(spec: ServiceSpec): string {
+  const kept = Object.entries(spec).filter(([key]) => !CHANGED_IN_PLACE.has(key));
+  const ports = spec.ports.map((port) => ({ ...port, lb: undefined }));
+  return createHash('sha256').update(canonicalJson({ ...Object.fromEntries(kept), ports })).digest('hex').slice(0, 16);
+}

@@ -1,0 +1,69 @@
+import { z } from 'zod';
+import { command, label, line, seconds, withShortForm } from './fields.js';
+
+const probe = {
+  type: z
+    .enum(['http', 'https', 'tcp', 'command'])
+    .optional()
+    .describe('Default: `http` with a `path`, `command` with a `command`, otherwise `tcp`.'),
+  path: line
+    .regex(/^\/\S*$/, 'must be a URL path without spaces, such as /health')
+    .optional()
+    .describe('The path that an HTTP check requests. A status from 200 to 399 passes.'),
+  port: label.optional().describe('The name of the port to check. Default: the first port.'),
+  command: command.optional().describe('A command that runs inside the instance. Exit status 0 passes.'),
+  delay: seconds.default(0).describe('The wait before the first check.'),
+  interval: seconds.min(0.1).default(2).describe('The time between checks.'),
+  timeout: seconds.min(0.1).default(5).describe('A check that takes longer fails.'),
+};
+
+type Probe = z.output<z.ZodObject<typeof probe>>;
+type ProbeType = NonNullable<Probe['type']>;
+
+function withType<T extends Probe>(check: T, context: z.RefinementCtx): T & { type: ProbeType } {
+  const type = check.type ?? (check.command !== undefined ? 'command' : check.path !== undefined ? 'http' : 'tcp');
+  const isHttp = type === 'http' || type === 'https';
+  const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
+  if (type === 'command' && check.command === undefined) refuse('command', 'is required by a check of type command');
+  if (type !== 'command' && check.command !== undefined) refuse('command', `does not belong to a check of type ${type}`);
+  if (!isHttp && check.path !== undefined) refuse('path', `does not belong to a check of type ${type}`);
+  if (type === 'command' && check.port !== undefined) refuse('port', 'does not belong to a check of type command');
+  return { ...check, type, ...(isHttp ? { path: check.path ?? '/' } : {}) };
+}
+
+const expand = (short: string): object => (short.startsWith('/') ? { path: short } : { type: short });
+
+export const healthCheck = withShortForm(
+  z
+    .strictObject({
+      ...probe,
+      grace: seconds.default(60).describe('Failures do not count for this long, or until the first success.'),
+      failures: z
+        .int()
+        .min(0)
+        .max(1_000_000)
+        .default(3)
+        .describe('The instance is replaced after this many failures in a row; with 0, never.'),
+    })
+    .transform(withType),
+  expand,
+);
+
+export const readinessCheck = withShortForm(
+  z
+    .strictObject({
+      ...probe,
+      statuses: z
+        .array(z.int().min(100).max(599))
+        .min(1)
+        .max(100)
+        .optional()
+        .describe('The HTTP statuses that mean ready, in place of 200 to 399.'),
+    })
+    .transform(withType),
+  expand,
+);
+
+/** `path` is set for `http` and `https`, `command` for `command`, and `port` for all but `command`. */
+export type HealthCheck = z.output<typeof healthCheck>;
+export type ReadinessCheck = z.output<typeof readinessCheck>;

@@ -1,0 +1,101 @@
+/** What one process of an instance or a run is made of. */
+import { z } from 'zod';
+import { healthCheck, readinessCheck } from './checks.js';
+import { command, cpus, label, line, listOf, megabytes, sandboxPath, seconds, text, variableName, withShortForm } from './fields.js';
+
+const uri = withShortForm(
+  z.strictObject({
+    uri: line
+      .regex(/^(?:https?:\/\/|file:\/\/|\/)/i, 'must be an http, https or file URI, or an absolute path on the agent')
+      .describe('An `http:`, `https:` or `file:` URI, or an absolute path on the agent.'),
+    path: sandboxPath.optional().describe("The file's path in the sandbox. Default: the URI's last part."),
+    extract: z.boolean().default(true).describe('Whether an archive is unpacked.'),
+    executable: z.boolean().default(false).describe('Whether the file is made executable.'),
+    cache: z.boolean().default(false).describe('Whether each agent downloads it only once.'),
+  }),
+  (short) => ({ uri: short }),
+);
+
+const file = z.strictObject({
+  path: sandboxPath.describe("The file's path in the sandbox."),
+  content: text.describe("The file's text, as a Liquid template."),
+  template: z.boolean().default(true).describe('With `false`, the text is written as it is.'),
+  executable: z.boolean().default(false).describe('Whether the file is made executable.'),
+});
+
+const mount = withShortForm(
+  z.strictObject({
+    source: line.describe(
+      'An absolute path on the agent, or a relative name: a volume, or a directory that the containers of a pod share.',
+    ),
+    path: line.describe('Where it appears in the container.'),
+    readOnly: z.boolean().default(false).describe('Whether the container may only read it.'),
+  }),
+  (short) => {
+    const [, source, path, mode] = /^(.*?)(?::(.*?))?(?::(ro|rw))?$/is.exec(short) ?? [];
+    return { source, path, readOnly: mode?.toLowerCase() === 'ro' };
+  },
+);
+
+const unlimited = z.literal('unlimited');
+
+export const processFields = {
+  command: command
+    .optional()
+    .describe("A command line for `/bin/sh`, or a list of the program and its arguments. It replaces an image's entrypoint."),
+  image: line.regex(/^\S+$/, 'must not contain spaces').optional().describe('A container image, such as `nginx:1.27`.'),
+  args: listOf(text, 1000).optional().describe("Arguments for the image's entrypoint, in place of `command`."),
+  pull: z.enum(['missing', 'always']).default('missing').describe('When the agent asks the registry for the image.'),
+  user: line.optional().describe("The Unix user. Default: the image's user, or the agent's."),
+  cpus: cpus.default(0.1).describe('The CPUs that are set aside.'),
+  mem: megabytes.min(1).default(128).describe('The memory that is set aside.'),
+  disk: megabytes.default(0).describe('The disk space that is set aside for the sandbox.'),
+  gpus: z.int().min(0).max(1024).default(0).describe('The number of GPUs.'),
+  resources: z
+    .record(
+      line.refine((name) => !['cpus', 'mem', 'disk', 'gpus', 'ports'].includes(name), 'has a key of its own'),
+      z.number().min(0.001).max(1e9),
+    )
+    .default({})
+    .describe('Other scalar resources by name.'),
+  limits: z
+    .strictObject({
+      cpus: z.union([cpus, unlimited]).optional().describe('The most CPUs that it may use.'),
+      mem: z.union([megabytes, unlimited]).optional().describe('The most memory that it may use.'),
+    })
+    .default({})
+    .describe('How far it may burst above what is set aside.'),
+  env: z.record(variableName, text).default({}).describe('Environment variables.'),
+  secrets: z
+    .record(variableName, line)
+    .default({})
+    .describe('Environment variables whose values are secrets: the variable, then the name of the secret.'),
+  uris: listOf(uri, 256).default([]).describe('Files that are fetched into the sandbox before the start.'),
+  files: listOf(file, 64).default([]).describe('Files that are rendered into the sandbox before the start.'),
+  mounts: listOf(mount, 64).default([]).describe('Directories to mount, as `SOURCE:PATH` or `SOURCE:PATH:ro`.'),
+  privileged: z.boolean().default(false).describe('Whether the container is privileged. The agent must allow it.'),
+  capabilities: z
+    .array(z.string().toUpperCase().regex(/^[A-Z_]+$/, 'must be a capability such as NET_RAW'))
+    .max(64)
+    .optional()
+    .describe("Linux capabilities, in place of a container's default ones."),
+  stopGrace: seconds.default(10).describe('The time between SIGTERM and SIGKILL.'),
+};
+
+export const checkFields = {
+  health: healthCheck
+    .optional()
+    .describe('A check whose failure replaces the instance. Short forms: a path such as `/health`, or `tcp`.'),
+  ready: readinessCheck
+    .optional()
+    .describe('A check that must pass for the instance to get traffic and for a rollout to go on. Short forms as for `health`.'),
+};
+
+export const container = z.strictObject({
+  name: label.describe("The container's name."),
+  ...processFields,
+  ...checkFields,
+});
+
+export type ContainerSpec = z.output<typeof container>;
+export type FileSpec = z.output<typeof file>;

@@ -1,0 +1,57 @@
+import { z } from 'zod';
+import { label, labels, portNumber, withShortForm } from './fields.js';
+
+const HOST_NAME = /^(?:\*\.)?[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z\d-]*[a-z\d])?)*$/;
+
+const loadBalancer = z
+  .strictObject({
+    mode: z.enum(['http', 'tcp']).default('http').describe('Whether requests or connections are balanced.'),
+    port: portNumber
+      .optional()
+      .describe('The port that the load balancer listens on. Default: its shared HTTP port.'),
+    hosts: z
+      .array(
+        z
+          .string()
+          .max(253)
+          .toLowerCase()
+          .regex(HOST_NAME, { error: 'must be a host name such as shop.example.com or *.example.com' }),
+      )
+      .max(100)
+      .default([])
+      .describe('Only requests for these host names are routed here. Default: any host.'),
+    path: z
+      .string()
+      .max(1024)
+      .regex(/^\/[\w.~%/@:+=-]*$/, 'must be a URL path such as /api')
+      .optional()
+      .describe('Only requests whose path begins with this are routed here.'),
+  })
+  .superRefine(({ mode, port, hosts, path }, context) => {
+    if (mode !== 'tcp') return;
+    const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
+    if (port === undefined) refuse('port', 'is required with mode tcp');
+    if (hosts.length > 0) refuse('hosts', 'needs mode http');
+    if (path !== undefined) refuse('path', 'needs mode http');
+  });
+
+export const port = withShortForm(
+  z.strictObject({
+    name: label
+      .refine(
+        (name) => !/^\d+$/.test(name),
+        'must be a name such as http. For a fixed number write {name: http, hostPort: 8080}',
+      )
+      .describe('The instance finds the number of a port named `http` in `$PORT_HTTP`.'),
+    hostPort: portNumber
+      .optional()
+      .describe("A fixed port on the agent, which must be among the agent's `ports`. Default: any free one."),
+    containerPort: portNumber.optional().describe('The port inside the container that the host port is mapped to.'),
+    protocol: z.enum(['tcp', 'udp']).default('tcp').describe('The transport protocol.'),
+    labels: labels.default({}).describe('Labels of the port, for discovery.'),
+    lb: loadBalancer.optional().describe('Makes `tepui lb` route to this port.'),
+  }),
+  (name) => ({ name }),
+);
+
+export type PortSpec = z.output<typeof port>;

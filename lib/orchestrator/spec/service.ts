@@ -1,0 +1,151 @@
+import { z } from 'zod';
+import { checkFields, container, type ContainerSpec } from './container.js';
+import { label, listOf, megabytes, sandboxPath, seconds, serviceName, share } from './fields.js';
+import type { PortSpec } from './ports.js';
+import { checkProcess, checkWorkload, refuseRepeats, refusing, workloadFields, type Refuse } from './workload.js';
+
+const count = z.int().min(0).max(100_000);
+const never = z.literal('never');
+
+/** Long enough for a load balancer to see that the instance is no longer ready. */
+const BALANCED_DRAIN_SECONDS = 2;
+
+const update = z.strictObject({
+  strategy: z
+    .enum(['rolling', 'canary', 'blue-green'])
+    .default('rolling')
+    .describe(
+      '`rolling` replaces a few instances at a time. `canary` first starts `canaries` new ones, and `blue-green` a whole new set; both then wait for promotion.',
+    ),
+  minHealthy: share.default(1).describe('The share of `instances` that stays healthy throughout, rounded up.'),
+  maxSurge: share.default(0.25).describe('The share of `instances` that may run in addition, rounded up.'),
+  canaries: count.min(1).default(1).describe('How many instances a canary deployment starts first.'),
+  autoPromote: z.boolean().default(false).describe('Promotes as soon as the new instances are ready.'),
+  autoRollback: z.boolean().default(true).describe('Returns to the last good version if the deployment fails.'),
+  stableFor: seconds.default(0).describe('How long a new instance must stay ready before it counts.'),
+  maxFailures: count.default(3).describe('The deployment fails once this many new instances have failed; with 0, never.'),
+  deadline: seconds.default(600).describe('The deployment fails if it makes no progress for this long; with 0, never.'),
+});
+
+const restart = z.strictObject({
+  delay: seconds.default(1).describe('The wait before an instance that failed is started again.'),
+  factor: z.number().min(1).max(100).default(2).describe('Each further failure multiplies the wait by this.'),
+  maxDelay: seconds.default(300).describe('The longest wait.'),
+});
+
+const unreachable = z.strictObject({
+  replaceAfter: z
+    .union([seconds, never])
+    .default(60)
+    .describe('How long an instance may be unreachable before another is started. Stateful instances are never replaced this way.'),
+  forgetAfter: z
+    .union([seconds, never])
+    .default(600)
+    .describe('How long an instance that was replaced stays listed as unreachable.'),
+});
+
+const autoscale = z.strictObject({
+  min: count.min(1).default(1).describe('The fewest instances.'),
+  max: count.min(1).describe('The most instances.'),
+  cpu: share.gt(0).optional().describe('The share of `cpus` that an instance should use on average.'),
+  mem: share.gt(0).optional().describe('The share of `mem` that an instance should use on average.'),
+  interval: seconds.min(0.1).default(15).describe('The time between measurements.'),
+  cooldown: seconds.default(300).describe('How long use must stay low before instances are removed.'),
+});
+
+const volume = z.strictObject({
+  path: sandboxPath.describe('Where the volume appears in the sandbox, such as `data`.'),
+  size: megabytes.min(1).describe('The disk space that is reserved.'),
+});
+
+const fields = z.strictObject({
+  kind: z.literal('service').default('service').describe('What the document describes.'),
+  name: serviceName.describe('The name. Slashes make groups, as in `shop/web`.'),
+  instances: z
+    .union([count, z.literal('per-agent')])
+    .default(1)
+    .describe('How many instances run, or `per-agent` for one on each agent that meets the constraints.'),
+  ...workloadFields,
+  ...checkFields,
+  containerName: label.default('main').describe('The name of the first container of a pod.'),
+  sidecars: listOf(container, 15)
+    .default([])
+    .describe('More containers, which make each instance a pod. They share its ports, network and fate.'),
+  dependsOn: z.array(serviceName).max(256).default([]).describe('Services that must be ready before this one starts.'),
+  update: update.prefault({}).describe('How a new version replaces the old one.'),
+  restart: restart.prefault({}).describe('The back-off after failures.'),
+  unreachable: unreachable.prefault({}).describe("What happens when an instance's agent cannot be reached."),
+  drainDelay: seconds
+    .optional()
+    .describe(
+      `How long an instance runs on after it left discovery, before it is stopped. Default: ${BALANCED_DRAIN_SECONDS}s if a port has \`lb\`, otherwise 0.`,
+    ),
+  maxUnavailable: count.default(1).describe('The disruption budget: how many instances agent drains may take down at once.'),
+  autoscale: autoscale.optional().describe('Sets the number of instances by their use of CPU or memory.'),
+  stateful: z
+    .boolean()
+    .optional()
+    .describe('Gives each instance a stable ordinal and name, and updates them in order. Default: true with `volumes`.'),
+  startOrder: z
+    .enum(['ordered', 'parallel'])
+    .default('ordered')
+    .describe('Whether a stateful instance starts only once the one before it is ready.'),
+  volumes: listOf(volume, 16).default([]).describe('Persistent volumes. Each instance has its own, and returns to them.'),
+});
+
+type Fields = z.output<typeof fields>;
+
+/** Fills in the port of each check that names none. */
+function withCheckPorts<T extends Pick<ContainerSpec, 'health' | 'ready'>>(
+  one: T,
+  ports: readonly PortSpec[],
+  refuse: Refuse,
+): T {
+  const filled = (['health', 'ready'] as const).flatMap((key) => {
+    const check = one[key];
+    if (check === undefined || check.type === 'command') return [];
+    const port = check.port ?? ports[0]?.name;
+    const names = ports.map(({ name }) => name);
+    if (ports.length === 0) refuse([key], `is a check of type ${check.type} and needs a port: add \`ports: [http]\``);
+    else if (!names.some((name) => name === port)) refuse([key, 'port'], `must be one of the ports: ${names.join(', ')}`);
+    return [[key, { ...check, port }] as const];
+  });
+  return { ...one, ...Object.fromEntries(filled) };
+}
+
+function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
+  const { autoscale, update } = spec;
+  const perAgent = spec.instances === 'per-agent';
+  if (!stateful && spec.volumes.length > 0) refuse(['stateful'], 'must be true for a service with volumes');
+  if (stateful && perAgent) refuse(['instances'], 'must be a number for a stateful service');
+  if ((stateful || perAgent) && update.strategy === 'blue-green')
+    refuse(['update', 'strategy'], `cannot be blue-green for a ${stateful ? 'stateful' : 'per-agent'} service`);
+  if (autoscale === undefined) return;
+  if (perAgent) refuse(['autoscale'], 'does not go with instances: per-agent');
+  if (autoscale.max < autoscale.min) refuse(['autoscale', 'max'], `must be at least min, ${autoscale.min}`);
+  if (autoscale.cpu === undefined && autoscale.mem === undefined) refuse(['autoscale'], 'needs a target such as cpu: 70%');
+}
+
+export const serviceSchema = fields.transform((spec, context) => {
+  const refuse = refusing(context);
+  const network = checkWorkload(spec, refuse);
+  const stateful = spec.stateful ?? spec.volumes.length > 0;
+  checkScaling(spec, stateful, refuse);
+  refuseRepeats(spec.volumes.map(({ path }) => path), (i) => ['volumes', i, 'path'], refuse);
+  refuseRepeats([spec.containerName, ...spec.sidecars.map(({ name }) => name)], (i) => ['sidecars', i - 1, 'name'], refuse);
+  if (spec.dependsOn.includes(spec.name)) refuse(['dependsOn'], 'names the service itself');
+  const sidecars = spec.sidecars.map((one, i) => {
+    checkProcess(one, ['sidecars', i], refuse);
+    return withCheckPorts(one, spec.ports, (path, message) => refuse(['sidecars', i, ...path], message));
+  });
+  const role = spec.role ?? (stateful ? 'services' : '*');
+  if (stateful && role === '*') refuse(['role'], 'cannot be * for a stateful service, since nothing can be reserved for it');
+  const drainDelay = spec.drainDelay ?? (spec.ports.some(({ lb }) => lb !== undefined) ? BALANCED_DRAIN_SECONDS : 0);
+  return { ...withCheckPorts(spec, spec.ports, refuse), role, network, stateful, drainDelay, sidecars };
+});
+
+/** A service with its defaults filled in. Durations are in seconds, sizes in megabytes, shares from 0 to 1. */
+export type ServiceSpec = z.output<typeof serviceSchema>;
+
+/** A service as a program writes it. */
+export type ServiceInput = z.input<typeof serviceSchema>;

@@ -1,0 +1,42 @@
+/** What follows from a spec. */
+import type { ContainerSpec } from './container.js';
+import type { Spec } from './parse.js';
+
+/** The containers of an instance or a run, the main one first. More than one make a pod. */
+export function containersOf(spec: Spec): ContainerSpec[] {
+  if (spec.kind === 'job') return [{ ...spec, name: 'main' }];
+  return [{ ...spec, name: spec.containerName }, ...spec.sidecars];
+}
+
+/** `PORT_ADMIN_API` for the port `admin-api`. */
+export function portVariable(name: string): string {
+  return `PORT_${name.toUpperCase().replaceAll('-', '_')}`;
+}
+
+/** The services that a service depends on, or the parents of a job. */
+export function prerequisitesOf(spec: Spec): readonly string[] {
+  return spec.kind === 'job' ? spec.parents : spec.dependsOn;
+}
+
+/** A cycle among specs of one kind, as names with the first repeated at the end. */
+export function findCycle(specs: readonly Spec[]): string[] | undefined {
+  const edges = new Map(specs.map((spec) => [spec.name, prerequisitesOf(spec)]));
+  const finished = new Set<string>();
+  for (const start of edges.keys()) {
+    const trail = [start];
+    const onTrail = new Set(trail);
+    for (let name: string | undefined = start; name !== undefined; name = trail.at(-1)) {
+      const next = edges.get(name)?.find((one) => !finished.has(one));
+      if (next === undefined) {
+        finished.add(name);
+        trail.pop();
+      } else if (onTrail.has(next)) {
+        return [...trail.slice(trail.indexOf(next)), next];
+      } else {
+        trail.push(next);
+        onTrail.add(next);
+      }
+    }
+  }
+  return undefined;
+}
