@@ -29,9 +29,17 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Expands a value whose shape has the format `path`. */
-type ExpandPath = (written: string) => { readonly path: string; readonly problem?: string; readonly warning?: string };
+type ExpandPath = (written: string) => {
+  readonly path: string;
+  readonly problem?: string;
+  readonly warning?: string;
+};
 
-export function coerce(content: unknown, root: Shape, expandPath: ExpandPath = (path) => ({ path })): Coerced {
+export function coerce(
+  content: unknown,
+  root: Shape,
+  expandPath: ExpandPath = (path) => ({ path }),
+): Coerced {
   const problems: Remark[] = [];
   const warnings: Remark[] = [];
 
@@ -44,7 +52,7 @@ export function coerce(content: unknown, root: Shape, expandPath: ExpandPath = (
     const text = value instanceof Unquoted ? value.text : String(value);
     if (alternatives(shape).every(({ type }) => type === 'array')) {
       const items = shape['wholeItems'] === true ? [value] : text.split(',').map((item) => item.trim());
- return walk(items, shape, path, key);
+      return walk(items, shape, path, key);
     }
     const converted = scalar(value instanceof Unquoted ? value.value : value, text, shape, key);
     if (typeof converted !== 'string' || alternativeOf(shape, 'string')?.format !== 'path') return converted;

@@ -49,40 +49,40 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
   if (error !== undefined) {
     if (/^```/m.test(text))
       throw new TepuiError(code, `${name} has Markdown fences: remove the lines with \`\`\``);
-    throw new TepuiError(
-      code,
-      `${name} is not YAML: line ${lineAt(error.pos[0])}: ${syntaxProblem(error)}`,
-    );
+    throw new TepuiError(code, `${name} is not YAML: line ${lineAt(error.pos[0])}: ${syntaxProblem(error)}`);
   }
   const filled = documents.filter(({ contents }) => !isScalar(contents) || contents.value !== null);
   return filled.map((document) => {
-  visit(document, {
-    Scalar(role, scalar) {
-      const { value, source = '', range } = scalar;
-      if (lossy && source.includes('\u{fffd}')) {
+    visit(document, {
+      Scalar(role, scalar) {
+        const { value, source = '', range } = scalar;
+        if (lossy && source.includes('\u{fffd}')) {
+          throw refusal(
+            range?.[0] ?? 0,
+            'the text is not UTF-8 (Latin-1 or Windows-1252?): save the file as UTF-8',
+          );
+        }
+        if (typeof value === 'string' || typeof value === 'symbol') return;
+        scalar.value = role === 'key' ? source : new Unquoted(value, source);
+      },
+      Alias(_, alias) {
+        if (alias.resolve(document) !== undefined) return;
         throw refusal(
-          range?.[0] ?? 0,
-          'the text is not UTF-8 (Latin-1 or Windows-1252?): save the file as UTF-8',
+          alias.range?.[0] ?? 0,
+          'a value that begins with * must be in quotes, or name an anchor',
         );
-      }
-      if (typeof value === 'string' || typeof value === 'symbol') return;
-      scalar.value = role === 'key' ? source : new Unquoted(value, source);
-    },
-    Alias(_, alias) {
-      if (alias.resolve(document) !== undefined) return;
-      throw refusal(alias.range?.[0] ?? 0, 'a value that begins with * must be in quotes, or name an anchor');
-    },
+      },
+    });
+    const lineOf = (path: KeyPath): number | undefined => {
+      const offset = offsetOf(document, path);
+      return offset === undefined ? undefined : lineAt(offset);
+    };
+    try {
+      return { name, firstLine: lineAt(document.range[0]), content: document.toJS() as unknown, lineOf };
+    } catch (cause) {
+      throw new TepuiError(code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
+    }
   });
-  const lineOf = (path: KeyPath): number | undefined => {
-    const offset = offsetOf(document, path);
-    return offset === undefined ? undefined : lineAt(offset);
-  };
-  try {
-    return { name, firstLine: lineAt(document.range[0]), content: document.toJS() as unknown, lineOf };
-  } catch (cause) {
-    throw new TepuiError(code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
-  }
-});
 }
 
 /** Reads without asking for the size first: the file may be a pipe. */
@@ -109,7 +109,11 @@ function readBytes(name: string, { code, noun }: Purpose): Buffer {
  * Finds the encoding as YAML 1.2 does, by the byte order mark or the zero byte of the first character. Single-byte
  * encodings cannot be told apart, so their characters are not guessed: `lossy` says that some became U+FFFD.
  */
-function decode(name: string, bytes: Buffer, { code, noun }: Purpose): { readonly text: string; readonly lossy: boolean } {
+function decode(
+  name: string,
+  bytes: Buffer,
+  { code, noun }: Purpose,
+): { readonly text: string; readonly lossy: boolean } {
   const start = bytes.toString('hex', 0, 4);
   let encoding = 'utf-8';
   if (/^(?:fffe|..00)/.test(start)) encoding = 'utf-16le';

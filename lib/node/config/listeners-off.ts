@@ -1,4 +1,12 @@
-import { Unquoted, childOf, definedKeys, isBlank, isRecord, wordsIn, type Shape } from '../../documents/index.js';
+import {
+  Unquoted,
+  childOf,
+  definedKeys,
+  isBlank,
+  isRecord,
+  wordsIn,
+  type Shape,
+} from '../../documents/index.js';
 
 const FALSE = /^(?:false|no|n|off|0)$/i;
 
@@ -20,4 +28,3 @@ export function withListenersOff(content: unknown, root: Shape): unknown {
     listen: { ...listen, ...Object.fromEntries(off.map((key) => [key, 'off'])) },
   };
 }
-

@@ -1,7 +1,16 @@
 import type { z } from 'zod';
 import { TepuiError } from '../../base/index.js';
 import type { CliIo } from '../../cli/index.js';
-import { coerce, isBlank, isRecord, keyed, problemsOf, shapeOf, type KeyPath, type Problem } from '../../documents/index.js';
+import {
+  coerce,
+  isBlank,
+  isRecord,
+  keyed,
+  problemsOf,
+  shapeOf,
+  type KeyPath,
+  type Problem,
+} from '../../documents/index.js';
 import { readConfigFile, type ConfigFile } from './file.js';
 import { withListenersOff } from './listeners-off.js';
 import { expandPath, type Environment } from './paths.js';

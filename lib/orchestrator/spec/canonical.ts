@@ -11,13 +11,30 @@ export function canonicalJson(value: unknown): string {
 
 /** The keys that running instances do not depend on. */
 const CHANGED_IN_PLACE: ReadonlySet<string> = new Set<keyof ServiceSpec>([
-  'instances', 'description', 'annotations', 'dependsOn', 'update', 'restart', 'unreachable', 'drainDelay',
-  'maxUnavailable', 'autoscale', 'startOrder', 'affinity', 'spread', 'packing', 'priority', 'preempt',
+  'instances',
+  'description',
+  'annotations',
+  'dependsOn',
+  'update',
+  'restart',
+  'unreachable',
+  'drainDelay',
+  'maxUnavailable',
+  'autoscale',
+  'startOrder',
+  'affinity',
+  'spread',
+  'packing',
+  'priority',
+  'preempt',
 ]);
 
 /** Equal for two specs if the instances of one can keep running under the other. */
 export function instanceHash(spec: ServiceSpec): string {
   const kept = Object.entries(spec).filter(([key]) => !CHANGED_IN_PLACE.has(key));
   const ports = spec.ports.map((port) => ({ ...port, lb: undefined }));
-  return createHash('sha256').update(canonicalJson({ ...Object.fromEntries(kept), ports })).digest('hex').slice(0, 16);
+  return createHash('sha256')
+    .update(canonicalJson({ ...Object.fromEntries(kept), ports }))
+    .digest('hex')
+    .slice(0, 16);
 }

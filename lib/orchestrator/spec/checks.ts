@@ -21,13 +21,18 @@ type Probe = z.output<z.ZodObject<typeof probe>>;
 type ProbeType = NonNullable<Probe['type']>;
 
 function withType<T extends Probe>(check: T, context: z.RefinementCtx): T & { type: ProbeType } {
-  const type = check.type ?? (check.command !== undefined ? 'command' : check.path !== undefined ? 'http' : 'tcp');
+  const type =
+    check.type ?? (check.command !== undefined ? 'command' : check.path !== undefined ? 'http' : 'tcp');
   const isHttp = type === 'http' || type === 'https';
-  const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
-  if (type === 'command' && check.command === undefined) refuse('command', 'is required by a check of type command');
-  if (type !== 'command' && check.command !== undefined) refuse('command', `does not belong to a check of type ${type}`);
+  const refuse = (key: string, message: string): void =>
+    context.addIssue({ code: 'custom', path: [key], message });
+  if (type === 'command' && check.command === undefined)
+    refuse('command', 'is required by a check of type command');
+  if (type !== 'command' && check.command !== undefined)
+    refuse('command', `does not belong to a check of type ${type}`);
   if (!isHttp && check.path !== undefined) refuse('path', `does not belong to a check of type ${type}`);
-  if (type === 'command' && check.port !== undefined) refuse('port', 'does not belong to a check of type command');
+  if (type === 'command' && check.port !== undefined)
+    refuse('port', 'does not belong to a check of type command');
   return { ...check, type, ...(isHttp ? { path: check.path ?? '/' } : {}) };
 }
 

@@ -1,12 +1,27 @@
 /** What one process of an instance or a run is made of. */
 import { z } from 'zod';
 import { healthCheck, readinessCheck } from './checks.js';
-import { command, cpus, label, line, listOf, megabytes, sandboxPath, seconds, text, variableName, withShortForm } from './fields.js';
+import {
+  command,
+  cpus,
+  label,
+  line,
+  listOf,
+  megabytes,
+  sandboxPath,
+  seconds,
+  text,
+  variableName,
+  withShortForm,
+} from './fields.js';
 
 const uri = withShortForm(
   z.strictObject({
     uri: line
-      .regex(/^(?:https?:\/\/|file:\/\/|\/)/i, 'must be an http, https or file URI, or an absolute path on the agent')
+      .regex(
+        /^(?:https?:\/\/|file:\/\/|\/)/i,
+        'must be an http, https or file URI, or an absolute path on the agent',
+      )
       .describe('An `http:`, `https:` or `file:` URI, or an absolute path on the agent.'),
     path: sandboxPath.optional().describe("The file's path in the sandbox. Default: the URI's last part."),
     extract: z.boolean().default(true).describe('Whether an archive is unpacked.'),
@@ -42,10 +57,20 @@ const unlimited = z.literal('unlimited');
 export const processFields = {
   command: command
     .optional()
-    .describe("A command line for `/bin/sh`, or a list of the program and its arguments. It replaces an image's entrypoint."),
-  image: line.regex(/^\S+$/, 'must not contain spaces').optional().describe('A container image, such as `nginx:1.27`.'),
-  args: listOf(text, 1000).optional().describe("Arguments for the image's entrypoint, in place of `command`."),
-  pull: z.enum(['missing', 'always']).default('missing').describe('When the agent asks the registry for the image.'),
+    .describe(
+      "A command line for `/bin/sh`, or a list of the program and its arguments. It replaces an image's entrypoint.",
+    ),
+  image: line
+    .regex(/^\S+$/, 'must not contain spaces')
+    .optional()
+    .describe('A container image, such as `nginx:1.27`.'),
+  args: listOf(text, 1000)
+    .optional()
+    .describe("Arguments for the image's entrypoint, in place of `command`."),
+  pull: z
+    .enum(['missing', 'always'])
+    .default('missing')
+    .describe('When the agent asks the registry for the image.'),
   user: line.optional().describe("The Unix user. Default: the image's user, or the agent's."),
   cpus: cpus.default(0.1).describe('The CPUs that are set aside.'),
   mem: megabytes.min(1).default(128).describe('The memory that is set aside.'),
@@ -72,10 +97,20 @@ export const processFields = {
     .describe('Environment variables whose values are secrets: the variable, then the name of the secret.'),
   uris: listOf(uri, 256).default([]).describe('Files that are fetched into the sandbox before the start.'),
   files: listOf(file, 64).default([]).describe('Files that are rendered into the sandbox before the start.'),
-  mounts: listOf(mount, 64).default([]).describe('Directories to mount, as `SOURCE:PATH` or `SOURCE:PATH:ro`.'),
-  privileged: z.boolean().default(false).describe('Whether the container is privileged. The agent must allow it.'),
+  mounts: listOf(mount, 64)
+    .default([])
+    .describe('Directories to mount, as `SOURCE:PATH` or `SOURCE:PATH:ro`.'),
+  privileged: z
+    .boolean()
+    .default(false)
+    .describe('Whether the container is privileged. The agent must allow it.'),
   capabilities: z
-    .array(z.string().toUpperCase().regex(/^[A-Z_]+$/, 'must be a capability such as NET_RAW'))
+    .array(
+      z
+        .string()
+        .toUpperCase()
+        .regex(/^[A-Z_]+$/, 'must be a capability such as NET_RAW'),
+    )
     .max(64)
     .optional()
     .describe("Linux capabilities, in place of a container's default ones."),
@@ -85,10 +120,14 @@ export const processFields = {
 export const checkFields = {
   health: healthCheck
     .optional()
-    .describe('A check whose failure replaces the instance. Short forms: a path such as `/health`, or `tcp`.'),
+    .describe(
+      'A check whose failure replaces the instance. Short forms: a path such as `/health`, or `tcp`.',
+    ),
   ready: readinessCheck
     .optional()
-    .describe('A check that must pass for the instance to get traffic and for a rollout to go on. Short forms as for `health`.'),
+    .describe(
+      'A check that must pass for the instance to get traffic and for a rollout to go on. Short forms as for `health`.',
+    ),
 };
 
 export const container = z.strictObject({

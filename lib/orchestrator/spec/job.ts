@@ -22,14 +22,31 @@ const fields = z.strictObject({
     .refine((zone) => zone === 'UTC' || isTimeZone(zone), 'must be a time zone such as Europe/Berlin or UTC')
     .default('UTC')
     .describe('The time zone of the schedule.'),
-  parents: z.array(jobName).max(256).default([]).describe('It runs each time all of these jobs have succeeded.'),
+  parents: z
+    .array(jobName)
+    .max(256)
+    .default([])
+    .describe('It runs each time all of these jobs have succeeded.'),
   manual: z.boolean().default(false).describe('The job runs only when it is started by hand.'),
   paused: z.boolean().default(false).describe('The schedule and the parents start no runs.'),
-  count: z.int().min(1).max(10_000).default(1).describe('The number of tasks in a run. Above 1 it is an array job.'),
-  parallelism: z.int().min(1).max(10_000).optional().describe('How many tasks of a run may run at once. Default: all.'),
+  count: z
+    .int()
+    .min(1)
+    .max(10_000)
+    .default(1)
+    .describe('The number of tasks in a run. Above 1 it is an array job.'),
+  parallelism: z
+    .int()
+    .min(1)
+    .max(10_000)
+    .optional()
+    .describe('How many tasks of a run may run at once. Default: all.'),
   retries: z.int().min(0).max(1000).default(0).describe('How often a task that failed is tried again.'),
   retryDelay: seconds.default(10).describe('The wait before a retry.'),
-  timeLimit: seconds.gt(0).optional().describe('An attempt that runs longer is killed, and counts as failed.'),
+  timeLimit: seconds
+    .gt(0)
+    .optional()
+    .describe('An attempt that runs longer is killed, and counts as failed.'),
   overlap: z
     .enum(['skip', 'queue', 'replace', 'allow'])
     .default('skip')
@@ -38,14 +55,18 @@ const fields = z.strictObject({
     .enum(['skip', 'latest', 'all'])
     .default('latest')
     .describe('Which runs are made up for when they could not start within `startDeadline`.'),
-  startDeadline: seconds.gt(0).default(60).describe('A scheduled run that is later than this counts as missed.'),
+  startDeadline: seconds
+    .gt(0)
+    .default(60)
+    .describe('A scheduled run that is later than this counts as missed.'),
   history: z.int().min(1).max(1000).default(20).describe('How many finished runs are kept.'),
   ...workloadFields,
 });
 
 export const jobSchema = fields.transform((spec, context) => {
   const refuse = refusing(context);
-  if (spec.schedule !== undefined && spec.parents.length > 0) refuse(['parents'], 'do not go with a schedule: remove one');
+  if (spec.schedule !== undefined && spec.parents.length > 0)
+    refuse(['parents'], 'do not go with a schedule: remove one');
   if (spec.parents.includes(spec.name)) refuse(['parents'], 'name the job itself');
   refuseRepeats(spec.parents, (i) => ['parents', i], refuse);
   return { ...spec, role: spec.role ?? '*', network: checkWorkload(spec, refuse) };

@@ -16,17 +16,27 @@ export function shapeOfKind(kind: Spec['kind']): Shape {
   return (shapes[kind] ??= shapeOf(SCHEMAS[kind]));
 }
 
-export type Checked = { readonly spec: Spec; readonly problems?: never } | { readonly spec?: never; readonly problems: readonly Problem[] };
+export type Checked =
+  | { readonly spec: Spec; readonly problems?: never }
+  | { readonly spec?: never; readonly problems: readonly Problem[] };
 
 /** Validates a spec and fills in its defaults. Checking the result again changes nothing. */
 export function checkSpec(value: unknown): Checked {
   const kind = (isRecord(value) ? value['kind'] : undefined) ?? 'service';
-  if (kind !== 'service' && kind !== 'job') return { problems: [{ path: ['kind'], text: 'must be service or job' }] };
+  if (kind !== 'service' && kind !== 'job')
+    return { problems: [{ path: ['kind'], text: 'must be service or job' }] };
   const result = SCHEMAS[kind].safeParse(value, { reportInput: true });
   if (!result.success) return { problems: problemsOf(result.error.issues, shapeOfKind(kind)) };
   const bytes = Buffer.byteLength(canonicalJson(result.data));
   if (bytes <= MAX_SPEC_BYTES) return { spec: result.data };
-  return { problems: [{ path: [], text: `the spec has ${bytes} bytes; the limit is ${MAX_SPEC_BYTES}. Move large files to uris` }] };
+  return {
+    problems: [
+      {
+        path: [],
+        text: `the spec has ${bytes} bytes; the limit is ${MAX_SPEC_BYTES}. Move large files to uris`,
+      },
+    ],
+  };
 }
 
 const MAX_PROBLEMS_SHOWN = 20;
@@ -36,7 +46,10 @@ export function parseSpec(input: unknown): Spec {
   const value = typeof input === 'string' ? fromJson(input) : input;
   const { spec, problems } = checkSpec(value);
   if (spec !== undefined) return spec;
-  const name = isRecord(value) && typeof value['name'] === 'string' ? JSON.stringify(value['name'].slice(0, 200)) : 'the spec';
+  const name =
+    isRecord(value) && typeof value['name'] === 'string'
+      ? JSON.stringify(value['name'].slice(0, 200))
+      : 'the spec';
   const shown = problems.slice(0, MAX_PROBLEMS_SHOWN).map(keyed);
   throw new TepuiError('INVALID_ARGUMENT', `${name}: ${shown.join('; ')}`, { fields: { problems: shown } });
 }

@@ -1,5 +1,6 @@
 /** Where instances and runs may go. */
 import { z } from 'zod';
+import { constraintFault } from '../../client/placement/constraints.js';
 import { line, listOf, serviceName, withShortForm } from './fields.js';
 
 const OPERATORS = ['UNIQUE', 'CLUSTER', 'GROUP_BY', 'LIKE', 'UNLIKE', 'MAX_PER', 'IS'] as const;
@@ -10,44 +11,48 @@ const value = line
   .optional()
   .describe('A regular expression for LIKE and UNLIKE, a number for MAX_PER and GROUP_BY, otherwise text.');
 
-type Operator = (typeof OPERATORS)[number];
-
-function valueFault(operator: Operator, value: string | undefined): string | undefined {
-  if (value === undefined)
-    return ['LIKE', 'UNLIKE', 'MAX_PER', 'IS'].includes(operator) ? `is required by ${operator}` : undefined;
-  if (operator === 'UNIQUE') return 'does not belong to UNIQUE';
-  if (operator === 'MAX_PER' || operator === 'GROUP_BY')
-    return /^[1-9]\d{0,8}$/.test(value) ? undefined : `must be a whole number above 0 for ${operator}`;
-  return undefined;
-}
-
-function checkValue(rule: { operator?: Operator | undefined; value?: string | undefined }, context: z.RefinementCtx): void {
-  const message = rule.operator && valueFault(rule.operator, rule.value);
-  if (message !== undefined) context.addIssue({ code: 'custom', path: ['value'], message });
+function checkRule(
+  { field, operator, value }: Partial<Record<'field' | 'operator' | 'value', string | undefined>>,
+  context: z.RefinementCtx,
+): void {
+  const message =
+    field === undefined || operator === undefined ? null : constraintFault({ field, operator, value });
+  if (message !== null) context.addIssue({ code: 'custom', message });
 }
 
 /** `rack LIKE a.*`, or with colons as in Marathon's UI. */
 function expand(short: string): object {
-  const [, field, operator, value] = /^([^\s:]+)(?:[\s:]+([^\s:]+)(?:[\s:]\s*(.+))?)?$/s.exec(short.trim()) ?? [];
+  const [, field, operator, value] =
+    /^([^\s:]+)(?:[\s:]+([^\s:]+)(?:[\s:]\s*(.+))?)?$/s.exec(short.trim()) ?? [];
   return { field, operator: operator?.toUpperCase(), value };
 }
 
-const constraint = withShortForm(z.strictObject({ field, operator, value }).superRefine(checkValue), expand);
+const constraint = withShortForm(z.strictObject({ field, operator, value }).superRefine(checkRule), expand);
 
 const affinity = withShortForm(
   z
     .strictObject({
       field: field.optional(),
-      operator: operator.optional(),
+      operator: z
+        .enum(['IS', 'LIKE', 'UNLIKE'])
+        .optional()
+        .describe('How the field is compared with the value.'),
       value,
-      service: serviceName.optional().describe('In place of a rule: agents that run an instance of this service.'),
-      weight: z.int().min(-100).max(100).default(50).describe('How much it counts. A negative weight avoids.'),
+      service: serviceName
+        .optional()
+        .describe('In place of a rule: agents that run an instance of this service.'),
+      weight: z
+        .int()
+        .min(-100)
+        .max(100)
+        .default(50)
+        .describe('How much it counts. A negative weight avoids.'),
     })
     .superRefine((rule, context) => {
       const parts = [rule.field, rule.operator].filter((part) => part !== undefined).length;
       if (parts !== (rule.service === undefined ? 2 : 0))
         context.addIssue({ code: 'custom', message: 'needs either field and operator, or service' });
-      checkValue(rule, context);
+      checkRule(rule, context);
     }),
   expand,
 );
@@ -56,7 +61,9 @@ export const placement = {
   constraints: listOf(constraint, 64)
     .default([])
     .describe('Rules that an agent must meet, such as `hostname UNIQUE` or `rack LIKE a.*`.'),
-  affinity: listOf(affinity, 64).default([]).describe('Rules that make an agent preferred, but not required.'),
+  affinity: listOf(affinity, 64)
+    .default([])
+    .describe('Rules that make an agent preferred, but not required.'),
   spread: z
     .array(line)
     .max(8)

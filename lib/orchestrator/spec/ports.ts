@@ -29,7 +29,8 @@ const loadBalancer = z
   })
   .superRefine(({ mode, port, hosts, path }, context) => {
     if (mode !== 'tcp') return;
-    const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
+    const refuse = (key: string, message: string): void =>
+      context.addIssue({ code: 'custom', path: [key], message });
     if (port === undefined) refuse('port', 'is required with mode tcp');
     if (hosts.length > 0) refuse('hosts', 'needs mode http');
     if (path !== undefined) refuse('path', 'needs mode http');
@@ -46,7 +47,9 @@ export const port = withShortForm(
     hostPort: portNumber
       .optional()
       .describe("A fixed port on the agent, which must be among the agent's `ports`. Default: any free one."),
-    containerPort: portNumber.optional().describe('The port inside the container that the host port is mapped to.'),
+    containerPort: portNumber
+      .optional()
+      .describe('The port inside the container that the host port is mapped to.'),
     protocol: z.enum(['tcp', 'udp']).default('tcp').describe('The transport protocol.'),
     labels: labels.default({}).describe('Labels of the port, for discovery.'),
     lb: loadBalancer.optional().describe('Makes `tepui lb` route to this port.'),

@@ -2,7 +2,14 @@ import { z } from 'zod';
 import { checkFields, container, type ContainerSpec } from './container.js';
 import { label, listOf, megabytes, sandboxPath, seconds, serviceName, share } from './fields.js';
 import type { PortSpec } from './ports.js';
-import { checkProcess, checkWorkload, refuseRepeats, refusing, workloadFields, type Refuse } from './workload.js';
+import {
+  checkProcess,
+  checkWorkload,
+  refuseRepeats,
+  refusing,
+  workloadFields,
+  type Refuse,
+} from './workload.js';
 
 const count = z.int().min(0).max(100_000);
 const never = z.literal('never');
@@ -17,14 +24,23 @@ const update = z.strictObject({
     .describe(
       '`rolling` replaces a few instances at a time. `canary` first starts `canaries` new ones, and `blue-green` a whole new set; both then wait for promotion.',
     ),
-  minHealthy: share.default(1).describe('The share of `instances` that stays healthy throughout, rounded up.'),
+  minHealthy: share
+    .default(1)
+    .describe('The share of `instances` that stays healthy throughout, rounded up.'),
   maxSurge: share.default(0.25).describe('The share of `instances` that may run in addition, rounded up.'),
   canaries: count.min(1).default(1).describe('How many instances a canary deployment starts first.'),
   autoPromote: z.boolean().default(false).describe('Promotes as soon as the new instances are ready.'),
-  autoRollback: z.boolean().default(true).describe('Returns to the last good version if the deployment fails.'),
+  autoRollback: z
+    .boolean()
+    .default(true)
+    .describe('Returns to the last good version if the deployment fails.'),
   stableFor: seconds.default(0).describe('How long a new instance must stay ready before it counts.'),
-  maxFailures: count.default(3).describe('The deployment fails once this many new instances have failed; with 0, never.'),
-  deadline: seconds.default(600).describe('The deployment fails if it makes no progress for this long; with 0, never.'),
+  maxFailures: count
+    .default(3)
+    .describe('The deployment fails once this many new instances have failed; with 0, never.'),
+  deadline: seconds
+    .default(600)
+    .describe('The deployment fails if it makes no progress for this long; with 0, never.'),
 });
 
 const restart = z.strictObject({
@@ -37,7 +53,9 @@ const unreachable = z.strictObject({
   replaceAfter: z
     .union([seconds, never])
     .default(60)
-    .describe('How long an instance may be unreachable before another is started. Stateful instances are never replaced this way.'),
+    .describe(
+      'How long an instance may be unreachable before another is started. Stateful instances are never replaced this way.',
+    ),
   forgetAfter: z
     .union([seconds, never])
     .default(600)
@@ -71,7 +89,11 @@ const fields = z.strictObject({
   sidecars: listOf(container, 15)
     .default([])
     .describe('More containers, which make each instance a pod. They share its ports, network and fate.'),
-  dependsOn: z.array(serviceName).max(256).default([]).describe('Services that must be ready before this one starts.'),
+  dependsOn: z
+    .array(serviceName)
+    .max(256)
+    .default([])
+    .describe('Services that must be ready before this one starts.'),
   update: update.prefault({}).describe('How a new version replaces the old one.'),
   restart: restart.prefault({}).describe('The back-off after failures.'),
   unreachable: unreachable.prefault({}).describe("What happens when an instance's agent cannot be reached."),
@@ -80,17 +102,23 @@ const fields = z.strictObject({
     .describe(
       `How long an instance runs on after it left discovery, before it is stopped. Default: ${BALANCED_DRAIN_SECONDS}s if a port has \`lb\`, otherwise 0.`,
     ),
-  maxUnavailable: count.default(1).describe('The disruption budget: how many instances agent drains may take down at once.'),
+  maxUnavailable: count
+    .default(1)
+    .describe('The disruption budget: how many instances agent drains may take down at once.'),
   autoscale: autoscale.optional().describe('Sets the number of instances by their use of CPU or memory.'),
   stateful: z
     .boolean()
     .optional()
-    .describe('Gives each instance a stable ordinal and name, and updates them in order. Default: true with `volumes`.'),
+    .describe(
+      'Gives each instance a stable ordinal and name, and updates them in order. Default: true with `volumes`.',
+    ),
   startOrder: z
     .enum(['ordered', 'parallel'])
     .default('ordered')
     .describe('Whether a stateful instance starts only once the one before it is ready.'),
-  volumes: listOf(volume, 16).default([]).describe('Persistent volumes. Each instance has its own, and returns to them.'),
+  volumes: listOf(volume, 16)
+    .default([])
+    .describe('Persistent volumes. Each instance has its own, and returns to them.'),
 });
 
 type Fields = z.output<typeof fields>;
@@ -106,8 +134,10 @@ function withCheckPorts<T extends Pick<ContainerSpec, 'health' | 'ready'>>(
     if (check === undefined || check.type === 'command') return [];
     const port = check.port ?? ports[0]?.name;
     const names = ports.map(({ name }) => name);
-    if (ports.length === 0) refuse([key], `is a check of type ${check.type} and needs a port: add \`ports: [http]\``);
-    else if (!names.some((name) => name === port)) refuse([key, 'port'], `must be one of the ports: ${names.join(', ')}`);
+    if (ports.length === 0)
+      refuse([key], `is a check of type ${check.type} and needs a port: add \`ports: [http]\``);
+    else if (!names.some((name) => name === port))
+      refuse([key, 'port'], `must be one of the ports: ${names.join(', ')}`);
     return [[key, { ...check, port }] as const];
   });
   return { ...one, ...Object.fromEntries(filled) };
@@ -119,11 +149,15 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
   if (!stateful && spec.volumes.length > 0) refuse(['stateful'], 'must be true for a service with volumes');
   if (stateful && perAgent) refuse(['instances'], 'must be a number for a stateful service');
   if ((stateful || perAgent) && update.strategy === 'blue-green')
-    refuse(['update', 'strategy'], `cannot be blue-green for a ${stateful ? 'stateful' : 'per-agent'} service`);
+    refuse(
+      ['update', 'strategy'],
+      `cannot be blue-green for a ${stateful ? 'stateful' : 'per-agent'} service`,
+    );
   if (autoscale === undefined) return;
   if (perAgent) refuse(['autoscale'], 'does not go with instances: per-agent');
   if (autoscale.max < autoscale.min) refuse(['autoscale', 'max'], `must be at least min, ${autoscale.min}`);
-  if (autoscale.cpu === undefined && autoscale.mem === undefined) refuse(['autoscale'], 'needs a target such as cpu: 70%');
+  if (autoscale.cpu === undefined && autoscale.mem === undefined)
+    refuse(['autoscale'], 'needs a target such as cpu: 70%');
 }
 
 export const serviceSchema = fields.transform((spec, context) => {
@@ -131,16 +165,26 @@ export const serviceSchema = fields.transform((spec, context) => {
   const network = checkWorkload(spec, refuse);
   const stateful = spec.stateful ?? spec.volumes.length > 0;
   checkScaling(spec, stateful, refuse);
-  refuseRepeats(spec.volumes.map(({ path }) => path), (i) => ['volumes', i, 'path'], refuse);
-  refuseRepeats([spec.containerName, ...spec.sidecars.map(({ name }) => name)], (i) => ['sidecars', i - 1, 'name'], refuse);
+  refuseRepeats(
+    spec.volumes.map(({ path }) => path),
+    (i) => ['volumes', i, 'path'],
+    refuse,
+  );
+  refuseRepeats(
+    [spec.containerName, ...spec.sidecars.map(({ name }) => name)],
+    (i) => ['sidecars', i - 1, 'name'],
+    refuse,
+  );
   if (spec.dependsOn.includes(spec.name)) refuse(['dependsOn'], 'names the service itself');
   const sidecars = spec.sidecars.map((one, i) => {
     checkProcess(one, ['sidecars', i], refuse);
     return withCheckPorts(one, spec.ports, (path, message) => refuse(['sidecars', i, ...path], message));
   });
   const role = spec.role ?? (stateful ? 'services' : '*');
-  if (stateful && role === '*') refuse(['role'], 'cannot be * for a stateful service, since nothing can be reserved for it');
-  const drainDelay = spec.drainDelay ?? (spec.ports.some(({ lb }) => lb !== undefined) ? BALANCED_DRAIN_SECONDS : 0);
+  if (stateful && role === '*')
+    refuse(['role'], 'cannot be * for a stateful service, since nothing can be reserved for it');
+  const drainDelay =
+    spec.drainDelay ?? (spec.ports.some(({ lb }) => lb !== undefined) ? BALANCED_DRAIN_SECONDS : 0);
   return { ...withCheckPorts(spec, spec.ports, refuse), role, network, stateful, drainDelay, sidecars };
 });
 

@@ -14,9 +14,13 @@ export const workloadFields = {
       if (message !== null) context.addIssue({ code: 'custom', message });
     })
     .optional()
-    .describe('The role whose quota and reservations it uses. Default: `*`, or `services` for a stateful service.'),
+    .describe(
+      'The role whose quota and reservations it uses. Default: `*`, or `services` for a stateful service.',
+    ),
   labels: labels.default({}).describe('Labels, which its tasks carry too.'),
-  annotations: labels.default({}).describe('Notes for tools. Tasks do not see them, and a change restarts nothing.'),
+  annotations: labels
+    .default({})
+    .describe('Notes for tools. Tasks do not see them, and a change restarts nothing.'),
   ...processFields,
   ports: z.array(port).max(64).default([]).describe('Named ports. A name alone asks for any free port.'),
   network: line
@@ -36,16 +40,24 @@ export function refusing(context: z.RefinementCtx): Refuse {
 }
 
 /** Refuses each value that appeared earlier in the list. */
-export function refuseRepeats(values: readonly unknown[], pathOf: (index: number) => Path, refuse: Refuse): void {
+export function refuseRepeats(
+  values: readonly unknown[],
+  pathOf: (index: number) => Path,
+  refuse: Refuse,
+): void {
   for (const [index, value] of values.entries()) {
-    if (value !== undefined && values.indexOf(value) < index) refuse(pathOf(index), `${JSON.stringify(value)} appears twice`);
+    if (value !== undefined && values.indexOf(value) < index)
+      refuse(pathOf(index), `${JSON.stringify(value)} appears twice`);
   }
 }
 
 export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse: Refuse): void {
   if (one.command === undefined && one.image === undefined) refuse(at, 'needs a command or an image');
   if (one.args !== undefined && (one.image === undefined || one.command !== undefined))
-    refuse([...at, 'args'], "are for an image's entrypoint. With a command, write `command: [program, argument]`");
+    refuse(
+      [...at, 'args'],
+      "are for an image's entrypoint. With a command, write `command: [program, argument]`",
+    );
   if (one.privileged && one.image === undefined) refuse([...at, 'privileged'], 'needs an image');
   for (const name of ['cpus', 'mem'] as const) {
     const limit = one.limits[name];
@@ -55,7 +67,11 @@ export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse:
   for (const name of Object.keys(one.secrets)) {
     if (Object.hasOwn(one.env, name)) refuse([...at, 'secrets', name], 'is also set in env: remove one');
   }
-  refuseRepeats(one.files.map(({ path }) => path), (i) => [...at, 'files', i, 'path'], refuse);
+  refuseRepeats(
+    one.files.map(({ path }) => path),
+    (i) => [...at, 'files', i, 'path'],
+    refuse,
+  );
 }
 
 /** Checks the process and the ports, and returns the network with its default. */
@@ -63,7 +79,11 @@ export function checkWorkload(spec: Workload, refuse: Refuse): string {
   checkProcess(spec, [], refuse);
   const { ports } = spec;
   const network = spec.network ?? (ports.some((one) => one.containerPort !== undefined) ? 'bridge' : 'host');
-  refuseRepeats(ports.map(({ name }) => name), (i) => ['ports', i, 'name'], refuse);
+  refuseRepeats(
+    ports.map(({ name }) => name),
+    (i) => ['ports', i, 'name'],
+    refuse,
+  );
   refuseRepeats(
     ports.map(({ hostPort, protocol }) => hostPort && `${hostPort}/${protocol}`),
     (i) => ['ports', i, 'hostPort'],
