@@ -7,4 +7,5 @@ export { checkSpec, parseSpec, type Spec } from './parse.js';
 export type { Affinity, Constraint } from './placement.js';
 export type { PortSpec } from './ports.js';
 export type { ServiceInput, ServiceSpec } from './service.js';
+export { renderSpec, type TemplateContext } from './templates.js';
 export { containersOf, findCycle, portVariable, prerequisitesOf } from './views.js';

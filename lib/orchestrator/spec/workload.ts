@@ -5,6 +5,7 @@ import { processFields, type ContainerSpec } from './container.js';
 import { labels, line, text } from './fields.js';
 import { placement } from './placement.js';
 import { port } from './ports.js';
+import { templateFault } from './templates.js';
 
 export const workloadFields = {
   description: text.optional().describe('Free text for people.'),
@@ -66,6 +67,10 @@ export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse:
   }
   for (const name of Object.keys(one.secrets)) {
     if (Object.hasOwn(one.env, name)) refuse([...at, 'secrets', name], 'is also set in env: remove one');
+  }
+  for (const [i, file] of one.files.entries()) {
+    const fault = file.template ? templateFault(file.content) : null;
+    if (fault !== null) refuse([...at, 'files', i, 'content'], fault);
   }
   refuseRepeats(
     one.files.map(({ path }) => path),
