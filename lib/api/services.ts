@@ -1,3 +1,4 @@
+import type { Action } from '../auth/index.js';
 import {
   agentService,
   catalogService,
@@ -17,14 +18,14 @@ type AnyMethods = Readonly<Record<string, Method<unknown, unknown, Shape>>>;
 /** A gRPC service, and what each of its methods does, as `subject.verb`. */
 export interface ServiceRow {
   readonly service: Service<AnyMethods>;
-  readonly actions: Readonly<Record<string, string>>;
+  readonly actions: Readonly<Record<string, Action>>;
 }
 
 export interface ServedService extends ServiceRow {
   readonly handlers: Handlers<AnyMethods>;
 }
 
-function row<M>(service: Service<M>, actions: Readonly<Record<keyof M, string>>): ServiceRow {
+function row<M>(service: Service<M>, actions: Readonly<Record<keyof M, Action>>): ServiceRow {
   return { service: service as Service<AnyMethods>, actions };
 }
 
@@ -33,8 +34,8 @@ export const SERVICES: readonly ServiceRow[] = [
   row(agentService, { connect: 'agent.register' }),
   row(schedulerService, { connect: 'framework.call', call: 'framework.call' }),
   row(coordinationService, {
-    openSession: 'tree.read',
-    closeSession: 'tree.read',
+    openSession: 'session.open',
+    closeSession: 'session.open',
     read: 'tree.read',
     write: 'tree.write',
   }),
@@ -46,7 +47,7 @@ export const SERVICES: readonly ServiceRow[] = [
     killTask: 'task.kill',
     teardownFramework: 'framework.teardown',
     removeAgent: 'agent.remove',
-    transferLeadership: 'member.update',
+    transferLeadership: 'leader.transfer',
     changeMembers: 'member.update',
     restore: 'snapshot.restore',
     events: 'state.read',
@@ -56,7 +57,7 @@ export const SERVICES: readonly ServiceRow[] = [
     call: 'operator.call',
     subscribe: 'state.read',
     listRoles: 'role.read',
-    explain: 'role.read',
+    explain: 'state.read',
   }),
   row(relayService, { callAgent: 'agent.call' }),
   row(catalogService, { list: 'service.read', watch: 'service.read' }),

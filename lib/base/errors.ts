@@ -88,6 +88,7 @@ export type ErrorCode =
   | 'SNAPSHOT_DAMAGED'
   | 'TLS'
   | 'UNAUTHENTICATED'
+  | 'PERMISSION_DENIED'
   | 'INTERNAL';
 
 export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
@@ -458,8 +459,14 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   },
   UNAUTHENTICATED: {
     certainty: 'not-done',
-    meaning: "A master or agent connected without a certificate from the cluster's CA.",
-    remedy: 'Present a certificate that the cluster trusts.',
+    meaning: 'The token, password or certificate is missing, wrong, expired or revoked.',
+    remedy:
+      "Give a valid token with TEPUI_TOKEN or --token. Masters and agents need a certificate from the cluster's CA.",
+  },
+  PERMISSION_DENIED: {
+    certainty: 'not-done',
+    meaning: 'No policy of the caller allows the action on this target.',
+    remedy: 'Run `tepui whoami` to see what you may do, and ask an administrator for a policy.',
   },
   INTERNAL: {
     certainty: 'unknown',

@@ -13,3 +13,4 @@ export type { MesosRefusal, MesosScheduler, MesosSink, MesosStream } from './sch
 export { quotaOf, quotaWrite, quotas, roleTree, type Quota, type RoleSummary } from './quota/index.js';
 export { taskStateName } from './mesos/index.js';
 export * from './operator/index.js';
+export * from './access/index.js';

@@ -1,6 +1,7 @@
 import { MalformedError } from '../base/index.js';
 import type { LeadershipView } from '../replica/types.js';
 import type { MachineLimits, Refusal } from '../state/index.js';
+import { Authority, type AuthSettings } from './access/index.js';
 import type { Explanation, ExplainTarget } from './allocator/explain.js';
 import type { Sorter } from './allocator/sorter.js';
 import { Checkpoints, type VerdictListener } from './checkpoints/checkpoints.js';
@@ -29,12 +30,14 @@ export interface MasterOptions extends MasterContext {
   /** The znode under which the masters are published for Mesos clients. */
   readonly zkPath?: string | undefined;
   readonly settings?: ProcessSettings;
+  readonly auth?: AuthSettings;
 }
 
 /** Everything between the replica and the doors that is about frameworks, and the loops of the leader. */
 export interface Master {
   start(): void;
   stop(): void;
+  readonly authority: Authority;
   readonly scheduler: SchedulerService;
   readonly mesos: MesosScheduler;
   readonly operator: MesosOperator;
@@ -50,6 +53,7 @@ export function createMaster(options: MasterOptions): Master {
 }
 
 class MemberMaster implements Master {
+  readonly authority: Authority;
   readonly scheduler: MemberScheduler;
   readonly mesos: MesosScheduler;
   readonly operator: OperatorService;
@@ -76,6 +80,7 @@ class MemberMaster implements Master {
       domain: options.domain,
       launchHook: options.launchHook,
     };
+    this.authority = new Authority(this.context, options.auth ?? { mode: 'off' });
     this.streams = new StreamNumbers(replica);
     this.liveness = new BatchingReporter({
       timers,
@@ -108,6 +113,7 @@ class MemberMaster implements Master {
   }
 
   start(): void {
+    this.authority.start();
     const { replica } = this.context;
     if (!this.served) this.office.serveCalls();
     this.served = true;
@@ -144,6 +150,7 @@ class MemberMaster implements Master {
   }
 
   stop(): void {
+    this.authority.stop();
     this.forget?.();
     this.forget = null;
     this.scheduler.stop();

@@ -20,6 +20,7 @@ import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
 import { DEFAULT_LIMITS } from '../state/index.js';
 import { FolderSource, openDataFolder, type DataFolder } from '../storage/index.js';
 import { NetworkTransport } from '../transport/index.js';
+import { NO_AUTH_WARNING, authSettingsOf, authWarnings } from './auth-settings.js';
 import { startBackups } from './backups/index.js';
 import type { BackupSchedule } from './backups/schedule.js';
 import { checkApart, checkExposure, checkReachable, isLoopback, parseAddress } from './addresses.js';
@@ -69,7 +70,9 @@ export function checkMaster(config: MasterConfig): {
   const doors = LISTENERS.map((key) => listen[key]).filter((address) => address !== null);
   checkApart(doors);
   const warnings = checkExposure(doors, config.tls !== undefined, config.insecure);
+  warnings.push(...authWarnings(config, !doors.every(isLoopback)));
   loadMasterModules(config.modules);
+  authSettingsOf(config);
   return { warnings, secrets: readSecrets(config) };
 }
 
@@ -88,6 +91,7 @@ export async function runMaster(config: MasterConfig): Promise<void> {
   openProcessFolder(config.dataDir, PRIVATE);
   const logger = fileLogger(config.dataDir, config.logLevel, { member: config.id });
   dieOnUncaught(logger);
+  if (config.auth === undefined) warnings.push(NO_AUTH_WARNING);
   for (const warning of warnings) {
     process.stderr.write(`tepui: warning: ${warning}\n`);
     logger.warn({}, warning);
@@ -179,6 +183,7 @@ class MasterProcess {
       verdict,
       zkPath,
       settings,
+      auth: authSettingsOf(config),
       ...loadMasterModules(config.modules),
       domain: domainInfoOf(config.domain),
     });
@@ -313,6 +318,7 @@ class MasterProcess {
       port,
       tls: this.secrets.grpcTls?.material ?? null,
       replica,
+      authority: master.authority,
       changes: master.operator.changes,
       coordination: new CoordinationService(replica, SYSTEM.random, master.liveness),
       mesosOperator: mesosOperatorHandlers(master),
@@ -323,6 +329,7 @@ class MasterProcess {
       backups,
       warnings: () => [
         ...space.warnings(),
+        ...master.authority.warnings(),
         ...absentWithoutRoom(replica),
         ...(this.schedule?.warnings() ?? []),
       ],
@@ -373,6 +380,7 @@ class MasterProcess {
       ...parseAddress(listen),
       replica,
       zookeeper: zookeeper?.source ?? null,
+      authority: master.authority,
       mesos: master.mesos,
       operator: master.operator,
       services: grpc.served,

@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
+import type { Authenticator, Authorizer } from '../auth/index.js';
 import { TepuiError } from '../base/index.js';
 import type { Estimator, LaunchHook, Sorter } from '../wire/index.js';
 import type { AgentModulesConfig, MasterModulesConfig } from './config/modules.js';
@@ -18,6 +19,18 @@ export function loadMasterModules(config: MasterModulesConfig = {}): MasterModul
   return {
     sorter: sorter && { rank: (candidate, total) => synchronous(sorter.rank(candidate, total)) },
     launchHook: hook && { decorate: (launch) => synchronous(hook.decorate(launch)) },
+  };
+}
+
+/** Throws CONFIG. */
+export function loadAuthModules(config: MasterModulesConfig = {}): {
+  readonly authenticator: Authenticator | undefined;
+  readonly authorizer: Authorizer | undefined;
+} {
+  const authorizer = load<Authorizer>('authorizer', config.authorizer, 'authorize');
+  return {
+    authenticator: load<Authenticator>('authenticator', config.authenticator, 'authenticate'),
+    authorizer: authorizer && { authorize: (question) => synchronous(authorizer.authorize(question)) },
   };
 }
 

@@ -6,6 +6,7 @@ import {
 } from '@grpc/grpc-js';
 import { Readable, type Writable } from 'node:stream';
 import type { PeerCertificate } from 'node:tls';
+import { FULL_ACCESS, type Access } from '../auth/index.js';
 import { assert, type TepuiError } from '../base/index.js';
 import type { MessageCodec } from './codec.js';
 import { asTepuiError, statusOf } from './status.js';
@@ -16,6 +17,10 @@ export interface Caller {
   readonly peer: string;
   /** The certificate the caller proved to own, issued by our authority; null when it showed none. */
   readonly certificate: PeerCertificate | null;
+  /** What the caller may do. The listener sets it before the handler runs. */
+  access: Access;
+  /** Refusals are enforced in the mode `log` too. */
+  readonly strict?: boolean;
   /** The request's metadata of that name, or null. */
   metadata(name: string): string | null;
 }
@@ -29,6 +34,7 @@ export function callerOf(call: GrpcStream | ServerUnaryCall<Buffer, Buffer>): Ca
   return {
     peer: call.getPeer(),
     certificate: call.getAuthContext().sslPeerCertificate ?? null,
+    access: FULL_ACCESS,
     metadata(name) {
       const value = call.metadata.get(name)[0];
       return typeof value === 'string' ? value : null;
@@ -58,6 +64,8 @@ export class ServerStream<Request, Response> {
   private readonly responses: MessageCodec<Response>;
   private listener: ServerStreamListener<Request> | null = null;
   private open = true;
+  private failure: TepuiError | null = null;
+  private after: ((error: TepuiError | null) => void) | null = null;
 
   constructor(
     raw: RawStream,
@@ -84,6 +92,12 @@ export class ServerStream<Request, Response> {
   /** Sends the headers, so that the client knows it was let in before there is anything to say. */
   accept(): void {
     if (this.open) this.raw.sendMetadata(new Metadata());
+  }
+
+  /** Calls back once the stream is closed, after its listener was told. For the code that admitted it. */
+  afterClose(callback: (error: TepuiError | null) => void): void {
+    if (this.open) this.after = callback;
+    else callback(this.failure);
   }
 
   /** Begins to read. To be called once, at once or later. */
@@ -150,6 +164,7 @@ export class ServerStream<Request, Response> {
   /** Ends with a coded error. */
   fail(error: TepuiError): void {
     if (!this.open) return;
+    this.failure = error;
     this.raw.emit('error', statusOf(error));
     this.close();
   }
@@ -166,5 +181,6 @@ export class ServerStream<Request, Response> {
     if (!this.open) return;
     this.open = false;
     this.listener?.closed?.();
+    this.after?.(this.failure);
   }
 }

@@ -1,6 +1,6 @@
 import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
 import type { CoordinationService } from '../../coordination/index.js';
-import type { ChangeRecord } from '../../master/index.js';
+import type { Authority, ChangeRecord } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import {
   CLIENT_MESSAGE_LIMIT_BYTES,
@@ -20,6 +20,7 @@ import {
   type SchedulerMethods,
   type TlsMaterial,
 } from '../../wire/index.js';
+import { withAdmission } from '../admit.js';
 import { serve, type ServedService } from '../services.js';
 import { coordinationHandlers } from './coordination.js';
 import { operatorHandlers } from './operator.js';
@@ -31,6 +32,8 @@ export interface GrpcDoorOptions {
   readonly port: number;
   readonly tls: TlsMaterial | null;
   readonly replica: Replica;
+  /** Without it, every caller may do everything. */
+  readonly authority?: Authority;
   /** Stopped with this listener, so that its event streams end with a reason. */
   readonly changes: ChangeRecord;
   readonly coordination: CoordinationService;
@@ -84,7 +87,7 @@ export class GrpcDoor {
       serve(agentService, agents),
       serve(relayService, options.relay),
       ...(options.more ?? []),
-    ];
+    ].map((served) => (options.authority ? withAdmission(served, options.authority) : served));
     for (const { service, handlers } of this.served) this.server.add(service, handlers);
     this.services = this.served.map(({ service }) => service.name);
     this.health = new HealthImplementation();

@@ -3,8 +3,9 @@ import { createServer as createTlsServer, Server as TlsServer } from 'node:https
 import type { Socket } from 'node:net';
 import type { Logger } from '../../base/index.js';
 import { httpAddressOf } from '../../master/index.js';
-import { accessRefusal, type HttpAccess, type TlsMaterial } from '../../wire/index.js';
+import { type HttpAccess, type TlsMaterial } from '../../wire/index.js';
 import { inTurn } from '../turns.js';
+import { admitRequest } from './admit.js';
 import { Bodies } from './bodies.js';
 import { Connections } from './connections.js';
 import { EventStreams } from './event-streams.js';
@@ -104,15 +105,18 @@ export class HttpDoor {
   }
 
   /** Picks the route for the method, or a handler that refuses the request. */
-  private choose({ method = '', headers }: IncomingMessage, routes: readonly Route[]): Handler {
+  private choose({ method = '' }: IncomingMessage, routes: readonly Route[]): Handler {
     if (routes.length === 0) return refusal(404, 'there is no such page');
     const route = routes.find(({ methods }) => methods.includes(method));
     if (route === undefined) {
       const allowed = routes.flatMap(({ methods }) => methods);
       return refusal(405, `only ${allowed.join(' and ')}`, { allow: allowed.join(', ') });
     }
-    const why = route.access === 'guarded' ? accessRefusal(headers, this.access) : null;
-    return why === null ? route : refusal(403, why);
+    const serve: Handler['serve'] = async (exchange, source) => {
+      if (await admitRequest(exchange, route, this.access, source.authority))
+        await route.serve(exchange, source);
+    };
+    return { client: route.client, serve };
   }
 
   private memberAddresses(): string[] {

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
-import { TepuiError, type Logger } from '../../base/index.js';
+import { FULL_ACCESS, type Access } from '../../auth/index.js';
+import { TepuiError, type ErrorCode, type Logger } from '../../base/index.js';
 import type { Caller } from '../../wire/index.js';
 import { endWith, type Text } from '../long-text.js';
 import type { Bodies } from './bodies.js';
@@ -15,6 +16,9 @@ export interface ExchangeContext {
   readonly logger: Logger;
 }
 
+const ACCESS_STATUSES: Partial<Record<ErrorCode, number>> = { UNAUTHENTICATED: 401, PERMISSION_DENIED: 403 };
+/** Some of Mesos's clients send their password only after a challenge. */
+const CHALLENGE = { 'www-authenticate': 'Basic realm="tepui"' };
 const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
 
 /** One request and its response, as a route sees them. */
@@ -22,6 +26,10 @@ export class Exchange {
   readonly headers: IncomingHttpHeaders;
   /** The part of the path after the route's own: empty, or starting with a slash. */
   readonly rest: string;
+  /** What the client may do. The listener has checked the route's own action. */
+  access: Access = FULL_ACCESS;
+  /** Refusals are enforced in the mode `log` too. */
+  strict: boolean = false;
   private readonly request: IncomingMessage;
   private readonly response: ServerResponse;
   private readonly context: ExchangeContext;
@@ -45,8 +53,22 @@ export class Exchange {
     return {
       peer: `${socket.remoteAddress}:${socket.remotePort}`,
       certificate: socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : null,
+      access: this.access,
+      strict: this.strict,
       metadata: (name) => headers[name]?.toString() ?? null,
     };
+  }
+
+  /** From now on the response ends with the client's credential. `ended` is called once, with the status that was sent. */
+  admitted(access: Access, ended: (status: number) => void): void {
+    const { request, response } = this;
+    this.access = access;
+    if (request.socket.destroyed) return ended(0);
+    const cancel = access.onEnd(() => request.socket.destroy());
+    response.once('close', () => {
+      cancel();
+      ended(response.headersSent ? response.statusCode : 0);
+    });
   }
 
   /** A parameter of the query that counts something; null if it is absent. Throws INVALID_ARGUMENT. */
@@ -74,7 +96,8 @@ export class Exchange {
     if (request.socket.destroyed) return;
     request.socket.setTimeout(this.context.limits.stuckMs);
     const length = typeof body === 'string' ? { 'content-length': Buffer.byteLength(body) } : {};
-    response.writeHead(status, { ...headers, ...length, ...COMMON_HEADERS });
+    const challenge = status === 401 ? CHALLENGE : {};
+    response.writeHead(status, { ...challenge, ...headers, ...length, ...COMMON_HEADERS });
     endWith(response, request.method === 'HEAD' ? '' : body, (error) => this.fail(error));
   }
 
@@ -94,8 +117,11 @@ export class Exchange {
     return this.context.streams.create(this.request.socket, this.response, COMMON_HEADERS, listener);
   }
 
-  /** A defect in a route ends its request, never the master. */
+  /** A defect in a route ends its request, never the master. What `access.check` threw becomes 401 or 403. */
   fail(error: unknown): void {
+    const status = error instanceof TepuiError ? ACCESS_STATUSES[error.code] : undefined;
+    if (status !== undefined && !this.response.headersSent)
+      return this.sendText(status, (error as Error).message);
     const path = pathOf(this.request);
     this.context.logger.error({ err: error, path }, 'an HTTP request failed');
     if (this.response.headersSent) this.request.socket.destroy();

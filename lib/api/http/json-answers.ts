@@ -40,5 +40,7 @@ export function errorJson({ code, message, certainty }: TepuiError): string {
 
 export function sendError(exchange: Exchange, thrown: unknown, status?: number): void {
   const error = asTepuiError(thrown);
-  sendJsonText(exchange, status ?? httpStatusOf(error), errorJson(error));
+  // A challenge for Basic would make a browser open its own password dialog over the web UI.
+  const challenge = error.code === 'UNAUTHENTICATED' ? { 'www-authenticate': 'Bearer realm="tepui"' } : {};
+  sendJsonText(exchange, status ?? httpStatusOf(error), errorJson(error), challenge);
 }

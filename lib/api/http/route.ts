@@ -1,4 +1,5 @@
-import type { MesosOperator, MesosScheduler, OperatorAction } from '../../master/index.js';
+import type { Action } from '../../auth/index.js';
+import type { Authority, MesosOperator, MesosScheduler } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { ServedService } from '../services.js';
 import type { WordSource } from '../zookeeper/words/index.js';
@@ -7,6 +8,8 @@ import type { Exchange } from './exchange.js';
 /** The parts of a master that routes work with. */
 export interface HttpSource {
   readonly replica: Replica;
+  /** Without it, every caller may do everything. */
+  readonly authority?: Authority;
   /** Null if the ZooKeeper listener is off. */
   readonly zookeeper: WordSource | null;
   readonly mesos: MesosScheduler;
@@ -17,9 +20,6 @@ export interface HttpSource {
   readonly jsonp?: boolean;
 }
 
-/** What a route does, as `subject.verb`. Behind `operator.call`, each call has its own: see `OPERATOR_ACTIONS`. */
-export type Action = OperatorAction | 'zookeeper.admin' | 'framework.call' | 'operator.call' | 'api.call';
-
 export interface Route {
   readonly path: string;
   /**
@@ -29,7 +29,8 @@ export interface Route {
    */
   readonly match: 'exact' | 'prefix' | 'mesos';
   readonly methods: readonly string[];
-  readonly action: Action;
+  /** Checked before `serve`, which checks the targets. `api.call` stands for the action of the gRPC method. */
+  readonly action: Action | 'api.call';
   /** `guarded` is for routes that change the cluster or show specs, logs or files. See `accessRefusal`. */
   readonly access: 'public' | 'guarded';
   /**

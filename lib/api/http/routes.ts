@@ -18,8 +18,8 @@ export const ROUTES: readonly Route[] = [
   { ...PUBLIC_PAGE, path: '/metrics', match: 'exact', action: 'metrics.read', serve: serveMetrics },
   { ...PUBLIC_PAGE, path: '/commands', match: 'prefix', action: 'zookeeper.admin', serve: serveCommands },
   { ...PUBLIC_PAGE, path: '/health', match: 'mesos', action: 'health.read', serve: serveHealth },
-  { ...PUBLIC_PAGE, path: '/version', match: 'mesos', action: 'cluster.read', serve: serveVersion },
-  { ...PUBLIC_PAGE, path: '/redirect', match: 'mesos', action: 'cluster.read', serve: serveRedirect },
+  { ...PUBLIC_PAGE, path: '/version', match: 'mesos', action: 'version.read', serve: serveVersion },
+  { ...PUBLIC_PAGE, path: '/redirect', match: 'mesos', action: 'leader.find', serve: serveRedirect },
   {
     ...FRAMEWORK_API,
     path: '/api/v1/scheduler',

@@ -1,34 +1,10 @@
+import type { Action } from '../../auth/index.js';
 import type { master } from '../../wire/index.js';
 
-export type OperatorAction =
-  | 'agent.drain'
-  | 'agent.read'
-  | 'agent.remove'
-  | 'agent.update'
-  | 'cluster.read'
-  | 'config.read'
-  | 'file.read'
-  | 'framework.read'
-  | 'framework.teardown'
-  | 'health.read'
-  | 'logging.update'
-  | 'maintenance.read'
-  | 'maintenance.update'
-  | 'metrics.read'
-  | 'reservation.create'
-  | 'reservation.delete'
-  | 'role.read'
-  | 'role.update'
-  | 'state.read'
-  | 'task.read'
-  | 'volume.create'
-  | 'volume.delete'
-  | 'volume.update';
-
 /** What each call of the operator API does, as `subject.verb`. Authorization and audit go by these names. */
-export const OPERATOR_ACTIONS: Readonly<Record<Exclude<master.CallType, 'UNKNOWN'>, OperatorAction>> = {
+export const OPERATOR_ACTIONS: Readonly<Record<Exclude<master.CallType, 'UNKNOWN'>, Action>> = {
   GET_HEALTH: 'health.read',
-  GET_VERSION: 'cluster.read',
+  GET_VERSION: 'version.read',
   GET_MASTER: 'cluster.read',
   GET_METRICS: 'metrics.read',
   GET_FLAGS: 'config.read',

@@ -4,6 +4,8 @@ import { localPath } from './fields.js';
 export interface MasterModulesConfig {
   readonly sorter?: string | undefined;
   readonly launchHook?: string | undefined;
+  readonly authenticator?: string | undefined;
+  readonly authorizer?: string | undefined;
 }
 
 export interface AgentModulesConfig {
@@ -19,6 +21,12 @@ export const masterModulesSchema: z.ZodType<MasterModulesConfig> = z.strictObjec
     .describe(
       'A JavaScript file that adds labels and environment variables to tasks. Set it on every master.',
     ),
+  authenticator: localPath
+    .optional()
+    .describe('A JavaScript file that verifies credentials, before or in place of the built-in methods.'),
+  authorizer: localPath
+    .optional()
+    .describe('A JavaScript file that has the last word on what a caller may do.'),
 });
 
 export const agentModulesSchema: z.ZodType<AgentModulesConfig> = z.strictObject({

@@ -4,6 +4,7 @@ import type { IsolationSettings } from '../../agent/isolation/settings.js';
 import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
+import { authSchema, type AuthConfig } from './auth.js';
 import { domainSchema, type DomainConfig } from './domain.js';
 import { disksSchema, type DiskConfig } from './disks.js';
 import { containersSchema } from './containers.js';
@@ -69,6 +70,7 @@ export interface MasterConfig {
   /** `agentCa`: a file with the authority of agents' certificates, if that is not `ca`: one of `ca` opens the peer door too. */
   readonly tls?: (TlsFiles & { readonly agentCa?: string | undefined }) | undefined;
   readonly insecure: boolean;
+  readonly auth?: AuthConfig | undefined;
   readonly timing: Timing;
   readonly zookeeper: ZooKeeperConfig;
   readonly http: HttpConfig;
@@ -198,6 +200,11 @@ const masterKeys = z.strictObject({
     .boolean()
     .default(false)
     .describe('Allow listeners without TLS on addresses other than loopback.'),
+  auth: authSchema
+    .optional()
+    .describe(
+      'Turns authentication and authorization on. Without it, whoever reaches a listener may do everything.',
+    ),
   timing: z
     .strictObject({
       tickMs: z.number().int().min(5).max(1000).default(20).describe('The resolution of the Raft timers.'),
@@ -300,6 +307,10 @@ export const masterSchema: z.ZodType<MasterConfig> = masterKeys.superRefine((con
   if (config.listen.zookeeper !== OFF) {
     const why = timeoutProblem(config.zookeeper, timing);
     if (why !== null) wrong(['zookeeper', 'minSessionTimeoutMs'], why);
+  }
+  for (const key of ['authenticator', 'authorizer'] as const) {
+    if (config.modules?.[key] !== undefined && config.auth === undefined)
+      wrong(['modules', key], 'needs auth');
   }
   if (config.zookeeper.clientCa !== undefined && config.tls === undefined) {
     wrong(['zookeeper', 'clientCa'], 'is of no use without tls');

@@ -16,6 +16,8 @@ const STATUSES: Partial<Readonly<Record<ErrorCode, number>>> = {
   INSUFFICIENT_RESOURCES: 409,
   BAD_VERSION: 409,
   UNSUPPORTED: 501,
+  UNAUTHENTICATED: 401,
+  PERMISSION_DENIED: 403,
 };
 
 /** Resolves with null once the request has been refused. */

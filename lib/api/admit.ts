@@ -1,0 +1,71 @@
+// Puts authentication and the check of its action in front of every gRPC handler.
+import type { Action } from '../auth/index.js';
+import type { Admission, Authority } from '../master/index.js';
+import { asTepuiError, type Caller, type Method, type ServerStream, type Shape } from '../wire/index.js';
+import type { ServedService } from './services.js';
+
+type Stream = ServerStream<unknown, unknown>;
+type Admit = (caller: Caller) => Promise<Admission>;
+
+export function withAdmission(served: ServedService, authority: Authority): ServedService {
+  const handlers = Object.entries(served.service.methods).map(([key, method]) => {
+    const admit = admitter(authority, method, served.actions[key]!);
+    return [key, wrap(method.shape, admit, served.handlers[key])];
+  });
+  return { ...served, handlers: Object.fromEntries(handlers) as ServedService['handlers'] };
+}
+
+function admitter(
+  authority: Authority,
+  { path, shape }: Method<unknown, unknown, Shape>,
+  action: Action,
+): Admit {
+  return async (caller) => {
+    const { peer, certificate, strict = false } = caller;
+    const credentials = { authorization: caller.metadata('authorization'), certificate, peer };
+    const admission = await authority.admit({
+      credentials,
+      action,
+      route: path,
+      stream: shape !== 'unary',
+      strict,
+    });
+    caller.access = admission.access;
+    return admission;
+  };
+}
+
+function wrap(shape: Shape, admit: Admit, handler: unknown): unknown {
+  if (shape === 'unary')
+    return unary(admit, handler as (request: unknown, caller: Caller) => Promise<unknown>);
+  const serve = handler as (...given: unknown[]) => void;
+  if (shape === 'bidi') return (stream: Stream) => open(admit, stream, () => serve(stream));
+  return (request: unknown, stream: Stream) => open(admit, stream, () => serve(request, stream));
+}
+
+function unary(admit: Admit, handler: (request: unknown, caller: Caller) => Promise<unknown>) {
+  return async (request: unknown, caller: Caller): Promise<unknown> => {
+    const { finish } = await admit(caller);
+    try {
+      const reply = await handler(request, caller);
+      await finish({ error: null, reply });
+      return reply;
+    } catch (error) {
+      await finish({ error: asTepuiError(error) });
+      throw error;
+    }
+  };
+}
+
+function open(admit: Admit, stream: Stream, serve: () => void): void {
+  admit(stream.caller)
+    .then(({ access, finish }) => {
+      const cancel = access.onEnd((why) => stream.fail(why));
+      stream.afterClose((error) => {
+        cancel();
+        void finish({ error });
+      });
+      if (!stream.closed) serve();
+    })
+    .catch((error: unknown) => stream.fail(asTepuiError(error)));
+}

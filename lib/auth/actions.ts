@@ -1,0 +1,123 @@
+import type { TargetKind } from './target.js';
+
+/**
+ * Who has an action without a custom policy. Each built-in policy also has the actions of those before it.
+ * - `public`: everyone, even without credentials.
+ * - `authenticated`: every caller with valid credentials.
+ * - `any-policy`: every caller that has a policy. These calls show little, or are checked again part by part.
+ */
+export type Grant = 'public' | 'authenticated' | 'any-policy' | 'read-only' | 'operator' | 'admin';
+
+const TARGETS = {
+  none: [],
+  role: ['role'],
+  resource: ['role', 'owner'],
+  framework: ['role', 'framework', 'owner'],
+  task: ['role', 'user', 'framework', 'owner'],
+  launch: ['role', 'user'],
+  workload: ['role', 'name'],
+  secret: ['secret'],
+  path: ['path'],
+} as const;
+
+export interface ActionRow {
+  readonly grant: Grant;
+  /** What handlers pass as the target, and so what a policy may restrict. */
+  readonly on: keyof typeof TARGETS;
+  /** It changes the cluster or hands out its data in bulk, so the audit log records it. */
+  readonly audited?: true;
+  readonly does: string;
+}
+
+// prettier-ignore
+const ROWS = {
+  'health.read': { grant: 'public', on: 'none', does: 'Ask whether a process is live and ready' },
+  'version.read': { grant: 'public', on: 'none', does: 'Read the version' },
+  'leader.find': { grant: 'public', on: 'none', does: 'Be redirected to the leader' },
+  'ui.read': { grant: 'public', on: 'none', does: "Load the web UI's static files" },
+  'cluster.join': { grant: 'public', on: 'none', audited: true, does: 'Join with a join token, which the call itself verifies' },
+  'identity.read': { grant: 'authenticated', on: 'none', does: 'Ask who you are and what you may do' },
+
+  'cluster.read': { grant: 'any-policy', on: 'none', does: 'Read the status and the addresses of the masters' },
+  'state.read': { grant: 'any-policy', on: 'none', does: 'Read the state and its events, as far as the other actions allow' },
+  'operator.call': { grant: 'any-policy', on: 'none', does: 'Send a call of the operator API, which has an action of its own' },
+  'agent.call': { grant: 'any-policy', on: 'none', does: 'Send a call of the agent API, which has an action of its own' },
+
+  'metrics.read': { grant: 'read-only', on: 'none', does: 'Read metrics' },
+  'config.read': { grant: 'read-only', on: 'none', does: 'Read the configuration, without its secrets' },
+  'logging.update': { grant: 'operator', on: 'none', audited: true, does: 'Change the log level' },
+  'file.read': { grant: 'admin', on: 'none', does: 'Read files of a master or agent by path' },
+  'zookeeper.admin': { grant: 'operator', on: 'none', does: "Use the commands of ZooKeeper's AdminServer" },
+
+  'agent.read': { grant: 'read-only', on: 'none', does: 'List agents' },
+  'agent.update': { grant: 'operator', on: 'none', audited: true, does: 'Deactivate and reactivate agents' },
+  'agent.drain': { grant: 'operator', on: 'none', audited: true, does: 'Drain agents' },
+  'agent.remove': { grant: 'operator', on: 'none', audited: true, does: 'Mark agents as gone' },
+  'agent.register': { grant: 'admin', on: 'none', does: "Connect as an agent; a certificate of the agents' CA has this action" },
+  'maintenance.read': { grant: 'read-only', on: 'none', does: 'Read the maintenance schedule and status' },
+  'maintenance.update': { grant: 'operator', on: 'none', audited: true, does: 'Schedule, start and stop maintenance' },
+
+  'role.read': { grant: 'read-only', on: 'role', does: 'See a role with its weight, quota and reservations' },
+  'role.update': { grant: 'operator', on: 'role', audited: true, does: 'Set quota and weight' },
+  'reservation.create': { grant: 'operator', on: 'role', audited: true, does: 'Reserve resources' },
+  'reservation.delete': { grant: 'operator', on: 'resource', audited: true, does: 'Unreserve resources' },
+  'volume.create': { grant: 'operator', on: 'role', audited: true, does: 'Create persistent volumes' },
+  'volume.update': { grant: 'operator', on: 'resource', audited: true, does: 'Grow and shrink persistent volumes' },
+  'volume.delete': { grant: 'operator', on: 'resource', audited: true, does: 'Destroy persistent volumes' },
+
+  'framework.read': { grant: 'read-only', on: 'framework', does: 'See a framework with its offers and operations' },
+  'framework.call': { grant: 'operator', on: 'framework', does: 'Subscribe as a framework and send scheduler calls' },
+  'framework.teardown': { grant: 'operator', on: 'framework', audited: true, does: 'Tear down a framework through the operator API' },
+  'principal.impersonate': { grant: 'admin', on: 'none', audited: true, does: 'Name another principal in a framework, reservation or volume' },
+
+  'task.read': { grant: 'read-only', on: 'task', does: 'See a task or executor with its spec and usage' },
+  'task.launch': { grant: 'operator', on: 'launch', does: 'Launch tasks, as a framework or through a service or job' },
+  'task.kill': { grant: 'operator', on: 'task', audited: true, does: 'Kill a task through the operator API' },
+  'task.exec': { grant: 'operator', on: 'task', audited: true, does: 'Run commands inside a task' },
+  'sandbox.read': { grant: 'operator', on: 'task', does: "Read a task's logs and files" },
+
+  'service.read': { grant: 'read-only', on: 'workload', does: 'See a service with its spec and deployments' },
+  'service.write': { grant: 'operator', on: 'workload', audited: true, does: 'Create, change, scale and delete services' },
+  'job.read': { grant: 'read-only', on: 'workload', does: 'See a job with its spec and runs' },
+  'job.write': { grant: 'operator', on: 'workload', audited: true, does: 'Create, change, start and delete jobs' },
+
+  'session.open': { grant: 'operator', on: 'none', does: 'Open a client session; `framework.call` and `tree.write` include it' },
+  'tree.read': { grant: 'read-only', on: 'path', does: 'Read and watch znodes' },
+  'tree.write': { grant: 'operator', on: 'path', does: 'Create, change and delete znodes' },
+
+  'secret.list': { grant: 'operator', on: 'secret', does: 'See the name and version of a secret' },
+  'secret.write': { grant: 'admin', on: 'secret', audited: true, does: 'Create, change and delete secrets' },
+  'secret.use': { grant: 'admin', on: 'secret', does: 'Hand a secret to a task' },
+
+  'leader.transfer': { grant: 'operator', on: 'none', audited: true, does: 'Transfer leadership' },
+  'member.update': { grant: 'admin', on: 'none', audited: true, does: 'Add, remove and replace masters' },
+  'snapshot.save': { grant: 'admin', on: 'none', audited: true, does: 'Save a snapshot, which holds all data of the cluster' },
+  'snapshot.restore': { grant: 'admin', on: 'none', audited: true, does: 'Restore a snapshot' },
+
+  'audit.read': { grant: 'admin', on: 'none', does: 'Read the audit log' },
+  'key.read': { grant: 'admin', on: 'none', audited: true, does: "List and export the cluster's keys" },
+  'key.update': { grant: 'admin', on: 'none', audited: true, does: "Rotate, import and retire the cluster's keys" },
+  'join-token.read': { grant: 'admin', on: 'none', does: 'List join tokens' },
+  'join-token.write': { grant: 'admin', on: 'none', audited: true, does: 'Create and revoke join tokens' },
+  'certificate.issue': { grant: 'admin', on: 'none', audited: true, does: 'Issue client certificates' },
+  'token.read': { grant: 'admin', on: 'none', does: 'List tokens' },
+  'token.write': { grant: 'admin', on: 'none', audited: true, does: 'Create and revoke tokens, with any policy' },
+  'policy.read': { grant: 'admin', on: 'none', does: 'List policies' },
+  'policy.write': { grant: 'admin', on: 'none', audited: true, does: 'Create, change and delete policies' },
+} as const;
+
+/** What a route or call does, as `subject.verb`. */
+export type Action = keyof typeof ROWS;
+
+/** The one catalogue of actions. Built-in policies, validation and the reference page are derived from it. */
+export const ACTIONS: Readonly<Record<Action, ActionRow>> = ROWS;
+
+export const ACTION_NAMES: readonly Action[] = Object.keys(ROWS) as Action[];
+
+export function isAction(text: string): text is Action {
+  return Object.hasOwn(ROWS, text);
+}
+
+export function targetKindsOf(action: Action): readonly TargetKind[] {
+  return TARGETS[ACTIONS[action].on];
+}

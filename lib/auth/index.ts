@@ -1,0 +1,22 @@
+export {
+  ANONYMOUS,
+  FULL_ACCESS,
+  checkLaunch,
+  texts,
+  type Access,
+  type LaunchRights,
+  type Principal,
+} from './access.js';
+export { ACTION_NAMES, ACTIONS, isAction, targetKindsOf, type Action } from './actions.js';
+export { parseAuthorization, type Presented } from './authorization-header.js';
+export { BUILT_IN_POLICIES, isBoundTo, type Policy } from './policies.js';
+export type {
+  AccessQuestion,
+  Authenticated,
+  Authenticator,
+  Authorizer,
+  Credentials,
+} from './module-types.js';
+export { Permissions, type Rule } from './rules.js';
+export { describeTarget, type Target } from './target.js';
+export { TOKEN_DIGEST, hasHash, hashOf, newToken, tokenIdOf } from './tokens.js';

@@ -1,0 +1,51 @@
+import type { Principal } from './access.js';
+import { SELF, matches, type Rule } from './rules.js';
+
+export interface Policy {
+  readonly name: string;
+  readonly description?: string;
+  /** Who has the policy, besides the tokens that name it. */
+  readonly principals?: readonly string[];
+  readonly groups?: readonly string[];
+  readonly rules: readonly Rule[];
+}
+
+export const BUILT_IN_POLICIES: readonly Policy[] = [
+  {
+    name: 'read-only',
+    description: 'See everything but sandboxes, tokens, policies and snapshots.',
+    rules: [{ actions: ['@read-only'] }],
+  },
+  {
+    name: 'operator',
+    description: 'Run the cluster from day to day, but no code as root or with privileges.',
+    rules: [{ actions: ['@operator'] }],
+  },
+  {
+    name: 'framework',
+    description: 'Run frameworks in any role, as any user but root, and see only their tasks.',
+    rules: [
+      { actions: ['@framework'], owners: [SELF] },
+      { actions: ['task.launch', 'reservation.create', 'volume.create', 'agent.read'] },
+    ],
+  },
+  {
+    name: 'agent',
+    description: 'Connect as an agent without a certificate.',
+    rules: [{ actions: ['agent.register'] }],
+  },
+  {
+    name: 'admin',
+    description: 'Do everything.',
+    rules: [{ actions: ['*'] }, { actions: ['task.launch', 'task.exec'], users: ['*'], privileged: true }],
+  },
+];
+
+/** Whether the policy names the principal or one of its groups. No pattern matches an anonymous caller. */
+export function isBoundTo({ principals = [], groups = [] }: Policy, principal: Principal): boolean {
+  if (principal.kind === 'anonymous') return false;
+  return (
+    principals.some((pattern) => matches(pattern, principal.name)) ||
+    groups.some((pattern) => principal.groups.some((group) => matches(pattern, group)))
+  );
+}

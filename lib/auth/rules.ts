@@ -1,0 +1,148 @@
+import { ACTION_NAMES, ACTIONS, isAction, targetKindsOf, type Action, type Grant } from './actions.js';
+import type { Target, TargetKind } from './target.js';
+
+/** Allows actions on the targets that match all of its lists. An absent or empty list restricts nothing. */
+export interface Rule {
+  /** Names, patterns such as `task.*`, or sets such as `@operator`. */
+  readonly actions: readonly string[];
+  readonly roles?: readonly string[];
+  /** If absent, code may run as every user but root. */
+  readonly users?: readonly string[];
+  readonly frameworks?: readonly string[];
+  readonly owners?: readonly string[];
+  readonly names?: readonly string[];
+  readonly secrets?: readonly string[];
+  /** Each covers the znodes below it too. */
+  readonly paths?: readonly string[];
+  readonly privileged?: boolean;
+}
+
+export const RULE_KEYS = {
+  role: 'roles',
+  user: 'users',
+  framework: 'frameworks',
+  owner: 'owners',
+  name: 'names',
+  secret: 'secrets',
+  path: 'paths',
+} as const;
+
+/** In a list of a rule, this stands for the caller's own name. */
+export const SELF = '$self';
+
+const KINDS = Object.keys(RULE_KEYS) as TargetKind[];
+const RUNS_CODE: readonly Action[] = ['task.launch', 'task.exec'];
+
+function granted(...grants: Grant[]): Action[] {
+  return ACTION_NAMES.filter((action) => grants.includes(ACTIONS[action].grant));
+}
+
+export const ACTION_SETS: ReadonlyMap<string, readonly Action[]> = new Map([
+  ['@read-only', granted('read-only')],
+  ['@operator', granted('read-only', 'operator')],
+  [
+    '@framework',
+    [
+      'framework.call',
+      'framework.read',
+      'framework.teardown',
+      'task.launch',
+      'task.read',
+      'task.kill',
+      'sandbox.read',
+      'reservation.create',
+      'reservation.delete',
+      'volume.create',
+      'volume.update',
+      'volume.delete',
+    ],
+  ],
+]);
+
+export function restrictedKinds(rule: Rule): TargetKind[] {
+  return KINDS.filter((kind) => (rule[RULE_KEYS[kind]]?.length ?? 0) > 0);
+}
+
+/** The actions that a name, pattern or set stands for. */
+export function actionsNamed(text: string): readonly Action[] {
+  if (isAction(text)) return [text];
+  return ACTION_SETS.get(text) ?? ACTION_NAMES.filter((action) => matches(text, action));
+}
+
+/** A rule with restrictions covers only actions to which one of them applies: `*` on one role must not include snapshots. */
+export function actionsOf(rule: Rule): Action[] {
+  const kinds = restrictedKinds(rule);
+  const named = [...new Set(rule.actions.flatMap(actionsNamed))];
+  if (kinds.length === 0) return named;
+  // A list of users widens what may be launched, so beside other lists it selects no actions.
+  const selecting = kinds.length > 1 ? kinds.filter((kind) => kind !== 'user') : kinds;
+  return named.filter((action) => targetKindsOf(action).some((kind) => selecting.includes(kind)));
+}
+
+/** The rules of one principal, indexed by action. */
+export class Permissions {
+  private readonly rules: Map<Action, Rule[]> = new Map();
+  private readonly self: string;
+
+  /** `self` is the principal's name; empty for an anonymous caller. */
+  constructor(rules: readonly Rule[], self: string) {
+    this.self = self;
+    for (const rule of rules) for (const action of actionsOf(rule)) this.add(action, rule);
+    const implied = granted('public');
+    if (self !== '' || rules.length > 0) implied.push(...granted('authenticated'));
+    if (rules.length > 0) implied.push(...granted('any-policy'));
+    if (this.rules.has('framework.call') || this.rules.has('tree.write')) implied.push('session.open');
+    for (const action of implied) this.add(action, { actions: [action] });
+  }
+
+  allows(action: Action, target?: Target): boolean {
+    const rules = this.rules.get(action);
+    if (rules === undefined) return false;
+    return target === undefined || rules.some((rule) => this.covers(rule, action, target));
+  }
+
+  private add(action: Action, rule: Rule): void {
+    const rules = this.rules.get(action);
+    if (rules === undefined) this.rules.set(action, [rule]);
+    else rules.push(rule);
+  }
+
+  private covers(rule: Rule, action: Action, target: Target): boolean {
+    if (RUNS_CODE.includes(action)) {
+      if (rule.privileged !== true && target.privileged === true) return false;
+      if ((rule.users?.length ?? 0) === 0 && userOf(target.user ?? '') === 'root') return false;
+    }
+    return targetKindsOf(action).every((kind) => {
+      const list = rule[RULE_KEYS[kind]];
+      return list === undefined || list.length === 0 || list.includes('*') || this.lists(list, kind, target);
+    });
+  }
+
+  private lists(list: readonly string[], kind: TargetKind, target: Target): boolean {
+    const value = target[kind];
+    if (value === undefined) return false;
+    const has = (one: string): boolean =>
+      list.some((item) => (item === SELF ? one !== '' && one === this.self : matches(item, one)));
+    if (typeof value !== 'string') return value.every(has);
+    switch (kind) {
+      case 'user':
+        return has(userOf(value));
+      case 'framework':
+        return has(value) || (target.frameworkId !== undefined && list.includes(target.frameworkId));
+      case 'path':
+        return list.some((path) => path === '/' || value === path || value.startsWith(`${path}/`));
+      default:
+        return has(value);
+    }
+  }
+}
+
+/** A pattern may end with `*`, which matches any rest. */
+export function matches(pattern: string, value: string): boolean {
+  return pattern.endsWith('*') ? value.startsWith(pattern.slice(0, -1)) : pattern === value;
+}
+
+/** No user, uid 0 and group 0 all count as root. */
+function userOf(user: string): string {
+  return user.split(':').some((part) => part === 'root' || Number(part) === 0) ? 'root' : user;
+}
