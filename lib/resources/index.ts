@@ -32,6 +32,7 @@ export {
   parseResources,
   parseValue,
 } from './text.js';
+export { mergeRanges } from './ranges.js';
 export { shortages } from './shortages.js';
 export { take } from './take.js';
 export { toMesos } from './to-mesos.js';

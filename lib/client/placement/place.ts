@@ -47,7 +47,7 @@ export function place<R extends PlacementRequest>(input: PlacementInput<R>): Pla
       continue;
     }
     const reasons = attempt.reasons();
-    const choice = preemption?.choose(attempt) ?? null;
+    const choice = request.preempt === false ? null : (preemption?.choose(attempt) ?? null);
     if (choice === null) {
       // A rule of the framework's may look at any field of the request.
       if (rules.length === 0) failures.set(shapeOf(request), reasons);
@@ -68,20 +68,9 @@ export function place<R extends PlacementRequest>(input: PlacementInput<R>): Pla
 
 /** All that decides whether a request can be placed. */
 function shapeOf(request: PlacementRequest): string {
-  const {
-    id,
-    group = id,
-    role,
-    agentId,
-    priority,
-    cpus,
-    memMb,
-    scalars,
-    ports,
-    volumes,
-    constraints,
-  } = request;
-  return JSON.stringify([group, role, agentId, priority, cpus, memMb, scalars, ports, volumes, constraints]);
+  const { id, group = id, role, agentId, priority, preempt, volumes, constraints } = request;
+  const size = [request.cpus, request.memMb, request.scalars, request.ports];
+  return JSON.stringify([group, role, agentId, priority, preempt, volumes, constraints, size]);
 }
 
 function offerIdsOf({ offers }: Bin): string[] {

@@ -63,6 +63,8 @@ export interface PlacementRequest extends Footprint {
   readonly volumes?: readonly string[] | undefined;
   /** Higher priorities are placed first, and may preempt lower ones. Default 0. */
   readonly priority?: number | undefined;
+  /** False: it waits rather than preempt. */
+  readonly preempt?: boolean | undefined;
   readonly constraints?: readonly Constraint[] | undefined;
   readonly affinities?: readonly Affinity[] | undefined;
   readonly spread?: readonly Spread[] | undefined;

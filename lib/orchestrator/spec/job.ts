@@ -1,14 +1,7 @@
 import { z } from 'zod';
+import { scheduleFault, timeZoneFault } from '../jobs/schedule.js';
 import { jobName, line, seconds } from './fields.js';
 import { checkWorkload, refuseRepeats, refusing, workloadFields } from './workload.js';
-
-function isTimeZone(timeZone: string): boolean {
-  try {
-    return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone !== '';
-  } catch {
-    return false;
-  }
-}
 
 const fields = z.strictObject({
   kind: z.literal('job').describe('What the document describes.'),
@@ -16,12 +9,9 @@ const fields = z.strictObject({
   schedule: line
     .optional()
     .describe(
-      'A cron expression such as `30 2 * * *`, or an ISO 8601 interval such as `R/2030-01-01T02:30:00Z/P1D`. A job with neither this nor `parents` runs once.',
+      'A cron expression such as `30 2 * * *`, an ISO 8601 interval such as `R/2030-01-01T02:30:00Z/P1D`, or one time. A job with neither this nor `parents` runs once.',
     ),
-  timeZone: line
-    .refine((zone) => zone === 'UTC' || isTimeZone(zone), 'must be a time zone such as Europe/Berlin or UTC')
-    .default('UTC')
-    .describe('The time zone of the schedule.'),
+  timeZone: line.default('UTC').describe('The time zone of the schedule.'),
   parents: z
     .array(jobName)
     .max(256)
@@ -47,6 +37,9 @@ const fields = z.strictObject({
     .gt(0)
     .optional()
     .describe('An attempt that runs longer is killed, and counts as failed.'),
+  lostAfter: seconds
+    .default(300)
+    .describe('An attempt whose agent is unreachable for this long counts as failed.'),
   overlap: z
     .enum(['skip', 'queue', 'replace', 'allow'])
     .default('skip')
@@ -54,11 +47,11 @@ const fields = z.strictObject({
   missed: z
     .enum(['skip', 'latest', 'all'])
     .default('latest')
-    .describe('Which runs are made up for when they could not start within `startDeadline`.'),
+    .describe('Which of the runs that are overdue after an outage start: none, the latest, or all.'),
   startDeadline: seconds
     .gt(0)
     .default(60)
-    .describe('A scheduled run that is later than this counts as missed.'),
+    .describe('With `missed: skip`, how late a scheduled run may still start.'),
   history: z.int().min(1).max(1000).default(20).describe('How many finished runs are kept.'),
   ...workloadFields,
 });
@@ -67,6 +60,12 @@ export const jobSchema = fields.transform((spec, context) => {
   const refuse = refusing(context);
   if (spec.schedule !== undefined && spec.parents.length > 0)
     refuse(['parents'], 'do not go with a schedule: remove one');
+  const zoneFault = timeZoneFault(spec.timeZone);
+  const fault =
+    zoneFault ?? (spec.schedule === undefined ? null : scheduleFault(spec.schedule, spec.timeZone));
+  if (fault !== null) refuse([zoneFault === null ? 'schedule' : 'timeZone'], fault);
+  if (spec.manual && (spec.schedule !== undefined || spec.parents.length > 0))
+    refuse(['manual'], 'does not go with a schedule or parents: use paused');
   if (spec.parents.includes(spec.name)) refuse(['parents'], 'name the job itself');
   refuseRepeats(spec.parents, (i) => ['parents', i], refuse);
   return { ...spec, role: spec.role ?? '*', network: checkWorkload(spec, refuse) };

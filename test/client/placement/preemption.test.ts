@@ -20,6 +20,8 @@ describe('preemption in the placer', () => {
     assert.deepEqual(victims({ running: [task('peer', A, { priority: 10 })] }), [undefined]);
     assert.deepEqual(victims({ running: [task('db', A, { preemptible: false })] }), [undefined]);
     assert.deepEqual(victims({ running: [task('t', A)], preempt: false }), [undefined]);
+    const patient = requests(1, { priority: 10, preempt: false });
+    assert.deepEqual(victims({ running: [task('t', A)], requests: patient }), [undefined]);
     assert.deepEqual(victims({ running: [task('t', A)], offers: [] }), [['t']]);
   });
 
