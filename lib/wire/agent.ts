@@ -314,10 +314,12 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
   executorMessage: nested(executorMessage),
 });
 
-export const agentInfoExtension: MessageCodec<Pick<RegisterAgent, 'enforced'>> = messageCodec(
+type AgentInfoExtension = Pick<RegisterAgent, 'enforced'> & { readonly ip: string };
+
+export const agentInfoExtension: MessageCodec<AgentInfoExtension> = messageCodec(
   'agent',
   'tepui.v1.AgentInfoExtension',
-  struct<Pick<RegisterAgent, 'enforced'>>({ enforced: texts() }),
+  struct<AgentInfoExtension>({ enforced: texts(), ip: text }),
   AGENT_MESSAGE_LIMIT_BYTES,
 );
 

@@ -18,6 +18,7 @@ export interface MasterProcess {
   readonly grpc: string;
   readonly peer: string;
   readonly zk: string | null;
+  readonly dns: string | null;
 }
 
 export interface AgentProcess {

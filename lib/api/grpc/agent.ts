@@ -23,6 +23,7 @@ export function agentHandlers(service: AgentService, certificateRequired: boolea
       };
       const connection = service.connect({
         write,
+        ip: ipOfPeer(stream.caller.peer),
         get queued() {
           return stream.queued;
         },
@@ -39,4 +40,9 @@ export function agentHandlers(service: AgentService, certificateRequired: boolea
       });
     },
   };
+}
+
+/** gRPC gives `address:port`, and an IPv4 address in IPv6 form on a listener for both. */
+function ipOfPeer(peer: string): string {
+  return peer.replace(/:\d+$/, '').replace(/^::ffff:(?=\d+\.)/, '');
 }

@@ -54,6 +54,7 @@ export function registerCommand(
   agentId: AgentId,
   connection: Connection,
   replica: Replica,
+  ip: string = '',
 ): AgentAttach {
   const { info, bootId, protocol, moreResources } = request;
   const listed = [...(info.resources ?? []), ...moreResources];
@@ -66,7 +67,7 @@ export function registerCommand(
     attributes: (info.attributes ?? []).map(textAttribute).sort((a, b) => (a.name < b.name ? -1 : 1)),
     spec: Buffer.concat([
       mesosCodecs.agentInfo.encode({ ...info, resources: listed, id: { value: agentId } }),
-      agentInfoExtension.encode({ enforced: request.enforced }),
+      agentInfoExtension.encode({ enforced: request.enforced, ip }),
     ]),
     connection,
   };

@@ -5,3 +5,4 @@ export {
   type AgentServiceLimits,
   type AgentSink,
 } from './types.js';
+export { agentAddressOf } from './address.js';

@@ -213,7 +213,7 @@ export class AgentService {
   private attach(stream: AgentStream, agentId: AgentId, request: RegisterAgent): void {
     const connection = { member: this.node, stream: stream.number };
     try {
-      const command = registerCommand(request, agentId, connection, this.context.replica);
+      const command = registerCommand(request, agentId, connection, this.context.replica, stream.sink.ip);
       if (command.commandVersion !== 2 && request.protocol > 0) this.reduced.add(stream);
       const waits = (): boolean => stream.state.kind === 'registering';
       proposeWhile(this.context, waits, command, (outcome) => this.registered(stream, request, outcome));

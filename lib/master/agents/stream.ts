@@ -16,7 +16,7 @@ export class AgentStream {
   readonly openedMs: number;
   /** Estimates of revocable resources that are proposed and not yet committed. */
   estimatesInFlight = 0;
-  private readonly sink: AgentSink;
+  readonly sink: AgentSink;
   private readonly limits: AgentServiceLimits;
   private current: AgentStreamState = { kind: 'new' };
   /** Updates proposed and not yet committed. 0 ≤ updates ≤ limit. */

@@ -7,6 +7,8 @@ export interface AgentSink {
   write(message: MasterMessage): void;
   /** Messages written and not yet sent. */
   readonly queued: number;
+  /** The address that the stream comes from. */
+  readonly ip?: string;
   /** Tells the agent why, and ends the stream. */
   refuse(code: ErrorCode, message: string): void;
 }

@@ -5,6 +5,7 @@ import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import { authSchema, type AuthConfig } from './auth.js';
+import { dnsSchema, type DnsConfig } from './dns.js';
 import { domainSchema, type DomainConfig } from './domain.js';
 import { disksSchema, type DiskConfig } from './disks.js';
 import { containersSchema } from './containers.js';
@@ -58,7 +59,8 @@ export interface MasterConfig {
   /**
    * Where a door opens; 127.0.0.1 and its default port when absent. Those for ZooKeeper clients and for HTTP may be `off`.
    */
-  readonly listen: MasterDoors;
+  readonly listen: MasterDoors & { readonly dns?: string | undefined };
+  readonly dns: DnsConfig;
   /** How others reach the door; the listen address when absent. */
   readonly advertise: MasterDoors;
   /** Peer addresses of all members, this one included. */
@@ -133,6 +135,7 @@ const tls = z.strictObject({
 });
 
 const listen = z.strictObject({
+  dns: address.optional().describe('The DNS listener, for UDP and TCP. Default: none.'),
   grpc: address
     .optional()
     .describe('The gRPC listener, for frameworks, agents and commands. Default: 127.0.0.1:5060.'),
@@ -242,6 +245,7 @@ const masterKeys = z.strictObject({
     .describe('Timers for consensus and failure detection.'),
   zookeeper: zookeeperSchema.prefault({}).describe('Settings of the ZooKeeper port.'),
   http: httpSchema.prefault({}).describe('Who may use the scheduler API on the HTTP listener.'),
+  dns: dnsSchema.prefault({}).describe('The names that `listen.dns` serves.'),
   mesos: mesosSchema.prefault({}).describe('Settings for Mesos frameworks.'),
   modules: masterModulesSchema
     .optional()
@@ -335,7 +339,9 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .string()
     .min(1)
     .optional()
-    .describe("The host name in this agent's offers. Default: the name of the host."),
+    .describe(
+      "The host name in this agent's offers. If it is an IP address, discovery gives that in place of the address that the agent connects from. Default: the name of the host.",
+    ),
   resources: resourcesSchema
     .prefault({})
     .describe(

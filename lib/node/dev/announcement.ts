@@ -9,6 +9,7 @@ export interface Announcement {
     readonly grpc: string;
     readonly peer: string;
     readonly zk: string | null;
+    readonly dns: string | null;
   }[];
   readonly agents: readonly { readonly id: string; readonly pid: number; readonly http: string | null }[];
   readonly leader: string;
@@ -39,6 +40,7 @@ export interface DoorPlan {
   readonly peer: string;
   readonly zookeeper: string;
   readonly http?: string;
+  readonly dns?: string;
 }
 
 /** Leaves out those that joined and whose pid is not known: to `kill`, a 0 would mean the script's own group. */
@@ -49,8 +51,8 @@ export function announce(
 ): Announcement {
   return {
     masters: masters.flatMap(({ id, pid, grpc }) => {
-      const { http = null, peer = '', zookeeper: zk = null } = planOf(id) ?? {};
-      return pid === null ? [] : [{ id, pid, http, grpc, peer, zk }];
+      const { http = null, peer = '', zookeeper: zk = null, dns = null } = planOf(id) ?? {};
+      return pid === null ? [] : [{ id, pid, http, grpc, peer, zk, dns }];
     }),
     agents: agents.flatMap(({ id, pid }) => (pid === null ? [] : [{ id, pid, http: agentHttp(id) }])),
     leader: leader ?? '',

@@ -36,8 +36,8 @@ const EARLY_ENDS = 5;
 /** Runs a local cluster as separate processes until it is interrupted; resolves with the exit code. */
 export async function runDev(options: DevOptions, io: CliIo): Promise<number> {
   const plan = makePlan(options);
-  const doors = plan.masters.flatMap(({ grpc, peer, zookeeper, http }) =>
-    [grpc, peer, zookeeper, http].filter((door) => door !== undefined),
+  const doors = plan.masters.flatMap(({ grpc, peer, zookeeper, http, dns }) =>
+    [grpc, peer, zookeeper, http, dns].filter((door) => door !== undefined),
   );
   await checkPortsFree(doors, 'move all ports with --port-offset');
   const lock = await prepareFolder(options, plan);

@@ -25,6 +25,7 @@ export interface MasterPlan {
   readonly zookeeper: string;
   /** Clusters that are not for people have none. */
   readonly http?: string;
+  readonly dns?: string;
 }
 
 export interface AgentPlan {
@@ -45,6 +46,7 @@ export interface DevPlan {
 export const HOST = '127.0.0.1';
 /** Base ports of the first master; the next ones follow in steps of 100. */
 const HTTP = 5050;
+const DNS = 5053;
 const GRPC = 5060;
 const PEER = 5070;
 const ZOOKEEPER = 2181;
@@ -74,7 +76,13 @@ export function makePlan({ dir, masters, agents, portOffset, limits = false }: D
       const id = `m${i + 1}`;
       // Clients of ZooKeeper expect its servers side by side.
       const zookeeper = `${HOST}:${ZOOKEEPER + i + portOffset}`;
-      const doors = { grpc: door(GRPC, i), peer: door(PEER, i), zookeeper, http: door(HTTP, i) };
+      const doors = {
+        grpc: door(GRPC, i),
+        peer: door(PEER, i),
+        zookeeper,
+        http: door(HTTP, i),
+        dns: door(DNS, i),
+      };
       return { id, folder: path.join(dir, id), ...doors };
     }),
     agents: range(agents).map((i) => ({ id: `a${i + 1}`, folder: path.join(dir, `a${i + 1}`) })),
@@ -119,8 +127,8 @@ export function outputFile(folder: string): string {
 export function configFiles(plan: DevPlan): Map<string, unknown> {
   const members = Object.fromEntries(plan.masters.map(({ id, peer }) => [id, peer]));
   const files = new Map<string, unknown>();
-  for (const { id, folder, grpc, peer, zookeeper, http } of plan.masters) {
-    const listen = { grpc, peer, zookeeper, http: http ?? OFF };
+  for (const { id, folder, grpc, peer, zookeeper, http, dns } of plan.masters) {
+    const listen = { grpc, peer, zookeeper, http: http ?? OFF, ...(dns === undefined ? {} : { dns }) };
     const mesos = http === undefined ? {} : { zkPath: MESOS_ZK_PATH };
     files.set(configFile(folder), {
       id,

@@ -27,6 +27,7 @@ describe("a master's configuration", () => {
       ...MASTER,
       listen: {},
       advertise: {},
+      dns: { domains: ['tepui', 'mesos', 'consul'], ttlSeconds: 1 },
       insecure: false,
       membersOnly: false,
       timing: { tickMs: 20, heartbeatMs: 100, electionMs: 400, agentTimeoutMs: 15_000 },

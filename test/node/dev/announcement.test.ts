@@ -65,6 +65,7 @@ describe('the announcement of dev', () => {
             grpc: '127.0.0.1:5060',
             peer: '127.0.0.1:5070',
             zk: '127.0.0.1:2181',
+            dns: null,
           },
         ],
         agents: [{ id: 'a1', pid: 201, http: null }],

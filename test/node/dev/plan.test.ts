@@ -13,6 +13,7 @@ describe('the plan of dev', () => {
         peer: '127.0.0.1:5070',
         zookeeper: '127.0.0.1:2181',
         http: '127.0.0.1:5050',
+        dns: '127.0.0.1:5053',
       },
       {
         id: 'm2',
@@ -21,6 +22,7 @@ describe('the plan of dev', () => {
         peer: '127.0.0.1:5170',
         zookeeper: '127.0.0.1:2182',
         http: '127.0.0.1:5150',
+        dns: '127.0.0.1:5153',
       },
       {
         id: 'm3',
@@ -29,6 +31,7 @@ describe('the plan of dev', () => {
         peer: '127.0.0.1:5270',
         zookeeper: '127.0.0.1:2183',
         http: '127.0.0.1:5250',
+        dns: '127.0.0.1:5253',
       },
     ]);
     assert.deepEqual(PLAN.agents, [
