@@ -4,8 +4,10 @@ import type { Command } from 'commander';
 import { TepuiError } from '../base/index.js';
 import { Operator, type ConnectionOptions, type ReadConsistency, type TlsOptions } from '../client/index.js';
 import { checkAddresses } from '../client/internal.js';
+import { withColours } from './colours.js';
 import { findDevClusters, type AddressKind, type DevRecord } from './dev-clusters.js';
 import type { CliIo } from './io.js';
+import { addWatchFlag, type WatchFlag } from './watch.js';
 
 /** The masters of the cluster that `tepui dev` starts. */
 export const DEV_MASTERS = '127.0.0.1:5060,127.0.0.1:5160,127.0.0.1:5260';
@@ -36,7 +38,7 @@ export interface TlsFlags {
 }
 
 /** What every command that talks to masters takes. */
-export interface ClientFlags extends TlsFlags {
+export interface ClientFlags extends TlsFlags, WatchFlag {
   readonly masters?: string;
   /** `zk` has this instead of `masters`. */
   readonly servers?: string;
@@ -58,6 +60,11 @@ export function addClientFlags(command: Command): Command {
     `gRPC addresses of masters [TEPUI_MASTERS] (default: ${DEV_MASTERS})`,
   );
   return addSharedFlags(command);
+}
+
+/** The flags of a command that only reads and prints: those of every client, and `--watch`. */
+export function addListingFlags(command: Command): Command {
+  return addWatchFlag(addClientFlags(command));
 }
 
 /** What does not depend on the door. */
@@ -136,7 +143,7 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
 
   /** Prints `json` as one line, or `text`. */
   print(json: unknown, text: () => string): void {
-    this.io.out(this.json ? `${JSON.stringify(json)}\n` : text());
+    this.io.out(this.json ? `${JSON.stringify(json)}\n` : withColours(this.io, text));
   }
 }
 

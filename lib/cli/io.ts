@@ -24,6 +24,8 @@ export interface CliIo {
   /** `raw`: a terminal passes on every key, Ctrl-C too, and reports changes of its size. */
   openInput(options: { readonly raw: boolean; readonly onResize: () => void }): Input;
   windowSize(): WindowSize;
+  /** Which of standard output and standard error are terminals that understand escape sequences (default: neither). */
+  readonly terminals?: { readonly out: boolean; readonly err: boolean };
   /** Standard input, to its end. */
   input(): Promise<Uint8Array>;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -61,6 +63,7 @@ export function processIo(): CliIo {
         await once(process.stdout, 'drain').catch(() => {});
     },
     openInput,
+    terminals: { out: isTerminal(process.stdout), err: isTerminal(process.stderr) },
     windowSize: () => ({ rows: process.stdout.rows || 24, columns: process.stdout.columns || 80 }),
     input: async () => {
       const chunks: Buffer[] = [];
@@ -81,6 +84,10 @@ export function processIo(): CliIo {
     ports: systemPorts,
     zooKeeper: (tls) => ({ connect: socketWires(tls), world: SYSTEM }),
   };
+}
+
+function isTerminal(stream: NodeJS.WriteStream): boolean {
+  return stream.isTTY && process.env['TERM'] !== 'dumb';
 }
 
 function openInput({ raw, onResize }: Parameters<CliIo['openInput']>[0]): Input {

@@ -23,6 +23,7 @@ import { addZk } from './commands/zk.js';
 import { CLIENT_VARIABLES, Context, type Run } from './context.js';
 import { EXIT, describeError, errorJson, exitCodeOf } from './exit.js';
 import type { CliIo } from './io.js';
+import { watchListing } from './watch.js';
 
 /** Commands that another room brings along. */
 export interface CommandModule {
@@ -46,10 +47,13 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     exitCode = code;
   };
   const run: Run = async (flags, action) => {
+    const describe = (error: unknown): string =>
+      `${(flags.json === true ? errorJson : describeError)(error)}\n`;
+    const once = async (to: CliIo): Promise<number> => action(new Context(to, flags));
     try {
-      finish(await action(new Context(io, flags)));
+      finish(await (flags.repeatListing === true ? watchListing(io, flags, once, describe) : once(io)));
     } catch (error) {
-      io.err(flags.json === true ? `${errorJson(error)}\n` : `${describeError(error)}\n`);
+      io.err(describe(error));
       finish(exitCodeOf(error));
     }
   };

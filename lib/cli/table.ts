@@ -1,9 +1,14 @@
+import { paint, paintState } from './colours.js';
+import { widthOf } from './width.js';
+
 export interface Column {
   readonly title: string;
   /** Numbers stand to the right. */
   readonly right?: boolean;
   /** Left out when all of its cells are empty; otherwise an empty cell shows a dash. */
   readonly optional?: boolean;
+  /** Holds states, which a terminal shows in colour (default: by the title). */
+  readonly state?: boolean;
 }
 
 /** Names of frameworks and hosts are anybody's: one with a line break or an escape sequence could pass for other rows. */
@@ -24,19 +29,23 @@ export function table(columns: readonly Column[], rows: readonly (readonly strin
   );
 }
 
+/** On a terminal, the cells of these columns are coloured by what they say. */
+const STATE_TITLES: ReadonlySet<string> = new Set(['STATE', 'STATUS', 'MODE', 'HEALTH', 'RESULT']);
+
 function aligned(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
-  const titles = columns.map(({ title }) => title);
-  const widths = columns.map((_, i) => Math.max(...[titles, ...rows].map((row) => (row[i] ?? '').length)));
-  const line = (cells: readonly string[]): string =>
+  const lines = [columns.map(({ title }) => title), ...rows].map((row) => row.map(printable));
+  const widths = columns.map((_, i) => lines.reduce((most, row) => Math.max(most, widthOf(row[i]!)), 0));
+  const line = (cells: readonly string[], number: number): string =>
     columns
-      .map(({ right }, i) => {
-        const cell = printable(cells[i] ?? '');
-        const width = widths[i] ?? 0;
-        return right === true ? cell.padStart(width) : cell.padEnd(width);
+      .map(({ title, right, state = STATE_TITLES.has(title) }, i) => {
+        const cell = cells[i]!;
+        const padding = ' '.repeat(widths[i]! - widthOf(cell));
+        const painted = number === 0 ? paint('bold', cell) : state ? paintState(cell) : cell;
+        return right === true ? padding + painted : painted + padding;
       })
       .join('  ')
       .trimEnd();
-  return `${[titles, ...rows].map(line).join('\n')}\n`;
+  return `${lines.map(line).join('\n')}\n`;
 }
 
 /** 1234567 as 1,234,567. */

@@ -4,6 +4,7 @@ import type { Operator } from '../../client/index.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { agentId } from '../names.js';
+import { ProgressBar } from '../progress.js';
 import { age } from '../table.js';
 import { withOperator } from './with-operator.js';
 
@@ -99,10 +100,17 @@ async function follow(
   const { timers } = io.ports(context.connection).world;
   const interruption = new AbortController();
   const release = io.onInterrupt(() => interruption.abort());
+  const bar = new ProgressBar(context);
+  let most = 0;
   try {
     for (let last: Progress | null = null; !interruption.signal.aborted;) {
       const now: Progress | null = await look().catch(duringOutage);
-      if (now !== null && (now.mode !== last?.mode || now.tasks !== last.tasks)) report(context, agent, now);
+      most = Math.max(most, now?.tasks ?? 0);
+      if (now?.mode === 'draining' && bar.visible) bar.update(most - now.tasks, most, 'tasks stopped');
+      else if (now !== null && (now.mode !== last?.mode || now.tasks !== last.tasks)) {
+        bar.clear();
+        report(context, agent, now);
+      }
       if (now?.mode === 'removed' || (now?.mode === 'drained' && !markGone)) return EXIT.done;
       if (now?.mode === 'active' || now?.mode === 'deactivated') {
         io.err('tepui: the drain was cancelled\n');
@@ -111,9 +119,11 @@ async function follow(
       last = now ?? last;
       await new Promise<void>((resolve) => timers.after(POLL_MS, resolve));
     }
+    bar.clear();
     io.err('tepui: the drain goes on; `tepui agents` shows its progress\n');
     return EXIT.interrupted;
   } finally {
+    bar.clear();
     release();
   }
 }

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { AgentSummary } from '../../client/index.js';
 import {
   addClientFlags,
+  addListingFlags,
   consistencyOf,
   type ClientFlags,
   type Context,
@@ -18,7 +19,7 @@ import { withOperator } from './with-operator.js';
 
 export function addAgents(program: Command, run: Run): void {
   const command = program.command('agents').description('List the agents and the resources in use on them');
-  addClientFlags(command)
+  addListingFlags(command)
     .option('--local', "read one master's own state: works without a leader, may be stale")
     .action((flags: ListFlags) => run(flags, listAgents));
   addDrainVerbs(command, run);

@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { ExplainReply, Operator } from '../../client/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { agentId, frameworkId } from '../names.js';
 import { count, printable, table, type Column } from '../table.js';
@@ -23,7 +23,7 @@ export function addExplain(program: Command, run: Run): void {
     .addOption(
       new Option('--kind <kind>', 'what the name refers to (default: all that have it)').choices(KINDS),
     );
-  addClientFlags(command).action((name: string, flags: ExplainFlags) =>
+  addListingFlags(command).action((name: string, flags: ExplainFlags) =>
     run(flags, (context) => explain(context, name)),
   );
 }

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { FrameworkSummary } from '../../client/index.js';
 import {
   addClientFlags,
+  addListingFlags,
   consistencyOf,
   type ClientFlags,
   type Context,
@@ -22,7 +23,7 @@ export function addFrameworks(program: Command, run: Run): void {
   const command = program
     .command('frameworks')
     .description('List the frameworks and the resources that their tasks use');
-  addClientFlags(command)
+  addListingFlags(command)
     .option('--all', 'include recently removed frameworks')
     .option('--local', "read one master's own state: works without a leader, may be stale")
     .action((flags: FrameworksFlags) => run(flags, listFrameworks));

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { MemberId } from '../../base/index.js';
 import type { ChangeMembersReply, ChangeMembersRequest } from '../../client/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { memberJson } from '../shapes.js';
 import { unreachableError } from '../trouble.js';
@@ -17,7 +17,7 @@ export function addMembers(program: Command, run: Run): void {
   const command = program
     .command('members')
     .description('List the masters, or change which masters belong to the cluster');
-  addClientFlags(command).action((flags: ClientFlags) => run(flags, listMembers));
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, listMembers));
   addVerbs(command, run);
   addPolicy(command, run);
   const verb = command

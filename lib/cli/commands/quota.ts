@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { formatQuantities, quantitiesArgument } from '../quantities.js';
 import { table, type Column } from '../table.js';
@@ -16,7 +16,7 @@ export function addQuota(program: Command, run: Run): void {
   const command = program
     .command('quota')
     .description('List the quotas of roles and what counts against them');
-  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, list));
   const set = command
     .command('set')
     .description("Set a role's guarantee, its limit, or both; the one that is not given is kept")

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import { formatValue } from '../../resources/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { agentId, agentNames } from '../names.js';
 import { resourcesArgument } from '../quantities.js';
@@ -39,7 +39,7 @@ export function addReservations(program: Command, run: Run): void {
   const listing = program
     .command('reservations')
     .description('List what each agent has reserved for each role');
-  addClientFlags(listing).action((flags: ClientFlags) => run(flags, list));
+  addListingFlags(listing).action((flags: ClientFlags) => run(flags, list));
 }
 
 function change(program: Command, name: string, description: string): Command {

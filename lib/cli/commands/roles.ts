@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { RoleStatus } from '../../client/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { formatQuantities } from '../quantities.js';
 import { count, table, type Column } from '../table.js';
@@ -10,7 +10,7 @@ export function addRoles(program: Command, run: Run): void {
   const command = program
     .command('roles')
     .description('Show the tree of roles with their share, weight, quota and use');
-  addClientFlags(command).action((flags: ClientFlags) => run(flags, listRoles));
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, listRoles));
 }
 
 function listRoles(context: Context): Promise<number> {

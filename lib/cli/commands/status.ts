@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Alarm, ClusterStatus, MemberStatus, Restored } from '../../client/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { statusJson } from '../shapes.js';
 import { count, table, type Column } from '../table.js';
@@ -14,7 +14,7 @@ export function addStatus(program: Command, run: Run): void {
   const command = program
     .command('status')
     .description('Show the leader and the health of each master; needs no quorum, answers within 2 s');
-  addClientFlags(command).action((flags: ClientFlags) => run(flags, showStatus));
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, showStatus));
 }
 
 function showStatus(context: Context): Promise<number> {
@@ -63,7 +63,7 @@ function restoredLines(restored: Restored | null): string[] {
 
 const COLUMNS: readonly Column[] = [
   { title: 'MEMBER' },
-  { title: 'ROLE' },
+  { title: 'ROLE', state: true },
   { title: 'VOTER' },
   { title: 'APPLIED', right: true },
   { title: 'LAG', right: true },

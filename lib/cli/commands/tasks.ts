@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { Operator, TaskSummary } from '../../client/index.js';
 import {
   addClientFlags,
+  addListingFlags,
   consistencyOf,
   positive,
   type ClientFlags,
@@ -28,7 +29,7 @@ interface KillFlags extends ClientFlags {
 
 export function addTasks(program: Command, run: Run): void {
   const command = program.command('tasks').description('List the active tasks');
-  addClientFlags(command)
+  addListingFlags(command)
     .option('--framework <framework>', 'only tasks of the frameworks with this id or name')
     .option('--agent <agent>', 'only tasks on the agents with this id, name or host name')
     .option('--all', 'include recently completed tasks')

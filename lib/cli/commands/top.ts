@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { AgentSummary, Operator } from '../../client/index.js';
 import type { agent } from '../../wire/index.js';
-import { addClientFlags, positive, type ClientFlags, type Context, type Run } from '../context.js';
+import { addListingFlags, positive, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { agentsCalled } from '../names.js';
 import { count, printable, table, type Column } from '../table.js';
@@ -41,7 +41,7 @@ const COLUMNS: readonly Column[] = [
 ];
 
 export function addTop(program: Command, run: Run): void {
-  addClientFlags(
+  addListingFlags(
     program
       .command('top')
       .description('Show what running tasks and executors use of what they requested, the busiest first'),

@@ -1,6 +1,13 @@
 import type { Command } from 'commander';
 import type { Operator, Volume } from '../../client/index.js';
-import { addClientFlags, positive, type ClientFlags, type Context, type Run } from '../context.js';
+import {
+  addClientFlags,
+  addListingFlags,
+  positive,
+  type ClientFlags,
+  type Context,
+  type Run,
+} from '../context.js';
 import { EXIT } from '../exit.js';
 import { agentId, agentNames } from '../names.js';
 import { count, table, type Column } from '../table.js';
@@ -21,7 +28,7 @@ const WHICH_ROLE = 'its role, if several roles have a volume with this id';
 
 export function addVolumes(program: Command, run: Run): void {
   const command = program.command('volumes').description('List the persistent volumes');
-  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, list));
   const verb = (name: string, description: string): Command =>
     command
       .command(name)

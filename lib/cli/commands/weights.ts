@@ -1,6 +1,13 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import { addClientFlags, positive, type ClientFlags, type Context, type Run } from '../context.js';
+import {
+  addClientFlags,
+  addListingFlags,
+  positive,
+  type ClientFlags,
+  type Context,
+  type Run,
+} from '../context.js';
 import { EXIT } from '../exit.js';
 import { table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
@@ -9,7 +16,7 @@ export function addWeights(program: Command, run: Run): void {
   const command = program
     .command('weights')
     .description('List the weights of roles; any other role has the weight 1');
-  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, list));
   const set = command
     .command('set')
     .description('Set weights: a role with twice the weight of its sibling gets twice its share')

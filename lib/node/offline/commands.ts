@@ -3,6 +3,7 @@ import { withOperator } from '../../cli/commands/with-operator.js';
 import { Context, addClientFlags, consistencyOf, type ListFlags } from '../../cli/context.js';
 import { EXIT } from '../../cli/exit.js';
 import type { CliIo, CommandModule } from '../../cli/index.js';
+import { ProgressBar } from '../../cli/progress.js';
 import { archiveJson, archiveText } from './describe.js';
 import { loadArchive } from './load-archive.js';
 import { addLog } from './log-command.js';
@@ -56,13 +57,20 @@ function addSave(snapshot: Command, io: CliIo, run: Runner): void {
       const context = new Context(io, flags);
       return withOperator(context, async (operator) => {
         const { consistency } = consistencyOf(flags);
+        const bar = new ProgressBar(context);
+        const received = (bytes: number): void =>
+          bar.update(Math.floor(bytes / 2 ** 20), null, 'MB received');
         const interrupted = (): void => {
+          bar.clear();
           discardPartial(file);
           io.err('tepui: interrupted: nothing was saved\n');
           process.exit(EXIT.interrupted);
         };
         const unwatch = io.onInterrupt(interrupted);
-        const { contents, tables } = await saveSnapshot(operator, file, consistency).finally(unwatch);
+        const { contents, tables } = await saveSnapshot(operator, file, consistency, received).finally(() => {
+          bar.clear();
+          unwatch();
+        });
         const json = archiveJson(file, contents, tables);
         context.print(json, () => archiveText(json));
         return EXIT.done;

@@ -3,6 +3,7 @@ import { withOperator } from '../../cli/commands/with-operator.js';
 import { Context, type ClientFlags } from '../../cli/context.js';
 import { EXIT } from '../../cli/exit.js';
 import type { CliIo } from '../../cli/index.js';
+import { ProgressBar } from '../../cli/progress.js';
 import { count } from '../../cli/table.js';
 import type { ClusterStatus } from '../../client/index.js';
 import { SYSTEM } from '../../client/internal.js';
@@ -33,6 +34,7 @@ export function restoreRunning(file: string, flags: OnlineRestoreFlags, io: CliI
   const context = new Context(io, { ...flags, timeout });
   return withOperator(context, async (operator) => {
     let unwatch = (): void => undefined;
+    const bar = new ProgressBar(context);
     const restored = await restoreOnline({
       operator,
       file,
@@ -40,15 +42,20 @@ export function restoreRunning(file: string, flags: OnlineRestoreFlags, io: CliI
       random: SYSTEM.random,
       confirm: async (archive, status) =>
         flags.yes === true || (await ask(io, question(archive, status))) === 'yes',
+      progress: (records, total) => bar.update(records, total, 'records sent'),
       staging: (abandon) => {
         unwatch = io.onInterrupt(() => {
+          bar.clear();
           io.err(
             'tepui: interrupted: nothing was changed, unless the last step had begun; `tepui status` shows a completed restore\n',
           );
           void abandon().finally(() => process.exit(EXIT.interrupted));
         });
       },
-    }).finally(() => unwatch());
+    }).finally(() => {
+      bar.clear();
+      unwatch();
+    });
     if (restored === null) {
       io.err('nothing was changed\n');
       return EXIT.refused;

@@ -14,6 +14,7 @@ export interface OnlineRestoreOptions {
   readonly confirm: (archive: LoadedArchive, status: ClusterStatus) => Promise<boolean>;
   /** From here on an interruption has to abandon the restore. */
   readonly staging: (abandon: () => Promise<void>) => void;
+  readonly progress?: (records: number, total: number) => void;
 }
 
 /** JSON of `snapshot restore --online`; fields may be added. */
@@ -50,7 +51,7 @@ export async function restoreOnline(options: OnlineRestoreOptions): Promise<Onli
   staging(abandon);
   try {
     await step({ kind: 'begin', snapshot: facts, anyCluster: force });
-    await stage(file, facts, step);
+    await stage(file, facts, step, options.progress);
     while ((await step({ kind: 'settle', value: true })).changed);
   } catch (error) {
     await abandon();
@@ -83,12 +84,15 @@ async function stage(
   file: string,
   facts: WireSnapshotFacts,
   step: (one: RestoreStep) => Promise<unknown>,
+  progress: OnlineRestoreOptions['progress'],
 ): Promise<void> {
-  let number = 0;
+  let [number, sent] = [0, 0];
   const { sum } = await readArchive(file, {
     begin: () => undefined,
     records: async (records) => {
       for (const piece of pieces(records)) await step({ kind: 'chunk', number: number++, records: piece });
+      sent += records.length;
+      progress?.(sent, facts.records);
     },
   });
   if (sum === facts.file) return;

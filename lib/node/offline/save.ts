@@ -23,6 +23,7 @@ export async function saveSnapshot(
   operator: Operator,
   target: string,
   consistency: ReadConsistency,
+  received: (bytes: number) => void = () => undefined,
 ): Promise<LoadedArchive> {
   // It would not be written to, but replaced: /dev/stdout, for one.
   if (writing(target, () => lstatSync(target, { throwIfNoEntry: false }))?.isFile() === false)
@@ -39,7 +40,7 @@ export async function saveSnapshot(
     if (!isOurs()) throw new Error('another save is writing it');
   };
   try {
-    await receive(operator, file, target, consistency);
+    await receive(operator, file, target, consistency, received);
     writing(target, check);
     // Read back from where it was synced to: what is loaded is what a restore would find.
     const loaded = await loadArchive(partial);
@@ -71,6 +72,7 @@ async function receive(
   file: number,
   target: string,
   consistency: ReadConsistency,
+  received: (bytes: number) => void,
 ): Promise<void> {
   let size = 0;
   await operator.saveSnapshot(
@@ -85,6 +87,7 @@ async function receive(
         writing(target, () => {
           for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at, size + at);
           size += bytes.length;
+          received(size);
         }),
     },
     { consistency },
