@@ -1,6 +1,7 @@
 import type { Action } from '../auth/index.js';
 import {
   agentService,
+  authService,
   catalogService,
   coordinationService,
   mesosOperatorService,
@@ -58,6 +59,15 @@ export const SERVICES: readonly ServiceRow[] = [
     subscribe: 'state.read',
     listRoles: 'role.read',
     explain: 'state.read',
+  }),
+  row(authService, {
+    whoAmI: 'identity.read',
+    createToken: 'token.write',
+    listTokens: 'token.read',
+    revokeToken: 'token.write',
+    putPolicies: 'policy.write',
+    listPolicies: 'policy.read',
+    deletePolicy: 'policy.write',
   }),
   row(relayService, { callAgent: 'agent.call' }),
   row(catalogService, { list: 'service.read', watch: 'service.read' }),

@@ -44,7 +44,7 @@ export const FULL_ACCESS: Access = {
 /** What a task, or the spec of a service or job, asks for. */
 export interface LaunchRights {
   readonly role: string;
-  /** Empty means the agent's own user, which counts as root. */
+  /** Empty means that the agent or the image chooses, which counts as root. */
   readonly user: string;
   readonly privileged: boolean;
   /** The names of the secrets that it refers to. */

@@ -20,3 +20,4 @@ export type {
 export { Permissions, type Rule } from './rules.js';
 export { describeTarget, type Target } from './target.js';
 export { TOKEN_DIGEST, hasHash, hashOf, newToken, tokenIdOf } from './tokens.js';
+export { checkPrincipalName, describeFault, policyFault } from './validate.js';

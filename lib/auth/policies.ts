@@ -26,7 +26,7 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
     description: 'Run frameworks in any role, as any user but root, and see only their tasks.',
     rules: [
       { actions: ['@framework'], owners: [SELF] },
-      { actions: ['task.launch', 'reservation.create', 'volume.create', 'agent.read'] },
+      { actions: ['task.launch', 'reservation.create', 'volume.create', 'agent.read', 'role.read'] },
     ],
   },
   {

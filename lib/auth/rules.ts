@@ -46,6 +46,7 @@ export const ACTION_SETS: ReadonlyMap<string, readonly Action[]> = new Map([
       'framework.call',
       'framework.read',
       'framework.teardown',
+      'role.read',
       'task.launch',
       'task.read',
       'task.kill',
@@ -98,7 +99,14 @@ export class Permissions {
   allows(action: Action, target?: Target): boolean {
     const rules = this.rules.get(action);
     if (rules === undefined) return false;
-    return target === undefined || rules.some((rule) => this.covers(rule, action, target));
+    if (target === undefined) return true;
+    const covered = (role: string | undefined): boolean =>
+      rules.some((rule) => this.covers(rule, action, target, role));
+    const { role } = target;
+    if (typeof role !== 'object') return covered(role);
+    if (role.length > 0) return role.every(covered);
+    // A framework without roles belongs to its owner, and to those who are not restricted to roles.
+    return (this.self !== '' && target.owner === this.self) || covered(undefined);
   }
 
   private add(action: Action, rule: Rule): void {
@@ -107,23 +115,31 @@ export class Permissions {
     else rules.push(rule);
   }
 
-  private covers(rule: Rule, action: Action, target: Target): boolean {
+  private covers(rule: Rule, action: Action, target: Target, role: string | undefined): boolean {
     if (RUNS_CODE.includes(action)) {
       if (rule.privileged !== true && target.privileged === true) return false;
       if ((rule.users?.length ?? 0) === 0 && userOf(target.user ?? '') === 'root') return false;
     }
     return targetKindsOf(action).every((kind) => {
       const list = rule[RULE_KEYS[kind]];
-      return list === undefined || list.length === 0 || list.includes('*') || this.lists(list, kind, target);
+      return (
+        list === undefined ||
+        list.length === 0 ||
+        list.includes('*') ||
+        this.lists(list, kind, kind === 'role' ? role : target[kind], target)
+      );
     });
   }
 
-  private lists(list: readonly string[], kind: TargetKind, target: Target): boolean {
-    const value = target[kind];
+  private lists(
+    list: readonly string[],
+    kind: TargetKind,
+    value: string | undefined,
+    target: Target,
+  ): boolean {
     if (value === undefined) return false;
     const has = (one: string): boolean =>
       list.some((item) => (item === SELF ? one !== '' && one === this.self : matches(item, one)));
-    if (typeof value !== 'string') return value.every(has);
     switch (kind) {
       case 'user':
         return has(userOf(value));

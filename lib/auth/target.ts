@@ -3,9 +3,9 @@
  * target that lacks it. So `{}` is allowed only for callers without restrictions.
  */
 export interface Target {
-  /** With several roles, a rule must cover them all. */
+  /** With several roles, each must be allowed. */
   readonly role?: string | readonly string[];
-  /** The Unix user. Empty means the agent's own user, which counts as root. */
+  /** The Unix user. Empty means that the agent or the image chooses, which counts as root. */
   readonly user?: string;
   /** The framework's name. A rule may give the name or `frameworkId`. */
   readonly framework?: string;
@@ -33,7 +33,7 @@ export function describeTarget(target: Target): string {
   const parts = SHOWN.flatMap((key) => {
     const value = target[key];
     if (value === undefined) return [];
-    if (key === 'user' && value === '') return ["the agent's own user"];
+    if (key === 'user' && value === '') return ['no user named, which counts as root'];
     return [`${key} ${JSON.stringify(value.toString().slice(0, MAX_SHOWN_LENGTH))}`];
   });
   return [...parts, ...(target.privileged === true ? ['privileged'] : [])].join(', ');

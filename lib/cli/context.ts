@@ -23,6 +23,8 @@ const ADDRESSES = {
 export const CLIENT_VARIABLES = [
   'TEPUI_MASTERS',
   'TEPUI_TIMEOUT',
+  'TEPUI_TOKEN',
+  'TEPUI_ALLOW_PLAINTEXT_TOKEN',
   'TEPUI_TLS_CA',
   'TEPUI_TLS_CERT',
   'TEPUI_TLS_KEY',
@@ -44,6 +46,7 @@ export interface ClientFlags extends TlsFlags, WatchFlag {
   readonly servers?: string;
   readonly json?: boolean;
   readonly timeout?: string;
+  readonly token?: string;
 }
 
 export interface ListFlags extends ClientFlags {
@@ -59,7 +62,11 @@ export function addClientFlags(command: Command): Command {
     '--masters <host:port,…>',
     `gRPC addresses of masters [TEPUI_MASTERS] (default: ${DEV_MASTERS})`,
   );
-  return addSharedFlags(command);
+  return addSharedFlags(addTokenFlag(command));
+}
+
+export function addTokenFlag(command: Command): Command {
+  return command.option('--token <token|@file>', 'your token, or the file that holds it [TEPUI_TOKEN]');
 }
 
 /** The flags of a command that only reads and prints: those of every client, and `--watch`. */
@@ -99,7 +106,11 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
   /** Throws USAGE. Not before it is asked for: `zk` has no use for the addresses of masters. */
   get connection(): ConnectionOptions {
     const { tls } = this;
-    return { addresses: this.addresses('masters'), ...(tls === null ? {} : { tls }) };
+    return {
+      addresses: this.addresses('masters'),
+      ...(tls === null ? {} : { tls }),
+      ...tokenOptions(this.flags, this.io),
+    };
   }
 
   /** From the flag, the variable, the cluster that `findCluster` found, or the defaults. Throws USAGE. */
@@ -181,6 +192,19 @@ export function tlsOptions(flags: TlsFlags, { env }: CliIo): TlsOptions | null {
   const own =
     cert === undefined || key === undefined ? {} : { cert: read('--cert', cert), key: read('--key', key) };
   return { ca: read('--ca', ca), ...own };
+}
+
+/** Throws USAGE. A file is read again for each call, so that a command that runs for long finds a renewed token. */
+export function tokenOptions(
+  flags: Pick<ClientFlags, 'token'>,
+  { env }: CliIo,
+): Pick<ConnectionOptions, 'token' | 'allowPlaintextToken'> {
+  const given = flags.token ?? (env['TEPUI_TOKEN'] || undefined);
+  const allowed = /^(1|true|yes)$/i.test(env['TEPUI_ALLOW_PLAINTEXT_TOKEN'] ?? '')
+    ? { allowPlaintextToken: true }
+    : {};
+  if (given === undefined) return allowed;
+  return { token: given.startsWith('@') ? () => read('--token', given.slice(1)) : given, ...allowed };
 }
 
 /** A file that a flag names, as text. Throws USAGE. */

@@ -7,6 +7,7 @@ import {
   type StatusReply,
 } from '../wire/index.js';
 import type { MemberDoors } from './member-doors.js';
+import { isDenial } from './refusals.js';
 
 /** The whole group as its members tell, each for itself. */
 export interface ClusterStatus {
@@ -39,7 +40,8 @@ interface Answer {
 }
 
 /**
- * Asks every address at once, and every further member that an answer names, all within `timeoutMs`.
+ * Asks every address at once, and every further member that an answer names, all within `timeoutMs`. Rejects only if no master
+ * answers and one refuses the credentials.
  */
 export async function clusterStatus(
   addresses: readonly string[],
@@ -65,6 +67,8 @@ export async function clusterStatus(
     await Promise.all(named.map((one) => ask(one, reply?.clusterId ?? null)));
   };
   await Promise.all(addresses.map((address) => ask(address, null)));
+  const denial = answers.find(({ error }) => error !== null && isDenial(error))?.error;
+  if (denial && answers.every(({ reply }) => reply === null)) throw denial;
   return merge(answers);
 }
 

@@ -1,4 +1,5 @@
 import { TepuiError } from '../base/index.js';
+import { bearerOf, plaintextRefusal, type TokenOptions } from './credentials.js';
 import type { Dial } from './door.js';
 import { dialGrpc } from './grpc.js';
 import { SYSTEM, type World } from './system.js';
@@ -10,7 +11,7 @@ export interface TlsOptions {
   readonly key?: string;
 }
 
-export interface ConnectionOptions {
+export interface ConnectionOptions extends TokenOptions {
   /** gRPC doors of some or all members, `host:port`. Any one serves; several survive the loss of a host. */
   readonly addresses: readonly string[];
   readonly tls?: TlsOptions;
@@ -22,8 +23,17 @@ export interface Ports {
   readonly world: World;
 }
 
+/** Throws INVALID_ARGUMENT for a malformed token, and TLS for one that would cross the network in the clear. */
 export function systemPorts(options: ConnectionOptions): Ports {
-  return { dial: dialGrpc(options.tls ?? null), world: SYSTEM };
+  const { addresses, tls, token } = options;
+  if (token !== undefined) {
+    bearerOf(token);
+    checkAddresses(addresses);
+    const refusal =
+      tls === undefined && addresses.map((one) => plaintextRefusal(options, one)).find((one) => one !== null);
+    if (refusal) throw refusal;
+  }
+  return { dial: dialGrpc(tls ?? null, options), world: SYSTEM };
 }
 
 /** Checks addresses of the form `host:port`, IPv6 hosts in brackets. Throws INVALID_ARGUMENT. */

@@ -1,6 +1,6 @@
 import { TepuiError, assert, backoffMs, type BackoffOptions } from '../base/index.js';
 import type { Dial, Door } from './door.js';
-import { duration } from './refusals.js';
+import { duration, isDenial } from './refusals.js';
 import type { World } from './system.js';
 
 /** Delays between laps over all addresses; within a lap the next address is tried at once. */
@@ -102,6 +102,8 @@ export class Endpoints {
   /** DIVERGED or NO_LEADER when at least one member was reached, else UNREACHABLE or TLS. All mean that nothing was done. */
   troubleError(): TepuiError {
     const troubles = this.places.map((place) => place.trouble);
+    const denial = troubles.find((trouble) => trouble !== null && isDenial(trouble));
+    if (denial) return denial;
     const answered = troubles.some((trouble) => trouble !== null && wasReached(trouble));
     const untrusted = troubles.every((trouble) => trouble?.code === 'TLS');
     const diverged = troubles.some((trouble) => trouble?.code === 'DIVERGED');

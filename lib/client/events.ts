@@ -2,6 +2,7 @@ import { TepuiError } from '../base/index.js';
 import type { OperatorEvent } from '../wire/index.js';
 import type { Endpoints } from './endpoints.js';
 import { Link } from './link.js';
+import { isDenial } from './refusals.js';
 import type { World } from './system.js';
 
 export interface EventHandlers {
@@ -94,7 +95,7 @@ export class EventFeed {
     this.resumed = true;
     // Each member keeps a record of its own: one that was started lately lacks what others have.
     if (error.code === 'OUT_OF_RANGE' && ++this.without < this.members) return;
-    if (error.code === 'OUT_OF_RANGE' || error.code === 'UNSUPPORTED' || error.code === 'UNAUTHENTICATED') {
+    if (error.code === 'OUT_OF_RANGE' || error.code === 'UNSUPPORTED' || isDenial(error)) {
       this.stop();
       this.handlers.ended(error);
     } else {

@@ -14,6 +14,7 @@ import {
   type Unary,
 } from '../wire/index.js';
 import type { TlsOptions } from './connection.js';
+import { bearerOf, plaintextRefusal, type TokenOptions } from './credentials.js';
 import type { Dial, Door, DoorStream, StreamHandlers } from './door.js';
 import { openGrpcStream } from './grpc-streams.js';
 import type { StreamTypes, UnaryTypes } from './messages.js';
@@ -21,8 +22,8 @@ import { LONGEST_TIMER_MS } from './system.js';
 import { probeTcp } from './tcp-probe.js';
 
 /** Doors on gRPC. */
-export function dialGrpc(tls: TlsOptions | null): Dial {
-  return (address) => new GrpcDoor(address, tls);
+export function dialGrpc(tls: TlsOptions | null, options: TokenOptions = {}): Dial {
+  return (address) => new GrpcDoor(address, tls, options);
 }
 
 /** A connection that stands by then needs no asking why it does not. */
@@ -39,18 +40,23 @@ class GrpcDoor implements Door {
   private readonly channel: GrpcChannel;
   private readonly streams: Set<{ doorClosed(): void }> = new Set();
   private readonly waiting: Set<Waiting> = new Set();
+  /** Masters name further addresses, which the token must not reach in the clear either. */
+  private readonly unsafe: TepuiError | null;
   private closed = false;
 
-  constructor(address: string, tls: TlsOptions | null) {
+  constructor(address: string, tls: TlsOptions | null, options: TokenOptions) {
     this.address = address;
     const credentials = channelCredentials(tls === null ? null : materialOf(tls), tls?.cert !== undefined);
-    this.channel = new GrpcChannel(address, { credentials });
+    this.unsafe = tls === null ? plaintextRefusal(options, address) : null;
+    const { token } = options;
+    const authorization = token === undefined || this.unsafe !== null ? undefined : authorizationOf(token);
+    this.channel = new GrpcChannel(address, { credentials, authorization });
   }
 
   ready(wantedMs: number, done: (error: TepuiError | null) => void): void {
     const timeoutMs = Math.min(wantedMs, LONGEST_TIMER_MS);
-    if (this.closed) {
-      done(unreachable(this.address, 'was disconnected by this client'));
+    if (this.closed || this.unsafe !== null) {
+      done(this.unsafe ?? unreachable(this.address, 'was disconnected by this client'));
       return;
     }
     const deadlineAt = performance.now() + timeoutMs;
@@ -133,6 +139,17 @@ const UNARY_METHODS: UnaryMethods = {
   ...operatorService.methods,
   ...mesosOperatorService.methods,
 };
+
+/** Streams are opened from timers, where nobody could catch an error. A master refuses the empty value with a reason. */
+function authorizationOf(token: NonNullable<TokenOptions['token']>): () => string {
+  return () => {
+    try {
+      return bearerOf(token);
+    } catch {
+      return 'Bearer';
+    }
+  };
+}
 
 /** Only with `cert` and `key` the client shows a certificate. */
 function materialOf({ ca, cert, key }: TlsOptions): { ca: Buffer; cert: Buffer; key: Buffer } {

@@ -104,3 +104,4 @@ export type {
   Waiting,
   WaitReason,
 } from './placement/types.js';
+export type { AccessQuestion, Authenticated, Authenticator, Authorizer, Credentials } from '../auth/index.js';

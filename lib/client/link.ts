@@ -2,7 +2,7 @@ import { TepuiError, type TimerHandle } from '../base/index.js';
 import type { Door, DoorStream } from './door.js';
 import type { Endpoints } from './endpoints.js';
 import type { StreamTypes } from './messages.js';
-import { duration, memberAnswered } from './refusals.js';
+import { duration, isDenial, memberAnswered } from './refusals.js';
 import type { World } from './system.js';
 
 export interface LinkHandlers<M extends keyof StreamTypes> {
@@ -13,6 +13,8 @@ export interface LinkHandlers<M extends keyof StreamTypes> {
   drained(): void;
   /** The open stream is gone; another is on its way. */
   lost(error: TepuiError): void;
+  /** A new connection was refused for its credentials. Without `stop`, the link tries on. */
+  denied?(error: TepuiError): void;
   /** How long an open stream may be silent, in ms. */
   silenceMs(): number;
 }
@@ -28,6 +30,8 @@ interface OpenState<M extends keyof StreamTypes> {
   readonly door: Door;
   readonly stream: DoorStream<StreamTypes[M]['request']>;
   heardAt: number;
+  /** A message has come. */
+  served: boolean;
   watch: TimerHandle;
 }
 
@@ -90,6 +94,7 @@ export class Link<M extends keyof StreamTypes> {
       message: (reply) => {
         if (open === null || this.state !== open) return;
         open.heardAt = this.world.clock.monotonicMs();
+        open.served = true;
         this.handlers.message(reply);
       },
       drain: () => {
@@ -100,7 +105,7 @@ export class Link<M extends keyof StreamTypes> {
       },
     });
     const heardAt = this.world.clock.monotonicMs();
-    open = { kind: 'open', door, stream, heardAt, watch: { cancel: () => undefined } };
+    open = { kind: 'open', door, stream, heardAt, served: false, watch: { cancel: () => undefined } };
     this.become(open);
     this.watch(open);
     this.handlers.opened(stream, door);
@@ -130,6 +135,8 @@ export class Link<M extends keyof StreamTypes> {
     });
     this.become({ kind: 'waiting', timer });
     if (former.kind === 'open') this.handlers.lost(error);
+    // A stream that ends because its token did gets another try, perhaps with a renewed one.
+    if (isDenial(error) && !(former.kind === 'open' && former.served)) this.handlers.denied?.(error);
   }
 
   /** The one door between states: what belonged to the former one is given up. */

@@ -18,7 +18,12 @@ export interface SubscriptionHandlers {
 
 /** Masters send a heartbeat every 5 s. */
 const SILENCE_MS = 15_000;
-const FINAL: ReadonlySet<ErrorCode> = new Set(['UNSUPPORTED', 'UNAUTHENTICATED', 'TOO_LARGE']);
+const FINAL: ReadonlySet<ErrorCode> = new Set([
+  'UNSUPPORTED',
+  'UNAUTHENTICATED',
+  'PERMISSION_DENIED',
+  'TOO_LARGE',
+]);
 
 /** The event stream of Mesos's operator API, resumed after every break. Not started yet. */
 export function operatorSubscription(

@@ -49,3 +49,8 @@ export function memberAnswered(error: TepuiError): boolean {
 export function duration(ms: number): string {
   return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
+
+/** The credentials or the policies are at fault, so another master or a later attempt would answer the same. */
+export function isDenial({ code }: TepuiError): boolean {
+  return code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED';
+}

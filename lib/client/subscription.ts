@@ -86,6 +86,7 @@ export class Subscription {
       message: (reply) => this.receive(reply),
       drained: () => this.session.drained(),
       lost: (error) => this.disconnected(error),
+      denied: (error) => this.end(error),
       silenceMs: () => this.heartbeatMs * MISSED_HEARTBEATS,
     });
   }

@@ -323,7 +323,7 @@ class MasterProcess {
       coordination: new CoordinationService(replica, SYSTEM.random, master.liveness),
       mesosOperator: mesosOperatorHandlers(master),
       scheduler: schedulerHandlers(master.scheduler),
-      relay: relayHandlers(agents),
+      relay: relayHandlers(agents, replica),
       agents: agentHandlers(agents, this.secrets.tls !== null),
       more: generatedServices({ config: this.config, replica, master, agents, logger: this.logger }),
       backups,

@@ -1,8 +1,10 @@
-import type { ServedService } from '../api/services.js';
+import { serve, type ServedService } from '../api/services.js';
 import type { Logger } from '../base/index.js';
+import { SYSTEM } from '../client/internal.js';
 import type { AgentService } from '../master/agents/index.js';
-import type { Master } from '../master/index.js';
+import { authHandlers, type Master } from '../master/index.js';
 import type { Replica } from '../replica/index.js';
+import { authService } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
 
 /** The parts of a master that services work with. */
@@ -15,6 +17,7 @@ export interface ServiceSource {
 }
 
 /** The generated gRPC services of a master, with their handlers. */
-export function generatedServices(_source: ServiceSource): ServedService[] {
-  return [];
+export function generatedServices(source: ServiceSource): ServedService[] {
+  const { master, replica } = source;
+  return [serve(authService, authHandlers(master.authority, replica, SYSTEM.clock))];
 }

@@ -12,6 +12,8 @@ export interface GrpcChannelOptions {
   readonly credentials: ChannelSecurity;
   /** Flow control window of each stream, for channels that carry bulk. */
   readonly windowBytes?: number;
+  /** Asked for the metadata `authorization` of each call. */
+  readonly authorization?: (() => string) | undefined;
 }
 
 export interface CallOptions {
@@ -32,10 +34,11 @@ const identity = (bytes: Buffer): Buffer => bytes;
 export class GrpcChannel {
   readonly address: string;
   private readonly client: Client;
+  private readonly authorization: (() => string) | undefined;
   private readonly connections: OwnedConnections;
 
   /** Throws CONFIG when `address` is not `host:port`. */
-  constructor(address: string, { credentials, windowBytes }: GrpcChannelOptions) {
+  constructor(address: string, { credentials, windowBytes, authorization }: GrpcChannelOptions) {
     const options: ChannelOptions = {
       'grpc.enable_http_proxy': 0,
       'grpc.enable_retries': 0,
@@ -52,6 +55,7 @@ export class GrpcChannel {
       ...(windowBytes === undefined ? {} : { 'grpc-node.flow_control_window': windowBytes }),
     };
     this.address = address;
+    this.authorization = authorization;
     this.connections = new OwnedConnections(credentials, parseAddress(address).host);
     this.client = new Client(address, this.connections, options);
   }
@@ -82,7 +86,7 @@ export class GrpcChannel {
         identity,
         identity,
         bytes,
-        metadataOf(options),
+        metadataOf(options, this.authorization),
         deadlineOf(options),
         (error, value) => {
           if (error === null) resolve(value);
@@ -102,7 +106,7 @@ export class GrpcChannel {
       method.path,
       identity,
       identity,
-      metadataOf(options),
+      metadataOf(options, this.authorization),
       deadlineOf(options),
     );
     return new ClientStream(raw, method.request, method.response, this.address);
@@ -119,7 +123,7 @@ export class GrpcChannel {
       identity,
       identity,
       method.request.encode(request),
-      metadataOf(options),
+      metadataOf(options, this.authorization),
       deadlineOf(options),
     );
     return new ClientStream<never, Response>(raw, null, method.response, this.address);
@@ -132,8 +136,9 @@ export class GrpcChannel {
   }
 }
 
-function metadataOf(options: CallOptions): Metadata {
+function metadataOf(options: CallOptions, authorization: (() => string) | undefined): Metadata {
   const metadata = new Metadata();
+  if (authorization !== undefined) metadata.set('authorization', authorization());
   for (const [name, value] of Object.entries(options.metadata ?? {})) metadata.set(name, value);
   return metadata;
 }

@@ -33,7 +33,12 @@ export function find(
   if (task === null || id.parent !== undefined) return nested.get(id);
   const isOfTask = ({ parent }: NestedContainer): boolean =>
     parent.frameworkId === task.frameworkId && parent.executorId === (task.executorId || task.taskId);
-  return nested.all().findLast((one) => one.id.value === id.value && isOfTask(one)) ?? nested.get(id);
+  const found = nested.all().findLast((one) => one.id.value === id.value && isOfTask(one));
+  if (found !== undefined) return found;
+  throw new TepuiError(
+    'UNKNOWN_CONTAINER',
+    `task ${task.taskId} has no nested container ${id.value}: it was removed, its task has ended, or the agent restarted`,
+  );
 }
 
 export async function wait(

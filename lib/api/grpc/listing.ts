@@ -1,4 +1,6 @@
+import type { Access } from '../../auth/index.js';
 import type { AgentId, FrameworkId } from '../../base/index.js';
+import { seesFramework, seesTask } from '../../master/index.js';
 import type { Machine } from '../../state/index.js';
 import {
   EncodedMessage,
@@ -53,12 +55,14 @@ export function encodeAgents(machine: () => Machine, boots: MemberBoots): Promis
   return encodeInSlices(operatorService.methods.listAgents.response, revision, ids, item);
 }
 
-export function encodeFrameworks(machine: () => Machine): Promise<EncodedMessage> {
+export function encodeFrameworks(machine: () => Machine, access: Access): Promise<EncodedMessage> {
   const { revision, frameworks } = machine();
   const ids = frameworks.list().map(({ frameworkId }) => frameworkId);
   const item = (frameworkId: FrameworkId): FrameworkSummary | null => {
     const framework = machine().frameworks.get(frameworkId);
-    return framework === null ? null : summarizeFramework(machine(), framework);
+    return framework === null || !seesFramework(access, machine(), framework)
+      ? null
+      : summarizeFramework(machine(), framework);
   };
   return encodeInSlices(operatorService.methods.listFrameworks.response, revision, ids, item);
 }
@@ -71,7 +75,11 @@ export interface WantedTasks {
 }
 
 /** Tasks of a framework, of an agent, or all. */
-export function encodeTasks(machine: () => Machine, wanted: WantedTasks): Promise<EncodedMessage> {
+export function encodeTasks(
+  machine: () => Machine,
+  wanted: WantedTasks,
+  access: Access,
+): Promise<EncodedMessage> {
   const { revision, tasks, frameworks } = machine();
   const ids =
     wanted.frameworkId === null ? frameworks.list().map((one) => one.frameworkId) : [wanted.frameworkId];
@@ -82,7 +90,7 @@ export function encodeTasks(machine: () => Machine, wanted: WantedTasks): Promis
   const item = (key: Uint8Array): TaskSummary | null => {
     const task = machine().tasks.byKey(key);
     if (task === null || (wanted.agentId !== null && task.agentId !== wanted.agentId)) return null;
-    return summarizeTask(task);
+    return seesTask(access, machine(), task) ? summarizeTask(task) : null;
   };
   return encodeInSlices(operatorService.methods.listTasks.response, revision, keys, item);
 }

@@ -13,6 +13,12 @@ export function changeMembers(replica: Replica, request: ChangeMembersRequest): 
   });
 }
 
+/** For the audit log. */
+export function subjectOf(request: ChangeMembersRequest): string {
+  const change = changeOf(request);
+  return 'member' in change ? `${change.kind} ${change.member ?? ''}`.trim() : 'autopilot';
+}
+
 function changeOf(request: ChangeMembersRequest): MemberChange {
   switch (request.kind) {
     case 'add':

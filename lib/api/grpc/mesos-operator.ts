@@ -1,5 +1,12 @@
+import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
-import { roleTree, type Master, type MesosOperator, type RoleSummary } from '../../master/index.js';
+import {
+  checkFramework,
+  visibleRoles,
+  type Master,
+  type MesosOperator,
+  type RoleSummary,
+} from '../../master/index.js';
 import { quantityOf, type Resources } from '../../resources/index.js';
 import {
   CLIENT_REPLY_LIMIT_BYTES,
@@ -23,8 +30,8 @@ export function mesosOperatorHandlers(
 ): Handlers<MesosOperatorMethods> {
   const { operator } = source;
   return {
-    call: async (call) => {
-      const response = await operator.call(call);
+    call: async (call, { access }) => {
+      const response = await operator.call(call, access);
       return new EncodedMessage(
         response === null ? [] : checked(await protobufInSlices('master.Response', response)),
       );
@@ -32,11 +39,14 @@ export function mesosOperatorHandlers(
     subscribe: ({ afterIndex }, stream) => {
       sendEvents(operator, afterIndex, stream).catch((error: unknown) => stream.fail(asTepuiError(error)));
     },
-    listRoles: async () => {
-      const { machine } = await operator.cluster();
-      return { index: machine.revision, items: roleTree(machine).map(roleStatus) };
+    listRoles: async (_, { access }) => {
+      const cluster = await operator.cluster(access);
+      return { index: cluster.machine.revision, items: visibleRoles(cluster).map(roleStatus) };
     },
-    explain: (request) => explain(source, request),
+    explain: async (request, { access }) => {
+      await checkExplain(operator, access, request);
+      return explain(source, request);
+    },
   };
 }
 
@@ -55,7 +65,7 @@ async function sendEvents(
       resume();
     },
   });
-  for await (const event of operator.subscribe({ after, signal })) {
+  for await (const event of operator.subscribe({ after, signal, access: stream.caller.access })) {
     const parts = checked(await protobufInSlices('master.Event', event, signal));
     if (signal.aborted) return;
     if (stream.writeEncoded(Buffer.concat(parts))) continue;
@@ -70,6 +80,17 @@ function checked(parts: Buffer[]): Buffer[] {
     'TOO_LARGE',
     `the answer has ${bytes} bytes, and the limit over gRPC is ${CLIENT_REPLY_LIMIT_BYTES}; ask /api/v1 over HTTP`,
   );
+}
+
+async function checkExplain(
+  operator: MesosOperator,
+  access: Access,
+  { kind, name }: ExplainRequest,
+): Promise<void> {
+  if (kind === 'role') access.check('role.read', { role: name });
+  else if (kind === 'agent') access.check('agent.read');
+  else if (!access.allowsAll('framework.read'))
+    checkFramework((await operator.cluster(access)).machine, access, 'framework.read', name);
 }
 
 function explain(source: Pick<Master, 'explain'>, request: ExplainRequest): Promise<ExplainReply> {

@@ -1,3 +1,4 @@
+import type { Access } from '../../auth/index.js';
 import { TepuiError, memberOf, type MemberId } from '../../base/index.js';
 import { commit, currentState, type Replica, type ReplicaStatus } from '../../replica/index.js';
 import type { AlarmView, Machine, PlainCommand } from '../../state/index.js';
@@ -11,10 +12,17 @@ import type {
   ReadConsistency,
   StatusReply,
 } from '../../wire/index.js';
-import type { Change, ChangeRecord } from '../../master/index.js';
+import {
+  checkFramework,
+  checkTask,
+  seesFramework,
+  seesTask,
+  type Change,
+  type ChangeRecord,
+} from '../../master/index.js';
 import { EventStream } from './event-stream.js';
 import { encodeAgents, encodeFrameworks, encodeTasks } from './listing.js';
-import { changeMembers } from './members.js';
+import { changeMembers, subjectOf } from './members.js';
 import { describeRestored, restoreStep } from './restore.js';
 import { sendSnapshot, type Backups } from './snapshot.js';
 import { summarizeAgent, summarizeFramework, summarizeTask, type MemberBoots } from '../summaries.js';
@@ -40,7 +48,6 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
     changes,
     revision: () => replica.machine.revision,
     serving: () => replica.status().trouble === null,
-    describe: (what: Change) => describeChange(replica, what),
     everyHeartbeat: (callback: () => void) => every(HEARTBEAT_MS, callback),
   };
   return {
@@ -49,21 +56,22 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
       await confirm(replica, consistency);
       return encodeAgents(() => replica.machine, bootsOf(replica.status()));
     },
-    listFrameworks: async ({ consistency }) => {
+    listFrameworks: async ({ consistency }, { access }) => {
       await confirm(replica, consistency);
-      return encodeFrameworks(() => replica.machine);
+      return encodeFrameworks(() => replica.machine, access);
     },
-    listTasks: async ({ consistency, ...wanted }) => {
+    listTasks: async ({ consistency, ...wanted }, { access }) => {
       await confirm(replica, consistency);
-      return encodeTasks(() => replica.machine, wanted);
+      return encodeTasks(() => replica.machine, wanted, access);
     },
-    killTask: async ({ frameworkId, taskId, graceMs }) => {
+    killTask: async ({ frameworkId, taskId, graceMs }, { access }) => {
       if (graceMs > LONGEST_GRACE_MS) {
         throw new TepuiError(
           'INVALID_ARGUMENT',
           `a grace period of ${graceMs} ms is too long; the limit is ${LONGEST_GRACE_MS} ms`,
         );
       }
+      await checkTask(replica, access, 'task.kill', { frameworkId, taskId });
       return change(replica, {
         kind: 'task-kill',
         frameworkId,
@@ -71,17 +79,26 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
         graceMs: graceMs === 0 ? -1 : graceMs,
       });
     },
-    teardownFramework: async ({ frameworkId }) => {
+    teardownFramework: async ({ frameworkId }, { access }) => {
+      if (!access.allowsAll('framework.teardown')) await currentState(replica);
+      checkFramework(replica.machine, access, 'framework.teardown', frameworkId);
       return change(replica, { kind: 'framework-teardown', frameworkId, cause: 'asked', subscription: 0 });
     },
-    removeAgent: ({ agentId }) => change(replica, { kind: 'agent-remove', agentId, cause: 'gone' }),
+    removeAgent: async ({ agentId }, { access }) => {
+      access.check('agent.remove', { id: agentId });
+      return change(replica, { kind: 'agent-remove', agentId, cause: 'gone' });
+    },
     transferLeadership: ({ to }) => transfer(replica, to),
     restore: (request) => restoreStep(replica, request),
-    changeMembers: async (request) => {
+    changeMembers: async (request, { access }) => {
+      if (request.kind !== 'show') access.check('member.update', { id: subjectOf(request) });
       expectLeader(replica);
       return changeMembers(replica, request);
     },
-    events: ({ afterIndex }, stream) => new EventStream(source, stream, afterIndex).start(),
+    events: ({ afterIndex }, stream) => {
+      const describe = (what: Change) => describeChange(replica, stream.caller.access, what);
+      new EventStream({ ...source, describe }, stream, afterIndex).start();
+    },
     saveSnapshot: (request, stream) => sendSnapshot(backups, request, stream),
   };
 }
@@ -177,10 +194,11 @@ function roleOfOther(
   return voter ? 'follower' : 'learner';
 }
 
-function describeChange(replica: Replica, change: Change): OperatorEvent['event'] | null {
+function describeChange(replica: Replica, access: Access, change: Change): OperatorEvent['event'] | null {
   const { machine } = replica;
   switch (change.kind) {
     case 'agent': {
+      if (!access.allows('agent.read')) return null;
       const agent = machine.agents.get(change.agentId);
       if (agent === null || agent.status.kind === 'removed')
         return { kind: 'agentRemoved', value: change.agentId };
@@ -188,6 +206,10 @@ function describeChange(replica: Replica, change: Change): OperatorEvent['event'
     }
     case 'framework': {
       const framework = machine.frameworks.get(change.frameworkId);
+      if (
+        !(framework === null ? access.allowsAll('framework.read') : seesFramework(access, machine, framework))
+      )
+        return null;
       if (framework === null || framework.status.kind === 'completed') {
         return { kind: 'frameworkRemoved', value: change.frameworkId };
       }
@@ -195,7 +217,9 @@ function describeChange(replica: Replica, change: Change): OperatorEvent['event'
     }
     case 'task': {
       const task = machine.tasks.get(change.frameworkId, change.taskId);
-      return task === null ? null : { kind: 'taskChanged', ...summarizeTask(task) };
+      return task === null || !seesTask(access, machine, task)
+        ? null
+        : { kind: 'taskChanged', ...summarizeTask(task) };
     }
   }
 }

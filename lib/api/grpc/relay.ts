@@ -1,15 +1,18 @@
 import { TepuiError } from '../../base/index.js';
 import type { AgentService } from '../../master/agents/index.js';
+import type { Replica } from '../../replica/index.js';
 import { EncodedMessage, type Handlers, type RelayMethods } from '../../wire/index.js';
+import { checkAgentRequest, filteredReply } from './relay-access.js';
 
-export function relayHandlers({ relay }: AgentService): Handlers<RelayMethods> {
+export function relayHandlers({ relay }: AgentService, replica: Replica): Handlers<RelayMethods> {
   return {
-    callAgent: (request) =>
-      new Promise((resolve, reject) => {
-        relay.call(request, (answer) => {
-          if (answer instanceof TepuiError) reject(answer);
-          else resolve(new EncodedMessage([Buffer.from(answer)]));
-        });
-      }),
+    callAgent: async (request, { access }) => {
+      await checkAgentRequest(replica, access, request);
+      const answer = await new Promise<Uint8Array | TepuiError>((resolve) => relay.call(request, resolve));
+      if (answer instanceof TepuiError) throw answer;
+      return (
+        filteredReply(replica.machine, access, request, answer) ?? new EncodedMessage([Buffer.from(answer)])
+      );
+    },
   };
 }

@@ -14,12 +14,15 @@ type Stream = ServerStream<SchedulerRequest, SchedulerReply>;
 export function schedulerHandlers(service: SchedulerService): Handlers<SchedulerMethods> {
   return {
     connect: (stream) => serveStream(service, stream),
-    call: (request) => new Promise((resolve) => service.call(request, resolve)),
+    call: (request, { access }) => new Promise((resolve) => service.call(request, resolve, access)),
   };
 }
 
 function serveStream(service: SchedulerService, stream: Stream): void {
-  const connection = service.connect(sinkOf(stream, () => connection.drained()));
+  const connection = service.connect(
+    sinkOf(stream, () => connection.drained()),
+    stream.caller.access,
+  );
   stream.listen({
     message: (request) => connection.request(request),
     ended: () => connection.ended(),

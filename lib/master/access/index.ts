@@ -9,3 +9,5 @@ export type {
   CallRequest,
   Decision,
 } from './types.js';
+export { authHandlers } from './service.js';
+export { checkFramework, checkTask, executorTarget, seesFramework, seesTask, taskTarget } from './targets.js';

@@ -1,9 +1,9 @@
 // The answers of the calls that read the cluster.
 import { NO_RESOURCES, add, quantities, roleAndAncestors, toMesos } from '../../resources/index.js';
 import type { Resources } from '../../resources/index.js';
-import type { FrameworkView, Machine } from '../../state/index.js';
+import type { FrameworkView } from '../../state/index.js';
 import type { Lazy, Listing, master, mesos, quota } from '../../wire/index.js';
-import { quotas, roleTree } from '../quota/index.js';
+import { quotas, roleTree, type RoleSummary } from '../quota/index.js';
 import { isCompleted, mapListing, type ClusterView } from './cluster-view.js';
 import { agentMessage, executorInfo, frameworkMessage, operationMessage } from './messages.js';
 import { taskMessage } from './task-messages.js';
@@ -30,7 +30,7 @@ export function getFrameworks(cluster: ClusterView): Lazy<master.ResponseGetFram
     for (const framework of frameworks)
       yield frameworkMessage(cluster, framework, yield* cluster.heldByFramework(framework.frameworkId));
   }
-  const all = cluster.machine.frameworks.list();
+  const all = cluster.frameworks();
   return {
     frameworks: messages(all.filter((framework) => !isCompleted(framework))),
     completed_frameworks: messages(all.filter(isCompleted)),
@@ -49,7 +49,7 @@ export function getTasks(cluster: ClusterView): Lazy<master.ResponseGetTasks> {
 export function getExecutors(cluster: ClusterView): Lazy<master.ResponseGetExecutors> {
   function* executors(): Listing<master.ResponseGetExecutorsExecutor> {
     for (const { frameworkId } of cluster.machine.frameworks.list())
-      for (const executor of cluster.machine.executors.ofFramework(frameworkId))
+      for (const executor of cluster.executorsOf(frameworkId))
         yield { executor_info: executorInfo(executor), agent_id: { value: executor.agentId } };
   }
   return { executors: executors() };
@@ -57,8 +57,10 @@ export function getExecutors(cluster: ClusterView): Lazy<master.ResponseGetExecu
 
 export function getOperations(cluster: ClusterView): Lazy<master.ResponseGetOperations> {
   function* operations(): Listing<mesos.Operation> {
-    for (const { frameworkId } of cluster.machine.frameworks.list())
-      yield* mapListing(cluster.machine.feedbacks.ofFramework(frameworkId), operationMessage);
+    for (const { frameworkId } of cluster.frameworks())
+      yield* mapListing(cluster.machine.feedbacks.ofFramework(frameworkId), (one) =>
+        cluster.seesRole(one.role) ? operationMessage(one) : null,
+      );
   }
   return { operations: operations() };
 }
@@ -66,13 +68,17 @@ export function getOperations(cluster: ClusterView): Lazy<master.ResponseGetOper
 export function getRoles(cluster: ClusterView): Lazy<master.ResponseGetRoles> {
   const offered = offeredByRole(cluster);
   return {
-    roles: mapListing(roleTree(cluster.machine), ({ role, weight, frameworks, allocated }) => ({
+    roles: mapListing(visibleRoles(cluster), ({ role, weight, frameworks, allocated }) => ({
       name: role,
       weight,
       frameworks: frameworks.map((value) => ({ value })),
       resources: toMesos(add(allocated, offered.get(role) ?? NO_RESOURCES)),
     })),
   };
+}
+
+export function visibleRoles(cluster: ClusterView): RoleSummary[] {
+  return roleTree(cluster.machine).filter(({ role }) => cluster.seesRole(role));
 }
 
 /** The quantities that are offered to each role and the roles below it. */
@@ -84,12 +90,17 @@ export function offeredByRole({ offers }: ClusterView): Map<string, Resources> {
   return sums;
 }
 
-export function weightInfos(machine: Machine): mesos.WeightInfo[] {
-  return machine.roles.list().map(({ role, weightMilli }) => ({ weight: weightMilli / 1000, role }));
+export function weightInfos(cluster: ClusterView): mesos.WeightInfo[] {
+  return cluster.machine.roles
+    .list()
+    .filter(({ role }) => cluster.seesRole(role))
+    .map(({ role, weightMilli }) => ({ weight: weightMilli / 1000, role }));
 }
 
-export function quotaStatus(machine: Machine): quota.QuotaStatus {
-  const configs = quotas(machine).map(({ config }) => config);
+export function quotaStatus(cluster: ClusterView): quota.QuotaStatus {
+  const configs = quotas(cluster.machine)
+    .filter(({ role }) => cluster.seesRole(role))
+    .map(({ config }) => config);
   const infos = configs.map(({ role, guarantees = {} }) => ({
     role,
     guarantee: Object.entries(guarantees).map(([name, scalar]) => ({

@@ -1,15 +1,18 @@
+import type { Access } from '../../auth/index.js';
 import type { AgentId, FrameworkId } from '../../base/index.js';
 import type { Replica } from '../../replica/types.js';
-import { NO_RESOURCES, add, type Resources } from '../../resources/index.js';
+import { NO_RESOURCES, add, reservedRole, type Resources } from '../../resources/index.js';
 import {
   TASK_STATE,
   isTerminal,
   type AgentView,
+  type ExecutorView,
   type FrameworkView,
   type Machine,
   type TaskView,
 } from '../../state/index.js';
 import type { Listing, mesos } from '../../wire/index.js';
+import { executorTarget, seesFramework, seesTask } from '../access/targets.js';
 import type { Offer } from '../offers/types.js';
 
 export interface Holding {
@@ -37,18 +40,21 @@ export interface MasterFacts {
 
 /**
  * The cluster as one answer sees it. A long answer is made over many turns of the event loop, so it may show changes that
- * were applied after it began.
+ * were applied after it began. Its methods leave out what the caller may not see; `machine` does not.
  */
 export class ClusterView {
   readonly master: MasterFacts;
   readonly offers: readonly Offer[];
+  readonly access: Access;
   private readonly replica: Replica;
   private readonly offersByAgent: Map<AgentId, Offer[]>;
   private readonly offersByFramework: Map<FrameworkId, Offer[]>;
 
-  constructor(replica: Replica, master: MasterFacts, offers: readonly Offer[]) {
+  constructor(replica: Replica, master: MasterFacts, all: readonly Offer[], access: Access) {
     this.replica = replica;
     this.master = master;
+    this.access = access;
+    const offers = all.filter(({ role }) => this.seesRole(role));
     this.offers = offers;
     this.offersByAgent = grouped(offers, ({ agentId }) => agentId);
     this.offersByFramework = grouped(offers, ({ frameworkId }) => frameworkId);
@@ -61,7 +67,41 @@ export class ClusterView {
 
   /** Mesos does not list unreachable and removed agents. */
   agents(): AgentView[] {
-    return this.machine.agents.list().filter(isRegistered);
+    return this.machine.agents.list().flatMap((agent) => (isRegistered(agent) && this.agent(agent)) || []);
+  }
+
+  /** Without the reservations of roles that the caller may not see; null if it may not see agents. */
+  agent(agent: AgentView): AgentView | null {
+    if (!this.access.allows('agent.read')) return null;
+    if (this.access.allowsAll('role.read')) return agent;
+    const resources = agent.resources.filter((resource) => {
+      const role = reservedRole(resource);
+      return role === null || this.seesRole(role);
+    });
+    return { ...agent, resources };
+  }
+
+  frameworks(): FrameworkView[] {
+    return this.machine.frameworks.list().filter((framework) => this.seesFramework(framework));
+  }
+
+  executorsOf(frameworkId: FrameworkId): ExecutorView[] {
+    const { access, machine } = this;
+    const executors = machine.executors.ofFramework(frameworkId);
+    if (access.allowsAll('task.read')) return executors;
+    return executors.filter((executor) => access.allows('task.read', executorTarget(machine, executor)));
+  }
+
+  seesFramework(framework: FrameworkView): boolean {
+    return seesFramework(this.access, this.machine, framework);
+  }
+
+  seesTask(task: TaskView): boolean {
+    return seesTask(this.access, this.machine, task);
+  }
+
+  seesRole(role: string): boolean {
+    return this.access.allows('role.read', { role });
   }
 
   offersOfAgent(agentId: AgentId): readonly Offer[] {
@@ -86,7 +126,11 @@ export class ClusterView {
   /** What the agent's tasks and executors hold, by role. */
   heldOnAgent(agentId: AgentId): Holding[] {
     const { tasks, executors } = this.machine;
-    return byRole([...tasks.ofAgent(agentId, (state) => !isTerminal(state)), ...executors.ofAgent(agentId)]);
+    const held = byRole([
+      ...tasks.ofAgent(agentId, (state) => !isTerminal(state)),
+      ...executors.ofAgent(agentId),
+    ]);
+    return held.filter(({ role }) => this.seesRole(role));
   }
 
   /** Returns what the framework's tasks and executors hold, by role. It reads every task, and yields after each. */
@@ -95,7 +139,7 @@ export class ClusterView {
     for (const executor of this.machine.executors.ofFramework(frameworkId)) yield addTo(sums, executor);
     for (const task of this.machine.tasks.listing(frameworkId, false))
       yield task === null || isTerminal(task.state) ? null : addTo(sums, task);
-    return holdingsOf(sums);
+    return holdingsOf(sums).filter(({ role }) => this.seesRole(role));
   }
 
   tasksOf(frameworkIds: readonly FrameworkId[]): TaskLists {
@@ -113,6 +157,11 @@ export class ClusterView {
     return joined([tasks, unreachable, completed]);
   }
 
+  private visible(tasks: Listing<TaskView>): Listing<TaskView> {
+    if (this.access.allowsAll('task.read')) return tasks;
+    return mapListing(tasks, (task) => (this.seesTask(task) ? task : null));
+  }
+
   /** Notes a framework's history at the same moment as its tasks, so that one that ends meanwhile is listed once. */
   private *presentTasks(
     frameworkIds: readonly FrameworkId[],
@@ -120,8 +169,8 @@ export class ClusterView {
     histories: Listing<TaskView>[],
   ): Listing<TaskView> {
     for (const frameworkId of frameworkIds) {
-      histories.push(this.machine.tasks.listing(frameworkId, true));
-      for (const task of this.machine.tasks.listing(frameworkId, false)) {
+      histories.push(this.visible(this.machine.tasks.listing(frameworkId, true)));
+      for (const task of this.visible(this.machine.tasks.listing(frameworkId, false))) {
         if (task?.state === TASK_STATE.UNREACHABLE) unreachable.push(task);
         yield task?.state === TASK_STATE.UNREACHABLE ? null : task;
       }
@@ -155,7 +204,7 @@ export function byRole(holdings: readonly Holding[]): Holding[] {
 
 export function* mapListing<From, To>(
   items: Iterable<From | null>,
-  convert: (item: From) => To,
+  convert: (item: From) => To | null,
 ): Listing<To> {
   for (const item of items) yield item === null ? null : convert(item);
 }

@@ -16,15 +16,19 @@ export function eventOf(cluster: ClusterView, event: StateEvent): master.Event |
   switch (event.kind) {
     case 'task-launched': {
       const task = machine.tasks.get(event.frameworkId, event.taskId);
-      return task && { type: 'TASK_ADDED', task_added: { task: launchedTask(task) } };
+      return task && cluster.seesTask(task)
+        ? { type: 'TASK_ADDED', task_added: { task: launchedTask(task) } }
+        : null;
     }
     case 'task-updated': {
+      if (!seesUpdate(cluster, event)) return null;
       const status = statusOf(machine, event);
       const framework_id = { value: event.frameworkId };
       return { type: 'TASK_UPDATED', task_updated: { framework_id, status, state: status.state } };
     }
     case 'agent-registered': {
-      const agent = event.again && !event.returned ? null : machine.agents.get(event.agentId);
+      const view = event.again && !event.returned ? null : machine.agents.get(event.agentId);
+      const agent = view && cluster.agent(view);
       return (
         agent && {
           type: 'AGENT_ADDED',
@@ -34,15 +38,17 @@ export function eventOf(cluster: ClusterView, event: StateEvent): master.Event |
     }
     case 'agent-unreachable':
     case 'agent-removed':
+      if (!cluster.access.allows('agent.read')) return null;
       return { type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: event.agentId } } };
     case 'framework-subscribed':
     case 'framework-updated':
     case 'framework-disconnected': {
       const view = machine.frameworks.get(event.frameworkId);
-      if (view === null) return null;
+      if (view === null || !cluster.seesFramework(view)) return null;
       // Quantities only: the exact resources would take a pass over all of its tasks.
       const held = machine.frameworks
         .allocated(event.frameworkId)
+        .filter(({ role }) => cluster.seesRole(role))
         .map(({ role, allocated }) => ({ role, resources: allocated }));
       // Mesos's events always have `unregistered_time`.
       const framework = { unregistered_time: { nanoseconds: '0' }, ...frameworkMessage(cluster, view, held) };
@@ -52,13 +58,18 @@ export function eventOf(cluster: ClusterView, event: StateEvent): master.Event |
     }
     case 'framework-tearing-down': {
       const view = machine.frameworks.get(event.frameworkId);
-      return (
-        view && { type: 'FRAMEWORK_REMOVED', framework_removed: { framework_info: frameworkInfo(view) } }
-      );
+      if (view === null || !cluster.seesFramework(view)) return null;
+      return { type: 'FRAMEWORK_REMOVED', framework_removed: { framework_info: frameworkInfo(view) } };
     }
     default:
       return null;
   }
+}
+
+function seesUpdate(cluster: ClusterView, { frameworkId, taskId }: TaskUpdated): boolean {
+  if (cluster.access.allowsAll('task.read')) return true;
+  const task = cluster.machine.tasks.get(frameworkId, taskId);
+  return task !== null && cluster.seesTask(task);
 }
 
 /** A status that the task has left behind, and its framework has acknowledged, is known only by its state. */

@@ -1,5 +1,5 @@
 export { OPERATOR_ACTIONS } from './actions.js';
-export { offeredByRole, quotaStatus, weightInfos } from './answers.js';
+export { offeredByRole, quotaStatus, visibleRoles, weightInfos } from './answers.js';
 export { ChangeRecord, type Change, type NumberedChange } from './change-record.js';
 export { isActive, isCompleted, mapListing, type ClusterView, type Holding } from './cluster-view.js';
 export {

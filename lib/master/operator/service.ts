@@ -1,3 +1,4 @@
+import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { LeadershipView } from '../../replica/types.js';
 import { LEVEL_OF_ACCEPT, type PlainCommand, type StateEvent } from '../../state/index.js';
@@ -9,7 +10,9 @@ import { CALL_METHODS } from '../numbers.js';
 import { decodeOfferNews } from '../offers/push-codec.js';
 import type { Offer } from '../offers/types.js';
 import { masterInfoOf } from '../scheduler/master-info.js';
+import { OPERATOR_ACTIONS } from './actions.js';
 import * as answers from './answers.js';
+import { checkChange, checkCommands } from './authorize.js';
 import { ChangeRecord } from './change-record.js';
 import { ClusterView } from './cluster-view.js';
 import { commandsOf, type ChangeCall } from './commands.js';
@@ -42,8 +45,8 @@ export class OperatorService implements MesosOperator {
     this.changes = new ChangeRecord(context.replica);
     this.verbosity = new Verbosity(context.timers, settings.setVerbose);
     this.subscriptions = new Subscriptions(context, this.changes, {
-      current: () => this.cluster(),
-      local: () => this.view([]),
+      current: (access) => this.cluster(access),
+      local: (access) => this.view([], access),
     });
   }
 
@@ -70,13 +73,14 @@ export class OperatorService implements MesosOperator {
     return this.subscriptions.subscribe(options);
   }
 
-  async cluster(): Promise<ClusterView> {
+  async cluster(access: Access): Promise<ClusterView> {
     await this.catchUp();
-    return this.view(await this.leaderOffers());
+    return this.view(await this.leaderOffers(), access);
   }
 
-  async call(call: master.Call): Promise<Response | null> {
+  async call(call: master.Call, access: Access): Promise<Response | null> {
     const { type } = call;
+    if (type !== 'UNKNOWN') access.check(OPERATOR_ACTIONS[type]);
     switch (type) {
       case 'GET_HEALTH':
         return { type, get_health: { healthy: true } };
@@ -89,44 +93,49 @@ export class OperatorService implements MesosOperator {
         return { type, get_flags: { flags } };
       }
       case 'GET_METRICS':
-        return { type, get_metrics: { metrics: metricsOf(this.view(this.ownOffers()), this.ownMetrics()) } };
+        return {
+          type,
+          get_metrics: { metrics: metricsOf(this.view(this.ownOffers(), FULL_ACCESS), this.ownMetrics()) },
+        };
       case 'GET_LOGGING_LEVEL':
         return { type, get_logging_level: { level: this.verbosity.level } };
       case 'SET_LOGGING_LEVEL':
         this.verbosity.set(call.set_logging_level);
         return null;
       case 'GET_MASTER':
-        return { type, get_master: getMaster(await this.withoutOffers()) };
+        return { type, get_master: getMaster(await this.withoutOffers(access)) };
       case 'GET_STATE':
-        return { type, get_state: answers.getState(await this.cluster()) };
+        return { type, get_state: answers.getState(await this.cluster(access)) };
       case 'GET_AGENTS':
-        return { type, get_agents: answers.getAgents(await this.cluster()) };
+        return { type, get_agents: answers.getAgents(await this.cluster(access)) };
       case 'GET_FRAMEWORKS':
-        return { type, get_frameworks: answers.getFrameworks(await this.cluster()) };
+        return { type, get_frameworks: answers.getFrameworks(await this.cluster(access)) };
       case 'GET_ROLES':
-        return { type, get_roles: answers.getRoles(await this.cluster()) };
+        return { type, get_roles: answers.getRoles(await this.cluster(access)) };
       case 'GET_TASKS':
-        return { type, get_tasks: answers.getTasks(await this.withoutOffers()) };
+        return { type, get_tasks: answers.getTasks(await this.withoutOffers(access)) };
       case 'GET_EXECUTORS':
-        return { type, get_executors: answers.getExecutors(await this.withoutOffers()) };
+        return { type, get_executors: answers.getExecutors(await this.withoutOffers(access)) };
       case 'GET_OPERATIONS':
-        return { type, get_operations: answers.getOperations(await this.withoutOffers()) };
+        return { type, get_operations: answers.getOperations(await this.withoutOffers(access)) };
       case 'GET_WEIGHTS':
         return {
           type,
-          get_weights: { weight_infos: answers.weightInfos((await this.withoutOffers()).machine) },
+          get_weights: { weight_infos: answers.weightInfos(await this.withoutOffers(access)) },
         };
       case 'GET_QUOTA':
-        return { type, get_quota: { status: answers.quotaStatus((await this.withoutOffers()).machine) } };
+        return { type, get_quota: { status: answers.quotaStatus(await this.withoutOffers(access)) } };
       case 'GET_MAINTENANCE_SCHEDULE':
         return {
           type,
-          get_maintenance_schedule: { schedule: maintenanceSchedule((await this.withoutOffers()).machine) },
+          get_maintenance_schedule: {
+            schedule: maintenanceSchedule((await this.withoutOffers(access)).machine),
+          },
         };
       case 'GET_MAINTENANCE_STATUS':
         return {
           type,
-          get_maintenance_status: { status: maintenanceStatus((await this.withoutOffers()).machine) },
+          get_maintenance_status: { status: maintenanceStatus((await this.withoutOffers(access)).machine) },
         };
       case 'LIST_FILES':
       case 'READ_FILE':
@@ -139,12 +148,12 @@ export class OperatorService implements MesosOperator {
       case 'UNKNOWN':
         throw new TepuiError('UNSUPPORTED', 'the type of the call is UNKNOWN to this release');
       default:
-        await this.change(call);
+        await this.change(call, access);
         return null;
     }
   }
 
-  private async change(call: ChangeCall): Promise<void> {
+  private async change(call: ChangeCall, access: Access): Promise<void> {
     const { replica } = this.context;
     for (let attempt = 1; ; attempt++) {
       await this.catchUp();
@@ -153,7 +162,10 @@ export class OperatorService implements MesosOperator {
           'CHANGE_PENDING',
           `${call.type} works once every master is running and upgraded; see \`tepui status\``,
         );
-      const errors = await Promise.all(commandsOf(replica.machine, call).map((one) => this.commit(one)));
+      checkChange(replica.machine, access, call);
+      const commands = commandsOf(replica.machine, call);
+      checkCommands(access, call, commands);
+      const errors = await Promise.all(commands.map((one) => this.commit(one)));
       const error = errors.find((one) => one !== null);
       if (error === undefined) return;
       if (error.code === 'BAD_VERSION' && attempt < ATTEMPTS) continue;
@@ -180,9 +192,9 @@ export class OperatorService implements MesosOperator {
     );
   }
 
-  private async withoutOffers(): Promise<ClusterView> {
+  private async withoutOffers(access: Access): Promise<ClusterView> {
     await this.catchUp();
-    return this.view([]);
+    return this.view([], access);
   }
 
   /** None if the leader does not answer: its offers end with its term. */
@@ -196,7 +208,7 @@ export class OperatorService implements MesosOperator {
     );
   }
 
-  private view(offers: readonly Offer[]): ClusterView {
+  private view(offers: readonly Offer[], access: Access): ClusterView {
     const { replica, domain } = this.context;
     const { self, leader, members } = replica.status();
     const hello = leader === self.memberId ? self : members.find(({ id }) => id === leader)?.hello;
@@ -206,9 +218,9 @@ export class OperatorService implements MesosOperator {
       startedMs: this.startedMs,
       electedMs: this.elected?.atMs ?? null,
       release: self.release,
-      flags: this.settings.flags,
+      flags: access.allows('config.read') ? this.settings.flags : {},
     };
-    return new ClusterView(replica, master, offers);
+    return new ClusterView(replica, master, offers, access);
   }
 
   private ownMetrics(): [string, number][] {

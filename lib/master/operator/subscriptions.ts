@@ -1,3 +1,4 @@
+import type { Access } from '../../auth/index.js';
 import { TepuiError, type TimerHandle } from '../../base/index.js';
 import type { Lazy, master } from '../../wire/index.js';
 import type { MasterContext } from '../context.js';
@@ -16,9 +17,9 @@ const CHANGES_PER_TURN = 100;
 
 export interface ClusterSource {
   /** With everything committed before the call, and the leader's offers. */
-  readonly current: () => Promise<ClusterView>;
+  readonly current: (access: Access) => Promise<ClusterView>;
   /** This master's state as it is, without offers. */
-  readonly local: () => ClusterView;
+  readonly local: (access: Access) => ClusterView;
 }
 
 /** The event streams of the operator API. Each is only a position in the change record, so a slow reader costs no memory. */
@@ -35,7 +36,7 @@ export class Subscriptions {
     this.source = source;
   }
 
-  async *subscribe({ after, signal }: SubscribeOptions): AsyncGenerator<Lazy<master.Event>, void> {
+  async *subscribe({ after, signal, access }: SubscribeOptions): AsyncGenerator<Lazy<master.Event>, void> {
     if (this.count >= MOST_SUBSCRIBERS)
       throw new TepuiError('OVERLOADED', `this master has ${this.count} subscribers, its limit; use another`);
     this.count++;
@@ -43,14 +44,14 @@ export class Subscriptions {
     const indexed = (event: Lazy<master.Event>, index: number): Lazy<master.Event> =>
       after === null ? event : { ...event, resume_index: String(index) };
     try {
-      const cluster = await this.source.current();
+      const cluster = await this.source.current(access);
       const { revision } = cluster.machine;
       const resumes = after !== null && after > 0 && after <= revision && this.changes.keepsAllAfter(after);
       let position = resumes ? this.changes.positionAfter(after) : this.changes.endPosition;
       const state = resumes ? {} : { get_state: getState(cluster) };
       const subscribed = { ...state, heartbeat_interval_seconds: HEARTBEAT_MS / 1000 };
       yield indexed({ type: 'SUBSCRIBED', subscribed }, resumes ? after : revision);
-      const local = this.source.local();
+      const local = this.source.local(access);
       while (!signal.aborted) {
         await this.ownTurn();
         for (let left = CHANGES_PER_TURN; left > 0 && alarm.ended === null; left--) {

@@ -1,3 +1,4 @@
+import type { Access } from '../../auth/index.js';
 import type { Lazy, master } from '../../wire/index.js';
 import type { ChangeRecord } from './change-record.js';
 import type { ClusterView } from './cluster-view.js';
@@ -18,19 +19,20 @@ export interface SubscribeOptions {
   readonly after: number | null;
   /** Ends the subscription. */
   readonly signal: AbortSignal;
+  readonly access: Access;
 }
 
 /** Mesos's operator API: the one handler behind `/api/v1`, the legacy endpoints and gRPC. Every master serves it. */
 export interface MesosOperator {
   /**
    * Any call but SUBSCRIBE. A read includes everything committed before it. A change resolves with null once it is committed.
-   * Rejects with a TepuiError.
+   * It checks the call's action and targets, and filters the answer. Rejects with a TepuiError.
    */
-  call(call: master.Call): Promise<Lazy<master.Response> | null>;
+  call(call: master.Call, access: Access): Promise<Lazy<master.Response> | null>;
   /** SUBSCRIBED, then events as fast as the caller takes them. Throws OUT_OF_RANGE at a caller that falls too far behind. */
   subscribe(options: SubscribeOptions): AsyncGenerator<Lazy<master.Event>, void>;
   /** The cluster with everything committed before this call, for answers in another form than `call`'s. */
-  cluster(): Promise<ClusterView>;
+  cluster(access: Access): Promise<ClusterView>;
   /** The recent changes, which all event streams of this master read. */
   readonly changes: ChangeRecord;
 }

@@ -3,14 +3,12 @@ import { TepuiError, type FrameworkId } from '../../base/index.js';
 import type { AcceptOperation } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { randomBytes16, type MasterContext } from '../context.js';
+import { checkStep } from './authorize.js';
+import type { Job } from './job.js';
 import { convertOperationOf } from './operations.js';
-import { groupTasksOf, type LaunchGroup } from './task-groups.js';
+import type { Step } from './step.js';
+import { groupTasksOf } from './task-groups.js';
 import { acceptTaskOf } from './task-specs.js';
-
-export type Step =
-  | { readonly kind: 'task'; readonly info: mesos.TaskInfo }
-  | { readonly kind: 'group'; readonly group: LaunchGroup }
-  | { readonly kind: 'operation'; readonly operation: mesos.OfferOperation };
 
 export function stepsOf(operations: readonly mesos.OfferOperation[]): Step[] {
   return operations.flatMap((operation): Step[] => {
@@ -29,18 +27,22 @@ export function taskInfosOf(step: Step): readonly mesos.TaskInfo[] {
 /** The step as the `accept` command carries it, or what is wrong with it. */
 export function validated(
   context: MasterContext,
-  frameworkId: FrameworkId,
+  { frameworkId, access }: Job,
   step: Step,
 ): AcceptOperation | TepuiError {
   try {
-    if (step.kind === 'operation') {
-      const framework = context.replica.machine.frameworks.get(frameworkId);
-      return convertOperationOf(step.operation, framework, randomBytes16(context));
-    }
-    if (step.kind === 'group') return { type: 'group', tasks: groupTasksOf(step.group, frameworkId) };
-    return { type: 'launch', tasks: [acceptTaskOf(step.info, frameworkId)] };
+    const operation = operationOf(context, frameworkId, step);
+    checkStep(access, context.replica.machine.frameworks.get(frameworkId), step, operation);
+    return operation;
   } catch (error) {
     if (error instanceof TepuiError) return error;
     throw error;
   }
+}
+
+function operationOf(context: MasterContext, frameworkId: FrameworkId, step: Step): AcceptOperation {
+  if (step.kind === 'group') return { type: 'group', tasks: groupTasksOf(step.group, frameworkId) };
+  if (step.kind === 'task') return { type: 'launch', tasks: [acceptTaskOf(step.info, frameworkId)] };
+  const framework = context.replica.machine.frameworks.get(frameworkId);
+  return convertOperationOf(step.operation, framework, randomBytes16(context));
 }

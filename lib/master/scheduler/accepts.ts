@@ -15,7 +15,7 @@ import type { MasterContext } from '../context.js';
 import { CALL_METHODS } from '../numbers.js';
 import { decodeRejected, encodeAcceptCall, encodeDeclineCall } from '../offers/call-codec.js';
 import { termOf } from '../offers/offer-id.js';
-import { stepsOf, taskInfosOf, validated, type Step } from './accept-steps.js';
+import { stepsOf, taskInfosOf, validated } from './accept-steps.js';
 import { checkCallSize, checkedStamp, type CallOf, type Job, type SessionStamp } from './job.js';
 import { droppedNotices, errorNotices, type StepError } from './launch-faults.js';
 import { withLaunchHook } from './launch-hook.js';
@@ -23,6 +23,7 @@ import type { LaunchesUnderWay } from './launches-under-way.js';
 import type { LeaderCalls } from './leader-calls.js';
 import type { Notice } from './notices.js';
 import type { OwnSession } from './own-session.js';
+import type { Step } from './step.js';
 import { accepted, refusedBy, type Answer } from './replies.js';
 
 export interface AcceptsHost {
@@ -79,7 +80,7 @@ export class Accepts {
   /** Over gRPC: every step is done or none, and the reply says which. */
   private acceptWhole(job: Job, stamp: SessionStamp, call: AcceptCall, steps: readonly Step[]): void {
     const operations = steps.map((step) => {
-      const operation = validated(this.host.context, job.frameworkId, step);
+      const operation = validated(this.host.context, job, step);
       if (!(operation instanceof TepuiError)) return operation;
       const name = step.kind === 'task' ? `task ${step.info.task_id.value}: ` : '';
       throw new TepuiError(operation.code, name + operation.message);
@@ -107,8 +108,9 @@ export class Accepts {
     const operations: AcceptOperation[] = [];
     const errors: StepError[] = [];
     for (const step of steps) {
-      const operation = validated(this.host.context, frameworkId, step);
-      if (operation instanceof TepuiError) errors.push({ step, message: operation.message });
+      const operation = validated(this.host.context, job, step);
+      if (operation instanceof TepuiError)
+        errors.push({ step, message: operation.message, code: operation.code });
       else {
         valid.push(step);
         operations.push(operation);

@@ -14,6 +14,7 @@ import type { MasterContext } from '../context.js';
 import { answerWrite } from '../maintenance/index.js';
 import { PUSH_TOPICS } from '../numbers.js';
 import { Accepts } from './accepts.js';
+import { actsForAll, checkOwnFramework } from './authorize.js';
 import { checkCallSize, checkedStamp, type CallOf, type Job } from './job.js';
 import { LaunchesUnderWay } from './launches-under-way.js';
 import { LeaderCalls } from './leader-calls.js';
@@ -53,6 +54,17 @@ export class SchedulerCalls {
   }
 
   run(job: Job): void {
+    const { replica } = this.context;
+    if (actsForAll(job.access) || replica.machine.frameworks.get(job.frameworkId) !== null)
+      return this.enqueue(job);
+    // Its owner can be checked only once this master knows it.
+    replica.read((refusal) => {
+      if (refusal === null) this.enqueue(job);
+      else job.answered(refused(refusal.code, refusal.message));
+    });
+  }
+
+  private enqueue(job: Job): void {
     const { call } = job;
     if (!WAITING.has(call.type)) return this.attempt(job);
     const taskId = call.type === 'KILL' ? (call.kill.task_id.value as TaskId) : null;
@@ -61,6 +73,7 @@ export class SchedulerCalls {
 
   private attempt(job: Job): void {
     try {
+      checkOwnFramework(this.context.replica.machine, job.access, job.frameworkId);
       this.dispatch(job, job.call);
     } catch (error) {
       job.answered(refusedBy(error));
@@ -100,7 +113,13 @@ export class SchedulerCalls {
       case 'UPDATE_FRAMEWORK':
         return this.propose(
           job,
-          updateCommand(this.context.replica.machine, frameworkId, call.update_framework, job.stamp === null),
+          updateCommand(
+            this.context.replica.machine,
+            frameworkId,
+            call.update_framework,
+            job.stamp === null,
+            job.access,
+          ),
         );
       case 'ACKNOWLEDGE_OPERATION_STATUS': {
         const { operation_id, uuid } = call.acknowledge_operation_status;

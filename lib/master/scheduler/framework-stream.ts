@@ -1,3 +1,4 @@
+import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { TepuiError, assert, type FrameworkId, type OfferId } from '../../base/index.js';
 import type { Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
@@ -45,6 +46,7 @@ export class FrameworkStream {
   readonly number: number;
   /** `Mesos-Stream-Id`; empty for a stream of gRPC. */
   readonly streamId: string;
+  readonly access: Access;
   /** This master ended it, not its client. */
   endedHere = false;
   /** TEARDOWN was asked for here: its end surprises nobody. */
@@ -63,7 +65,14 @@ export class FrameworkStream {
   /** Offers that the framework holds, as far as this member knows, and when each came: oldest first. */
   private readonly offers: Map<OfferId, number> = new Map();
 
-  constructor(number: number, streamId: string, sink: SchedulerSink, host: StreamHost) {
+  constructor(
+    number: number,
+    streamId: string,
+    sink: SchedulerSink,
+    host: StreamHost,
+    access: Access = FULL_ACCESS,
+  ) {
+    this.access = access;
     this.streamId = streamId;
     this.number = number;
     this.sink = sink;

@@ -1,3 +1,4 @@
+import type { Access } from '../../auth/index.js';
 import { TepuiError, type FrameworkId, type SessionId } from '../../base/index.js';
 import type { Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
@@ -15,6 +16,7 @@ export interface SessionStamp {
 export interface Job {
   readonly call: mesos.Call;
   readonly frameworkId: FrameworkId;
+  readonly access: Access;
   /** As the client sent it over gRPC. Null for a call over HTTP, which gets Mesos's behaviour. */
   readonly stamp: SessionStamp | null;
   /** The framework's stream, if this member holds it. */

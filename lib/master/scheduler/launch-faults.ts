@@ -3,15 +3,17 @@ import type { ErrorCode, FrameworkId, TaskId } from '../../base/index.js';
 import { TASK_STATE, type Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { taskStateName } from '../mesos/index.js';
-import { taskInfosOf, type Step } from './accept-steps.js';
+import { taskInfosOf } from './accept-steps.js';
 import type { Notice } from './notices.js';
 import { operationEvent } from './operations.js';
 import type { Refused } from './replies.js';
 import { stateFor } from './statuses.js';
+import type { Step } from './step.js';
 
 export interface StepError {
   readonly step: Step;
   readonly message: string;
+  readonly code?: ErrorCode;
 }
 
 /** Refusals that come from the offers or the agent. All others are faults of the call, or leave its outcome open. */
@@ -27,9 +29,10 @@ const DROP_REASONS: Partial<Readonly<Record<ErrorCode, mesos.TaskStatusReason>>>
   GROWTH_REFUSED: 'REASON_RESOURCES_UNKNOWN',
 };
 
-export function errorNotices({ step, message }: StepError, nowMs: number): Notice[] {
+export function errorNotices({ step, message, code }: StepError, nowMs: number): Notice[] {
   if (step.kind === 'operation') return operationNotices(step.operation, message);
-  const reason = step.kind === 'group' ? 'REASON_TASK_GROUP_INVALID' : 'REASON_TASK_INVALID';
+  const fault = code === 'PERMISSION_DENIED' || code === 'UNAUTHENTICATED' ? 'UNAUTHORIZED' : 'INVALID';
+  const reason = `REASON_${step.kind === 'group' ? 'TASK_GROUP' : 'TASK'}_${fault}` as const;
   return taskInfosOf(step).map((info) => updateNotice(info, { state: 'TASK_ERROR', reason, message }, nowMs));
 }
 

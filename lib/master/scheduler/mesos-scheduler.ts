@@ -1,3 +1,4 @@
+import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import type { ErrorCode, FrameworkId } from '../../base/index.js';
 import { LEVEL_OF_ACCEPT, type Refusal } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
@@ -23,6 +24,8 @@ const STATUSES: Partial<Readonly<Record<ErrorCode, MesosRefusal['status']>>> = {
   UNKNOWN_FRAMEWORK: 400,
   FRAMEWORK_REMOVED: 400,
   UNSUPPORTED: 501,
+  UNAUTHENTICATED: 401,
+  PERMISSION_DENIED: 403,
 };
 
 /** Mesos accepts these calls, and drops them. */
@@ -44,7 +47,12 @@ export class MesosCalls implements MesosScheduler {
     this.scheduler = scheduler;
   }
 
-  subscribe(call: CallOf<'SUBSCRIBE'>, given: string | null, sink: MesosSink): MesosStream {
+  subscribe(
+    call: CallOf<'SUBSCRIBE'>,
+    given: string | null,
+    sink: MesosSink,
+    access: Access = FULL_ACCESS,
+  ): MesosStream {
     const refusal = subscribeFault(call, given);
     if (refusal !== null) {
       sink.refuse(refusal);
@@ -57,7 +65,7 @@ export class MesosCalls implements MesosScheduler {
       if (unread !== null) return sink.refuse(refusalOf(unread));
       if (!this.context.replica.allKnow(LEVEL_OF_ACCEPT)) return sink.refuse(UPGRADING);
       const streamId = uuidText(randomBytes16(this.context));
-      stream = this.scheduler.connectOverHttp(call, streamId, responseOf(sink, streamId));
+      stream = this.scheduler.connectOverHttp(call, streamId, responseOf(sink, streamId), access);
     });
     return {
       drained: () => {
@@ -70,13 +78,20 @@ export class MesosCalls implements MesosScheduler {
     };
   }
 
-  call(call: mesos.Call, streamId: string | null, done: (refusal: MesosRefusal | null) => void): void {
+  call(
+    call: mesos.Call,
+    streamId: string | null,
+    done: (refusal: MesosRefusal | null) => void,
+    access: Access = FULL_ACCESS,
+  ): void {
     const fault = callFault(call);
     if (fault !== null) return done({ status: 400, message: fault });
     const frameworkId = call.framework_id?.value as FrameworkId;
     const counts = (): boolean => this.streamFault(frameworkId, streamId) === null;
     const run = (): void =>
-      this.scheduler.callOverHttp(call, frameworkId, counts, (answer) => done(outcomeOf(call, answer)));
+      this.scheduler.callOverHttp(call, frameworkId, access, counts, (answer) =>
+        done(outcomeOf(call, answer)),
+      );
     if (counts()) return run();
     // The subscription may be newer than what this master has applied.
     this.context.replica.read((unread) => {

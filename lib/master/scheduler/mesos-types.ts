@@ -1,9 +1,10 @@
+import type { Access } from '../../auth/index.js';
 import type { mesos } from '../../wire/index.js';
 
 /** Why a call was not accepted, with the HTTP status that Mesos answers in that case. */
 export interface MesosRefusal {
   /** 503 leaves open whether the call took effect; every other status means that nothing changed. */
-  readonly status: 400 | 403 | 409 | 501 | 503;
+  readonly status: 400 | 401 | 403 | 409 | 501 | 503;
   readonly message: string;
 }
 
@@ -34,10 +35,16 @@ export interface MesosScheduler {
     call: Extract<mesos.Call, { readonly type: 'SUBSCRIBE' }>,
     streamId: string | null,
     sink: MesosSink,
+    access?: Access,
   ): MesosStream;
   /**
    * Runs any other call, at any master. `done(null)` means that the call is committed: status 202, or 200 for
    * UPDATE_FRAMEWORK.
    */
-  call(call: mesos.Call, streamId: string | null, done: (refusal: MesosRefusal | null) => void): void;
+  call(
+    call: mesos.Call,
+    streamId: string | null,
+    done: (refusal: MesosRefusal | null) => void,
+    access?: Access,
+  ): void;
 }

@@ -1,3 +1,4 @@
+import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { repeat, type FrameworkId, type NodeId, type TaskId, type TimerHandle } from '../../base/index.js';
 import type { LivenessReporter, LivenessSink } from '../liveness/index.js';
 import type { LeadershipView } from '../../replica/types.js';
@@ -7,6 +8,7 @@ import { proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import { INVERSE_OFFER_NAMESPACE, nameOfKey } from '../maintenance/index.js';
 import { PUSH_TOPICS, bootOfStream, type StreamNumbers } from '../numbers.js';
+import { actsForAll } from './authorize.js';
 import { SchedulerCalls } from './calls.js';
 import { Disconnects } from './disconnects.js';
 import { FrameworkStream, type StreamHost, type Subscribed } from './framework-stream.js';
@@ -127,8 +129,8 @@ export class MemberScheduler implements SchedulerService {
 
   // -------------------------------------------------------------------------------------------- from the door
 
-  connect(sink: SchedulerSink): SchedulerConnection {
-    const stream = this.open('', sink);
+  connect(sink: SchedulerSink, access: Access = FULL_ACCESS): SchedulerConnection {
+    const stream = this.open('', sink, access);
     return {
       request: (request) => this.request(stream, request),
       drained: () => stream.drained(),
@@ -137,12 +139,12 @@ export class MemberScheduler implements SchedulerService {
     };
   }
 
-  call(request: SchedulerRequest, done: (reply: SchedulerReply) => void): void {
+  call(request: SchedulerRequest, done: (reply: SchedulerReply) => void, access: Access = FULL_ACCESS): void {
     this.noteSession(request);
     const answered = (answer: Answer): void => done(replyOf(request.sequence, answer));
     const frameworkId = request.call.framework_id?.value as FrameworkId | undefined;
     if (frameworkId === undefined) answered(refused('INVALID_ARGUMENT', 'framework_id is missing'));
-    else this.run(request, frameworkId, this.streams.of(frameworkId), answered);
+    else this.run(request, frameworkId, this.streams.of(frameworkId), access, answered);
   }
 
   /** A stream that begins with its SUBSCRIBE, and carries no other request. */
@@ -150,8 +152,9 @@ export class MemberScheduler implements SchedulerService {
     call: CallOf<'SUBSCRIBE'>,
     streamId: string,
     sink: SchedulerSink,
+    access: Access,
   ): Pick<SchedulerConnection, 'drained' | 'closed'> {
-    const stream = this.open(streamId, sink);
+    const stream = this.open(streamId, sink, access);
     if (stream.state.kind === 'open' && stream.begin()) {
       this.subscribe(stream, call, (answer) => {
         stream.answer(0, answer);
@@ -161,10 +164,17 @@ export class MemberScheduler implements SchedulerService {
     return { drained: () => stream.drained(), closed: () => stream.gone() };
   }
 
-  callOverHttp(call: mesos.Call, frameworkId: FrameworkId, counts: () => boolean, answered: Answered): void {
+  callOverHttp(
+    call: mesos.Call,
+    frameworkId: FrameworkId,
+    access: Access,
+    counts: () => boolean,
+    answered: Answered,
+  ): void {
     this.calls.run({
       call,
       frameworkId,
+      access,
       stamp: null,
       stream: this.streams.of(frameworkId),
       counts,
@@ -172,8 +182,8 @@ export class MemberScheduler implements SchedulerService {
     });
   }
 
-  private open(streamId: string, sink: SchedulerSink): FrameworkStream {
-    const stream = new FrameworkStream(this.numbers.next(), streamId, sink, this.host);
+  private open(streamId: string, sink: SchedulerSink, access: Access): FrameworkStream {
+    const stream = new FrameworkStream(this.numbers.next(), streamId, sink, this.host, access);
     if (this.streams.size < this.limits.streams) this.streams.add(stream);
     else stream.fail('OVERLOADED', `${this.streams.size} streams are open at this master`);
     return stream;
@@ -183,10 +193,11 @@ export class MemberScheduler implements SchedulerService {
     request: SchedulerRequest,
     frameworkId: FrameworkId,
     stream: FrameworkStream | null,
+    access: Access,
     answered: Answered,
   ): void {
     const counts = (): boolean => stream?.speaks !== false;
-    this.calls.run({ call: request.call, frameworkId, stamp: request, stream, counts, answered });
+    this.calls.run({ call: request.call, frameworkId, access, stamp: request, stream, counts, answered });
   }
 
   private request(stream: FrameworkStream, request: SchedulerRequest): void {
@@ -199,7 +210,7 @@ export class MemberScheduler implements SchedulerService {
       return stream.refuse(sequence, refused('OVERLOADED', message));
     }
     const answered = (answer: Answer): void => stream.answer(sequence, answer);
-    if (call.type === 'SUBSCRIBE') return this.subscribe(stream, call, answered);
+    if (call.type === 'SUBSCRIBE') return this.subscribeOnceCurrent(stream, call, answered);
     if (state.kind !== 'subscribed') {
       return answered(refused('FRAMEWORK_DISCONNECTED', `${call.type} before SUBSCRIBED`));
     }
@@ -208,12 +219,21 @@ export class MemberScheduler implements SchedulerService {
       const message = `framework_id ${call.framework_id?.value ?? ''} on the stream of ${frameworkId}`;
       return answered(refused('INVALID_ARGUMENT', message));
     }
-    this.run(request, frameworkId, stream, answered);
+    this.run(request, frameworkId, stream, stream.access, answered);
   }
 
   private noteSession({ session }: SchedulerRequest): void {
     // Others may be texts of megabytes: a report that named them could be too large to be sent.
     if (this.context.replica.machine.sessions.get(session) !== null) this.liveness.sessionAlive(session);
+  }
+
+  /** A master that lags would take another principal's framework for a new one. */
+  private subscribeOnceCurrent(stream: FrameworkStream, call: CallOf<'SUBSCRIBE'>, answered: Answered): void {
+    if (actsForAll(stream.access)) return this.subscribe(stream, call, answered);
+    this.context.replica.read((unread) => {
+      if (unread === null) this.subscribe(stream, call, answered);
+      else answered(refused(unread.code, unread.message));
+    });
   }
 
   private subscribe(
@@ -226,7 +246,11 @@ export class MemberScheduler implements SchedulerService {
     }
     try {
       const connection = { member: this.node(), stream: stream.number };
-      const command = subscribeCommand(this.context, call, { connection, streamId: stream.streamId });
+      const command = subscribeCommand(this.context, call, {
+        connection,
+        streamId: stream.streamId,
+        access: stream.access,
+      });
       stream.subscribing(command.frameworkId);
       const waits = (): boolean => stream.state.kind === 'subscribing';
       proposeWhile(this.context, waits, command, (outcome) => {
@@ -246,8 +270,10 @@ export class MemberScheduler implements SchedulerService {
     this.streams.unbind(frameworkId, stream);
     const framework = this.context.replica.machine.frameworks.get(frameworkId);
     const ended = framework?.status.kind === 'connected' && framework.subscription === subscription;
-    if (ended && !stream.sentAway)
-      this.disconnects.ended(frameworkId, subscription, stream.endedHere ? 'master' : 'client');
+    if (!ended || stream.sentAway) return;
+    // The listener ends the stream of a token that has expired. The scheduler gets time to come back with a new one.
+    const byMaster = stream.endedHere || !stream.access.allows('framework.call');
+    this.disconnects.ended(frameworkId, subscription, byMaster ? 'master' : 'client');
   }
 
   // ------------------------------------------------------------------------------------------- signs of life

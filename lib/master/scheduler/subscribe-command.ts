@@ -1,3 +1,4 @@
+import type { Access } from '../../auth/index.js';
 import { TepuiError, randomHex, type FrameworkId, type Random } from '../../base/index.js';
 import { DEFAULT_ROLE, roleFault } from '../../resources/index.js';
 import {
@@ -14,6 +15,7 @@ import { compileConstraints } from '../allocator/constraints.js';
 import { offerFiltersFault } from '../allocator/minimum.js';
 import type { MasterContext } from '../context.js';
 import { frameworkInfoOf } from '../mesos/index.js';
+import { checkFacts, withPrincipal } from './authorize.js';
 import type { CallOf } from './job.js';
 
 const CAPABILITY_BITS: Readonly<Record<mesos.FrameworkCapabilityType, number>> = {
@@ -40,24 +42,26 @@ export interface Subscriber {
   readonly connection: Connection;
   /** Empty over gRPC. */
   readonly streamId: string;
+  readonly access: Access;
 }
 
 /** SUBSCRIBE as a command. A framework without an id gets a random one. Throws INVALID_ARGUMENT or UNSUPPORTED. */
 export function subscribeCommand(
   { replica, random }: MasterContext,
   { framework_id, subscribe }: CallOf<'SUBSCRIBE'>,
-  { connection, streamId }: Subscriber,
+  { connection, streamId, access }: Subscriber,
 ): FrameworkSubscribe {
   const frameworkId = idOf(framework_id?.value, subscribe.framework_info.id?.value, random);
   const overHttp = streamId !== '';
   // As in Mesos, a scheduler that comes back keeps these whatever it says.
   const kept = overHttp ? fixedFieldsOf(replica.machine, frameworkId) : null;
-  const info = { ...subscribe.framework_info, ...kept };
+  const info = { ...withPrincipal(replica.machine, access, frameworkId, subscribe.framework_info), ...kept };
   const command = {
     kind: 'framework-subscribe',
     ...factsOf(frameworkId, info, subscribe, overHttp),
     connection,
   } as const;
+  checkFacts(replica.machine, access, command);
   if (overHttp || replica.allKnow(LEVEL_OF_ACCEPT)) return { ...command, commandVersion: 2, streamId };
   if (command.constraints === undefined) return command;
   throw new TepuiError(
@@ -72,13 +76,20 @@ export function updateCommand(
   frameworkId: FrameworkId,
   call: mesos.CallSubscribe,
   overHttp: boolean,
+  access: Access,
 ): FrameworkUpdate {
-  const info = call.framework_info;
+  // A framework keeps the principal that it has, even none.
+  const given = call.framework_info;
+  const info = machine.frameworks.get(frameworkId)?.principal
+    ? withPrincipal(machine, access, frameworkId, given)
+    : given;
   if (info.id?.value !== frameworkId) invalid('framework_id differs from update_framework.framework_info.id');
   const checkpoint = info.checkpoint ?? false;
   if ((fixedFieldsOf(machine, frameworkId)?.checkpoint ?? checkpoint) !== checkpoint)
     invalid('framework_info.checkpoint cannot change; keep it, or subscribe as a new framework');
-  return { kind: 'framework-update', ...factsOf(frameworkId, info, call, overHttp) };
+  const facts = factsOf(frameworkId, info, call, overHttp);
+  checkFacts(machine, access, facts);
+  return { kind: 'framework-update', ...facts };
 }
 
 function fixedFieldsOf(

@@ -1,3 +1,4 @@
+import type { Access } from '../../auth/index.js';
 import type { TepuiError } from '../../base/index.js';
 import type { SchedulerReply, SchedulerRequest } from '../../wire/index.js';
 
@@ -20,11 +21,11 @@ export interface SchedulerConnection {
   closed(): void;
 }
 
-/** The scheduler API on the member where the framework came in. */
+/** The scheduler API on the member where the framework came in. Without `access`, the caller is the master itself. */
 export interface SchedulerService {
-  connect(sink: SchedulerSink): SchedulerConnection;
+  connect(sink: SchedulerSink, access?: Access): SchedulerConnection;
   /** One request without a stream; SUBSCRIBE is refused. */
-  call(request: SchedulerRequest, done: (reply: SchedulerReply) => void): void;
+  call(request: SchedulerRequest, done: (reply: SchedulerReply) => void, access?: Access): void;
 }
 
 export interface SchedulerLimits {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { TepuiError, memberOf } from '../../base/index.js';
-import { addTlsFlags, tlsOptions, type TlsFlags } from '../../cli/context.js';
+import { addTlsFlags, addTokenFlag, tlsOptions, tokenOptions, type TlsFlags } from '../../cli/context.js';
 import { EXIT } from '../../cli/exit.js';
 import type { CliIo } from '../../cli/index.js';
 import { count, table } from '../../cli/table.js';
@@ -14,6 +14,7 @@ import { lossText, type Survivor } from './survey.js';
 import { whoLeads } from './who-leads.js';
 
 interface RecoverFlags extends JsonFlag, TlsFlags {
+  readonly token?: string;
   readonly yes?: boolean;
   readonly skip?: string;
   readonly force?: boolean;
@@ -33,7 +34,7 @@ export function addRecover(program: Command, io: CliIo, run: Runner): void {
     .option('--skip <index,…>', 'skip log entries that cannot be applied and have halted the masters')
     .option('--force', 'proceed even if the cluster has a leader, or these masters could elect one')
     .option('--json', 'print JSON; needs --yes or --survey');
-  addTlsFlags(command).action((folders: string[], flags: RecoverFlags) =>
+  addTlsFlags(addTokenFlag(command)).action((folders: string[], flags: RecoverFlags) =>
     run(flags, () => new RecoverCommand(io, flags).run(folders)),
   );
 }
@@ -107,7 +108,7 @@ class RecoverCommand {
 
   private async statusAt(address: string): Promise<ClusterStatus> {
     const tls = this.tls === null ? {} : { tls: this.tls };
-    const operator = new Operator({ addresses: [address], ...tls });
+    const operator = new Operator({ addresses: [address], ...tls, ...tokenOptions(this.flags, this.io) });
     try {
       return await operator.status(PROBE_MS);
     } finally {

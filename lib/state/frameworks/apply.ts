@@ -101,7 +101,8 @@ export function applySubscribe(state: State, turn: Turn, command: FrameworkSubsc
     return refuse(turn, 'STALE_CONNECTION', `framework ${frameworkId} has subscribed anew since`);
   }
   if (before !== null && (streamId !== '' || before.streamId !== '')) {
-    const other = identityFault(before, command);
+    // A framework without a principal may take one, so that it survives when authentication is turned on.
+    const other = identityFault({ ...before, principal: before.principal || command.principal }, command);
     if (other !== null) return refuseWith(turn, other);
   }
   const { revision, nowMs } = turn;

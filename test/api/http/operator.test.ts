@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { FULL_ACCESS } from '../../../lib/auth/index.js';
 import { LEGACY_ROUTES } from '../../../lib/api/http/legacy/routes.js';
 import type { FrameworkId } from '../../../lib/base/index.js';
 import { formatResources } from '../../../lib/resources/index.js';
@@ -82,10 +83,13 @@ describe('the operator API over HTTP', () => {
   it('accepts only one of two quotas that together are above the capacity', async () => {
     const { operator } = world.masters.master(1);
     const set = (role: string): Promise<unknown> =>
-      operator.call({
-        type: 'UPDATE_QUOTA',
-        update_quota: { quota_configs: [{ role, guarantees: { cpus: { value: 3 } } }] },
-      });
+      operator.call(
+        {
+          type: 'UPDATE_QUOTA',
+          update_quota: { quota_configs: [{ role, guarantees: { cpus: { value: 3 } } }] },
+        },
+        FULL_ACCESS,
+      );
     const [first, second] = await Promise.allSettled([set('a'), set('b')]);
     assert.equal(first.status, 'fulfilled');
     assert.match(String((second as PromiseRejectedResult).reason), /add up to cpus:6/);
@@ -126,7 +130,9 @@ describe('the operator API over HTTP', () => {
 
   it('lists a task once that ends while the answer is made', async () => {
     const scheduler = launch(small(2));
-    const lists = (await world.masters.master(1).operator.cluster()).tasksOf([scheduler.frameworkId]);
+    const lists = (await world.masters.master(1).operator.cluster(FULL_ACCESS)).tasksOf([
+      scheduler.frameworkId,
+    ]);
     const first = lists.tasks.next().value;
     world.masters.report(scheduler.frameworkId, 't0', 1, TASK_STATE.FINISHED);
     scheduler.acknowledge(scheduler.updates()[0]!);
@@ -269,7 +275,7 @@ describe('the operator API over HTTP', () => {
       const { frameworkId } = world.masters.subscribe('web');
       const events = world.masters
         .master(1)
-        .operator.subscribe({ after: null, signal: new AbortController().signal });
+        .operator.subscribe({ after: null, access: FULL_ACCESS, signal: new AbortController().signal });
       await events.next();
       const { revision } = world.masters.machine;
       const change = { kind: 'framework-disconnected', revision, frameworkId } as const;

@@ -25,6 +25,7 @@ export function change(
       );
       await operator.call(
         mesosJson.masterCall.decode(`{"type":"${type}","${type.toLowerCase()}":{${fields.join(',')}}}`),
+        exchange.access,
       );
       exchange.send(statusOfChange(type));
     } catch (error) {

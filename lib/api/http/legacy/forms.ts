@@ -107,7 +107,7 @@ function frameworkForm(cluster: ClusterView, framework: FrameworkView, used: Res
       slave_id: agentId,
       resources: resourceSummary(resources),
     })),
-    executors: mapListing(cluster.machine.executors.ofFramework(frameworkId), executorForm),
+    executors: mapListing(cluster.executorsOf(frameworkId), executorForm),
     labels: labelList(info.labels),
     offer_constraints: offerConstraints(framework),
   };

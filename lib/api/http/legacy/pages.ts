@@ -6,8 +6,8 @@ import {
   mapListing,
   offeredByRole,
   quotaStatus,
-  roleTree,
   unreachableAgents,
+  visibleRoles,
   weightInfos,
   type ClusterView,
 } from '../../../master/index.js';
@@ -22,8 +22,8 @@ import { quantitySummary } from './values.js';
 
 const DEFAULT_TASK_LIMIT = 100;
 
-export async function state({ operator }: HttpSource): Promise<object> {
-  const cluster = await operator.cluster();
+export async function state({ operator }: HttpSource, { access }: Exchange): Promise<object> {
+  const cluster = await operator.cluster(access);
   const { self, leader, startedMs, electedMs, release, flags } = cluster.master;
   const agents = cluster.agents();
   const active = agents.filter(isActive).length;
@@ -46,13 +46,13 @@ export async function state({ operator }: HttpSource): Promise<object> {
     flags,
     slaves: mapListing(agents, (agent) => agentForm(cluster, agent)),
     recovered_slaves: [],
-    ...frameworkLists(cluster, cluster.machine.frameworks.list()),
+    ...frameworkLists(cluster, cluster.frameworks()),
     orphan_tasks: [],
   };
 }
 
-export async function slaves({ operator }: HttpSource, { query }: Exchange): Promise<object> {
-  const cluster = await operator.cluster();
+export async function slaves({ operator }: HttpSource, { query, access }: Exchange): Promise<object> {
+  const cluster = await operator.cluster(access);
   const wanted = cluster.agents().filter(({ agentId }) => agentId === (query.get('slave_id') ?? agentId));
   return {
     slaves: cluster.mapAgents(wanted, (agent, held) => agentForm(cluster, agent, held)),
@@ -61,8 +61,8 @@ export async function slaves({ operator }: HttpSource, { query }: Exchange): Pro
 }
 
 export async function frameworks({ operator }: HttpSource, exchange: Exchange): Promise<object> {
-  const cluster = await operator.cluster();
-  return frameworkLists(cluster, wantedFrameworks(cluster, exchange));
+  const cluster = await operator.cluster(exchange.access);
+  return frameworkLists(cluster, wantedFrameworks(cluster.frameworks(), exchange));
 }
 
 function frameworkLists(cluster: ClusterView, all: readonly FrameworkView[]): object {
@@ -74,10 +74,8 @@ function frameworkLists(cluster: ClusterView, all: readonly FrameworkView[]): ob
   };
 }
 
-function wantedFrameworks({ machine }: ClusterView, { query }: Exchange): FrameworkView[] {
-  return machine.frameworks
-    .list()
-    .filter(({ frameworkId }) => frameworkId === (query.get('framework_id') ?? frameworkId));
+function wantedFrameworks(all: readonly FrameworkView[], { query }: Exchange): FrameworkView[] {
+  return all.filter(({ frameworkId }) => frameworkId === (query.get('framework_id') ?? frameworkId));
 }
 
 /** In launch order: the newest first, unless `order=asc`. */
@@ -86,8 +84,10 @@ export async function tasks({ operator }: HttpSource, exchange: Exchange): Promi
   // Mesos's command line asks for all tasks with a limit of -1.
   const limit =
     exchange.query.get('limit') === '-1' ? Infinity : (exchange.count('limit') ?? DEFAULT_TASK_LIMIT);
-  const cluster = await operator.cluster();
-  const ids = wantedFrameworks(cluster, exchange).map(({ frameworkId }) => frameworkId);
+  const cluster = await operator.cluster(exchange.access);
+  const ids = wantedFrameworks(cluster.machine.frameworks.list(), exchange).map(
+    ({ frameworkId }) => frameworkId,
+  );
   const found = await inSlices(findTasks(cluster, ids, exchange.query.get('task_id')));
   found.sort((a, b) => a.launchedRevision - b.launchedRevision);
   if (exchange.query.get('order') !== 'asc') found.reverse();
@@ -117,12 +117,12 @@ function* findTasks(
   return found;
 }
 
-export async function roles({ operator }: HttpSource): Promise<object> {
-  const cluster = await operator.cluster();
+export async function roles({ operator }: HttpSource, { access }: Exchange): Promise<object> {
+  const cluster = await operator.cluster(access);
   const offeredTo = offeredByRole(cluster);
   const units = (amounts: Iterable<[string, number]> = []): object =>
     Object.fromEntries([...amounts].map(([name, milli]) => [name, milli / 1000]));
-  const forms = mapListing(roleTree(cluster.machine), ({ role, quota, allocated, ...summary }) => {
+  const forms = mapListing(visibleRoles(cluster), ({ role, quota, allocated, ...summary }) => {
     const offered = offeredTo.get(role) ?? NO_RESOURCES;
     return {
       name: role,
@@ -143,34 +143,34 @@ export async function roles({ operator }: HttpSource): Promise<object> {
   return { roles: forms };
 }
 
-export async function quota({ operator }: HttpSource): Promise<string> {
-  return legacyPartJson('quota.QuotaStatus', quotaStatus((await operator.cluster()).machine));
+export async function quota({ operator }: HttpSource, { access }: Exchange): Promise<string> {
+  return legacyPartJson('quota.QuotaStatus', quotaStatus(await operator.cluster(access)));
 }
 
-export async function weights({ operator }: HttpSource): Promise<object> {
-  return weightInfos((await operator.cluster()).machine);
+export async function weights({ operator }: HttpSource, { access }: Exchange): Promise<object> {
+  return weightInfos(await operator.cluster(access));
 }
 
-export async function maintenanceSchedule({ operator }: HttpSource): Promise<string> {
-  const answer = await operator.call({ type: 'GET_MAINTENANCE_SCHEDULE' });
+export async function maintenanceSchedule({ operator }: HttpSource, { access }: Exchange): Promise<string> {
+  const answer = await operator.call({ type: 'GET_MAINTENANCE_SCHEDULE' }, access);
   const schedule =
     answer?.type === 'GET_MAINTENANCE_SCHEDULE' ? answer.get_maintenance_schedule.schedule : {};
   return legacyPartJson('maintenance.Schedule', schedule as maintenance.Schedule);
 }
 
-export async function maintenanceStatus({ operator }: HttpSource): Promise<string> {
-  const answer = await operator.call({ type: 'GET_MAINTENANCE_STATUS' });
+export async function maintenanceStatus({ operator }: HttpSource, { access }: Exchange): Promise<string> {
+  const answer = await operator.call({ type: 'GET_MAINTENANCE_STATUS' }, access);
   const status = answer?.type === 'GET_MAINTENANCE_STATUS' ? answer.get_maintenance_status.status : {};
   return legacyPartJson('maintenance.ClusterStatus', status as maintenance.ClusterStatus);
 }
 
-export async function flags({ operator }: HttpSource): Promise<object> {
-  const answer = await operator.call({ type: 'GET_FLAGS' });
+export async function flags({ operator }: HttpSource, { access }: Exchange): Promise<object> {
+  const answer = await operator.call({ type: 'GET_FLAGS' }, access);
   return { flags: await inSlices(byName(answer?.type === 'GET_FLAGS' ? answer.get_flags.flags : [])) };
 }
 
-export async function metrics({ operator }: HttpSource): Promise<object> {
-  const answer = await operator.call({ type: 'GET_METRICS', get_metrics: {} });
+export async function metrics({ operator }: HttpSource, { access }: Exchange): Promise<object> {
+  const answer = await operator.call({ type: 'GET_METRICS', get_metrics: {} }, access);
   return inSlices(byName(answer?.type === 'GET_METRICS' ? answer.get_metrics.metrics : []));
 }
 

@@ -2,6 +2,7 @@ import { isCompleted, mapListing, taskStateName, type ClusterView } from '../../
 import type { FrameworkView, TaskView } from '../../../state/index.js';
 import type { Listing } from '../../../wire/index.js';
 import { inSlices } from '../../operator-encoding.js';
+import type { Exchange } from '../exchange.js';
 import type { HttpSource } from '../route.js';
 import { agentForm, frameworkSummary } from './forms.js';
 import { sumOf } from './values.js';
@@ -40,9 +41,9 @@ class Tallies extends Map<string, Tally> {
   }
 }
 
-export async function stateSummary({ operator }: HttpSource): Promise<object> {
-  const cluster = await operator.cluster();
-  const frameworks = cluster.machine.frameworks.list().filter((framework) => !isCompleted(framework));
+export async function stateSummary({ operator }: HttpSource, { access }: Exchange): Promise<object> {
+  const cluster = await operator.cluster(access);
+  const frameworks = cluster.frameworks().filter((framework) => !isCompleted(framework));
   const [byAgent, byFramework] = await inSlices(countTasks(cluster, frameworks));
   function* summaries(): Listing<object> {
     for (const framework of frameworks) {

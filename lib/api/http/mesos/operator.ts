@@ -19,7 +19,7 @@ export async function serveOperator(exchange: Exchange, { operator }: HttpSource
   exchange.takeTime();
   try {
     if (call.type === 'SUBSCRIBE') return await subscribe(exchange, operator, accepted.mediaType);
-    const response = await operator.call(call);
+    const response = await operator.call(call, exchange.access);
     if (response === null) exchange.send(statusOfChange(call.type));
     else if (accepted.mediaType === 'application/json')
       exchange.send(200, headers, operatorJsonPieces('master.Response', response));
@@ -35,6 +35,7 @@ async function subscribe(
   operator: MesosOperator,
   mediaType: MesosMediaType,
 ): Promise<void> {
+  exchange.access.check('state.read');
   const after = exchange.count('after');
   const closing = new AbortController();
   const { signal } = closing;
@@ -47,7 +48,7 @@ async function subscribe(
   const encode = mediaType === 'application/json' ? jsonInSlices : protobufInSlices;
   let opened = false;
   try {
-    for await (const event of operator.subscribe({ after, signal })) {
+    for await (const event of operator.subscribe({ after, signal, access: exchange.access })) {
       const parts = await encode('master.Event', event, signal);
       const length = parts.reduce((sum, part) => sum + part.length, 0);
       stream.open({ 'content-type': mediaType }, STUCK_MS);

@@ -18,10 +18,15 @@ export async function serveScheduler(exchange: Exchange, { mesos: service }: Htt
   if (call === null) return;
   const streamId = exchange.headers['mesos-stream-id']?.toString() ?? null;
   if (call.type === 'SUBSCRIBE') return subscribe(exchange, service, call, streamId);
-  service.call(call, streamId, (refusal) => {
-    if (refusal !== null) exchange.sendText(refusal.status, refusal.message);
-    else exchange.send(call.type === 'UPDATE_FRAMEWORK' ? 200 : 202);
-  });
+  service.call(
+    call,
+    streamId,
+    (refusal) => {
+      if (refusal !== null) exchange.sendText(refusal.status, refusal.message);
+      else exchange.send(call.type === 'UPDATE_FRAMEWORK' ? 200 : 202);
+    },
+    exchange.access,
+  );
 }
 
 function subscribe(
@@ -37,19 +42,24 @@ function subscribe(
     drained: () => subscription.drained(),
     closed: () => subscription.closed(),
   });
-  const subscription = service.subscribe(call, givenStreamId, {
-    refuse: ({ status, message }) => {
-      stream.end();
-      exchange.sendText(status, message);
+  const subscription = service.subscribe(
+    call,
+    givenStreamId,
+    {
+      refuse: ({ status, message }) => {
+        stream.end();
+        exchange.sendText(status, message);
+      },
+      open: (streamId) =>
+        stream.open({ 'content-type': mediaType, ...(streamId === null ? {} : { [STREAM_ID]: streamId }) }),
+      send: (event) => {
+        const record = encodeEvent(exchange, mediaType, event);
+        return record !== null && stream.write(record);
+      },
+      end: () => stream.end(),
     },
-    open: (streamId) =>
-      stream.open({ 'content-type': mediaType, ...(streamId === null ? {} : { [STREAM_ID]: streamId }) }),
-    send: (event) => {
-      const record = encodeEvent(exchange, mediaType, event);
-      return record !== null && stream.write(record);
-    },
-    end: () => stream.end(),
-  });
+    exchange.access,
+  );
 }
 
 /** An event that cannot be encoded closes this connection. The exception must not reach the master's loop. */

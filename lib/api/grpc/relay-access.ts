@@ -1,0 +1,73 @@
+// Who may send which call to an agent through a master. The agent trusts what its master relays.
+import type { Access, Action } from '../../auth/index.js';
+import type { AgentId, ExecutorId, FrameworkId, TaskId } from '../../base/index.js';
+import { checkTask, executorTarget, seesTask } from '../../master/index.js';
+import type { Replica } from '../../replica/index.js';
+import type { Machine } from '../../state/index.js';
+import { agentReply, type AgentReply, type AgentRequest, type agent, type mesos } from '../../wire/index.js';
+
+/** Every other call runs or controls a process. */
+const READS: Partial<Readonly<Record<agent.CallType, Action>>> = {
+  GET_HEALTH: 'health.read',
+  GET_VERSION: 'version.read',
+  GET_METRICS: 'metrics.read',
+  GET_FLAGS: 'config.read',
+  GET_AGENT: 'agent.read',
+  GET_OPERATIONS: 'agent.read',
+  GET_RESOURCE_PROVIDERS: 'agent.read',
+  GET_FRAMEWORKS: 'framework.read',
+  GET_TASKS: 'task.read',
+  GET_EXECUTORS: 'task.read',
+  GET_STATE: 'task.read',
+  GET_CONTAINERS: 'task.read',
+  LIST_FILES: 'sandbox.read',
+  READ_FILE: 'sandbox.read',
+};
+
+export async function checkAgentRequest(
+  replica: Replica,
+  access: Access,
+  { agentId, task, request }: AgentRequest,
+): Promise<void> {
+  const call = request.kind === 'call' ? request.value : null;
+  const action = request.kind === 'readOutput' ? 'sandbox.read' : ((call && READS[call.type]) ?? 'task.exec');
+  if (call?.type === 'GET_CONTAINERS') return access.check(action);
+  const confined = (action === 'sandbox.read' || action === 'task.exec') && !namesParent(call);
+  if (task !== null && confined) return checkTask(replica, access, action, task);
+  // It may reach any task of the agent.
+  access.check(action, { id: agentId, ...(action === 'task.exec' && { privileged: true }) });
+  if (call?.type === 'GET_STATE') access.check('framework.read', { id: agentId });
+}
+
+/** Null if the reply needs no filter. */
+export function filteredReply(
+  machine: Machine,
+  access: Access,
+  { agentId, request }: AgentRequest,
+  bytes: Uint8Array,
+): AgentReply | null {
+  if (request.kind !== 'call' || request.value.type !== 'GET_CONTAINERS' || access.allowsAll('task.read'))
+    return null;
+  const reply = agentReply.decode(bytes);
+  const all =
+    reply.response?.type === 'GET_CONTAINERS' ? (reply.response.get_containers?.containers ?? []) : [];
+  const containers = all.filter(({ framework_id, executor_id }) => {
+    const frameworkId = framework_id?.value as FrameworkId;
+    const id = executor_id?.value ?? '';
+    const executor = machine.executors.get({
+      agentId: agentId as AgentId,
+      frameworkId,
+      executorId: id as ExecutorId,
+    });
+    if (executor !== null) return access.allows('task.read', executorTarget(machine, executor));
+    const task = machine.tasks.get(frameworkId, id as TaskId);
+    return task !== null && seesTask(access, machine, task);
+  });
+  return { ...reply, response: { type: 'GET_CONTAINERS', get_containers: { containers } } };
+}
+
+/** A container id with a parent is absolute: the request's task does not confine it. */
+function namesParent(call: agent.Call | null): boolean {
+  const parts = Object.values(call ?? {}) as { readonly container_id?: mesos.ContainerID }[];
+  return parts.some((part) => part.container_id?.parent !== undefined);
+}

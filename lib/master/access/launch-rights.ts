@@ -1,0 +1,35 @@
+// What Mesos's messages ask for, in the terms of policies. It must agree with what agents do.
+import { hasImage, type mesos } from '../../wire/index.js';
+
+/** A task or an executor. */
+export interface Process {
+  readonly command?: mesos.CommandInfo;
+  readonly container?: mesos.ContainerInfo;
+  readonly executor?: Process;
+}
+
+/** Empty if the agent or the image chooses. */
+export function userOf(process: Process, frameworkUser: string): string {
+  const { command, container } = process.command === undefined ? (process.executor ?? process) : process;
+  return command?.user ?? (hasImage(container) ? '' : frameworkUser);
+}
+
+export function isPrivileged({ container, executor }: Process): boolean {
+  return (
+    (container !== undefined && reachesHost(container)) || (executor !== undefined && isPrivileged(executor))
+  );
+}
+
+function reachesHost({ docker, linux_info: linux = {}, volumes = [] }: mesos.ContainerInfo): boolean {
+  const capabilities = [linux.effective_capabilities, linux.capability_info, linux.bounding_capabilities];
+  return (
+    docker?.privileged === true ||
+    linux.seccomp?.unconfined === true ||
+    linux.share_pid_namespace === true ||
+    linux.ipc_mode === 'SHARE_PARENT' ||
+    capabilities.some((set) => (set?.capabilities?.length ?? 0) > 0) ||
+    volumes.some(
+      ({ host_path, source }) => host_path?.startsWith('/') === true || source?.type === 'HOST_PATH',
+    )
+  );
+}

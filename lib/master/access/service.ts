@@ -1,0 +1,72 @@
+import { BUILT_IN_POLICIES, type Access, type Action, type Policy } from '../../auth/index.js';
+import { TepuiError, type Clock } from '../../base/index.js';
+import { currentState, updateRecords, type Replica } from '../../replica/index.js';
+import type { AuthMethods, Handlers, api } from '../../wire/index.js';
+import type { Authority } from './authority.js';
+import { addToken, deletePolicy, mintToken, putPolicies, revokeTokens, tokensToRevoke } from './changes.js';
+import { customPolicies, storedTokens } from './records.js';
+import { whoAmI } from './who-am-i.js';
+
+/** The gRPC service `Auth`. */
+export function authHandlers(authority: Authority, replica: Replica, clock: Clock): Handlers<AuthMethods> {
+  const nowMs = (): number => Math.floor(clock.wallMs());
+  /** What a stranger wrote now would count once `auth` is set. */
+  const checkWrite = (access: Access, action: Action, id: string): void => {
+    if (authority.mode === 'off') {
+      throw new TepuiError(
+        'UNSUPPORTED',
+        'this master has no `auth` in its configuration; see docs/guides/secure-a-cluster.md',
+      );
+    }
+    access.check(action, { id });
+  };
+  return {
+    whoAmI: async ({ questions }, { access }) => whoAmI(authority, replica.machine, access, questions),
+    createToken: async (request, { access }) => {
+      const { token, stored } = mintToken(request, access.principal.name, nowMs());
+      checkWrite(access, 'token.write', `${stored.info.id} of ${stored.info.principal}`);
+      return {
+        index: await updateRecords(replica, (machine) => addToken(machine, stored)),
+        info: stored.info,
+        token,
+      };
+    },
+    listTokens: async () => {
+      const machine = await currentState(replica);
+      const items = storedTokens(machine).map(({ info }) => info);
+      return { index: machine.revision, items: items.sort((a, b) => a.created_ms - b.created_ms) };
+    },
+    revokeToken: async (request, { access }) => {
+      const ids = tokensToRevoke(await currentState(replica), request).map(({ info }) => info.id);
+      checkWrite(access, 'token.write', ids.join(' '));
+      for (;;) {
+        const index = await updateRecords(replica, (machine) =>
+          revokeTokens(tokensToRevoke(machine, request), nowMs()),
+        );
+        const items = tokensToRevoke(replica.machine, request).map(({ info }) => info);
+        if (items.every(({ revoked_ms }) => revoked_ms !== 0)) return { index, items };
+      }
+    },
+    putPolicies: async ({ policies }, { access }) => {
+      checkWrite(access, 'policy.write', policies.map(({ name }) => name).join(' '));
+      return { index: await updateRecords(replica, (machine) => putPolicies(machine, policies)) };
+    },
+    listPolicies: async () => {
+      const machine = await currentState(replica);
+      return {
+        index: machine.revision,
+        built_in: messages(BUILT_IN_POLICIES),
+        items: messages(customPolicies(machine)),
+      };
+    },
+    deletePolicy: async ({ name }, { access }) => {
+      checkWrite(access, 'policy.write', name);
+      return { index: await updateRecords(replica, (machine) => deletePolicy(machine, name, nowMs())) };
+    },
+  };
+}
+
+/** The encoder takes an absent field for its default. */
+function messages(policies: readonly Policy[]): readonly api.AccessPolicy[] {
+  return policies as readonly api.AccessPolicy[];
+}

@@ -1,0 +1,74 @@
+// What a scheduler's principal may do. Checked on the master that has the connection, before anything is sent to the leader.
+import type { Access } from '../../auth/index.js';
+import { TepuiError, type FrameworkId } from '../../base/index.js';
+import type { AcceptOperation, FrameworkFacts, FrameworkView, Machine } from '../../state/index.js';
+import type { mesos } from '../../wire/index.js';
+import { checkConversion, checkNamed, type ConversionKind } from '../access/conversions.js';
+import { isPrivileged, userOf, type Process } from '../access/launch-rights.js';
+import { frameworkTarget } from '../access/targets.js';
+import type { Step } from './step.js';
+
+/** Whether no check of the caller depends on whose a framework is. */
+export function actsForAll(access: Access): boolean {
+  return access.allowsAll('principal.impersonate') && access.allowsAll('framework.call');
+}
+
+/** As in Mesos, a framework that names no principal gets that of its caller. One that has a principal keeps it. */
+export function withPrincipal(
+  machine: Machine,
+  access: Access,
+  frameworkId: FrameworkId,
+  info: mesos.FrameworkInfo,
+): mesos.FrameworkInfo {
+  const { name } = access.principal;
+  if (name === '' || (info.principal ?? '') !== '') return info;
+  return { ...info, principal: machine.frameworks.get(frameworkId)?.principal || name };
+}
+
+/** For every call. It is on the launch path, so it leaves out the roles that the framework only holds resources in. */
+export function checkOwnFramework(machine: Machine, access: Access, frameworkId: FrameworkId): void {
+  const framework = machine.frameworks.get(frameworkId);
+  if (framework === null) {
+    if (actsForAll(access)) return;
+    throw new TepuiError('UNKNOWN_FRAMEWORK', `framework ${frameworkId} is not known`);
+  }
+  const { name, principal, roles } = framework;
+  access.check('framework.call', { frameworkId, framework: name, owner: principal, role: roles });
+  checkNamed(access, framework.principal);
+}
+
+/** For SUBSCRIBE and UPDATE_FRAMEWORK: the framework as it is, and as it is to be. */
+export function checkFacts(machine: Machine, access: Access, facts: FrameworkFacts): void {
+  const { frameworkId, name, principal, roles, user } = facts;
+  checkNamed(access, principal);
+  access.check('framework.call', { frameworkId, framework: name, owner: principal, role: roles });
+  const before = machine.frameworks.get(frameworkId);
+  if (before === null) return;
+  const target = frameworkTarget(machine, before);
+  access.check('framework.call', target);
+  // One that has no principal, because it is older than `auth`, goes to the first caller that is allowed its roles.
+  checkNamed(access, before.principal);
+  // Tasks that are launched but have not reached their agent would start as the new user.
+  if (before.user !== user) access.check('task.launch', { role: target.role, user });
+}
+
+/** Only the leader knows the role of an offer, so a launch must be allowed in every role of the framework. */
+export function checkStep(
+  access: Access,
+  framework: FrameworkView | null,
+  step: Step,
+  operation: AcceptOperation,
+): void {
+  // `checkOwnFramework` has refused the call unless its caller acts for all.
+  if (framework === null) return;
+  if (step.kind === 'task') return checkProcess(access, framework, step.info);
+  if (step.kind === 'group') {
+    const { executor, task_group } = step.group;
+    for (const task of task_group.tasks ?? []) checkProcess(access, framework, { ...task, executor });
+  } else if (operation.type === 'convert')
+    checkConversion(access, step.operation.type as ConversionKind, operation);
+}
+
+function checkProcess(access: Access, { roles, user }: FrameworkView, task: Process): void {
+  access.check('task.launch', { role: roles, user: userOf(task, user), privileged: isPrivileged(task) });
+}
