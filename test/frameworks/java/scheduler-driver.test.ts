@@ -142,6 +142,13 @@ describe('the Java scheduler driver', () => {
     assert.equal((await master.next('KILL')).headers['mesos-stream-id'], 's1');
   });
 
+  it('repeats a launch that was beyond its rate limit, on the same subscription', async () => {
+    const { master, scheduler } = await registered();
+    scheduler.write('launch o1 t1 true');
+    (await master.next('ACCEPT')).answer(429, 'too many calls');
+    assert.equal((await master.next('ACCEPT')).headers['mesos-stream-id'], 's1');
+  });
+
   it('keeps a call that is refused for its stream id until the next subscription', async () => {
     const { master, scheduler, stream } = await registered();
     scheduler.write('kill t1');

@@ -37,6 +37,12 @@ describe('authentication and TLS of the Java driver', () => {
     assert.equal((await master.next('REVIVE')).headers.authorization, expected);
   });
 
+  it("takes the token and the CA from the CLI's variables", async () => {
+    const master = await stubs.master(identity('127.0.0.1'));
+    java.scheduler(master.address, { env: { TEPUI_TLS_CA: file('ca.pem', ca.cert), TEPUI_TOKEN: 'abc\n' } });
+    assert.equal((await subscribed(master)).headers.authorization, 'Bearer abc');
+  });
+
   it("aborts with the master's words when the credential is refused", async () => {
     const master = await stubs.master();
     const scheduler = java.scheduler(master.address, { properties: { secret: 'wrong' } });

@@ -92,7 +92,10 @@ final class Outbox {
     byte[] body = new Fields().append(protocol.senderFields()).append(call.fields()).toByteArray();
     Backoff backoff = new Backoff(MAX_BACKOFF_MS);
     for (int i = 0; i < ATTEMPTS_PER_SUBSCRIPTION && !subscription.hasEnded(); i++) {
-      Reply reply = subscription.post(body);
+      Reply reply = post(body, subscription);
+      if (reply.kind() == Reply.Kind.LIMITED) {
+        return false;
+      }
       if (reply.kind() == Reply.Kind.ACCEPTED) {
         return true;
       }
@@ -115,6 +118,20 @@ final class Outbox {
       subscription.awaitEnd(backoff.nextMs());
     }
     return false;
+  }
+
+  /** A call beyond the rate limit had no effect, so it is repeated while the subscription lasts. */
+  private static Reply post(byte[] body, Subscription subscription) throws InterruptedException {
+    Backoff backoff = new Backoff(MAX_BACKOFF_MS);
+    Reply reply = subscription.post(body);
+    while (reply.kind() == Reply.Kind.LIMITED && !subscription.hasEnded()) {
+      LOG.fine(subscription.server() + " limits the rate of calls: " + reply);
+      subscription.awaitEnd(backoff.nextMs());
+      if (!subscription.hasEnded()) {
+        reply = subscription.post(body);
+      }
+    }
+    return reply;
   }
 
   /** The subscription for the call at the head, or null once closed. */

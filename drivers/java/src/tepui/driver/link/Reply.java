@@ -6,8 +6,9 @@ import java.util.regex.Pattern;
 
 /** The result of one attempt to send a call. */
 final class Reply {
-  enum Kind { ACCEPTED, REFUSED, FAILED }
+  enum Kind { ACCEPTED, REFUSED, LIMITED, FAILED }
 
+  private static final int TOO_MANY_REQUESTS = 429;
   private static final Pattern STREAM_ID = Pattern.compile("(?i)stream[ -]id");
 
   private final Kind kind;
@@ -33,6 +34,8 @@ final class Reply {
       case HttpURLConnection.HTTP_ENTITY_TOO_LARGE:
       case HttpURLConnection.HTTP_NOT_IMPLEMENTED:
         return new Reply(Kind.REFUSED, text);
+      case TOO_MANY_REQUESTS:
+        return new Reply(Kind.LIMITED, text);
       default:
         return new Reply(Kind.FAILED, text);
     }

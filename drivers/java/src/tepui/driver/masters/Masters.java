@@ -32,7 +32,7 @@ public interface Masters {
         return new ZooKeeperMasters(text, tls);
       }
       List<Endpoint> masters = new ArrayList<>();
-      boolean secure = Tls.isEnabled();
+      boolean secure = Tls.toMasters();
       for (String entry : text.split(",", -1)) {
         String address = entry.trim();
         // A scheme holds for the entries after it too, as in https://a:5050,b:5050.

@@ -28,8 +28,7 @@ final class ZooKeeperMasters implements Masters {
     if (!match.matches()) {
       throw new IllegalArgumentException("a zk:// URL needs a path, such as /mesos");
     }
-    // The property by which ZooKeeper's own Java client turns TLS on.
-    boolean secure = Boolean.getBoolean("zookeeper.client.secure");
+    boolean secure = Tls.toZooKeeper();
     for (String server : match.group(2).split(",", -1)) {
       servers.add(Endpoint.parse(server.trim(), ZOOKEEPER_PORT, secure));
     }
@@ -76,7 +75,7 @@ final class ZooKeeperMasters implements Masters {
     Matcher pid = PID.matcher(masterInfo);
     Matcher hostname = HOSTNAME.matcher(masterInfo);
     Matcher port = PORT.matcher(masterInfo);
-    boolean secure = Tls.isEnabled();
+    boolean secure = Tls.toMasters();
     String address = pid.find() ? pid.group(1) : "";
     if ((secure || address.isEmpty()) && hostname.find() && port.find()) {
       String host = hostname.group(1);

@@ -26,11 +26,12 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 
-/** TLS as the environment variables of libmesos configure it. Servers are always verified. */
+/** TLS as the variables of libmesos or of the CLI configure it. Servers are always verified. */
 public final class Tls {
-  private static final String CA_FILE = "LIBPROCESS_SSL_CA_FILE";
-  private static final String CERT_FILE = "LIBPROCESS_SSL_CERT_FILE";
-  private static final String KEY_FILE = "LIBPROCESS_SSL_KEY_FILE";
+  private static final String CLUSTER_CA = "TEPUI_TLS_CA";
+  private static final String CA_FILE = variable("LIBPROCESS_SSL_CA_FILE", CLUSTER_CA);
+  private static final String CERT_FILE = variable("LIBPROCESS_SSL_CERT_FILE", "TEPUI_TLS_CERT");
+  private static final String KEY_FILE = variable("LIBPROCESS_SSL_KEY_FILE", "TEPUI_TLS_KEY");
   private static final Pattern PKCS8 = Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----");
 
   /** Null for the JVM's default, which is loaded only if a connection needs it. */
@@ -40,7 +41,22 @@ public final class Tls {
     this.context = context;
   }
 
-  /** Whether an address without a scheme speaks TLS. */
+  private static String variable(String ofMesos, String ofTepui) {
+    return System.getenv(ofMesos) == null && System.getenv(ofTepui) != null ? ofTepui : ofMesos;
+  }
+
+  /** Whether a master's address without a scheme speaks TLS. */
+  public static boolean toMasters() {
+    return isEnabled() || System.getenv(CLUSTER_CA) != null;
+  }
+
+  /** By the property of ZooKeeper's own client. Tepui has TLS on all its ports or on none. */
+  public static boolean toZooKeeper() {
+    String property = System.getProperty("zookeeper.client.secure");
+    return property == null ? System.getenv(CLUSTER_CA) != null : Boolean.parseBoolean(property);
+  }
+
+  /** Whether libmesos would use TLS. */
   public static boolean isEnabled() {
     String value = System.getenv("LIBPROCESS_SSL_ENABLED");
     return "1".equals(value) || "true".equalsIgnoreCase(value);

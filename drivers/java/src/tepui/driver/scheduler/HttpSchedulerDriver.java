@@ -68,7 +68,8 @@ public abstract class HttpSchedulerDriver implements SchedulerDriver {
 
   private String authorization() {
     if (credential == null) {
-      return null;
+      String token = System.getenv().getOrDefault("TEPUI_TOKEN", "").trim();
+      return token.isEmpty() ? null : "Bearer " + token;
     }
     String pair = credential.getPrincipal() + ":" + credential.getSecret();
     return "Basic " + Base64.getEncoder().encodeToString(pair.getBytes(StandardCharsets.UTF_8));
