@@ -209,6 +209,7 @@ export class Agent {
         onDisconnected: () => {
           parts.outbox.disconnected();
           parts.volumes.disconnected();
+          parts.questions.disconnected();
           parts.oversubscription.disconnected();
           parts.table.executors.disconnected();
         },
@@ -257,7 +258,7 @@ export class Agent {
 }
 
 function onRegistered(
-  { checkpoint, table, outbox, volumes, oversubscription }: AgentParts,
+  { checkpoint, table, outbox, volumes, oversubscription, questions }: AgentParts,
   registered: Registered,
   send: (message: AgentMessage) => void,
 ): void {
@@ -265,6 +266,7 @@ function onRegistered(
   if (checkpoint.model.agentId === null) checkpoint.write({ op: 'identity', agentId, clusterId });
   table.seen(revision);
   table.abandon(registered.unknownTasks);
+  questions.connected(send);
   table.allowStarts();
   volumes.connected(send);
   oversubscription.connected(send);
@@ -273,13 +275,15 @@ function onRegistered(
 }
 
 function onOrder(
-  { table, volumes, containers }: AgentParts,
+  { table, volumes, containers, questions }: AgentParts,
   order: Exclude<Order, { kind: 'relayed-call' }>,
 ): void {
   switch (order.kind) {
     case 'launch':
       table.launch(order);
       return order.executor && containers.update(executorProcess(order.executor));
+    case 'answer':
+      return questions.answered(order);
     case 'kill':
       return table.kill(order);
     case 'deleteVolume':

@@ -1,5 +1,5 @@
 import type { AgentId, ClusterId } from '../base/index.js';
-import type { RelayedCall, VolumeName, mesos } from '../wire/index.js';
+import type { AgentAnswer, AgentQuestion, RelayedCall, VolumeName, mesos } from '../wire/index.js';
 import type {
   ExecutorRef,
   ExecutorToRun,
@@ -55,6 +55,7 @@ export type Order =
   | Launch
   | Kill
   | UpdateCommitted
+  | ({ readonly kind: 'answer' } & AgentAnswer)
   | { readonly kind: 'relayed-call'; readonly call: RelayedCall }
   | ExecutorMessage
   | ({ readonly kind: 'deleteVolume' } & VolumeName)
@@ -76,6 +77,7 @@ export interface MasterHeartbeat {
 export type MasterMessage = Registered | Order | Refused | MasterHeartbeat;
 
 export type AgentMessage =
+  | ({ readonly kind: 'question' } & AgentQuestion)
   | { readonly kind: 'relayed-reply'; readonly reply: RelayedCall; readonly onSent: () => void }
   | { readonly kind: 'update'; readonly update: StatusUpdate }
   | ({ readonly kind: 'volumeDeleted' } & VolumeName)

@@ -28,6 +28,7 @@ import { executorOrder, taskOrder, type OrderContext } from './processes/order.j
 import { PreparingHolder } from './processes/preparing-holder.js';
 import { makeSandboxesReachable } from './processes/reachable.js';
 import { Sandboxes } from './processes/sandboxes.js';
+import { Questions } from './questions.js';
 import { ESTIMATE_INTERVAL_MS, Oversubscription } from './revocable/oversubscription.js';
 import { TaskTable } from './tasks/table.js';
 import { runOfTask, type TaskToRun } from './types.js';
@@ -49,6 +50,7 @@ export interface AgentParts {
   readonly sandboxes: Sandboxes;
   readonly folder: AgentFolder;
   readonly outbox: Outbox;
+  readonly questions: Questions;
   readonly table: TaskTable;
   /** Started only if the options ask for it. */
   readonly listener: AgentListener;
@@ -79,8 +81,9 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       settled: ({ run }, signal) => table.executors.settled(run, signal),
     });
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
+    const questions = new Questions();
     const containers = new Containers({
-      isolators: [rotationIsolator(options.logs), ...isolatorChain(options, folder, [volumeIsolator, pods])],
+      isolators: [rotationIsolator(options.logs), ...isolatorChain(options, folder, [volumeIsolator, pods], questions)],
       records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
       clock: options.clock,
@@ -109,6 +112,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       volumes,
       oversubscription,
       outbox,
+      questions,
       table,
       listener,
     };

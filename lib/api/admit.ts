@@ -1,7 +1,7 @@
 // Puts authentication and the check of its action in front of every gRPC handler.
 import type { Action } from '../auth/index.js';
 import type { Admission, Authority } from '../master/index.js';
-import { asTepuiError, type Caller, type Method, type ServerStream, type Shape } from '../wire/index.js';
+import { Undecoded, asTepuiError, takingUndecoded, type Caller, type Method, type ServerStream, type Shape } from '../wire/index.js';
 import type { ServedService } from './services.js';
 
 type Stream = ServerStream<unknown, unknown>;
@@ -37,17 +37,23 @@ function admitter(
 
 function wrap(shape: Shape, admit: Admit, handler: unknown): unknown {
   if (shape === 'unary')
-    return unary(admit, handler as (request: unknown, caller: Caller) => Promise<unknown>);
+    return takingUndecoded(unary(admit, handler as (request: unknown, caller: Caller) => Promise<unknown>));
   const serve = handler as (...given: unknown[]) => void;
   if (shape === 'bidi') return (stream: Stream) => open(admit, stream, () => serve(stream));
-  return (request: unknown, stream: Stream) => open(admit, stream, () => serve(request, stream));
+  return takingUndecoded((request: unknown, stream: Stream) => open(admit, stream, (received) => serve(decoded(request, received), stream)));
+}
+
+function decoded(request: unknown, received: Admission['received']): unknown {
+  if (!(request instanceof Undecoded)) return request;
+  received(request.sizeBytes);
+  return request.decode();
 }
 
 function unary(admit: Admit, handler: (request: unknown, caller: Caller) => Promise<unknown>) {
   return async (request: unknown, caller: Caller): Promise<unknown> => {
-    const { finish } = await admit(caller);
+    const { received, finish } = await admit(caller);
     try {
-      const reply = await handler(request, caller);
+      const reply = await handler(decoded(request, received), caller);
       await finish({ error: null, reply });
       return reply;
     } catch (error) {
@@ -57,15 +63,16 @@ function unary(admit: Admit, handler: (request: unknown, caller: Caller) => Prom
   };
 }
 
-function open(admit: Admit, stream: Stream, serve: () => void): void {
+function open(admit: Admit, stream: Stream, serve: (received: Admission['received']) => void): void {
   admit(stream.caller)
-    .then(({ access, finish }) => {
+    .then(({ access, received, finish }) => {
+      stream.meter = received;
       const cancel = access.onEnd((why) => stream.fail(why));
       stream.afterClose((error) => {
         cancel();
         void finish({ error });
       });
-      if (!stream.closed) serve();
+      if (!stream.closed) serve(received);
     })
     .catch((error: unknown) => stream.fail(asTepuiError(error)));
 }

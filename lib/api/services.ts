@@ -2,12 +2,14 @@ import type { Action } from '../auth/index.js';
 import {
   agentService,
   authService,
+  auditService,
   catalogService,
   coordinationService,
   mesosOperatorService,
   operatorService,
   relayService,
   schedulerService,
+  secretsService,
   type Handlers,
   type Method,
   type Service,
@@ -69,6 +71,8 @@ export const SERVICES: readonly ServiceRow[] = [
     listPolicies: 'policy.read',
     deletePolicy: 'policy.write',
   }),
+  row(secretsService, { listSecrets: 'secret.list', setSecret: 'secret.write', deleteSecret: 'secret.write' }),
+  row(auditService, { listEntries: 'audit.read' }),
   row(relayService, { callAgent: 'agent.call' }),
   row(catalogService, { list: 'service.read', watch: 'service.read' }),
 ];

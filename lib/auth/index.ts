@@ -17,7 +17,7 @@ export type {
   Authorizer,
   Credentials,
 } from './module-types.js';
-export { Permissions, type Rule } from './rules.js';
+export { Permissions, matches, type Rule } from './rules.js';
 export { describeTarget, type Target } from './target.js';
 export { TOKEN_DIGEST, hasHash, hashOf, newToken, tokenIdOf } from './tokens.js';
 export { checkPrincipalName, describeFault, policyFault } from './validate.js';

@@ -25,6 +25,7 @@ export type ErrorCode =
   | 'NO_LEADER'
   | 'NOT_LEADER'
   | 'OVERLOADED'
+  | 'RATE_LIMITED'
   | 'GROWTH_REFUSED'
   | 'DIVERGED'
   | 'TRANSFERRING'
@@ -63,6 +64,7 @@ export type ErrorCode =
   | 'INSUFFICIENT_RESOURCES'
   | 'TASK_EXISTS'
   | 'UNKNOWN_TASK'
+  | 'UNKNOWN_SECRET'
   | 'UNKNOWN_CONTAINER'
   | 'NO_FILE'
   | 'FOREIGN_CLUSTER'
@@ -138,6 +140,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'A queue is full, or the disk cannot keep up.',
     remedy: 'Retry later, at a lower rate.',
+  },
+  RATE_LIMITED: {
+    certainty: 'not-done',
+    meaning: 'The caller is beyond one of its limits at this master.',
+    remedy: "Retry at a lower rate or with fewer streams, or raise the limit under `limits` in the masters' configuration.",
   },
   GROWTH_REFUSED: {
     certainty: 'not-done',
@@ -333,6 +340,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'The framework has no task with this id.',
     remedy: 'Reconcile to learn which tasks exist.',
+  },
+  UNKNOWN_SECRET: {
+    certainty: 'not-done',
+    meaning: 'No secret has this name.',
+    remedy: '`tepui secrets` lists those that exist, and `tepui secrets set` stores one.',
   },
   UNKNOWN_CONTAINER: {
     certainty: 'not-done',

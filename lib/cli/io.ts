@@ -1,7 +1,10 @@
 import { once } from 'node:events';
+import { createInterface } from 'node:readline';
 import type { ConnectionOptions, TlsOptions, WindowSize } from '../client/index.js';
 import { SYSTEM, systemPorts, type Ports } from '../client/internal.js';
 import { socketWires, type SessionPorts } from '../client/zookeeper/index.js';
+
+const PASTE_MS = 100;
 
 /** Standard input as it comes. */
 export interface Input {
@@ -28,6 +31,8 @@ export interface CliIo {
   readonly terminals?: { readonly out: boolean; readonly err: boolean };
   /** Standard input, to its end. */
   input(): Promise<Uint8Array>;
+  /** Reads a line without showing it. Null if standard input is no terminal. */
+  askHidden?(prompt: string): Promise<string> | null;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Calls `handler` at every SIGINT and SIGTERM, until the returned function is called. */
   onInterrupt(handler: () => void): () => void;
@@ -70,6 +75,7 @@ export function processIo(): CliIo {
       for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
       return Buffer.concat(chunks);
     },
+    askHidden: (prompt) => (process.stdin.isTTY ? askHidden(prompt) : null),
     env: process.env,
     onInterrupt: (handler) => {
       handlers.add(handler);
@@ -103,4 +109,17 @@ function openInput({ raw, onResize }: Parameters<CliIo['openInput']>[0]): Input 
       stdin.destroy();
     },
   };
+}
+
+/** Without an output, readline echoes nothing. Ctrl-C and Ctrl-D give an empty line. */
+function askHidden(prompt: string): Promise<string> {
+  const lines = createInterface({ input: process.stdin, terminal: true, historySize: 0 });
+  process.stderr.write(prompt);
+  const typed: string[] = [];
+  // The lines of a pasted text arrive together.
+  lines.on('line', (line) => typed.push(line) === 1 && setTimeout(() => lines.close(), PASTE_MS));
+  return once(lines, 'close').then(() => {
+    process.stderr.write('\n');
+    return typed.join('\n');
+  });
 }

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { Command, CommanderError } from 'commander';
 import { addAgents } from './commands/agents.js';
+import { addAudit } from './commands/audit.js';
 import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
 import { addDriver } from './commands/driver.js';
 import { addEvents } from './commands/events.js';
@@ -14,6 +15,7 @@ import { addReservations } from './commands/reservations.js';
 import { addRoles } from './commands/roles.js';
 import { addRun } from './commands/run.js';
 import { addSample } from './commands/sample.js';
+import { addSecrets } from './commands/secrets.js';
 import { addStatus } from './commands/status.js';
 import { addTasks } from './commands/tasks.js';
 import { addTop } from './commands/top.js';
@@ -87,6 +89,8 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addVolumes,
     addExplain,
     addEvents,
+    addSecrets,
+    addAudit,
     addSample,
     addZk,
     addDriver,

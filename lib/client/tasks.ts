@@ -16,6 +16,8 @@ export interface TaskSpec {
   readonly cpus: number;
   readonly memMb: number;
   readonly env?: Readonly<Record<string, string>>;
+  /** Variables whose values are stored secrets: `{ PGPASSWORD: 'team-a/db' }`. */
+  readonly secrets?: Readonly<Record<string, string>>;
   /** Other scalar resources by name, such as `{ gpus: 1, disk: 512 }`. */
   readonly scalars?: Readonly<Record<string, number>>;
   /** Ports of the offer (see `offeredPorts`). The task finds them in `PORT0`, `PORT1`, …, `PORT` and `PORTS`. */
@@ -148,11 +150,13 @@ function containerInfo({
   return { type: 'DOCKER', docker: { image, network: 'BRIDGE', port_mappings } };
 }
 
-function commandInfo({ command, env, ports = [], image, user }: TaskSpec | ImageTaskSpec): CommandInfo {
-  const variables = Object.entries({ ...portVariables(ports), ...env }).map(([name, value]) => ({
-    name,
-    value,
-  }));
+function commandInfo({ command, env, secrets = {}, ports = [], image, user }: TaskSpec | ImageTaskSpec): CommandInfo {
+  const variables = [
+    ...Object.entries({ ...portVariables(ports), ...env }).map(([name, value]) => ({ name, value })),
+    ...Object.entries(secrets).map(
+      ([name, secret]) => ({ name, type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: secret } } }) as const,
+    ),
+  ];
   const environment = variables.length === 0 ? {} : { environment: { variables } };
   const common = { ...environment, ...(user === undefined ? {} : { user }) };
   if (command === undefined) return { shell: false, ...common };

@@ -42,6 +42,7 @@ import { loadMasterModules } from './modules.js';
 import { checkPortsFree } from './ports.js';
 import { completeExchange } from './offline/place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
+import { Protection } from './protection.js';
 import { release } from './release.js';
 import { generatedServices } from './services.js';
 import { readSecrets, type Secrets } from './secrets.js';
@@ -118,6 +119,7 @@ class MasterProcess {
   private transport: NetworkTransport | null = null;
   private stops: (() => Promise<void> | void)[] = [];
   private stopping = false;
+  private protection!: Protection;
   private schedule: BackupSchedule | null = null;
 
   constructor(config: MasterConfig, listen: Listen, secrets: Secrets, logger: FileLogger) {
@@ -187,16 +189,19 @@ class MasterProcess {
       ...loadMasterModules(config.modules),
       domain: domainInfoOf(config.domain),
     });
+    this.protection = new Protection({ ...context, replica }, config, master.authority, this.keys.ring);
     const agents = new AgentService(
       { ...context, replica },
       { ...AGENT_SERVICE_LIMITS, agentTimeoutMs },
       master.streams,
       master.liveness,
+      this.protection.answerAgent,
     );
     const backups = this.makeBackups(disk, replica);
     const door = this.makeDoor(replica, master, agents, backups, space);
     await replica.start();
     this.stops.push(() => replica.stop());
+    this.stops.push(this.protection.start());
     master.start();
     this.stops.push(() => master.stop());
     agents.start();
@@ -325,7 +330,7 @@ class MasterProcess {
       scheduler: schedulerHandlers(master.scheduler),
       relay: relayHandlers(agents, replica),
       agents: agentHandlers(agents, this.secrets.tls !== null),
-      more: generatedServices({ config: this.config, replica, master, agents, logger: this.logger }),
+      more: generatedServices({ config: this.config, replica, master, agents, protection: this.protection, logger: this.logger }),
       backups,
       warnings: () => [
         ...space.warnings(),

@@ -6,6 +6,7 @@ import { authHandlers, type Master } from '../master/index.js';
 import type { Replica } from '../replica/index.js';
 import { authService } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
+import type { Protection } from './protection.js';
 
 /** The parts of a master that services work with. */
 export interface ServiceSource {
@@ -13,11 +14,12 @@ export interface ServiceSource {
   readonly replica: Replica;
   readonly master: Master;
   readonly agents: AgentService;
+  readonly protection: Protection;
   readonly logger: Logger;
 }
 
 /** The generated gRPC services of a master, with their handlers. */
 export function generatedServices(source: ServiceSource): ServedService[] {
   const { master, replica } = source;
-  return [serve(authService, authHandlers(master.authority, replica, SYSTEM.clock))];
+  return [serve(authService, authHandlers(master.authority, replica, SYSTEM.clock)), ...source.protection.services()];
 }

@@ -1,4 +1,5 @@
 import type { AgentId, ClusterId, ExecutorId, FrameworkId, TaskId } from '../base/index.js';
+import { agentAnswer, agentQuestion, type AgentAnswer, type AgentQuestion } from './agent-questions.js';
 import { messageCodec, type MessageCodec } from './codec.js';
 import { refusal, type Refusal } from './common.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from './limits.js';
@@ -119,6 +120,7 @@ export interface RelayedCall {
 }
 
 export type AgentMessage =
+  | ({ readonly kind: 'question' } & AgentQuestion)
   | ({ readonly kind: 'relayedReply' } & RelayedCall)
   | ({ readonly kind: 'register' } & RegisterAgent)
   | ({ readonly kind: 'update' } & StatusUpdate)
@@ -144,6 +146,7 @@ export interface AgentRegistered {
 
 /** `graceMs` of a kill is null when the task's own kill policy holds. */
 export type MasterMessage =
+  | ({ readonly kind: 'answer' } & AgentAnswer)
   | ({ readonly kind: 'relayedCall' } & RelayedCall)
   | ({ readonly kind: 'registered' } & AgentRegistered)
   | {
@@ -255,6 +258,7 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
 const agentMessage: Codec<AgentMessage> = union<AgentMessage>('message', {
   register: nested(register),
   relayedReply: nested(relayed),
+  question: nested(agentQuestion),
   update: nested(statusUpdate),
   volumeDeleted: nested(volumeName),
   estimate: nested(struct({ resources: repeated(foreign<Resource>()) })),
@@ -308,6 +312,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
   deleteVolume: nested(volumeName),
   refused: nested(refusal),
   relayedCall: nested(relayed),
+  answer: nested(agentAnswer),
   heartbeat: nested(struct({ revision: uint64 })),
   shutdownExecutor: nested(executorRun),
   executorExitCommitted: nested(struct({ run: nested(executorRun), revision: uint64 })),

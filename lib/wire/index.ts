@@ -200,9 +200,12 @@ export {
   namesRegistry,
   type ImageReference,
 } from './containers/reference.js';
-export { containerSpecOf, hasImage, type ContainerSpec } from './containers/spec.js';
+export { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec } from './containers/spec.js';
+export { isSecretVolume, secretName, secretNamesOf, secretUsesOf, type SecretUse } from './secret-uses.js';
+export type { AgentAnswer, AgentQuestion, Question, SecretQuestion } from './agent-questions.js';
 export { splitPodTask } from './pod-volumes.js';
 export { systemMetrics } from './system-metrics.js';
 export type * as api from './generated/tepui.js';
 export * from './generated/services.js';
 export { methodJson, ownCodec, type Given, type MethodJson } from './generated-service.js';
+export { Undecoded, requestFor, takingUndecoded } from './undecoded.js';

@@ -59,6 +59,8 @@ export interface ServerStreamListener<Request> {
  */
 export class ServerStream<Request, Response> {
   readonly caller: Caller;
+  /** Gets the size of each message before it is decoded, and throws a TepuiError to end the stream. */
+  meter: ((bytes: number) => void) | null = null;
   private readonly raw: RawStream;
   private readonly requests: MessageCodec<Request> | null;
   private readonly responses: MessageCodec<Response>;
@@ -171,6 +173,7 @@ export class ServerStream<Request, Response> {
 
   private receive(bytes: Buffer, requests: MessageCodec<Request>): void {
     try {
+      this.meter?.(bytes.length);
       this.listener?.message(requests.decode(bytes));
     } catch (error) {
       this.fail(asTepuiError(error));

@@ -21,6 +21,7 @@ import { CLIENT_REPLY_LIMIT_BYTES, HARD_LIMIT_FACTOR } from './limits.js';
 import type { Method, Service, Shape } from './methods.js';
 import { ServerStream, callerOf, type Caller } from './server-stream.js';
 import { asTepuiError, statusOf } from './status.js';
+import { requestFor } from './undecoded.js';
 
 type Handler<M> =
   M extends Method<infer Request, infer Response, infer S>
@@ -184,12 +185,16 @@ function handle(method: Method<unknown, unknown, Shape>, handler: unknown): Unty
   }
 }
 
+function requestOf(method: Method<unknown, unknown, Shape>, handler: object, bytes: Buffer): unknown {
+  return requestFor(handler, bytes.length, () => method.request.decode(bytes));
+}
+
 function unary(
   method: Method<unknown, unknown, Shape>,
   handler: (request: unknown, caller: Caller) => Promise<unknown>,
 ) {
   const answer = async (call: ServerUnaryCall<Buffer, Buffer>): Promise<Buffer> => {
-    const response = await handler(method.request.decode(call.request), callerOf(call));
+    const response = await handler(requestOf(method, handler, call.request), callerOf(call));
     if (!(response instanceof EncodedMessage)) return method.response.encode(response);
     const sizeBytes = response.parts.reduce((sum, part) => sum + part.length, 0);
     checkSize(method.path, sizeBytes, CLIENT_REPLY_LIMIT_BYTES);
@@ -214,7 +219,7 @@ function serverStream(
   return (call: ServerWritableStream<Buffer, Buffer>): void => {
     const stream = new ServerStream<never, unknown>(call, callerOf(call), null, method.response);
     try {
-      handler(method.request.decode(call.request), stream);
+      handler(requestOf(method, handler, call.request), stream);
     } catch (error) {
       stream.fail(asTepuiError(error));
     }

@@ -188,7 +188,7 @@ describe('stream of an agent over gRPC', () => {
   it('calls what this release cannot honour unrunnable, by name', async () => {
     const cases: [Partial<mesos.TaskInfo>, RegExp][] = [
       [{ container: { type: 'MESOS', hostname: 'h' } }, /container.hostname/],
-      [{ command: { environment: { variables: [{ name: 'S', type: 'SECRET' }] } } }, /variable S/],
+      [{ command: { environment: { variables: [{ name: 'S' }] } } }, /variable S/],
     ];
     for (const [changes, problem] of cases) {
       const message = await launch(changes);

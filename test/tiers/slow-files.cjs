@@ -24,6 +24,7 @@ const SAMPLE = [
   'processes/resources',
   'processes/restore-kills-tasks',
   'processes/run',
+  'processes/secrets',
   'processes/sharing',
   'processes/three-hosts',
   'processes/two-hundred-tasks',

@@ -1,6 +1,7 @@
 import type { ExecutorId, TaskId } from '../../base/index.js';
 import {
   hasImage,
+  isSecretVolume,
   mesosCodecs,
   millisecondsOf,
   splitPodTask,
@@ -130,13 +131,14 @@ export function commandOf(
   if (refusal !== undefined) return refusal;
   if (command === undefined) return { problem: `the ${owner} has no command` };
   const variables = command.environment?.variables ?? [];
-  const odd = variables.find(({ type, value }) => type === 'SECRET' || value === undefined);
-  if (odd !== undefined) return { problem: `environment variable ${odd.name} has no plain value` };
+  const odd = variables.find(({ type, value }) => type !== 'SECRET' && value === undefined);
+  if (odd !== undefined) return { problem: `environment variable ${odd.name} has no value` };
   const uris = command.uris ?? [];
   return {
     shell: command.shell ?? true,
     value: command.value ?? '',
     arguments: command.arguments ?? [],
+    // That of a secret stays empty until the start, since this is written to the agent's log.
     environment: Object.fromEntries(variables.map(({ name, value }) => [name, value ?? ''])),
     ...(command.user === undefined ? {} : { user: command.user }),
     ...(uris.length === 0 ? {} : { uris }),
@@ -150,7 +152,7 @@ function unsupported(part: string | undefined): Unrunnable | undefined {
 
 /** A MESOS container that asks for nothing is a plain process. Spark gives one to every task. */
 function unsupportedOfContainer(container: mesos.ContainerInfo): string | undefined {
-  if ((container.volumes ?? []).length > 0) return 'container.volumes';
+  if (!(container.volumes ?? []).every(isSecretVolume)) return 'container.volumes';
   for (const field of ['hostname', 'linux_info', 'tty_info'] as const) {
     if (Object.keys(container[field] ?? {}).length > 0) return `container.${field}`;
   }

@@ -42,6 +42,7 @@ export function agentMessage(message: AgentMessage): wire.AgentMessage {
       return { ...message, kind: 'executorMessage' };
     case 'volumeDeleted':
     case 'estimate':
+    case 'question':
     case 'heartbeat':
       return message;
   }
@@ -106,6 +107,7 @@ export function masterMessage(message: wire.MasterMessage): MasterMessage {
   switch (message.kind) {
     case 'registered':
     case 'deleteVolume':
+    case 'answer':
     case 'heartbeat':
       return message;
     case 'launch':

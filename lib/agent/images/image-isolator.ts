@@ -1,7 +1,8 @@
 import { must } from '../../base/index.js';
-import { containerSpecOf, hasImage, type ContainerSpec, type mesos } from '../../wire/index.js';
+import { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec, type mesos } from '../../wire/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
+import type { SecretIsolator } from '../secrets/isolator.js';
 import { networkFor } from './network/networks.js';
 import { imageOfBundle } from './runtime/bundle.js';
 import { checkPrivileges } from './runtime/capabilities.js';
@@ -22,12 +23,14 @@ export class ImageIsolator implements Isolator {
   private readonly settings: ContainerSettings;
   private readonly store: ImageStore;
   private readonly bundleOf: (container: Container) => string;
+  private readonly secrets: SecretIsolator;
   private readonly provisions: WeakMap<Container, Provision> = new WeakMap();
 
-  constructor(settings: ContainerSettings, store: ImageStore, bundleOf: (container: Container) => string) {
+  constructor(settings: ContainerSettings, store: ImageStore, bundleOf: (container: Container) => string, secrets: SecretIsolator) {
     this.settings = settings;
     this.store = store;
     this.bundleOf = bundleOf;
+    this.secrets = secrets;
   }
 
   /** For a container that this agent process has prepared, if it has an image. */
@@ -49,9 +52,11 @@ export class ImageIsolator implements Isolator {
     const spec = containerSpecOf(info);
     const command = must((container.task ?? container.executor)?.command, 'what is started has a command');
     this.refuseEarly(spec);
+    const config = await this.secrets.pullConfigOf(container, signal);
+    const auths = config === undefined ? spec.auths : registryAuthsOf(config, 'the secret of docker.config');
     const image = await this.store.acquire(
       container.id,
-      sourceOf(spec, this.settings),
+      sourceOf({ ...spec, auths }, this.settings),
       spec.forcePull,
       signal,
     );

@@ -4,6 +4,7 @@ import type { Logger } from '../../base/index.js';
 import { hasImage } from '../../wire/index.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { AgentFolder } from '../names.js';
+import type { SecretIsolator } from '../secrets/isolator.js';
 import { Bundles } from './bundles.js';
 import { ImageIsolator, infoOf } from './image-isolator.js';
 import { NetworkIsolator } from './network-isolator.js';
@@ -26,6 +27,7 @@ export function imageIsolators(
   { containers, logger }: { readonly containers?: Partial<ContainerSettings>; readonly logger: Logger },
   folder: AgentFolder,
   devicesOf: (container: Container) => readonly string[],
+  secrets: SecretIsolator,
 ): ImageIsolators {
   const settings = { ...CONTAINER_SETTINGS, ...containers };
   const obstacle = imageObstacle(settings) ?? bridgeObstacle(settings);
@@ -34,12 +36,13 @@ export function imageIsolators(
     logger[isDeepStrictEqual(settings, CONTAINER_SETTINGS) ? 'info' : 'warn']({}, obstacle);
   const bundles = new Bundles(path.join(folder.meta, 'containers'), logger);
   const store = new ImageStore(path.join(folder.meta, 'image-cache'), settings, logger);
-  const image = new ImageIsolator(settings, store, (container) => bundles.pathOf(container));
+  const image = new ImageIsolator(settings, store, (container) => bundles.pathOf(container), secrets);
   const runtime = new RuntimeIsolator({
     bundles,
     settings,
     provisionOf: image.provisionOf.bind(image),
     devicesOf,
+    memoryOf: (container) => secrets.directoryOf(container),
   });
   return {
     image,

@@ -10,7 +10,7 @@ import { infoOf, type Provision } from './image-isolator.js';
 import { nameMounts, writeNameFiles } from './network/name-files.js';
 import { argsOf, environmentOf, hostVariables, workingDirOf } from './process.js';
 import { bindsOf } from './runtime/binds.js';
-import { makeLayers, readAttachment, readRecord, writeRecord, type BundleRecord } from './runtime/bundle.js';
+import { keepInMemory, makeLayers, readAttachment, readRecord, writeRecord, type BundleRecord } from './runtime/bundle.js';
 import { capabilitiesOf } from './runtime/capabilities.js';
 import { execCommand, runtimeCall, startCommand } from './runtime/commands.js';
 import { ociConfig, ociProcess, processJson, type OciProcess } from './runtime/oci-config.js';
@@ -22,6 +22,8 @@ export interface RuntimeOptions {
   readonly settings: ContainerSettings;
   readonly provisionOf: (container: Container) => Provision | undefined;
   readonly devicesOf: (container: Container) => readonly string[];
+  /** The directory in memory of a container with secrets. */
+  readonly memoryOf: (container: Container) => string | undefined;
 }
 
 /** Turns the order of a container with an image into a call of the OCI runtime. It must be the last of the chain. */
@@ -42,8 +44,11 @@ export class RuntimeIsolator implements Isolator {
     const binds = bindsOf(provision.spec, given, owner, settings);
     const record = this.recordOf(container, given, provision, binds);
     const order = await bundles.open(container, given);
+    const memory = this.options.memoryOf(container);
+    if (memory !== undefined) keepInMemory(bundle, memory);
     makeLayers(bundle, provision.image.rootfs);
-    writeRecord(bundle, record);
+    // A further command brings its own environment.
+    writeRecord(bundle, { ...record, process: { ...record.process, env: [] } });
     this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds });
     return { ...asRoot(order, startCommand(bundle)), owner };
   }

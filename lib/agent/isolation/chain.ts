@@ -2,6 +2,9 @@ import path from 'node:path';
 import { imageIsolators } from '../images/index.js';
 import type { AgentFolder } from '../names.js';
 import type { AgentOptions } from '../options.js';
+import type { Questions } from '../questions.js';
+import { SecretDirectories } from '../secrets/directories.js';
+import { SecretIsolator } from '../secrets/isolator.js';
 import { CgroupsIsolator, openParents } from './cgroups/isolator.js';
 import { DevicesIsolator } from './devices.js';
 import { DiskIsolator } from './disk.js';
@@ -15,15 +18,18 @@ export function isolatorChain(
   options: AgentOptions,
   folder: AgentFolder,
   volumes: readonly Isolator[],
+  questions: Questions,
 ): Isolator[] {
   const { clock, logger } = options;
   const settings = { ...ISOLATION_SETTINGS, ...options.isolation };
   const cgroups = new CgroupsIsolator(settings, openParents(settings, logger));
   const devices = new DevicesIsolator(settings, path.join(folder.meta, 'devices.json'));
-  const images = imageIsolators(options, folder, (container) => devices.of(container));
+  const secrets = new SecretIsolator(questions, new SecretDirectories(path.join(folder.meta, 'secrets')));
+  const images = imageIsolators(options, folder, (container) => devices.of(container), secrets);
   return [
     images.image,
     ...volumes,
+    secrets,
     new UsageIsolator(clock, (container) => cgroups.contains(container)),
     cgroups,
     new DiskIsolator(settings, clock, logger, images.layersOf),

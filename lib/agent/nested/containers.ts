@@ -145,6 +145,7 @@ function programOf({
     ...Object.keys({ ...more, ...image }).map((name) => `container.${name}`),
     ...(resources.length > 0 ? ['resources'] : []),
     ...(command?.user === undefined ? [] : ['command.user']),
+    ...(command?.environment?.variables?.some(({ type }) => type === 'SECRET') ? ['secret'] : []),
     ...((command?.uris ?? []).length > 0 ? ['command.uris'] : []),
   ];
   if (refused !== undefined)

@@ -27,13 +27,14 @@ export async function admitRequest(
   if (why !== null || authority === undefined || route.action === 'api.call') return why === null;
   const { peer, certificate, strict = false } = exchange.caller;
   try {
-    const { access, finish } = await authority.admit({
+    const { access, received, finish } = await authority.admit({
       credentials: { authorization: headers.authorization ?? null, certificate, peer },
       action: route.action,
       route: `${route.methods[0]} ${route.path}`,
       stream: false,
       strict,
     });
+    exchange.meter = received;
     exchange.admitted(access, (status) => void finish({ error: null, status }));
     return true;
   } catch (error) {

@@ -30,6 +30,8 @@ export class Exchange {
   access: Access = FULL_ACCESS;
   /** Refusals are enforced in the mode `log` too. */
   strict: boolean = false;
+  /** Gets the size of the body before it is decoded, and throws a TepuiError to refuse the request. */
+  meter: ((bytes: number) => void) | null = null;
   private readonly request: IncomingMessage;
   private readonly response: ServerResponse;
   private readonly context: ExchangeContext;
@@ -81,9 +83,20 @@ export class Exchange {
   /** Resolves with null if the body was refused; the response is then sent already. */
   async readBody(): Promise<Buffer | null> {
     const body = await this.context.bodies.read(this.request);
-    if (Buffer.isBuffer(body)) return body;
+    if (Buffer.isBuffer(body)) return this.metered(body);
     this.sendText(body.status, body.message);
     return null;
+  }
+
+  private metered(body: Buffer): Buffer | null {
+    try {
+      this.meter?.(body.length);
+      return body;
+    } catch (error) {
+      if (!(error instanceof TepuiError)) throw error;
+      this.sendText(error.code === 'TOO_LARGE' ? 413 : 429, error.message);
+      return null;
+    }
   }
 
   /** For a response that may take long to make: until it is sent, silence does not close the connection. */
@@ -96,7 +109,7 @@ export class Exchange {
     if (request.socket.destroyed) return;
     request.socket.setTimeout(this.context.limits.stuckMs);
     const length = typeof body === 'string' ? { 'content-length': Buffer.byteLength(body) } : {};
-    const challenge = status === 401 ? CHALLENGE : {};
+    const challenge = status === 401 ? CHALLENGE : status === 429 ? { 'retry-after': '1' } : {};
     response.writeHead(status, { ...challenge, ...headers, ...length, ...COMMON_HEADERS });
     endWith(response, request.method === 'HEAD' ? '' : body, (error) => this.fail(error));
   }

@@ -8,6 +8,7 @@ import {
   asTepuiError,
   errorFromStatus,
   methodJson,
+  requestFor,
   type Caller,
   type Method,
   type MethodJson,
@@ -40,7 +41,8 @@ export async function serveGateway(exchange: Exchange, { services = [] }: HttpSo
   exchange.takeTime();
   try {
     const json = methodJson(method.path);
-    const request = method.request.decode(json.request(new TextDecoder().decode(body).trim() || '{}'));
+    const request = requestFor(handler as object, body.length, () =>
+ method.request.decode(json.request(new TextDecoder().decode(body).trim() || '{}')));
     if (method.shape === 'server-stream')
       return stream(exchange, method, json, request, handler as StreamHandler);
     const reply = await (handler as UnaryHandler)(request, exchange.caller);

@@ -21,6 +21,7 @@ interface RunFlags extends ClientFlags {
   readonly ports: string;
   readonly resource?: readonly string[];
   readonly env?: readonly string[];
+  readonly secret?: readonly string[];
   readonly role: string;
   readonly volume?: readonly string[];
   readonly retry: string;
@@ -61,6 +62,7 @@ export function addRun(program: Command, run: Run): void {
       collect,
     )
     .option('--env <name=value>', 'an environment variable of each instance; repeatable', collect)
+    .option('--secret <name=secret>', 'a variable whose value is a stored secret; repeatable', collect)
     .option('--role <role>', 'the role to which the resources are allocated', '*')
     .option('--volume <id>', 'a persistent volume of the role for each instance; repeatable', collect)
     .option('--retry <count>', 'how often to relaunch a task that failed or was lost', '0')
@@ -157,6 +159,7 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
     scalars: scalarsOf(flags),
     portCount,
     env: Object.fromEntries(pairsOf('--env', flags.env)),
+    secrets: Object.fromEntries(pairsOf('--secret', flags.secret)),
     role: flags.role,
     volumes: [...new Set(flags.volume)],
     retries: wholeNumber('--retry', flags.retry, 0),

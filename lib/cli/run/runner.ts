@@ -32,6 +32,7 @@ export interface RunSpec {
   readonly portCount: number;
   readonly volumes: readonly string[];
   readonly env: Readonly<Record<string, string>>;
+  readonly secrets: Readonly<Record<string, string>>;
   readonly role: string;
   readonly retries: number;
   readonly output: OutputMode;
@@ -93,7 +94,7 @@ export class TaskRunner {
     const taskBytes =
       1024 +
       PORT_BYTES * spec.portCount +
-      Buffer.byteLength(JSON.stringify([spec.program, spec.env, spec.scalars]));
+      Buffer.byteLength(JSON.stringify([spec.program, spec.env, spec.secrets, spec.scalars]));
     this.mostAtOnce = Math.max(1, Math.floor(LAUNCH_BYTES / taskBytes));
     this.instances = new Instances(spec.name, spec.instances, spec.retries);
     this.startedAtMs = this.now();
@@ -181,7 +182,7 @@ export class TaskRunner {
     chosen: readonly Instance[],
     filters: { readonly refuse_seconds: number },
   ): Promise<void> {
-    const { cpus, memMb, scalars, portCount, env, program, volumes } = this.spec;
+    const { cpus, memMb, scalars, portCount, env, secrets, program, volumes } = this.spec;
     const ports = offeredPorts(offer, chosen.length * portCount);
     const taskIds = chosen.map(({ taskId }) => taskId);
     for (const instance of chosen) instance.stage = { kind: 'launching' };
@@ -195,6 +196,7 @@ export class TaskRunner {
           scalars,
           ports: ports.splice(0, portCount),
           env,
+          secrets,
           volumes,
           ...program,
         })),

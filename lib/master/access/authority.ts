@@ -104,6 +104,7 @@ export class Authority implements AccessSource {
       if (!(refusal instanceof TepuiError)) throw refusal;
       const enforced = this.strictnessOf(request) === 'enforced';
       if (refusal.code === 'UNAUTHENTICATED') {
+        for (const hooks of this.hooks) hooks.unauthenticated?.(request);
         this.decided({
           call: callOf(anonymous, request),
           action: request.action,
@@ -180,7 +181,10 @@ export class Authority implements AccessSource {
       if (error instanceof TepuiError) void finish({ error });
       throw error;
     }
-    return { access, finish };
+    const received = (bytes: number): void => {
+      for (const hooks of this.hooks) hooks.received?.(call, bytes);
+    };
+    return { access, received, finish };
   }
 
   private strictnessOf({ strict }: CallRequest): Strictness {

@@ -11,3 +11,5 @@ export type {
 } from './types.js';
 export { authHandlers } from './service.js';
 export { checkFramework, checkTask, executorTarget, seesFramework, seesTask, taskTarget } from './targets.js';
+export { hostOf } from './host.js';
+export { storedToken } from './records.js';

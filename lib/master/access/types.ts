@@ -82,12 +82,18 @@ export interface AccessHooks {
    * the reply of a unary gRPC method waits for that.
    */
   admitted?(call: Call): ((outcome: CallOutcome) => void | Promise<void>) | undefined;
+  /** A request or a message of an admitted call has arrived. Throws a TepuiError to refuse it. */
+  received?(call: Call, bytes: number): void;
+  /** The credentials were not valid. */
+  unauthenticated?(request: CallRequest): void;
   /** Every `check`, and every failed authentication. */
   decided?(decision: Decision): void;
 }
 
 export interface Admission {
   readonly access: Access;
+  /** The listener calls it with the size of each request or message, before decoding. Throws a TepuiError. */
+  readonly received: (bytes: number) => void;
   /** The listener calls it once, when the call has ended. */
   readonly finish: (outcome: CallOutcome) => Promise<void>;
 }

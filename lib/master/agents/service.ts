@@ -32,6 +32,7 @@ import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
 import { ForgottenTasks } from './forgotten-tasks.js';
 import { LostTasks } from './lost-tasks.js';
+import { ANSWERS_NOTHING, answerOn, type AnswerAgent } from './questions.js';
 import { AgentRelay } from './relay.js';
 import { findRival } from './rival.js';
 import { AgentStream } from './stream.js';
@@ -52,6 +53,7 @@ export class AgentService {
   private readonly limits: AgentServiceLimits;
   private readonly numbers: StreamNumbers;
   private readonly liveness: LivenessReporter;
+  private readonly answer: AnswerAgent;
   private readonly all = new Set<AgentStream>();
   private readonly attached = new Map<AgentId, AgentStream>();
   private readonly lost: LostTasks;
@@ -92,7 +94,9 @@ export class AgentService {
     limits: AgentServiceLimits,
     numbers: StreamNumbers,
     liveness: LivenessReporter,
+    answer: AnswerAgent = ANSWERS_NOTHING,
   ) {
+    this.answer = answer;
     this.context = context;
     this.limits = limits;
     this.numbers = numbers;
@@ -173,6 +177,7 @@ export class AgentService {
     else if (message.kind === 'volumeDeleted') this.deletions.deleted(state.agentId, message.instance);
     else if (message.kind === 'estimate') recordEstimate(this.context, stream, message.resources);
     else if (message.kind === 'relayedReply') this.relay.fromAgent(state.agentId, message);
+    else if (message.kind === 'question') void answerOn(stream, message, this.answer(state.agentId, message.question));
     else if (message.kind === 'executorExit') this.executors.exited(stream, message);
     else if (message.kind === 'executorMessage') this.executors.fromExecutor(state.agentId, message);
   }

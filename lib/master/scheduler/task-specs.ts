@@ -13,10 +13,11 @@ import {
   type Resources,
 } from '../../resources/index.js';
 import type { AcceptExecutor, AcceptTask } from '../../state/index.js';
-import { AGENT_PROTOCOL, hasImage, millisecondsOf, mesosCodecs, type mesos } from '../../wire/index.js';
+import { AGENT_PROTOCOL, hasImage, isSecretVolume, millisecondsOf, mesosCodecs, type mesos } from '../../wire/index.js';
 import { validateChecks } from './task-checks.js';
 import { checkImage } from './task-images.js';
 import { checkLimits, hasLimits } from './task-limits.js';
+import { checkSecrets, usesSecrets } from './task-secrets.js';
 
 /** Mesos's own default between SIGTERM and SIGKILL. */
 const DEFAULT_KILL_GRACE_MS = 3_000;
@@ -35,7 +36,7 @@ export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): A
   checkLimits(info);
   checkImage(info);
   checkProcess(info, '');
-  const plain = executor === undefined && container === undefined && !isSet(command?.uris);
+  const plain = !usesSecrets(info) && executor === undefined && container === undefined && !isSet(command?.uris);
   return {
     taskId: info.task_id.value as TaskId,
     agentId: info.agent_id.value as AgentId,
@@ -104,16 +105,18 @@ export function acceptExecutorOf(executor: mesos.ExecutorInfo): AcceptExecutor {
 }
 
 function checkProcess(
-  { command, container }: Pick<mesos.TaskInfo, 'command' | 'container'>,
+  process: Pick<mesos.TaskInfo, 'command' | 'container'>,
   path: string,
 ): void {
+  const { command, container } = process;
+  checkSecrets(process, path);
   for (const [i, { name, type, value }] of (command?.environment?.variables ?? []).entries()) {
     const field = `${path}command.environment.variables[${i}] (${name})`;
-    if (type === 'SECRET') unsupported(`${field} of type SECRET`);
-    if (value === undefined) invalid(`${field} has no value`);
+    if (type !== 'SECRET' && value === undefined) invalid(`${field} has no value`);
   }
   if (container === undefined || hasImage(container)) return;
-  const isolation = ISOLATION.find((name) => isSet(container[name]));
+  const rest = { ...container, volumes: container.volumes?.filter((volume) => !isSecretVolume(volume)) };
+  const isolation = ISOLATION.find((name) => isSet(rest[name]));
   if (isolation !== undefined) unsupported(`${path}container.${isolation} without an image`);
 }
 

@@ -4,6 +4,8 @@ import type { IsolationSettings } from '../../agent/isolation/settings.js';
 import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
+import type { ThrottleSettings } from '../../master/throttle/index.js';
+import { auditSchema, limitsSchema, type AuditConfig } from './protection.js';
 import { authSchema, type AuthConfig } from './auth.js';
 import { dnsSchema, type DnsConfig } from './dns.js';
 import { domainSchema, type DomainConfig } from './domain.js';
@@ -73,6 +75,8 @@ export interface MasterConfig {
   readonly tls?: (TlsFiles & { readonly agentCa?: string | undefined }) | undefined;
   readonly insecure: boolean;
   readonly auth?: AuthConfig | undefined;
+  readonly audit: AuditConfig;
+  readonly limits: ThrottleSettings;
   readonly timing: Timing;
   readonly zookeeper: ZooKeeperConfig;
   readonly http: HttpConfig;
@@ -208,6 +212,8 @@ const masterKeys = z.strictObject({
     .describe(
       'Turns authentication and authorization on. Without it, whoever reaches a listener may do everything.',
     ),
+  audit: auditSchema.prefault({}).describe('The audit log.'),
+  limits: limitsSchema.prefault({}).describe('Limits per principal, and per address without credentials. They apply while `auth.mode` is `enforce`.'),
   timing: z
     .strictObject({
       tickMs: z.number().int().min(5).max(1000).default(20).describe('The resolution of the Raft timers.'),

@@ -78,10 +78,12 @@ function mesosSource(container: mesos.ContainerInfo, path: string): Source {
   if (type !== 'DOCKER') unsupported(`${field} of type ${type}`);
   if (docker === undefined) invalid(`${field}.docker is missing`);
   if (docker.credential !== undefined) invalid(`${field}.docker.credential is deprecated; use config`);
+  // The agent adds those of a config that refers to a secret.
+  const config = docker.config?.value?.data;
   return {
     image: referenceOf(docker.name, `${field}.docker.name`),
     forcePull: !cached,
-    auths: docker.config === undefined ? {} : authsOf(docker.config, `${field}.docker.config`),
+    auths: config === undefined ? {} : registryAuthsOf(config, `${field}.docker.config`),
     privileged: false,
   };
 }
@@ -96,10 +98,9 @@ function referenceOf(text: string, field: string): ImageReference {
 }
 
 /** Takes nothing but `auths.*.auth`: other keys of that file name programs to run. */
-function authsOf(secret: mesos.Secret, field: string): Record<string, string> {
-  if (secret.value === undefined) unsupported(`${field} without a value`);
+export function registryAuthsOf(config: Uint8Array, field: string): Record<string, string> {
   try {
-    const { auths } = JSON.parse(Buffer.from(secret.value.data).toString()) as {
+    const { auths } = JSON.parse(new TextDecoder().decode(config)) as {
       auths: Record<string, { auth?: unknown }>;
     };
     return Object.fromEntries(

@@ -1,4 +1,5 @@
 import type * as mesos from '../mesos/index.js';
+import { isSecretVolume } from '../secret-uses.js';
 import { invalid, quoted, unsupported } from './faults.js';
 
 export interface VolumeSpec {
@@ -12,13 +13,15 @@ export interface VolumeSpec {
 const MOST_VOLUMES = 64;
 const LONGEST_PATH = 1024;
 
+/** Without those of secrets, which the agent mounts as it does persistent volumes. */
 export function volumesOf(volumes: readonly mesos.Volume[], path: string): VolumeSpec[] {
   if (volumes.length > MOST_VOLUMES)
     invalid(`${path} has ${volumes.length} entries; the limit is ${MOST_VOLUMES}`);
-  return volumes.map((volume, i) => {
+  return volumes.flatMap((volume, i) => {
     const target = plainPath(volume.container_path, `${path}[${i}].container_path`);
     if (/^(\.|\/|\/(proc|sys)(\/.*)?)$/.test(target))
       invalid(`${path}[${i}].container_path is ${quoted(target)}; choose a path outside /proc and /sys`);
+    if (isSecretVolume(volume)) return [];
     return { source: sourceOf(volume, `${path}[${i}]`), target, readOnly: volume.mode === 'RO' };
   });
 }

@@ -1,16 +1,20 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
 import {
   Framework,
+  Operator,
   hasEnded,
   taskInfo,
   type Offer,
   type TaskInfo,
   type TaskStatus,
 } from '../../../lib/client/index.js';
+import { secretsService } from '../../../lib/wire/index.js';
 import { eventually } from '../../support/eventually.js';
+import { filesContaining } from '../../support/file-search.js';
 import { LoneMaster } from '../../support/lone-master.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { TepuiProcess } from '../../support/tepui-process.js';
@@ -79,6 +83,43 @@ describe('a cluster with an image in a local registry', () => {
     );
     assert.equal(code, 0, stdout + stderr);
     assert.match(stdout, /^hello$/m);
+  });
+
+  it('pulls with a stored config.json, and gives a container its secrets without writing them to disk', async () => {
+    const value = randomBytes(16).toString('hex');
+    const auth = Buffer.from(`${ACCOUNT.username}:${ACCOUNT.password}`).toString('base64');
+    const operator = new Operator({ addresses: [master.address], timeoutMs: WAIT_MS });
+    for (const [name, text] of Object.entries({ db: value, pull: JSON.stringify({ auths: { [REGISTRY]: { auth } } }), wrong: '{"auths": {"localhost": 1' }))
+      await operator.invoke(secretsService.methods.setSecret, { name, value: Buffer.from(text) });
+    operator.close();
+    const offers: Offer[] = [];
+    const updates: TaskStatus[] = [];
+    const handlers = {
+      offers: (more: readonly Offer[]) => void offers.push(...more),
+      update: (status: TaskStatus) => void updates.push(status),
+    };
+    const framework = new Framework({ addresses: [master.address], name: 'secrets', handlers });
+    await framework.start();
+    const offer = await eventually(() => offers[0], WAIT_MS, 'an offer');
+    const secret = (name: string) => ({ type: 'REFERENCE', reference: { name } }) as const;
+    const volumes = ['/run/secrets/db', 'conf/db'].map(
+      (container_path) => ({ container_path, mode: 'RO', source: { type: 'SECRET', secret: secret('db') } }) as const,
+    );
+    const tasks = ['pull', 'wrong'].map((id): TaskInfo => {
+      const image = { type: 'DOCKER', docker: { name: web, config: secret(id) } } as const;
+      const task = taskInfo(offer, { id, command: 'sleep 600', secrets: { DB: 'db' }, cpus: 0.5, memMb: 64 });
+      return { ...task, container: { type: 'MESOS', mesos: { image }, volumes } };
+    });
+    await framework.accept([offer.id.value], tasks);
+    const update = (id: string) => eventually(() => updates.find(({ task_id }) => task_id.value === id), WAIT_MS, id);
+    assert.match((await update('wrong')).message!, /the secret of docker.config must be a Docker config.json/);
+    assert.equal((await update('pull')).state, 'TASK_RUNNING', (await update('pull')).message);
+    const show = "tr '\\0' '\\n' < /proc/1/environ | grep ^DB=; echo $DB; cat /run/secrets/db conf/db";
+    const { stdout, stderr } = await tepui('exec', 'pull', '--', 'sh', '-c', show);
+    assert.equal(stdout, `DB=${value}\n${value}\n${value}${value}`, stderr);
+    assert.deepEqual(filesContaining(scratch.path, value), []);
+    await framework.teardown();
+    await eventually(() => fs.readdirSync(path.join(scratch.path, 'a1/meta/secrets')).length === 0, WAIT_MS);
   });
 
   it('serves HTTP on a mapped port, passes its health check, runs through kill -9 of the agent, and leaves nothing behind when killed', async () => {

@@ -46,6 +46,13 @@ export function readAttachment(bundle: string): Attachment | undefined {
   return read(path.join(bundle, 'network.json')) as Attachment | undefined;
 }
 
+/** The runtime's configuration has the container's environment, and crun copies it into its state. */
+export function keepInMemory(bundle: string, memory: string): void {
+  const directory = path.join(memory, 'runtime');
+  fs.mkdirSync(path.join(directory, 'state'), { recursive: true, mode: 0o700 });
+  for (const name of ['config.json', 'state']) fs.symlinkSync(path.join(directory, name), path.join(bundle, name));
+}
+
 export function makeLayers(bundle: string, rootfs: string): void {
   for (const name of ['upper', 'work', 'rootfs', 'binds', 'state'])
     fs.mkdirSync(path.join(bundle, name), { recursive: true, mode: 0o700 });

@@ -1,0 +1,47 @@
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+const SHARED_MEMORY = '/dev/shm';
+
+/**
+ * One directory in memory for each container that has secrets. Anyone may create names in /dev/shm, so each gets a random
+ * one, and a link in the agent's data directory leads to it.
+ */
+export class SecretDirectories {
+  private readonly links: string;
+  private readonly parent: string;
+
+  constructor(links: string, parent: string = fs.existsSync(SHARED_MEMORY) ? SHARED_MEMORY : tmpdir()) {
+    this.links = links;
+    this.parent = parent;
+  }
+
+  /** The ids of the containers that have one. */
+  list(): string[] {
+    return fs.existsSync(this.links) ? fs.readdirSync(this.links) : [];
+  }
+
+  create(containerId: string): string {
+    this.remove(containerId);
+    fs.mkdirSync(this.links, { recursive: true, mode: 0o700 });
+    const directory = fs.mkdtempSync(path.join(this.parent, 'tepui-secrets-'));
+    fs.symlinkSync(directory, path.join(this.links, containerId));
+    return directory;
+  }
+
+  /** After a reboot the directory is gone, and another user may have taken its name. */
+  find(containerId: string): string | undefined {
+    const link = path.join(this.links, containerId);
+    if (fs.lstatSync(link, { throwIfNoEntry: false }) === undefined) return undefined;
+    const directory = fs.readlinkSync(link);
+    const found = fs.lstatSync(directory, { throwIfNoEntry: false });
+    return found?.isDirectory() === true && found.uid === process.getuid?.() ? directory : undefined;
+  }
+
+  remove(containerId: string): void {
+    const directory = this.find(containerId);
+    if (directory !== undefined) fs.rmSync(directory, { recursive: true, force: true });
+    fs.rmSync(path.join(this.links, containerId), { force: true });
+  }
+}

@@ -1,0 +1,21 @@
+import type { SecretStore } from '../../master/secrets/index.js';
+import { secretName, type Handlers, type SecretsMethods } from '../../wire/index.js';
+
+export function secretsHandlers(store: SecretStore): Handlers<SecretsMethods> {
+  return {
+    async listSecrets({ prefix }, { access }) {
+      const { index, secrets } = await store.list(prefix);
+      return { index, secrets: secrets.filter(({ name }) => access.allows('secret.list', { secret: name })) };
+    },
+    async setSecret({ name: given, value }, { access }) {
+      const name = secretName(given);
+      access.check('secret.write', { secret: name });
+      return store.set(name, value, access.principal.name);
+    },
+    async deleteSecret({ name: given }, { access }) {
+      const name = secretName(given);
+      access.check('secret.write', { secret: name });
+      return { index: await store.delete(name) };
+    },
+  };
+}

@@ -1,0 +1,80 @@
+import { readFileSync } from 'node:fs';
+import type { Command } from 'commander';
+import { TepuiError } from '../../base/index.js';
+import { secretName, secretsService, type api } from '../../wire/index.js';
+import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { table, type Column } from '../table.js';
+import { withOperator } from './with-operator.js';
+
+interface SetFlags extends ClientFlags {
+  readonly file?: string;
+}
+
+const { methods } = secretsService;
+
+export function addSecrets(program: Command, run: Run): void {
+  const command = program.command('secrets').description('List secrets; no command shows their values');
+  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  const set = command
+    .command('set')
+    .description('Store a secret: from the terminal, from standard input without its final line break, or from a file')
+    .argument('<name>', 'such as team-a/db-password')
+    .option('--file <file>', 'take the exact bytes of this file; - is standard input');
+  addClientFlags(set).action((name: string) => run(set.optsWithGlobals<SetFlags>(), (context) => store(context, name)));
+  const remove = command
+    .command('delete')
+    .description('Delete a secret; tasks that run keep its value')
+    .argument('<name>', 'the name of the secret');
+  addClientFlags(remove).action((name: string) =>
+    run(remove.optsWithGlobals<ClientFlags>(), (context) => deleteSecret(context, name)),
+  );
+}
+
+const COLUMNS: readonly Column[] = [{ title: 'NAME' }, { title: 'UPDATED' }, { title: 'BY' }, { title: 'KEY' }];
+
+function secretJson({ name, index, created_ms, updated_ms, updated_by, key_id }: api.SecretInfo): object {
+  return { name, index, createdMs: created_ms, updatedMs: updated_ms, updatedBy: updated_by, keyId: key_id };
+}
+
+function list(context: Context): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const { index, secrets } = await operator.invoke(methods.listSecrets, {});
+    const rows = secrets.map((one) => [one.name, new Date(one.updated_ms).toISOString(), one.updated_by || '-', one.key_id]);
+    context.print({ index, items: secrets.map(secretJson) }, () => table(COLUMNS, rows));
+    return EXIT.done;
+  });
+}
+
+async function store(context: Context<SetFlags>, given: string): Promise<number> {
+  const name = secretName(given);
+  const value = await valueOf(context, name);
+  if (value.length === 0) throw new TepuiError('USAGE', 'the value is empty; give it on standard input or with --file');
+  return withOperator(context, async (operator) => {
+    const info = await operator.invoke(methods.setSecret, { name, value });
+    context.print(secretJson(info), () => `stored secret ${name}; tasks get this value when they next start\n`);
+    return EXIT.done;
+  });
+}
+
+/** Never from an argument, which other users of the host and the shell's history would see. */
+async function valueOf({ flags: { file }, io }: Context<SetFlags>, name: string): Promise<Uint8Array> {
+  if (file === '-') return io.input();
+  if (file === undefined) {
+    const bytes = Buffer.from(await (io.askHidden?.(`Value of ${name}: `) ?? io.input()));
+    return Buffer.from(bytes.toString('latin1').replace(/^\xef\xbb\xbf|\r?\n$/g, ''), 'latin1');
+  }
+  try {
+    return readFileSync(file);
+  } catch (cause) {
+    throw new TepuiError('USAGE', `--file: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function deleteSecret(context: Context, name: string): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const { index } = await operator.invoke(methods.deleteSecret, { name });
+    context.print({ name, index }, () => `deleted secret ${name}\n`);
+    return EXIT.done;
+  });
+}

@@ -1,0 +1,2 @@
+export { AuditLog, type AuditSettings } from './log.js';
+export { AuditRecorder } from './recorder.js';

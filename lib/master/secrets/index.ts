@@ -1,0 +1,2 @@
+export { checkSecretIsFor } from './delivery.js';
+export { SecretStore } from './store.js';

@@ -1,0 +1,105 @@
+import { TepuiError, type Clock } from '../../base/index.js';
+import { sealedKeyId, type KeyRing } from '../../pki/index.js';
+import { commit, currentState, updateRecords, type Replica } from '../../replica/index.js';
+import type { RecordView, RecordWrite } from '../../state/index.js';
+import { ownCodec, type api } from '../../wire/index.js';
+
+const NAMESPACE = 'secrets';
+const LARGEST_BYTES = 512 * 1024;
+const STORED = ownCodec<api.StoredSecret>('tepui.v1.StoredSecret');
+
+/** The cluster's secrets. A value is encrypted before it is proposed, so the log, the state and backups never have it. */
+export class SecretStore {
+  private readonly replica: Replica;
+  private readonly ring: KeyRing;
+  private readonly clock: Clock;
+
+  constructor(replica: Replica, ring: KeyRing, clock: Clock) {
+    this.replica = replica;
+    this.ring = ring;
+    this.clock = clock;
+  }
+
+  async list(prefix: string): Promise<api.ListSecretsReply> {
+    const { store, revision } = await currentState(this.replica);
+    const secrets = store.list(NAMESPACE, prefix).map(({ key, version, value }) => infoOf(key, version, STORED.decode(value)));
+    return { index: revision, secrets };
+  }
+
+  async set(name: string, value: Uint8Array, principal: string): Promise<api.SecretInfo> {
+    if (value.length > LARGEST_BYTES)
+      throw new TepuiError('TOO_LARGE', `secret ${name} has ${value.length} bytes; the limit is ${LARGEST_BYTES}`);
+    const sealed = await this.ring.seal(value, contextOf(name));
+    const nowMs = this.clock.wallMs();
+    const stored = { sealed, created_ms: nowMs, updated_ms: nowMs, updated_by: principal };
+    const index = await updateRecords(this.replica, ({ store }) => {
+      const former = store.get(NAMESPACE, name);
+      stored.created_ms = former === null ? nowMs : STORED.decode(former.value).created_ms;
+      return [writeOf(name, former, stored)];
+    });
+    return infoOf(name, index, stored);
+  }
+
+  /** Throws UNKNOWN_SECRET. */
+  delete(name: string): Promise<number> {
+    return updateRecords(this.replica, () => [writeOf(name, this.recordOf(name), null)]);
+  }
+
+  /** From this master's own state. Throws UNKNOWN_SECRET or KEY_MISSING. */
+  async valueOf(name: string): Promise<Buffer> {
+    return this.open(this.recordOf(name));
+  }
+
+  keyIdsInUse(): Set<string> {
+    const records = this.replica.machine.store.list(NAMESPACE);
+    return new Set(records.map(({ value }) => sealedKeyId(STORED.decode(value).sealed)));
+  }
+
+  /** Encrypts every secret with the current key, and resolves with the number of those that had another. */
+  async reseal(): Promise<number> {
+    let count = 0;
+    for (const record of (await currentState(this.replica)).store.list(NAMESPACE)) {
+      const stored = STORED.decode(record.value);
+      if (this.ring.isCurrent(stored.sealed)) continue;
+      const sealed = await this.ring.seal(await this.open(record), contextOf(record.key));
+      const writes = [writeOf(record.key, record, { ...stored, sealed })];
+      try {
+        await commit(this.replica, { kind: 'records-write', term: 0, writes });
+        count++;
+      } catch (error) {
+        // It was set or deleted meanwhile.
+        if (!(error instanceof TepuiError && error.code === 'BAD_VERSION')) throw error;
+      }
+    }
+    return count;
+  }
+
+  private async open({ key, value }: RecordView): Promise<Buffer> {
+    const { sealed } = STORED.decode(value);
+    try {
+      return this.ring.open(sealed, contextOf(key));
+    } catch {
+      await this.ring.fetchMissing();
+      return this.ring.open(sealed, contextOf(key));
+    }
+  }
+
+  private recordOf(name: string): RecordView {
+    const record = this.replica.machine.store.get(NAMESPACE, name);
+    if (record !== null) return record;
+    throw new TepuiError('UNKNOWN_SECRET', `there is no secret ${name}`);
+  }
+}
+
+/** Authenticated with the value, so that a ciphertext is worthless under another name. */
+function contextOf(name: string): string {
+  return `secret ${name}`;
+}
+
+function writeOf(key: string, former: RecordView | null, stored: api.StoredSecret | null): RecordWrite {
+  return { namespace: NAMESPACE, key, expectedVersion: former?.version ?? 0, value: stored && STORED.encode(stored) };
+}
+
+function infoOf(name: string, index: number, { sealed, ...rest }: api.StoredSecret): api.SecretInfo {
+  return { name, index, ...rest, key_id: sealedKeyId(sealed) };
+}

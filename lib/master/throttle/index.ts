@@ -1,0 +1,1 @@
+export { Throttle, type PrincipalLimits, type ThrottleSettings } from './throttle.js';

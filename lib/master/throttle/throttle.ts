@@ -1,0 +1,112 @@
+import { hasHash, parseAuthorization, tokenIdOf, type Action } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
+import { hostOf, storedToken, type AccessHooks, type Call, type CallRequest } from '../access/index.js';
+import type { MasterContext } from '../context.js';
+import { Buckets } from './buckets.js';
+
+/** Of one principal on one master. */
+export interface PrincipalLimits {
+  readonly callsPerSecond: number;
+  readonly frameworkCallsPerSecond: number;
+  readonly openCalls: number;
+  readonly requestBytes: number;
+  readonly bytesPerSecond: number;
+}
+
+export interface ThrottleSettings extends PrincipalLimits {
+  readonly badCredentialsPerSecond: number;
+  readonly principals: Readonly<Record<string, { readonly [K in keyof PrincipalLimits]?: number | undefined }>>;
+}
+
+/** What keeps the cluster whole, or brings it back, is never held up. */
+const EXEMPT: ReadonlySet<Action> = new Set<Action>(['health.read', 'agent.register', 'snapshot.restore']);
+
+/** Keeps one principal, or one address without valid credentials, from taking all of a master's time. */
+export class Throttle implements AccessHooks {
+  private readonly context: Pick<MasterContext, 'replica' | 'clock'>;
+  private readonly settings: ThrottleSettings;
+  private readonly refused: (call: Call, error: TepuiError) => void;
+  private readonly rates = { callsPerSecond: new Buckets(), frameworkCallsPerSecond: new Buckets(), bytesPerSecond: new Buckets() };
+  private readonly failures: Buckets = new Buckets();
+  private readonly open: Map<string, number> = new Map();
+
+  constructor(context: Throttle['context'], settings: ThrottleSettings, refused: Throttle['refused']) {
+    this.context = context;
+    this.settings = settings;
+    this.refused = refused;
+  }
+
+  /** Verifying may cost a signature or a round to the leader. The cluster's own tokens cost one hash, and always pass. */
+  arriving({ credentials: { authorization, peer }, action }: CallRequest): void {
+    if (authorization === null || EXEMPT.has(action)) return;
+    const { badCredentialsPerSecond } = this.settings;
+    if (!this.failures.isEmpty(hostOf(peer), badCredentialsPerSecond, this.context.clock.monotonicMs())) return;
+    if (this.isStoredToken(authorization)) return;
+    throw new TepuiError(
+      'RATE_LIMITED',
+      `${hostOf(peer)} has sent more bad credentials than limits.badCredentialsPerSecond (${badCredentialsPerSecond}) allows`,
+    );
+  }
+
+  unauthenticated({ credentials }: CallRequest): void {
+    this.failures.take(hostOf(credentials.peer), this.settings.badCredentialsPerSecond, this.context.clock.monotonicMs());
+  }
+
+  admitted(call: Call): (() => void) | undefined {
+    if (isExempt(call)) return undefined;
+    const ofFramework = call.action === 'framework.call';
+    this.take(call, ofFramework ? 'frameworkCallsPerSecond' : 'callsPerSecond', 1);
+    // The gRPC scheduler API has thousands of short calls under way, which its session limits.
+    if (ofFramework && !call.stream && call.route.startsWith('/tepui.v1.')) return undefined;
+    const key = keyOf(call);
+    const count = this.open.get(key) ?? 0;
+    if (count >= this.limitOf(call, 'openCalls')) this.refuse(call, 'openCalls');
+    this.open.set(key, count + 1);
+    return () => {
+      const left = (this.open.get(key) ?? 1) - 1;
+      if (left === 0) this.open.delete(key);
+      else this.open.set(key, left);
+    };
+  }
+
+  received(call: Call, bytes: number): void {
+    if (isExempt(call)) return;
+    if (bytes > this.limitOf(call, 'requestBytes')) this.refuse(call, 'requestBytes');
+    this.take(call, 'bytesPerSecond', bytes);
+  }
+
+  private take(call: Call, limit: keyof Throttle['rates'], cost: number): void {
+    const nowMs = this.context.clock.monotonicMs();
+    if (!this.rates[limit].take(keyOf(call), this.limitOf(call, limit), nowMs, cost)) this.refuse(call, limit);
+  }
+
+  private limitOf({ principal }: Call, limit: keyof PrincipalLimits): number {
+    return this.settings.principals[principal.name]?.[limit] ?? this.settings[limit];
+  }
+
+  private refuse(call: Call, limit: keyof PrincipalLimits): never {
+    const message = `${keyOf(call)} is beyond limits.${limit} (${this.limitOf(call, limit)}) of this master`;
+    const error = new TepuiError(limit === 'requestBytes' ? 'TOO_LARGE' : 'RATE_LIMITED', message);
+    this.refused(call, error);
+    throw error;
+  }
+
+  private isStoredToken(authorization: string): boolean {
+    try {
+      const presented = parseAuthorization(authorization);
+      const token = presented.scheme === 'bearer' ? presented.token : presented.password;
+      const stored = storedToken(this.context.replica.machine, tokenIdOf(token) ?? '');
+      return stored !== null && hasHash(token, stored.sha256);
+    } catch {
+      return false;
+    }
+  }
+}
+
+function isExempt({ action, principal }: Call): boolean {
+  return EXEMPT.has(action) || principal.kind === 'system';
+}
+
+function keyOf({ principal, peer }: Call): string {
+  return principal.kind === 'anonymous' ? `address ${hostOf(peer)}` : `principal ${principal.name}`;
+}
