@@ -83,7 +83,10 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
     const questions = new Questions();
     const containers = new Containers({
-      isolators: [rotationIsolator(options.logs), ...isolatorChain(options, folder, [volumeIsolator, pods], questions)],
+      isolators: [
+        rotationIsolator(options.logs),
+        ...isolatorChain(options, folder, [volumeIsolator, pods], questions),
+      ],
       records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
       clock: options.clock,

@@ -1,7 +1,15 @@
 // Puts authentication and the check of its action in front of every gRPC handler.
 import type { Action } from '../auth/index.js';
 import type { Admission, Authority } from '../master/index.js';
-import { Undecoded, asTepuiError, takingUndecoded, type Caller, type Method, type ServerStream, type Shape } from '../wire/index.js';
+import {
+  Undecoded,
+  asTepuiError,
+  takingUndecoded,
+  type Caller,
+  type Method,
+  type ServerStream,
+  type Shape,
+} from '../wire/index.js';
 import type { ServedService } from './services.js';
 
 type Stream = ServerStream<unknown, unknown>;
@@ -40,7 +48,9 @@ function wrap(shape: Shape, admit: Admit, handler: unknown): unknown {
     return takingUndecoded(unary(admit, handler as (request: unknown, caller: Caller) => Promise<unknown>));
   const serve = handler as (...given: unknown[]) => void;
   if (shape === 'bidi') return (stream: Stream) => open(admit, stream, () => serve(stream));
-  return takingUndecoded((request: unknown, stream: Stream) => open(admit, stream, (received) => serve(decoded(request, received), stream)));
+  return takingUndecoded((request: unknown, stream: Stream) =>
+    open(admit, stream, (received) => serve(decoded(request, received), stream)),
+  );
 }
 
 function decoded(request: unknown, received: Admission['received']): unknown {

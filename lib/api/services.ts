@@ -71,7 +71,11 @@ export const SERVICES: readonly ServiceRow[] = [
     listPolicies: 'policy.read',
     deletePolicy: 'policy.write',
   }),
-  row(secretsService, { listSecrets: 'secret.list', setSecret: 'secret.write', deleteSecret: 'secret.write' }),
+  row(secretsService, {
+    listSecrets: 'secret.list',
+    setSecret: 'secret.write',
+    deleteSecret: 'secret.write',
+  }),
   row(auditService, { listEntries: 'audit.read' }),
   row(relayService, { callAgent: 'agent.call' }),
   row(catalogService, { list: 'service.read', watch: 'service.read' }),

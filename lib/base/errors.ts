@@ -144,7 +144,8 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   RATE_LIMITED: {
     certainty: 'not-done',
     meaning: 'The caller is beyond one of its limits at this master.',
-    remedy: "Retry at a lower rate or with fewer streams, or raise the limit under `limits` in the masters' configuration.",
+    remedy:
+      "Retry at a lower rate or with fewer streams, or raise the limit under `limits` in the masters' configuration.",
   },
   GROWTH_REFUSED: {
     certainty: 'not-done',

@@ -150,11 +150,19 @@ function containerInfo({
   return { type: 'DOCKER', docker: { image, network: 'BRIDGE', port_mappings } };
 }
 
-function commandInfo({ command, env, secrets = {}, ports = [], image, user }: TaskSpec | ImageTaskSpec): CommandInfo {
+function commandInfo({
+  command,
+  env,
+  secrets = {},
+  ports = [],
+  image,
+  user,
+}: TaskSpec | ImageTaskSpec): CommandInfo {
   const variables = [
     ...Object.entries({ ...portVariables(ports), ...env }).map(([name, value]) => ({ name, value })),
     ...Object.entries(secrets).map(
-      ([name, secret]) => ({ name, type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: secret } } }) as const,
+      ([name, secret]) =>
+        ({ name, type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: secret } } }) as const,
     ),
   ];
   const environment = variables.length === 0 ? {} : { environment: { variables } };

@@ -330,7 +330,14 @@ class MasterProcess {
       scheduler: schedulerHandlers(master.scheduler),
       relay: relayHandlers(agents, replica),
       agents: agentHandlers(agents, this.secrets.tls !== null),
-      more: generatedServices({ config: this.config, replica, master, agents, protection: this.protection, logger: this.logger }),
+      more: generatedServices({
+        config: this.config,
+        replica,
+        master,
+        agents,
+        protection: this.protection,
+        logger: this.logger,
+      }),
       backups,
       warnings: () => [
         ...space.warnings(),

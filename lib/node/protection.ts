@@ -33,7 +33,9 @@ export class Protection {
     const { context, authority, audit } = this;
     const recorder = this.audits ? new AuditRecorder(audit, context.replica) : null;
     if (authority.mode === 'enforce')
-      authority.addHooks(new Throttle(context, this.config.limits, (call, error) => recorder?.refused(call, error)));
+      authority.addHooks(
+        new Throttle(context, this.config.limits, (call, error) => recorder?.refused(call, error)),
+      );
     if (recorder !== null) authority.addHooks(recorder);
     audit.start();
     return () => audit.stop();

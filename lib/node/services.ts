@@ -21,5 +21,8 @@ export interface ServiceSource {
 /** The generated gRPC services of a master, with their handlers. */
 export function generatedServices(source: ServiceSource): ServedService[] {
   const { master, replica } = source;
-  return [serve(authService, authHandlers(master.authority, replica, SYSTEM.clock)), ...source.protection.services()];
+  return [
+    serve(authService, authHandlers(master.authority, replica, SYSTEM.clock)),
+    ...source.protection.services(),
+  ];
 }

@@ -1,15 +1,6 @@
 // What an agent asks its master: see `Question` in agent.proto.
 import { refusal, type Refusal } from './common.js';
-import {
-  bytes,
-  embedded,
-  nested,
-  nestedOrNull,
-  struct,
-  text,
-  uint64,
-  type Codec,
-} from './struct.js';
+import { bytes, embedded, nested, nestedOrNull, struct, text, uint64, type Codec } from './struct.js';
 
 export interface SecretQuestion {
   readonly frameworkId: string;

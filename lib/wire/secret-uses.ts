@@ -34,7 +34,8 @@ export function secretUsesOf({ command, container }: Process, path = ''): Secret
   for (const [i, { name, type, value, secret }] of (command?.environment?.variables ?? []).entries()) {
     if (type !== 'SECRET' && secret === undefined) continue;
     const field = `${path}command.environment.variables[${i}] (${name})`;
-    if (type !== 'SECRET' || value !== undefined) invalid(`${field} needs type SECRET, a secret, and no value`);
+    if (type !== 'SECRET' || value !== undefined)
+      invalid(`${field} needs type SECRET, a secret, and no value`);
     uses.push({ source: sourceOf(secret, `${field}.secret`), as: { kind: 'variable', to: name } });
   }
   for (const [i, volume] of (container?.volumes ?? []).entries()) {
@@ -59,6 +60,7 @@ export function secretNamesOf(task: Process & { readonly executor?: Process | un
 function sourceOf(secret: mesos.Secret | undefined, field: string): SecretUse['source'] {
   const { reference, value } = secret ?? {};
   if (value !== undefined && reference === undefined) return { data: value.data };
-  if (value !== undefined || reference === undefined) invalid(`${field} needs either reference or value, and not both`);
+  if (value !== undefined || reference === undefined)
+    invalid(`${field} needs either reference or value, and not both`);
   return { name: secretName(reference.name, `${field}.reference.name`), key: reference.key ?? '' };
 }

@@ -82,7 +82,9 @@ describe('the Mesos JSON parser', () => {
       'escapes beside a long integer': task(`${long},"x":"${'\\"'.repeat(n / 2)}"`),
       digits: task(`"kill_policy":{"grace_period":{"nanoseconds":"${'9'.repeat(n)}x"}}`),
       'spaces in base64': task(`"data":"${' '.repeat(n)}!"`),
-      'map keys': task(`"limits":{${Array.from({ length: 50_000 }, (_, i) => `"k${i}":{"value":1}`).join()}}`),
+      'map keys': task(
+        `"limits":{${Array.from({ length: 50_000 }, (_, i) => `"k${i}":{"value":1}`).join()}}`,
+      ),
     };
     for (const [what, text] of Object.entries(inputs))
       assertNoStall(what, CODES, () => mesosJson.taskInfo.decode(text));

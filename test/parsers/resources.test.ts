@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { formatResources, fromMesos, parseAttributes, parseResources, toMesos } from '../../lib/resources/index.js';
+import {
+  formatResources,
+  fromMesos,
+  parseAttributes,
+  parseResources,
+  toMesos,
+} from '../../lib/resources/index.js';
 import { ANY_TEXT, assertNoStall, forAll, mutated, parsedOrRefused } from './support.js';
 
 const CODES = ['INVALID_ARGUMENT'] as const;
@@ -14,7 +20,10 @@ const VALUE = fc.oneof(
 const VALID = fc
   .uniqueArray(fc.tuple(NAME, fc.constantFrom('', '(web)', '(a/b)'), VALUE), { selector: ([name]) => name })
   .map((entries) => entries.map(([name, role, value]) => `${name}${role}:${value}`).join(';'));
-const INPUTS = fc.oneof(ANY_TEXT, mutated(VALID, [...';:,-()[]{}*.\n'.split(''), 'e999', 'NaN', '9'.repeat(20)]));
+const INPUTS = fc.oneof(
+  ANY_TEXT,
+  mutated(VALID, [...';:,-()[]{}*.\n'.split(''), 'e999', 'NaN', '9'.repeat(20)]),
+);
 
 function numbered(count: number, entry: (i: number) => string, separator: string): string {
   return Array.from({ length: count }, (_, i) => entry(i)).join(separator);

@@ -19,9 +19,15 @@ const HAS_VARIABLE = `test "$(printf %s "$PASSWORD" | ${HASH})" = ${SUM}`;
 const HAS_FILE = `test "$(${HASH} < conf/password)" = ${SUM}`;
 
 const isPlentiful = (one: mesos.Resource): boolean => one.name === 'cpus' && one.scalar!.value > 2;
-const SIZE = toMesos(parseResources('cpus:0.1;mem:32')).map((one) => ({ ...one, allocation_info: { role: 'db' } }));
+const SIZE = toMesos(parseResources('cpus:0.1;mem:32')).map((one) => ({
+  ...one,
+  allocation_info: { role: 'db' },
+}));
 
-function using(value: string, reference: mesos.SecretReference = { name: 'team/db' }): Pick<mesos.TaskInfo, 'command' | 'container'> {
+function using(
+  value: string,
+  reference: mesos.SecretReference = { name: 'team/db' },
+): Pick<mesos.TaskInfo, 'command' | 'container'> {
   const secret = { type: 'REFERENCE', reference } as const;
   return {
     command: { value, environment: { variables: [{ name: 'PASSWORD', type: 'SECRET', secret }] } },
@@ -71,7 +77,12 @@ describe('secrets', function () {
   });
 
   it('reach the tasks of a pod, and a custom executor', async () => {
-    const task = { name: 'member', task_id: { value: 'member' }, resources: SIZE, ...using(`${HAS_VARIABLE} && ${HAS_FILE}`) };
+    const task = {
+      name: 'member',
+      task_id: { value: 'member' },
+      resources: SIZE,
+      ...using(`${HAS_VARIABLE} && ${HAS_FILE}`),
+    };
     await cluster.accept(isPlentiful, ({ agent_id }) => ({
       type: 'LAUNCH_GROUP',
       launch_group: {
@@ -81,7 +92,10 @@ describe('secrets', function () {
     }));
     assert.equal((await cluster.update('member', 'TASK_FINISHED')).state, 'TASK_FINISHED');
     const proof = path.join(scratch.path, 'executor-had-it');
-    const executor = { executor_id: { value: 'own' }, ...using(`${HAS_VARIABLE} && ${HAS_FILE} && touch ${proof}`) };
+    const executor = {
+      executor_id: { value: 'own' },
+      ...using(`${HAS_VARIABLE} && ${HAS_FILE} && touch ${proof}`),
+    };
     await run('of-executor', { executor });
     assert.ok(fs.existsSync(proof));
   });
@@ -120,9 +134,14 @@ describe('secrets', function () {
       assert.match(listings[0]!, /"name":"team\/db"/);
       fs.writeFileSync(path.join(cluster.dev.dir, 'listings'), listings.join('\n'));
       // The search sees what is stored in the clear.
-      const named = filesContaining(cluster.dev.dir, 'team/json').map((file) => path.relative(cluster.dev.dir, file));
+      const named = filesContaining(cluster.dev.dir, 'team/json').map((file) =>
+        path.relative(cluster.dev.dir, file),
+      );
       for (const place of ['m1/raft', 'm2/raft', 'm3/raft', 'backup', 'listings'])
-        assert.ok(named.some((file) => file.startsWith(place)), `${place} is not among ${named.join()}`);
+        assert.ok(
+          named.some((file) => file.startsWith(place)),
+          `${place} is not among ${named.join()}`,
+        );
       assert.deepEqual(filesContaining(cluster.dev.dir, VALUE), []);
       const read = await cli('files cat', 'server', 'conf/password');
       assert.match(read.stderr, /the sandbox has no file/);
@@ -131,7 +150,10 @@ describe('secrets', function () {
     it('keep their value for exec after a change and a restart of the agent, and go with the task', async () => {
       await set('team/db', 'changed');
       await cluster.restartAgent(AGENT);
-      await eventually(async () => (await cli('exec', 'server', '--', 'sh', '-c', HAS_VARIABLE)).code === 0, PATIENCE_MS);
+      await eventually(
+        async () => (await cli('exec', 'server', '--', 'sh', '-c', HAS_VARIABLE)).code === 0,
+        PATIENCE_MS,
+      );
       const links = path.join(cluster.agentDir, 'meta/secrets');
       const [directory] = fs.readdirSync(links).map((name) => fs.readlinkSync(path.join(links, name)));
       assert.notDeepEqual(filesContaining(directory!, VALUE), []);

@@ -1,5 +1,11 @@
 import { must } from '../../base/index.js';
-import { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec, type mesos } from '../../wire/index.js';
+import {
+  containerSpecOf,
+  hasImage,
+  registryAuthsOf,
+  type ContainerSpec,
+  type mesos,
+} from '../../wire/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { SecretIsolator } from '../secrets/isolator.js';
@@ -26,7 +32,12 @@ export class ImageIsolator implements Isolator {
   private readonly secrets: SecretIsolator;
   private readonly provisions: WeakMap<Container, Provision> = new WeakMap();
 
-  constructor(settings: ContainerSettings, store: ImageStore, bundleOf: (container: Container) => string, secrets: SecretIsolator) {
+  constructor(
+    settings: ContainerSettings,
+    store: ImageStore,
+    bundleOf: (container: Container) => string,
+    secrets: SecretIsolator,
+  ) {
     this.settings = settings;
     this.store = store;
     this.bundleOf = bundleOf;

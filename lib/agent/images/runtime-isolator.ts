@@ -10,7 +10,14 @@ import { infoOf, type Provision } from './image-isolator.js';
 import { nameMounts, writeNameFiles } from './network/name-files.js';
 import { argsOf, environmentOf, hostVariables, workingDirOf } from './process.js';
 import { bindsOf } from './runtime/binds.js';
-import { keepInMemory, makeLayers, readAttachment, readRecord, writeRecord, type BundleRecord } from './runtime/bundle.js';
+import {
+  keepInMemory,
+  makeLayers,
+  readAttachment,
+  readRecord,
+  writeRecord,
+  type BundleRecord,
+} from './runtime/bundle.js';
 import { capabilitiesOf } from './runtime/capabilities.js';
 import { execCommand, runtimeCall, startCommand } from './runtime/commands.js';
 import { ociConfig, ociProcess, processJson, type OciProcess } from './runtime/oci-config.js';

@@ -50,8 +50,7 @@ export class SecretIsolator implements Isolator {
     const files: [string, Buffer][] = [];
     for (const { source, as } of usesOf(container)) {
       if (as.kind === 'file') files.push([as.to, await read(source)]);
-      else if (as.kind === 'variable')
-        variables.push([as.to, variableText(as.to, await read(source))]);
+      else if (as.kind === 'variable') variables.push([as.to, variableText(as.to, await read(source))]);
     }
     if (variables.length + files.length === 0) return order;
     const directory = this.directories.create(container.id);
@@ -60,7 +59,8 @@ export class SecretIsolator implements Isolator {
     fs.writeFileSync(path.join(directory, VARIABLES_FILE), JSON.stringify(env), { mode: 0o400 });
     const mounts = files.flatMap(([to, value], i) => {
       const file = path.join(directory, String(i));
-      if (hasImage((container.task ?? container.executor)?.container)) return [asMount(order, file, value, to)];
+      if (hasImage((container.task ?? container.executor)?.container))
+        return [asMount(order, file, value, to)];
       asLink(order, file, value, to);
       return [];
     });

@@ -11,7 +11,8 @@ export function secretReader(
   { frameworkId, executorId, task }: Container,
   signal: AbortSignal,
 ): (source: SecretUse['source']) => Promise<Buffer> {
-  const owner = task === undefined ? { taskId: '', executorId } : { taskId: task.task_id.value, executorId: '' };
+  const owner =
+    task === undefined ? { taskId: '', executorId } : { taskId: task.task_id.value, executorId: '' };
   const known = new Map<string, Buffer>();
   return async (source) => {
     if ('data' in source) return Buffer.from(source.data);

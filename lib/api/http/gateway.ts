@@ -42,7 +42,8 @@ export async function serveGateway(exchange: Exchange, { services = [] }: HttpSo
   try {
     const json = methodJson(method.path);
     const request = requestFor(handler as object, body.length, () =>
- method.request.decode(json.request(new TextDecoder().decode(body).trim() || '{}')));
+      method.request.decode(json.request(new TextDecoder().decode(body).trim() || '{}')),
+    );
     if (method.shape === 'server-stream')
       return stream(exchange, method, json, request, handler as StreamHandler);
     const reply = await (handler as UnaryHandler)(request, exchange.caller);

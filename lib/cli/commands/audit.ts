@@ -21,7 +21,15 @@ type List = (request: Partial<api.AuditRequest>) => Promise<api.AuditReply>;
 /** A master holds a poll for 3 s. */
 const POLL_MS = 10_000;
 const PAGE = 1000;
-const PASSING = new Set(['NO_LEADER', 'UNREACHABLE', 'DEADLINE', 'OVERLOADED', 'RATE_LIMITED', 'SHUTTING_DOWN', 'OUTCOME_UNKNOWN']);
+const PASSING = new Set([
+  'NO_LEADER',
+  'UNREACHABLE',
+  'DEADLINE',
+  'OVERLOADED',
+  'RATE_LIMITED',
+  'SHUTTING_DOWN',
+  'OUTCOME_UNKNOWN',
+]);
 
 const COLUMNS: readonly Column[] = [
   { title: 'TIME' },
@@ -37,7 +45,10 @@ export function addAudit(program: Command, run: Run): void {
   const command = program
     .command('audit')
     .description('Show who changed what, and who was refused')
-    .option('-f, --follow', 'go on with new entries, across failovers, until Ctrl-C; with --json, one entry to a line')
+    .option(
+      '-f, --follow',
+      'go on with new entries, across failovers, until Ctrl-C; with --json, one entry to a line',
+    )
     .option('-n, --lines <count>', 'how many of the newest entries to show', '50')
     .option('--after <position>', 'show all entries after this position instead; 0 for all')
     .option('--principal <name>', 'only the calls of this principal')
@@ -50,12 +61,25 @@ function show(context: Context<AuditFlags>): Promise<number> {
   const { flags, io } = context;
   const lines = wholeNumber('--lines', flags.lines, 0);
   const after = flags.after === undefined ? undefined : wholeNumber('--after', flags.after, 0);
-  const filter = { principal: flags.principal ?? '', action: flags.action ?? '', refused: flags.refused === true };
+  const filter = {
+    principal: flags.principal ?? '',
+    action: flags.action ?? '',
+    refused: flags.refused === true,
+  };
   return withOperator(context, async (operator) => {
     const list: List = (request) =>
-      operator.invoke(auditService.methods.listEntries, { ...filter, ...request }, request.wait ? POLL_MS : undefined);
-    const { entries, position, enabled } = await (after === undefined ? newest(list, lines) : allAfter(list, after));
-    if (!enabled) io.err('tepui: this master records no audit entries; set `auth` or `audit.enabled` in its configuration\n');
+      operator.invoke(
+        auditService.methods.listEntries,
+        { ...filter, ...request },
+        request.wait ? POLL_MS : undefined,
+      );
+    const { entries, position, enabled } = await (after === undefined
+      ? newest(list, lines)
+      : allAfter(list, after));
+    if (!enabled)
+      io.err(
+        'tepui: this master records no audit entries; set `auth` or `audit.enabled` in its configuration\n',
+      );
     if (flags.follow !== true || !context.json)
       context.print({ position, items: entries.map(entryJson) }, () => table(COLUMNS, entries.map(cellsOf)));
     else for (const entry of entries) print(context, entry);
@@ -88,7 +112,7 @@ async function follow(context: Context, operator: Operator, list: List, position
     operator.close();
   });
   try {
-    for (let after = position; !interrupted.signal.aborted; ) {
+    for (let after = position; !interrupted.signal.aborted;) {
       try {
         const page = await list({ after, limit: PAGE, wait: true });
         for (const entry of page.entries) print(context, entry);
@@ -113,7 +137,25 @@ function entryJson({ time_ms, token_id, ...rest }: api.AuditEntry): object {
   return { timeMs: time_ms, ...rest, tokenId: token_id };
 }
 
-function cellsOf({ time_ms, index, principal, address, action, result, code, count, target }: api.AuditEntry): string[] {
+function cellsOf({
+  time_ms,
+  index,
+  principal,
+  address,
+  action,
+  result,
+  code,
+  count,
+  target,
+}: api.AuditEntry): string[] {
   const outcome = [result, code, count > 1 ? `(${count} times)` : ''].filter((part) => part !== '').join(' ');
-  return [new Date(time_ms).toISOString(), String(index), principal || '-', address, action, outcome, target || '-'];
+  return [
+    new Date(time_ms).toISOString(),
+    String(index),
+    principal || '-',
+    address,
+    action,
+    outcome,
+    target || '-',
+  ];
 }

@@ -18,10 +18,14 @@ export function addSecrets(program: Command, run: Run): void {
   addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
   const set = command
     .command('set')
-    .description('Store a secret: from the terminal, from standard input without its final line break, or from a file')
+    .description(
+      'Store a secret: from the terminal, from standard input without its final line break, or from a file',
+    )
     .argument('<name>', 'such as team-a/db-password')
     .option('--file <file>', 'take the exact bytes of this file; - is standard input');
-  addClientFlags(set).action((name: string) => run(set.optsWithGlobals<SetFlags>(), (context) => store(context, name)));
+  addClientFlags(set).action((name: string) =>
+    run(set.optsWithGlobals<SetFlags>(), (context) => store(context, name)),
+  );
   const remove = command
     .command('delete')
     .description('Delete a secret; tasks that run keep its value')
@@ -31,7 +35,12 @@ export function addSecrets(program: Command, run: Run): void {
   );
 }
 
-const COLUMNS: readonly Column[] = [{ title: 'NAME' }, { title: 'UPDATED' }, { title: 'BY' }, { title: 'KEY' }];
+const COLUMNS: readonly Column[] = [
+  { title: 'NAME' },
+  { title: 'UPDATED' },
+  { title: 'BY' },
+  { title: 'KEY' },
+];
 
 function secretJson({ name, index, created_ms, updated_ms, updated_by, key_id }: api.SecretInfo): object {
   return { name, index, createdMs: created_ms, updatedMs: updated_ms, updatedBy: updated_by, keyId: key_id };
@@ -40,7 +49,12 @@ function secretJson({ name, index, created_ms, updated_ms, updated_by, key_id }:
 function list(context: Context): Promise<number> {
   return withOperator(context, async (operator) => {
     const { index, secrets } = await operator.invoke(methods.listSecrets, {});
-    const rows = secrets.map((one) => [one.name, new Date(one.updated_ms).toISOString(), one.updated_by || '-', one.key_id]);
+    const rows = secrets.map((one) => [
+      one.name,
+      new Date(one.updated_ms).toISOString(),
+      one.updated_by || '-',
+      one.key_id,
+    ]);
     context.print({ index, items: secrets.map(secretJson) }, () => table(COLUMNS, rows));
     return EXIT.done;
   });
@@ -49,10 +63,14 @@ function list(context: Context): Promise<number> {
 async function store(context: Context<SetFlags>, given: string): Promise<number> {
   const name = secretName(given);
   const value = await valueOf(context, name);
-  if (value.length === 0) throw new TepuiError('USAGE', 'the value is empty; give it on standard input or with --file');
+  if (value.length === 0)
+    throw new TepuiError('USAGE', 'the value is empty; give it on standard input or with --file');
   return withOperator(context, async (operator) => {
     const info = await operator.invoke(methods.setSecret, { name, value });
-    context.print(secretJson(info), () => `stored secret ${name}; tasks get this value when they next start\n`);
+    context.print(
+      secretJson(info),
+      () => `stored secret ${name}; tasks get this value when they next start\n`,
+    );
     return EXIT.done;
   });
 }

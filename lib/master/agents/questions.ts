@@ -1,5 +1,11 @@
 import { TepuiError, type AgentId } from '../../base/index.js';
-import { asTepuiError, refusalOf, type AgentAnswer, type AgentQuestion, type Question } from '../../wire/index.js';
+import {
+  asTepuiError,
+  refusalOf,
+  type AgentAnswer,
+  type AgentQuestion,
+  type Question,
+} from '../../wire/index.js';
 import type { AgentStream } from './stream.js';
 
 export type AnswerAgent = (agentId: AgentId, question: Question) => Promise<Partial<AgentAnswer>>;
@@ -9,7 +15,11 @@ const EMPTY: Omit<AgentAnswer, 'id'> = { refused: null, secret: new Uint8Array(0
 export const ANSWERS_NOTHING: AnswerAgent = () =>
   Promise.reject(new TepuiError('UNSUPPORTED', 'this master answers no questions of agents'));
 
-export async function answerOn(stream: AgentStream, { id }: AgentQuestion, answer: ReturnType<AnswerAgent>): Promise<void> {
+export async function answerOn(
+  stream: AgentStream,
+  { id }: AgentQuestion,
+  answer: ReturnType<AnswerAgent>,
+): Promise<void> {
   const found = await answer.catch((error: unknown) => ({ refused: refusalOf(asTepuiError(error)) }));
   stream.write({ kind: 'answer', ...EMPTY, ...found, id });
 }

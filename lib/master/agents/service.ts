@@ -177,7 +177,8 @@ export class AgentService {
     else if (message.kind === 'volumeDeleted') this.deletions.deleted(state.agentId, message.instance);
     else if (message.kind === 'estimate') recordEstimate(this.context, stream, message.resources);
     else if (message.kind === 'relayedReply') this.relay.fromAgent(state.agentId, message);
-    else if (message.kind === 'question') void answerOn(stream, message, this.answer(state.agentId, message.question));
+    else if (message.kind === 'question')
+      void answerOn(stream, message, this.answer(state.agentId, message.question));
     else if (message.kind === 'executorExit') this.executors.exited(stream, message);
     else if (message.kind === 'executorMessage') this.executors.fromExecutor(state.agentId, message);
   }

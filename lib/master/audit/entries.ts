@@ -56,7 +56,8 @@ export class AuditEntries {
         if (writes.length >= excess) break;
         writes.push({ namespace, key, expectedVersion: ANY_VERSION, value: null });
       }
-      for (const { key, entry } of added) writes.push({ namespace, key, expectedVersion: 0, value: ENTRY.encode(entry) });
+      for (const { key, entry } of added)
+        writes.push({ namespace, key, expectedVersion: 0, value: ENTRY.encode(entry) });
       return writes;
     });
   }
@@ -72,7 +73,8 @@ export class AuditEntries {
     let more = false;
     for (const { version, value } of after === undefined ? records.reverse() : records) {
       const entry = ENTRY.decode(value);
-      if ((principal !== '' && entry.principal !== principal) || !matches(action || '*', entry.action)) continue;
+      if ((principal !== '' && entry.principal !== principal) || !matches(action || '*', entry.action))
+        continue;
       more = entries.length >= limit && entries.at(-1)?.position !== version;
       if (more) break;
       entries.push({ ...entry, position: version });

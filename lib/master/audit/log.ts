@@ -37,7 +37,11 @@ export class AuditLog {
   private readonly capacities: Capacities;
   private readonly entries: AuditEntries;
   private readonly refusals: RefusalTally = new RefusalTally();
-  private readonly waiting: Record<Ring, Waiting[]> = { 'audit-changes': [], 'audit-refusals': [], 'audit-anonymous': [] };
+  private readonly waiting: Record<Ring, Waiting[]> = {
+    'audit-changes': [],
+    'audit-refusals': [],
+    'audit-anonymous': [],
+  };
   private readonly polls: Set<() => void> = new Set();
   private readonly keySuffix: string;
   private sequence = 0;
@@ -48,7 +52,11 @@ export class AuditLog {
   constructor(context: MasterContext, { enabled, maxChanges, maxRefusals }: AuditSettings) {
     this.context = context;
     this.enabled = enabled;
-    this.capacities = { 'audit-changes': maxChanges, 'audit-refusals': maxRefusals, 'audit-anonymous': maxRefusals };
+    this.capacities = {
+      'audit-changes': maxChanges,
+      'audit-refusals': maxRefusals,
+      'audit-anonymous': maxRefusals,
+    };
     this.entries = new AuditEntries(context.replica);
     this.keySuffix = randomHex(context.random, 8);
   }
@@ -126,7 +134,8 @@ export class AuditLog {
     if (this.forget === null) return;
     this.timer ??= this.context.timers.after(LIMITS.intervalMs, () => {
       this.timer = null;
-      for (const entry of this.refusals.take()) this.add(entry.principal === '' ? 'audit-anonymous' : 'audit-refusals', entry);
+      for (const entry of this.refusals.take())
+        this.add(entry.principal === '' ? 'audit-anonymous' : 'audit-refusals', entry);
       void this.write();
     });
   }
@@ -151,6 +160,8 @@ export class AuditLog {
   }
 
   private batch(): Waiting[] {
-    return RINGS.flatMap((ring) => this.waiting[ring].slice(0, Math.min(LIMITS.perWrite, this.capacities[ring])));
+    return RINGS.flatMap((ring) =>
+      this.waiting[ring].slice(0, Math.min(LIMITS.perWrite, this.capacities[ring])),
+    );
   }
 }

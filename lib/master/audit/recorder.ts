@@ -66,7 +66,12 @@ export class AuditRecorder implements AccessHooks {
     return undefined;
   }
 
-  private factsOf({ principal, peer, route }: Call, action: Action, target: string, result: Result): AuditFacts {
+  private factsOf(
+    { principal, peer, route }: Call,
+    action: Action,
+    target: string,
+    result: Result,
+  ): AuditFacts {
     return {
       principal: shortened(principal.name),
       credential: principal.kind,
@@ -82,10 +87,14 @@ export class AuditRecorder implements AccessHooks {
 }
 
 function resultOf({ error, status }: CallOutcome): Result {
-  if (error !== null) return { result: error.certainty === 'unknown' ? 'unknown' : 'failed', code: error.code };
+  if (error !== null)
+    return { result: error.certainty === 'unknown' ? 'unknown' : 'failed', code: error.code };
   if (status === undefined || (status >= 200 && status < 300)) return DONE;
   // Without a status, the client left before the answer.
-  return { result: status === 0 || status >= 500 ? 'unknown' : 'failed', code: status === 0 ? '' : `HTTP ${status}` };
+  return {
+    result: status === 0 || status >= 500 ? 'unknown' : 'failed',
+    code: status === 0 ? '' : `HTTP ${status}`,
+  };
 }
 
 function shortened(text: string): string {

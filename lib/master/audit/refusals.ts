@@ -11,7 +11,8 @@ export class RefusalTally {
 
   add(given: api.AuditEntry): void {
     const { byPrincipal } = this;
-    const fits = byPrincipal.size < MOST.principals || byPrincipal.has(given.principal) || given.principal === '';
+    const fits =
+      byPrincipal.size < MOST.principals || byPrincipal.has(given.principal) || given.principal === '';
     const principal = fits ? given.principal : '*';
     const entries = byPrincipal.get(principal) ?? new Map<string, api.AuditEntry>();
     byPrincipal.set(principal, entries);

@@ -20,7 +20,9 @@ export function checkSecrets(process: Pick<mesos.TaskInfo, 'command' | 'containe
 export function usesSecrets(task: mesos.TaskInfo): boolean {
   const checks = [task.health_check?.command, task.check?.command?.command];
   if (checks.some((command) => command !== undefined && secretUsesOf({ command }).length > 0))
-    invalid("a check cannot refer to a secret; add the variable to the task's command, whose environment it has");
+    invalid(
+      "a check cannot refer to a secret; add the variable to the task's command, whose environment it has",
+    );
   const uses = secretUsesOf(task).length > 0;
   if (uses && task.executor !== undefined)
     invalid('a task of a custom executor cannot refer to a secret; refer to it in the executor');

@@ -13,7 +13,14 @@ import {
   type Resources,
 } from '../../resources/index.js';
 import type { AcceptExecutor, AcceptTask } from '../../state/index.js';
-import { AGENT_PROTOCOL, hasImage, isSecretVolume, millisecondsOf, mesosCodecs, type mesos } from '../../wire/index.js';
+import {
+  AGENT_PROTOCOL,
+  hasImage,
+  isSecretVolume,
+  millisecondsOf,
+  mesosCodecs,
+  type mesos,
+} from '../../wire/index.js';
 import { validateChecks } from './task-checks.js';
 import { checkImage } from './task-images.js';
 import { checkLimits, hasLimits } from './task-limits.js';
@@ -36,7 +43,8 @@ export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): A
   checkLimits(info);
   checkImage(info);
   checkProcess(info, '');
-  const plain = !usesSecrets(info) && executor === undefined && container === undefined && !isSet(command?.uris);
+  const plain =
+    !usesSecrets(info) && executor === undefined && container === undefined && !isSet(command?.uris);
   return {
     taskId: info.task_id.value as TaskId,
     agentId: info.agent_id.value as AgentId,
@@ -104,10 +112,7 @@ export function acceptExecutorOf(executor: mesos.ExecutorInfo): AcceptExecutor {
   };
 }
 
-function checkProcess(
-  process: Pick<mesos.TaskInfo, 'command' | 'container'>,
-  path: string,
-): void {
+function checkProcess(process: Pick<mesos.TaskInfo, 'command' | 'container'>, path: string): void {
   const { command, container } = process;
   checkSecrets(process, path);
   for (const [i, { name, type, value }] of (command?.environment?.variables ?? []).entries()) {

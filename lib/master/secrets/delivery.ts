@@ -1,4 +1,10 @@
-import { TepuiError, type AgentId, type ExecutorId, type FrameworkId, type TaskId } from '../../base/index.js';
+import {
+  TepuiError,
+  type AgentId,
+  type ExecutorId,
+  type FrameworkId,
+  type TaskId,
+} from '../../base/index.js';
 import { isTerminal, type Machine } from '../../state/index.js';
 import { mesosCodecs, secretNamesOf, type SecretQuestion, type mesos } from '../../wire/index.js';
 

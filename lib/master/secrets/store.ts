@@ -22,13 +22,18 @@ export class SecretStore {
 
   async list(prefix: string): Promise<api.ListSecretsReply> {
     const { store, revision } = await currentState(this.replica);
-    const secrets = store.list(NAMESPACE, prefix).map(({ key, version, value }) => infoOf(key, version, STORED.decode(value)));
+    const secrets = store
+      .list(NAMESPACE, prefix)
+      .map(({ key, version, value }) => infoOf(key, version, STORED.decode(value)));
     return { index: revision, secrets };
   }
 
   async set(name: string, value: Uint8Array, principal: string): Promise<api.SecretInfo> {
     if (value.length > LARGEST_BYTES)
-      throw new TepuiError('TOO_LARGE', `secret ${name} has ${value.length} bytes; the limit is ${LARGEST_BYTES}`);
+      throw new TepuiError(
+        'TOO_LARGE',
+        `secret ${name} has ${value.length} bytes; the limit is ${LARGEST_BYTES}`,
+      );
     const sealed = await this.ring.seal(value, contextOf(name));
     const nowMs = this.clock.wallMs();
     const stored = { sealed, created_ms: nowMs, updated_ms: nowMs, updated_by: principal };
@@ -97,7 +102,12 @@ function contextOf(name: string): string {
 }
 
 function writeOf(key: string, former: RecordView | null, stored: api.StoredSecret | null): RecordWrite {
-  return { namespace: NAMESPACE, key, expectedVersion: former?.version ?? 0, value: stored && STORED.encode(stored) };
+  return {
+    namespace: NAMESPACE,
+    key,
+    expectedVersion: former?.version ?? 0,
+    value: stored && STORED.encode(stored),
+  };
 }
 
 function infoOf(name: string, index: number, { sealed, ...rest }: api.StoredSecret): api.SecretInfo {

@@ -15,7 +15,9 @@ export interface PrincipalLimits {
 
 export interface ThrottleSettings extends PrincipalLimits {
   readonly badCredentialsPerSecond: number;
-  readonly principals: Readonly<Record<string, { readonly [K in keyof PrincipalLimits]?: number | undefined }>>;
+  readonly principals: Readonly<
+    Record<string, { readonly [K in keyof PrincipalLimits]?: number | undefined }>
+  >;
 }
 
 /** What keeps the cluster whole, or brings it back, is never held up. */
@@ -26,7 +28,11 @@ export class Throttle implements AccessHooks {
   private readonly context: Pick<MasterContext, 'replica' | 'clock'>;
   private readonly settings: ThrottleSettings;
   private readonly refused: (call: Call, error: TepuiError) => void;
-  private readonly rates = { callsPerSecond: new Buckets(), frameworkCallsPerSecond: new Buckets(), bytesPerSecond: new Buckets() };
+  private readonly rates = {
+    callsPerSecond: new Buckets(),
+    frameworkCallsPerSecond: new Buckets(),
+    bytesPerSecond: new Buckets(),
+  };
   private readonly failures: Buckets = new Buckets();
   private readonly open: Map<string, number> = new Map();
 
@@ -40,7 +46,8 @@ export class Throttle implements AccessHooks {
   arriving({ credentials: { authorization, peer }, action }: CallRequest): void {
     if (authorization === null || EXEMPT.has(action)) return;
     const { badCredentialsPerSecond } = this.settings;
-    if (!this.failures.isEmpty(hostOf(peer), badCredentialsPerSecond, this.context.clock.monotonicMs())) return;
+    if (!this.failures.isEmpty(hostOf(peer), badCredentialsPerSecond, this.context.clock.monotonicMs()))
+      return;
     if (this.isStoredToken(authorization)) return;
     throw new TepuiError(
       'RATE_LIMITED',
@@ -49,7 +56,11 @@ export class Throttle implements AccessHooks {
   }
 
   unauthenticated({ credentials }: CallRequest): void {
-    this.failures.take(hostOf(credentials.peer), this.settings.badCredentialsPerSecond, this.context.clock.monotonicMs());
+    this.failures.take(
+      hostOf(credentials.peer),
+      this.settings.badCredentialsPerSecond,
+      this.context.clock.monotonicMs(),
+    );
   }
 
   admitted(call: Call): (() => void) | undefined {
@@ -77,7 +88,8 @@ export class Throttle implements AccessHooks {
 
   private take(call: Call, limit: keyof Throttle['rates'], cost: number): void {
     const nowMs = this.context.clock.monotonicMs();
-    if (!this.rates[limit].take(keyOf(call), this.limitOf(call, limit), nowMs, cost)) this.refuse(call, limit);
+    if (!this.rates[limit].take(keyOf(call), this.limitOf(call, limit), nowMs, cost))
+      this.refuse(call, limit);
   }
 
   private limitOf({ principal }: Call, limit: keyof PrincipalLimits): number {

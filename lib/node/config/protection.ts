@@ -11,19 +11,29 @@ const entries = z.number().int().min(10).max(100_000);
 
 export const auditSchema: z.ZodType<AuditConfig, object> = z.strictObject({
   enabled: z.boolean().optional().describe('Record changes and refusals. Default: on if `auth` is set.'),
-  maxChanges: entries.default(10_000).describe('How many changes the cluster keeps. Give all masters the same value.'),
+  maxChanges: entries
+    .default(10_000)
+    .describe('How many changes the cluster keeps. Give all masters the same value.'),
   maxRefusals: entries
     .default(1_000)
-    .describe('How many refusals of principals the cluster keeps, and as many of callers without valid credentials.'),
+    .describe(
+      'How many refusals of principals the cluster keeps, and as many of callers without valid credentials.',
+    ),
 });
 
 const limit = z.number().int().min(1);
 
 const OF_PRINCIPAL = {
-  callsPerSecond: limit.describe("Calls a second of one principal to this master, without its frameworks' calls."),
-  frameworkCallsPerSecond: limit.describe("Scheduler calls a second of one principal's frameworks to this master."),
+  callsPerSecond: limit.describe(
+    "Calls a second of one principal to this master, without its frameworks' calls.",
+  ),
+  frameworkCallsPerSecond: limit.describe(
+    "Scheduler calls a second of one principal's frameworks to this master.",
+  ),
   openCalls: limit.describe('Streams and unanswered calls of one principal at this master.'),
-  requestBytes: limit.describe('The size of one request or message. Each protocol has a limit of its own too.'),
+  requestBytes: limit.describe(
+    'The size of one request or message. Each protocol has a limit of its own too.',
+  ),
   bytesPerSecond: limit.describe('Bytes a second in the requests of one principal to this master.'),
 };
 
@@ -35,7 +45,9 @@ export const limitsSchema: z.ZodType<ThrottleSettings, object> = z.strictObject(
   bytesPerSecond: OF_PRINCIPAL.bytesPerSecond.default(64 << 20),
   badCredentialsPerSecond: limit
     .default(10)
-    .describe("Failed authentications a second from one address. Beyond it, only the cluster's own tokens are looked at."),
+    .describe(
+      "Failed authentications a second from one address. Beyond it, only the cluster's own tokens are looked at.",
+    ),
   principals: z
     .record(z.string().min(1), z.strictObject(OF_PRINCIPAL).partial())
     .default({})

@@ -213,7 +213,11 @@ const masterKeys = z.strictObject({
       'Turns authentication and authorization on. Without it, whoever reaches a listener may do everything.',
     ),
   audit: auditSchema.prefault({}).describe('The audit log.'),
-  limits: limitsSchema.prefault({}).describe('Limits per principal, and per address without credentials. They apply while `auth.mode` is `enforce`.'),
+  limits: limitsSchema
+    .prefault({})
+    .describe(
+      'Limits per principal, and per address without credentials. They apply while `auth.mode` is `enforce`.',
+    ),
   timing: z
     .strictObject({
       tickMs: z.number().int().min(5).max(1000).default(20).describe('The resolution of the Raft timers.'),

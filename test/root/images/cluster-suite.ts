@@ -89,7 +89,11 @@ describe('a cluster with an image in a local registry', () => {
     const value = randomBytes(16).toString('hex');
     const auth = Buffer.from(`${ACCOUNT.username}:${ACCOUNT.password}`).toString('base64');
     const operator = new Operator({ addresses: [master.address], timeoutMs: WAIT_MS });
-    for (const [name, text] of Object.entries({ db: value, pull: JSON.stringify({ auths: { [REGISTRY]: { auth } } }), wrong: '{"auths": {"localhost": 1' }))
+    for (const [name, text] of Object.entries({
+      db: value,
+      pull: JSON.stringify({ auths: { [REGISTRY]: { auth } } }),
+      wrong: '{"auths": {"localhost": 1',
+    }))
       await operator.invoke(secretsService.methods.setSecret, { name, value: Buffer.from(text) });
     operator.close();
     const offers: Offer[] = [];
@@ -103,7 +107,8 @@ describe('a cluster with an image in a local registry', () => {
     const offer = await eventually(() => offers[0], WAIT_MS, 'an offer');
     const secret = (name: string) => ({ type: 'REFERENCE', reference: { name } }) as const;
     const volumes = ['/run/secrets/db', 'conf/db'].map(
-      (container_path) => ({ container_path, mode: 'RO', source: { type: 'SECRET', secret: secret('db') } }) as const,
+      (container_path) =>
+        ({ container_path, mode: 'RO', source: { type: 'SECRET', secret: secret('db') } }) as const,
     );
     const tasks = ['pull', 'wrong'].map((id): TaskInfo => {
       const image = { type: 'DOCKER', docker: { name: web, config: secret(id) } } as const;
@@ -111,8 +116,12 @@ describe('a cluster with an image in a local registry', () => {
       return { ...task, container: { type: 'MESOS', mesos: { image }, volumes } };
     });
     await framework.accept([offer.id.value], tasks);
-    const update = (id: string) => eventually(() => updates.find(({ task_id }) => task_id.value === id), WAIT_MS, id);
-    assert.match((await update('wrong')).message!, /the secret of docker.config must be a Docker config.json/);
+    const update = (id: string) =>
+      eventually(() => updates.find(({ task_id }) => task_id.value === id), WAIT_MS, id);
+    assert.match(
+      (await update('wrong')).message!,
+      /the secret of docker.config must be a Docker config.json/,
+    );
     assert.equal((await update('pull')).state, 'TASK_RUNNING', (await update('pull')).message);
     const show = "tr '\\0' '\\n' < /proc/1/environ | grep ^DB=; echo $DB; cat /run/secrets/db conf/db";
     const { stdout, stderr } = await tepui('exec', 'pull', '--', 'sh', '-c', show);

@@ -50,7 +50,8 @@ export function readAttachment(bundle: string): Attachment | undefined {
 export function keepInMemory(bundle: string, memory: string): void {
   const directory = path.join(memory, 'runtime');
   fs.mkdirSync(path.join(directory, 'state'), { recursive: true, mode: 0o700 });
-  for (const name of ['config.json', 'state']) fs.symlinkSync(path.join(directory, name), path.join(bundle, name));
+  for (const name of ['config.json', 'state'])
+    fs.symlinkSync(path.join(directory, name), path.join(bundle, name));
 }
 
 export function makeLayers(bundle: string, rootfs: string): void {
