@@ -1,0 +1,87 @@
+// The interface between the engine and the cores of services and jobs.
+import type { PlacementRequest } from '../../client/placement/types.js';
+import type { Resources } from '../../resources/index.js';
+import type { mesos } from '../../wire/index.js';
+import type { Owner } from './records.js';
+import type { AgentFacts, World } from './world.js';
+
+/**
+ * Works out what one service or job needs next. It keeps no state, so a new leader goes on where the last one stopped.
+ * It is called when a record, task or agent of the owner has changed, which includes its own writes, and never while
+ * the effects of its last step are under way. So a claimed task that the world lacks was never launched and never will
+ * be, unless an earlier step saw it end.
+ */
+export type Core = (name: string, world: World, nowMs: number) => Step;
+
+export interface Step {
+  /** Committed together, and only if none of these records has changed since the step. */
+  readonly writes?: readonly Write[];
+  /** Task ids, killed once the writes are committed. A kill may outlive its leader, so it must never be regretted. */
+  readonly kills?: readonly string[];
+  /** They stand until the next step. */
+  readonly wants?: readonly Want[];
+  readonly wakeAtMs?: number | null;
+  /** Also step when one of these changes. `agents` stands for any agent. */
+  readonly watches?: readonly (Owner | 'agents')[];
+  /** Agents whose usage the engine samples, stepping the owner after each sample. */
+  readonly measures?: readonly string[];
+  /** Keys of the owner's records that constraints and spreads do not count. */
+  readonly uncounted?: ReadonlySet<string>;
+  /** How many of its tasks may be preempted now. Default: any number. */
+  readonly disruptionBudget?: number;
+}
+
+export interface Write {
+  readonly key: string;
+  /** Null deletes the record. */
+  readonly value: object | null;
+}
+
+/** Resources that an owner wants on one agent. */
+export interface Want {
+  /** The engine sets the group to the owner. */
+  readonly request: Omit<PlacementRequest, 'id' | 'group' | 'role'> & { readonly role: string };
+  /** For a want that reserves: the request is met from unreserved resources, in an offer that also holds these. */
+  readonly reserved?: Resources;
+  /**
+   * Called at most once, in no particular order among the wants of a step. The writes are committed with those of the
+   * step, and of two writes of one key the later counts. Only then are the operations sent.
+   */
+  grant(grant: Grant): {
+    readonly writes: readonly Write[];
+    readonly operations: readonly mesos.OfferOperation[];
+  };
+}
+
+export interface Grant {
+  readonly agent: AgentFacts;
+  readonly role: string;
+  /** A host port for each of the request's. */
+  readonly ports: readonly number[];
+  /** Eight random hexadecimal digits, for ids. */
+  readonly unique: string;
+  readonly nowMs: number;
+  /** Draws plain resources from the offer, and returns them with the reservations that they have there. */
+  take(wanted: Resources): Resources;
+}
+
+/** The main record of a service or job. The API writes it. */
+export interface Desired<Spec> {
+  readonly spec: Spec;
+  /** 1, 2, 3, … */
+  readonly version: number;
+  /** Who maintains the spec; empty for `tepui apply`. */
+  readonly manager: string;
+  readonly createdMs: number;
+  readonly updatedMs: number;
+  /** The core stops the tasks, and then deletes the owner's records. */
+  readonly deleted?: true;
+}
+
+/** The record `#waiting`, which the engine keeps for an owner whose wants no agent can meet. */
+export interface WaitingRecord {
+  readonly sinceMs: number;
+  readonly reasons: readonly { readonly reason: string; readonly count: number }[];
+}
+
+export const WAITING_PART = 'waiting';

@@ -1,0 +1,42 @@
+// The orchestrator's keys and values in the record store.
+import { ByteReader, ByteWriter, TepuiError } from '../../base/index.js';
+
+export const NAMESPACE = 'orchestrator';
+
+export type Kind = 'service' | 'job';
+
+/** `service/NAME` or `job/NAME`. It is also the key of the owner's main record. */
+export type Owner = `${Kind}/${string}`;
+
+/** The protobuf tag of `string json = 1` in `tepui.v1.OrchestratorRecord`. */
+const JSON_TAG = 0x0a;
+
+export function ownerOf(kind: Kind, name: string): Owner {
+  return `${kind}/${name}`;
+}
+
+export function splitOwner(owner: Owner): { readonly kind: Kind; readonly name: string } {
+  const slash = owner.indexOf('/');
+  return { kind: owner.slice(0, slash) as Kind, name: owner.slice(slash + 1) };
+}
+
+/** The key of one of an owner's further records, such as `service/web#status`. */
+export function partKey(owner: Owner, part: string): string {
+  return `${owner}#${part}`;
+}
+
+export function ownerOfKey(key: string): Owner {
+  const hash = key.indexOf('#');
+  return (hash < 0 ? key : key.slice(0, hash)) as Owner;
+}
+
+export function encodeRecord(value: object): Uint8Array {
+  return new ByteWriter(256).uint(JSON_TAG).text(JSON.stringify(value)).finish();
+}
+
+export function decodeRecord(bytes: Uint8Array): object {
+  const reader = new ByteReader(bytes);
+  if (reader.uint() !== JSON_TAG)
+    throw new TepuiError('UNSUPPORTED', 'a newer release wrote this service or job; upgrade this master');
+  return JSON.parse(reader.text()) as object;
+}

@@ -1,0 +1,183 @@
+// What the cores and the views know of the cluster: a copy of the part of the replicated state that concerns them.
+import { index, unindex } from '../../base/index.js';
+import type { Resources } from '../../resources/index.js';
+import type { mesos } from '../../wire/index.js';
+import { decodeRecord, ownerOfKey, type Owner } from './records.js';
+
+export interface TaskFacts {
+  readonly id: string;
+  readonly agentId: string;
+  readonly role: string;
+  readonly resources: Resources;
+  readonly state: mesos.TaskState;
+  readonly terminal: boolean;
+  readonly launchedMs: number;
+  /** Time of the last status update. */
+  readonly stateMs: number;
+  readonly killRequested: boolean;
+  /** Result of the health check; null before the first one, and without a check. */
+  readonly healthy: boolean | null;
+  /** Whether the readiness check passes; null before its first result, and without a check. */
+  readonly checkPassed: boolean | null;
+  /** Its address in a container network; null in the host's network. */
+  readonly address: string | null;
+  readonly exit: { readonly code: number } | { readonly signal: number } | null;
+  readonly reason: mesos.TaskStatusReason | null;
+  readonly message: string;
+}
+
+/** A removed agent has no facts. */
+export interface AgentFacts {
+  readonly id: string;
+  readonly hostname: string;
+  readonly attributes: Readonly<Record<string, string>>;
+  /** Empty without a fault domain. */
+  readonly region: string;
+  readonly zone: string;
+  /** All that it has, with reservations and volumes. */
+  readonly resources: Resources;
+  readonly status: 'connected' | 'disconnected' | 'unreachable';
+  readonly mode: 'active' | 'deactivated' | 'draining';
+}
+
+/** What a command task or a pod used between the last two samples. */
+export interface Usage {
+  readonly cpus: number;
+  readonly memMb: number;
+}
+
+/** The fields of a record's value that the engine reads. */
+export interface Claim {
+  /** The record's tasks. The engine kills tasks that no record claims. */
+  readonly taskIds?: readonly string[];
+  /** A change of this agent steps the owner. The record counts as one task there, however many it claims. */
+  readonly agentId?: string;
+  /** Tasks with a higher priority may preempt these. Without it they are never preempted. */
+  readonly priority?: number;
+}
+
+export interface StoredRecord<T = object> {
+  readonly key: string;
+  /** The revision of its last write. */
+  readonly version: number;
+  readonly value: T;
+}
+
+export interface World {
+  /** A value is the same object until its record changes. */
+  record<T extends object>(key: string): StoredRecord<T> | null;
+  /** The owner's records whose part begins with `prefix`, in no particular order. */
+  parts<T extends object>(owner: Owner, prefix: string): StoredRecord<T>[];
+  /** All that have a record. */
+  owners(): Owner[];
+  task(id: string): TaskFacts | null;
+  agent(id: string): AgentFacts | null;
+  agents(): AgentFacts[];
+  /** By task id, or by executor id for a pod. Null unless a step asked to measure its agent. */
+  usage(id: string): Usage | null;
+}
+
+/** Changes of the replicated state. Null stands for what no longer exists. */
+export interface Changes {
+  readonly records: readonly (readonly [key: string, version: number, value: Uint8Array | null])[];
+  readonly tasks: readonly (readonly [id: string, facts: TaskFacts | null])[];
+  readonly agents: readonly (readonly [id: string, facts: AgentFacts | null])[];
+}
+
+/** A `World` that is kept current by `Changes`, and knows whom each change concerns. */
+export class Mirror implements World {
+  private readonly records: Map<Owner, Map<string, StoredRecord<Claim>>> = new Map();
+  private readonly taskFacts: Map<string, TaskFacts> = new Map();
+  private readonly agentFacts: Map<string, AgentFacts> = new Map();
+  /** Keys of records, by task id and by agent id. */
+  private readonly claims: Map<string, Set<string>> = new Map();
+  private readonly residents: Map<string, Set<string>> = new Map();
+  usages: ReadonlyMap<string, Usage> = new Map();
+
+  /** `owners`: those whose records, tasks or agents changed. `orphans`: live tasks that no record claims. */
+  apply({ records, tasks, agents }: Changes): { readonly owners: Set<Owner>; readonly orphans: string[] } {
+    const changed = new Set<Owner>();
+    const touched = new Set<string>();
+    for (const [key, version, bytes] of records) {
+      for (const id of this.record<Claim>(key)?.value.taskIds ?? []) touched.add(id);
+      this.put(key, bytes && { key, version, value: decodeRecord(bytes) });
+      changed.add(ownerOfKey(key));
+    }
+    for (const [id, facts] of tasks) {
+      if (facts === null) this.taskFacts.delete(id);
+      else this.taskFacts.set(id, facts);
+      touched.add(id);
+      for (const key of this.claims.get(id) ?? []) changed.add(ownerOfKey(key));
+    }
+    for (const [id, facts] of agents) {
+      if (facts === null) this.agentFacts.delete(id);
+      else this.agentFacts.set(id, facts);
+      for (const key of this.residents.get(id) ?? []) changed.add(ownerOfKey(key));
+    }
+    const unclaimed = [...touched].flatMap((id) => (this.claims.has(id) ? [] : (this.task(id) ?? [])));
+    for (const { id, terminal } of unclaimed) if (terminal) this.taskFacts.delete(id);
+    const orphans = unclaimed.filter(({ terminal, killRequested }) => !terminal && !killRequested);
+    return { owners: changed, orphans: orphans.map(({ id }) => id) };
+  }
+
+  record<T extends object>(key: string): StoredRecord<T> | null {
+    return (this.records.get(ownerOfKey(key))?.get(key) as StoredRecord<T> | undefined) ?? null;
+  }
+
+  parts<T extends object>(owner: Owner, prefix: string): StoredRecord<T>[] {
+    const start = `${owner}#${prefix}`;
+    const all = [...(this.records.get(owner)?.values() ?? [])];
+    return all.filter(({ key }) => key.startsWith(start)) as StoredRecord<T>[];
+  }
+
+  owners(): Owner[] {
+    return [...this.records.keys()];
+  }
+
+  task(id: string): TaskFacts | null {
+    return this.taskFacts.get(id) ?? null;
+  }
+
+  agent(id: string): AgentFacts | null {
+    return this.agentFacts.get(id) ?? null;
+  }
+
+  agents(): AgentFacts[] {
+    return [...this.agentFacts.values()];
+  }
+
+  usage(id: string): Usage | null {
+    return this.usages.get(id) ?? null;
+  }
+
+  tasks(): TaskFacts[] {
+    return [...this.taskFacts.values()];
+  }
+
+  /** The record that claims a task. */
+  claimOf(taskId: string): StoredRecord<Claim> | null {
+    const [key] = this.claims.get(taskId) ?? [];
+    return key === undefined ? null : this.record(key);
+  }
+
+  /** The records that name an agent. */
+  claimsOn(agentId: string): StoredRecord<Claim>[] {
+    return [...(this.residents.get(agentId) ?? [])].flatMap((key) => this.record<Claim>(key) ?? []);
+  }
+
+  private put(key: string, record: StoredRecord<Claim> | null): void {
+    const owner = ownerOfKey(key);
+    const records = this.records.get(owner) ?? new Map<string, StoredRecord<Claim>>();
+    this.link(key, records.get(key)?.value, unindex);
+    this.link(key, record?.value, index);
+    if (record === null) records.delete(key);
+    else records.set(key, record);
+    if (records.size === 0) this.records.delete(owner);
+    else this.records.set(owner, records);
+  }
+
+  private link(key: string, claim: Claim | undefined, change: typeof index): void {
+    for (const id of claim?.taskIds ?? []) change(this.claims, id, key);
+    if (claim?.agentId !== undefined) change(this.residents, claim.agentId, key);
+  }
+}
