@@ -163,24 +163,31 @@ export class Engine {
   }
 
   private perform(plans: Map<Owner, Plan>, matches: readonly Match[]): void {
+    /** Of owners that could not make their launch, as when a template fails. */
+    const faults = new Map<Owner, string>();
     const launches = matches.map(({ offerIds, grants }): Launch => {
       this.offers.remove(offerIds);
-      return { offerIds, parts: grants.map((one) => this.grant(plans, one)) };
+      const parts = grants.flatMap(({ owner, want, grant }) => {
+        const plan = plans.get(owner) ?? { writes: [], kills: [], updates: [] };
+        plans.set(owner, plan);
+        try {
+          const [unique, nowMs] = [randomHex(this.ports.random, 4), this.ports.clock.wallMs()];
+          const { writes, operations } = want.grant({ ...grant, unique, nowMs });
+          plan.writes.push(...writes);
+          return { owner, operations };
+        } catch (error) {
+          faults.set(owner, error instanceof Error ? error.message : String(error));
+          return [];
+        }
+      });
+      return { offerIds, parts };
     });
     for (const owner of plans.keys()) this.agenda.begin(owner);
     carryOut(this.ports, this.world, plans, launches, (owner, outcome) => {
       if (!outcome.committed) this.keepUpdates(owner, plans.get(owner)!.updates);
-      this.finished(owner, outcome);
+      const message = faults.get(owner);
+      this.finished(owner, message === undefined ? outcome : { ...outcome, refusal: { message, shared: false } });
     });
-  }
-
-  private grant(plans: Map<Owner, Plan>, { owner, want, grant }: Match['grants'][number]): Launch['parts'][number] {
-    const plan = plans.get(owner) ?? { writes: [], kills: [], updates: [] };
-    plans.set(owner, plan);
-    const [unique, nowMs] = [randomHex(this.ports.random, 4), this.ports.clock.wallMs()];
-    const { writes, operations } = want.grant({ ...grant, unique, nowMs });
-    plan.writes.push(...writes);
-    return { owner, operations };
   }
 
   private finished(owner: Owner, { pauseMs, launched, refusal }: Outcome): void {
@@ -193,7 +200,7 @@ export class Engine {
       this.penalized.delete(owner);
       this.agenda.add(owner);
     });
-    const writes = this.waitingWrites(owner, [`the masters refused the launch: ${refusal.message}`]);
+    const writes = this.waitingWrites(owner, [`the launch was refused: ${refusal.message}`]);
     carryOut(this.ports, this.world, new Map([[owner, { writes, kills: [], updates: [] }]]), [], () =>
       this.agenda.end(owner, pauseMs),
     );

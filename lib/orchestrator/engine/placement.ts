@@ -15,7 +15,7 @@ import {
 import type { mesos } from '../../wire/index.js';
 import type { Grant, Step, Want } from './core.js';
 import { ownerOfKey, type Owner } from './records.js';
-import type { Claim, Mirror, StoredRecord, TaskFacts } from './world.js';
+import type { AgentFacts, Claim, Mirror, StoredRecord, TaskFacts } from './world.js';
 
 /** The key of the label on each reservation of a stateful instance. No other task may use those resources. */
 export const RESERVATION_LABEL = 'tepui.instance';
@@ -156,7 +156,7 @@ function runningTasks(world: Mirror, uncounted: ReadonlySet<string>): Running[] 
       id: tasks[0]?.id ?? key,
       taskIds: tasks.map(({ id }) => id),
       group: uncounted.has(key) ? `${ownerOfKey(key)} uncounted` : ownerOfKey(key),
-      agent: { ...agent, region: agent.region || undefined, zone: agent.zone || undefined },
+      agent: placerFacts(agent),
       ...footprintOf(held),
       priority: value.priority,
       preemptible: value.priority !== undefined && agent.status === 'connected' && agent.mode === 'active',
@@ -175,6 +175,10 @@ function runningTasks(world: Mirror, uncounted: ReadonlySet<string>): Running[] 
     if (record !== null && record.value.agentId === undefined) note(record, task.agentId, [task]);
   }
   return running;
+}
+
+export function placerFacts({ id, hostname, attributes, region, zone }: AgentFacts): PlacedTask['agent'] {
+  return { id, hostname, attributes, region: region || undefined, zone: zone || undefined };
 }
 
 /** Resources as the placer counts them. */

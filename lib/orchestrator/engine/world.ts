@@ -19,6 +19,8 @@ export interface TaskFacts {
   readonly healthy: boolean | null;
   /** Whether the readiness check passes; null before its first result, and without a check. */
   readonly checkPassed: boolean | null;
+  /** The status that an HTTP readiness check got. */
+  readonly checkStatus: number | null;
   /** Its address in a container network; null in the host's network. */
   readonly address: string | null;
   readonly exit: { readonly code: number } | { readonly signal: number } | null;
@@ -30,6 +32,8 @@ export interface TaskFacts {
 export interface AgentFacts {
   readonly id: string;
   readonly hostname: string;
+  /** The address that it is known by, or else its host name. */
+  readonly ip: string;
   readonly attributes: Readonly<Record<string, string>>;
   /** Empty without a fault domain. */
   readonly region: string;

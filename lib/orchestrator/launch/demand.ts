@@ -1,0 +1,47 @@
+import { add, makeResource, normalize, scalars, type Resources } from '../../resources/index.js';
+import type { Want } from '../engine/core.js';
+import { footprintOf } from '../engine/placement.js';
+import { ownerOf } from '../engine/records.js';
+import type { ContainerSpec, Spec } from '../spec/index.js';
+import { containersOf } from '../spec/views.js';
+
+/** The least that the executor of a pod may have. */
+export const POD_OVERHEAD: Resources = scalars({ cpus: 0.01, mem: 32 });
+
+export function containerDemand({ cpus, mem, disk, gpus, resources }: ContainerSpec): Resources {
+  return scalars({ cpus, mem, disk, gpus, ...resources });
+}
+
+/** The scalar resources of one instance or run, without volumes. */
+export function demandOf(spec: Spec): Resources {
+  const containers = containersOf(spec);
+  return containers.map(containerDemand).reduce(add, containers.length > 1 ? POD_OVERHEAD : []);
+}
+
+export function portResources(ports: readonly number[]): Resources {
+  return normalize(ports.map((port) => makeResource('ports', { type: 'RANGES', ranges: [{ begin: port, end: port }] })));
+}
+
+/** What to ask the placer for. A fixed port that is named for both TCP and UDP is asked for once. */
+export function requestOf(spec: Spec): Want['request'] {
+  const ports = spec.ports.map(({ hostPort = 0 }) => hostPort);
+  return {
+    ...footprintOf(demandOf(spec)),
+    ports: ports.filter((port, i) => port === 0 || ports.indexOf(port) === i),
+    role: spec.role,
+    priority: spec.priority,
+    preempts: spec.preempt,
+    constraints: spec.constraints,
+    affinities: spec.affinity.map(({ service, field = '', operator = 'IS', value = '', weight }) =>
+      service === undefined ? { field, operator, value, weight } : { group: ownerOf('service', service), weight },
+    ),
+    spread: spec.spread.map((field) => ({ field })),
+    strategy: spec.packing,
+  };
+}
+
+/** The host port of each port of the spec, given the ports that were granted for its request. */
+export function hostPortsOf(spec: Spec, granted: readonly number[]): Record<string, number> {
+  const free = granted.filter((port) => !spec.ports.some(({ hostPort }) => hostPort === port));
+  return Object.fromEntries(spec.ports.map(({ name, hostPort }) => [name, hostPort ?? free.shift()!]));
+}

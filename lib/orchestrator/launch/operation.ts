@@ -1,0 +1,145 @@
+import { add, toMesos, type Resources } from '../../resources/index.js';
+import type { mesos } from '../../wire/index.js';
+import { nanosecondsOf } from '../../wire/mesos-time.js';
+import type { Grant } from '../engine/core.js';
+import type { ContainerSpec, Spec } from '../spec/index.js';
+import { renderSpec } from '../spec/templates.js';
+import { containersOf, portVariable } from '../spec/views.js';
+import { checksOf, commandOf } from './checks.js';
+import { networkContainer, podContainer, taskContainer } from './container.js';
+import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';
+
+/** The label that names a task's service. A drain leaves such tasks to the orchestrator. */
+export const SERVICE_LABEL = 'tepui.service';
+
+export interface Peer {
+  readonly ordinal: number;
+  readonly name: string;
+  readonly host: string;
+  readonly ip: string;
+  readonly ports: Readonly<Record<string, number>>;
+}
+
+/** What sets one instance or run apart from the others of its spec. */
+export interface Identity {
+  /** The task id, or a pod's executor id. */
+  readonly id: string;
+  /** The spec's own variables win over these. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Of a stateful instance. Its ports are not those of the grant. */
+  readonly self?: Peer;
+  readonly peers?: readonly Peer[];
+  readonly volumes?: Resources;
+}
+
+type Place = Pick<Grant, 'agent' | 'role' | 'ports' | 'take'>;
+
+/** One for each container, the main one first. */
+export function taskIdsOf(spec: Spec, id: string): string[] {
+  const containers = containersOf(spec);
+  return containers.length === 1 ? [id] : containers.map(({ name }) => `${id}.${name}`);
+}
+
+/** The LAUNCH of a task, or the LAUNCH_GROUP of a pod. Throws INVALID_ARGUMENT if a template cannot be rendered. */
+export function launchOperation(given: Spec, grant: Place, identity: Identity): mesos.OfferOperation {
+  const { agent, role } = grant;
+  const { id, self, peers = [], volumes = [] } = identity;
+  const ports = self?.ports ?? hostPortsOf(given, grant.ports);
+  const { hostname: host, ip } = agent;
+  const spec = renderSpec(given, { ordinal: self?.ordinal ?? 0, instance: self?.name ?? id, host, ip, ports, peers });
+  const allocated = (resources: Resources): mesos.Resource[] => toMesos(resources, { allocatedTo: role });
+  const env = { HOST: host, TEPUI_HOST_IP: ip, ...portVariables(spec, ports), ...identity.env };
+  const portOf = (name: string | undefined): number =>
+    spec.ports.find((port) => port.name === name)?.containerPort ?? ports[name ?? '']!;
+  const containers = containersOf(spec);
+  const isPod = containers.length > 1;
+  const paths = volumes.map(({ traits }) => traits?.disk?.volume?.containerPath ?? '');
+  const taskIds = taskIdsOf(spec, id);
+  const tasks = containers.map((one, i): mesos.TaskInfo => {
+    const own = add(containerDemand(one), i === 0 ? portResources([...new Set(Object.values(ports))]) : []);
+    const container = isPod ? podContainer(one, paths) : taskContainer(spec, one, ports);
+    return {
+      name: i === 0 ? spec.name : `${spec.name}.${one.name}`,
+      task_id: { value: taskIds[i]! },
+      agent_id: { value: agent.id },
+      resources: allocated(add(grant.take(own), isPod ? [] : volumes)),
+      command: processOf(one, env),
+      kill_policy: { grace_period: nanosecondsOf(one.stopGrace * 1000) },
+      labels: labelsOf(spec),
+      ...(container && { container }),
+      ...(i === 0 && { discovery: discoveryOf(spec, ports) }),
+      ...checksOf(one, portOf),
+      ...limitsOf(one),
+    };
+  });
+  if (!isPod) return { type: 'LAUNCH', launch: { task_infos: tasks } };
+  const container = networkContainer(spec, ports);
+  const executor: mesos.ExecutorInfo = {
+    type: 'DEFAULT',
+    executor_id: { value: id },
+    resources: allocated(add(grant.take(POD_OVERHEAD), volumes)),
+    ...(container && { container }),
+  };
+  return { type: 'LAUNCH_GROUP', launch_group: { executor, task_group: { tasks } } };
+}
+
+function processOf(one: ContainerSpec, common: Readonly<Record<string, string>>): mesos.CommandInfo {
+  const plain = Object.entries({ ...common, ...one.env }).filter(([name]) => !Object.hasOwn(one.secrets, name));
+  const secrets = Object.entries(one.secrets).map(
+    ([name, secret]) => ({ name, type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: secret } } }) as const,
+  );
+  const fetched = one.uris.map(({ uri, path, extract, executable, cache }) => ({
+    value: uri,
+    extract,
+    executable,
+    cache,
+    ...(path !== undefined && { output_file: path }),
+  }));
+  const files = one.files.map(({ path, content, executable }) => ({
+    value: `data:;base64,${Buffer.from(content).toString('base64')}`,
+    output_file: path,
+    extract: false,
+    executable,
+  }));
+  return {
+    ...programOf(one),
+    environment: { variables: [...plain.map(([name, value]) => ({ name, value })), ...secrets] },
+    uris: [...fetched, ...files],
+    ...(one.user !== undefined && { user: one.user }),
+  };
+}
+
+function programOf({ command, image, args = [] }: ContainerSpec): mesos.CommandInfo {
+  if (command === undefined) return { shell: false, arguments: args };
+  // In a container of type DOCKER, the arguments do not begin with the program's name.
+  if (typeof command !== 'string' && image !== undefined) return { ...commandOf(command), arguments: command.slice(1) };
+  return commandOf(command);
+}
+
+/** The variables that Marathon sets. */
+function portVariables(spec: Spec, ports: Readonly<Record<string, number>>): Record<string, string> {
+  const numbers = spec.ports.map(({ name }) => String(ports[name]));
+  const entries = spec.ports.flatMap(({ name }, i) => [
+    [`PORT${i}`, numbers[i]!],
+    [portVariable(name), numbers[i]!],
+  ]);
+  return numbers.length === 0 ? {} : { ...Object.fromEntries(entries), PORT: numbers[0], PORTS: numbers.join(',') };
+}
+
+function labelsOf({ kind, name, labels }: Spec): mesos.Labels {
+  const own = Object.entries(labels).filter(([key]) => key !== SERVICE_LABEL);
+  const all = [...own, [kind === 'service' ? SERVICE_LABEL : 'tepui.job', name] as const];
+  return { labels: all.map(([key, value]) => ({ key, value })) };
+}
+
+function discoveryOf(spec: Spec, ports: Readonly<Record<string, number>>): mesos.DiscoveryInfo {
+  const named = spec.ports.map(({ name, protocol }) => ({ name, protocol, number: ports[name]! }));
+  return { visibility: 'FRAMEWORK', name: spec.name, ports: { ports: named } };
+}
+
+function limitsOf({ limits }: ContainerSpec): Pick<mesos.TaskInfo, 'limits'> {
+  const given = Object.entries(limits).flatMap(([name, limit]) =>
+    limit === undefined ? [] : [[name, { value: limit === 'unlimited' ? Infinity : limit }] as const],
+  );
+  return given.length === 0 ? {} : { limits: Object.fromEntries(given) };
+}

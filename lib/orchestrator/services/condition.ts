@@ -1,0 +1,40 @@
+import type { TaskFacts, World } from '../engine/world.js';
+import type { Instance } from './records.js';
+
+/** What the tasks of an instance say about it. */
+export interface Condition {
+  /** `ended` includes an instance that was never launched. */
+  readonly phase: 'starting' | 'running' | 'unreachable' | 'ending' | 'ended';
+  readonly tasks: readonly TaskFacts[];
+  /** It runs, and passes its health and readiness checks. */
+  readonly passing: boolean;
+  /** The task that ended it. */
+  readonly culprit: TaskFacts | null;
+}
+
+export function conditionOf(world: World, instance: Instance): Condition {
+  const all = instance.taskIds.map((id) => world.task(id));
+  const tasks = all.filter((task) => task !== null);
+  const live = tasks.filter(({ terminal }) => !terminal);
+  // A sidecar may finish. The others of its pod go on.
+  const ended = tasks.filter((task) => task.terminal && (task === all[0] || task.state !== 'TASK_FINISHED'));
+  const culprit = ended.find(({ state }) => state !== 'TASK_KILLED') ?? ended[0] ?? null;
+  const failing = (phase: Condition['phase']): Condition => ({ phase, tasks, passing: false, culprit });
+  if (live.length === 0) return failing('ended');
+  if (live.some(({ state }) => state === 'TASK_UNREACHABLE')) return failing('unreachable');
+  if (culprit !== null || live.some(({ killRequested, state }) => killRequested || state === 'TASK_KILLING'))
+    return failing('ending');
+  if (live.some(({ state }) => state !== 'TASK_RUNNING')) return failing('starting');
+  // Checks have no result for a moment after their agent has restarted.
+  const passedBefore = instance.readyMs !== undefined && instance.recoveredMs !== null;
+  const passing = all.every(
+    (task, i) => task === null || task.terminal || passes(task, instance.checks[i]!, passedBefore),
+  );
+  return { phase: 'running', tasks, passing, culprit };
+}
+
+function passes(task: TaskFacts, { health, ready }: Instance['checks'][number], passedBefore: boolean): boolean {
+  if (health && !(task.healthy ?? passedBefore)) return false;
+  if (typeof ready === 'boolean') return !ready || task.checkPassed === true;
+  return task.checkStatus !== null && ready.includes(task.checkStatus);
+}

@@ -1,0 +1,78 @@
+import type { Step } from '../engine/core.js';
+import type { World } from '../engine/world.js';
+import { autoscale } from './autoscale.js';
+import { advance, begin } from './deployment.js';
+import { backOff, observe, type Failed } from './observe.js';
+import { Pass, isActive } from './pass.js';
+import { agentsFor, stepPerAgent } from './per-agent.js';
+import type { DesiredService, Status } from './records.js';
+import { stepReplicas } from './replicas.js';
+import { holdingOf } from './reservations.js';
+import { Rollout } from './rollout.js';
+import { releaseUnused, stepStateful } from './stateful.js';
+
+const NOTES_KEPT = 20;
+
+/** The core of services. */
+export function stepService(name: string, world: World, nowMs: number): Step {
+  const pass = new Pass(name, world, nowMs);
+  const desired = pass.records.desired();
+  const failed = observe(pass);
+  // A kill that cannot be delivered stands until the agent returns. Only a stateful instance must be waited for.
+  for (const member of pass.members) {
+    const { killAtMs, ordinal } = member.instance;
+    const awaited = ordinal !== undefined && desired?.deleted !== true;
+    if (member.phase === 'unreachable' && killAtMs !== undefined && !awaited && !pass.isFull) pass.forget(member);
+  }
+  if (desired === null || desired.deleted === true) return remove(pass, desired);
+
+  const { spec } = desired;
+  const before = pass.records.status();
+  const begun = counted(pass, desired, withFailures(pass, desired, begin(pass, desired, before), failed));
+  const rollout = new Rollout(pass, desired, begun);
+  if (spec.stateful) stepStateful(rollout);
+  else if (spec.instances === 'per-agent') stepPerAgent(rollout);
+  else stepReplicas(rollout);
+  releaseUnused(pass, spec.stateful ? rollout.count : 0);
+  const status = { ...advance(rollout), notes: pass.notes.slice(0, NOTES_KEPT) };
+  if (JSON.stringify(status) !== JSON.stringify(before)) pass.write({ key: pass.records.statusKey, value: status });
+  const active = pass.members.filter(isActive);
+  for (const member of active)
+    if (!spec.stateful && member.instance.priority !== spec.priority) pass.update(member, { priority: spec.priority });
+  return pass.finish({ measures: status.autoscale === null ? [] : active.map(({ instance }) => instance.agentId) });
+}
+
+function withFailures(pass: Pass, { spec, hash }: DesiredService, status: Status, failed: readonly Failed[]): Status {
+  let { backoff, lastFailure, deployment } = status;
+  for (const one of failed) {
+    lastFailure = one.failure;
+    backoff = backOff(backoff, one, spec, pass.nowMs);
+    if (one.instance.hash === hash && deployment.finishedMs === 0)
+      deployment = { ...deployment, failures: deployment.failures + 1 };
+  }
+  return { ...status, backoff, lastFailure, deployment };
+}
+
+function counted(pass: Pass, { spec }: DesiredService, status: Status): Status {
+  const replacing = pass.members.some(({ instance }) => instance.hash !== status.deployment.hash);
+  const scaling = autoscale(pass, spec, status.autoscale, replacing);
+  const count = spec.instances === 'per-agent' ? agentsFor(pass.world, spec, pass.members).length : spec.instances;
+  return { ...status, autoscale: scaling, count: scaling?.count ?? count };
+}
+
+/** Stops the instances, gives back what they had reserved, and then deletes the records. Those of kept volumes stay. */
+function remove(pass: Pass, desired: DesiredService | null): Step {
+  const { records } = pass;
+  for (const member of pass.members) pass.stop(member, desired?.spec.drainDelay ?? 0);
+  releaseUnused(pass, 0);
+  if (desired !== null && pass.members.length + pass.wants.length === 0) {
+    const keys = [records.key, records.statusKey, ...records.versions().map(({ version }) => records.keyOf('version', version))];
+    // The next service of this name starts with its own versions.
+    const slots = records.slots().filter((slot) => slot.target !== undefined && holdingOf(pass.world, slot).all.length > 0);
+    pass.write(
+      ...keys.map((key) => ({ key, value: null })),
+      ...slots.map(({ target: _, ...slot }) => ({ key: records.keyOf('slot', slot.ordinal), value: slot })),
+    );
+  }
+  return pass.finish();
+}

@@ -1,0 +1,53 @@
+// A service with one instance on each agent: the old instance stops before the new one starts.
+import { fieldOf } from '../../client/placement/agent-facts.js';
+import { valueTest } from '../../client/placement/constraints.js';
+import { placerFacts } from '../engine/placement.js';
+import type { AgentFacts, World } from '../engine/world.js';
+import type { ServiceSpec } from '../spec/index.js';
+import { instanceWant } from './launches.js';
+import { isActive, type Member } from './pass.js';
+import type { Rollout } from './rollout.js';
+
+/** The agents that should have an instance. One that takes no new tasks counts only if it has one. */
+export function agentsFor(world: World, spec: ServiceSpec, members: readonly Member[]): AgentFacts[] {
+  const tests = spec.constraints.map((rule) => ({ field: rule.field, holds: valueTest(rule) }));
+  const occupied = new Set(members.map(({ instance }) => instance.agentId));
+  return world.agents().filter((agent) => {
+    if (agent.mode === 'draining' || agent.status === 'unreachable') return false;
+    if (!occupied.has(agent.id) && !takesTasks(agent)) return false;
+    return tests.every(({ field, holds }) => holds(fieldOf(placerFacts(agent), field)));
+  });
+}
+
+export function takesTasks(agent: AgentFacts | null): boolean {
+  return agent?.status === 'connected' && agent.mode === 'active';
+}
+
+export function stepPerAgent(rollout: Rollout): void {
+  const { pass, count, quota, fallback } = rollout;
+  pass.watches.push('agents');
+  const agents = agentsFor(pass.world, rollout.spec, pass.members);
+  const vacant = new Set(agents.map(({ id }) => id));
+  const placed: Member[] = [];
+  for (const member of pass.members.filter((one) => isActive(one) && one.phase !== 'unreachable')) {
+    if (vacant.delete(member.instance.agentId)) placed.push(member);
+    else rollout.stop(member);
+  }
+  const old = placed.filter((one) => !rollout.isCurrent(one));
+  let places = quota - (placed.length - old.length);
+  const occupied = new Set(pass.members.map(({ instance }) => instance.agentId));
+  for (const agentId of vacant) {
+    const version = places-- > 0 ? rollout.desired : fallback;
+    if (version !== null && !occupied.has(agentId) && rollout.maySpawn)
+      pass.wants.push(instanceWant(pass.records, version, agentId));
+  }
+  const available = placed.filter((one) => rollout.isAvailable(one)).length;
+  let allowance = available - Math.min(rollout.minHealthy, count - 1);
+  for (const member of old.toSorted((a, b) => Number(a.passing) - Number(b.passing))) {
+    if (!takesTasks(pass.world.agent(member.instance.agentId))) continue;
+    if (places > 0 && (!rollout.isAvailable(member) || allowance-- > 0)) {
+      rollout.stop(member);
+      places--;
+    }
+  }
+}

@@ -1,0 +1,174 @@
+// The records of a service. The API writes the main record and the versions; the core writes the rest.
+import type { Desired } from '../engine/core.js';
+import { ownerOf, partKey } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import type { ServiceSpec } from '../spec/index.js';
+
+/** `#version/N`: a spec as it was deployed. */
+export interface Version {
+  readonly spec: ServiceSpec;
+  readonly version: number;
+  /** Instances with this hash run this version. It covers `restart`. */
+  readonly hash: string;
+  /** The version at which the service was last restarted; 0 if never. */
+  readonly restart: number;
+  readonly cause: 'apply' | 'restart' | 'undo' | 'rollback';
+  readonly updatedMs: number;
+}
+
+export interface DesiredService extends Desired<ServiceSpec>, Version {
+  readonly promoted?: true;
+  readonly rollback?: { readonly of: number; readonly reason: string };
+}
+
+/** `#instance/ID`. It is written before its tasks are launched. */
+export interface Instance {
+  readonly id: string;
+  readonly taskIds: readonly string[];
+  /** For each task: which checks it has, and the HTTP statuses that mean ready if they are not the usual ones. */
+  readonly checks: readonly { readonly health: boolean; readonly ready: boolean | readonly number[] }[];
+  readonly agentId: string;
+  readonly host: string;
+  readonly ports: readonly { readonly name: string; readonly port: number; readonly protocol: string }[];
+  readonly version: number;
+  readonly hash: string;
+  readonly launchedMs: number;
+  /** Absent for a stateful instance, which is never preempted. */
+  readonly priority?: number;
+  readonly ordinal?: number;
+  /** The label of a stateful instance's reservation. */
+  readonly reservation?: string;
+  /** When it first passed its checks. */
+  readonly readyMs?: number;
+  /** When it last began to pass them, if it failed them in between. Null while it fails them. */
+  readonly recoveredMs?: number | null;
+  /** When its agent was first seen draining. */
+  readonly evictedMs?: number;
+  /** It has left discovery for good, and is killed at this time. */
+  readonly killAtMs?: number;
+}
+
+/** `#slot/ORDINAL`: where a stateful instance lives. It is written before the reservation is made. */
+export interface Slot {
+  readonly ordinal: number;
+  readonly reservation: string;
+  readonly role: string;
+  readonly agentId: string;
+  readonly host: string;
+  readonly ip: string;
+  readonly ports: Readonly<Record<string, number>>;
+  /** What its instance is to run; absent before its first launch. */
+  readonly target?: Pick<Version, 'version' | 'hash'>;
+  /** The paths of the volumes that its last instance had. If one is lost, no instance starts with an empty one. */
+  readonly volumes?: readonly string[];
+}
+
+/** `#release/LABEL`: a reservation whose volumes are to be deleted as soon as its agent offers them. */
+export type Release = Pick<Slot, 'reservation' | 'role' | 'agentId'>;
+
+export interface Deployment {
+  readonly version: number;
+  readonly hash: string;
+  readonly instances: ServiceSpec['instances'];
+  /** `blocked`: by a dependency. */
+  readonly state: 'blocked' | 'running' | 'awaiting-promotion' | 'complete' | 'failed';
+  readonly message: string;
+  readonly startedMs: number;
+  readonly finishedMs: number;
+  /** The most new instances that were available, and when that number last rose. */
+  readonly best: number;
+  readonly progressMs: number;
+  readonly failures: number;
+}
+
+export interface Failure {
+  readonly taskId: string;
+  readonly agentId: string;
+  readonly version: number;
+  readonly state: string;
+  readonly message: string;
+  readonly timeMs: number;
+}
+
+/** `#status`. */
+export interface Status {
+  readonly deployment: Deployment;
+  /** The last version whose deployment completed. */
+  readonly stable: Pick<Version, 'version' | 'hash'> | null;
+  /** Hashes whose instances get no traffic: the idle side of a blue/green deployment. */
+  readonly idle: readonly string[];
+  /** How many instances it should have. */
+  readonly count: number;
+  readonly backoff: { readonly failures: number; readonly sinceMs: number; readonly untilMs: number } | null;
+  readonly lastFailure: Failure | null;
+  readonly autoscale: Scaling | null;
+  /** Why instances wait, other than for room on an agent. */
+  readonly notes: readonly string[];
+}
+
+export interface Scaling {
+  /** The spec's number when autoscaling began. Another number starts it anew. */
+  readonly from: number;
+  readonly count: number;
+  readonly changedMs: number;
+  /** Since when fewer instances would do, and the most that were needed in that time. */
+  readonly low: { readonly sinceMs: number; readonly count: number } | null;
+}
+
+/** Reads one service's records, and names their keys. */
+export class ServiceRecords {
+  readonly name: string;
+  readonly key: `service/${string}`;
+  private readonly world: World;
+
+  constructor(world: World, name: string) {
+    this.world = world;
+    this.name = name;
+    this.key = ownerOf('service', name) as `service/${string}`;
+  }
+
+  get statusKey(): string {
+    return partKey(this.key, 'status');
+  }
+
+  keyOf(part: 'version' | 'instance' | 'slot' | 'release', id: string | number): string {
+    return partKey(this.key, `${part}/${id}`);
+  }
+
+  desired(): DesiredService | null {
+    return this.world.record<DesiredService>(this.key)?.value ?? null;
+  }
+
+  status(): Status | null {
+    return this.world.record<Status>(this.statusKey)?.value ?? null;
+  }
+
+  version(version: number): Version | null {
+    return this.world.record<Version>(this.keyOf('version', version))?.value ?? null;
+  }
+
+  /** Newest first. */
+  versions(): Version[] {
+    return this.values<Version>('version/').sort((a, b) => b.version - a.version);
+  }
+
+  /** Oldest first. */
+  instances(): Instance[] {
+    return this.values<Instance>('instance/').sort(
+      (a, b) => a.launchedMs - b.launchedMs || (a.id < b.id ? -1 : 1),
+    );
+  }
+
+  /** By ordinal. */
+  slots(): Slot[] {
+    return this.values<Slot>('slot/').sort((a, b) => a.ordinal - b.ordinal);
+  }
+
+  releases(): Release[] {
+    return this.values<Release>('release/');
+  }
+
+  private values<T extends object>(prefix: string): T[] {
+    return this.world.parts<T>(this.key, prefix).map(({ value }) => value);
+  }
+}

@@ -1,0 +1,126 @@
+// The reservation of a stateful instance: its CPUs, memory, ports and volumes on one agent, under one label.
+import {
+  add,
+  makeResource,
+  normalize,
+  scalars,
+  subtract,
+  toMesos,
+  volumeId,
+  withTraits,
+  type Resource,
+  type Resources,
+} from '../../resources/index.js';
+import type { mesos } from '../../wire/index.js';
+import type { Want } from '../engine/core.js';
+import { RESERVATION_LABEL, footprintOf } from '../engine/placement.js';
+import type { World } from '../engine/world.js';
+import { demandOf, portResources, requestOf } from '../launch/index.js';
+import type { ServiceSpec } from '../spec/index.js';
+import { flatName } from './launches.js';
+import type { Release, ServiceRecords, Slot } from './records.js';
+
+export interface Holding {
+  readonly all: Resources;
+  readonly volumes: Resources;
+  /** All but the volumes, without the reservation. */
+  readonly plain: Resources;
+}
+
+/** What the agent has under the label. Nothing if the agent was removed. */
+export function holdingOf(world: World, { agentId, reservation }: Release): Holding {
+  const all = (world.agent(agentId)?.resources ?? []).filter(({ traits }) =>
+    traits?.reservations.at(-1)?.labels.some(({ key, value }) => key === RESERVATION_LABEL && value === reservation),
+  );
+  const rest = all.filter((one) => volumeId(one) === null);
+  return {
+    all,
+    volumes: all.filter((one) => volumeId(one) !== null),
+    plain: normalize(rest.map(({ name, amount }) => makeResource(name, amount))),
+  };
+}
+
+export function reserved(resources: Resources, { role, reservation }: Release): Resources {
+  const labels = [{ key: RESERVATION_LABEL, value: reservation }];
+  const reservations = [{ type: 'DYNAMIC', role, principal: null, labels }] as const;
+  return normalize(resources.map((one) => withTraits(one, { reservations })));
+}
+
+export function volumePath({ traits }: Resource): string | undefined {
+  return traits?.disk?.volume?.containerPath;
+}
+
+/** The slot's ports that the spec can use. */
+export function portsOf(spec: ServiceSpec, slot: Slot | null, holding: Holding): Record<string, number> {
+  const fixed = new Set(spec.ports.map(({ hostPort }) => hostPort));
+  const entries = spec.ports.flatMap(({ name, hostPort }) => {
+    const port = hostPort ?? slot?.ports[name];
+    if (port === undefined || (hostPort === undefined && fixed.has(port))) return [];
+    return subtract(portResources([port]), holding.plain).length === 0 ? [[name, port] as const] : [];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Makes a new slot, or adds what the spec needs to a slot's reservation. Null if nothing is missing. */
+export function reserveWant(
+  world: World,
+  records: ServiceRecords,
+  spec: ServiceSpec,
+  ordinal: number,
+  before: Slot | null,
+): Want | null {
+  const holding = before === null ? { all: [], volumes: [], plain: [] } : holdingOf(world, before);
+  const kept = portsOf(spec, before, holding);
+  const portless = spec.ports.filter(({ name }) => !Object.hasOwn(kept, name));
+  const volumes = spec.volumes.filter(({ path }) => !holding.volumes.some((one) => volumePath(one) === path));
+  const space = scalars({ disk: volumes.reduce((sum, { size }) => sum + size, 0) });
+  const missing = add(subtract(demandOf(spec), holding.plain), space);
+  if (missing.length + portless.length === 0) return null;
+  const asked = requestOf({ ...spec, ports: portless });
+  const where = before === null ? asked : { role: before.role, agentId: before.agentId, priority: spec.priority };
+  return {
+    request: { ...where, ...footprintOf(missing), ports: asked.ports },
+    reserved: [],
+    grant({ agent, ports, unique }) {
+      const free = ports.filter((port) => !portless.some(({ hostPort }) => hostPort === port));
+      const added = Object.fromEntries(portless.map(({ name, hostPort }) => [name, hostPort ?? free.shift()!]));
+      const reservation = `${flatName(records.name)}-${ordinal}.${unique}`;
+      const place = before ?? { ordinal, reservation, role: spec.role, agentId: agent.id, ports: {} };
+      const slot: Slot = { ...place, host: agent.hostname, ip: agent.ip, ports: { ...place.ports, ...kept, ...added } };
+      const form = { allocatedTo: slot.role };
+      const created = volumes.flatMap(({ path, size }, i) => volumeOf(slot, `${unique}-${i}`, path, size));
+      const operations: mesos.OfferOperation[] = [
+        { type: 'RESERVE', reserve: { resources: toMesos(reserved(add(missing, portResources(ports)), slot), form) } },
+      ];
+      if (created.length > 0) operations.push({ type: 'CREATE', create: { volumes: toMesos(created, form) } });
+      return { writes: [{ key: records.keyOf('slot', ordinal), value: slot }], operations };
+    },
+  };
+}
+
+/** Gives back a reservation: all of it, or all but its volumes. Null if there is nothing to give back. */
+export function releaseWant(world: World, slot: Release, withVolumes: boolean): Want | null {
+  const { volumes: all, plain } = holdingOf(world, slot);
+  const volumes = withVolumes ? all : [];
+  if (plain.length + volumes.length === 0) return null;
+  const space = volumes.map(({ name, amount }) => makeResource(name, amount));
+  const operations = unreserve(normalize([...plain, ...space]), slot);
+  if (volumes.length > 0)
+    operations.unshift({ type: 'DESTROY', destroy: { volumes: toMesos(volumes, { allocatedTo: slot.role }) } });
+  return {
+    request: { role: slot.role, agentId: slot.agentId, cpus: 0, memMb: 0 },
+    reserved: add(reserved(plain, slot), volumes),
+    grant: () => ({ writes: [], operations }),
+  };
+}
+
+export function unreserve(plain: Resources, slot: Release): mesos.OfferOperation[] {
+  const resources = toMesos(reserved(plain, slot), { allocatedTo: slot.role });
+  return resources.length === 0 ? [] : [{ type: 'UNRESERVE', unreserve: { resources } }];
+}
+
+function volumeOf(slot: Slot, suffix: string, containerPath: string, sizeMb: number): Resource[] {
+  const persistence = { id: `${slot.reservation.replace(/\.\w+$/, '')}.${suffix}`, principal: null };
+  const disk = { persistence, volume: { containerPath, mode: 'RW' }, source: null } as const;
+  return reserved(scalars({ disk: sizeMb }), slot).map((one) => withTraits(one, { disk }));
+}

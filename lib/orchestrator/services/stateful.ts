@@ -1,0 +1,183 @@
+// A service whose instances have an ordinal, and a reservation on one agent that they return to.
+import { add, subtract } from '../../resources/index.js';
+import type { Want } from '../engine/core.js';
+import { taker } from '../engine/placement.js';
+import { demandOf, portResources, type Peer } from '../launch/index.js';
+import type { ServiceSpec } from '../spec/index.js';
+import { portVariable } from '../spec/views.js';
+import { flatName, launchInstance } from './launches.js';
+import { isActive, type Member, type Pass } from './pass.js';
+import { takesTasks } from './per-agent.js';
+import type { Slot, Version } from './records.js';
+import { holdingOf, portsOf, releaseWant, reserveWant, reserved, unreserve, volumePath } from './reservations.js';
+import type { Rollout } from './rollout.js';
+import { updateInOrder, type Seat } from './ordered-update.js';
+
+export function stepStateful(rollout: Rollout): void {
+  const { pass, count } = rollout;
+  const { world, records } = pass;
+  const slots = new Map(keptSlots(pass).map((slot) => [slot.ordinal, slot]));
+  const members = new Map<number | undefined, Member>();
+  for (const member of pass.members) {
+    const { id, ordinal = -1, reservation } = member.instance;
+    pass.uncounted.add(records.keyOf('instance', id));
+    members.set(ordinal, member);
+    if (slots.get(ordinal)?.reservation === reservation) continue;
+    // It is being replaced. Whoever asks for that while the agent is unreachable says that the instance is dead.
+    if (member.phase === 'unreachable') pass.forget(member);
+    else rollout.stop(member);
+  }
+  scaleDown(rollout);
+  const seats = Array.from({ length: count }, (_, ordinal): Seat => {
+    return { ordinal, slot: slots.get(ordinal) ?? null, member: members.get(ordinal) ?? null };
+  });
+  const unprepared = seats.filter((seat) => !prepare(rollout, seat));
+  if (unprepared.every(({ slot }) => slot === null || !takesTasks(world.agent(slot.agentId))))
+    updateInOrder(rollout, seats, unprepared);
+  evict(rollout, seats);
+  let predecessorsReady = true;
+  for (const seat of seats) {
+    const { slot, member } = seat;
+    const inTurn = unprepared.every((one) => one.slot?.target !== undefined && one !== seat) && predecessorsReady;
+    if (slot !== null && member === null && (slot.target !== undefined || inTurn)) start(rollout, slot, seats);
+    if (rollout.spec.startOrder === 'ordered') predecessorsReady &&= member !== null && rollout.isAvailable(member);
+  }
+}
+
+/** Drops the slots whose reservation was never made. */
+function keptSlots(pass: Pass): Slot[] {
+  return pass.records.slots().filter((slot) => {
+    if (slot.target !== undefined || holdingOf(pass.world, slot).all.length > 0) return true;
+    pass.write({ key: pass.records.keyOf('slot', slot.ordinal), value: null });
+    return false;
+  });
+}
+
+/** The highest ordinal goes first, and the next once it has ended. */
+function scaleDown(rollout: Rollout): void {
+  const extra = rollout.pass.members.filter(
+    ({ instance, phase }) => (instance.ordinal ?? -1) >= rollout.count && phase !== 'unreachable',
+  );
+  const [last] = extra.toSorted((a, b) => b.instance.ordinal! - a.instance.ordinal!);
+  if (last !== undefined && extra.every(isActive)) rollout.stop(last);
+  for (const member of rollout.pass.members)
+    if (member.phase === 'unreachable' && (member.instance.ordinal ?? -1) >= rollout.count) rollout.stop(member);
+}
+
+/** Whether the seat has all that the current spec needs. If not, it is asked for. */
+function prepare({ pass, spec, status }: Rollout, { ordinal, slot }: Seat): boolean {
+  const fault = slot === null ? null : slotFault(pass, spec, slot);
+  const want = fault === null ? reserveWant(pass.world, pass.records, spec, ordinal, slot) : null;
+  if (fault !== null) pass.notes.push(`instance ${ordinal} ${fault}`);
+  const reachable = slot === null || takesTasks(pass.world.agent(slot.agentId));
+  if (want !== null && reachable && status.deployment.state !== 'blocked') pass.wants.push(want);
+  return fault === null && want === null;
+}
+
+function slotFault({ world }: Pass, spec: ServiceSpec, slot: Slot): string | null {
+  const remedy = 'replace it to start with empty volumes';
+  if (world.agent(slot.agentId) === null) return `was on ${slot.host}, whose agent was removed; ${remedy}`;
+  if (slot.role !== spec.role) return `has its volumes in the role ${slot.role}; use that role, or ${remedy}`;
+  const { volumes } = holdingOf(world, slot);
+  const lost = slot.volumes?.find((path) => !volumes.some((one) => volumePath(one) === path));
+  return lost === undefined ? null : `has lost its volume ${lost}; ${remedy}`;
+}
+
+/** Stops instances on draining agents, within the disruption budget. They return when their agents do. */
+function evict(rollout: Rollout, seats: readonly Seat[]): void {
+  const members = seats.flatMap(({ member }) => member ?? []);
+  let allowance = members.filter((one) => rollout.isAvailable(one)).length - rollout.count + rollout.spec.maxUnavailable;
+  for (const member of members.filter((one) => isActive(one) && rollout.isEvicted(one)))
+    if (rollout.isAvailable(member) ? allowance-- > 0 : allowance >= 0 || member.instance.readyMs === undefined)
+      rollout.stop(member);
+}
+
+function start(rollout: Rollout, slot: Slot, seats: readonly Seat[]): void {
+  const { pass, desired, fallback } = rollout;
+  const { target = fallback ?? desired } = slot;
+  const version = target.hash === desired.hash ? desired : (pass.records.version(target.version) ?? desired);
+  const agent = pass.world.agent(slot.agentId);
+  if (agent === null || slotFault(pass, version.spec, slot) !== null) return;
+  if (slot.target === undefined && rollout.status.deployment.state === 'blocked') return;
+  if (!takesTasks(agent)) {
+    const why = agent.mode === 'active' ? agent.status : agent.mode;
+    pass.notes.push(`instance ${slot.ordinal} waits for its agent on ${slot.host}, which is ${why}`);
+  } else if (rollout.maySpawn) {
+    const missing = reserveWant(pass.world, pass.records, version.spec, slot.ordinal, slot);
+    if (missing === null) pass.wants.push(launchWant(rollout, version, slot, seats));
+    // The current spec's needs are asked for already, and an ordinal gets one want in a step.
+    else if (reserveWant(pass.world, pass.records, desired.spec, slot.ordinal, slot) === null) pass.wants.push(missing);
+  }
+}
+
+function launchWant({ pass, desired }: Rollout, version: Version, slot: Slot, seats: readonly Seat[]): Want {
+  const { world, records } = pass;
+  const { spec } = version;
+  const { ordinal, reservation } = slot;
+  const holding = holdingOf(world, slot);
+  const peerOf = (one: Slot): Peer => ({
+    ordinal: one.ordinal,
+    name: `${records.name.split('/').at(-1)}-${one.ordinal}`,
+    host: one.host,
+    ip: one.ip,
+    ports: portsOf(spec, one, holdingOf(world, one)),
+  });
+  return {
+    request: { role: slot.role, agentId: slot.agentId, priority: spec.priority, cpus: 0, memMb: 0 },
+    reserved: holding.all,
+    grant(grant) {
+      const self = peerOf(slot);
+      const peers = seats.flatMap((seat) => (seat.slot === null ? [] : peerOf(seat.slot)));
+      const volumes = holding.volumes.filter((one) => spec.volumes.some(({ path }) => path === volumePath(one)));
+      const needed = add(demandOf(spec), portResources([...new Set(Object.values(self.ports))]));
+      const id = `${flatName(records.name)}-${ordinal}.${grant.unique}`;
+      const identity = { id, self, peers, volumes, env: peerVariables(spec, self, peers) };
+      const own = { ...grant, take: taker(reserved(holding.plain, slot)) };
+      const { writes, operations } = launchInstance(records, version, own, identity, { ordinal, reservation });
+      // While the slot still runs an old version, the rest may be what the current one needs.
+      const spare = version === desired ? unreserve(subtract(holding.plain, needed), slot) : [];
+      const started: Slot = {
+        ...slot,
+        target: { version: version.version, hash: version.hash },
+        volumes: volumes.map((one) => volumePath(one)!),
+      };
+      return {
+        writes: [...writes, { key: records.keyOf('slot', ordinal), value: started }],
+        operations: [...spare, ...operations],
+      };
+    },
+  };
+}
+
+function peerVariables(spec: ServiceSpec, self: Peer, peers: readonly Peer[]): Record<string, string> {
+  const lists = spec.ports.map(({ name }) => [
+    `TEPUI_PEERS_${portVariable(name).slice('PORT_'.length)}`,
+    peers.flatMap(({ host, ports }) => (Object.hasOwn(ports, name) ? `${host}:${ports[name]}` : [])).join(','),
+  ]);
+  return {
+    TEPUI_ORDINAL: String(self.ordinal),
+    TEPUI_INSTANCE_NAME: self.name,
+    TEPUI_PEERS: peers.map(({ host }) => host).join(','),
+    ...Object.fromEntries(lists),
+  };
+}
+
+/**
+ * Gives back the reservations that no instance needs: those of ordinals from `count` on, except for their volumes, and
+ * all of those that were released. It runs for every service, since volumes outlive their service.
+ */
+export function releaseUnused(pass: Pass, count: number): void {
+  const { world, records } = pass;
+  const inUse = new Set(pass.members.map(({ instance }) => instance.reservation));
+  const unused = [
+    ...records.slots().flatMap((slot) => (slot.ordinal < count ? [] : { slot, key: records.keyOf('slot', slot.ordinal), all: false })),
+    ...records.releases().map((slot) => ({ slot, key: records.keyOf('release', slot.reservation), all: true })),
+  ];
+  for (const { slot, key, all } of unused) {
+    pass.uncounted.add(key);
+    if (inUse.has(slot.reservation)) continue;
+    const want = releaseWant(world, slot, all);
+    if (holdingOf(world, slot).all.length === 0) pass.write({ key, value: null });
+    else if (want !== null && takesTasks(world.agent(slot.agentId))) pass.wants.push(want);
+  }
+}

@@ -1,0 +1,37 @@
+import type { Write } from '../engine/core.js';
+import type { DesiredService, ServiceRecords, Version } from './records.js';
+
+const VERSIONS_KEPT = 20;
+
+export type NewVersion = Pick<Version, 'spec' | 'hash' | 'restart' | 'cause'> &
+  Partial<Pick<DesiredService, 'manager' | 'rollback'>>;
+
+/** The writes that make a spec the service's current version. The first is that of the main record. */
+export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: number): Write[] {
+  const before = records.desired();
+  const { spec, hash, restart, cause, rollback } = next;
+  const version: Version = { spec, hash, restart, cause, version: (before?.version ?? 0) + 1, updatedMs: nowMs };
+  const desired: DesiredService = {
+    ...version,
+    manager: next.manager ?? before?.manager ?? '',
+    createdMs: before?.createdMs ?? nowMs,
+    ...(before?.promoted === true && before.hash === hash && { promoted: true }),
+    ...(rollback && { rollback }),
+  };
+  const needed = new Set([records.status()?.stable?.version, ...records.slots().map(({ target }) => target?.version)]);
+  const expired = records
+    .versions()
+    .slice(VERSIONS_KEPT - 1)
+    .filter((one) => !needed.has(one.version));
+  return [
+    { key: records.key, value: desired },
+    { key: records.keyOf('version', version.version), value: version },
+    ...expired.map((one) => ({ key: records.keyOf('version', one.version), value: null })),
+  ];
+}
+
+/** An earlier version as the next one. It keeps the present number of instances, unless that is of another kind. */
+export function revertedTo({ spec, hash, restart }: Version, current: DesiredService): Omit<NewVersion, 'cause'> {
+  const bothCounted = typeof spec.instances === 'number' && typeof current.spec.instances === 'number';
+  return { spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec, hash, restart };
+}
