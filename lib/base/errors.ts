@@ -65,6 +65,7 @@ export type ErrorCode =
   | 'TASK_EXISTS'
   | 'UNKNOWN_TASK'
   | 'UNKNOWN_SECRET'
+  | 'UNKNOWN_SERVICE'
   | 'UNKNOWN_CONTAINER'
   | 'NO_FILE'
   | 'FOREIGN_CLUSTER'
@@ -346,6 +347,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'No secret has this name.',
     remedy: '`tepui secrets` lists those that exist, and `tepui secrets set` stores one.',
+  },
+  UNKNOWN_SERVICE: {
+    certainty: 'not-done',
+    meaning: 'There is no service or job with this name.',
+    remedy: '`tepui services` and `tepui jobs` list them.',
   },
   UNKNOWN_CONTAINER: {
     certainty: 'not-done',

@@ -6,7 +6,7 @@ import { checkAddresses, systemPorts, type Ports } from './connection.js';
 import { Deferred } from './deferred.js';
 import { Endpoints } from './endpoints.js';
 import { frameworkInfo, type FrameworkHandlers, type FrameworkOptions } from './framework-options.js';
-import type { Call, Event, Filters, Operation, OperationStatus, TaskInfo, TaskStatus } from './mesos.js';
+import type { Call, Event, Filters, FrameworkInfo, OfferConstraints, OfferFilters, Operation, OperationStatus, TaskInfo, TaskStatus } from './mesos.js';
 import { Subscription } from './subscription.js';
 import { SuppressedRoles } from './suppressed-roles.js';
 import { UpdateDesk } from './updates.js';
@@ -40,6 +40,8 @@ export class Framework {
   private readonly updates: UpdateDesk<TaskStatus>;
   private readonly operationUpdates: UpdateDesk<OperationStatus>;
   private readonly ports: Ports;
+  private info: FrameworkInfo;
+  private readonly constraints: OfferConstraints | undefined;
   /** Offers that were received and neither used nor taken back. */
   private readonly offers: Set<string> = new Set();
   private readonly suppressed: SuppressedRoles;
@@ -73,12 +75,13 @@ export class Framework {
       acknowledge: (status) => this.acknowledgements.send(acknowledgeOperationCall(status)),
       failed: (error) => this.handlerFailed(error),
     });
-    const info = frameworkInfo(options);
-    this.suppressed = new SuppressedRoles(info.roles ?? []);
+    this.info = frameworkInfo(options);
+    this.constraints = options.offerConstraints;
+    this.suppressed = new SuppressedRoles(this.info.roles ?? []);
     this.subscription = new Subscription({
       endpoints: this.endpoints,
       world: ports.world,
-      info,
+      info: () => this.info,
       constraints: options.offerConstraints,
       suppressed: () => this.suppressed.list,
       id: this.id,
@@ -184,6 +187,22 @@ export class Framework {
   /** Offers again, without the filters of earlier declines. */
   revive(roles: readonly string[] = []): Promise<Accepted> {
     return this.changeRoles({ type: 'REVIVE', revive: { roles } }, roles);
+  }
+
+  /** Changes the roles that get offers, and their `offerFilters`. Tasks in other roles keep running. */
+  async setRoles(roles: readonly string[], offerFilters: Readonly<Record<string, OfferFilters>> = {}): Promise<Accepted> {
+    const info = { ...this.info, roles, offer_filters: offerFilters };
+    const accepted = await this.call({
+      type: 'UPDATE_FRAMEWORK',
+      update_framework: {
+        framework_info: { ...info, id: { value: this.id } },
+        suppressed_roles: this.suppressed.list.filter((role) => roles.includes(role)),
+        ...(this.constraints && { offer_constraints: this.constraints }),
+      },
+    });
+    this.info = info;
+    this.suppressed.setRoles(roles);
+    return accepted;
   }
 
   /** Kills all tasks and removes the framework; it is closed then. */

@@ -14,8 +14,8 @@ type SchedulerStream = DoorStream<StreamTypes['scheduler']['request']>;
 export interface SubscriptionOptions {
   readonly endpoints: Endpoints;
   readonly world: World;
-  /** Without the id. */
-  readonly info: FrameworkInfo;
+  /** Without the id; asked for at each subscription. */
+  readonly info: () => FrameworkInfo;
   readonly constraints?: OfferConstraints | undefined;
   readonly id: string;
   /** Roles that are to get no offers, asked for at each subscription. */
@@ -107,7 +107,7 @@ export class Subscription {
     this.stream = { door, stream };
     this.stage = { kind: 'subscribing', sequence: number.sequence };
     const subscribe = {
-      framework_info: { ...info, id: { value } },
+      framework_info: { ...info(), id: { value } },
       suppressed_roles: suppressed(),
       ...(constraints && { offer_constraints: constraints }),
     };

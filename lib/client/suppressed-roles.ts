@@ -11,13 +11,19 @@ interface Change {
  * says it again.
  */
 export class SuppressedRoles {
-  private readonly own: readonly string[];
+  private own: readonly string[];
   /** By the changes before the first one that is open. */
   private settled: readonly string[] = [];
   private readonly changes: Change[] = [];
 
   constructor(own: readonly string[]) {
     this.own = own;
+  }
+
+  /** The framework has these roles from now on. New ones are not suppressed. */
+  setRoles(own: readonly string[]): void {
+    this.own = own;
+    this.settled = this.settled.filter((role) => own.includes(role));
   }
 
   /** With all changes that were not taken back. */

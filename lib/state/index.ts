@@ -206,3 +206,4 @@ export type {
 } from './restores/types.js';
 export type { Refusal } from './turn.js';
 export { membersBelow, proposalFault } from './versions.js';
+export { ORCHESTRATOR_ID } from './frameworks/orchestrator.js';

@@ -4,7 +4,7 @@ import type { mesos } from '../../wire/index.js';
 export type Uri = NonNullable<mesos.CommandInfo['uris']>[number];
 
 export type Source =
-  { readonly kind: 'file'; readonly path: string } | { readonly kind: 'http'; readonly url: string };
+  { readonly kind: 'file'; readonly path: string } | { readonly kind: 'http'; readonly url: string } | { readonly kind: 'data'; readonly base64: string };
 
 /** `tar` may be compressed; a `gzip` file holds a single file. */
 export type Archive =
@@ -38,9 +38,10 @@ export function messageOf(error: unknown): string {
 /** Reads a URI as Mesos does. Throws an error that names the URI if it cannot be fetched whatever it holds. */
 export function itemOf(uri: Uri): Item {
   const value = uri.value.trimStart();
-  const label = labelOf(value);
+  const label = labelOf(/^data:/i.test(value) ? `data:… for ${uri.output_file ?? 'no file'}` : value);
   try {
     const source = sourceOf(value);
+    if (source.kind === 'data' && uri.output_file === undefined) throw new Error('it needs an output_file');
     const basename = value.slice(value.lastIndexOf('/') + 1);
     const output = uri.output_file === undefined ? defaultOutput(value, basename) : outputOf(uri.output_file);
     const executable = uri.executable === true;
@@ -65,6 +66,11 @@ function sourceOf(value: string): Source {
   if (/^https?:\/\//i.test(value)) {
     if (!URL.canParse(value)) throw new Error('it is not a valid URL');
     return { kind: 'http', url: value };
+  }
+  if (/^data:/i.test(value)) {
+    const base64 = /^data:[^,]*;base64,([\w+/=-]*)$/i.exec(value)?.[1];
+    if (base64 === undefined) throw new Error('a data URI must have the form data:;base64,CONTENT');
+    return { kind: 'data', base64 };
   }
   const file = value.replace(/^file:(\/\/(localhost)?)?/i, '');
   if (file.startsWith('/')) return { kind: 'file', path: file };

@@ -47,6 +47,8 @@ export class FrameworkStream {
   /** `Mesos-Stream-Id`; empty for a stream of gRPC. */
   readonly streamId: string;
   readonly access: Access;
+  /** The only term in which it may subscribe; 0 for any. */
+  term = 0;
   /** This master ended it, not its client. */
   endedHere = false;
   /** TEARDOWN was asked for here: its end surprises nobody. */

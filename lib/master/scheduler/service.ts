@@ -250,6 +250,7 @@ export class MemberScheduler implements SchedulerService {
         connection,
         streamId: stream.streamId,
         access: stream.access,
+        term: stream.term,
       });
       stream.subscribing(command.frameworkId);
       const waits = (): boolean => stream.state.kind === 'subscribing';

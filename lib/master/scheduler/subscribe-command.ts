@@ -43,13 +43,15 @@ export interface Subscriber {
   /** Empty over gRPC. */
   readonly streamId: string;
   readonly access: Access;
+  /** The only term in which the subscription counts; 0 for any. */
+  readonly term: number;
 }
 
 /** SUBSCRIBE as a command. A framework without an id gets a random one. Throws INVALID_ARGUMENT or UNSUPPORTED. */
 export function subscribeCommand(
   { replica, random }: MasterContext,
   { framework_id, subscribe }: CallOf<'SUBSCRIBE'>,
-  { connection, streamId, access }: Subscriber,
+  { connection, streamId, access, term }: Subscriber,
 ): FrameworkSubscribe {
   const frameworkId = idOf(framework_id?.value, subscribe.framework_info.id?.value, random);
   const overHttp = streamId !== '';
@@ -62,7 +64,7 @@ export function subscribeCommand(
     connection,
   } as const;
   checkFacts(replica.machine, access, command);
-  if (overHttp || replica.allKnow(LEVEL_OF_ACCEPT)) return { ...command, commandVersion: 2, streamId };
+  if (overHttp || replica.allKnow(LEVEL_OF_ACCEPT)) return { ...command, commandVersion: 2, streamId, term };
   if (command.constraints === undefined) return command;
   throw new TepuiError(
     'UNSUPPORTED',

@@ -23,7 +23,8 @@ export interface SchedulerConnection {
 
 /** The scheduler API on the member where the framework came in. Without `access`, the caller is the master itself. */
 export interface SchedulerService {
-  connect(sink: SchedulerSink, access?: Access): SchedulerConnection;
+  /** With `term`, for the leader's own framework: its subscription is refused in any other term. */
+  connect(sink: SchedulerSink, access?: Access, term?: number): SchedulerConnection;
   /** One request without a stream; SUBSCRIBE is refused. */
   call(request: SchedulerRequest, done: (reply: SchedulerReply) => void, access?: Access): void;
 }

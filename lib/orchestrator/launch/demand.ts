@@ -30,7 +30,7 @@ export function requestOf(spec: Spec): Want['request'] {
     ports: ports.filter((port, i) => port === 0 || ports.indexOf(port) === i),
     role: spec.role,
     priority: spec.priority,
-    preempts: spec.preempt,
+    preempt: spec.preempt,
     constraints: spec.constraints,
     affinities: spec.affinity.map(({ service, field = '', operator = 'IS', value = '', weight }) =>
       service === undefined ? { field, operator, value, weight } : { group: ownerOf('service', service), weight },

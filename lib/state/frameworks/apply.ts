@@ -4,6 +4,7 @@ import { firstFault, idFault, isSortedSet, lengthFault, mesosIdFault, textFault 
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { done, effect, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
+import { isOrchestrator, termFault } from './orchestrator.js';
 import type {
   FrameworkDisconnect,
   FrameworkFacts,
@@ -88,7 +89,8 @@ function isOver(framework: FrameworkView): boolean {
 }
 
 export function applySubscribe(state: State, turn: Turn, command: FrameworkSubscribe): CommandResult {
-  const fault = factsFault(turn, command, command.commandVersion ?? 1);
+  const term = command.commandVersion === 2 ? (command.term ?? 0) : 0;
+  const fault = factsFault(turn, command, command.commandVersion ?? 1) ?? termFault(state, turn, command.frameworkId, term);
   if (fault !== null) return refuseWith(turn, fault);
   const { frameworkId, connection } = command;
   const streamId = command.commandVersion === 2 ? command.streamId : '';
@@ -180,6 +182,8 @@ export function applyTeardown(state: State, turn: Turn, command: FrameworkTeardo
   const framework = state.frameworks.get(frameworkId);
   if (framework === null) return refuse(turn, 'UNKNOWN_FRAMEWORK', `framework ${frameworkId} is not known`);
   if (isOver(framework)) return effect(turn, false);
+  if (isOrchestrator(state, frameworkId))
+    return refuse(turn, 'INVALID_ARGUMENT', `${frameworkId} is built in; delete its services and jobs instead`);
   const waited = framework.status.kind === 'disconnected' && framework.subscription === command.subscription;
   if (cause === 'failover-timeout' && !waited) return effect(turn, false);
   const { revision } = turn;

@@ -97,13 +97,13 @@ export const FRAMEWORK_CODECS: CodecsOf<FrameworkCommand> = {
     write: (w, c) => {
       writeFacts(w, c);
       writeConnection(w, c.connection);
-      if (c.commandVersion === 2) writeConstraints(w.text(c.streamId), c);
+      if (c.commandVersion === 2) writeConstraints(w.text(c.streamId).uint(c.term ?? 0), c);
     },
     read: (r, version) => {
       const first = { kind: 'framework-subscribe' as const, ...readFacts(r), connection: readConnection(r) };
-      return version === 1
-        ? first
-        : { ...first, commandVersion: 2, streamId: r.text(), ...readConstraints(r) };
+      if (version === 1) return first;
+      const [streamId, term] = [r.text(), r.uint()];
+      return { ...first, commandVersion: 2, streamId, ...(term === 0 ? {} : { term }), ...readConstraints(r) };
     },
   },
   'framework-update': {

@@ -46,12 +46,12 @@ export interface FrameworkFacts {
 /**
  * Registers a framework, or attaches it again: the stream committed last wins, an older one gets an event. Version 2
  * allows spaces in the id and an empty list of roles, and refuses another user or principal when the former or the new
- * stream is one of HTTP.
+ * stream is one of HTTP. With a `term`, it is refused with NOT_LEADER in any other.
  */
 export type FrameworkSubscribe = FrameworkFacts & {
   readonly kind: 'framework-subscribe';
   readonly connection: Connection;
-} & ({ readonly commandVersion?: never } | { readonly commandVersion: 2; readonly streamId: string });
+} & ({ readonly commandVersion?: never } | { readonly commandVersion: 2; readonly streamId: string; readonly term?: number });
 
 /** Changes all but the user and the principal, and leaves the stream as it is. */
 export interface FrameworkUpdate extends FrameworkFacts {

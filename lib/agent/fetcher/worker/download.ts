@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
+import { Readable } from 'node:stream';
 import type { Source } from '../item.js';
 import { MEGABYTE, type FetcherLimits } from '../limits.js';
 import { chunksOf } from './chunks.js';
@@ -20,8 +21,7 @@ interface Opened extends Content {
 }
 
 export async function download(source: Source, limits: FetcherLimits): Promise<Content> {
-  const { mode, bytes, chunks } =
-    source.kind === 'file' ? openFile(source.path) : await openUrl(source.url, limits.stallTimeoutMs);
+  const { mode, bytes, chunks } = await open(source, limits);
   const check = (size: number): void => {
     if (size <= limits.maxDownloadMb * MEGABYTE) return;
     throw new Error(`it is larger than ${limits.maxDownloadMb} MB (fetcher.maxDownloadMb)`);
@@ -35,6 +35,13 @@ export async function download(source: Source, limits: FetcherLimits): Promise<C
   }
   check(bytes);
   return { mode, chunks: counted() };
+}
+
+async function open(source: Source, limits: FetcherLimits): Promise<Opened> {
+  if (source.kind === 'file') return openFile(source.path);
+  if (source.kind === 'http') return openUrl(source.url, limits.stallTimeoutMs);
+  const content = Buffer.from(source.base64, 'base64');
+  return { mode: 0o644, bytes: content.length, chunks: Readable.from([content]) };
 }
 
 function openFile(file: string): Opened {

@@ -1,0 +1,142 @@
+import type { Access } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
+import type { api } from '../../wire/index.js';
+import type { Desired, Write } from '../engine/core.js';
+import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js';
+import type { AgentFacts, World } from '../engine/world.js';
+import { ServiceRecords } from '../services/records.js';
+import { versionWrites } from '../services/versions.js';
+import { canonicalJson, instanceHash, type ServiceSpec, type Spec } from '../spec/index.js';
+import { faultsOf, graphFaults } from './faults.js';
+import { checkRun, checkWrite } from './rights.js';
+
+const KINDS: readonly Kind[] = ['service', 'job'];
+const FAULTS_SHOWN = 20;
+
+export interface Application {
+  readonly specs: readonly { readonly spec: Spec; readonly expectedVersion?: number | undefined }[];
+  readonly remove: readonly api.SpecName[];
+  readonly prune: boolean;
+  readonly manager: string;
+}
+
+export interface Planned {
+  readonly change: api.SpecChange;
+  readonly writes: readonly Write[];
+}
+
+export interface Situation {
+  readonly world: World;
+  readonly agents: readonly AgentFacts[];
+  readonly access: Access;
+  readonly nowMs: number;
+}
+
+/** What an apply would change. Throws if any part of it is not allowed or cannot work. */
+export function planApply(situation: Situation, application: Application): Planned[] {
+  const { world, agents, access } = situation;
+  const given = new Map<Owner, Spec>();
+  const faults: string[] = [];
+  for (const { spec, expectedVersion } of application.specs) {
+    const owner = ownerOf(spec.kind, spec.name);
+    const before = standing(world, owner);
+    if (given.has(owner)) faults.push(`${spec.kind} ${spec.name}: name: it is given twice`);
+    given.set(owner, spec);
+    const stored = world.record<Desired<Spec>>(owner)?.value;
+    if (stored !== undefined) checkWrite(access, stored.spec);
+    checkRun(access, spec);
+    if (expectedVersion !== undefined && expectedVersion !== (before?.version ?? 0))
+      throw new TepuiError('BAD_VERSION', `${spec.kind} ${spec.name} has version ${before?.version ?? 0}, not ${expectedVersion}`);
+    if (canonicalJson(spec) !== canonicalJson(before?.spec ?? null)) faults.push(...faultsOf(spec, stored?.spec ?? null, agents));
+  }
+  const removed = removals(situation, application, given);
+  faults.push(...KINDS.flatMap((kind) => dependencyFaults(world, kind, given, removed)));
+  if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
+  return [
+    ...[...given.values()].map((spec) => planSpec(situation, spec, application.manager)),
+    ...removed.map((owner) => planRemoval(situation, owner)),
+  ];
+}
+
+/** The hash of a service's instances. A restart changes it, although the spec stays. */
+export function hashOf(spec: ServiceSpec, restart: number): string {
+  return restart === 0 ? instanceHash(spec) : `${instanceHash(spec)}.${restart}`;
+}
+
+function standing(world: World, owner: Owner): Desired<Spec> | null {
+  const desired = owner.includes('#') ? undefined : world.record<Desired<Spec>>(owner)?.value;
+  return desired === undefined || desired.deleted === true ? null : desired;
+}
+
+/** Pruning leaves alone what the caller may not write. */
+function removals({ world, access }: Situation, { remove, prune, manager }: Application, given: ReadonlyMap<Owner, Spec>): Owner[] {
+  const named = remove.map(({ kind, name }) => {
+    if (kind !== 'service' && kind !== 'job') throw new TepuiError('INVALID_ARGUMENT', 'remove: kind must be service or job');
+    const owner = ownerOf(kind, name);
+    if (given.has(owner)) throw new TepuiError('INVALID_ARGUMENT', `${kind} ${name}: name: it is both applied and removed`);
+    return owner;
+  });
+  const pruned = (prune ? world.owners().sort() : []).filter((owner) => {
+    const desired = standing(world, owner);
+    if (desired?.manager !== manager || given.has(owner)) return false;
+    const { kind, role, name } = desired.spec;
+    return access.allows(`${kind}.write`, { role, name });
+  });
+  const owners = [...new Set([...named, ...pruned])].filter((owner) => standing(world, owner) !== null);
+  for (const owner of owners) checkWrite(access, standing(world, owner)!.spec);
+  return owners;
+}
+
+function dependencyFaults(world: World, kind: Kind, given: ReadonlyMap<Owner, Spec>, removed: readonly Owner[]): string[] {
+  const isOfKind = (owner: Owner): boolean => splitOwner(owner).kind === kind;
+  const touched = [...given.keys(), ...removed].filter(isOfKind);
+  if (touched.length === 0) return [];
+  const all = new Map<string, Spec>();
+  for (const owner of [...world.owners(), ...given.keys()].filter(isOfKind)) {
+    const spec = given.get(owner) ?? standing(world, owner)?.spec;
+    if (spec !== undefined) all.set(spec.name, spec);
+  }
+  for (const owner of removed.filter(isOfKind)) all.delete(splitOwner(owner).name);
+  return graphFaults(all, new Set(touched.map((owner) => splitOwner(owner).name)));
+}
+
+function planSpec({ world, nowMs }: Situation, spec: Spec, manager: string): Planned {
+  const { kind, name } = spec;
+  const key = ownerOf(kind, name);
+  const stored = world.record<Desired<Spec>>(key)?.value;
+  const before = standing(world, key);
+  const [before_json, after_json] = [before === null ? '' : canonicalJson(before.spec), canonicalJson(spec)];
+  const planned = (action: string, version: number, writes: readonly Write[], restarts = false): Planned => ({
+    change: { kind, name, action, version, before_json, after_json, restarts },
+    writes,
+  });
+  if (before_json === after_json)
+    return planned('none', before!.version, before!.manager === manager ? [] : [{ key, value: { ...before, manager } }]);
+  if (before !== null && isScaling(before.spec, spec))
+    return planned('scale', before.version, [{ key, value: { ...before, spec, manager, updatedMs: nowMs } }]);
+  const [action, version] = [before === null ? 'create' : 'update', (stored?.version ?? 0) + 1];
+  if (spec.kind === 'job') {
+    const value: Desired<Spec> = { spec, version, manager, createdMs: before?.createdMs ?? nowMs, updatedMs: nowMs };
+    return planned(action, version, [{ key, value }]);
+  }
+  const records = new ServiceRecords(world, name);
+  const restart = records.desired()?.restart ?? 0;
+  const hash = hashOf(spec, restart);
+  const writes = versionWrites(records, { spec, hash, restart, cause: 'apply', manager }, nowMs);
+  return planned(action, version, writes, before !== null && hash !== records.desired()?.hash);
+}
+
+function isScaling(before: Spec, after: Spec): boolean {
+  if (before.kind === 'job' || after.kind === 'job') return false;
+  if (typeof before.instances !== 'number' || typeof after.instances !== 'number') return false;
+  return canonicalJson({ ...before, instances: after.instances }) === canonicalJson(after);
+}
+
+function planRemoval({ world, nowMs }: Situation, owner: Owner): Planned {
+  const before = standing(world, owner)!;
+  const { version, spec } = before;
+  return {
+    change: { ...splitOwner(owner), action: 'delete', version, before_json: canonicalJson(spec), after_json: '', restarts: false },
+    writes: [{ key: owner, value: { ...before, deleted: true, updatedMs: nowMs } }],
+  };
+}

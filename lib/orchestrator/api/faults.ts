@@ -1,0 +1,101 @@
+// What is wrong with specs that are valid by themselves, in this cluster. Each fault reads `KIND NAME: KEY: cause`.
+import { TepuiError } from '../../base/index.js';
+import { acceptTaskOf } from '../../master/scheduler/task-specs.js';
+import { groupTasksOf } from '../../master/scheduler/task-groups.js';
+import { add, quantityOf, scalars } from '../../resources/index.js';
+import { ORCHESTRATOR_ID } from '../../state/index.js';
+import type { AgentFacts } from '../engine/world.js';
+import { demandOf, launchOperation, requestOf } from '../launch/index.js';
+import { containersOf, findCycle, prerequisitesOf, type ServiceSpec, type Spec } from '../spec/index.js';
+
+const SAMPLE_AGENT: AgentFacts = {
+  id: 'agent',
+  hostname: 'localhost',
+  ip: '127.0.0.1',
+  attributes: {},
+  region: '',
+  zone: '',
+  resources: [],
+  status: 'connected',
+  mode: 'active',
+};
+
+export function faultsOf(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): string[] {
+  const changes = spec.kind === 'service' && before?.kind === 'service' ? changeFaults(spec, before) : [];
+  return [...changes, ...sizeFaults(spec, before, agents), ...launchFaults(spec)].map(
+    (fault) => `${spec.kind} ${spec.name}: ${fault}`,
+  );
+}
+
+/** `all` are the specs of one kind as they would be. Only what `touched` names, or depends on, is at fault. */
+export function graphFaults(all: ReadonlyMap<string, Spec>, touched: ReadonlySet<string>): string[] {
+  const faults = [...all.values()].flatMap((spec) =>
+    prerequisitesOf(spec)
+      .filter((name) => !all.has(name) && (touched.has(spec.name) || touched.has(name)))
+      .map((name) =>
+        touched.has(name)
+          ? `${at(spec)}: it needs ${name}, which would be deleted; change or delete ${spec.name} too`
+          : `${at(spec)}: there is no ${spec.kind} ${name}; apply it first, or together with this one`,
+      ),
+  );
+  const cycle = findCycle([...all.values()]);
+  const culprit = cycle?.find((name) => touched.has(name));
+  if (culprit !== undefined) faults.push(`${at(all.get(culprit)!)}: ${cycle!.join(' → ')} is a cycle`);
+  return faults;
+}
+
+function at({ kind, name }: Spec): string {
+  return `${kind} ${name}: ${kind === 'job' ? 'parents' : 'dependsOn'}`;
+}
+
+function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
+  const remedy = 'delete the service first';
+  if (spec.stateful !== before.stateful) return [`stateful: cannot change; ${remedy}`];
+  if (spec.stateful && spec.role !== before.role)
+    return [`role: cannot change from ${before.role}, for which the instances are reserved; ${remedy}`];
+  return spec.volumes.flatMap(({ path, size }, i) => {
+    const was = before.volumes.find((one) => one.path === path)?.size ?? size;
+    return was === size ? [] : `volumes.${i}.size: cannot change from ${was} MB; add a volume with another path`;
+  });
+}
+
+/** A cluster without agents takes any size, and a spec may keep the size that it has. */
+function sizeFaults(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): string[] {
+  const needsOf = (one: Spec): ReturnType<typeof demandOf> =>
+    add(demandOf(one), scalars({ disk: one.kind === 'job' ? 0 : one.volumes.reduce((sum, { size }) => sum + size, 0) }));
+  const needs = agents.length === 0 ? [] : needsOf(spec);
+  return needs.flatMap(({ name }) => {
+    const wanted = quantityOf(needs, name);
+    if (before !== null && wanted <= quantityOf(needsOf(before), name)) return [];
+    if (agents.some(({ resources }) => quantityOf(resources, name) >= wanted)) return [];
+    const most = agents.reduce((max, { resources }) => Math.max(max, quantityOf(resources, name)), 0);
+    const unit = name === 'mem' || name === 'disk' ? ' MB' : '';
+    const own = name === 'disk' && spec.disk === 0 ? 'volumes' : name;
+    const key = Object.hasOwn(spec.resources, name) ? `resources.${name}` : own;
+    return `${key}: ${wanted / 1000}${unit} is more than any agent has (at most ${most / 1000}${unit})`;
+  });
+}
+
+/** Puts a launch of the spec through the masters' own validation. */
+function launchFaults(spec: Spec): string[] {
+  const containers = containersOf(spec);
+  if (containers.some(({ ready }) => ready?.type === 'https'))
+    return ['ready: a readiness check cannot use https; use http, tcp or a command'];
+  if (containers.length === 1 && spec.image === undefined && spec.mounts.length > 0)
+    return ['mounts: need an image, or sidecars to share a directory with'];
+  if (spec.network === 'none' && (spec.image === undefined || containers.length > 1))
+    return ['network: none needs an image, and no sidecars'];
+  const ports = (requestOf(spec).ports ?? []).map((port, i) => port || 65_535 - i);
+  const grant = { agent: SAMPLE_AGENT, role: spec.role, ports, take: <T>(wanted: T): T => wanted };
+  // Templates were rendered when the spec was read; here they would only cost time.
+  const plain = { ...spec, files: [], ...(spec.kind === 'service' && { sidecars: spec.sidecars.map((one) => ({ ...one, files: [] })) }) };
+  try {
+    const { launch, launch_group: group } = launchOperation(plain, grant, { id: 'sample' });
+    for (const task of launch?.task_infos ?? []) acceptTaskOf(task, ORCHESTRATOR_ID);
+    if (group !== undefined) groupTasksOf(group, ORCHESTRATOR_ID);
+    return [];
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    return [`${spec.image === undefined ? 'command' : 'image'}: cannot be launched: ${error.message}`];
+  }
+}

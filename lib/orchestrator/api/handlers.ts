@@ -1,0 +1,161 @@
+import type { Access } from '../../auth/index.js';
+import { TepuiError, type Clock, type Timers } from '../../base/index.js';
+import { currentState, updateRecords, type Replica } from '../../replica/index.js';
+import type { Caller, Handlers, OrchestratorMethods, api } from '../../wire/index.js';
+import type { Desired, Write } from '../engine/core.js';
+import { NAMESPACE, encodeRecord, ownerOf, type Owner } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import { agentFacts } from '../host/facts.js';
+import type { OrchestratorView } from '../host/view.js';
+import { ServiceRecords } from '../services/records.js';
+import { serviceNames, serviceView, waitingOf } from '../services/view.js';
+import { canonicalJson, parseSpec, type Spec } from '../spec/index.js';
+import { planApply, type Application, type Planned, type Situation } from './apply.js';
+import { deleteWrites, killWrites, promoteWrites, restartWrites, scaleWrites, undoWrites } from './changes.js';
+import { findService } from './rights.js';
+
+const DEFAULT_WAIT_MS = 5_000;
+const LONGEST_WAIT_MS = 60_000;
+/** A new service takes two records, and one commit takes 2,000. */
+const SPECS_PER_APPLY = 1_000;
+const SPECS_PER_TURN = 20;
+const LONGEST_MANAGER = 200;
+
+export interface ApiParts {
+  readonly replica: Replica;
+  readonly view: OrchestratorView;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMethods> {
+  const { replica, view } = parts;
+  const change =
+    <Request extends api.ServiceName>(writesOf: (situation: Situation, request: Request) => readonly Write[]) =>
+    async (request: Request, { access }: Caller): Promise<api.ServiceChange> => {
+      let version = 0;
+      const index = await commitWrites(parts, access, (situation) => {
+        const writes = writesOf(situation, request);
+        const records = new ServiceRecords(situation.world, request.name.replace(/^\//, ''));
+        const written = writes.find(({ key }) => key === records.key)?.value as Desired<Spec> | undefined;
+        version = (written ?? records.desired())?.version ?? 0;
+        return writes;
+      });
+      return { version, index };
+    };
+  return {
+    apply: (request, { access }) => apply(parts, access, request),
+    deleteService: change(deleteWrites),
+    scaleService: change(scaleWrites),
+    restartService: change(restartWrites),
+    undoService: change(undoWrites),
+    promoteService: change(promoteWrites),
+    killInstance: change(killWrites),
+
+    async listServices(request, { access }) {
+      const world = await changedWorld(parts, request);
+      const services = serviceNames(world)
+        .filter((name) => name.startsWith(request.prefix))
+        .map((name) => serviceView(world, name)!)
+        .filter(({ spec: { role, name } }) => access.allows('service.read', { role, name }))
+        .map(({ spec, status }) =>
+          request.details ? { ...status, spec_json: canonicalJson(spec) } : { ...status, spec_json: '', instances: [] },
+        );
+      return { services, index: replica.machine.revision };
+    },
+
+    async getService(request, { access }) {
+      const world = await changedWorld(parts, request, ownerOf('service', request.name.replace(/^\//, '')));
+      const { spec, status } = serviceView(world, findService(world, access, 'service.read', request.name).records.name)!;
+      return { service: { ...status, spec_json: canonicalJson(spec) }, index: replica.machine.revision };
+    },
+
+    async listVersions({ name }, { access }) {
+      await currentState(replica);
+      const { records } = findService(view.world(), access, 'service.read', name);
+      const versions = records
+        .versions()
+        .filter(({ spec }) => access.allows('service.read', { role: spec.role, name: spec.name }))
+        .map(({ version, spec, updatedMs, cause }) => ({
+          version,
+          spec_json: canonicalJson(spec),
+          created_ms: updatedMs,
+          cause,
+          stable: records.status()?.stable?.version === version,
+        }));
+      return { versions };
+    },
+
+    async explainWaiting(request, { access }) {
+      await currentState(replica);
+      const world = view.world();
+      const name = request.name.replace(/^\//, '');
+      for (const kind of ['service', 'job'] as const) {
+        const owner = ownerOf(kind, name);
+        const desired = name.includes('#') ? null : world.record<Desired<Spec>>(owner);
+        if (desired === null || ![kind, ''].includes(request.kind)) continue;
+        access.check(`${kind}.read`, { role: desired.value.spec.role, name });
+        return { kind, waiting: waitingOf(world, owner) };
+      }
+      throw new TepuiError('UNKNOWN_SERVICE', `there is no ${request.kind || 'service or job'} ${JSON.stringify(name.slice(0, 200))}`);
+    },
+  };
+}
+
+/** Commits what `writesOf` derives from the current state, and asks it again if one of those records changed meanwhile. */
+export function commitWrites(
+  { replica, view, clock }: ApiParts,
+  access: Access,
+  writesOf: (situation: Situation) => readonly Write[],
+): Promise<number> {
+  return updateRecords(replica, (machine) => {
+    const world = view.world();
+    // The view knows no agents before the first service or job exists.
+    const agents = world.owners().length > 0 ? world.agents() : machine.agents.list().flatMap(({ agentId }) => agentFacts(machine, agentId) ?? []);
+    return writesOf({ world, agents, access, nowMs: clock.wallMs() }).map(({ key, value }) => ({
+      namespace: NAMESPACE,
+      key,
+      expectedVersion: world.record(key)?.version ?? 0,
+      value: value && encodeRecord(value),
+    }));
+  });
+}
+
+async function apply(parts: ApiParts, access: Access, request: api.ApplyRequest): Promise<api.ApplyReply> {
+  const { remove, prune, manager } = request;
+  if (request.specs.length + remove.length > SPECS_PER_APPLY)
+    throw new TepuiError('TOO_LARGE', `one apply takes ${SPECS_PER_APPLY} services and jobs; split it`);
+  if (manager.length > LONGEST_MANAGER)
+    throw new TepuiError('INVALID_ARGUMENT', `manager has ${manager.length} characters; the limit is ${LONGEST_MANAGER}`);
+  const specs: Application['specs'][number][] = [];
+  for (const { json, expected_version: expectedVersion } of request.specs) {
+    if (specs.push({ spec: parseSpec(json), expectedVersion }) % SPECS_PER_TURN === 0)
+      await new Promise<void>((resolve) => parts.timers.soon(resolve));
+  }
+  let planned: Planned[] = [];
+  const index = await commitWrites(parts, access, (situation) => {
+    planned = planApply(situation, { specs, remove, prune, manager });
+    return request.dry_run ? [] : planned.flatMap(({ writes }) => writes);
+  });
+  return { changes: planned.map(({ change }) => change), index };
+}
+
+/** The current world, once the owner, or any owner, has changed after the request's index or its wait is over. */
+async function changedWorld(
+  { replica, view, timers }: ApiParts,
+  { after_index: afterIndex, wait_ms: waitMs }: Pick<api.GetServiceRequest, 'after_index' | 'wait_ms'>,
+  owner?: Owner,
+): Promise<World> {
+  await currentState(replica);
+  if (afterIndex === 0 || view.changedAt(owner) > afterIndex) return view.world();
+  await new Promise<void>((resolve) => {
+    const end = (): void => {
+      forget();
+      timer.cancel();
+      resolve();
+    };
+    const forget = view.listen((owners) => (owner === undefined || owners.has(owner)) && end());
+    const timer = timers.after(Math.min(waitMs || DEFAULT_WAIT_MS, LONGEST_WAIT_MS), end);
+  });
+  return view.world();
+}

@@ -1,0 +1,64 @@
+import { TepuiError, type AgentId, type TaskId } from '../../base/index.js';
+import { agentAddressOf } from '../../master/agents/index.js';
+import { agentInfoOf, reasonName, taskStateName } from '../../master/mesos/index.js';
+import { ORCHESTRATOR_ID, isTerminal, type Machine } from '../../state/index.js';
+import { mesosCodecs, type mesos } from '../../wire/index.js';
+import type { AgentFacts, TaskFacts } from '../engine/world.js';
+
+export function taskFacts(machine: Machine, id: string): TaskFacts | null {
+  const task = machine.tasks.get(ORCHESTRATOR_ID, id as TaskId);
+  if (task === null) return null;
+  const { healthy = null, check_status: check, container_status: container } = statusOf(task.status);
+  const { agentId, role, resources, launchedMs, stateMs, exit, message } = task;
+  const network = container?.network_infos?.find(({ name }) => name !== undefined);
+  return {
+    id,
+    agentId,
+    role,
+    resources,
+    state: taskStateName(task.state),
+    terminal: isTerminal(task.state),
+    launchedMs,
+    stateMs,
+    killRequested: task.kill !== null,
+    healthy,
+    checkPassed: check === undefined ? null : hasPassed(check),
+    checkStatus: check?.http?.status_code ?? null,
+    address: network?.ip_addresses?.[0]?.ip_address ?? null,
+    exit,
+    reason: reasonName(task.reason),
+    message,
+  };
+}
+
+export function agentFacts(machine: Machine, id: string): AgentFacts | null {
+  const agent = machine.agents.get(id as AgentId);
+  if (agent === null || agent.status.kind === 'removed') return null;
+  const domain = agentInfoOf(agent)?.domain?.fault_domain;
+  return {
+    id,
+    hostname: agent.hostname,
+    ip: agentAddressOf(agent) || agent.hostname,
+    attributes: Object.fromEntries(agent.attributes.map(({ name, value }) => [name, value])),
+    region: domain?.region.name ?? '',
+    zone: domain?.zone.name ?? '',
+    resources: agent.resources,
+    status: agent.status.kind,
+    mode: agent.mode.kind,
+  };
+}
+
+function statusOf(bytes: Uint8Array): Partial<mesos.TaskStatus> {
+  try {
+    return bytes.length === 0 ? {} : mesosCodecs.taskStatus.decode(bytes);
+  } catch (error) {
+    if (error instanceof TepuiError) return {};
+    throw error;
+  }
+}
+
+function hasPassed({ command, http, tcp }: mesos.CheckStatusInfo): boolean | null {
+  if (command?.exit_code !== undefined) return command.exit_code === 0;
+  if (http?.status_code !== undefined) return http.status_code >= 200 && http.status_code < 400;
+  return tcp?.succeeded ?? null;
+}

@@ -1,0 +1,143 @@
+import { Worker } from 'node:worker_threads';
+import { TepuiError, type Logger, type SessionId, type Timers } from '../../base/index.js';
+import type { Answer, CoordinationService } from '../../coordination/index.js';
+import type { AgentService } from '../../master/agents/index.js';
+import type { SchedulerConnection, SchedulerService } from '../../master/index.js';
+import { commit, type Replica } from '../../replica/index.js';
+import { ORCHESTRATOR_ID, type StateEvent } from '../../state/index.js';
+import { agentReply, asTepuiError } from '../../wire/index.js';
+import { NAMESPACE } from '../engine/records.js';
+import type { Batch, Calls, Fault, ToMaster, ToWorker } from '../worker/messages.js';
+import { Feed, SLICE } from './feed.js';
+
+/** The parts of a master that the orchestrator works with. */
+export interface HostParts {
+  readonly replica: Replica;
+  readonly scheduler: SchedulerService;
+  readonly sessions: Pick<CoordinationService, 'openSession' | 'closeSession'>;
+  readonly relay: AgentService['relay'];
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+/** The master's end of one orchestrator thread. All that it proposes for the thread carries `term`. */
+export class Thread {
+  readonly term: number;
+  private readonly parts: HostParts;
+  private readonly worker: Worker;
+  private readonly feed: Feed;
+  private readonly streams: Map<number, SchedulerConnection> = new Map();
+  private outbox: ToWorker[] = [];
+  private scheduled = false;
+  private stopped = false;
+
+  constructor(parts: HostParts, term: number, onFailure: (error: Error) => void) {
+    this.parts = parts;
+    this.term = term;
+    this.feed = new Feed(parts.replica.machine);
+    this.worker = new Worker(new URL('../worker/main.js', import.meta.url), {
+      workerData: { frameworkId: ORCHESTRATOR_ID },
+    });
+    this.worker.on('message', (message: ToMaster) => this.stopped || this.receive(message));
+    this.worker.on('error', (error: Error) => this.stopped || onFailure(error));
+    this.schedule();
+  }
+
+  applied(events: readonly StateEvent[]): void {
+    this.feed.note(events);
+    if (!this.feed.isEmpty) this.schedule();
+  }
+
+  stop(): void {
+    this.stopped = true;
+    for (const connection of this.streams.values()) connection.closed();
+    void this.worker.terminate();
+  }
+
+  private receive(message: ToMaster): void {
+    if (message.kind === 'log') this.parts.logger[message.level](message.fields, `orchestrator: ${message.message}`);
+    else if (message.kind === 'request') this.stream(message.stream).request(message.request);
+    else if (message.kind === 'cancel') {
+      this.streams.get(message.stream)?.closed();
+      this.streams.delete(message.stream);
+    } else {
+      const { id } = message;
+      this.calls[message.method](message.argument as never).then(
+        (value) => this.send({ kind: 'answer', id, value }),
+        (error: unknown) => this.send({ kind: 'answer', id, fault: faultOf(asTepuiError(error)) }),
+      );
+    }
+  }
+
+  private readonly calls: Calls = {
+    write: (writes) =>
+      commit(this.parts.replica, {
+        kind: 'records-write',
+        term: this.term,
+        writes: writes.map((write) => ({ namespace: NAMESPACE, ...write })),
+      }),
+    containers: async (agentId) => {
+      const request = { kind: 'call', value: { type: 'GET_CONTAINERS' } } as const;
+      const answer = await new Promise<Uint8Array | TepuiError>((resolve) =>
+        this.parts.relay.call({ agentId, task: null, request }, resolve),
+      );
+      if (answer instanceof TepuiError) throw answer;
+      const { response } = agentReply.decode(answer);
+      const all = response?.type === 'GET_CONTAINERS' ? (response.get_containers?.containers ?? []) : [];
+      return all.filter(({ framework_id }) => framework_id?.value === ORCHESTRATOR_ID);
+    },
+    openSession: ({ timeoutMs }) => settle((done) => this.parts.sessions.openSession(timeoutMs, done)),
+    closeSession: ({ session }) => settle((done) => this.parts.sessions.closeSession(session as SessionId, done)),
+  };
+
+  private stream(stream: number): SchedulerConnection {
+    const connection =
+      this.streams.get(stream) ??
+      this.parts.scheduler.connectInTerm(this.term, {
+        send: (reply) => {
+          this.send({ kind: 'reply', stream, reply });
+          return true;
+        },
+        end: (error) => {
+          const fault = faultOf(error ?? new TepuiError('UNREACHABLE', 'the master ended the stream'));
+          this.send({ kind: 'ended', stream, fault });
+        },
+      });
+    this.streams.set(stream, connection);
+    return connection;
+  }
+
+  private send(message: ToWorker): void {
+    this.outbox.push(message);
+    this.schedule();
+  }
+
+  private schedule(): void {
+    if (this.scheduled) return;
+    this.scheduled = true;
+    this.parts.timers.soon(() => {
+      this.scheduled = false;
+      if (!this.stopped) this.flush();
+    });
+  }
+
+  private flush(): void {
+    const changes = this.feed.take(this.parts.replica.machine, SLICE);
+    const batch: Batch = { changes, messages: this.feed.isEmpty ? this.outbox : null };
+    if (batch.messages === null) this.schedule();
+    else this.outbox = [];
+    this.worker.postMessage(batch);
+  }
+}
+
+function faultOf({ code, message }: TepuiError): Fault {
+  return { code, message };
+}
+
+function settle<T>(call: (done: (answer: Answer<T>) => void) => void): Promise<T> {
+  return new Promise((resolve, reject) =>
+    call((answer) =>
+      answer.kind === 'done' ? resolve(answer.value) : reject(new TepuiError(answer.code, answer.message)),
+    ),
+  );
+}

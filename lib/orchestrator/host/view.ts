@@ -1,0 +1,90 @@
+import type { Timers } from '../../base/index.js';
+import type { Replica } from '../../replica/index.js';
+import type { StateEvent } from '../../state/index.js';
+import type { Owner } from '../engine/records.js';
+import { Mirror, type World } from '../engine/world.js';
+import { Feed, SLICE, concernsOrchestrator, isInUse } from './feed.js';
+
+/** The services and jobs as this master knows them. It needs no leader, and does nothing while there are none. */
+export class OrchestratorView {
+  private readonly replica: Replica;
+  private readonly timers: Timers;
+  private readonly listeners: Set<(owners: ReadonlySet<Owner>) => void> = new Set();
+  private mirror: Mirror = new Mirror();
+  private feed: Feed | null = null;
+  /** The revision at which each owner, and any owner, was last seen to change. */
+  private readonly revisions: Map<Owner, number> = new Map();
+  private latest = 0;
+  private unreported: Set<Owner> = new Set();
+  private scheduled = false;
+
+  constructor(replica: Replica, timers: Timers) {
+    this.replica = replica;
+    this.timers = timers;
+  }
+
+  /** Returns its stop. */
+  start(): () => void {
+    this.reset();
+    return this.replica.listen({ applied: (events) => this.applied(events), reset: () => this.reset() });
+  }
+
+  /** As of `replica.machine.revision`. Read it within the same turn. */
+  world(): World {
+    this.catchUp(Infinity);
+    return this.mirror;
+  }
+
+  /** A revision at or after the last change of the owner, or of any owner. */
+  changedAt(owner?: Owner): number {
+    this.catchUp(Infinity);
+    return owner === undefined ? this.latest : (this.revisions.get(owner) ?? this.latest);
+  }
+
+  /** Calls back, in a turn of its own, with the owners whose records, tasks or agents have changed. Returns its removal. */
+  listen(listener: (owners: ReadonlySet<Owner>) => void): () => void {
+    this.listeners.add(listener);
+    return () => this.listeners.delete(listener);
+  }
+
+  private applied(events: readonly StateEvent[]): void {
+    if (events[0]?.kind === 'restored') return this.reset();
+    if (this.feed === null && concernsOrchestrator(events)) this.feed = new Feed(this.replica.machine);
+    this.feed?.note(events);
+    if (this.feed?.isEmpty === false) this.schedule();
+  }
+
+  private reset(): void {
+    const { machine } = this.replica;
+    for (const owner of this.mirror.owners()) this.unreported.add(owner);
+    this.mirror = new Mirror();
+    this.revisions.clear();
+    this.latest = machine.revision;
+    this.feed = isInUse(machine) ? new Feed(machine) : null;
+    this.schedule();
+  }
+
+  private catchUp(limit: number): void {
+    if (this.feed === null || this.feed.isEmpty) return;
+    const { machine } = this.replica;
+    for (const owner of this.mirror.apply(this.feed.take(machine, limit)).owners) {
+      this.unreported.add(owner);
+      this.latest = machine.revision;
+      if (this.mirror.record(owner) === null) this.revisions.delete(owner);
+      else this.revisions.set(owner, machine.revision);
+    }
+  }
+
+  private schedule(): void {
+    if (this.scheduled) return;
+    this.scheduled = true;
+    this.timers.soon(() => {
+      this.scheduled = false;
+      this.catchUp(SLICE);
+      if (this.feed?.isEmpty === false) return this.schedule();
+      const owners = this.unreported;
+      this.unreported = new Set();
+      if (owners.size > 0) for (const listener of this.listeners) listener(owners);
+    });
+  }
+}

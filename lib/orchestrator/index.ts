@@ -1,0 +1,7 @@
+/** The built-in framework as the rest of a master uses it. */
+export { orchestratorHandlers, type ApiParts } from './api/handlers.js';
+export { ownerOf, splitOwner, type Owner } from './engine/records.js';
+export type { World } from './engine/world.js';
+export { OrchestratorHost } from './host/host.js';
+export { OrchestratorView } from './host/view.js';
+export { serviceNames, serviceView, type ServiceView } from './services/view.js';

@@ -1,0 +1,21 @@
+import type { FrameworkId } from '../../base/index.js';
+import type { State } from '../state.js';
+import type { Refusal, Turn } from '../turn.js';
+
+/** The framework that runs services and jobs. Only the leader subscribes it, and it is never torn down. */
+export const ORCHESTRATOR_ID: FrameworkId = 'tepui-orchestrator' as FrameworkId;
+
+/** Members below this command level know no such framework. */
+const LEVEL_OF_ORCHESTRATOR = 12;
+
+export function isOrchestrator(state: State, frameworkId: FrameworkId): boolean {
+  return frameworkId === ORCHESTRATOR_ID && state.cluster.lowestCommandLevel >= LEVEL_OF_ORCHESTRATOR;
+}
+
+/** Why a subscription that was proposed in `term` does not count; null if it does. */
+export function termFault(state: State, turn: Turn, frameworkId: FrameworkId, term: number): Refusal | null {
+  if (term !== 0 && term !== turn.term)
+    return { code: 'NOT_LEADER', message: `the subscription is of term ${term}; this is term ${turn.term}` };
+  if (term !== 0 || !isOrchestrator(state, frameworkId)) return null;
+  return { code: 'INVALID_ARGUMENT', message: `${frameworkId} is the id of the built-in framework; use another` };
+}
