@@ -39,6 +39,7 @@ import { FolderSize } from './folder-size.js';
 import { fileLogger, type FileLogger } from './logging.js';
 import { MasterKeys } from './master-keys.js';
 import { loadMasterModules } from './modules.js';
+import { makeOrchestrator, type Orchestrator } from './orchestrator.js';
 import { checkPortsFree } from './ports.js';
 import { completeExchange } from './offline/place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
@@ -198,7 +199,8 @@ class MasterProcess {
       this.protection.answerAgent,
     );
     const backups = this.makeBackups(disk, replica);
-    const door = this.makeDoor(replica, master, agents, backups, space);
+    const orchestrator = makeOrchestrator(replica, master, agents, logger);
+    const door = this.makeDoor(replica, master, agents, orchestrator, backups, space);
     await replica.start();
     this.stops.push(() => replica.stop());
     this.stops.push(this.protection.start());
@@ -206,6 +208,7 @@ class MasterProcess {
     this.stops.push(() => master.stop());
     agents.start();
     this.stops.push(() => agents.stop());
+    this.stops.push(orchestrator.start());
     await door.start();
     this.stops.push(() => door.stop());
     const zookeeper = this.makeZooKeeperDoor(replica, disk);
@@ -314,6 +317,7 @@ class MasterProcess {
     replica: Member,
     master: Master,
     agents: AgentService,
+    orchestrator: Orchestrator,
     backups: BackupSource,
     space: SpaceWatch,
   ): GrpcDoor {
@@ -335,6 +339,7 @@ class MasterProcess {
         replica,
         master,
         agents,
+        orchestrator,
         protection: this.protection,
         logger: this.logger,
       }),

@@ -129,8 +129,9 @@ export class MemberScheduler implements SchedulerService {
 
   // -------------------------------------------------------------------------------------------- from the door
 
-  connect(sink: SchedulerSink, access: Access = FULL_ACCESS): SchedulerConnection {
+  connect(sink: SchedulerSink, access: Access = FULL_ACCESS, term: number = 0): SchedulerConnection {
     const stream = this.open('', sink, access);
+    stream.term = term;
     return {
       request: (request) => this.request(stream, request),
       drained: () => stream.drained(),

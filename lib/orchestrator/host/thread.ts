@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import { FULL_ACCESS } from '../../auth/index.js';
 import { TepuiError, type Logger, type SessionId, type Timers } from '../../base/index.js';
 import type { Answer, CoordinationService } from '../../coordination/index.js';
 import type { AgentService } from '../../master/agents/index.js';
@@ -93,7 +94,7 @@ export class Thread {
   private stream(stream: number): SchedulerConnection {
     const connection =
       this.streams.get(stream) ??
-      this.parts.scheduler.connectInTerm(this.term, {
+      this.parts.scheduler.connect({
         send: (reply) => {
           this.send({ kind: 'reply', stream, reply });
           return true;
@@ -102,7 +103,7 @@ export class Thread {
           const fault = faultOf(error ?? new TepuiError('UNREACHABLE', 'the master ended the stream'));
           this.send({ kind: 'ended', stream, fault });
         },
-      });
+      }, FULL_ACCESS, this.term);
     this.streams.set(stream, connection);
     return connection;
   }

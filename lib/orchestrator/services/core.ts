@@ -71,7 +71,7 @@ function remove(pass: Pass, desired: DesiredService | null): Step {
     const slots = records.slots().filter((slot) => slot.target !== undefined && holdingOf(pass.world, slot).all.length > 0);
     pass.write(
       ...keys.map((key) => ({ key, value: null })),
-      ...slots.map(({ target: _, ...slot }) => ({ key: records.keyOf('slot', slot.ordinal), value: slot })),
+      ...slots.map((slot) => ({ key: records.keyOf('slot', slot.ordinal), value: { ...slot, target: undefined } })),
     );
   }
   return pass.finish();

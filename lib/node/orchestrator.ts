@@ -1,0 +1,31 @@
+import { SYSTEM } from '../client/internal.js';
+import { CoordinationService } from '../coordination/index.js';
+import { OrchestratorHost, OrchestratorView, type ApiParts } from '../orchestrator/index.js';
+import type { AgentService } from '../master/agents/index.js';
+import type { Logger } from '../base/index.js';
+import type { Master } from '../master/index.js';
+import type { Replica } from '../replica/index.js';
+
+export interface Orchestrator extends ApiParts {
+  /** Once the replica and the master have started. Returns its stop. */
+  start(): () => void;
+}
+
+/** The view of services and jobs that every master has, and the thread that the leader runs. */
+export function makeOrchestrator(replica: Replica, master: Master, agents: AgentService, logger: Logger): Orchestrator {
+  const { clock, timers, random } = SYSTEM;
+  const view = new OrchestratorView(replica, timers);
+  const sessions = new CoordinationService(replica, random, master.liveness);
+  const { scheduler } = master;
+  const host = new OrchestratorHost({ replica, scheduler, sessions, relay: agents.relay, timers, logger });
+  return {
+    replica,
+    view,
+    clock,
+    timers,
+    start() {
+      const stops = [view.start(), host.start()];
+      return () => stops.forEach((stop) => stop());
+    },
+  };
+}
