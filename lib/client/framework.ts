@@ -6,7 +6,18 @@ import { checkAddresses, systemPorts, type Ports } from './connection.js';
 import { Deferred } from './deferred.js';
 import { Endpoints } from './endpoints.js';
 import { frameworkInfo, type FrameworkHandlers, type FrameworkOptions } from './framework-options.js';
-import type { Call, Event, Filters, FrameworkInfo, OfferConstraints, OfferFilters, Operation, OperationStatus, TaskInfo, TaskStatus } from './mesos.js';
+import type {
+  Call,
+  Event,
+  Filters,
+  FrameworkInfo,
+  OfferConstraints,
+  OfferFilters,
+  Operation,
+  OperationStatus,
+  TaskInfo,
+  TaskStatus,
+} from './mesos.js';
 import { Subscription } from './subscription.js';
 import { SuppressedRoles } from './suppressed-roles.js';
 import { UpdateDesk } from './updates.js';
@@ -190,7 +201,10 @@ export class Framework {
   }
 
   /** Changes the roles that get offers, and their `offerFilters`. Tasks in other roles keep running. */
-  async setRoles(roles: readonly string[], offerFilters: Readonly<Record<string, OfferFilters>> = {}): Promise<Accepted> {
+  async setRoles(
+    roles: readonly string[],
+    offerFilters: Readonly<Record<string, OfferFilters>> = {},
+  ): Promise<Accepted> {
     const info = { ...this.info, roles, offer_filters: offerFilters };
     const accepted = await this.call({
       type: 'UPDATE_FRAMEWORK',

@@ -12,7 +12,12 @@ export interface Orchestrator extends ApiParts {
 }
 
 /** The view of services and jobs that every master has, and the thread that the leader runs. */
-export function makeOrchestrator(replica: Replica, master: Master, agents: AgentService, logger: Logger): Orchestrator {
+export function makeOrchestrator(
+  replica: Replica,
+  master: Master,
+  agents: AgentService,
+  logger: Logger,
+): Orchestrator {
   const { clock, timers, random } = SYSTEM;
   const view = new OrchestratorView(replica, timers);
   const sessions = new CoordinationService(replica, random, master.liveness);

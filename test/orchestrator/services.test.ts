@@ -6,7 +6,14 @@ import { ServiceClient, WEB_SERVER, bodyOf } from './support/service-client.js';
 const SMALL = { cpus: 0.01, mem: 16 };
 
 function web(name: string, more: Partial<ServiceInput> = {}): ServiceInput {
-  return { name, ...SMALL, command: WEB_SERVER, ports: ['http'], health: { path: '/health', interval: 0.1 }, ...more };
+  return {
+    name,
+    ...SMALL,
+    command: WEB_SERVER,
+    ports: ['http'],
+    health: { path: '/health', interval: 0.1 },
+    ...more,
+  };
 }
 
 describe('services on a real cluster', () => {
@@ -24,7 +31,8 @@ describe('services on a real cluster', () => {
   });
 
   it('the orchestrator subscribes only once a service exists', async () => {
-    const names = async (): Promise<string[]> => (await client.operator.frameworks()).items.map(({ name }) => name);
+    const names = async (): Promise<string[]> =>
+      (await client.operator.frameworks()).items.map(({ name }) => name);
     assert.deepEqual(await names(), []);
     await client.apply({ name: 'first', ...SMALL, command: 'exec sleep 600' });
     await client.healthy('first');
@@ -37,9 +45,15 @@ describe('services on a real cluster', () => {
     const first = await client.healthy('shop/web');
     assert.deepEqual(await Promise.all(first.instances.map(bodyOf)), ['one', 'one']);
     await client.apply(web('shop/web', { instances: 2, env: { BODY: 'two' } }));
-    assert.deepEqual(await Promise.all((await client.healthy('shop/web')).instances.map(bodyOf)), ['two', 'two']);
+    assert.deepEqual(await Promise.all((await client.healthy('shop/web')).instances.map(bodyOf)), [
+      'two',
+      'two',
+    ]);
     assert.equal((await client.call('undoService', { name: 'shop/web' })).version, 3);
-    assert.deepEqual(await Promise.all((await client.healthy('shop/web')).instances.map(bodyOf)), ['one', 'one']);
+    assert.deepEqual(await Promise.all((await client.healthy('shop/web')).instances.map(bodyOf)), [
+      'one',
+      'one',
+    ]);
     await client.remove('shop/web');
   });
 });

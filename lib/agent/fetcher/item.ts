@@ -4,7 +4,9 @@ import type { mesos } from '../../wire/index.js';
 export type Uri = NonNullable<mesos.CommandInfo['uris']>[number];
 
 export type Source =
-  { readonly kind: 'file'; readonly path: string } | { readonly kind: 'http'; readonly url: string } | { readonly kind: 'data'; readonly base64: string };
+  | { readonly kind: 'file'; readonly path: string }
+  | { readonly kind: 'http'; readonly url: string }
+  | { readonly kind: 'data'; readonly base64: string };
 
 /** `tar` may be compressed; a `gzip` file holds a single file. */
 export type Archive =

@@ -46,8 +46,12 @@ export function planApply(situation: Situation, application: Application): Plann
     if (stored !== undefined) checkWrite(access, stored.spec);
     checkRun(access, spec);
     if (expectedVersion !== undefined && expectedVersion !== (before?.version ?? 0))
-      throw new TepuiError('BAD_VERSION', `${spec.kind} ${spec.name} has version ${before?.version ?? 0}, not ${expectedVersion}`);
-    if (canonicalJson(spec) !== canonicalJson(before?.spec ?? null)) faults.push(...faultsOf(spec, stored?.spec ?? null, agents));
+      throw new TepuiError(
+        'BAD_VERSION',
+        `${spec.kind} ${spec.name} has version ${before?.version ?? 0}, not ${expectedVersion}`,
+      );
+    if (canonicalJson(spec) !== canonicalJson(before?.spec ?? null))
+      faults.push(...faultsOf(spec, stored?.spec ?? null, agents));
   }
   const removed = removals(situation, application, given);
   faults.push(...KINDS.flatMap((kind) => dependencyFaults(world, kind, given, removed)));
@@ -69,11 +73,17 @@ function standing(world: World, owner: Owner): Desired<Spec> | null {
 }
 
 /** Pruning leaves alone what the caller may not write. */
-function removals({ world, access }: Situation, { remove, prune, manager }: Application, given: ReadonlyMap<Owner, Spec>): Owner[] {
+function removals(
+  { world, access }: Situation,
+  { remove, prune, manager }: Application,
+  given: ReadonlyMap<Owner, Spec>,
+): Owner[] {
   const named = remove.map(({ kind, name }) => {
-    if (kind !== 'service' && kind !== 'job') throw new TepuiError('INVALID_ARGUMENT', 'remove: kind must be service or job');
+    if (kind !== 'service' && kind !== 'job')
+      throw new TepuiError('INVALID_ARGUMENT', 'remove: kind must be service or job');
     const owner = ownerOf(kind, name);
-    if (given.has(owner)) throw new TepuiError('INVALID_ARGUMENT', `${kind} ${name}: name: it is both applied and removed`);
+    if (given.has(owner))
+      throw new TepuiError('INVALID_ARGUMENT', `${kind} ${name}: name: it is both applied and removed`);
     return owner;
   });
   const pruned = (prune ? world.owners().sort() : []).filter((owner) => {
@@ -87,7 +97,12 @@ function removals({ world, access }: Situation, { remove, prune, manager }: Appl
   return owners;
 }
 
-function dependencyFaults(world: World, kind: Kind, given: ReadonlyMap<Owner, Spec>, removed: readonly Owner[]): string[] {
+function dependencyFaults(
+  world: World,
+  kind: Kind,
+  given: ReadonlyMap<Owner, Spec>,
+  removed: readonly Owner[],
+): string[] {
   const isOfKind = (owner: Owner): boolean => splitOwner(owner).kind === kind;
   const touched = [...given.keys(), ...removed].filter(isOfKind);
   if (touched.length === 0) return [];
@@ -111,12 +126,22 @@ function planSpec({ world, nowMs }: Situation, spec: Spec, manager: string): Pla
     writes,
   });
   if (before_json === after_json)
-    return planned('none', before!.version, before!.manager === manager ? [] : [{ key, value: { ...before, manager } }]);
+    return planned(
+      'none',
+      before!.version,
+      before!.manager === manager ? [] : [{ key, value: { ...before, manager } }],
+    );
   if (before !== null && isScaling(before.spec, spec))
     return planned('scale', before.version, [{ key, value: { ...before, spec, manager, updatedMs: nowMs } }]);
   const [action, version] = [before === null ? 'create' : 'update', (stored?.version ?? 0) + 1];
   if (spec.kind === 'job') {
-    const value: Desired<Spec> = { spec, version, manager, createdMs: before?.createdMs ?? nowMs, updatedMs: nowMs };
+    const value: Desired<Spec> = {
+      spec,
+      version,
+      manager,
+      createdMs: before?.createdMs ?? nowMs,
+      updatedMs: nowMs,
+    };
     return planned(action, version, [{ key, value }]);
   }
   const records = new ServiceRecords(world, name);
@@ -136,7 +161,14 @@ function planRemoval({ world, nowMs }: Situation, owner: Owner): Planned {
   const before = standing(world, owner)!;
   const { version, spec } = before;
   return {
-    change: { ...splitOwner(owner), action: 'delete', version, before_json: canonicalJson(spec), after_json: '', restarts: false },
+    change: {
+      ...splitOwner(owner),
+      action: 'delete',
+      version,
+      before_json: canonicalJson(spec),
+      after_json: '',
+      restarts: false,
+    },
     writes: [{ key: owner, value: { ...before, deleted: true, updatedMs: nowMs } }],
   };
 }

@@ -20,26 +20,43 @@ export function deleteWrites(situation: Situation, request: api.DeleteServiceReq
   const slots = request.delete_volumes ? records.slots() : [];
   const desired = name.includes('#') ? null : records.desired();
   if (desired === null && slots.length === 0) throw unknownService(name);
-  for (const { role } of [...slots, ...(desired === null ? [] : [desired.spec])]) access.check('service.write', { role, name });
-  const removal = planApply(situation, { specs: [], remove: [{ kind: 'service', name }], prune: false, manager: '' });
-  return [...removal.flatMap(({ writes }) => writes), ...slots.flatMap((slot) => releaseWrites(records, slot))];
+  for (const { role } of [...slots, ...(desired === null ? [] : [desired.spec])])
+    access.check('service.write', { role, name });
+  const removal = planApply(situation, {
+    specs: [],
+    remove: [{ kind: 'service', name }],
+    prune: false,
+    manager: '',
+  });
+  return [
+    ...removal.flatMap(({ writes }) => writes),
+    ...slots.flatMap((slot) => releaseWrites(records, slot)),
+  ];
 }
 
-export function scaleWrites({ world, access, nowMs }: Situation, { name, instances }: api.ScaleServiceRequest): Write[] {
+export function scaleWrites(
+  { world, access, nowMs }: Situation,
+  { name, instances }: api.ScaleServiceRequest,
+): Write[] {
   const { records, desired } = findService(world, access, 'service.write', name);
   return scaled(records, desired, instances, nowMs);
 }
 
 function scaled(records: ServiceRecords, desired: DesiredService, instances: number, nowMs: number): Write[] {
   const { autoscale, name } = desired.spec;
-  if (desired.spec.instances === 'per-agent') invalid(`service ${name} runs one instance per agent, and cannot be scaled`);
+  if (desired.spec.instances === 'per-agent')
+    invalid(`service ${name} runs one instance per agent, and cannot be scaled`);
   if (autoscale !== undefined && instances !== 0 && (instances < autoscale.min || instances > autoscale.max))
-    invalid(`service ${name} scales itself from ${autoscale.min} to ${autoscale.max} instances; change autoscale in its spec`);
+    invalid(
+      `service ${name} scales itself from ${autoscale.min} to ${autoscale.max} instances; change autoscale in its spec`,
+    );
   const spec = parseSpec({ ...desired.spec, instances });
   const status = records.status();
   const overruled = status !== null && status.autoscale !== null && status.autoscale.count !== instances;
   return [
-    ...(instances === desired.spec.instances ? [] : [{ key: records.key, value: { ...desired, spec, updatedMs: nowMs } }]),
+    ...(instances === desired.spec.instances
+      ? []
+      : [{ key: records.key, value: { ...desired, spec, updatedMs: nowMs } }]),
     ...(overruled ? [{ key: records.statusKey, value: { ...status, autoscale: null } }] : []),
   ];
 }
@@ -57,12 +74,21 @@ export function undoWrites(situation: Situation, { name, version }: api.UndoServ
   const stable = records.status()?.stable?.version ?? desired.version;
   // The version before an automatic rollback is the one that failed.
   const previous = versions.find(
-    (one) => one.version < desired.version && (desired.rollback === undefined || (one.version !== desired.rollback.of && one.hash !== desired.hash)),
+    (one) =>
+      one.version < desired.version &&
+      (desired.rollback === undefined || (one.version !== desired.rollback.of && one.hash !== desired.hash)),
   );
-  const target = version !== 0 ? records.version(version) : stable !== desired.version && desired.rollback === undefined ? records.version(stable) : (previous ?? null);
+  const target =
+    version !== 0
+      ? records.version(version)
+      : stable !== desired.version && desired.rollback === undefined
+        ? records.version(stable)
+        : (previous ?? null);
   if (target === null) {
     const kept = versions.map((one) => one.version).join(', ');
-    invalid(`service ${records.name} has no ${version === 0 ? 'earlier version' : `version ${version}`}; it has ${kept}`);
+    invalid(
+      `service ${records.name} has no ${version === 0 ? 'earlier version' : `version ${version}`}; it has ${kept}`,
+    );
   }
   const next = revertedTo(target, desired);
   checkRun(situation.access, next.spec);
@@ -84,12 +110,20 @@ export function killWrites({ world, access, nowMs }: Situation, request: api.Kil
   const { records, desired } = findService(world, access, 'service.write', request.name);
   const { spec } = desired;
   const wanted = request.instance;
-  const instance = records.instances().find(({ id, taskIds, ordinal }) => [id, ...taskIds, ordinal?.toString()].includes(wanted));
-  const slot = records.slots().find(({ ordinal }) => ordinal === instance?.ordinal || String(ordinal) === wanted);
-  if (request.scale && spec.stateful) invalid('a stateful service shrinks from its highest ordinal; scale it instead');
+  const instance = records
+    .instances()
+    .find(({ id, taskIds, ordinal }) => [id, ...taskIds, ordinal?.toString()].includes(wanted));
+  const slot = records
+    .slots()
+    .find(({ ordinal }) => ordinal === instance?.ordinal || String(ordinal) === wanted);
+  if (request.scale && spec.stateful)
+    invalid('a stateful service shrinks from its highest ordinal; scale it instead');
   if (request.replace && slot !== undefined) return releaseWrites(records, slot);
   if (instance === undefined)
-    throw new TepuiError('UNKNOWN_TASK', `service ${records.name} has no instance ${JSON.stringify(wanted.slice(0, 200))}`);
+    throw new TepuiError(
+      'UNKNOWN_TASK',
+      `service ${records.name} has no instance ${JSON.stringify(wanted.slice(0, 200))}`,
+    );
   if (instance.killAtMs !== undefined) return [];
   const killAtMs = nowMs + (instance.readyMs === undefined ? 0 : Math.round(spec.drainDelay * 1000));
   const count = records.status()?.autoscale?.count ?? Number(spec.instances);

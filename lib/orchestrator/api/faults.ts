@@ -55,14 +55,19 @@ function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
     return [`role: cannot change from ${before.role}, for which the instances are reserved; ${remedy}`];
   return spec.volumes.flatMap(({ path, size }, i) => {
     const was = before.volumes.find((one) => one.path === path)?.size ?? size;
-    return was === size ? [] : `volumes.${i}.size: cannot change from ${was} MB; add a volume with another path`;
+    return was === size
+      ? []
+      : `volumes.${i}.size: cannot change from ${was} MB; add a volume with another path`;
   });
 }
 
 /** A cluster without agents takes any size, and a spec may keep the size that it has. */
 function sizeFaults(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): string[] {
   const needsOf = (one: Spec): ReturnType<typeof demandOf> =>
-    add(demandOf(one), scalars({ disk: one.kind === 'job' ? 0 : one.volumes.reduce((sum, { size }) => sum + size, 0) }));
+    add(
+      demandOf(one),
+      scalars({ disk: one.kind === 'job' ? 0 : one.volumes.reduce((sum, { size }) => sum + size, 0) }),
+    );
   const needs = agents.length === 0 ? [] : needsOf(spec);
   return needs.flatMap(({ name }) => {
     const wanted = quantityOf(needs, name);
@@ -88,7 +93,11 @@ function launchFaults(spec: Spec): string[] {
   const ports = (requestOf(spec).ports ?? []).map((port, i) => port || 65_535 - i);
   const grant = { agent: SAMPLE_AGENT, role: spec.role, ports, take: <T>(wanted: T): T => wanted };
   // Templates were rendered when the spec was read; here they would only cost time.
-  const plain = { ...spec, files: [], ...(spec.kind === 'service' && { sidecars: spec.sidecars.map((one) => ({ ...one, files: [] })) }) };
+  const plain = {
+    ...spec,
+    files: [],
+    ...(spec.kind === 'service' && { sidecars: spec.sidecars.map((one) => ({ ...one, files: [] })) }),
+  };
   try {
     const { launch, launch_group: group } = launchOperation(plain, grant, { id: 'sample' });
     for (const task of launch?.task_infos ?? []) acceptTaskOf(task, ORCHESTRATOR_ID);

@@ -11,7 +11,14 @@ import { ServiceRecords } from '../services/records.js';
 import { serviceNames, serviceView, waitingOf } from '../services/view.js';
 import { canonicalJson, parseSpec, type Spec } from '../spec/index.js';
 import { planApply, type Application, type Planned, type Situation } from './apply.js';
-import { deleteWrites, killWrites, promoteWrites, restartWrites, scaleWrites, undoWrites } from './changes.js';
+import {
+  deleteWrites,
+  killWrites,
+  promoteWrites,
+  restartWrites,
+  scaleWrites,
+  undoWrites,
+} from './changes.js';
 import { findService } from './rights.js';
 
 const DEFAULT_WAIT_MS = 5_000;
@@ -31,7 +38,9 @@ export interface ApiParts {
 export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMethods> {
   const { replica, view } = parts;
   const change =
-    <Request extends api.ServiceName>(writesOf: (situation: Situation, request: Request) => readonly Write[]) =>
+    <Request extends api.ServiceName>(
+      writesOf: (situation: Situation, request: Request) => readonly Write[],
+    ) =>
     async (request: Request, { access }: Caller): Promise<api.ServiceChange> => {
       let version = 0;
       const index = await commitWrites(parts, access, (situation) => {
@@ -59,14 +68,19 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         .map((name) => serviceView(world, name)!)
         .filter(({ spec: { role, name } }) => access.allows('service.read', { role, name }))
         .map(({ spec, status }) =>
-          request.details ? { ...status, spec_json: canonicalJson(spec) } : { ...status, spec_json: '', instances: [] },
+          request.details
+            ? { ...status, spec_json: canonicalJson(spec) }
+            : { ...status, spec_json: '', instances: [] },
         );
       return { services, index: replica.machine.revision };
     },
 
     async getService(request, { access }) {
       const world = await changedWorld(parts, request, ownerOf('service', request.name.replace(/^\//, '')));
-      const { spec, status } = serviceView(world, findService(world, access, 'service.read', request.name).records.name)!;
+      const { spec, status } = serviceView(
+        world,
+        findService(world, access, 'service.read', request.name).records.name,
+      )!;
       return { service: { ...status, spec_json: canonicalJson(spec) }, index: replica.machine.revision };
     },
 
@@ -97,7 +111,10 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         access.check(`${kind}.read`, { role: desired.value.spec.role, name });
         return { kind, waiting: waitingOf(world, owner) };
       }
-      throw new TepuiError('UNKNOWN_SERVICE', `there is no ${request.kind || 'service or job'} ${JSON.stringify(name.slice(0, 200))}`);
+      throw new TepuiError(
+        'UNKNOWN_SERVICE',
+        `there is no ${request.kind || 'service or job'} ${JSON.stringify(name.slice(0, 200))}`,
+      );
     },
   };
 }
@@ -111,7 +128,10 @@ export function commitWrites(
   return updateRecords(replica, (machine) => {
     const world = view.world();
     // The view knows no agents before the first service or job exists.
-    const agents = world.owners().length > 0 ? world.agents() : machine.agents.list().flatMap(({ agentId }) => agentFacts(machine, agentId) ?? []);
+    const agents =
+      world.owners().length > 0
+        ? world.agents()
+        : machine.agents.list().flatMap(({ agentId }) => agentFacts(machine, agentId) ?? []);
     return writesOf({ world, agents, access, nowMs: clock.wallMs() }).map(({ key, value }) => ({
       namespace: NAMESPACE,
       key,
@@ -126,7 +146,10 @@ async function apply(parts: ApiParts, access: Access, request: api.ApplyRequest)
   if (request.specs.length + remove.length > SPECS_PER_APPLY)
     throw new TepuiError('TOO_LARGE', `one apply takes ${SPECS_PER_APPLY} services and jobs; split it`);
   if (manager.length > LONGEST_MANAGER)
-    throw new TepuiError('INVALID_ARGUMENT', `manager has ${manager.length} characters; the limit is ${LONGEST_MANAGER}`);
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `manager has ${manager.length} characters; the limit is ${LONGEST_MANAGER}`,
+    );
   const specs: Application['specs'][number][] = [];
   for (const { json, expected_version: expectedVersion } of request.specs) {
     if (specs.push({ spec: parseSpec(json), expectedVersion }) % SPECS_PER_TURN === 0)

@@ -16,7 +16,8 @@ export function checkRun(access: Access, spec: Spec): void {
     checkLaunch(access, {
       role: spec.role,
       user,
-      privileged: privileged || capabilities !== undefined || mounts.some(({ source }) => source.startsWith('/')),
+      privileged:
+        privileged || capabilities !== undefined || mounts.some(({ source }) => source.startsWith('/')),
       secrets: Object.values(secrets),
     });
   }
@@ -34,7 +35,10 @@ export function findService(
   if (desired === null) throw unknownService(name);
   access.check(action, { role: desired.spec.role, name: records.name });
   if (action === 'service.write' && desired.deleted === true)
-    throw new TepuiError('UNKNOWN_SERVICE', `service ${records.name} is being deleted; apply it again to keep it`);
+    throw new TepuiError(
+      'UNKNOWN_SERVICE',
+      `service ${records.name} is being deleted; apply it again to keep it`,
+    );
   return { records, desired };
 }
 

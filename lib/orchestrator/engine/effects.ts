@@ -81,13 +81,11 @@ export function acknowledge(ports: EnginePorts, status: mesos.TaskStatus): void 
 
 function commit(ports: EnginePorts, world: World, writes: readonly Write[]): Promise<TepuiError | null> {
   const latest = new Map(writes.map(({ key, value }) => [key, value]));
-  const encoded = [...latest].map(
-    ([key, value]): EncodedWrite => ({
-      key,
-      expectedVersion: world.record(key)?.version ?? 0,
-      value: value && encodeRecord(value),
-    }),
-  );
+  const encoded = [...latest].map(([key, value]): EncodedWrite => ({
+    key,
+    expectedVersion: world.record(key)?.version ?? 0,
+    value: value && encodeRecord(value),
+  }));
   return encoded.length === 0 ? Promise.resolve(null) : errorOf(ports.write(encoded));
 }
 

@@ -151,7 +151,8 @@ export class Engine {
 
   private wantedRoles(): Set<string> {
     const roles = new Set<string>();
-    for (const { wants = [] } of this.wanting.values()) for (const { request } of wants) roles.add(request.role);
+    for (const { wants = [] } of this.wanting.values())
+      for (const { request } of wants) roles.add(request.role);
     return roles;
   }
 
@@ -159,7 +160,9 @@ export class Engine {
     const demands = [...this.wanting]
       .filter(([owner]) => this.agenda.isSettled(owner))
       .map(([owner, step]): Demand => ({ owner, step, alone: this.suspects.has(owner) }));
-    return demands.length === 0 ? { matches: [], unmet: [] } : match(this.world, demands, offers, this.budgets);
+    return demands.length === 0
+      ? { matches: [], unmet: [] }
+      : match(this.world, demands, offers, this.budgets);
   }
 
   private perform(plans: Map<Owner, Plan>, matches: readonly Match[]): void {
@@ -186,7 +189,10 @@ export class Engine {
     carryOut(this.ports, this.world, plans, launches, (owner, outcome) => {
       if (!outcome.committed) this.keepUpdates(owner, plans.get(owner)!.updates);
       const message = faults.get(owner);
-      this.finished(owner, message === undefined ? outcome : { ...outcome, refusal: { message, shared: false } });
+      this.finished(
+        owner,
+        message === undefined ? outcome : { ...outcome, refusal: { message, shared: false } },
+      );
     });
   }
 
@@ -212,7 +218,8 @@ export class Engine {
     // What is left of the offers that are used comes back, and may be enough for the others.
     if (matches.length > 0) return this.perform(new Map(), matches);
     const byOwner = new Map<Owner, Unmet[]>();
-    for (const one of unmet) if (roles.has(one.role)) byOwner.set(one.owner, [...(byOwner.get(one.owner) ?? []), one]);
+    for (const one of unmet)
+      if (roles.has(one.role)) byOwner.set(one.owner, [...(byOwner.get(one.owner) ?? []), one]);
     const plans = new Map<Owner, Plan>();
     for (const [owner, all] of byOwner) {
       const kills = all.flatMap(({ victims }) => victims);

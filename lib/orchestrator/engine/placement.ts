@@ -188,7 +188,8 @@ export function footprintOf(resources: Resources): Pick<PlacedTask, 'cpus' | 'me
   for (const { name, amount } of resources) {
     if (amount.type === 'SCALAR') scalars[name] = quantityOf(resources, name) / 1000;
     else if (amount.type === 'RANGES' && name === 'ports')
-      for (const { begin, end } of amount.ranges) for (let port = begin; port <= end; port++) ports.push(port);
+      for (const { begin, end } of amount.ranges)
+        for (let port = begin; port <= end; port++) ports.push(port);
   }
   const { cpus = 0, mem: memMb = 0, ...others } = scalars;
   return { cpus, memMb, scalars: others, ports };

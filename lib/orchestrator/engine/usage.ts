@@ -46,7 +46,10 @@ export class UsageSampler {
     for (const [id, { seconds, cpuSeconds, memMb }] of samples) {
       const before = this.samples.get(id);
       if (before === undefined || !(seconds > before.seconds)) continue;
-      usages.set(id, { cpus: Math.max(0, cpuSeconds - before.cpuSeconds) / (seconds - before.seconds), memMb });
+      usages.set(id, {
+        cpus: Math.max(0, cpuSeconds - before.cpuSeconds) / (seconds - before.seconds),
+        memMb,
+      });
     }
     this.samples = samples;
     this.timer = null;

@@ -40,7 +40,8 @@ export class OrchestratorHost {
     const { replica, logger } = this.parts;
     const { kind, term } = replica.leadership();
     if (kind !== 'leading' || (this.thread !== null && this.thread.term !== term)) this.halt();
-    if (kind !== 'leading' || this.thread !== null || this.pause !== null || !isInUse(replica.machine)) return;
+    if (kind !== 'leading' || this.thread !== null || this.pause !== null || !isInUse(replica.machine))
+      return;
     this.thread = new Thread(this.parts, term, (error) => {
       logger.error({ why: error.stack ?? String(error) }, 'the orchestrator failed, and is started again');
       this.restart(RESTART_MS);

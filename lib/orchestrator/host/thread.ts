@@ -56,7 +56,8 @@ export class Thread {
   }
 
   private receive(message: ToMaster): void {
-    if (message.kind === 'log') this.parts.logger[message.level](message.fields, `orchestrator: ${message.message}`);
+    if (message.kind === 'log')
+      this.parts.logger[message.level](message.fields, `orchestrator: ${message.message}`);
     else if (message.kind === 'request') this.stream(message.stream).request(message.request);
     else if (message.kind === 'cancel') {
       this.streams.get(message.stream)?.closed();
@@ -88,22 +89,27 @@ export class Thread {
       return all.filter(({ framework_id }) => framework_id?.value === ORCHESTRATOR_ID);
     },
     openSession: ({ timeoutMs }) => settle((done) => this.parts.sessions.openSession(timeoutMs, done)),
-    closeSession: ({ session }) => settle((done) => this.parts.sessions.closeSession(session as SessionId, done)),
+    closeSession: ({ session }) =>
+      settle((done) => this.parts.sessions.closeSession(session as SessionId, done)),
   };
 
   private stream(stream: number): SchedulerConnection {
     const connection =
       this.streams.get(stream) ??
-      this.parts.scheduler.connect({
-        send: (reply) => {
-          this.send({ kind: 'reply', stream, reply });
-          return true;
+      this.parts.scheduler.connect(
+        {
+          send: (reply) => {
+            this.send({ kind: 'reply', stream, reply });
+            return true;
+          },
+          end: (error) => {
+            const fault = faultOf(error ?? new TepuiError('UNREACHABLE', 'the master ended the stream'));
+            this.send({ kind: 'ended', stream, fault });
+          },
         },
-        end: (error) => {
-          const fault = faultOf(error ?? new TepuiError('UNREACHABLE', 'the master ended the stream'));
-          this.send({ kind: 'ended', stream, fault });
-        },
-      }, FULL_ACCESS, this.term);
+        FULL_ACCESS,
+        this.term,
+      );
     this.streams.set(stream, connection);
     return connection;
   }

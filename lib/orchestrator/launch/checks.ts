@@ -45,5 +45,7 @@ function readinessCheckOf(check: ReadinessCheck, portOf: PortOf): mesos.CheckInf
   const common = periodsOf(check);
   if (command !== undefined) return { ...common, type: 'COMMAND', command: { command: commandOf(command) } };
   const port = portOf(check.port);
-  return type === 'tcp' ? { ...common, type: 'TCP', tcp: { port } } : { ...common, type: 'HTTP', http: { port, path } };
+  return type === 'tcp'
+    ? { ...common, type: 'TCP', tcp: { port } }
+    : { ...common, type: 'HTTP', http: { port, path } };
 }

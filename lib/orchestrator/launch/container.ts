@@ -31,13 +31,20 @@ export function podContainer(one: ContainerSpec, volumePaths: readonly string[])
   const volumes = mounts.map((mount): mesos.Volume => {
     const { host_path: _, ...volume } = hostVolume(mount);
     if (mount.source.startsWith('/')) return hostVolume(mount);
-    return { ...volume, source: { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path: mount.source } } };
+    return {
+      ...volume,
+      source: { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path: mount.source } },
+    };
   });
   if (one.image !== undefined) return imageContainer(one, one.image, volumes);
   return volumes.length === 0 ? null : { type: 'MESOS', volumes };
 }
 
-function imageContainer(one: ContainerSpec, image: string, volumes: readonly mesos.Volume[]): mesos.ContainerInfo {
+function imageContainer(
+  one: ContainerSpec,
+  image: string,
+  volumes: readonly mesos.Volume[],
+): mesos.ContainerInfo {
   const capabilities = one.capabilities?.map((name) => name.replace(/^CAP_/, '') as Capability);
   return {
     type: 'DOCKER',

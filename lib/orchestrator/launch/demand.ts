@@ -19,7 +19,9 @@ export function demandOf(spec: Spec): Resources {
 }
 
 export function portResources(ports: readonly number[]): Resources {
-  return normalize(ports.map((port) => makeResource('ports', { type: 'RANGES', ranges: [{ begin: port, end: port }] })));
+  return normalize(
+    ports.map((port) => makeResource('ports', { type: 'RANGES', ranges: [{ begin: port, end: port }] })),
+  );
 }
 
 /** What to ask the placer for. A fixed port that is named for both TCP and UDP is asked for once. */
@@ -33,7 +35,9 @@ export function requestOf(spec: Spec): Want['request'] {
     preempt: spec.preempt,
     constraints: spec.constraints,
     affinities: spec.affinity.map(({ service, field = '', operator = 'IS', value = '', weight }) =>
-      service === undefined ? { field, operator, value, weight } : { group: ownerOf('service', service), weight },
+      service === undefined
+        ? { field, operator, value, weight }
+        : { group: ownerOf('service', service), weight },
     ),
     spread: spec.spread.map((field) => ({ field })),
     strategy: spec.packing,

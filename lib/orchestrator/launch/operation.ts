@@ -46,7 +46,14 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const { id, self, peers = [], volumes = [] } = identity;
   const ports = self?.ports ?? hostPortsOf(given, grant.ports);
   const { hostname: host, ip } = agent;
-  const spec = renderSpec(given, { ordinal: self?.ordinal ?? 0, instance: self?.name ?? id, host, ip, ports, peers });
+  const spec = renderSpec(given, {
+    ordinal: self?.ordinal ?? 0,
+    instance: self?.name ?? id,
+    host,
+    ip,
+    ports,
+    peers,
+  });
   const allocated = (resources: Resources): mesos.Resource[] => toMesos(resources, { allocatedTo: role });
   const env = { HOST: host, TEPUI_HOST_IP: ip, ...portVariables(spec, ports), ...identity.env };
   const portOf = (name: string | undefined): number =>
@@ -84,9 +91,12 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
 }
 
 function processOf(one: ContainerSpec, common: Readonly<Record<string, string>>): mesos.CommandInfo {
-  const plain = Object.entries({ ...common, ...one.env }).filter(([name]) => !Object.hasOwn(one.secrets, name));
+  const plain = Object.entries({ ...common, ...one.env }).filter(
+    ([name]) => !Object.hasOwn(one.secrets, name),
+  );
   const secrets = Object.entries(one.secrets).map(
-    ([name, secret]) => ({ name, type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: secret } } }) as const,
+    ([name, secret]) =>
+      ({ name, type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: secret } } }) as const,
   );
   const fetched = one.uris.map(({ uri, path, extract, executable, cache }) => ({
     value: uri,
@@ -112,7 +122,8 @@ function processOf(one: ContainerSpec, common: Readonly<Record<string, string>>)
 function programOf({ command, image, args = [] }: ContainerSpec): mesos.CommandInfo {
   if (command === undefined) return { shell: false, arguments: args };
   // In a container of type DOCKER, the arguments do not begin with the program's name.
-  if (typeof command !== 'string' && image !== undefined) return { ...commandOf(command), arguments: command.slice(1) };
+  if (typeof command !== 'string' && image !== undefined)
+    return { ...commandOf(command), arguments: command.slice(1) };
   return commandOf(command);
 }
 
@@ -123,7 +134,9 @@ function portVariables(spec: Spec, ports: Readonly<Record<string, number>>): Rec
     [`PORT${i}`, numbers[i]!],
     [portVariable(name), numbers[i]!],
   ]);
-  return numbers.length === 0 ? {} : { ...Object.fromEntries(entries), PORT: numbers[0], PORTS: numbers.join(',') };
+  return numbers.length === 0
+    ? {}
+    : { ...Object.fromEntries(entries), PORT: numbers[0], PORTS: numbers.join(',') };
 }
 
 function labelsOf({ kind, name, labels }: Spec): mesos.Labels {

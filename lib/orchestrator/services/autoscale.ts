@@ -8,7 +8,12 @@ import type { Scaling } from './records.js';
 const TOLERANCE = 0.1;
 
 /** Scales up at once, and down to the most that were needed during the cooldown. Null without autoscaling. */
-export function autoscale(pass: Pass, spec: ServiceSpec, before: Scaling | null, paused: boolean): Scaling | null {
+export function autoscale(
+  pass: Pass,
+  spec: ServiceSpec,
+  before: Scaling | null,
+  paused: boolean,
+): Scaling | null {
   const { autoscale: policy, instances: from } = spec;
   if (policy === undefined || typeof from !== 'number' || from === 0) return null;
   const { nowMs } = pass;
@@ -16,7 +21,8 @@ export function autoscale(pass: Pass, spec: ServiceSpec, before: Scaling | null,
   const scaledTo = (count: number): Scaling => ({ from, count: clamp(count), changedMs: nowMs, low: null });
   if (before?.from !== from) return scaledTo(from);
   if (clamp(before.count) !== before.count) return scaledTo(before.count);
-  const needed = paused || nowMs < before.changedMs + policy.interval * 1000 ? null : neededBy(pass, spec, before.count);
+  const needed =
+    paused || nowMs < before.changedMs + policy.interval * 1000 ? null : neededBy(pass, spec, before.count);
   if (needed === null) return before;
   const count = clamp(needed);
   if (count > before.count) return scaledTo(count);
@@ -29,7 +35,9 @@ export function autoscale(pass: Pass, spec: ServiceSpec, before: Scaling | null,
 function neededBy(pass: Pass, spec: ServiceSpec, count: number): number | null {
   const ready = pass.members.filter((one) => isActive(one) && one.passing);
   const usages = ready.flatMap(({ instance }) => {
-    const parts = [...new Set([instance.id, ...instance.taskIds])].flatMap((id) => pass.world.usage(id) ?? []);
+    const parts = [...new Set([instance.id, ...instance.taskIds])].flatMap(
+      (id) => pass.world.usage(id) ?? [],
+    );
     return parts.length === 0 ? [] : [parts];
   });
   if (usages.length === 0) return null;
@@ -41,7 +49,8 @@ function neededBy(pass: Pass, spec: ServiceSpec, count: number): number | null {
     ] as const
   ).flatMap(([field, name, target]) => {
     if (target === undefined) return [];
-    const full = usages.flat().reduce((sum, one) => sum + one[field], 0) / ((target * quantityOf(demand, name)) / 1000);
+    const full =
+      usages.flat().reduce((sum, one) => sum + one[field], 0) / ((target * quantityOf(demand, name)) / 1000);
     // Instances without a measurement count as idle when scaling up, and as on target when scaling down.
     if (full > count * (1 + TOLERANCE)) return Math.ceil(full);
     const cautious = full + Math.max(0, count - usages.length);

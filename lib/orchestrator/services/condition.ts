@@ -33,7 +33,11 @@ export function conditionOf(world: World, instance: Instance): Condition {
   return { phase: 'running', tasks, passing, culprit };
 }
 
-function passes(task: TaskFacts, { health, ready }: Instance['checks'][number], passedBefore: boolean): boolean {
+function passes(
+  task: TaskFacts,
+  { health, ready }: Instance['checks'][number],
+  passedBefore: boolean,
+): boolean {
   if (health && !(task.healthy ?? passedBefore)) return false;
   if (typeof ready === 'boolean') return !ready || task.checkPassed === true;
   return task.checkStatus !== null && ready.includes(task.checkStatus);

@@ -22,7 +22,8 @@ export function stepService(name: string, world: World, nowMs: number): Step {
   for (const member of pass.members) {
     const { killAtMs, ordinal } = member.instance;
     const awaited = ordinal !== undefined && desired?.deleted !== true;
-    if (member.phase === 'unreachable' && killAtMs !== undefined && !awaited && !pass.isFull) pass.forget(member);
+    if (member.phase === 'unreachable' && killAtMs !== undefined && !awaited && !pass.isFull)
+      pass.forget(member);
   }
   if (desired === null || desired.deleted === true) return remove(pass, desired);
 
@@ -35,14 +36,23 @@ export function stepService(name: string, world: World, nowMs: number): Step {
   else stepReplicas(rollout);
   releaseUnused(pass, spec.stateful ? rollout.count : 0);
   const status = { ...advance(rollout), notes: pass.notes.slice(0, NOTES_KEPT) };
-  if (JSON.stringify(status) !== JSON.stringify(before)) pass.write({ key: pass.records.statusKey, value: status });
+  if (JSON.stringify(status) !== JSON.stringify(before))
+    pass.write({ key: pass.records.statusKey, value: status });
   const active = pass.members.filter(isActive);
   for (const member of active)
-    if (!spec.stateful && member.instance.priority !== spec.priority) pass.update(member, { priority: spec.priority });
-  return pass.finish({ measures: status.autoscale === null ? [] : active.map(({ instance }) => instance.agentId) });
+    if (!spec.stateful && member.instance.priority !== spec.priority)
+      pass.update(member, { priority: spec.priority });
+  return pass.finish({
+    measures: status.autoscale === null ? [] : active.map(({ instance }) => instance.agentId),
+  });
 }
 
-function withFailures(pass: Pass, { spec, hash }: DesiredService, status: Status, failed: readonly Failed[]): Status {
+function withFailures(
+  pass: Pass,
+  { spec, hash }: DesiredService,
+  status: Status,
+  failed: readonly Failed[],
+): Status {
   let { backoff, lastFailure, deployment } = status;
   for (const one of failed) {
     lastFailure = one.failure;
@@ -56,7 +66,8 @@ function withFailures(pass: Pass, { spec, hash }: DesiredService, status: Status
 function counted(pass: Pass, { spec }: DesiredService, status: Status): Status {
   const replacing = pass.members.some(({ instance }) => instance.hash !== status.deployment.hash);
   const scaling = autoscale(pass, spec, status.autoscale, replacing);
-  const count = spec.instances === 'per-agent' ? agentsFor(pass.world, spec, pass.members).length : spec.instances;
+  const count =
+    spec.instances === 'per-agent' ? agentsFor(pass.world, spec, pass.members).length : spec.instances;
   return { ...status, autoscale: scaling, count: scaling?.count ?? count };
 }
 
@@ -66,12 +77,21 @@ function remove(pass: Pass, desired: DesiredService | null): Step {
   for (const member of pass.members) pass.stop(member, desired?.spec.drainDelay ?? 0);
   releaseUnused(pass, 0);
   if (desired !== null && pass.members.length + pass.wants.length === 0) {
-    const keys = [records.key, records.statusKey, ...records.versions().map(({ version }) => records.keyOf('version', version))];
+    const keys = [
+      records.key,
+      records.statusKey,
+      ...records.versions().map(({ version }) => records.keyOf('version', version)),
+    ];
     // The next service of this name starts with its own versions.
-    const slots = records.slots().filter((slot) => slot.target !== undefined && holdingOf(pass.world, slot).all.length > 0);
+    const slots = records
+      .slots()
+      .filter((slot) => slot.target !== undefined && holdingOf(pass.world, slot).all.length > 0);
     pass.write(
       ...keys.map((key) => ({ key, value: null })),
-      ...slots.map((slot) => ({ key: records.keyOf('slot', slot.ordinal), value: { ...slot, target: undefined } })),
+      ...slots.map((slot) => ({
+        key: records.keyOf('slot', slot.ordinal),
+        value: { ...slot, target: undefined },
+      })),
     );
   }
   return pass.finish();

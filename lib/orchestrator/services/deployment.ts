@@ -28,15 +28,24 @@ export function begin(pass: Pass, desired: DesiredService, before: Status | null
     failures: 0,
   };
   // Scaling does not give a version that failed another chance.
-  const deployment = last?.version === version && last.state === 'failed' ? { ...last, instances: spec.instances } : fresh;
+  const deployment =
+    last?.version === version && last.state === 'failed' ? { ...last, instances: spec.instances } : fresh;
   const empty = { stable: null, count: 0, lastFailure: null, autoscale: null, notes: [] };
   const backoff = last?.version === version ? before!.backoff : null;
-  return unblocked(pass, desired, { ...empty, ...before, deployment, backoff, idle: idleOf(pass, desired, before) });
+  return unblocked(pass, desired, {
+    ...empty,
+    ...before,
+    deployment,
+    backoff,
+    idle: idleOf(pass, desired, before),
+  });
 }
 
 function idleOf(pass: Pass, { hash, spec }: DesiredService, before: Status | null): string[] {
   const present = new Set(pass.members.filter(isActive).map(({ instance }) => instance.hash));
-  const idle = (before?.idle ?? []).filter((one) => pass.members.some(({ instance }) => instance.hash === one));
+  const idle = (before?.idle ?? []).filter((one) =>
+    pass.members.some(({ instance }) => instance.hash === one),
+  );
   const live = [...present].filter((one) => !idle.includes(one));
   const waits = spec.update.strategy === 'blue-green' && live.length > 0 && !live.includes(hash);
   return [...idle.filter((one) => one !== hash), ...(waits ? [hash] : [])];
@@ -54,7 +63,8 @@ function unblocked(pass: Pass, { spec, cause }: DesiredService, status: Status):
   pass.watches.push(...pending.map(({ key }) => key));
   const message = `waiting for ${pending.map(({ name }) => name).join(', ')} to be deployed`;
   if (pending.length > 0) pass.notes.push(message);
-  const change = pending.length > 0 ? { message } : ({ state: 'running', message: '', progressMs: pass.nowMs } as const);
+  const change =
+    pending.length > 0 ? { message } : ({ state: 'running', message: '', progressMs: pass.nowMs } as const);
   return { ...status, deployment: { ...status.deployment, ...change } };
 }
 
@@ -78,7 +88,8 @@ export function advance(rollout: Rollout): Status {
   }
   if (deployment.state === 'failed') return status;
   const hasPassed = available >= rollout.quota;
-  const progress = available > deployment.best || hasPassed !== (deployment.message === '') ? { progressMs: nowMs } : {};
+  const progress =
+    available > deployment.best || hasPassed !== (deployment.message === '') ? { progressMs: nowMs } : {};
   const reason = faultOf(rollout, { ...deployment, ...progress }, available);
   if (reason !== null) {
     rollBack(rollout, reason);
@@ -86,7 +97,12 @@ export function advance(rollout: Rollout): Status {
   }
   const promoted = desired.promoted === true || spec.update.autoPromote || desired.cause === 'rollback';
   const message = hasPassed ? '' : `${available} of ${rollout.quota} instances are ready`;
-  const running = { state: 'running', message, best: Math.max(available, deployment.best), ...progress } as const;
+  const running = {
+    state: 'running',
+    message,
+    best: Math.max(available, deployment.best),
+    ...progress,
+  } as const;
   if (hasPassed && status.idle.includes(desired.hash) && (promoted || !rollout.gated))
     return change(running, { idle: [...new Set(old.map(({ instance }) => instance.hash))] });
   if (!hasPassed || !rollout.gated) return change(running);
@@ -99,7 +115,8 @@ function faultOf(rollout: Rollout, { failures, progressMs }: Deployment, availab
   const { lastFailure } = rollout.status;
   if (maxFailures > 0 && failures >= maxFailures)
     return `${failures} new instance${failures === 1 ? '' : 's'} failed, the last with: ${lastFailure?.message ?? ''}`;
-  if (deadline === 0 || available >= rollout.quota || !rollout.pass.reached(progressMs + deadline * 1000)) return null;
+  if (deadline === 0 || available >= rollout.quota || !rollout.pass.reached(progressMs + deadline * 1000))
+    return null;
   return `no progress for ${deadline} s: ${available} of ${rollout.quota} instances are ready`;
 }
 
@@ -108,5 +125,7 @@ function rollBack({ pass, desired, status }: Rollout, reason: string): void {
   const good = stable === null || stable.hash === desired.hash ? null : pass.records.version(stable.version);
   if (good === null || !desired.spec.update.autoRollback) return;
   const rollback = { of: desired.version, reason };
-  pass.write(...versionWrites(pass.records, { ...revertedTo(good, desired), cause: 'rollback', rollback }, pass.nowMs));
+  pass.write(
+    ...versionWrites(pass.records, { ...revertedTo(good, desired), cause: 'rollback', rollback }, pass.nowMs),
+  );
 }

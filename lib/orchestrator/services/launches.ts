@@ -13,9 +13,15 @@ export function instanceWant(records: ServiceRecords, version: Version, agentId?
   return {
     request: { ...requestOf(version.spec), agentId },
     grant: (grant) =>
-      launchInstance(records, version, grant, { id: `${flatName(records.name)}.${grant.unique}` }, {
-        priority: version.spec.priority,
-      }),
+      launchInstance(
+        records,
+        version,
+        grant,
+        { id: `${flatName(records.name)}.${grant.unique}` },
+        {
+          priority: version.spec.priority,
+        },
+      ),
   };
 }
 
@@ -43,7 +49,12 @@ export function launchInstance(
     launchedMs: grant.nowMs,
     ...more,
   };
-  const env = { TEPUI_SERVICE: spec.name, TEPUI_VERSION: String(version), TEPUI_INSTANCE_ID: id, ...identity.env };
+  const env = {
+    TEPUI_SERVICE: spec.name,
+    TEPUI_VERSION: String(version),
+    TEPUI_INSTANCE_ID: id,
+    ...identity.env,
+  };
   return {
     writes: [{ key: records.keyOf('instance', id), value: instance }],
     operations: [launchOperation(spec, grant, { ...identity, env })],

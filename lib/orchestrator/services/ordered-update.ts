@@ -24,15 +24,21 @@ export function updateInOrder(rollout: Rollout, seats: readonly Seat[], unprepar
   const neverReady = ({ member }: Seat): boolean => member?.instance.readyMs === undefined;
   const unproven = ({ slot }: Seat): boolean => slot!.target!.hash !== status.stable?.hash;
   const inTransition = updated.some(
-    (seat) => neverReady(seat) || seat.member!.instance.killAtMs !== undefined || (seat.member!.passing && !isUp(seat)),
+    (seat) =>
+      neverReady(seat) ||
+      seat.member!.instance.killAtMs !== undefined ||
+      (seat.member!.passing && !isUp(seat)),
   );
   const candidates = outdated.filter((seat) => !unprepared.includes(seat));
   const down = started.filter((seat) => !isUp(seat));
   const canReturn = ({ slot }: Seat): boolean => takesTasks(pass.world.agent(slot!.agentId));
   const inTurn = (): Seat | undefined =>
-    candidates.filter(canReturn).find((seat) => neverReady(seat) || (!isUp(seat) && (unproven(seat) || down.length === 1))) ??
+    candidates
+      .filter(canReturn)
+      .find((seat) => neverReady(seat) || (!isUp(seat) && (unproven(seat) || down.length === 1))) ??
     (down.length === 0 ? candidates.find(canReturn) : undefined);
-  const next = candidates.find((seat) => neverReady(seat) && unproven(seat)) ?? (inTransition ? undefined : inTurn());
+  const next =
+    candidates.find((seat) => neverReady(seat) && unproven(seat)) ?? (inTransition ? undefined : inTurn());
   if (next === undefined || updated.length >= rollout.quota) return;
   next.slot = { ...next.slot!, target: { version: desired.version, hash: desired.hash } };
   pass.write({ key: pass.records.keyOf('slot', next.ordinal), value: next.slot });

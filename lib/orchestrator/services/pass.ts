@@ -31,7 +31,9 @@ export class Pass {
     this.world = world;
     this.nowMs = nowMs;
     this.records = new ServiceRecords(world, name);
-    this.members = this.records.instances().map((instance) => ({ ...conditionOf(world, instance), instance }));
+    this.members = this.records
+      .instances()
+      .map((instance) => ({ ...conditionOf(world, instance), instance }));
   }
 
   get isFull(): boolean {
@@ -57,7 +59,8 @@ export class Pass {
   /** Takes the instance out of discovery. It is killed after the delay, or at once if it never got traffic. */
   stop(member: Member, drainDelaySeconds: number): void {
     if (member.instance.killAtMs !== undefined) return;
-    const hadTraffic = member.phase === 'running' && (member.passing || member.instance.readyMs !== undefined);
+    const hadTraffic =
+      member.phase === 'running' && (member.passing || member.instance.readyMs !== undefined);
     this.update(member, { killAtMs: this.nowMs + (hadTraffic ? Math.round(drainDelaySeconds * 1000) : 0) });
   }
 

@@ -15,7 +15,11 @@ export function stepReplicas(rollout: Rollout): void {
   const old = staying.filter((one) => !rollout.isCurrent(one));
   const serving = (): number => active.filter((one) => rollout.isServing(one)).length;
   for (const member of pass.members)
-    if (!rollout.isCurrent(member) || rollout.isEvicted(member) || (isActive(member) && !active.includes(member)))
+    if (
+      !rollout.isCurrent(member) ||
+      rollout.isEvicted(member) ||
+      (isActive(member) && !active.includes(member))
+    )
       pass.uncounted.add(pass.records.keyOf('instance', member.instance.id));
 
   for (const member of surplus(rollout, current, quota)) rollout.stop(member);
@@ -34,7 +38,8 @@ export function stepReplicas(rollout: Rollout): void {
 
   const evicted = active.filter((one) => rollout.isEvicted(one));
   const stuck = pass.wants.length > 0 || !rollout.maySpawn;
-  const overdue = stuck && evicted.some(({ instance }) => pass.reached((instance.evictedMs ?? pass.nowMs) + PLACEMENT_MS));
+  const overdue =
+    stuck && evicted.some(({ instance }) => pass.reached((instance.evictedMs ?? pass.nowMs) + PLACEMENT_MS));
   stopAbove(rollout, evicted, serving() - count + (overdue ? rollout.spec.maxUnavailable : 0));
 }
 
@@ -44,7 +49,8 @@ function isGivenUp({ pass, spec }: Rollout, member: Member): boolean {
   if (member.phase !== 'unreachable' || replaceAfter === 'never') return false;
   const replacedMs = Math.max(...member.tasks.map(({ stateMs }) => stateMs)) + replaceAfter * 1000;
   if (!pass.reached(replacedMs)) return false;
-  if (forgetAfter !== 'never' && pass.reached(replacedMs + forgetAfter * 1000) && !pass.isFull) pass.forget(member);
+  if (forgetAfter !== 'never' && pass.reached(replacedMs + forgetAfter * 1000) && !pass.isFull)
+    pass.forget(member);
   return true;
 }
 
@@ -55,7 +61,10 @@ function surplus(rollout: Rollout, members: readonly Member[], keep: number): Me
     4 * Number(rollout.isServing(one)) +
     2 * Number(one.instance.hash === rollout.status.stable?.hash) +
     Number(one.passing);
-  return members.toSorted((a, b) => worth(b) - worth(a)).slice(keep).reverse();
+  return members
+    .toSorted((a, b) => worth(b) - worth(a))
+    .slice(keep)
+    .reverse();
 }
 
 /** Stops all of `members` that serve nobody, and up to `allowance` of the others. */
@@ -70,7 +79,8 @@ function retire(rollout: Rollout, old: readonly Member[], current: readonly Memb
   const serving = [...old, ...current].filter((one) => rollout.isServing(one)).length;
   const replacements = current.filter((one) => rollout.isServing(one)).length;
   const isOut = ({ instance }: Member): boolean =>
-    status.idle.includes(instance.hash) || (instance.readyMs === undefined && instance.hash !== status.stable?.hash);
+    status.idle.includes(instance.hash) ||
+    (instance.readyMs === undefined && instance.hash !== status.stable?.hash);
   for (const member of old) if (isOut(member)) rollout.stop(member);
   // An old instance that fails its check for a moment may be needed again, so it holds a place too.
   const holding = old.filter((one) => !isOut(one));
@@ -82,7 +92,8 @@ function retire(rollout: Rollout, old: readonly Member[], current: readonly Memb
 function headroom(rollout: Rollout): number {
   const { pass, count, minHealthy, spec } = rollout;
   const present = pass.members.filter((one) => one.phase !== 'unreachable' && !rollout.isEvicted(one));
-  if (spec.update.strategy === 'blue-green' || present.every((one) => rollout.isCurrent(one))) return Infinity;
+  if (spec.update.strategy === 'blue-green' || present.every((one) => rollout.isCurrent(one)))
+    return Infinity;
   // With no surge and no instance to spare, nothing could ever be replaced.
   const surge = Math.max(shareOf(spec.update.maxSurge, count), minHealthy >= count ? 1 : 0);
   return count + surge - present.length;

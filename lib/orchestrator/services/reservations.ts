@@ -30,7 +30,9 @@ export interface Holding {
 /** What the agent has under the label. Nothing if the agent was removed. */
 export function holdingOf(world: World, { agentId, reservation }: Release): Holding {
   const all = (world.agent(agentId)?.resources ?? []).filter(({ traits }) =>
-    traits?.reservations.at(-1)?.labels.some(({ key, value }) => key === RESERVATION_LABEL && value === reservation),
+    traits?.reservations
+      .at(-1)
+      ?.labels.some(({ key, value }) => key === RESERVATION_LABEL && value === reservation),
   );
   const rest = all.filter((one) => volumeId(one) === null);
   return {
@@ -77,22 +79,34 @@ export function reserveWant(
   const missing = add(subtract(demandOf(spec), holding.plain), space);
   if (missing.length + portless.length === 0) return null;
   const asked = requestOf({ ...spec, ports: portless });
-  const where = before === null ? asked : { role: before.role, agentId: before.agentId, priority: spec.priority };
+  const where =
+    before === null ? asked : { role: before.role, agentId: before.agentId, priority: spec.priority };
   return {
     request: { ...where, ...footprintOf(missing), ports: asked.ports },
     reserved: [],
     grant({ agent, ports, unique }) {
       const free = ports.filter((port) => !portless.some(({ hostPort }) => hostPort === port));
-      const added = Object.fromEntries(portless.map(({ name, hostPort }) => [name, hostPort ?? free.shift()!]));
+      const added = Object.fromEntries(
+        portless.map(({ name, hostPort }) => [name, hostPort ?? free.shift()!]),
+      );
       const reservation = `${flatName(records.name)}-${ordinal}.${unique}`;
       const place = before ?? { ordinal, reservation, role: spec.role, agentId: agent.id, ports: {} };
-      const slot: Slot = { ...place, host: agent.hostname, ip: agent.ip, ports: { ...place.ports, ...kept, ...added } };
+      const slot: Slot = {
+        ...place,
+        host: agent.hostname,
+        ip: agent.ip,
+        ports: { ...place.ports, ...kept, ...added },
+      };
       const form = { allocatedTo: slot.role };
       const created = volumes.flatMap(({ path, size }, i) => volumeOf(slot, `${unique}-${i}`, path, size));
       const operations: mesos.OfferOperation[] = [
-        { type: 'RESERVE', reserve: { resources: toMesos(reserved(add(missing, portResources(ports)), slot), form) } },
+        {
+          type: 'RESERVE',
+          reserve: { resources: toMesos(reserved(add(missing, portResources(ports)), slot), form) },
+        },
       ];
-      if (created.length > 0) operations.push({ type: 'CREATE', create: { volumes: toMesos(created, form) } });
+      if (created.length > 0)
+        operations.push({ type: 'CREATE', create: { volumes: toMesos(created, form) } });
       return { writes: [{ key: records.keyOf('slot', ordinal), value: slot }], operations };
     },
   };
@@ -106,7 +120,10 @@ export function releaseWant(world: World, slot: Release, withVolumes: boolean): 
   const space = volumes.map(({ name, amount }) => makeResource(name, amount));
   const operations = unreserve(normalize([...plain, ...space]), slot);
   if (volumes.length > 0)
-    operations.unshift({ type: 'DESTROY', destroy: { volumes: toMesos(volumes, { allocatedTo: slot.role }) } });
+    operations.unshift({
+      type: 'DESTROY',
+      destroy: { volumes: toMesos(volumes, { allocatedTo: slot.role }) },
+    });
   return {
     request: { role: slot.role, agentId: slot.agentId, cpus: 0, memMb: 0 },
     reserved: add(reserved(plain, slot), volumes),

@@ -39,7 +39,8 @@ export class Rollout {
     const frozen = deployment.state === 'blocked' || (deployment.state === 'failed' && hasOld);
     this.gated = previous !== null && holds && count > 0;
     this.fallback = frozen || this.gated ? previous : null;
-    if (frozen) this.quota = Math.min(count, pass.members.filter((one) => isActive(one) && this.isCurrent(one)).length);
+    if (frozen)
+      this.quota = Math.min(count, pass.members.filter((one) => isActive(one) && this.isCurrent(one)).length);
     else this.quota = this.gated && strategy === 'canary' ? Math.min(canaries, count) : count;
   }
 

@@ -9,7 +9,15 @@ import { flatName, launchInstance } from './launches.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import { takesTasks } from './per-agent.js';
 import type { Slot, Version } from './records.js';
-import { holdingOf, portsOf, releaseWant, reserveWant, reserved, unreserve, volumePath } from './reservations.js';
+import {
+  holdingOf,
+  portsOf,
+  releaseWant,
+  reserveWant,
+  reserved,
+  unreserve,
+  volumePath,
+} from './reservations.js';
 import type { Rollout } from './rollout.js';
 import { updateInOrder, type Seat } from './ordered-update.js';
 
@@ -38,9 +46,12 @@ export function stepStateful(rollout: Rollout): void {
   let predecessorsReady = true;
   for (const seat of seats) {
     const { slot, member } = seat;
-    const inTurn = unprepared.every((one) => one.slot?.target !== undefined && one !== seat) && predecessorsReady;
-    if (slot !== null && member === null && (slot.target !== undefined || inTurn)) start(rollout, slot, seats);
-    if (rollout.spec.startOrder === 'ordered') predecessorsReady &&= member !== null && rollout.isAvailable(member);
+    const inTurn =
+      unprepared.every((one) => one.slot?.target !== undefined && one !== seat) && predecessorsReady;
+    if (slot !== null && member === null && (slot.target !== undefined || inTurn))
+      start(rollout, slot, seats);
+    if (rollout.spec.startOrder === 'ordered')
+      predecessorsReady &&= member !== null && rollout.isAvailable(member);
   }
 }
 
@@ -61,7 +72,8 @@ function scaleDown(rollout: Rollout): void {
   const [last] = extra.toSorted((a, b) => b.instance.ordinal! - a.instance.ordinal!);
   if (last !== undefined && extra.every(isActive)) rollout.stop(last);
   for (const member of rollout.pass.members)
-    if (member.phase === 'unreachable' && (member.instance.ordinal ?? -1) >= rollout.count) rollout.stop(member);
+    if (member.phase === 'unreachable' && (member.instance.ordinal ?? -1) >= rollout.count)
+      rollout.stop(member);
 }
 
 /** Whether the seat has all that the current spec needs. If not, it is asked for. */
@@ -86,9 +98,12 @@ function slotFault({ world }: Pass, spec: ServiceSpec, slot: Slot): string | nul
 /** Stops instances on draining agents, within the disruption budget. They return when their agents do. */
 function evict(rollout: Rollout, seats: readonly Seat[]): void {
   const members = seats.flatMap(({ member }) => member ?? []);
-  let allowance = members.filter((one) => rollout.isAvailable(one)).length - rollout.count + rollout.spec.maxUnavailable;
+  let allowance =
+    members.filter((one) => rollout.isAvailable(one)).length - rollout.count + rollout.spec.maxUnavailable;
   for (const member of members.filter((one) => isActive(one) && rollout.isEvicted(one)))
-    if (rollout.isAvailable(member) ? allowance-- > 0 : allowance >= 0 || member.instance.readyMs === undefined)
+    if (
+      rollout.isAvailable(member) ? allowance-- > 0 : allowance >= 0 || member.instance.readyMs === undefined
+    )
       rollout.stop(member);
 }
 
@@ -106,7 +121,8 @@ function start(rollout: Rollout, slot: Slot, seats: readonly Seat[]): void {
     const missing = reserveWant(pass.world, pass.records, version.spec, slot.ordinal, slot);
     if (missing === null) pass.wants.push(launchWant(rollout, version, slot, seats));
     // The current spec's needs are asked for already, and an ordinal gets one want in a step.
-    else if (reserveWant(pass.world, pass.records, desired.spec, slot.ordinal, slot) === null) pass.wants.push(missing);
+    else if (reserveWant(pass.world, pass.records, desired.spec, slot.ordinal, slot) === null)
+      pass.wants.push(missing);
   }
 }
 
@@ -128,12 +144,17 @@ function launchWant({ pass, desired }: Rollout, version: Version, slot: Slot, se
     grant(grant) {
       const self = peerOf(slot);
       const peers = seats.flatMap((seat) => (seat.slot === null ? [] : peerOf(seat.slot)));
-      const volumes = holding.volumes.filter((one) => spec.volumes.some(({ path }) => path === volumePath(one)));
+      const volumes = holding.volumes.filter((one) =>
+        spec.volumes.some(({ path }) => path === volumePath(one)),
+      );
       const needed = add(demandOf(spec), portResources([...new Set(Object.values(self.ports))]));
       const id = `${flatName(records.name)}-${ordinal}.${grant.unique}`;
       const identity = { id, self, peers, volumes, env: peerVariables(spec, self, peers) };
       const own = { ...grant, take: taker(reserved(holding.plain, slot)) };
-      const { writes, operations } = launchInstance(records, version, own, identity, { ordinal, reservation });
+      const { writes, operations } = launchInstance(records, version, own, identity, {
+        ordinal,
+        reservation,
+      });
       // While the slot still runs an old version, the rest may be what the current one needs.
       const spare = version === desired ? unreserve(subtract(holding.plain, needed), slot) : [];
       const started: Slot = {
@@ -152,7 +173,9 @@ function launchWant({ pass, desired }: Rollout, version: Version, slot: Slot, se
 function peerVariables(spec: ServiceSpec, self: Peer, peers: readonly Peer[]): Record<string, string> {
   const lists = spec.ports.map(({ name }) => [
     `TEPUI_PEERS_${portVariable(name).slice('PORT_'.length)}`,
-    peers.flatMap(({ host, ports }) => (Object.hasOwn(ports, name) ? `${host}:${ports[name]}` : [])).join(','),
+    peers
+      .flatMap(({ host, ports }) => (Object.hasOwn(ports, name) ? `${host}:${ports[name]}` : []))
+      .join(','),
   ]);
   return {
     TEPUI_ORDINAL: String(self.ordinal),
@@ -170,8 +193,14 @@ export function releaseUnused(pass: Pass, count: number): void {
   const { world, records } = pass;
   const inUse = new Set(pass.members.map(({ instance }) => instance.reservation));
   const unused = [
-    ...records.slots().flatMap((slot) => (slot.ordinal < count ? [] : { slot, key: records.keyOf('slot', slot.ordinal), all: false })),
-    ...records.releases().map((slot) => ({ slot, key: records.keyOf('release', slot.reservation), all: true })),
+    ...records
+      .slots()
+      .flatMap((slot) =>
+        slot.ordinal < count ? [] : { slot, key: records.keyOf('slot', slot.ordinal), all: false },
+      ),
+    ...records
+      .releases()
+      .map((slot) => ({ slot, key: records.keyOf('release', slot.reservation), all: true })),
   ];
   for (const { slot, key, all } of unused) {
     pass.uncounted.add(key);

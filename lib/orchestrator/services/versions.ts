@@ -10,7 +10,14 @@ export type NewVersion = Pick<Version, 'spec' | 'hash' | 'restart' | 'cause'> &
 export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: number): Write[] {
   const before = records.desired();
   const { spec, hash, restart, cause, rollback } = next;
-  const version: Version = { spec, hash, restart, cause, version: (before?.version ?? 0) + 1, updatedMs: nowMs };
+  const version: Version = {
+    spec,
+    hash,
+    restart,
+    cause,
+    version: (before?.version ?? 0) + 1,
+    updatedMs: nowMs,
+  };
   const desired: DesiredService = {
     ...version,
     manager: next.manager ?? before?.manager ?? '',
@@ -18,7 +25,10 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     ...(before?.promoted === true && before.hash === hash && { promoted: true }),
     ...(rollback && { rollback }),
   };
-  const needed = new Set([records.status()?.stable?.version, ...records.slots().map(({ target }) => target?.version)]);
+  const needed = new Set([
+    records.status()?.stable?.version,
+    ...records.slots().map(({ target }) => target?.version),
+  ]);
   const expired = records
     .versions()
     .slice(VERSIONS_KEPT - 1)
@@ -31,7 +41,10 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
 }
 
 /** An earlier version as the next one. It keeps the present number of instances, unless that is of another kind. */
-export function revertedTo({ spec, hash, restart }: Version, current: DesiredService): Omit<NewVersion, 'cause'> {
+export function revertedTo(
+  { spec, hash, restart }: Version,
+  current: DesiredService,
+): Omit<NewVersion, 'cause'> {
   const bothCounted = typeof spec.instances === 'number' && typeof current.spec.instances === 'number';
   return { spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec, hash, restart };
 }

@@ -80,7 +80,12 @@ export function waitingOf(world: World, owner: Owner): api.Waiting[] {
   return [...unplaced, ...notes.map((reason) => ({ count: 1, reason, since_ms: 0 }))];
 }
 
-function stateOf(desired: DesiredService, { state }: api.DeploymentStatus, count: number, ready: number): string {
+function stateOf(
+  desired: DesiredService,
+  { state }: api.DeploymentStatus,
+  count: number,
+  ready: number,
+): string {
   if (desired.deleted === true) return 'deleting';
   if (state !== 'complete') return state === 'failed' ? 'failed' : 'deploying';
   if (count === 0) return 'stopped';
@@ -113,8 +118,18 @@ function instanceView(
   if (phase === 'ended' && tasks.length > 0) return null;
   const draining = instance.killAtMs !== undefined || phase === 'ending';
   const results = tasks.filter((_, i) => instance.checks[i]?.health).map(({ healthy }) => healthy);
-  const healthy = results.includes(false) ? false : results.length === 0 || results.includes(null) ? null : true;
-  const states = { starting: 'starting', ended: 'starting', running: 'running', unreachable: 'unreachable', ending: 'stopping' };
+  const healthy = results.includes(false)
+    ? false
+    : results.length === 0 || results.includes(null)
+      ? null
+      : true;
+  const states = {
+    starting: 'starting',
+    ended: 'starting',
+    running: 'running',
+    unreachable: 'unreachable',
+    ending: 'stopping',
+  };
   return {
     id: instance.id,
     ...(instance.ordinal !== undefined && { ordinal: instance.ordinal }),

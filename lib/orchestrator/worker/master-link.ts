@@ -9,7 +9,8 @@ import type { Batch, Calls, ToMaster, ToWorker } from './messages.js';
 /** The thread's end of its channel to the master. */
 export class MasterLink {
   private readonly port: MessagePort;
-  private readonly calls: Map<number, { resolve(value: unknown): void; reject(error: Error): void }> = new Map();
+  private readonly calls: Map<number, { resolve(value: unknown): void; reject(error: Error): void }> =
+    new Map();
   private readonly streams: Map<number, StreamHandlers<SchedulerReply>> = new Map();
   private lastId = 0;
 

@@ -90,7 +90,9 @@ function isOver(framework: FrameworkView): boolean {
 
 export function applySubscribe(state: State, turn: Turn, command: FrameworkSubscribe): CommandResult {
   const term = command.commandVersion === 2 ? (command.term ?? 0) : 0;
-  const fault = factsFault(turn, command, command.commandVersion ?? 1) ?? termFault(state, turn, command.frameworkId, term);
+  const fault =
+    factsFault(turn, command, command.commandVersion ?? 1) ??
+    termFault(state, turn, command.frameworkId, term);
   if (fault !== null) return refuseWith(turn, fault);
   const { frameworkId, connection } = command;
   const streamId = command.commandVersion === 2 ? command.streamId : '';
@@ -183,7 +185,11 @@ export function applyTeardown(state: State, turn: Turn, command: FrameworkTeardo
   if (framework === null) return refuse(turn, 'UNKNOWN_FRAMEWORK', `framework ${frameworkId} is not known`);
   if (isOver(framework)) return effect(turn, false);
   if (isOrchestrator(state, frameworkId))
-    return refuse(turn, 'INVALID_ARGUMENT', `${frameworkId} is built in; delete its services and jobs instead`);
+    return refuse(
+      turn,
+      'INVALID_ARGUMENT',
+      `${frameworkId} is built in; delete its services and jobs instead`,
+    );
   const waited = framework.status.kind === 'disconnected' && framework.subscription === command.subscription;
   if (cause === 'failover-timeout' && !waited) return effect(turn, false);
   const { revision } = turn;

@@ -103,7 +103,13 @@ export const FRAMEWORK_CODECS: CodecsOf<FrameworkCommand> = {
       const first = { kind: 'framework-subscribe' as const, ...readFacts(r), connection: readConnection(r) };
       if (version === 1) return first;
       const [streamId, term] = [r.text(), r.uint()];
-      return { ...first, commandVersion: 2, streamId, ...(term === 0 ? {} : { term }), ...readConstraints(r) };
+      return {
+        ...first,
+        commandVersion: 2,
+        streamId,
+        ...(term === 0 ? {} : { term }),
+        ...readConstraints(r),
+      };
     },
   },
   'framework-update': {

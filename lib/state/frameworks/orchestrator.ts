@@ -17,5 +17,8 @@ export function termFault(state: State, turn: Turn, frameworkId: FrameworkId, te
   if (term !== 0 && term !== turn.term)
     return { code: 'NOT_LEADER', message: `the subscription is of term ${term}; this is term ${turn.term}` };
   if (term !== 0 || !isOrchestrator(state, frameworkId)) return null;
-  return { code: 'INVALID_ARGUMENT', message: `${frameworkId} is the id of the built-in framework; use another` };
+  return {
+    code: 'INVALID_ARGUMENT',
+    message: `${frameworkId} is the id of the built-in framework; use another`,
+  };
 }

@@ -51,7 +51,10 @@ export interface FrameworkFacts {
 export type FrameworkSubscribe = FrameworkFacts & {
   readonly kind: 'framework-subscribe';
   readonly connection: Connection;
-} & ({ readonly commandVersion?: never } | { readonly commandVersion: 2; readonly streamId: string; readonly term?: number });
+} & (
+    | { readonly commandVersion?: never }
+    | { readonly commandVersion: 2; readonly streamId: string; readonly term?: number }
+  );
 
 /** Changes all but the user and the principal, and leaves the stream as it is. */
 export interface FrameworkUpdate extends FrameworkFacts {

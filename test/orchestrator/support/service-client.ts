@@ -1,6 +1,12 @@
 import { Operator } from '../../../lib/client/index.js';
 import type { ServiceInput } from '../../../lib/orchestrator/spec/index.js';
-import { orchestratorService, type Given, type OrchestratorMethods, type Unary, type api } from '../../../lib/wire/index.js';
+import {
+  orchestratorService,
+  type Given,
+  type OrchestratorMethods,
+  type Unary,
+  type api,
+} from '../../../lib/wire/index.js';
 
 const PATIENCE_MS = 90_000;
 
@@ -39,11 +45,13 @@ export class ServiceClient {
   /** Follows the service, and resolves with its first status that meets the condition. */
   async until(name: string, condition: (service: api.ServiceStatus) => boolean): Promise<api.ServiceStatus> {
     const endMs = performance.now() + PATIENCE_MS;
-    for (let after_index = 0; ; ) {
+    for (let after_index = 0; ;) {
       const { service, index } = await this.call('getService', { name, after_index, wait_ms: 1000 });
       if (condition(service!)) return service!;
       if (performance.now() > endMs)
-        throw new Error(`never ${String(condition)}: ${JSON.stringify({ ...service, spec_json: undefined }, null, 1)}`);
+        throw new Error(
+          `never ${String(condition)}: ${JSON.stringify({ ...service, spec_json: undefined }, null, 1)}`,
+        );
       after_index = index;
     }
   }
@@ -55,7 +63,7 @@ export class ServiceClient {
   /** Deletes the service with its volumes, and resolves once it is gone. */
   async remove(name: string, delete_volumes = true): Promise<void> {
     await this.call('deleteService', { name, delete_volumes });
-    for (let after_index = 0; ; ) {
+    for (let after_index = 0; ;) {
       const { services, index } = await this.call('listServices', { after_index, wait_ms: 1000 });
       if (!services.some((one) => one.name === name)) return;
       after_index = index;
