@@ -1,5 +1,6 @@
 import type { Principal } from './access.js';
-import { SELF, matches, type Rule } from './rules.js';
+import { SELF, isListed, matches } from './patterns.js';
+import type { Rule } from './rules.js';
 
 export interface Policy {
   readonly name: string;
@@ -14,18 +15,18 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
   {
     name: 'read-only',
     description: 'See everything but sandboxes, tokens, policies and snapshots.',
-    rules: [{ actions: ['@read-only'] }],
+    rules: [{ actions: ['read-only'] }],
   },
   {
     name: 'operator',
     description: 'Run the cluster from day to day, but no code as root or with privileges.',
-    rules: [{ actions: ['@operator'] }],
+    rules: [{ actions: ['operator'] }],
   },
   {
     name: 'framework',
     description: 'Run frameworks in any role, as any user but root, and see only their tasks.',
     rules: [
-      { actions: ['@framework'], owners: [SELF] },
+      { actions: ['framework'], owners: [SELF] },
       { actions: ['task.launch', 'reservation.create', 'volume.create', 'agent.read', 'role.read'] },
     ],
   },
@@ -41,11 +42,13 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
   },
 ];
 
-/** Whether the policy names the principal or one of its groups. No pattern matches an anonymous caller. */
+/** Whether the policy names the principal or one of its groups. No pattern matches an anonymous caller, a master or an agent. */
 export function isBoundTo({ principals = [], groups = [] }: Policy, principal: Principal): boolean {
-  if (principal.kind === 'anonymous') return false;
+  const { kind, name } = principal;
+  if (kind === 'anonymous') return false;
+  const isHost = kind === 'certificate' && /^(agent|master):/.test(name);
   return (
-    principals.some((pattern) => matches(pattern, principal.name)) ||
-    groups.some((pattern) => principal.groups.some((group) => matches(pattern, group)))
+    isListed(principals, (item) => (isHost ? item === name : matches(item, name))) ||
+    isListed(groups, (item) => principal.groups.some((group) => matches(item, group)))
   );
 }

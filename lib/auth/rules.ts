@@ -1,9 +1,13 @@
 import { ACTION_NAMES, ACTIONS, isAction, targetKindsOf, type Action, type Grant } from './actions.js';
+import { DEFAULT_ROLE, SELF, isException, isListed, matches } from './patterns.js';
 import type { Target, TargetKind } from './target.js';
 
-/** Allows actions on the targets that match all of its lists. An absent or empty list restricts nothing. */
+/**
+ * Allows actions on the targets that match all of its lists. An absent or empty list restricts nothing. An item may end with `*`,
+ * and one that starts with `-` is an exception.
+ */
 export interface Rule {
-  /** Names, patterns such as `task.*`, or sets such as `@operator`. */
+  /** Names, patterns such as `task.*`, or the sets `read-only`, `operator` and `framework`. */
   readonly actions: readonly string[];
   readonly roles?: readonly string[];
   /** If absent, code may run as every user but root. */
@@ -27,9 +31,6 @@ export const RULE_KEYS = {
   path: 'paths',
 } as const;
 
-/** In a list of a rule, this stands for the caller's own name. */
-export const SELF = '$self';
-
 const KINDS = Object.keys(RULE_KEYS) as TargetKind[];
 const RUNS_CODE: readonly Action[] = ['task.launch', 'task.exec'];
 
@@ -37,11 +38,11 @@ function granted(...grants: Grant[]): Action[] {
   return ACTION_NAMES.filter((action) => grants.includes(ACTIONS[action].grant));
 }
 
-export const ACTION_SETS: ReadonlyMap<string, readonly Action[]> = new Map([
-  ['@read-only', granted('read-only')],
-  ['@operator', granted('read-only', 'operator')],
+const ACTION_SETS: ReadonlyMap<string, readonly Action[]> = new Map([
+  ['read-only', granted('read-only')],
+  ['operator', granted('read-only', 'operator')],
   [
-    '@framework',
+    'framework',
     [
       'framework.call',
       'framework.read',
@@ -122,40 +123,28 @@ export class Permissions {
     }
     return targetKindsOf(action).every((kind) => {
       const list = rule[RULE_KEYS[kind]];
-      return (
-        list === undefined ||
-        list.length === 0 ||
-        list.includes('*') ||
-        this.lists(list, kind, kind === 'role' ? role : target[kind], target)
-      );
+      if (list === undefined || list.length === 0 || (list.includes('*') && !list.some(isException)))
+        return true;
+      const value = kind === 'role' ? role : target[kind];
+      return value !== undefined && isListed(list, (item) => this.fits(item, kind, value, target));
     });
   }
 
-  private lists(
-    list: readonly string[],
-    kind: TargetKind,
-    value: string | undefined,
-    target: Target,
-  ): boolean {
-    if (value === undefined) return false;
-    const has = (one: string): boolean =>
-      list.some((item) => (item === SELF ? one !== '' && one === this.self : matches(item, one)));
+  private fits(item: string, kind: TargetKind, value: string, target: Target): boolean {
+    if (item === SELF) return value !== '' && value === this.self;
     switch (kind) {
+      case 'role':
+        return item === DEFAULT_ROLE ? value === '*' : matches(item, value);
       case 'user':
-        return has(userOf(value));
+        return matches(item, userOf(value));
       case 'framework':
-        return has(value) || (target.frameworkId !== undefined && list.includes(target.frameworkId));
+        return matches(item, value) || item === target.frameworkId;
       case 'path':
-        return list.some((path) => path === '/' || value === path || value.startsWith(`${path}/`));
+        return item === '/' || value === item || value.startsWith(`${item}/`);
       default:
-        return has(value);
+        return matches(item, value);
     }
   }
-}
-
-/** A pattern may end with `*`, which matches any rest. */
-export function matches(pattern: string, value: string): boolean {
-  return pattern.endsWith('*') ? value.startsWith(pattern.slice(0, -1)) : pattern === value;
 }
 
 /** No user, uid 0 and group 0 all count as root. */

@@ -1,11 +1,12 @@
 import { TepuiError } from '../base/index.js';
 import { isAction, targetKindsOf } from './actions.js';
+import { isException } from './patterns.js';
 import { BUILT_IN_POLICIES, type Policy } from './policies.js';
 import { RULE_KEYS, actionsNamed, actionsOf, restrictedKinds, type Rule } from './rules.js';
 
 const POLICY_NAME = /^[A-Za-z0-9][\w.@-]{0,99}$/;
 /** No colon: Basic credentials cannot carry it, and it marks the names that certificates and issuers give. */
-const PRINCIPAL_NAME = /^[^\p{C}\s:*]{1,200}$/u;
+const PRINCIPAL_NAME = /^(?![-$])[^\p{C}\s:*]{1,200}$/u;
 const MOST_RULES = 200;
 const MOST_ITEMS = 1_000;
 const LONGEST_TEXT = 1_024;
@@ -42,7 +43,7 @@ export function checkPrincipalName(name: string): void {
   if (PRINCIPAL_NAME.test(name)) return;
   throw new TepuiError(
     'INVALID_ARGUMENT',
-    'a principal has 1 to 200 characters, and no space, colon or asterisk',
+    'a principal has 1 to 200 characters, no space, colon or asterisk, and no - or $ at its start',
   );
 }
 
@@ -52,7 +53,7 @@ function ruleFault(at: PolicyFault['path'], rule: Rule): PolicyFault | null {
     if (found !== null) return found;
   }
   if (rule.actions.length === 0) return fault([...at, 'actions'], 'must name an action');
-  const path = rule.paths?.findIndex((one) => !/^(\/|(\/[^/*]+)+)$/.test(one)) ?? -1;
+  const path = rule.paths?.findIndex((one) => !/^-?(\/|(\/[^/*]+)+)$/.test(one)) ?? -1;
   if (path >= 0)
     return fault([...at, 'paths', path], 'must be a path such as /team-a; it covers the znodes below it');
   for (const [i, action] of rule.actions.entries()) {
@@ -75,6 +76,8 @@ function actionFault(action: string, rule: Rule): string | null {
 
 function listFault(at: PolicyFault['path'], list: readonly string[] = []): PolicyFault | null {
   if (list.length > MOST_ITEMS) return fault(at, `has ${list.length} entries; the limit is ${MOST_ITEMS}`);
+  if (list.length > 0 && list.every(isException))
+    return fault(at, 'has only exceptions; add "*" to mean all others');
   for (const [i, item] of list.entries()) {
     if (item === '' || item.length > LONGEST_TEXT)
       return fault([...at, i], `must have 1 to ${LONGEST_TEXT} characters`);

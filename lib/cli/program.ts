@@ -1,5 +1,8 @@
 import { createRequire } from 'node:module';
 import { Command, CommanderError } from 'commander';
+import { addPolicies } from './access/policies.js';
+import { addTokens } from './access/tokens.js';
+import { addWhoAmI } from './access/whoami.js';
 import { addAgents } from './commands/agents.js';
 import { addAudit } from './commands/audit.js';
 import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
@@ -91,6 +94,9 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addEvents,
     addSecrets,
     addAudit,
+    addWhoAmI,
+    addTokens,
+    addPolicies,
     addSample,
     addZk,
     addDriver,
