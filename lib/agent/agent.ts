@@ -131,7 +131,7 @@ export class Agent {
     if (http === undefined) return;
     await parts.listener.start({
       release: http.release,
-      access: http.access,
+      gate: parts.gate,
       calls: this.callContext(parts),
       executors: parts.table.executors,
       platform: parts.platform,
@@ -258,7 +258,7 @@ export class Agent {
 }
 
 function onRegistered(
-  { checkpoint, table, outbox, volumes, oversubscription, questions }: AgentParts,
+  { checkpoint, table, outbox, volumes, oversubscription, questions, gate }: AgentParts,
   registered: Registered,
   send: (message: AgentMessage) => void,
 ): void {
@@ -267,6 +267,7 @@ function onRegistered(
   table.seen(revision);
   table.abandon(registered.unknownTasks);
   questions.connected(send);
+  gate.registered(registered.authMode ?? '');
   table.allowStarts();
   volumes.connected(send);
   oversubscription.connected(send);

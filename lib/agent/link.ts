@@ -20,6 +20,8 @@ export interface Registered {
   readonly timeoutMs: number;
   /** Reported tasks that the group does not know or no longer wants: end them, send no update. */
   readonly unknownTasks: readonly TaskRef[];
+  /** The master's `auth.mode`; empty or absent if it has no `auth`. */
+  readonly authMode?: string;
 }
 
 export interface Launch {

@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { must, type TepuiError } from '../base/index.js';
 import type { mesos } from '../wire/index.js';
+import { Gate } from './api/access.js';
 import { AgentListener } from './api/listener.js';
 import { Checkpoint } from './checkpoint/checkpoint.js';
 import { hostEnvironment } from './environment.js';
@@ -51,6 +52,7 @@ export interface AgentParts {
   readonly folder: AgentFolder;
   readonly outbox: Outbox;
   readonly questions: Questions;
+  readonly gate: Gate;
   readonly table: TaskTable;
   /** Started only if the options ask for it. */
   readonly listener: AgentListener;
@@ -116,6 +118,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       oversubscription,
       outbox,
       questions,
+      gate: new Gate(options.http?.access, questions, folder, logger),
       table,
       listener,
     };

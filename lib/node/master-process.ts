@@ -196,7 +196,7 @@ class MasterProcess {
       { ...AGENT_SERVICE_LIMITS, agentTimeoutMs },
       master.streams,
       master.liveness,
-      this.protection.answerAgent,
+      this.protection,
     );
     const backups = this.makeBackups(disk, replica);
     const orchestrator = makeOrchestrator(replica, master, agents, logger);
@@ -330,6 +330,7 @@ class MasterProcess {
       authority: master.authority,
       changes: master.operator.changes,
       coordination: new CoordinationService(replica, SYSTEM.random, master.liveness),
+      tree: this.protection.tree,
       mesosOperator: mesosOperatorHandlers(master),
       scheduler: schedulerHandlers(master.scheduler),
       relay: relayHandlers(agents, replica),
@@ -375,6 +376,7 @@ class MasterProcess {
       words: wordsOf(zookeeper),
       superDigest: zookeeper.superDigest ?? null,
       saslUsers: this.secrets.saslUsers,
+      gate: this.protection.zooKeeperGate(),
       release: release(),
       dataDir,
       dataBytes: () => size.bytes(),

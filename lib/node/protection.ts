@@ -1,17 +1,21 @@
 import { secretsHandlers } from '../api/grpc/secrets.js';
 import { serve, type ServedService } from '../api/services.js';
-import type { AnswerAgent } from '../master/agents/index.js';
+import { ZooKeeperGate } from '../api/zookeeper/access/gate.js';
+import type { AgentId } from '../base/index.js';
+import { TreeGuard, judgeAgentClient } from '../master/access/index.js';
+import type { AgentAnswers } from '../master/agents/index.js';
 import { AuditLog, AuditRecorder } from '../master/audit/index.js';
 import type { MasterContext } from '../master/context.js';
 import type { Authority } from '../master/index.js';
 import { SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
 import { Throttle } from '../master/throttle/index.js';
 import type { KeyRing } from '../pki/index.js';
-import { auditService, secretsService } from '../wire/index.js';
+import { auditService, secretsService, type AgentAnswer, type Question } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
 
-/** A master's secrets, audit log and limits per principal. */
-export class Protection {
+/** A master's secrets, audit log and limits per principal, and its checks for znodes and for the clients of agents. */
+export class Protection implements AgentAnswers {
+  readonly tree: TreeGuard;
   readonly secrets: SecretStore;
   private readonly context: MasterContext;
   private readonly config: MasterConfig;
@@ -23,6 +27,7 @@ export class Protection {
     this.context = context;
     this.config = config;
     this.authority = authority;
+    this.tree = new TreeGuard(authority, config.mesos.zkPath ?? null);
     this.audits = config.audit.enabled ?? config.auth !== undefined;
     this.audit = new AuditLog(context, { ...config.audit, enabled: this.audits });
     this.secrets = new SecretStore(context.replica, ring, context.clock);
@@ -48,8 +53,27 @@ export class Protection {
     ];
   }
 
-  readonly answerAgent: AnswerAgent = async (agentId, question) => {
-    checkSecretIsFor(this.context.replica.machine, agentId, question);
+  get authMode(): string {
+    return this.config.auth?.mode ?? '';
+  }
+
+  async answer(agentId: AgentId, question: Question): Promise<Partial<AgentAnswer>> {
+    const { replica } = this.context;
+    if (question.kind === 'access')
+      return { visible: await judgeAgentClient(this.authority, replica, agentId, question) };
+    checkSecretIsFor(replica.machine, agentId, question);
     return { secret: await this.secrets.valueOf(question.name) };
-  };
+  }
+
+  /** Null without `auth`. */
+  zooKeeperGate(): ZooKeeperGate | null {
+    const { authority, tree, config } = this;
+    if (authority.mode === 'off') return null;
+    return new ZooKeeperGate({
+      authority,
+      tree,
+      clock: this.context.clock,
+      foreignCa: config.zookeeper.clientCa !== undefined,
+    });
+  }
 }

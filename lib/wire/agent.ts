@@ -142,6 +142,8 @@ export interface AgentRegistered {
   readonly heartbeatMs: number;
   readonly timeoutMs: number;
   readonly unknownTasks: readonly TaskRef[];
+  /** Empty if the master has no `auth`. */
+  readonly authMode: string;
 }
 
 /** `graceMs` of a kill is null when the task's own kill policy holds. */
@@ -275,6 +277,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       revision: uint64,
       heartbeatMs: uint64,
       timeoutMs: uint64,
+      authMode: text,
       unknownTasks: repeated(struct<TaskRef>({ frameworkId: branded(), taskId: branded() })),
     }),
   ),

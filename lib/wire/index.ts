@@ -202,7 +202,15 @@ export {
 } from './containers/reference.js';
 export { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec } from './containers/spec.js';
 export { isSecretVolume, secretName, secretNamesOf, secretUsesOf, type SecretUse } from './secret-uses.js';
-export type { AgentAnswer, AgentQuestion, Question, SecretQuestion } from './agent-questions.js';
+export { agentCallAction } from './agent-actions.js';
+export type {
+  AccessQuestion,
+  AgentAnswer,
+  AgentQuestion,
+  Question,
+  SecretQuestion,
+  Subject,
+} from './agent-questions.js';
 export { splitPodTask } from './pod-volumes.js';
 export { systemMetrics } from './system-metrics.js';
 export type * as api from './generated/tepui.js';

@@ -134,7 +134,7 @@ describe('stream of an agent over gRPC', () => {
   });
 
   it('hands on the answer to the registration, kills and acknowledgements', async () => {
-    const registered = { ...new MasterDouble().registered(), unknownTasks: [] };
+    const registered = { ...new MasterDouble().registered(), unknownTasks: [], authMode: '' };
     assert.deepEqual(await tell(registered), registered);
     const ref = { frameworkId: 'F1' as FrameworkId, taskId: shellTask('t', '').taskId };
     assert.deepEqual(await tell({ kind: 'kill', ...ref, graceMs: null, revision: 3 }), {

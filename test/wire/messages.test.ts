@@ -242,6 +242,7 @@ describe('messages that carry Mesos', () => {
       heartbeatMs: 3000,
       timeoutMs: 15_000,
       unknownTasks: [{ frameworkId, taskId }],
+      authMode: '',
     };
     assert.deepEqual(codec.decode(codec.encode(registered)), registered);
   });

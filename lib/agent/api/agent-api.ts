@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TepuiError } from '../../base/index.js';
 import {
   RecordIoReader,
+  agentCallAction,
   decodeMesos,
   encodeMesos,
   negotiateRequest,
@@ -11,14 +12,15 @@ import {
   type agent,
 } from '../../wire/index.js';
 import type { CallContext } from '../calls/context.js';
+import { callSubject, parentSubject } from '../calls/subjects.js';
 import { rowOf } from '../calls/table.js';
 import type { NestedContainer } from '../nested/containers.js';
-import { authorize, type AgentAccess } from './access.js';
+import type { Gate } from './access.js';
 import { COMMON_HEADERS, HttpRefusal, agreed, respond, type Exchange } from './exchange.js';
 
 export interface AgentApiContext {
   readonly calls: CallContext;
-  readonly access: AgentAccess | undefined;
+  readonly gate: Gate;
 }
 
 const RECORD_IO = 'application/recordio';
@@ -34,9 +36,14 @@ export async function serveAgentCall(exchange: Exchange, context: AgentApiContex
   if (isStreamed(request)) return attachInput(exchange, context);
   const call = decodeMesos('agentCall', agreed(negotiateRequest(request.headers['content-type'])), body);
   const row = rowOf(call);
-  authorize(request, row.action, context.access);
   const scope = { task: null, signal: closing(response) };
-  const { nested } = context.calls;
+  const calls = await context.gate.admit(
+    exchange,
+    agentCallAction(call.type),
+    context.calls,
+    callSubject(context.calls, call),
+  );
+  const { nested } = calls;
   if (call.type === 'ATTACH_CONTAINER_INPUT')
     throw new HttpRefusal(415, `Expecting 'Content-Type' of ${RECORD_IO} for ${call.type}`);
   if (call.type === 'ATTACH_CONTAINER_OUTPUT') {
@@ -46,14 +53,14 @@ export async function serveAgentCall(exchange: Exchange, context: AgentApiContex
     const id = call.launch_nested_container_session.container_id;
     if (nested.has(id)) throw new HttpRefusal(400, "'container_id' is already in use");
     outputTypes(request);
-    await row.serve(call, context.calls, scope);
+    await row.serve(call, calls, scope);
     const container = nested.get(id);
     container.leasedAtMs = null;
     return sendOutput(exchange, container, scope.signal, true).finally(() => container.process.stop());
   }
   const mediaType = agreed(negotiateResponse(request.headers.accept));
   const existed = call.type === 'LAUNCH_CONTAINER' && nested.has(call.launch_container.container_id);
-  const answer = await row.serve(call, context.calls, scope);
+  const answer = await row.serve(call, calls, scope);
   if (answer === null) respond(response, existed ? 202 : 200);
   else respond(response, 200, encodeMesos('agentResponse', mediaType, answer), { 'Content-Type': mediaType });
 }
@@ -103,22 +110,24 @@ async function sendOutput(
   }
 }
 
-async function attachInput(exchange: Exchange, { calls, access }: AgentApiContext): Promise<void> {
+async function attachInput(exchange: Exchange, { calls, gate }: AgentApiContext): Promise<void> {
   const { request, response } = exchange;
-  authorize(request, 'container.exec', access);
+  const signal = closing(response);
+  await gate.admit(exchange, 'task.exec', calls);
   const type = request.headers['message-content-type']?.toString();
   if (type === undefined)
     throw new HttpRefusal(400, "Expecting a 'Message-Content-Type' header in a streaming request");
   const mediaType = agreed(negotiateRequest(type));
-  const [reader, signal] = [new RecordIoReader(INPUT_RECORD_LIMIT_BYTES), closing(response)];
+  const reader = new RecordIoReader(INPUT_RECORD_LIMIT_BYTES);
   let container: NestedContainer | undefined;
   for await (const chunk of request.iterator({ destroyOnReturn: false })) {
     for (const record of reader.push(chunk as Buffer)) {
       const { container_id: id, process_io: io } = inputOf(decodeMesos('agentCall', mediaType, record));
       if (container !== undefined && io !== undefined) await container.process.write(io, signal);
-      else if (container === undefined && id !== undefined)
+      else if (container === undefined && id !== undefined) {
+        await gate.admit(exchange, 'task.exec', calls, parentSubject(calls, id));
         container = attach(exchange, calls.nested.get(id), signal);
-      else
+      } else
         throw new TepuiError(
           'MALFORMED',
           "the first record must have 'container_id', and all others 'process_io'",

@@ -68,10 +68,15 @@ export function guarded(response: ServerResponse, serve: () => void): void {
 const STATUS: Partial<Record<ErrorCode, number>> = {
   MALFORMED: 400,
   INVALID_ARGUMENT: 400,
+  UNAUTHENTICATED: 401,
+  PERMISSION_DENIED: 403,
   NO_FILE: 404,
   UNKNOWN_CONTAINER: 404,
   TOO_LARGE: 413,
+  RATE_LIMITED: 429,
   UNSUPPORTED: 501,
+  NO_LEADER: 503,
+  UNREACHABLE: 503,
   OVERLOADED: 503,
 };
 
@@ -80,6 +85,7 @@ export function respondWithError(response: ServerResponse, error: unknown): void
   if (response.writableEnded) return;
   if (response.headersSent) return void response.destroy();
   if (error instanceof HttpRefusal) return respond(response, error.status, error.message, error.headers);
-  if (error instanceof TepuiError) return respond(response, STATUS[error.code] ?? 500, error.message);
-  respond(response, 500, String(error));
+  if (!(error instanceof TepuiError)) return respond(response, 500, String(error));
+  const challenge = error.code === 'UNAUTHENTICATED' ? { 'WWW-Authenticate': 'Bearer realm="tepui"' } : {};
+  respond(response, STATUS[error.code] ?? 500, error.message, challenge);
 }

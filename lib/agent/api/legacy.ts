@@ -10,6 +10,8 @@ import {
   resourcesOf,
   scalarsOf,
   taskOf,
+  visibleContainers,
+  visibleTasks,
 } from '../calls/state.js';
 import type { TaskRecord } from '../checkpoint/model.js';
 import type { Container } from '../isolation/types.js';
@@ -20,7 +22,7 @@ import { executorProcess, taskProcess } from '../processes/names.js';
 export function stateJson(context: CallContext): object {
   const { id, hostname, port, resources = [], attributes = [] } = agentInfoOf(context);
   const tasks = new Map<Container | undefined, TaskRecord[]>();
-  for (const record of context.model.tasks.values()) {
+  for (const record of visibleTasks(context)) {
     const { executor } = record.task;
     const container = context.containers.get(
       executor === undefined ? taskProcess(record.task) : executorProcess(executor.run),
@@ -32,8 +34,7 @@ export function stateJson(context: CallContext): object {
     name: info.name,
     user: info.user,
     checkpoint: info.checkpoint ?? false,
-    executors: context.containers
-      .running()
+    executors: visibleContainers(context)
       .filter(({ frameworkId }) => frameworkId === info.id?.value)
       .map((container) => executorJson(context, container, tasks.get(container) ?? [])),
     completed_executors: [],

@@ -3,11 +3,11 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo, Socket } from 'node:net';
 import type { Logger } from '../../base/index.js';
 import { Places, listenError } from '../../wire/index.js';
+import { pathSubject } from '../calls/subjects.js';
 import type { AgentFolder } from '../names.js';
-import { authorize } from './access.js';
 import { candidates, localAddress, rememberAddress, rememberedAddress } from './address.js';
-import { guarded, respond, respondWithError } from './exchange.js';
-import { routeOf, type RouteContext } from './routes.js';
+import { guarded, queryOf, respond, respondWithError } from './exchange.js';
+import { routeOf, type Route, type RouteContext } from './routes.js';
 
 export interface ListenerOptions {
   /** See `AgentOptions.http`. */
@@ -102,18 +102,37 @@ export class AgentListener {
     response.once('finish', () => limitTime(request));
     guarded(response, () => {
       const route = routeOf(request.method ?? '', request.url ?? '');
-      if (route.action !== 'executor.call' && route.action !== 'agent.call')
-        authorize(request, route.action, context.access);
-      const keepConnection = (): void => this.places.known(socket);
-      const serve = (body: Buffer): void =>
-        guarded(response, () => {
-          const serving = route.serve({ request, body, response, keepConnection }, context);
-          if (serving instanceof Promise)
-            serving.catch((error: unknown) => respondWithError(response, error));
-        });
-      if (route.streams?.(request) === true) serve(Buffer.alloc(0));
-      else this.readBody(request, response, serve);
+      if (route.action === 'executor.call') return this.serve(route, request, response, context);
+      const path = queryOf(request).get('path') ?? '';
+      const subject = route.action === 'sandbox.read' ? pathSubject(context.calls, path) : null;
+      context.gate
+        .admit({ request, response }, route.action, context.calls, subject)
+        .then((calls) =>
+          this.serve(
+            route,
+            request,
+            response,
+            route.action === 'agent.call' ? context : { ...context, calls },
+          ),
+        )
+        .catch((error: unknown) => respondWithError(response, error));
     });
+  }
+
+  private serve(
+    route: Route,
+    request: IncomingMessage,
+    response: ServerResponse,
+    context: RouteContext,
+  ): void {
+    const keepConnection = (): void => this.places.known(request.socket);
+    const serve = (body: Buffer): void =>
+      guarded(response, () => {
+        const serving = route.serve({ request, body, response, keepConnection }, context);
+        if (serving instanceof Promise) serving.catch((error: unknown) => respondWithError(response, error));
+      });
+    if (route.streams?.(request) === true) serve(Buffer.alloc(0));
+    else this.readBody(request, response, serve);
   }
 
   private countUnanswered(socket: Socket, more: number): number {

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
+import type { Action } from '../../auth/index.js';
 import { mesosVersion } from '../../wire/index.js';
 import type { CallContext } from '../calls/context.js';
 import { flagsOf, metricsOf } from '../calls/state.js';
-import type { AgentAction } from '../calls/table.js';
 import { isStreamed, serveAgentCall, type AgentApiContext } from './agent-api.js';
 import { HttpRefusal, queryOf, respond, type Exchange } from './exchange.js';
 import { serveExecutorCall, type ExecutorApiContext } from './executor-api.js';
@@ -17,8 +17,8 @@ export interface RouteContext extends ExecutorApiContext, AgentApiContext {
 export interface Route {
   readonly path: string;
   readonly methods: readonly string[];
-  /** What a client does by it. `status.read` is open to everyone; `executor.call` only to that executor. `agent.call`: see the call's own row. */
-  readonly action: AgentAction | 'executor.call' | 'agent.call';
+  /** What a client does by it. `executor.call` is open only to that executor. Behind `agent.call`, each call has an action of its own. */
+  readonly action: Action | 'executor.call';
   /** Whether the route reads this request's body itself, for as long as it takes. */
   readonly streams?: (request: IncomingMessage) => boolean;
   readonly serve: (exchange: Exchange, context: RouteContext) => void | Promise<void>;
@@ -28,14 +28,14 @@ const READ = ['GET', 'HEAD'];
 
 export const AGENT_ROUTES: readonly Route[] = [
   { path: '/api/v1/executor', methods: ['POST'], action: 'executor.call', serve: serveExecutorCall },
-  { path: '/health', methods: READ, action: 'status.read', serve: ({ response }) => respond(response, 200) },
-  { path: '/version', methods: READ, action: 'status.read', serve: serveVersion },
+  { path: '/health', methods: READ, action: 'health.read', serve: ({ response }) => respond(response, 200) },
+  { path: '/version', methods: READ, action: 'version.read', serve: serveVersion },
   { path: '/api/v1', methods: ['POST'], action: 'agent.call', streams: isStreamed, serve: serveAgentCall },
-  jsonRoute('/metrics/snapshot', 'status.read', metricsOf),
-  jsonRoute('/state', 'state.read', stateJson),
-  jsonRoute('/flags', 'state.read', (calls) => ({ flags: flagsOf(calls) })),
-  jsonRoute('/containers', 'state.read', containersJson),
-  jsonRoute('/monitor/statistics', 'state.read', containersJson),
+  jsonRoute('/metrics/snapshot', 'metrics.read', metricsOf),
+  jsonRoute('/state', 'task.read', stateJson),
+  jsonRoute('/flags', 'config.read', (calls) => ({ flags: flagsOf(calls) })),
+  jsonRoute('/containers', 'task.read', containersJson),
+  jsonRoute('/monitor/statistics', 'task.read', containersJson),
   jsonRoute('/files/browse', 'sandbox.read', browseJson),
   jsonRoute('/files/read', 'sandbox.read', readJson),
   { path: '/files/download', methods: ['GET'], action: 'sandbox.read', serve: serveDownload },
@@ -43,7 +43,7 @@ export const AGENT_ROUTES: readonly Route[] = [
 
 function jsonRoute(
   path: string,
-  action: AgentAction,
+  action: Action,
   body: (calls: CallContext, query: URLSearchParams) => object | Promise<object>,
 ): Route {
   const serve: Route['serve'] = async ({ request, response }, { calls }) =>

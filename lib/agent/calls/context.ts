@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/index.js';
-import type { TaskTarget, mesos } from '../../wire/index.js';
+import type { Subject, TaskTarget, mesos } from '../../wire/index.js';
 import type { AgentModel } from '../checkpoint/model.js';
 import type { Containers } from '../isolation/containers.js';
 import type { Locator } from '../logs/locator.js';
@@ -18,6 +18,8 @@ export interface CallContext {
   /** Without the id. */
   readonly agentInfo: () => mesos.AgentInfo;
   readonly isRegistered: () => boolean;
+  /** What listings may show. Absent: everything. */
+  readonly sees?: (subject: Subject) => boolean;
 }
 
 /** One call. */

@@ -2,6 +2,7 @@ import { mesosCodecs, systemMetrics, type agent, type mesos } from '../../wire/i
 import type { TaskRecord } from '../checkpoint/model.js';
 import type { Container } from '../isolation/types.js';
 import type { CallContext } from './context.js';
+import { containerSubject, executorSubject, taskSubject } from './subjects.js';
 
 // The agent's records as the messages of the Mesos agent API.
 
@@ -31,8 +32,16 @@ export function taskOf({ model }: CallContext, { task, lastState }: TaskRecord):
   };
 }
 
+export function visibleTasks({ model, sees }: CallContext): TaskRecord[] {
+  return [...model.tasks.values()].filter(({ task }) => sees?.(taskSubject(task)) ?? true);
+}
+
+export function visibleContainers({ containers, sees }: CallContext): Container[] {
+  return containers.running().filter((container) => sees?.(containerSubject(container)) ?? true);
+}
+
 export function tasksOf(context: CallContext): agent.ResponseGetTasks {
-  const records = [...context.model.tasks.values()];
+  const records = visibleTasks(context);
   const those = (terminal: boolean): mesos.Task[] =>
     records.filter((record) => record.terminal === terminal).map((record) => taskOf(context, record));
   return { launched_tasks: those(false), terminated_tasks: those(true) };
@@ -47,32 +56,37 @@ export function executorOf({ executor, task, executorId, frameworkId }: Containe
   );
 }
 
-export function executorsOf({ containers }: CallContext): agent.ResponseGetExecutors {
-  return { executors: containers.running().map((container) => ({ executor_info: executorOf(container) })) };
+export function executorsOf(context: CallContext): agent.ResponseGetExecutors {
+  return {
+    executors: visibleContainers(context).map((container) => ({ executor_info: executorOf(container) })),
+  };
 }
 
 /** The agent keeps the FrameworkInfo only of frameworks with executors. Others have an id and a user, but no name. */
-export function frameworksOf({ model }: CallContext): agent.ResponseGetFrameworks {
+export function frameworksOf(context: CallContext): agent.ResponseGetFrameworks {
   const infos = new Map<string, mesos.FrameworkInfo>();
-  for (const { task } of model.tasks.values())
+  for (const { task } of visibleTasks(context))
     infos.set(task.frameworkId, {
       id: { value: task.frameworkId },
       user: task.frameworkUser ?? '',
       name: '',
       checkpoint: task.checkpoint ?? false,
     });
-  for (const { executor } of model.executors.values())
-    infos.set(
-      executor.frameworkId,
-      mesosCodecs.frameworkInfo.decode(Buffer.from(executor.frameworkInfo, 'base64')),
-    );
+  for (const { executor } of context.model.executors.values())
+    if (context.sees?.(executorSubject(executor)) ?? true)
+      infos.set(
+        executor.frameworkId,
+        mesosCodecs.frameworkInfo.decode(Buffer.from(executor.frameworkInfo, 'base64')),
+      );
   return { frameworks: [...infos.values()].map((framework_info) => ({ framework_info })) };
 }
 
 export function containersOf(
-  { containers, nested }: CallContext,
+  context: CallContext,
   withNested: boolean,
 ): agent.ResponseGetContainersContainer[] {
+  const { containers, nested } = context;
+  const visible = visibleContainers(context);
   const describe = (
     owner: Container,
     container_id: mesos.ContainerID,
@@ -84,9 +98,11 @@ export function containersOf(
     container_id,
     container_status: { container_id, executor_pid: pid },
   });
-  const children = withNested ? nested.all().filter(({ process }) => process.waitStatus === null) : [];
+  const children = withNested
+    ? nested.all().filter(({ parent, process }) => process.waitStatus === null && visible.includes(parent))
+    : [];
   return [
-    ...containers.running().map((one) => ({
+    ...visible.map((one) => ({
       ...describe(one, { value: one.id }, one.pid!),
       resource_statistics: containers.usage(one),
     })),

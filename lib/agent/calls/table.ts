@@ -13,13 +13,9 @@ import {
   tasksOf,
 } from './state.js';
 
-/** What a client does by a call or route. */
-export type AgentAction = 'status.read' | 'state.read' | 'sandbox.read' | 'container.exec';
-
 type Answer = agent.Response | null;
 
 interface Row<T extends agent.CallType> {
-  readonly action: AgentAction;
   readonly serve: (
     call: agent.Call & { readonly type: T },
     context: CallContext,
@@ -37,34 +33,27 @@ function attach(): never {
 
 /** Every call of the agent API that is served, over HTTP and through masters alike. */
 export const AGENT_CALLS: { readonly [T in agent.CallType]?: Row<T> } = {
-  GET_HEALTH: { action: 'status.read', serve: ({ type }) => ({ type, get_health: { healthy: true } }) },
+  GET_HEALTH: { serve: ({ type }) => ({ type, get_health: { healthy: true } }) },
   GET_VERSION: {
-    action: 'status.read',
     serve: ({ type }) => ({ type, get_version: { version_info: { version: MESOS_VERSION } } }),
   },
   GET_METRICS: {
-    action: 'status.read',
     serve: ({ type }, context) => ({ type, get_metrics: { metrics: named(metricsOf(context)) } }),
   },
   GET_FLAGS: {
-    action: 'state.read',
     serve: ({ type }, context) => ({ type, get_flags: { flags: named(flagsOf(context)) } }),
   },
   GET_AGENT: {
-    action: 'state.read',
     serve: ({ type }, context) => ({ type, get_agent: { agent_info: agentInfoOf(context) } }),
   },
-  GET_TASKS: { action: 'state.read', serve: ({ type }, context) => ({ type, get_tasks: tasksOf(context) }) },
+  GET_TASKS: { serve: ({ type }, context) => ({ type, get_tasks: tasksOf(context) }) },
   GET_EXECUTORS: {
-    action: 'state.read',
     serve: ({ type }, context) => ({ type, get_executors: executorsOf(context) }),
   },
   GET_FRAMEWORKS: {
-    action: 'state.read',
     serve: ({ type }, context) => ({ type, get_frameworks: frameworksOf(context) }),
   },
   GET_STATE: {
-    action: 'state.read',
     serve: ({ type }, context) => ({
       type,
       get_state: {
@@ -75,27 +64,23 @@ export const AGENT_CALLS: { readonly [T in agent.CallType]?: Row<T> } = {
     }),
   },
   GET_CONTAINERS: {
-    action: 'state.read',
     serve: ({ type, get_containers }, context) => ({
       type,
       get_containers: { containers: containersOf(context, get_containers?.show_nested === true) },
     }),
   },
   // Masters apply operations, and agents have no resource providers.
-  GET_OPERATIONS: { action: 'state.read', serve: ({ type }) => ({ type, get_operations: {} }) },
+  GET_OPERATIONS: { serve: ({ type }) => ({ type, get_operations: {} }) },
   GET_RESOURCE_PROVIDERS: {
-    action: 'state.read',
     serve: ({ type }) => ({ type, get_resource_providers: {} }),
   },
   LIST_FILES: {
-    action: 'sandbox.read',
     serve: async ({ type, list_files: { path } }, { locator }, { task }) => ({
       type,
       list_files: { file_infos: await listFiles(locator.resolve(path, task), path) },
     }),
   },
   READ_FILE: {
-    action: 'sandbox.read',
     serve: ({ type, read_file: { path, offset, length } }, { locator }, { task }) => {
       const { size, data } = readFile(
         locator.resolve(path, task),
@@ -106,49 +91,40 @@ export const AGENT_CALLS: { readonly [T in agent.CallType]?: Row<T> } = {
     },
   },
   LAUNCH_CONTAINER: {
-    action: 'container.exec',
     serve: (call, ...rest) => nested.launch(call.launch_container, ...rest),
   },
   LAUNCH_NESTED_CONTAINER: {
-    action: 'container.exec',
     serve: (call, ...rest) => nested.launch(call.launch_nested_container, ...rest),
   },
   LAUNCH_NESTED_CONTAINER_SESSION: {
-    action: 'container.exec',
     serve: (call, ...rest) => nested.launch(call.launch_nested_container_session, ...rest, true),
   },
   WAIT_CONTAINER: {
-    action: 'container.exec',
     serve: async ({ type, wait_container }, ...rest) => ({
       type,
       wait_container: await nested.wait(wait_container, ...rest),
     }),
   },
   WAIT_NESTED_CONTAINER: {
-    action: 'container.exec',
     serve: async ({ type, wait_nested_container }, ...rest) => ({
       type,
       wait_nested_container: await nested.wait(wait_nested_container, ...rest),
     }),
   },
   KILL_CONTAINER: {
-    action: 'container.exec',
     serve: (call, ...rest) => nested.kill(call.kill_container, ...rest),
   },
   KILL_NESTED_CONTAINER: {
-    action: 'container.exec',
     serve: (call, ...rest) => nested.kill(call.kill_nested_container, ...rest),
   },
   REMOVE_CONTAINER: {
-    action: 'container.exec',
     serve: (call, ...rest) => nested.remove(call.remove_container, ...rest),
   },
   REMOVE_NESTED_CONTAINER: {
-    action: 'container.exec',
     serve: (call, ...rest) => nested.remove(call.remove_nested_container, ...rest),
   },
-  ATTACH_CONTAINER_INPUT: { action: 'container.exec', serve: attach },
-  ATTACH_CONTAINER_OUTPUT: { action: 'container.exec', serve: attach },
+  ATTACH_CONTAINER_INPUT: { serve: attach },
+  ATTACH_CONTAINER_OUTPUT: { serve: attach },
 };
 
 /** Throws UNSUPPORTED. */

@@ -1,5 +1,6 @@
 import { TepuiError } from '../../base/index.js';
 import type { Answer, CoordinationService, Node, Refused, Written } from '../../coordination/index.js';
+import type { TreeGuard } from '../../master/access/index.js';
 import type { NodeStat, TreeCommand } from '../../state/index.js';
 import {
   asTepuiError,
@@ -20,32 +21,45 @@ import { Backlog } from './backlog.js';
 const IN_FLIGHT = 1024;
 
 /** The Coordination service of this member on its gRPC door. */
-export function coordinationHandlers(service: CoordinationService): Handlers<CoordinationMethods> {
+export function coordinationHandlers(
+  service: CoordinationService,
+  tree?: TreeGuard,
+): Handlers<CoordinationMethods> {
   return {
     openSession: ({ timeoutMs }) => settle((done) => service.openSession(timeoutMs, done)),
     closeSession: ({ session }) => settle((done) => service.closeSession(session, done)),
-    write: (stream) => serveWrites(service, stream),
-    read: (stream) => serveReads(service, stream),
+    write: (stream) => serveWrites(service, stream, tree),
+    read: (stream) => serveReads(service, stream, tree),
   };
 }
 
-function serveWrites(service: CoordinationService, stream: ServerStream<WriteRequest, WriteReply>): void {
+function serveWrites(
+  service: CoordinationService,
+  stream: ServerStream<WriteRequest, WriteReply>,
+  tree?: TreeGuard,
+): void {
   const backlog = new Backlog(stream, IN_FLIGHT);
   const sent = () => backlog.sent();
   stream.listen({
     message({ session, sequence, acknowledgedBelow, operation }) {
       const command = commandOf(operation);
       backlog.begin();
-      service.write({ session, sequence, acknowledgedBelow, command }, (answer) => {
+      const done = (answer: Answer<Written>): void =>
         backlog.answer(() => stream.writeThen({ sequence, outcome: writeOutcome(answer) }, sent));
-      });
+      const denial = tree?.refusal(stream.caller, 'tree.write', operation.path);
+      if (denial) done(refusedBy(denial));
+      else service.write({ session, sequence, acknowledgedBelow, command }, done);
     },
     ended: () => backlog.endWhenDone(),
     closed: () => backlog.closed(),
   });
 }
 
-function serveReads(service: CoordinationService, stream: ServerStream<ReadRequest, ReadReply>): void {
+function serveReads(
+  service: CoordinationService,
+  stream: ServerStream<ReadRequest, ReadReply>,
+  tree?: TreeGuard,
+): void {
   const backlog = new Backlog(stream, IN_FLIGHT);
   const sent = () => backlog.sent();
   const refuse = (id: number, refused: Refused): number => {
@@ -61,13 +75,14 @@ function serveReads(service: CoordinationService, stream: ServerStream<ReadReque
       return stream.writeThen({ id, index, outcome }, sent);
     } catch (error) {
       // A list of children may be longer than a message can be.
-      const { code, message } = asTepuiError(error);
-      return refuse(id, { kind: 'refused', code, message, unknown: false });
+      return refuse(id, refusedBy(asTepuiError(error)));
     }
   };
   stream.listen({
     message({ id, path, consistency, children }) {
       backlog.begin();
+      const denial = tree?.refusal(stream.caller, 'tree.read', path);
+      if (denial) return backlog.answer(() => write(id, refusedBy(denial)));
       service.confirm(consistency === 'LOCAL', (refused) => {
         backlog.answer(() => write(id, refused ?? service.look(path, children)));
       });
@@ -88,6 +103,10 @@ function commandOf(operation: TreeOperation): TreeCommand {
     case 'delete':
       return { kind: 'tree-delete', path: operation.path, expectedVersion: operation.expectedVersion };
   }
+}
+
+function refusedBy({ code, message }: TepuiError): Refused {
+  return { kind: 'refused', code, message, unknown: false };
 }
 
 function refusal({ code, message, unknown }: Refused) {

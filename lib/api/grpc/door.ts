@@ -1,5 +1,6 @@
 import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
 import type { CoordinationService } from '../../coordination/index.js';
+import type { TreeGuard } from '../../master/access/index.js';
 import type { Authority, ChangeRecord } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import {
@@ -37,6 +38,7 @@ export interface GrpcDoorOptions {
   /** Stopped with this listener, so that its event streams end with a reason. */
   readonly changes: ChangeRecord;
   readonly coordination: CoordinationService;
+  readonly tree?: TreeGuard;
   readonly mesosOperator: Handlers<MesosOperatorMethods>;
   readonly scheduler: Handlers<SchedulerMethods>;
   readonly agents: Handlers<AgentMethods>;
@@ -80,7 +82,7 @@ export class GrpcDoor {
     });
     const operator = operatorHandlers({ replica, changes: this.changes, backups, warnings, every });
     this.served = [
-      serve(coordinationService, coordinationHandlers(coordination)),
+      serve(coordinationService, coordinationHandlers(coordination, options.tree)),
       serve(operatorService, operator),
       serve(mesosOperatorService, options.mesosOperator),
       serve(schedulerService, scheduler),

@@ -1,28 +1,17 @@
 // Who may send which call to an agent through a master. The agent trusts what its master relays.
-import type { Access, Action } from '../../auth/index.js';
+import type { Access } from '../../auth/index.js';
 import type { AgentId, ExecutorId, FrameworkId, TaskId } from '../../base/index.js';
-import { checkTask, executorTarget, seesTask } from '../../master/index.js';
+import { checkTask, executorTarget, seesTask, taskTarget } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Machine } from '../../state/index.js';
-import { agentReply, type AgentReply, type AgentRequest, type agent, type mesos } from '../../wire/index.js';
-
-/** Every other call runs or controls a process. */
-const READS: Partial<Readonly<Record<agent.CallType, Action>>> = {
-  GET_HEALTH: 'health.read',
-  GET_VERSION: 'version.read',
-  GET_METRICS: 'metrics.read',
-  GET_FLAGS: 'config.read',
-  GET_AGENT: 'agent.read',
-  GET_OPERATIONS: 'agent.read',
-  GET_RESOURCE_PROVIDERS: 'agent.read',
-  GET_FRAMEWORKS: 'framework.read',
-  GET_TASKS: 'task.read',
-  GET_EXECUTORS: 'task.read',
-  GET_STATE: 'task.read',
-  GET_CONTAINERS: 'task.read',
-  LIST_FILES: 'sandbox.read',
-  READ_FILE: 'sandbox.read',
-};
+import {
+  agentCallAction,
+  agentReply,
+  type AgentReply,
+  type AgentRequest,
+  type agent,
+  type mesos,
+} from '../../wire/index.js';
 
 export async function checkAgentRequest(
   replica: Replica,
@@ -30,10 +19,17 @@ export async function checkAgentRequest(
   { agentId, task, request }: AgentRequest,
 ): Promise<void> {
   const call = request.kind === 'call' ? request.value : null;
-  const action = request.kind === 'readOutput' ? 'sandbox.read' : ((call && READS[call.type]) ?? 'task.exec');
+  const action =
+    request.kind === 'readOutput' ? 'sandbox.read' : call === null ? 'task.exec' : agentCallAction(call.type);
   if (call?.type === 'GET_CONTAINERS') return access.check(action);
   const confined = (action === 'sandbox.read' || action === 'task.exec') && !namesParent(call);
-  if (task !== null && confined) return checkTask(replica, access, action, task);
+  if (task !== null && confined) {
+    // A session is polled every second, and only its launch belongs in the audit log.
+    const found = replica.machine.tasks.get(task.frameworkId as FrameworkId, task.taskId as TaskId);
+    const launches = call?.type.startsWith('LAUNCH_') === true;
+    if (!launches && found !== null && access.allows(action, taskTarget(replica.machine, found))) return;
+    return checkTask(replica, access, action, task);
+  }
   // It may reach any task of the agent.
   access.check(action, { id: agentId, ...(action === 'task.exec' && { privileged: true }) });
   if (call?.type === 'GET_STATE') access.check('framework.read', { id: agentId });

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/index.js';
 import type { SessionHub } from '../../coordination/index.js';
 import type { Identity, Machine } from '../../state/index.js';
 import type { Text } from '../long-text.js';
+import type { ZooKeeperGate } from './access/gate.js';
 import type { LaneQueue } from './lane-queue.js';
 import type { ConnectionLimits } from './limits.js';
 import type { Backlog } from './outbox.js';
@@ -17,6 +18,8 @@ export interface ConnectionHost<Connection> {
   readonly clock: Clock;
   readonly limits: ConnectionLimits;
   readonly credentials: Credentials;
+  /** Null without `auth`. */
+  readonly gate: ZooKeeperGate | null;
   readonly reconfigure: Reconfigure;
   /** Of the whole door. */
   readonly counters: Counters;

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { MalformedError, type SessionId } from '../../base/index.js';
 import {
   addressIdentity,
@@ -20,6 +21,7 @@ import {
   type ConnectRequest,
   type JuteWriter,
 } from '../../wire/zookeeper/index.js';
+import { ClientAccess } from './access/client-access.js';
 import type { ConnectionHost } from './connection-host.js';
 import { frameOf } from './event-frames.js';
 import { keyOf, receptionOf, responseTo } from './greeting.js';
@@ -76,6 +78,8 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   /** Its session has events that are not written yet. */
   private hasEvents = false;
   private readonly outbox: Outbox;
+  /** From its greeting on, if the master has `auth`. */
+  private access: ClientAccess | null = null;
   readonly traffic: Traffic;
   readonly remote: string;
   readonly openedAtMs: number;
@@ -155,7 +159,11 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     // ZooKeeper's own tools close their half after the word.
     this.socket.allowHalfOpen = true;
     const drop = (): void => this.drop();
-    endWith(this.socket.once('finish', drop), this.host.word(word), drop);
+    endWith(
+      this.socket.once('finish', drop),
+      this.host.gate?.wordRefusal(word, this.remote) ?? this.host.word(word),
+      drop,
+    );
   }
 
   private split(chunk: Buffer): void {
@@ -339,8 +347,23 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   /** Whoever has seen more than we have would see the past here: it finds a member that is further. */
   private greet(request: ConnectRequest, sinceMs: number): void {
     if (request.lastZxidSeen > this.host.machine().revision) return this.drop();
+    if (!this.enterGate()) return this.drop();
     this.traffic.request(GREETING);
     this.decide(request, sinceMs);
+  }
+
+  private enterGate(): boolean {
+    const { socket, host } = this;
+    if (host.gate === null) return true;
+    if (!host.gate.admits(this.remote)) return false;
+    this.access = new ClientAccess(host.gate, this.remote, this);
+    if (socket instanceof TLSSocket && socket.authorized)
+      this.access.verify(null, socket.getPeerCertificate(), () => {});
+    return true;
+  }
+
+  leftGate(): void {
+    this.access?.close();
   }
 
   private decide(request: ConnectRequest, sinceMs: number): void {
@@ -396,7 +419,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     writeConnectResponse(this.out, responseTo(phase.request, how));
     if (how.kind === 'no-session') return this.finish();
     const { session } = how;
-    const handler = new RequestHandler(session, this, host.credentials, host.reconfigure);
+    const handler = new RequestHandler(session, this, host.credentials, host.reconfigure, this.access);
     this.phase = { kind: 'attached', session, handler };
     this.readsWouldDo = phase.request.readOnly === true && !session.readOnly;
     this.answered();
@@ -471,6 +494,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   /** Whether it has more under way, or to take, than that share of what it may. */
   private crowded(share: number): boolean {
     if (this.phase.kind === 'arriving' || this.phase.kind === 'undecided') return true;
+    if (this.access?.verifying === true) return true;
     const session = this.phase.kind === 'attached' ? this.phase.session : null;
     const { outstanding, outstandingWhileBusy, outstandingBytes } = this.host.limits;
     const busy = this.host.lane.load() > BUSY_LANE_SHARE;

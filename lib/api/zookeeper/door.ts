@@ -6,6 +6,7 @@ import { SessionHub, type SaslUsers } from '../../coordination/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Identity } from '../../state/index.js';
 import { serverContext, type TlsMaterial } from '../../wire/index.js';
+import type { ZooKeeperGate } from './access/gate.js';
 import { Admission } from './admission.js';
 import { certificateIdentities } from './certificates.js';
 import type { ConnectionHost } from './connection-host.js';
@@ -59,6 +60,8 @@ export interface ZooKeeperDoorOptions {
   readonly dataBytes?: () => number;
   readonly superDigest?: string | null;
   readonly saslUsers?: SaslUsers;
+  /** Without it, only the ACLs of znodes apply. */
+  readonly gate?: ZooKeeperGate | null;
   /** Sends the leader the sessions that were heard of; returns when it left (monotonic). */
   readonly report: (sessions: ReadonlySet<SessionId>) => number;
 }
@@ -229,7 +232,7 @@ export class ZooKeeperDoor {
 
   private accept(socket: Socket, identities: readonly Identity[]): void {
     if (this.halted) return void socket.destroy();
-    const { replica, clock, superDigest, saslUsers } = this.options;
+    const { replica, clock, superDigest, saslUsers, gate = null } = this.options;
     const host: ConnectionHost<Connection> = {
       hub: this.hub,
       machine: () => replica.machine,
@@ -241,6 +244,7 @@ export class ZooKeeperDoor {
         nonce: () => randomBytes(NONCE_BYTES).toString('base64'),
       },
       reconfigure: (...request) => this.reconfiguration.run(...request),
+      gate,
       identities,
       lane: this.lane,
       standing: () => this.standing(),
@@ -265,6 +269,7 @@ export class ZooKeeperDoor {
         this.withEvents.delete(connection);
         this.waiting.delete(connection);
         this.lane.leave(connection);
+        connection.leftGate();
       },
     };
     const connection = new Connection(socket, host);

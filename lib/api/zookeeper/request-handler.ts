@@ -4,6 +4,7 @@ import {
   type AttachedSession,
   type SaslUsers,
 } from '../../coordination/index.js';
+import { tokenIdOf } from '../../auth/index.js';
 import type { Outcome } from '../../replica/index.js';
 import type { Identity, Machine } from '../../state/index.js';
 import {
@@ -24,6 +25,7 @@ import {
   type SetWatchesRequest,
   type WriteRequest,
 } from '../../wire/zookeeper/index.js';
+import { authorizationOf, type ClientAccess } from './access/client-access.js';
 import { errorNumber } from './error-numbers.js';
 import { EVENT_ZXID, writeWatchEvent } from './event-frames.js';
 import { needsGroup } from './read-only.js';
@@ -76,11 +78,19 @@ export class RequestHandler {
   private readonly to: Answering;
   private readonly credentials: Credentials;
   private readonly reconfigure: Reconfigure;
+  private readonly access: ClientAccess | null;
   private sasl: DigestMd5Exchange | null = null;
   /** A request is refused in its turn, and the connection closed with that: what was sent behind it is not looked at. */
   private refused = false;
 
-  constructor(session: AttachedSession, to: Answering, credentials: Credentials, reconfigure: Reconfigure) {
+  constructor(
+    session: AttachedSession,
+    to: Answering,
+    credentials: Credentials,
+    reconfigure: Reconfigure,
+    access: ClientAccess | null,
+  ) {
+    this.access = access;
     this.session = session;
     this.to = to;
     this.credentials = credentials;
@@ -90,6 +100,8 @@ export class RequestHandler {
   handle(xid: number, request: Request): void {
     if (this.refused) return;
     if (this.session.readOnly && needsGroup(request.op)) return this.read(xid, () => ZK_ERROR.notReadOnly);
+    if (this.access?.permits(request) === false)
+      return request.op === OP.auth ? this.refuseCredentials(xid) : this.read(xid, () => ZK_ERROR.noAuth);
     switch (request.op) {
       case OP.create:
       case OP.create2:
@@ -125,7 +137,7 @@ export class RequestHandler {
         return this.sync(xid, request.path);
       case OP.setWatches:
       case OP.setWatches2:
-        return this.setWatches(xid, request);
+        return this.setWatches(xid, this.access?.permittedWatches(request) ?? request);
       case OP.addWatch:
         return this.read(xid, () => {
           const err = addWatch(this.session, request);
@@ -254,8 +266,25 @@ export class RequestHandler {
     });
   }
 
-  private authenticate(xid: number, { scheme, credentials }: AuthRequest): void {
-    const identities = this.proven(scheme, credentials);
+  private authenticate(xid: number, request: AuthRequest): void {
+    const { access } = this;
+    const identities = this.proven(request.scheme, request.credentials);
+    if (identities.some(({ scheme }) => scheme === 'super') && request.scheme === 'digest')
+      access?.knownAs(SUPER_PRINCIPAL);
+    const authorization = access && authorizationOf(request);
+    if (access === null || authorization === null) return this.addIdentities(xid, identities);
+    access.verify(authorization, null, (principal) => {
+      if (principal === null) this.refuseCredentials(xid);
+      else this.addIdentities(xid, [...identities, this.identityOf(principal)]);
+    });
+  }
+
+  /** ACLs name a principal in the scheme `sasl`, so that they outlast its token. */
+  private identityOf(principal: string): Identity {
+    return principal === '' ? this.session.identities[0]! : { scheme: 'sasl', id: principal };
+  }
+
+  private addIdentities(xid: number, identities: readonly Identity[]): void {
     const last = identities.at(-1);
     if (last === undefined) return this.refuseCredentials(xid);
     for (const identity of identities) {
@@ -290,29 +319,41 @@ export class RequestHandler {
     });
   }
 
+  /** DIGEST-MD5 needs the password, and a token is stored as a hash. So a token is both user and password. */
   private saslStep(xid: number, { token }: SaslRequest): void {
-    this.sasl ??= new DigestMd5Exchange(this.credentials.saslUsers, this.credentials.nonce());
+    const { access, credentials } = this;
+    const isToken = (user: string): boolean => access !== null && tokenIdOf(user) !== null;
+    const users = { get: (user: string) => (isToken(user) ? user : credentials.saslUsers.get(user)) };
+    this.sasl ??= new DigestMd5Exchange(users, credentials.nonce());
     const step = this.sasl.step(token);
-    const tell = (answer: Uint8Array): void => this.read(xid, () => (w) => void w.buffer(answer));
-    switch (step.kind) {
-      case 'challenge':
-        return tell(step.token);
-      case 'failed':
-        return this.refuse((machine) => {
-          this.to.authFailed();
-          const reply = beginReply(this.to.out, xid, machine.revision, ZK_ERROR.authFailed);
-          this.to.out.buffer(null);
-          this.to.out.end(reply);
-        });
-      case 'done':
-        this.session.authenticate({ scheme: 'sasl', id: step.user }, (outcome) => {
-          this.applied(outcome, ({ result }) => {
-            const reply = beginReply(this.to.out, xid, result.revision, errorOf(result));
-            if (result.ok) this.to.out.buffer(step.token);
-            this.to.out.end(reply);
-          });
-        });
+    if (step.kind === 'challenge') return this.read(xid, () => (w) => void w.buffer(step.token));
+    if (step.kind === 'failed') return this.refuseSasl(xid);
+    if (isToken(step.user)) {
+      return access?.verify(`Bearer ${step.user}`, null, (principal) =>
+        principal === null ? this.refuseSasl(xid) : this.finishSasl(xid, principal, step.token),
+      );
     }
+    access?.knownAs(step.user);
+    this.finishSasl(xid, step.user, step.token);
+  }
+
+  private refuseSasl(xid: number): void {
+    this.refuse((machine) => {
+      this.to.authFailed();
+      const reply = beginReply(this.to.out, xid, machine.revision, ZK_ERROR.authFailed);
+      this.to.out.buffer(null);
+      this.to.out.end(reply);
+    });
+  }
+
+  private finishSasl(xid: number, user: string, proof: Uint8Array): void {
+    this.session.authenticate(this.identityOf(user), (outcome) => {
+      this.applied(outcome, ({ result }) => {
+        const reply = beginReply(this.to.out, xid, result.revision, errorOf(result));
+        if (result.ok) this.to.out.buffer(proof);
+        this.to.out.end(reply);
+      });
+    });
   }
 
   private close(xid: number): void {
@@ -335,6 +376,8 @@ export class RequestHandler {
     } else this.to.drop();
   }
 }
+
+const SUPER_PRINCIPAL = 'zookeeper:super';
 
 const NO_BODY = (): void => undefined;
 

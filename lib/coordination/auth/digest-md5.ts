@@ -8,7 +8,7 @@ const FIRST_USE = '00000001';
 const QOP = 'auth';
 
 /** Passwords of those who may log in, by user. */
-export type SaslUsers = ReadonlyMap<string, string>;
+export type SaslUsers = Pick<ReadonlyMap<string, string>, 'get'>;
 
 export type SaslStep =
   /** Send the token; the client goes on. */

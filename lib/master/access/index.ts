@@ -13,3 +13,5 @@ export { authHandlers } from './service.js';
 export { checkFramework, checkTask, executorTarget, seesFramework, seesTask, taskTarget } from './targets.js';
 export { hostOf } from './host.js';
 export { storedToken } from './records.js';
+export { judgeAgentClient } from './agent-clients.js';
+export { TreeGuard, type TreeAction, type TreeCaller } from './tree-guard.js';

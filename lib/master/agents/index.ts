@@ -6,4 +6,4 @@ export {
   type AgentSink,
 } from './types.js';
 export { agentAddressOf } from './address.js';
-export type { AnswerAgent } from './questions.js';
+export type { AgentAnswers } from './questions.js';

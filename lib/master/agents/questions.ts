@@ -8,17 +8,28 @@ import {
 } from '../../wire/index.js';
 import type { AgentStream } from './stream.js';
 
-export type AnswerAgent = (agentId: AgentId, question: Question) => Promise<Partial<AgentAnswer>>;
+/** What agents learn from their master besides their tasks. */
+export interface AgentAnswers {
+  /** Empty without `auth`. */
+  readonly authMode: string;
+  answer(agentId: AgentId, question: Question): Promise<Partial<AgentAnswer>>;
+}
 
-const EMPTY: Omit<AgentAnswer, 'id'> = { refused: null, secret: new Uint8Array(0) };
+const EMPTY: Omit<AgentAnswer, 'id'> = {
+  refused: null,
+  secret: new Uint8Array(0),
+  visible: new Uint8Array(0),
+};
 
-export const ANSWERS_NOTHING: AnswerAgent = () =>
-  Promise.reject(new TepuiError('UNSUPPORTED', 'this master answers no questions of agents'));
+export const NO_ANSWERS: AgentAnswers = {
+  authMode: '',
+  answer: () => Promise.reject(new TepuiError('UNSUPPORTED', 'this master answers no questions of agents')),
+};
 
 export async function answerOn(
   stream: AgentStream,
   { id }: AgentQuestion,
-  answer: ReturnType<AnswerAgent>,
+  answer: Promise<Partial<AgentAnswer>>,
 ): Promise<void> {
   const found = await answer.catch((error: unknown) => ({ refused: refusalOf(asTepuiError(error)) }));
   stream.write({ kind: 'answer', ...EMPTY, ...found, id });

@@ -32,7 +32,7 @@ import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
 import { ForgottenTasks } from './forgotten-tasks.js';
 import { LostTasks } from './lost-tasks.js';
-import { ANSWERS_NOTHING, answerOn, type AnswerAgent } from './questions.js';
+import { NO_ANSWERS, answerOn, type AgentAnswers } from './questions.js';
 import { AgentRelay } from './relay.js';
 import { findRival } from './rival.js';
 import { AgentStream } from './stream.js';
@@ -53,7 +53,7 @@ export class AgentService {
   private readonly limits: AgentServiceLimits;
   private readonly numbers: StreamNumbers;
   private readonly liveness: LivenessReporter;
-  private readonly answer: AnswerAgent;
+  private readonly answers: AgentAnswers;
   private readonly all = new Set<AgentStream>();
   private readonly attached = new Map<AgentId, AgentStream>();
   private readonly lost: LostTasks;
@@ -94,9 +94,9 @@ export class AgentService {
     limits: AgentServiceLimits,
     numbers: StreamNumbers,
     liveness: LivenessReporter,
-    answer: AnswerAgent = ANSWERS_NOTHING,
+    answers: AgentAnswers = NO_ANSWERS,
   ) {
-    this.answer = answer;
+    this.answers = answers;
     this.context = context;
     this.limits = limits;
     this.numbers = numbers;
@@ -178,7 +178,7 @@ export class AgentService {
     else if (message.kind === 'estimate') recordEstimate(this.context, stream, message.resources);
     else if (message.kind === 'relayedReply') this.relay.fromAgent(state.agentId, message);
     else if (message.kind === 'question')
-      void answerOn(stream, message, this.answer(state.agentId, message.question));
+      void answerOn(stream, message, this.answers.answer(state.agentId, message.question));
     else if (message.kind === 'executorExit') this.executors.exited(stream, message);
     else if (message.kind === 'executorMessage') this.executors.fromExecutor(state.agentId, message);
   }
@@ -263,6 +263,7 @@ export class AgentService {
       heartbeatMs: this.limits.heartbeatMs,
       timeoutMs: this.limits.agentTimeoutMs,
       unknownTasks: unknown,
+      authMode: this.answers.authMode,
     });
     for (const update of committed)
       stream.write({ kind: 'updateCommitted', ...update, revision: machine.revision });

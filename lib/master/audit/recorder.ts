@@ -32,8 +32,8 @@ export class AuditRecorder implements AccessHooks {
       if (enforced) return void this.allowed.delete(call);
     }
     if (ACTIONS[action].audited !== true) return;
-    // A framework learns of the outcome later, through its events.
-    if (call.action === 'framework.call')
+    // The outcome comes later, in a stream or at an agent.
+    if (call.action === 'framework.call' || (call.stream && action !== call.action))
       return void this.log.change(this.factsOf(call, action, described, { result: 'allowed', code: '' }));
     const actions = this.allowed.get(call) ?? new Map<Action, Set<string>>();
     const targets = actions.get(action) ?? new Set();

@@ -2,7 +2,7 @@
 import type { Access } from '../../auth/index.js';
 import { TepuiError, type FrameworkId } from '../../base/index.js';
 import type { AcceptOperation, FrameworkFacts, FrameworkView, Machine } from '../../state/index.js';
-import type { mesos } from '../../wire/index.js';
+import { secretNamesOf, type mesos } from '../../wire/index.js';
 import { checkConversion, checkNamed, type ConversionKind } from '../access/conversions.js';
 import { isPrivileged, userOf, type Process } from '../access/launch-rights.js';
 import { frameworkTarget } from '../access/targets.js';
@@ -71,4 +71,5 @@ export function checkStep(
 
 function checkProcess(access: Access, { roles, user }: FrameworkView, task: Process): void {
   access.check('task.launch', { role: roles, user: userOf(task, user), privileged: isPrivileged(task) });
+  for (const secret of secretNamesOf(task)) access.check('secret.use', { secret });
 }

@@ -1,1 +1,2 @@
-export { Throttle, type PrincipalLimits, type ThrottleSettings } from './throttle.js';
+export { Buckets } from './buckets.js';
+export { Throttle, type ThrottleSettings } from './throttle.js';

@@ -5,7 +5,7 @@ import type { MasterContext } from '../context.js';
 import { Buckets } from './buckets.js';
 
 /** Of one principal on one master. */
-export interface PrincipalLimits {
+interface PrincipalLimits {
   readonly callsPerSecond: number;
   readonly frameworkCallsPerSecond: number;
   readonly openCalls: number;

@@ -1,0 +1,68 @@
+// An agent knows no tokens or policies, and asks its master about each request to its HTTP listener.
+import { isAction, type Target } from '../../auth/index.js';
+import {
+  TepuiError,
+  type AgentId,
+  type ExecutorId,
+  type FrameworkId,
+  type TaskId,
+} from '../../base/index.js';
+import type { Replica } from '../../replica/index.js';
+import type { Machine } from '../../state/index.js';
+import { mesosCodecs, type AccessQuestion, type Subject } from '../../wire/index.js';
+import type { Authority } from './authority.js';
+import { executorTarget, frameworkTarget, taskTarget } from './targets.js';
+
+/** Resolves with whether the client may see each of `listed`. Rejects with its refusal. */
+export async function judgeAgentClient(
+  authority: Authority,
+  replica: Replica,
+  agentId: AgentId,
+  question: AccessQuestion,
+): Promise<Uint8Array> {
+  const { action, authorization, address, route, strict, subject, listed, again } = question;
+  if (!isAction(action))
+    throw new TepuiError('UNSUPPORTED', 'this master does not know the action; upgrade it');
+  const { access, finish } = await authority.admit({
+    credentials: {
+      authorization: authorization || null,
+      certificate: null,
+      peer: `${address} at agent ${agentId}:0`,
+    },
+    action: 'agent.call',
+    route,
+    stream: true,
+    strict,
+  });
+  try {
+    const target = subject === null ? undefined : targetOf(replica.machine, agentId, subject);
+    if (!again || !access.allows(action, target)) access.check(action, target);
+    const seesAll = access.allowsAll('task.read');
+    return Uint8Array.from(listed, (one) =>
+      Number(seesAll || access.allows('task.read', targetOf(replica.machine, agentId, one))),
+    );
+  } finally {
+    void finish({ error: null });
+  }
+}
+
+/** A sandbox outlives the masters' record of its task. What is not known counts as root's and as privileged. */
+function targetOf(machine: Machine, agentId: AgentId, subject: Subject): Target {
+  const frameworkId = subject.frameworkId as FrameworkId;
+  const task = machine.tasks.get(frameworkId, subject.taskId as TaskId);
+  if (task?.agentId === agentId) return taskTarget(machine, task);
+  const executor = machine.executors.get({
+    agentId,
+    frameworkId,
+    executorId: subject.executorId as ExecutorId,
+  });
+  if (executor !== null) {
+    // A pod's own process runs as the agent's user, whatever its framework's is.
+    const ofPod = mesosCodecs.executorInfo.decode(executor.spec).type === 'DEFAULT';
+    return { ...executorTarget(machine, executor), ...(ofPod && { user: '' }) };
+  }
+  const framework = machine.frameworks.get(frameworkId);
+  const id = subject.taskId || subject.executorId || agentId;
+  const known = framework && frameworkTarget(machine, framework);
+  return { ...(known !== null && known.role.length > 0 && known), id, privileged: true };
+}
