@@ -52,13 +52,17 @@ export class Attempt {
   /** The bin with the highest score that can take the request now. */
   best(): Bin | null {
     const { bins, affinity } = this.candidates;
+    const { fitness } = this.plugIns;
     let best: Bin | null = null;
     let highest = -Infinity;
     for (let i = 0; i < bins.length; i++) {
       const bin = bins[i]!;
-      if (bin.left.lacking(this.amounts) !== null || this.forbidden(bin) !== null) continue;
-      if (this.unavailable(bin) !== null) continue;
-      const score = affinity[i]! + this.score(bin);
+      if (bin.left.lacking(this.amounts) !== null) continue;
+      let score = affinity[i]! + this.score(bin);
+      // Most agents are no better than an earlier one, which is cheaper to find out than whether they are allowed.
+      if (score <= highest && fitness.length === 0) continue;
+      if (this.forbidden(bin) !== null || this.unavailable(bin) !== null) continue;
+      for (const one of fitness) score += one.weight * one.score(this.request, bin);
       if (best !== null && !(score > highest)) continue;
       best = bin;
       highest = score;
@@ -105,9 +109,10 @@ export class Attempt {
     const { cpus, mem } = this.amounts;
     const full = (share(host.used.cpus, cpus, left.cpus) + share(host.used.mem, mem, left.mem)) / 2;
     let score = STRATEGY_WEIGHT * (this.request.strategy === 'binpack' ? full : 1 - full);
-    for (const { tally, weight } of this.spreads) score -= weight * tally.at(host.index);
-    for (const { group, weight } of this.neighbours) if (host.tasksByGroup.has(group)) score += weight;
-    for (const one of this.plugIns.fitness) score += one.weight * one.score(this.request, bin);
+    const { spreads, neighbours } = this;
+    for (let i = 0; i < spreads.length; i++) score -= spreads[i]!.weight * spreads[i]!.tally.at(host.index);
+    for (let i = 0; i < neighbours.length; i++)
+      if (host.tasksByGroup.has(neighbours[i]!.group)) score += neighbours[i]!.weight;
     return score;
   }
 }

@@ -20,6 +20,8 @@ export class Host {
   readonly bins: Map<string, Bin> = new Map();
   /** The tasks that may be preempted, the lowest priority first. */
   tenants: Tenant[] = [];
+  /** No tenant has more. */
+  readonly largest: { cpus: number; mem: number } = { cpus: 0, mem: 0 };
   /** What the tasks that are being killed hold. */
   readonly releasing: Amounts = new Amounts();
   readonly releasingPorts: Set<number> = new Set();
@@ -32,6 +34,12 @@ export class Host {
   add(group: string, amounts: Amounts): void {
     this.used.add(amounts);
     this.tasksByGroup.set(group, (this.tasksByGroup.get(group) ?? 0) + 1);
+  }
+
+  addTenant(tenant: Tenant): void {
+    this.tenants.push(tenant);
+    this.largest.cpus = Math.max(this.largest.cpus, tenant.amounts.cpus);
+    this.largest.mem = Math.max(this.largest.mem, tenant.amounts.mem);
   }
 
   release({ task, amounts }: Tenant): void {
@@ -110,7 +118,7 @@ export function hostsOf(offers: readonly Offer[], running: readonly PlacedTask[]
     const tenant = { task, amounts: Amounts.of(task) };
     host.add(task.group, tenant.amounts);
     if (task.stopping === true) host.release(tenant);
-    else if (task.preemptible !== false) host.tenants.push(tenant);
+    else if (task.preemptible !== false) host.addTenant(tenant);
   }
   for (const { tenants } of hosts.values())
     tenants.sort((a, b) => (a.task.priority ?? 0) - (b.task.priority ?? 0));

@@ -22,12 +22,12 @@ export class Preemption {
     const priority = attempt.request.priority ?? 0;
     let best: Choice | null = null;
     for (const bin of attempt.candidates.bins) {
-      const { tenants, releasing } = bin.host;
-      const lowest = tenants.length === 0 ? Infinity : (tenants[0]!.task.priority ?? 0);
-      if (lowest >= priority && releasing.cpus === 0 && releasing.mem === 0) continue;
-      // No choice here can beat a single victim that is as unimportant as the agent's least important task.
-      if (best?.victims.length === 1 && lowest >= rankOf(best) && releasing.cpus + releasing.mem === 0)
-        continue;
+      // Bounds that rule out most agents without a search.
+      const { tenants } = bin.host;
+      const fewest = fewestVictims(bin, attempt.amounts);
+      const lowest = tenants[0]?.task.priority ?? 0;
+      if (fewest > tenants.length || (fewest > 0 && lowest >= priority)) continue;
+      if (fewest > 0 && best !== null && (lowest - rankOf(best) || fewest - best.victims.length) >= 0) continue;
       if (attempt.forbidden(bin) !== null) continue;
       const victims = this.victimsOn(bin, attempt, priority);
       if (victims === null) continue;
@@ -91,4 +91,10 @@ export class Preemption {
 
 function rankOf({ victims }: Choice): number {
   return victims.at(-1)!.task.priority ?? 0;
+}
+
+function fewestVictims({ left, host: { releasing, largest } }: Bin, wanted: Amounts): number {
+  const cpus = wanted.cpus === 0 ? 0 : wanted.cpus - left.cpus - releasing.cpus;
+  const mem = wanted.mem === 0 ? 0 : wanted.mem - left.mem - releasing.mem;
+  return Math.ceil(Math.max(cpus > 0 ? cpus / largest.cpus : 0, mem > 0 ? mem / largest.mem : 0));
 }

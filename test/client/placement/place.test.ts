@@ -76,7 +76,7 @@ describe('the placer', () => {
     assert.throws(() => spreadOf(1, { ports: [80, 80] }), /port 80 is asked for twice/);
   });
 
-  it('an affinity is followed while there is room, and then given up', () => {
+  it('an affinity is followed while the agent has capacity, and then given up', () => {
     assert.deepEqual(spreadOf(5, { affinities: [{ field: 'rack', operator: 'IS', value: 'r2' }] }), {
       a: 1,
       c: 4,
