@@ -6,6 +6,7 @@ import {
   catalogService,
   coordinationService,
   mesosOperatorService,
+  jobsService,
   operatorService,
   orchestratorService,
   relayService,
@@ -78,6 +79,8 @@ export const SERVICES: readonly ServiceRow[] = [
     deleteSecret: 'secret.write',
   }),
   row(auditService, { listEntries: 'audit.read' }),
+  row(jobsService, {
+ listJobs: 'job.read', getJob: 'job.read', listRuns: 'job.read', getRun: 'job.read', runJob: 'job.write', stopRuns: 'job.write', pauseJob: 'job.write' }),
   row(orchestratorService, {
     apply: 'spec.apply',
     listServices: 'service.read',

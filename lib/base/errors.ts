@@ -60,6 +60,7 @@ export type ErrorCode =
   | 'STALE_CONNECTION'
   | 'SEQUENCE_GAP'
   | 'UNKNOWN_UPDATE'
+  | 'UNKNOWN_RUN'
   | 'INVALID_OFFER'
   | 'INSUFFICIENT_RESOURCES'
   | 'TASK_EXISTS'
@@ -316,6 +317,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'A status update does not follow the previous one of its task.',
     remedy: 'Send the updates of a task in order, starting after the last confirmed one.',
+  },
+  UNKNOWN_RUN: {
+    certainty: 'not-done',
+    meaning: "The job has had no such run, or the run has left the job's history.",
+    remedy: '`tepui jobs history JOB` lists the runs that are kept.',
   },
   UNKNOWN_UPDATE: {
     certainty: 'not-done',

@@ -11,6 +11,7 @@ import { addEvents } from './commands/events.js';
 import { addExec } from './commands/exec.js';
 import { addExplain } from './commands/explain.js';
 import { addFrameworks } from './commands/frameworks.js';
+import { addJobs } from './commands/jobs.js';
 import { addLogs } from './commands/logs.js';
 import { addMembers } from './commands/members.js';
 import { addQuota } from './commands/quota.js';
@@ -81,6 +82,7 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addAgents,
     addFrameworks,
     addTasks,
+    addJobs,
     addRun,
     addLogs,
     addExec,
@@ -163,6 +165,12 @@ const SURROUNDINGS = [
   'TEPUI_FRAMEWORK_ID',
   'TEPUI_TASK_ID',
   'TEPUI_RUN_ID',
+  'TEPUI_JOB',
+  'TEPUI_JOB_RUN',
+  'TEPUI_JOB_DUE',
+  'TEPUI_JOB_INDEX',
+  'TEPUI_JOB_COUNT',
+  'TEPUI_JOB_ATTEMPT',
   'TEPUI_LIFELINE_FD',
 ];
 

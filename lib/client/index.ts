@@ -67,6 +67,7 @@ export type { Quota, QuotaOptions, Quotas } from './sharing/quotas.js';
 export type { Reservation, Reservations, ReserveOptions, UnreserveOptions } from './sharing/reservations.js';
 export type { Volume, VolumeName, VolumeSpec, Volumes } from './sharing/volumes.js';
 export type { Weights } from './sharing/weights.js';
+export type { JobRun, Jobs, JobStatus, JobTask } from './jobs.js';
 export type { Found } from './reads.js';
 export type { LogOptions, TaskFiles } from './task-files.js';
 export type { SnapshotSink } from './snapshot.js';

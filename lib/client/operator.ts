@@ -26,6 +26,7 @@ import { Endpoints } from './endpoints.js';
 import { EventFeed, type EventHandlers } from './events.js';
 import { ExecSession, type ExecOptions } from './exec.js';
 import { followStream, type FollowHandlers } from './follow-stream.js';
+import { Jobs } from './jobs.js';
 import { MemberDoors } from './member-doors.js';
 import type { UnaryTypes } from './messages.js';
 import { asTepuiError } from '../wire/index.js';
@@ -66,6 +67,7 @@ export class Operator {
   readonly weights: Weights = new Weights((call) => this.call(call));
   readonly reservations: Reservations = new Reservations((call) => this.call(call));
   readonly volumes: Volumes = new Volumes((call) => this.call(call));
+  readonly jobs: Jobs = new Jobs(this, (ms) => this.pause(ms));
   private readonly ports: Ports;
   private readonly endpoints: Endpoints;
   private readonly doors: MemberDoors;

@@ -3,9 +3,9 @@ import type { Logger } from '../base/index.js';
 import { SYSTEM } from '../client/internal.js';
 import type { AgentService } from '../master/agents/index.js';
 import { authHandlers, type Master } from '../master/index.js';
-import { orchestratorHandlers } from '../orchestrator/index.js';
+import { jobsHandlers, orchestratorHandlers } from '../orchestrator/index.js';
 import type { Replica } from '../replica/index.js';
-import { authService, orchestratorService } from '../wire/index.js';
+import { authService, jobsService, orchestratorService } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
 import type { Protection } from './protection.js';
 import type { Orchestrator } from './orchestrator.js';
@@ -26,6 +26,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
   const { master, replica } = source;
   return [
     serve(authService, authHandlers(master.authority, replica, SYSTEM.clock)),
+    serve(jobsService, jobsHandlers(source.orchestrator)),
     serve(orchestratorService, orchestratorHandlers(source.orchestrator)),
     ...source.protection.services(),
   ];

@@ -18,6 +18,7 @@ const SAMPLE = [
   'processes/fault-domains',
   'processes/first-steps',
   'processes/http',
+  'processes/jobs',
   'processes/mesos-conformance',
   'processes/operator-conformance',
   'processes/pods-and-checks',

@@ -45,6 +45,10 @@ export class Exchange {
     this.context = context;
   }
 
+  get method(): string {
+    return this.request.method ?? 'GET';
+  }
+
   get query(): URLSearchParams {
     return (this.parameters ??= new URLSearchParams(this.request.url?.replace(/^[^?]*/, '')));
   }

@@ -1,4 +1,5 @@
 import { serveCommands } from './admin/page.js';
+import { CHRONOS_ROUTES } from './chronos/routes.js';
 import { serveGateway } from './gateway.js';
 import { serveLiveness, serveMetrics, serveReadiness } from './health.js';
 import { LEGACY_ROUTES } from './legacy/routes.js';
@@ -29,5 +30,6 @@ export const ROUTES: readonly Route[] = [
   },
   { ...OPERATOR_API, path: '/api/v1', match: 'mesos', action: 'operator.call', serve: serveOperator },
   { ...OPERATOR_API, path: '/api/tepui/v1', match: 'prefix', action: 'api.call', serve: serveGateway },
+  ...CHRONOS_ROUTES,
   ...LEGACY_ROUTES,
 ];

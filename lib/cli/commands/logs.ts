@@ -7,7 +7,7 @@ import { addTaskArgument, findTask, type TaskFlags } from '../find-task.js';
 import { count, table } from '../table.js';
 import { withOperator } from './with-operator.js';
 
-interface LogsFlags extends TaskFlags {
+export interface LogsFlags extends TaskFlags {
   readonly stderr?: boolean;
   readonly follow?: boolean;
   readonly tail?: string;
@@ -16,11 +16,15 @@ interface LogsFlags extends TaskFlags {
 /** Long enough for the restart of an agent. */
 export const FOLLOW_PATIENCE_MS = 60_000;
 
-export function addLogs(program: Command, run: Run): void {
-  addTaskArgument(program.command('logs').description('Print the output of a running or ended task'))
+export function addLogFlags(command: Command): Command {
+  return command
     .option('--stderr', 'print stderr instead of stdout')
     .option('-f, --follow', 'keep printing until the task exits')
-    .option('--tail <lines>', 'start this many lines before the end')
+    .option('--tail <lines>', 'start this many lines before the end');
+}
+
+export function addLogs(program: Command, run: Run): void {
+  addLogFlags(addTaskArgument(program.command('logs').description('Print the output of a running or ended task')))
     .action((task: string, flags: LogsFlags) => run(flags, (context) => printLogs(context, task)));
   const files = program.command('files').description("List and download the files in a task's sandbox");
   addTaskArgument(files.command('ls').description('List a directory of the sandbox'))
@@ -37,7 +41,7 @@ export function addLogs(program: Command, run: Run): void {
     );
 }
 
-function printLogs(context: Context<LogsFlags>, task: string): Promise<number> {
+export function printLogs(context: Context<LogsFlags>, task: string): Promise<number> {
   const { stderr = false, follow = false, tail } = context.flags;
   const options = {
     stderr,

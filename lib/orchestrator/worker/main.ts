@@ -3,6 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { Framework } from '../../client/framework.js';
 import { SYSTEM } from '../../client/system.js';
 import { Engine } from '../engine/engine.js';
+import { stepJob } from '../jobs/core.js';
 import { stepService } from '../services/core.js';
 import { MasterLink } from './master-link.js';
 
@@ -23,7 +24,7 @@ const engine: Engine = new Engine(
     acknowledge: (status) => framework.acknowledge(status),
     request,
   },
-  { service: stepService },
+  { service: stepService, job: stepJob },
 );
 
 const framework: Framework = new Framework(

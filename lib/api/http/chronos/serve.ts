@@ -1,0 +1,141 @@
+// Chronos's REST API, as calls of the services Jobs and Orchestrator. See docs/reference/chronos-api.md.
+import { STATUS_CODES } from 'node:http';
+import { TepuiError } from '../../../base/index.js';
+import { fromChronos } from '../../../orchestrator/jobs/chronos/convert.js';
+import { asTepuiError, jobsService, orchestratorService, type api } from '../../../wire/index.js';
+import { localCaller, type LocalCall } from '../../local-calls.js';
+import type { Exchange } from '../exchange.js';
+import { httpStatusOf, sendJsonText } from '../json-answers.js';
+import type { HttpSource } from '../route.js';
+import { graphCsv, graphDot, jobJson, summaryJson } from './listings.js';
+import { PERCENTILES, histogramOf, taskStatsOf } from './stats.js';
+
+const MANAGER = 'chronos';
+const SEARCH_LIMIT = 10;
+const { methods: jobs } = jobsService;
+const { apply } = orchestratorService.methods;
+
+interface Request {
+  readonly exchange: Exchange;
+  readonly call: LocalCall;
+  /** What the pattern of the path captured. */
+  readonly name: string;
+  readonly body: Buffer;
+}
+
+/** Text is sent as it is, nothing as status 204, and all else as JSON. */
+type Handler = (request: Request) => Promise<object | string | void>;
+
+const HANDLERS: readonly (readonly [method: string, path: RegExp, handler: Handler])[] = [
+  ['GET', /^\/jobs$/, async ({ call }) => (await list(call, true)).map(jobJson)],
+  ['GET', /^\/jobs\/summary$/, async ({ call }) => ({ jobs: (await list(call, false)).map(summaryJson) })],
+  ['GET', /^\/jobs\/search$/, search],
+  ['GET', /^\/graph\/csv$/, async ({ call }) => graphCsv(await list(call, false))],
+  ['GET', /^\/graph\/dot$/, async ({ call }) => graphDot(await list(call, false))],
+  ['GET', /^\/stats\/(\w+)$/, ranking],
+  ['GET', /^\/job\/stat\/(.+)$/, stats],
+  ['GET', /^\/job\/(.+)$/, async ({ call, name }) => jobJson(await call(jobs.getJob, { name }))],
+  ['POST', /^\/(iso8601|dependency)$/, put],
+  ['PUT', /^\/(iso8601|dependency)$/, put],
+  ['PUT', /^\/job\/success\/(.+)$/, markSucceeded],
+  ['PUT', /^\/job\/(.+)$/, run],
+  ['DELETE', /^\/job\/(.+)$/, remove],
+  ['DELETE', /^\/task\/kill\/(.+)$/, async ({ call, name }) => void (await call(jobs.stopRuns, { name }))],
+];
+
+export async function serveChronos(exchange: Exchange, { services = [] }: HttpSource): Promise<void> {
+  const method = exchange.method === 'HEAD' ? 'GET' : exchange.method;
+  const path = exchange.rest.replace(/\/$/, '');
+  const [, pattern, handler] = HANDLERS.find((row) => row[0] === method && row[1].test(path)) ?? [];
+  if (pattern === undefined || handler === undefined)
+    return refuse(exchange, 404, `${method} /v1/scheduler${path} is not among the calls of Chronos's API that are served`);
+  const body = await exchange.readBody();
+  if (body === null) return;
+  exchange.takeTime();
+  try {
+    const name = decoded(pattern.exec(path)![1] ?? '');
+    const reply = await handler({ exchange, call: localCaller(services, exchange.caller), name, body });
+    if (reply === undefined) exchange.send(204);
+    else if (typeof reply === 'string') exchange.send(200, { 'content-type': 'text/plain; charset=utf-8' }, reply);
+    else sendJsonText(exchange, 200, JSON.stringify(reply));
+  } catch (thrown) {
+    const error = asTepuiError(thrown);
+    const status = httpStatusOf(error);
+    // Chronos answers 400 for a job that does not exist.
+    refuse(exchange, status === 404 ? 400 : status, error.message);
+  }
+}
+
+function refuse(exchange: Exchange, status: number, message: string): void {
+  sendJsonText(exchange, status, JSON.stringify({ status: STATUS_CODES[status], message }));
+}
+
+function decoded(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch (cause) {
+    throw new TepuiError('INVALID_ARGUMENT', 'the path has a bad percent escape', { cause });
+  }
+}
+
+async function list(call: LocalCall, details: boolean): Promise<api.JobStatus[]> {
+  return (await call(jobs.listJobs, { details })).jobs.filter(({ state }) => state !== 'deleting');
+}
+
+async function search({ exchange, call }: Request): Promise<object> {
+  const has = (parameter: string, text = ''): boolean =>
+    text.toLowerCase().includes(exchange.query.get(parameter)?.toLowerCase() ?? '');
+  const offset = exchange.count('offset') ?? 0;
+  const limit = exchange.count('limit') ?? SEARCH_LIMIT;
+  return (await list(call, true))
+    .map(jobJson)
+    .filter(({ name, command }) => has('name', name) && has('command', command) && (has('any', name) || has('any', command)))
+    .slice(offset, offset + limit);
+}
+
+async function stats({ call, name }: Request): Promise<object> {
+  const { runs } = await call(jobs.listRuns, { name });
+  return { histogram: histogramOf(runs), taskStatHistory: taskStatsOf(runs) };
+}
+
+async function ranking({ call, name: figure }: Request): Promise<object> {
+  if (figure !== 'mean' && !PERCENTILES.has(figure))
+    throw new TepuiError('INVALID_ARGUMENT', `${figure} is not one of mean, ${[...PERCENTILES.keys()].join(', ')}`);
+  const times: { jobNameLabel: string; time: number }[] = [];
+  for (const { name } of await list(call, false)) {
+    const { runs } = await call(jobs.listRuns, { name });
+    times.push({ jobNameLabel: name, time: histogramOf(runs)[figure]! / 1000 });
+  }
+  return times.sort((a, b) => b.time - a.time);
+}
+
+async function put({ call, name: endpoint, body }: Request): Promise<void> {
+  const job = fromChronos(jsonOf(body));
+  const [field, needed] = job.schedule === undefined ? ['parents', 'dependency'] : ['a schedule', 'iso8601'];
+  if (endpoint !== needed) throw new TepuiError('INVALID_ARGUMENT', `a job with ${field} goes to /v1/scheduler/${needed}`);
+  await call(apply, { specs: [{ json: JSON.stringify(job) }], manager: MANAGER });
+  // `disabled` also undoes `tepui jobs pause` and `resume`, which it shows.
+  await call(jobs.pauseJob, { name: job.name, paused: job.paused === true });
+}
+
+function jsonOf(body: Buffer): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(body));
+  } catch (cause) {
+    throw new TepuiError('INVALID_ARGUMENT', `the body is not JSON: ${(cause as Error).message}`, { cause });
+  }
+}
+
+async function run({ exchange, call, name }: Request): Promise<void> {
+  await call(jobs.runJob, { name, arguments: exchange.query.get('arguments')?.trim() ?? '' });
+}
+
+async function markSucceeded({ call, name }: Request): Promise<string> {
+  await call(jobs.runJob, { name, mark_succeeded: true });
+  return `marked job ${name} as successful: true`;
+}
+
+async function remove({ call, name }: Request): Promise<void> {
+  const job = await call(jobs.getJob, { name });
+  await call(apply, { remove: [{ kind: 'job', name: job.name }] });
+}

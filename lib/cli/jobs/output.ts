@@ -1,0 +1,111 @@
+// Jobs and runs as text.
+import type { JobRun, JobStatus } from '../../client/index.js';
+import { age, printable, table } from '../table.js';
+
+export function jobsTable(jobs: readonly JobStatus[], nowMs: number): string {
+  if (jobs.length === 0) return 'no jobs; create one with `tepui apply -f FILE`\n';
+  return table(
+    [{ title: 'NAME' }, { title: 'STATE' }, { title: 'STARTS' }, { title: 'NEXT', optional: true }, { title: 'LAST RUN' }],
+    jobs.map((job) => [
+      job.name,
+      job.state,
+      triggerOf(job),
+      job.nextRunMs === 0 ? '' : `in ${age(job.nextRunMs - nowMs + 999)}`,
+      job.lastRun === undefined ? '-' : `${job.lastRun.state} ${age(nowMs - job.lastRun.endedMs)} ago`,
+    ]),
+  );
+}
+
+export function jobText(job: JobStatus, runs: readonly JobRun[], nowMs: number): string {
+  const { command, image } = job.spec ?? {};
+  const facts: [string, string | undefined][] = [
+    ['Job', `${job.name} (version ${job.version}, role ${job.role})`],
+    ['State', job.state],
+    ['Starts', triggerOf(job)],
+    ['Image', image],
+    ['Command', Array.isArray(command) ? JSON.stringify(command) : command?.trim().replaceAll('\n', ' ⏎ ')],
+    ['Runs', `${job.successes} succeeded, ${job.failures} failed`],
+  ];
+  const lines = facts.flatMap(([name, value]) => (value === undefined ? [] : `${name.padEnd(9)}${printable(value)}\n`));
+  return `${lines.join('')}\n${explanationText(job)}\n${runsTable(runs, nowMs)}`;
+}
+
+export function explanationText({ explanation }: JobStatus): string {
+  return explanation.map((line) => `${printable(line)}\n`).join('');
+}
+
+export function runsTable(runs: readonly JobRun[], nowMs: number): string {
+  if (runs.length === 0) return 'no runs yet\n';
+  return table(
+    [
+      { title: 'RUN', right: true },
+      { title: 'STATE' },
+      { title: 'TRIGGER' },
+      { title: 'DUE' },
+      { title: 'TOOK', right: true, optional: true },
+      { title: 'TASKS DONE', optional: true },
+      { title: 'NOTE', optional: true },
+    ],
+    runs.map((run) => [
+      String(run.number),
+      run.state,
+      run.trigger,
+      timeOf(run.dueMs),
+      took(run, nowMs),
+      run.count > 1 && run.startedMs > 0 ? `${run.succeeded} of ${run.count}` : '',
+      noteOf(run),
+    ]),
+  );
+}
+
+export function runText(run: JobRun, nowMs: number): string {
+  if (run.tasks.length === 0) return `${outcomeLine(run)}\n`;
+  const tasks = table(
+    [
+      { title: 'INDEX', right: true },
+      { title: 'ATTEMPT', right: true },
+      { title: 'STATE' },
+      { title: 'HOST' },
+      { title: 'STARTED' },
+      { title: 'TOOK', right: true },
+      { title: 'TASK' },
+      { title: 'NOTE', optional: true },
+    ],
+    run.tasks.map((task) => [
+      String(task.index),
+      String(task.attempt),
+      task.state,
+      task.host,
+      timeOf(task.startedMs),
+      took(task, nowMs),
+      task.taskId,
+      task.message,
+    ]),
+  );
+  return `${outcomeLine(run)}\n\n${tasks}`;
+}
+
+export function outcomeLine(run: JobRun): string {
+  const note = noteOf(run);
+  return printable(`run ${run.number} of ${run.job}: ${run.state}${note === '' ? '' : ` (${note})`}`);
+}
+
+function noteOf({ slots, lastDueMs, message }: JobRun): string {
+  return slots === 1 ? message : `${slots || 'over 1000'} times until ${timeOf(lastDueMs)}: ${message}`;
+}
+
+function triggerOf({ schedule, timeZone, parents, manual }: JobStatus): string {
+  if (schedule !== '') return timeZone === 'UTC' ? schedule : `${schedule} (${timeZone})`;
+  if (parents.length > 0) return `after ${parents.join(', ')}`;
+  return manual ? 'by hand' : 'once';
+}
+
+function took({ startedMs, endedMs }: Pick<JobRun, 'startedMs' | 'endedMs'>, nowMs: number): string {
+  if (startedMs === 0) return '';
+  const ms = Math.max(0, (endedMs || nowMs) - startedMs);
+  return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : age(ms);
+}
+
+function timeOf(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+/, '');
+}

@@ -1,0 +1,45 @@
+import type { Core, Step } from '../engine/core.js';
+import { ownerOf } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import { earliest } from './attempts.js';
+import { Draft } from './draft.js';
+import { desiredOf, stateKey } from './records.js';
+import { Progress } from './runs.js';
+import { nextSlotMs, trigger } from './triggers.js';
+
+const DELETED_PER_STEP = 200;
+
+/**
+ * A slot starts once because its run is opened by the same write that moves the schedule past it, and because a task is
+ * recorded before it is launched. Only the current leader can commit either.
+ */
+export const stepJob: Core = (name, world, nowMs) => {
+  const desired = desiredOf(world, name);
+  if (desired === null) return erase(name, world);
+  const draft = new Draft(world, desired, nowMs);
+  const isDeleted = desired.deleted === true;
+  if (isDeleted && draft.openRuns().length === 0) return erase(name, world);
+  if (isDeleted) draft.stop(draft.openRuns(), 'the job was removed');
+  const progress = new Progress(draft, world);
+  // First, so that a run that has just ended does not overlap with the next.
+  const tasksByRun = progress.settle();
+  if (!isDeleted) trigger(draft, world);
+  progress.ask(tasksByRun);
+  draft.prune();
+  return {
+    writes: [...draft.writes(), ...progress.writes],
+    kills: progress.kills,
+    wants: progress.wants,
+    wakeAtMs: earliest([isDeleted ? null : nextSlotMs(draft), ...progress.alarmsMs]),
+    watches: desired.spec.parents.map((parent) => ownerOf('job', parent)),
+  };
+};
+
+/** The state outlives the runs that it numbered, since the job may be applied again at any step. */
+function erase(name: string, world: World): Step {
+  const owner = ownerOf('job', name);
+  const last = [stateKey(name), owner].filter((key) => world.record(key) !== null);
+  const others = world.parts(owner, '').map(({ key }) => key).filter((key) => !last.includes(key));
+  const keys = [...others, ...last];
+  return { writes: keys.slice(0, DELETED_PER_STEP).map((key) => ({ key, value: null })) };
+}

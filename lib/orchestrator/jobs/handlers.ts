@@ -1,0 +1,95 @@
+// The gRPC service Jobs.
+import type { Access } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
+import { currentState } from '../../replica/index.js';
+import type { Handlers, JobsMethods } from '../../wire/index.js';
+import { commitWrites, type ApiParts } from '../api/handlers.js';
+import { checkRun } from '../api/rights.js';
+import type { Desired } from '../engine/core.js';
+import { splitOwner } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import type { JobSpec } from '../spec/index.js';
+import { markSucceeded, setPaused, startRun, stopRuns } from './commands.js';
+import { Draft } from './draft.js';
+import { desiredOf } from './records.js';
+import { JobView, wasAdmitted } from './views.js';
+
+const LONGEST_ARGUMENTS = 4_096;
+const JOBS_PER_TURN = 50;
+
+export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
+  const { replica, view, timers } = parts;
+  const read = async (access: Access, name: string): Promise<JobView> => {
+    await currentState(replica);
+    return new JobView(view.world(), findJob(view.world(), access, 'job.read', name));
+  };
+  const change = async <T>(access: Access, name: string, command: (draft: Draft) => T): Promise<T> => {
+    let result!: T;
+    await commitWrites(parts, access, ({ world, nowMs }) => {
+      const draft = new Draft(world, findJob(world, access, 'job.write', name), nowMs);
+      result = command(draft);
+      return draft.writes();
+    });
+    return result;
+  };
+  return {
+    async listJobs({ prefix, details }, { access }) {
+      const { revision: index } = await currentState(replica);
+      const owners = view.world().owners().sort().map(splitOwner);
+      const jobs = [];
+      for (const { name } of owners.filter((one) => one.kind === 'job' && one.name.startsWith(prefix))) {
+        const desired = desiredOf(view.world(), name);
+        if (desired === null || !access.allows('job.read', { role: desired.spec.role, name })) continue;
+        if (jobs.push(new JobView(view.world(), desired).status(details)) % JOBS_PER_TURN === 0)
+          await new Promise<void>((resolve) => timers.soon(resolve));
+      }
+      return { jobs, index };
+    },
+
+    getJob: async ({ name }, { access }) => (await read(access, name)).status(true),
+
+    async listRuns({ name, limit, before }, { access }) {
+      const job = await read(access, name);
+      const runs = job.runs.filter(({ number }) => before === 0 || number < before).reverse();
+      return { runs: runs.slice(0, limit || undefined).map((run) => job.run(run, 'last')) };
+    },
+
+    async getRun({ name, number }, { access }) {
+      const job = await read(access, name);
+      const run = job.runs.findLast((one) => (number === 0 ? wasAdmitted(one) : one.number === number));
+      if (run !== undefined) return job.run(run, 'all');
+      throw new TepuiError('UNKNOWN_RUN', `job ${name} has no run ${number === 0 ? 'yet' : `${number} in its history`}`);
+    },
+
+    async runJob({ name, arguments: args, mark_succeeded }, { access }) {
+      if (args.length > LONGEST_ARGUMENTS || args.includes('\0'))
+        throw new TepuiError('INVALID_ARGUMENT', `arguments must have at most ${LONGEST_ARGUMENTS} characters, and no NUL`);
+      const number = await change(access, name, (draft) => {
+        // Arguments reach a shell, so they are as powerful as a change of the command.
+        if (args !== '') checkRun(access, draft.spec);
+        return mark_succeeded ? markSucceeded(draft) : startRun(draft, args);
+      });
+      return { number };
+    },
+
+    stopRuns: async ({ name, number }, { access }) => ({
+      numbers: await change(access, name, (draft) => stopRuns(draft, number || null)),
+    }),
+
+    async pauseJob({ name, paused }, { access }) {
+      await change(access, name, (draft) => setPaused(draft, paused));
+      return {};
+    },
+  };
+}
+
+/** Throws UNKNOWN_SERVICE or PERMISSION_DENIED. A job that is being deleted can only be read. */
+function findJob(world: World, access: Access, action: 'job.read' | 'job.write', given: string): Desired<JobSpec> {
+  const name = given.replace(/^\//, '');
+  const desired = name.includes('#') ? null : desiredOf(world, name);
+  if (desired === null) throw new TepuiError('UNKNOWN_SERVICE', `there is no job ${JSON.stringify(name.slice(0, 200))}`);
+  access.check(action, { role: desired.spec.role, name });
+  if (action === 'job.write' && desired.deleted === true)
+    throw new TepuiError('UNKNOWN_SERVICE', `job ${name} is being deleted`);
+  return desired;
+}

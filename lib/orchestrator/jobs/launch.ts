@@ -1,0 +1,54 @@
+import { TepuiError } from '../../base/index.js';
+import type { Want } from '../engine/core.js';
+import { launchOperation, requestOf } from '../launch/index.js';
+import type { JobSpec } from '../spec/index.js';
+import { chronosVariables } from './chronos/environment.js';
+import { taskKey, type Run, type TaskRecord } from './records.js';
+
+/** The next attempt at one index of a run. */
+export function wantOf(spec: JobSpec, run: Run, index: number, failures: number): Want {
+  return {
+    request: requestOf(spec),
+    grant(grant) {
+      const id = `${spec.name.replaceAll('/', '_')}.${run.number}.${index}.${grant.unique}`;
+      const record: TaskRecord = {
+        run: run.number,
+        index,
+        failures,
+        taskIds: [id],
+        agentId: grant.agent.id,
+        hostname: grant.agent.hostname,
+        atMs: grant.nowMs,
+        launched: false,
+        timedOut: false,
+        // Only a job with a retry left has said that its task may be started again.
+        ...(failures < spec.retries ? { priority: spec.priority } : {}),
+      };
+      const env = {
+        ...chronosVariables(spec, { id, dueMs: run.dueMs, failures }),
+        TEPUI_JOB: spec.name,
+        TEPUI_JOB_RUN: String(run.number),
+        TEPUI_JOB_DUE: new Date(run.dueMs).toISOString(),
+        TEPUI_JOB_INDEX: String(index),
+        TEPUI_JOB_COUNT: String(run.count),
+        TEPUI_JOB_ATTEMPT: String(failures + 1),
+      };
+      const key = taskKey(spec.name, record);
+      try {
+        const operation = launchOperation(withArguments(spec, run.arguments), grant, { id, env });
+        return { writes: [{ key, value: record }], operations: [operation] };
+      } catch (error) {
+        if (!(error instanceof TepuiError)) throw error;
+        return { writes: [{ key, value: { ...record, fault: error.message } }], operations: [] };
+      }
+    },
+  };
+}
+
+function withArguments(spec: JobSpec, text: string): JobSpec {
+  if (text === '') return spec;
+  if (typeof spec.command === 'string') return { ...spec, command: `${spec.command.trimEnd()} ${text}` };
+  const words = text.split(/\s+/);
+  if (spec.command === undefined) return { ...spec, args: [...(spec.args ?? []), ...words] };
+  return { ...spec, command: [...spec.command, ...words] };
+}

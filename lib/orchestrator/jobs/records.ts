@@ -1,0 +1,148 @@
+// What is stored for a job beside its spec: `#state`, `#run/NUMBER` and `#task/NUMBER/INDEX`.
+import type { Range } from '../../resources/index.js';
+import type { Desired } from '../engine/core.js';
+import { ownerOf, partKey } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import type { JobSpec } from '../spec/index.js';
+
+export interface JobState {
+  readonly nextRun: number;
+  readonly schedule: ScheduleState | null;
+  /** Each slot up to this one has a run, or is recorded as missed or skipped. */
+  readonly lastSlotMs: number;
+  /** For each parent, its last success that was acted on. */
+  readonly parents: readonly (readonly [name: string, success: string])[];
+  /** The spec for which a one-off job was last started. */
+  readonly onceHash: string | null;
+  /** Set by `pause` and `resume`. It overrides the spec's `paused` until the spec says the same. */
+  readonly paused: boolean | null;
+  readonly successes: number;
+  readonly failures: number;
+  readonly failuresInRow: number;
+  readonly lastSuccessMs: number | null;
+  readonly lastFailureMs: number | null;
+}
+
+export interface ScheduleState {
+  readonly text: string;
+  readonly timeZone: string;
+  /** When the schedule was set. */
+  readonly anchorMs: number;
+  readonly nextMs: number | null;
+  readonly paused: boolean;
+}
+
+export const NEW_STATE: JobState = {
+  nextRun: 1,
+  schedule: null,
+  lastSlotMs: 0,
+  parents: [],
+  onceHash: null,
+  paused: null,
+  successes: 0,
+  failures: 0,
+  failuresInRow: 0,
+  lastSuccessMs: null,
+  lastFailureMs: null,
+};
+
+export type Trigger = 'schedule' | 'parents' | 'once' | 'manual';
+export type Outcome = 'succeeded' | 'failed' | 'stopped' | 'missed' | 'skipped';
+
+export interface Run {
+  readonly number: number;
+  readonly trigger: Trigger;
+  /** The slot, or when it was asked for. */
+  readonly dueMs: number;
+  /** Consecutive slots that did not run for one reason share a record: the last of them, and how many they are. */
+  readonly lastDueMs: number;
+  /** Null if they were too many to count. */
+  readonly slots: number | null;
+  /** The number of its tasks. */
+  readonly count: number;
+  /** Appended to the command. */
+  readonly arguments: string;
+  readonly startedMs: number | null;
+  readonly endedMs: number | null;
+  /** Null while the run is open. */
+  readonly outcome: Outcome | null;
+  readonly message: string;
+  /** Why it is being stopped. */
+  readonly stop: string | null;
+  /** The indexes that need no further attempt. */
+  readonly finished: readonly Range[];
+  readonly succeeded: number;
+  readonly failed: number;
+  /** The latest that have ended, failures kept longest. */
+  readonly attempts: readonly Attempt[];
+}
+
+export interface Attempt {
+  readonly taskId: string;
+  readonly index: number;
+  /** 1, 2, 3, … */
+  readonly attempt: number;
+  readonly agentId: string;
+  readonly hostname: string;
+  readonly startedMs: number;
+  readonly endedMs: number;
+  readonly outcome: 'succeeded' | 'failed' | 'stopped';
+  readonly message: string;
+}
+
+/** One index of an open run, from its first launch until it needs no further attempt. */
+export interface TaskRecord {
+  readonly run: number;
+  readonly index: number;
+  readonly failures: number;
+  /** The current attempt. Empty while the next one waits. */
+  readonly taskIds: readonly string[];
+  readonly agentId: string;
+  readonly hostname: string;
+  /** When the current attempt was launched, or when the next one may be. */
+  readonly atMs: number;
+  /** The masters have known the task. If they cease to, it is lost, and must not be taken for one that never started. */
+  readonly launched: boolean;
+  readonly timedOut: boolean;
+  /** Why no task could be made from the spec. */
+  readonly fault?: string;
+  /** Absent for a task that may not be preempted. */
+  readonly priority?: number;
+}
+
+export type Records = Pick<World, 'record' | 'parts'>;
+
+export function stateKey(name: string): string {
+  return partKey(ownerOf('job', name), 'state');
+}
+
+export function runKey(name: string, number: number): string {
+  return partKey(ownerOf('job', name), `run/${number}`);
+}
+
+export function taskKey(name: string, { run, index }: Pick<TaskRecord, 'run' | 'index'>): string {
+  return partKey(ownerOf('job', name), `task/${run}/${index}`);
+}
+
+export function desiredOf(records: Records, name: string): Desired<JobSpec> | null {
+  return records.record<Desired<JobSpec>>(ownerOf('job', name))?.value ?? null;
+}
+
+export function stateOf(records: Records, name: string): JobState {
+  return records.record<JobState>(stateKey(name))?.value ?? NEW_STATE;
+}
+
+/** The oldest first. */
+export function runsOf(records: Records, name: string): Run[] {
+  const runs = records.parts<Run>(ownerOf('job', name), 'run/').map(({ value }) => value);
+  return runs.sort((a, b) => a.number - b.number);
+}
+
+export function tasksOf(records: Records, name: string, run: number): TaskRecord[] {
+  const tasks = records.parts<TaskRecord>(ownerOf('job', name), `task/${run}/`).map(({ value }) => value);
+  return tasks.sort((a, b) => a.index - b.index);
+}
+
+export function isOneOff({ schedule, parents, manual }: JobSpec): boolean {
+  return schedule === undefined && parents.length === 0 && !manual;
+}

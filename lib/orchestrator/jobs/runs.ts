@@ -1,0 +1,127 @@
+// Advances the open runs of a job: records what their tasks did, and asks for the next tasks.
+import { mergeRanges } from '../../resources/index.js';
+import type { Want, Write } from '../engine/core.js';
+import type { World } from '../engine/world.js';
+import { verdictOn, withAttempt } from './attempts.js';
+import type { Draft } from './draft.js';
+import { wantOf } from './launch.js';
+import { taskKey, tasksOf, type Attempt, type Run, type TaskRecord } from './records.js';
+import { tooLate } from './triggers.js';
+
+/** These keep a step's writes within one command of the record store. The rest follows in the next step. */
+const TASK_WRITES_PER_STEP = 200;
+const WANTS_PER_STEP = 200;
+
+export class Progress {
+  readonly writes: Write[] = [];
+  readonly kills: string[] = [];
+  readonly wants: Want[] = [];
+  readonly alarmsMs: (number | null)[] = [];
+  private readonly draft: Draft;
+  private readonly world: World;
+
+  constructor(draft: Draft, world: World) {
+    this.draft = draft;
+    this.world = world;
+  }
+
+  /** Records ended tasks, and closes the runs that are over. Returns the tasks of the others. */
+  settle(): Map<number, TaskRecord[]> {
+    const tasksByRun = new Map<number, TaskRecord[]>();
+    for (let run of this.draft.openRuns()) {
+      const tasks: TaskRecord[] = [];
+      for (const before of tasksOf(this.world, this.draft.name, run.number)) {
+        let after: TaskRecord | null = before;
+        if (this.writes.length < TASK_WRITES_PER_STEP) [run, after] = this.follow(run, before);
+        if (after !== before) this.writes.push({ key: taskKey(this.draft.name, before), value: after });
+        if (after !== null) tasks.push(after);
+      }
+      if (tasks.length > 0 || !this.close(run)) tasksByRun.set(run.number, tasks);
+    }
+    return tasksByRun;
+  }
+
+  /** Unless overlap is allowed, only the oldest open run gets tasks. */
+  ask(tasksByRun: ReadonlyMap<number, readonly TaskRecord[]>): void {
+    const { spec, nowMs } = this.draft;
+    for (const [position, run] of this.draft.openRuns().entries()) {
+      const tasks = tasksByRun.get(run.number) ?? [];
+      if (tasks.length === 0) this.alarmsMs.push(this.deadlineOf(run));
+      if (run.stop !== null || (position > 0 && spec.overlap !== 'allow' && run.startedMs === null)) continue;
+      const idle = tasks.filter(({ taskIds }) => taskIds.length === 0);
+      const live = tasks.length - idle.length;
+      const capacity = Math.min((spec.parallelism ?? run.count) - live, WANTS_PER_STEP - this.wants.length);
+      for (const { atMs } of idle) if (atMs > nowMs) this.alarmsMs.push(atMs);
+      const ready = [...idle.filter(({ atMs }) => atMs <= nowMs), ...untried(run, tasks, capacity)];
+      for (const { index, failures } of ready.slice(0, Math.max(0, capacity)))
+        this.wants.push(wantOf(spec, run, index, failures));
+    }
+  }
+
+  private follow(run: Run, record: TaskRecord): [Run, TaskRecord | null] {
+    const { draft } = this;
+    const [id] = record.taskIds;
+    if (id === undefined) return [run, run.stop === null ? record : null];
+    const task = this.world.task(id);
+    const verdict = verdictOn(record, task, draft.spec, run, draft.nowMs);
+    if (verdict.kind === 'never-launched')
+      return [run, record.failures === 0 || run.stop !== null ? null : { ...record, taskIds: [] }];
+    const started = run.startedMs === null ? draft.update(run.number, { startedMs: record.atMs }) : run;
+    if (verdict.kind === 'ended') return this.end(started, record, verdict.attempt);
+    const { timedOut, wakeAtMs } = verdict;
+    this.alarmsMs.push(wakeAtMs);
+    if ((timedOut || run.stop !== null) && !task!.killRequested) this.kills.push(id);
+    const same = record.launched && record.timedOut === timedOut;
+    return [started, same ? record : { ...record, launched: true, timedOut }];
+  }
+
+  private end(run: Run, record: TaskRecord, attempt: Attempt): [Run, TaskRecord | null] {
+    const { draft } = this;
+    const attempts = withAttempt(run.attempts, attempt);
+    if (attempt.outcome === 'failed' && record.failures < draft.spec.retries && run.stop === null) {
+      const atMs = draft.nowMs + draft.spec.retryDelay * 1000;
+      return [draft.update(run.number, { attempts }), { ...record, failures: record.failures + 1, taskIds: [], atMs }];
+    }
+    const change = {
+      attempts,
+      finished: mergeRanges([...run.finished, { begin: record.index, end: record.index }]),
+      succeeded: run.succeeded + Number(attempt.outcome === 'succeeded'),
+      failed: run.failed + Number(attempt.outcome === 'failed'),
+    };
+    return [draft.update(run.number, change), null];
+  }
+
+  /** For a run without tasks: closes it if it will get no more. */
+  private close(run: Run): boolean {
+    const { draft } = this;
+    const { number, count, succeeded, failed } = run;
+    if (succeeded === count) draft.close(number, 'succeeded', '');
+    else if (succeeded + failed === count) draft.close(number, 'failed', failureOf(run));
+    else if (run.stop !== null) draft.close(number, 'stopped', run.stop);
+    else if (draft.nowMs >= (this.deadlineOf(run) ?? Infinity)) draft.close(number, 'missed', tooLate(draft.spec));
+    else return false;
+    return true;
+  }
+
+  private deadlineOf({ trigger, startedMs, dueMs }: Run): number | null {
+    const { missed, startDeadline } = this.draft.spec;
+    return missed === 'skip' && trigger === 'schedule' && startedMs === null ? dueMs + startDeadline * 1000 + 1 : null;
+  }
+}
+
+function failureOf({ count, failed, attempts }: Run): string {
+  const last = attempts.findLast(({ outcome }) => outcome === 'failed')?.message ?? '';
+  return count === 1 ? last : `${failed} of ${count} tasks failed; the last failure: ${last}`;
+}
+
+/** The first indexes that have had no attempt. */
+function untried(run: Run, tasks: readonly TaskRecord[], limit: number): { index: number; failures: number }[] {
+  const taken = mergeRanges([...run.finished, ...tasks.map(({ index }) => ({ begin: index, end: index }))]);
+  const found: { index: number; failures: number }[] = [];
+  let index = 0;
+  for (const { begin, end } of [...taken, { begin: run.count, end: run.count }]) {
+    for (; index < begin && found.length < limit; index++) found.push({ index, failures: 0 });
+    index = end + 1;
+  }
+  return found;
+}

@@ -1,0 +1,139 @@
+// Opens runs: for due slots, for parents that have succeeded, and for a new one-off job.
+import { createHash } from 'node:crypto';
+import { canonicalJson } from '../spec/canonical.js';
+import type { JobSpec } from '../spec/index.js';
+import { MAX_OPEN_RUNS, type Draft } from './draft.js';
+import { desiredOf, isOneOff, stateOf, type JobState, type Records, type ScheduleState, type Trigger } from './records.js';
+import { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedule.js';
+
+/** Counting missed slots takes 0.1 ms each. */
+const SLOTS_COUNTED = 1000;
+/** Clients write the present time as the start of an interval, and it is past when the job is stored. */
+const START_TOLERANCE_MS = 60_000;
+
+/** The keys of a one-off job whose change runs it again. A key that a later release adds must not, so they are listed. */
+const WORK: readonly (keyof JobSpec)[] = ['command', 'image', 'args', 'user', 'env', 'secrets', 'uris', 'files', 'mounts', 'count', 'cpus', 'mem', 'disk', 'gpus', 'resources'];
+
+export function trigger(draft: Draft, records: Records): void {
+  if (draft.state.paused === draft.spec.paused) draft.set({ paused: null });
+  followSchedule(draft);
+  followParents(draft, records);
+  startOnce(draft);
+}
+
+/** When the next slot needs a step. A job with too many open runs is stepped when one of them ends. */
+export function nextSlotMs(draft: Draft): number | null {
+  const { schedule } = draft.state;
+  return schedule === null || schedule.paused || vacanciesOf(draft) === 0 ? null : schedule.nextMs;
+}
+
+function vacanciesOf(draft: Draft): number {
+  return Math.max(0, MAX_OPEN_RUNS - draft.openRuns().length);
+}
+
+function followSchedule(draft: Draft): void {
+  const { spec, nowMs } = draft;
+  const schedule = scheduleOf(draft);
+  draft.set({ schedule });
+  const firstMs = nextSlotMs(draft);
+  if (schedule === null || firstMs === null || firstMs > nowMs) return;
+  const next = slotsOf(schedule);
+  const miss = (lastDueMs: number, message: string): void =>
+    draft.forgo('schedule', 'missed', message, { dueMs: firstMs, lastDueMs, slots: count(next, firstMs, lastDueMs) });
+  let lastMs: number;
+  if (spec.missed === 'all') {
+    const due = slotsFrom(next, firstMs, nowMs, vacanciesOf(draft));
+    lastMs = due.at(-1)!;
+    admit(draft, 'schedule', due);
+  } else {
+    lastMs = lastSlot(next, firstMs, nowMs) ?? firstMs;
+    if (spec.missed === 'skip' && nowMs - lastMs > spec.startDeadline * 1000) miss(lastMs, tooLate(spec));
+    else {
+      if (lastMs > firstMs) miss(lastSlot(next, firstMs, lastMs - 1) ?? firstMs, 'a later run was due as well');
+      admit(draft, 'schedule', [lastMs]);
+    }
+  }
+  draft.set({ lastSlotMs: lastMs, schedule: { ...schedule, nextMs: next(lastMs) } });
+}
+
+export function tooLate({ startDeadline }: JobSpec): string {
+  return `it could not start within ${startDeadline} s`;
+}
+
+/** The stored schedule, brought in line with the spec and the pause. */
+function scheduleOf({ spec, state, desired, isPaused: paused, nowMs }: Draft): ScheduleState | null {
+  if (spec.schedule === undefined) return null;
+  const stored = state.schedule;
+  if (stored?.text === spec.schedule && stored.timeZone === spec.timeZone) {
+    if (stored.paused === paused) return stored;
+    return { ...stored, paused, nextMs: slotsOf(stored)(Math.max(nowMs, state.lastSlotMs)) };
+  }
+  const schedule = { text: spec.schedule, timeZone: spec.timeZone, anchorMs: desired.updatedMs, paused };
+  const next = slotsOf(schedule);
+  const startMs = isIsoSchedule(spec.schedule) ? next(0) : null;
+  const startsNow = startMs !== null && startMs >= schedule.anchorMs - START_TOLERANCE_MS;
+  return { ...schedule, nextMs: next(Math.max(state.lastSlotMs, startsNow ? 0 : schedule.anchorMs)) };
+}
+
+function slotsOf({ text, timeZone, anchorMs }: Pick<ScheduleState, 'text' | 'timeZone' | 'anchorMs'>): NextSlot {
+  return parseSchedule(text, timeZone, anchorMs);
+}
+
+function slotsFrom(next: NextSlot, firstMs: number, untilMs: number, limit: number): number[] {
+  const slots: number[] = [];
+  for (let ms: number | null = firstMs; ms !== null && ms <= untilMs && slots.length < limit; ms = next(ms))
+    slots.push(ms);
+  return slots;
+}
+
+function count(next: NextSlot, firstMs: number, lastMs: number): number | null {
+  const { length } = slotsFrom(next, firstMs, lastMs, SLOTS_COUNTED + 1);
+  return length > SLOTS_COUNTED ? null : length;
+}
+
+/** Applies the rule for overlap. Times that are due together do not overlap: they run one after another. */
+function admit(draft: Draft, trigger: Trigger, dueMs: readonly number[]): void {
+  const open = draft.openRuns();
+  const active = open.find(({ stop }) => stop === null);
+  if (draft.spec.overlap === 'skip' && active !== undefined) {
+    const span = { dueMs: dueMs[0]!, lastDueMs: dueMs.at(-1)!, slots: dueMs.length };
+    return draft.forgo(trigger, 'skipped', `run ${active.number} was still active`, span);
+  }
+  if (draft.spec.overlap === 'replace') draft.stop(open, `replaced by run ${draft.state.nextRun}`);
+  for (const ms of dueMs) draft.open(trigger, ms);
+}
+
+/** For each parent: its latest success, the one that the job last acted on, and whether they differ. */
+export function parentsOf(
+  records: Records,
+  spec: JobSpec,
+  state: JobState,
+): { name: string; success: string; before: string; isNew: boolean }[] {
+  const actedOn = new Map(state.parents);
+  return spec.parents.map((name) => {
+    const desired = desiredOf(records, name);
+    const { successes } = stateOf(records, name);
+    const success = desired === null || successes === 0 ? '' : `${desired.createdMs} ${successes}`;
+    // A new child waits for the next success, except of a one-off parent, which will have no other.
+    const before = actedOn.get(name) ?? (desired !== null && isOneOff(desired.spec) ? '' : success);
+    return { name, success, before, isNew: success !== '' && success !== before };
+  });
+}
+
+function followParents(draft: Draft, records: Records): void {
+  const parents = parentsOf(records, draft.spec, draft.state);
+  const isDue = parents.length > 0 && parents.every(({ isNew }) => isNew) && vacanciesOf(draft) > 0;
+  draft.set({ parents: parents.map(({ name, success, before }) => [name, isDue ? success : before]) });
+  if (isDue && !draft.isPaused) admit(draft, 'parents', [draft.nowMs]);
+}
+
+function startOnce(draft: Draft): void {
+  if (!isOneOff(draft.spec) || draft.isPaused) return;
+  const work = [draft.desired.createdMs, ...WORK.map((key) => draft.spec[key])];
+  const onceHash = createHash('sha256').update(canonicalJson(work)).digest('hex').slice(0, 16);
+  if (onceHash === draft.state.onceHash) return;
+  // An older run would go on with the new spec, and so do the same work twice.
+  draft.stop(draft.openRuns(), `replaced by run ${draft.state.nextRun}`);
+  draft.open('once', draft.nowMs);
+  draft.set({ onceHash });
+}

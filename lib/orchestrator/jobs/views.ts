@@ -1,0 +1,174 @@
+// Jobs and runs as the API shows them.
+import type { api } from '../../wire/index.js';
+import { WAITING_PART, type Desired, type WaitingRecord } from '../engine/core.js';
+import { ownerOf, partKey } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import type { JobSpec } from '../spec/index.js';
+import { isOneOff, runsOf, stateOf, tasksOf, type Attempt, type JobState, type Run, type TaskRecord } from './records.js';
+import { parentsOf } from './triggers.js';
+
+export type JobWorld = Pick<World, 'record' | 'parts' | 'task'>;
+
+const LIVE_TASKS_SHOWN = 1000;
+
+export class JobView {
+  /** The oldest first. */
+  readonly runs: readonly Run[];
+  private readonly world: JobWorld;
+  private readonly desired: Desired<JobSpec>;
+  private readonly spec: JobSpec;
+  private readonly state: JobState;
+  private readonly open: readonly Run[];
+
+  constructor(world: JobWorld, desired: Desired<JobSpec>) {
+    this.world = world;
+    this.desired = desired;
+    this.spec = desired.spec;
+    this.state = stateOf(world, this.spec.name);
+    this.runs = runsOf(world, this.spec.name);
+    this.open = this.runs.filter(({ outcome }) => outcome === null);
+  }
+
+  status(details: boolean): api.JobStatus {
+    const { spec, state, desired } = this;
+    const paused = state.paused ?? spec.paused;
+    const active = this.open.map((run) => this.run(run, 'none'));
+    const last = this.runs.findLast((run) => run.outcome !== null && wasAdmitted(run));
+    const nextMs = paused ? null : (state.schedule?.nextMs ?? null);
+    return {
+      name: spec.name,
+      version: desired.version,
+      spec_json: details ? JSON.stringify(spec) : '',
+      manager: desired.manager,
+      role: spec.role,
+      state: this.stateName(active, paused),
+      schedule: spec.schedule ?? '',
+      time_zone: spec.timeZone,
+      parents: spec.parents,
+      paused,
+      manual: spec.manual,
+      next_run_ms: nextMs ?? 0,
+      active,
+      ...(last === undefined ? {} : { last_run: this.run(last, 'none') }),
+      successes: state.successes,
+      failures: state.failures,
+      failures_in_row: state.failuresInRow,
+      last_success_ms: state.lastSuccessMs ?? 0,
+      last_failure_ms: state.lastFailureMs ?? 0,
+      created_ms: desired.createdMs,
+      updated_ms: desired.updatedMs,
+      explanation: [...this.explainRuns(active), this.explainNext(paused, nextMs)],
+    };
+  }
+
+  run(run: Run, tasks: 'none' | 'last' | 'all'): api.JobRun {
+    const live = this.recordsOf(run).filter(({ taskIds }) => taskIds.length > 0);
+    const shown =
+      tasks === 'none'
+        ? []
+        : [...run.attempts.map(endedTask), ...live.slice(0, LIVE_TASKS_SHOWN).map((one) => this.liveTask(one))];
+    return {
+      job: this.spec.name,
+      number: run.number,
+      trigger: run.trigger,
+      state: run.outcome ?? this.openState(run, live.length),
+      due_ms: run.dueMs,
+      last_due_ms: run.lastDueMs,
+      slots: run.slots ?? 0,
+      started_ms: run.startedMs ?? 0,
+      ended_ms: run.endedMs ?? 0,
+      message: run.message,
+      count: run.count,
+      running: live.length,
+      succeeded: run.succeeded,
+      failed: run.failed,
+      tasks: tasks === 'last' ? shown.slice(-1) : shown,
+    };
+  }
+
+  private recordsOf(run: Run): TaskRecord[] {
+    return run.outcome === null ? tasksOf(this.world, this.spec.name, run.number) : [];
+  }
+
+  private openState(run: Run, live: number): string {
+    if (run.stop !== null) return 'stopping';
+    if (live > 0) return 'running';
+    return run !== this.open[0] && this.spec.overlap !== 'allow' && run.startedMs === null ? 'queued' : 'waiting';
+  }
+
+  private liveTask({ taskIds, index, failures, agentId, hostname, atMs }: TaskRecord): api.JobTask {
+    const task = this.world.task(taskIds[0]!);
+    const starting = task === null || task.state === 'TASK_STAGING' || task.state === 'TASK_STARTING';
+    return {
+      task_id: taskIds[0]!,
+      index,
+      attempt: failures + 1,
+      agent_id: agentId,
+      host: hostname,
+      state: starting ? 'starting' : task.state === 'TASK_UNREACHABLE' ? 'unreachable' : 'running',
+      started_ms: atMs,
+      ended_ms: 0,
+      message: '',
+    };
+  }
+
+  private stateName(active: readonly api.JobRun[], paused: boolean): string {
+    if (this.desired.deleted === true) return 'deleting';
+    if (active.length > 0) return active.some(({ running }) => running > 0) ? 'running' : 'waiting';
+    if (paused) return 'paused';
+    if (this.spec.schedule !== undefined) return this.state.schedule?.nextMs === null ? 'finished' : 'scheduled';
+    if (isOneOff(this.spec)) return this.state.onceHash === null ? 'waiting' : 'finished';
+    return 'idle';
+  }
+
+  private explainRuns(active: readonly api.JobRun[]): string[] {
+    const waiting = this.world.record<WaitingRecord>(partKey(ownerOf('job', this.spec.name), WAITING_PART));
+    const lines = (waiting?.value.reasons ?? []).map(
+      ({ reason, count }) => `${count === 1 ? 'A task waits' : `${count} tasks wait`} for an agent: ${reason}.`,
+    );
+    const queued = active.filter(({ state }) => state === 'queued').length;
+    if (queued > 0) lines.push(`${queued === 1 ? 'A run waits' : `${queued} runs wait`} for run ${active[0]!.number} to end.`);
+    for (const run of this.open) {
+      const retry = this.recordsOf(run).find(({ taskIds }) => taskIds.length === 0);
+      if (retry === undefined) continue;
+      const why = run.attempts.findLast(({ index }) => index === retry.index)?.message ?? 'a failure';
+      lines.push(`Run ${run.number} retries a task from ${timeOf(retry.atMs)} on, after: ${why}.`);
+    }
+    return lines;
+  }
+
+  private explainNext(paused: boolean, nextMs: number | null): string {
+    const { spec, state } = this;
+    if (paused) return 'It is paused.';
+    if (nextMs !== null) return `The next run is due at ${timeOf(nextMs)}.`;
+    if (spec.schedule !== undefined)
+      return state.schedule === null ? 'The leader has not read its schedule yet.' : 'Its schedule has no further time.';
+    if (spec.parents.length === 0)
+      return spec.manual ? 'It runs only when it is started by hand.' : 'It runs once, and again when its task changes.';
+    const awaited = parentsOf(this.world, spec, state).filter(({ isNew }) => !isNew);
+    return `The next run waits for a success of ${awaited.map(({ name }) => name).join(', ') || 'its parents'}.`;
+  }
+}
+
+/** Whether it was to run, as opposed to an entry for missed or skipped slots. */
+export function wasAdmitted({ outcome }: Run): boolean {
+  return outcome !== 'missed' && outcome !== 'skipped';
+}
+
+function endedTask(one: Attempt): api.JobTask {
+  return {
+    task_id: one.taskId,
+    index: one.index,
+    attempt: one.attempt,
+    agent_id: one.agentId,
+    host: one.hostname,
+    state: one.outcome,
+    started_ms: one.startedMs,
+    ended_ms: one.endedMs,
+    message: one.message,
+  };
+}
+
+function timeOf(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+/, '');
+}
