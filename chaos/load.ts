@@ -6,6 +6,7 @@ import type { History } from './history/history.js';
 import type { Register } from './judges/register.js';
 import type { Traces } from './judges/tasks.js';
 import { HttpLauncher } from './workloads/http/launcher.js';
+import { ScheduledJobs } from './workloads/jobs.js';
 import { isZooKeeper, type WorkloadName } from './workloads/names.js';
 import { Registers } from './workloads/registers.js';
 import { TaskLauncher } from './workloads/tasks.js';
@@ -16,6 +17,7 @@ export class Load {
   readonly registers: Registers | null;
   readonly tasks: TaskLauncher | null;
   readonly http: HttpLauncher | null;
+  readonly jobs: ScheduledJobs | null;
   readonly zookeeper: Map<ZooKeeperWorkload, Workload> = new Map();
   private readonly cluster: Cluster;
   private readonly history: History;
@@ -45,6 +47,7 @@ export class Load {
     this.http = names.includes('http')
       ? new HttpLauncher(cluster.http, history, random.split(), this.traces)
       : null;
+    this.jobs = names.includes('jobs') ? new ScheduledJobs(addresses, this.traces) : null;
   }
 
   /** What registers held before the first operation, by door. */
@@ -56,6 +59,7 @@ export class Load {
     await this.registers?.start();
     await this.tasks?.start();
     await this.http?.start();
+    await this.jobs?.start();
     const { history } = this;
     const members = this.cluster.zookeeper;
     const wanted = this.names.filter(isZooKeeper);
@@ -69,6 +73,7 @@ export class Load {
 
   /** Nothing more is begun; resolves when every call is answered or given up. */
   async stop(): Promise<void> {
+    this.jobs?.stop();
     const workloads = [...this.zookeeper.values()];
     await Promise.all([
       this.registers?.stop(),
@@ -79,6 +84,7 @@ export class Load {
   }
 
   async close(): Promise<void> {
+    this.jobs?.close();
     const workloads = [...this.zookeeper.values()];
     await Promise.all([
       this.registers?.close(),

@@ -14,6 +14,7 @@ export function describeRun(result: RunResult): string[] {
       `${operations.quietPerSecond.toFixed(0)}/s outside faults (${percent(operations.quietShare)} of the time)`,
     `per second outside faults: ${describePaces(result.paces)}`,
     `tasks: ${tasks.accepted} accepted, ${tasks.refused} refused, ${tasks.unknown} unknown`,
+    ...Object.entries(result.jobSlots).map(([job, counts]) => describeSlots(job, counts)),
     `faults: ${kinds.join(', ') || 'none'}`,
     `elections: ${result.elections}; longest time without an acknowledgement: ` +
       `${Math.round(operations.longestGapMs)} ms (${operations.longestGapDuring.join(', ') || 'no fault'})`,
@@ -27,6 +28,11 @@ export function describeRun(result: RunResult): string[] {
 function describePaces(paces: RunResult['paces']): string {
   const each = Object.entries(paces).map(([name, pace]) => `${name} ${pace.toFixed(1)}`);
   return each.join(', ') || 'nothing';
+}
+
+function describeSlots(job: string, counts: Readonly<Record<string, number>>): string {
+  const each = Object.entries(counts).map(([state, count]) => `${count} ${state}`);
+  return `slots of job ${job}: ${each.join(', ')}`;
 }
 
 function describeUsage(id: string, usage: Usage): string {

@@ -14,6 +14,7 @@ import { ratesOf, type Rates } from './judges/rates.js';
 import { Load } from './load.js';
 import { Resources, grossUsages, type Usage } from './resources.js';
 import { settle } from './settle.js';
+import type { SlotCounts } from './workloads/jobs.js';
 import type { WorkloadName } from './workloads/names.js';
 
 export interface RunResult {
@@ -34,6 +35,7 @@ export interface RunResult {
   /** What masters and agents had of the machine, by id. */
   readonly resources: Readonly<Record<string, Usage>>;
   readonly tasks: Readonly<Record<Launch['outcome'], number>>;
+  readonly jobSlots: SlotCounts;
   /** What no correct cluster can bring about. */
   readonly violations: readonly string[];
   /** Why the run proves nothing, or did not come to its end. */
@@ -138,7 +140,8 @@ async function underLoad(options: RunOptions, parts: Parts): Promise<RunResult |
     starvedShare,
     resources: usages,
     tasks: countLaunched(launchesOf(history.events)),
-    violations,
+    jobSlots: load.jobs?.counts() ?? {},
+    violations: [...violations, ...(load.jobs?.violations() ?? [])],
     failures,
     folder: options.dir,
   };

@@ -19,7 +19,7 @@ const SHORT_LIMIT_MS = 5_000;
  */
 export async function settle(
   cluster: Cluster,
-  { registers, tasks, http, zookeeper }: Load,
+  { registers, tasks, http, jobs, zookeeper }: Load,
   history: History,
   { failed, signal }: { readonly failed: boolean; readonly signal: AbortSignal },
 ): Promise<string[]> {
@@ -36,6 +36,11 @@ export async function settle(
   };
   try {
     await attempt(cluster.awaitServing(limitMs, signal));
+    if (jobs !== null) {
+      const ended = async (): Promise<true | null> =>
+        (await jobs.settled().catch(() => false)) ? true : null;
+      await attempt(cluster.waitFor('the runs of all due slots have ended', limitMs, ended, signal));
+    }
     await attempt(
       cluster.waitFor('every accepted task has ended', limitMs, noTasks, signal).catch((error: unknown) => {
         throw new Error(`${describe(error)}; without an end: ${awaited().slice(0, 10).join(', ') || 'none'}`);

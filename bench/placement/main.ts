@@ -43,9 +43,16 @@ function cpuMsOf(input: PlacementInput): number {
   return (user + system) / 1000;
 }
 
-const { json } = new Command('bench:placement').option('--json', 'one JSON line', false).parse().opts<{ json: boolean }>();
+const { json } = new Command('bench:placement')
+  .option('--json', 'one JSON line', false)
+  .parse()
+  .opts<{ json: boolean }>();
 const results = Object.entries(CASES).map(([name, input]) => {
   const costsMs = Array.from({ length: ROUNDS }, () => cpuMsOf(input));
   return { name, cpu_ms: round(percentile(costsMs, 50)) };
 });
-report(results.map(({ name, cpu_ms }) => `${name.padEnd(20)}${cpu_ms} ms of CPU`), { results }, json);
+report(
+  results.map(({ name, cpu_ms }) => `${name.padEnd(20)}${cpu_ms} ms of CPU`),
+  { results },
+  json,
+);

@@ -11,6 +11,7 @@ export const LEAST_PACES: Readonly<Record<WorkloadName, number>> = {
   registers: 20,
   tasks: 0,
   http: 0,
+  jobs: 0,
   tree: 10,
   session: 2,
   lock: 0.2,
@@ -28,7 +29,10 @@ export function pacesOf(
   toNs: number,
 ): Partial<Record<WorkloadName, number>> {
   const workloadOf = new Map<number, WorkloadName>();
-  const moments = new Map<WorkloadName, number[]>(workloads.map((name) => [name, []]));
+  // Jobs run by the clock, and have no operations in the history.
+  const moments = new Map<WorkloadName, number[]>(
+    workloads.filter((name) => name !== 'jobs').map((name) => [name, []]),
+  );
   for (const event of events) {
     if (event.type === 'invoke') workloadOf.set(event.id, ofProcess(event));
     const name = progressOf(event, workloadOf);

@@ -2,7 +2,10 @@ import { TepuiError } from '../base/index.js';
 import type { Caller, Given, Unary } from '../wire/index.js';
 import type { ServedService } from './services.js';
 
-export type LocalCall = <Request, Reply>(method: Unary<Request, Reply>, request: Given<Request>) => Promise<Reply>;
+export type LocalCall = <Request, Reply>(
+  method: Unary<Request, Reply>,
+  request: Given<Request>,
+) => Promise<Reply>;
 
 /** Lets an adapter call this master's gRPC methods as its client, whose rights each method checks. */
 export function localCaller(services: readonly ServedService[], caller: Caller): LocalCall {

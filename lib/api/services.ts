@@ -80,7 +80,14 @@ export const SERVICES: readonly ServiceRow[] = [
   }),
   row(auditService, { listEntries: 'audit.read' }),
   row(jobsService, {
- listJobs: 'job.read', getJob: 'job.read', listRuns: 'job.read', getRun: 'job.read', runJob: 'job.write', stopRuns: 'job.write', pauseJob: 'job.write' }),
+    listJobs: 'job.read',
+    getJob: 'job.read',
+    listRuns: 'job.read',
+    getRun: 'job.read',
+    runJob: 'job.write',
+    stopRuns: 'job.write',
+    pauseJob: 'job.write',
+  }),
   row(orchestratorService, {
     apply: 'spec.apply',
     listServices: 'service.read',

@@ -10,6 +10,7 @@ export type Camel<T> = T extends readonly (infer Item)[]
 export function camel<T>(value: T): Camel<T> {
   if (Array.isArray(value)) return value.map(camel) as Camel<T>;
   if (typeof value !== 'object' || value === null) return value as Camel<T>;
-  const rename = (key: string): string => key.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+  const rename = (key: string): string =>
+    key.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [rename(key), camel(one)])) as Camel<T>;
 }

@@ -75,7 +75,9 @@ export class Jobs {
 
   /** Stops their runs, and deletes the jobs with their history. */
   async remove(...names: readonly string[]): Promise<void> {
-    const remove = await Promise.all(names.map(async (one) => ({ kind: 'job', name: (await this.get(one)).name })));
+    const remove = await Promise.all(
+      names.map(async (one) => ({ kind: 'job', name: (await this.get(one)).name })),
+    );
     await this.operator.invoke(orchestratorService.methods.apply, { remove });
   }
 }

@@ -24,8 +24,11 @@ describe('jobs on a cluster', () => {
   });
 
   const apply = (...specs: Omit<JobInput, 'kind'>[]) =>
-    client.call('apply', { specs: specs.map((spec) => ({ json: JSON.stringify({ kind: 'job', ...spec }) })) });
-  const cli = (line: string) => tepui(['jobs', ...line.split(' '), '--masters', dev.grpcAddresses[0]!, '--timeout', '60']);
+    client.call('apply', {
+      specs: specs.map((spec) => ({ json: JSON.stringify({ kind: 'job', ...spec }) })),
+    });
+  const cli = (line: string) =>
+    tepui(['jobs', ...line.split(' '), '--masters', dev.grpcAddresses[0]!, '--timeout', '60']);
   const runOnce = (name: string, number: number, until: (run: JobRun) => boolean): Promise<JobRun> =>
     eventually(async () => {
       const run = await jobs.wait(name, number, until);
@@ -35,12 +38,16 @@ describe('jobs on a cluster', () => {
   const running = (name: string) => runOnce(name, 1, ({ tasks }) => tasks.at(-1)?.state === 'running');
   const chronos = async (method: string, path: string, body?: unknown) => {
     const url = `http://${dev.announcement.masters[0]!.http}/v1/scheduler${path}`;
-    const response = await fetch(url, { method, ...(body === undefined ? {} : { body: JSON.stringify(body) }) });
+    const response = await fetch(url, {
+      method,
+      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+    });
     return { status: response.status, text: await response.text() };
   };
 
   it('an array job retries its failed task, keeps the logs, and starts its child', async () => {
-    const command = 'echo "index $TEPUI_JOB_INDEX of $TEPUI_JOB_COUNT"; test "$TEPUI_JOB_INDEX$TEPUI_JOB_ATTEMPT" != 11';
+    const command =
+      'echo "index $TEPUI_JOB_INDEX of $TEPUI_JOB_COUNT"; test "$TEPUI_JOB_INDEX$TEPUI_JOB_ATTEMPT" != 11';
     await apply(
       { name: 'etl/load', command, count: 3, retries: 1, retryDelay: 0 },
       { name: 'etl/report', command: 'echo done', parents: ['etl/load'] },
@@ -74,26 +81,44 @@ describe('jobs on a cluster', () => {
   it('an urgent job preempts a job and a service, which run again after it; a patient one says why it waits', async () => {
     const [agent] = (await client.operator.agents()).items;
     const cpus = agent!.total.find(({ name }) => name === 'cpus')!.value;
-    await apply({ name: 'batch', command: 'sleep 600', cpus: cpus / 2, priority: 10, retries: 1, retryDelay: 0 });
+    await apply({
+      name: 'batch',
+      command: 'sleep 600',
+      cpus: cpus / 2,
+      priority: 10,
+      retries: 1,
+      retryDelay: 0,
+    });
     await client.apply({ name: 'web', command: 'sleep 600', cpus: cpus / 2, priority: 20, drainDelay: 0 });
     const [before] = (await client.healthy('web')).instances;
     await running('batch');
     await apply({ name: 'patient', command: 'true', cpus, priority: 90 });
     await eventually(async () => (await jobs.get('patient')).explanation.length > 1, LIMIT_MS);
-    assert.match((await cli('explain patient')).stdout, /^A task waits for an agent: not enough cpus \(1 agent\)/);
+    assert.match(
+      (await cli('explain patient')).stdout,
+      /^A task waits for an agent: not enough cpus \(1 agent\)/,
+    );
     await jobs.remove('patient');
     assert.equal((await jobs.getRun('batch')).tasks.length, 1);
 
     await apply({ name: 'urgent', command: 'true', cpus, priority: 90, preempt: true });
     assert.equal((await ended('urgent')).state, 'succeeded');
     const { tasks } = await running('batch');
-    assert.deepEqual(tasks.map(({ message }) => message), ['the task was killed or preempted', '']);
+    assert.deepEqual(
+      tasks.map(({ message }) => message),
+      ['the task was killed or preempted', ''],
+    );
     assert.notEqual((await client.healthy('web')).instances[0]!.id, before!.id);
     await Promise.all([jobs.remove('batch'), client.remove('web')]);
   });
 
   it("Chronos's API adds, runs and lists jobs, and refuses by name", async () => {
-    const job = { name: 'Sum', command: 'echo $CHRONOS_JOB_NAME', schedule: 'R/2999-01-01T00:00:00Z/P1D', disk: 1 };
+    const job = {
+      name: 'Sum',
+      command: 'echo $CHRONOS_JOB_NAME',
+      schedule: 'R/2999-01-01T00:00:00Z/P1D',
+      disk: 1,
+    };
     assert.equal((await chronos('POST', '/iso8601', job)).status, 204);
     await chronos('POST', '/dependency', { ...job, name: 'Mail', schedule: undefined, parents: ['Sum'] });
     assert.equal((await chronos('PUT', '/job/Sum?arguments=by%20hand')).status, 204);
@@ -102,7 +127,10 @@ describe('jobs on a cluster', () => {
     assert.match((await chronos('GET', '/graph/csv')).text, /node,Sum,success,idle\n[^]*link,Sum,Mail\n/);
     assert.match((await chronos('GET', '/job/stat/Sum')).text, /"count":1.*"status":"Success"/);
     await jobs.setPaused('Sum', true);
-    const [listed] = JSON.parse((await chronos('GET', '/jobs/search?name=sum')).text) as Record<string, unknown>[];
+    const [listed] = JSON.parse((await chronos('GET', '/jobs/search?name=sum')).text) as Record<
+      string,
+      unknown
+    >[];
     assert.deepEqual(listed, { ...listed, ...job, successCount: 1, disabled: true });
     await chronos('POST', '/iso8601', { ...listed, disabled: false });
     const { version, paused } = await jobs.get('Sum');

@@ -1,7 +1,14 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { JobRun, JobTask, Operator } from '../../client/index.js';
-import { addClientFlags, addListingFlags, wholeNumber, type ClientFlags, type Context, type Run } from '../context.js';
+import {
+  addClientFlags,
+  addListingFlags,
+  wholeNumber,
+  type ClientFlags,
+  type Context,
+  type Run,
+} from '../context.js';
 import { EXIT } from '../exit.js';
 import { explanationText, jobText, jobsTable, outcomeLine, runText, runsTable } from '../jobs/output.js';
 import { addLogFlags, printLogs, type LogsFlags } from './logs.js';
@@ -16,7 +23,12 @@ interface JobFlags extends LogsFlags {
 }
 
 /** `number` is that of a run, or 0. */
-type Verb = (context: Context<JobFlags>, operator: Operator, name: string, number: number) => Promise<number | void>;
+type Verb = (
+  context: Context<JobFlags>,
+  operator: Operator,
+  name: string,
+  number: number,
+) => Promise<number | void>;
 
 const RUNS_SHOWN = 5;
 
@@ -26,17 +38,25 @@ export function addJobs(program: Command, run: Run): void {
   const listing = addListingFlags(command.command('list').description('List the jobs'));
   listing.action(() => run(listing.optsWithGlobals<ClientFlags>(), list));
   const verb = (name: string, description: string, act: Verb): Command => {
-    const sub = addClientFlags(command.command(name).description(description).argument('<job>', "the job's name"));
+    const sub = addClientFlags(
+      command.command(name).description(description).argument('<job>', "the job's name"),
+    );
     return sub.action(() =>
       run(sub.optsWithGlobals<JobFlags>(), (context) => {
         const [job = '', written] = sub.args;
         const number = written === undefined ? 0 : wholeNumber('the run', written, 1);
-        return withOperator(context, async (operator) => (await act(context, operator, job, number)) ?? EXIT.done);
+        return withOperator(
+          context,
+          async (operator) => (await act(context, operator, job, number)) ?? EXIT.done,
+        );
       }),
     );
   };
   verb('show', 'Show a job, or the tasks of one of its runs', show).argument('[run]', "a run's number");
-  verb('history', "List a job's runs, the newest first", history).option('--limit <runs>', 'list only this many');
+  verb('history', "List a job's runs, the newest first", history).option(
+    '--limit <runs>',
+    'list only this many',
+  );
   verb('run', 'Start a run now', start)
     .option('--wait', 'wait until the run has ended, and exit with 1 unless it succeeded')
     .option('--mark-succeeded', "start nothing, but record a success, so that the job's children go on");
@@ -44,7 +64,10 @@ export function addJobs(program: Command, run: Run): void {
     .argument('[run]', "a run's number (default: the newest)")
     .option('--index <index>', 'the task of an array job (default: the last that failed, or else the last)')
     .option('--attempt <number>', 'an earlier attempt, counted from 1');
-  verb('stop', 'Kill the tasks of runs, without retries', stop).argument('[run]', "a run's number (default: all)");
+  verb('stop', 'Kill the tasks of runs, without retries', stop).argument(
+    '[run]',
+    "a run's number (default: all)",
+  );
   verb('pause', "Keep a job's schedule and parents from starting runs", pause(true));
   verb('resume', 'Undo `pause`; the runs that were due meanwhile are not made up for', pause(false));
   verb('remove', 'Stop a job, and delete it with its history', remove);
@@ -92,7 +115,10 @@ const logs: Verb = async (context, { jobs }, name, number) => {
   if (flags.follow === true) run = await jobs.wait(name, run.number, hasStarted);
   const task = taskOf(run, flags);
   if (task === undefined)
-    throw new TepuiError('USAGE', `${outcomeLine(run)}. It has no such task; see \`tepui jobs show ${name} ${run.number}\``);
+    throw new TepuiError(
+      'USAGE',
+      `${outcomeLine(run)}. It has no such task; see \`tepui jobs show ${name} ${run.number}\``,
+    );
   if (run.tasks.length > 1 && !context.json)
     context.io.err(`tepui: run ${run.number}, index ${task.index}, attempt ${task.attempt}\n`);
   return printLogs(context, task.taskId).catch((error: unknown) => {
@@ -106,14 +132,17 @@ function taskOf({ tasks, count }: JobRun, { index, attempt }: JobFlags): JobTask
   const chosen = tasks
     .filter((task) => index === undefined || task.index === wholeNumber('--index', index, 0))
     .filter((task) => attempt === undefined || task.attempt === wholeNumber('--attempt', attempt, 1));
-  const failed = count > 1 && index === undefined ? chosen.findLast(({ state }) => state === 'failed') : undefined;
+  const failed =
+    count > 1 && index === undefined ? chosen.findLast(({ state }) => state === 'failed') : undefined;
   return failed ?? chosen.at(-1);
 }
 
 const stop: Verb = async (context, { jobs }, name, number) => {
   const numbers = await jobs.stop(name, number);
   const what = `${numbers.length === 1 ? 'run' : 'runs'} ${numbers.join(', ')}`;
-  context.print({ job: name, numbers }, () => (numbers.length === 0 ? 'nothing to stop\n' : `stopping ${what} of ${name}\n`));
+  context.print({ job: name, numbers }, () =>
+    numbers.length === 0 ? 'nothing to stop\n' : `stopping ${what} of ${name}\n`,
+  );
 };
 
 function pause(paused: boolean): Verb {
@@ -130,5 +159,7 @@ const remove: Verb = async (context, { jobs }, name) => {
 
 const explain: Verb = async (context, { jobs }, name) => {
   const job = await jobs.get(name);
-  context.print({ job: job.name, state: job.state, explanation: job.explanation }, () => explanationText(job));
+  context.print({ job: job.name, state: job.state, explanation: job.explanation }, () =>
+    explanationText(job),
+  );
 };

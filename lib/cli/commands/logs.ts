@@ -24,8 +24,9 @@ export function addLogFlags(command: Command): Command {
 }
 
 export function addLogs(program: Command, run: Run): void {
-  addLogFlags(addTaskArgument(program.command('logs').description('Print the output of a running or ended task')))
-    .action((task: string, flags: LogsFlags) => run(flags, (context) => printLogs(context, task)));
+  addLogFlags(
+    addTaskArgument(program.command('logs').description('Print the output of a running or ended task')),
+  ).action((task: string, flags: LogsFlags) => run(flags, (context) => printLogs(context, task)));
   const files = program.command('files').description("List and download the files in a task's sandbox");
   addTaskArgument(files.command('ls').description('List a directory of the sandbox'))
     .argument('[path]', 'relative to the sandbox', '.')

@@ -5,7 +5,13 @@ import { age, printable, table } from '../table.js';
 export function jobsTable(jobs: readonly JobStatus[], nowMs: number): string {
   if (jobs.length === 0) return 'no jobs; create one with `tepui apply -f FILE`\n';
   return table(
-    [{ title: 'NAME' }, { title: 'STATE' }, { title: 'STARTS' }, { title: 'NEXT', optional: true }, { title: 'LAST RUN' }],
+    [
+      { title: 'NAME' },
+      { title: 'STATE' },
+      { title: 'STARTS' },
+      { title: 'NEXT', optional: true },
+      { title: 'LAST RUN' },
+    ],
     jobs.map((job) => [
       job.name,
       job.state,
@@ -26,7 +32,9 @@ export function jobText(job: JobStatus, runs: readonly JobRun[], nowMs: number):
     ['Command', Array.isArray(command) ? JSON.stringify(command) : command?.trim().replaceAll('\n', ' ⏎ ')],
     ['Runs', `${job.successes} succeeded, ${job.failures} failed`],
   ];
-  const lines = facts.flatMap(([name, value]) => (value === undefined ? [] : `${name.padEnd(9)}${printable(value)}\n`));
+  const lines = facts.flatMap(([name, value]) =>
+    value === undefined ? [] : `${name.padEnd(9)}${printable(value)}\n`,
+  );
   return `${lines.join('')}\n${explanationText(job)}\n${runsTable(runs, nowMs)}`;
 }
 

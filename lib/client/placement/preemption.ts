@@ -27,7 +27,8 @@ export class Preemption {
       const fewest = fewestVictims(bin, attempt.amounts);
       const lowest = tenants[0]?.task.priority ?? 0;
       if (fewest > tenants.length || (fewest > 0 && lowest >= priority)) continue;
-      if (fewest > 0 && best !== null && (lowest - rankOf(best) || fewest - best.victims.length) >= 0) continue;
+      if (fewest > 0 && best !== null && (lowest - rankOf(best) || fewest - best.victims.length) >= 0)
+        continue;
       if (attempt.forbidden(bin) !== null) continue;
       const victims = this.victimsOn(bin, attempt, priority);
       if (victims === null) continue;

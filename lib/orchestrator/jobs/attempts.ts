@@ -21,11 +21,16 @@ export function verdictOn(
   const ended = (outcome: Attempt['outcome'], message: string, endedMs = nowMs): Verdict => {
     const { taskIds, index, failures, agentId, hostname, atMs } = record;
     const attempt = { taskId: taskIds[0]!, index, attempt: failures + 1, agentId, hostname, startedMs: atMs };
-    return { kind: 'ended', attempt: { ...attempt, endedMs, outcome, message: message.slice(0, LONGEST_MESSAGE) } };
+    return {
+      kind: 'ended',
+      attempt: { ...attempt, endedMs, outcome, message: message.slice(0, LONGEST_MESSAGE) },
+    };
   };
   if (record.fault !== undefined) return ended('failed', record.fault);
   if (task === null)
-    return record.launched ? ended('failed', 'the masters no longer know the task') : { kind: 'never-launched' };
+    return record.launched
+      ? ended('failed', 'the masters no longer know the task')
+      : { kind: 'never-launched' };
   if (task.state === 'TASK_FINISHED') return ended('succeeded', '', task.stateMs);
   const isUnreachable = task.state === 'TASK_UNREACHABLE';
   if (run.stop !== null && (task.terminal || isUnreachable)) return ended('stopped', run.stop);
@@ -35,7 +40,10 @@ export function verdictOn(
   }
   const lostAtMs = isUnreachable ? task.stateMs + spec.lostAfter * 1000 : null;
   if (lostAtMs !== null && nowMs >= lostAtMs)
-    return ended('failed', `its agent was unreachable for ${spec.lostAfter} s; the task may still be running`);
+    return ended(
+      'failed',
+      `its agent was unreachable for ${spec.lostAfter} s; the task may still be running`,
+    );
   const limitMs = spec.timeLimit === undefined ? null : record.atMs + spec.timeLimit * 1000;
   const timedOut = record.timedOut || (limitMs !== null && nowMs >= limitMs);
   return { kind: 'live', timedOut, wakeAtMs: earliest([lostAtMs, timedOut ? null : limitMs]) };
@@ -47,7 +55,10 @@ function failureOf({ state, killRequested, message }: TaskFacts): string {
 
 export function withAttempt(attempts: readonly Attempt[], attempt: Attempt): Attempt[] {
   if (attempts.length < ATTEMPTS_KEPT) return [...attempts, attempt];
-  const dropped = Math.max(0, attempts.findIndex(({ outcome }) => outcome !== 'failed'));
+  const dropped = Math.max(
+    0,
+    attempts.findIndex(({ outcome }) => outcome !== 'failed'),
+  );
   return [...attempts.toSpliced(dropped, 1), attempt];
 }
 

@@ -39,7 +39,10 @@ export const stepJob: Core = (name, world, nowMs) => {
 function erase(name: string, world: World): Step {
   const owner = ownerOf('job', name);
   const last = [stateKey(name), owner].filter((key) => world.record(key) !== null);
-  const others = world.parts(owner, '').map(({ key }) => key).filter((key) => !last.includes(key));
+  const others = world
+    .parts(owner, '')
+    .map(({ key }) => key)
+    .filter((key) => !last.includes(key));
   const keys = [...others, ...last];
   return { writes: keys.slice(0, DELETED_PER_STEP).map((key) => ({ key, value: null })) };
 }

@@ -85,7 +85,8 @@ export class Draft {
 
   close(number: number, outcome: Outcome, message: string): Run {
     const { successes, failures, failuresInRow } = this.current;
-    if (outcome === 'succeeded') this.set({ successes: successes + 1, failuresInRow: 0, lastSuccessMs: this.nowMs });
+    if (outcome === 'succeeded')
+      this.set({ successes: successes + 1, failuresInRow: 0, lastSuccessMs: this.nowMs });
     if (outcome === 'failed')
       this.set({ failures: failures + 1, failuresInRow: failuresInRow + 1, lastFailureMs: this.nowMs });
     return this.update(number, { outcome, message, endedMs: this.nowMs, finished: [] });
@@ -111,7 +112,9 @@ export class Draft {
 
   /** Returns the numbers of the runs that were not being stopped yet. */
   stop(runs: readonly Run[], why: string): number[] {
-    return runs.filter(({ stop }) => stop === null).map(({ number }) => this.update(number, { stop: why }).number);
+    return runs
+      .filter(({ stop }) => stop === null)
+      .map(({ number }) => this.update(number, { stop: why }).number);
   }
 
   prune(): void {
@@ -129,7 +132,10 @@ export class Draft {
     if (this.changed.size === 0 && JSON.stringify(this.current) === JSON.stringify(this.stored)) return [];
     return [
       { key: stateKey(this.name), value: this.current },
-      ...[...this.changed].map((number) => ({ key: runKey(this.name, number), value: this.runs.get(number) ?? null })),
+      ...[...this.changed].map((number) => ({
+        key: runKey(this.name, number),
+        value: this.runs.get(number) ?? null,
+      })),
     ];
   }
 }

@@ -58,12 +58,18 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
       const job = await read(access, name);
       const run = job.runs.findLast((one) => (number === 0 ? wasAdmitted(one) : one.number === number));
       if (run !== undefined) return job.run(run, 'all');
-      throw new TepuiError('UNKNOWN_RUN', `job ${name} has no run ${number === 0 ? 'yet' : `${number} in its history`}`);
+      throw new TepuiError(
+        'UNKNOWN_RUN',
+        `job ${name} has no run ${number === 0 ? 'yet' : `${number} in its history`}`,
+      );
     },
 
     async runJob({ name, arguments: args, mark_succeeded }, { access }) {
       if (args.length > LONGEST_ARGUMENTS || args.includes('\0'))
-        throw new TepuiError('INVALID_ARGUMENT', `arguments must have at most ${LONGEST_ARGUMENTS} characters, and no NUL`);
+        throw new TepuiError(
+          'INVALID_ARGUMENT',
+          `arguments must have at most ${LONGEST_ARGUMENTS} characters, and no NUL`,
+        );
       const number = await change(access, name, (draft) => {
         // Arguments reach a shell, so they are as powerful as a change of the command.
         if (args !== '') checkRun(access, draft.spec);
@@ -84,10 +90,16 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
 }
 
 /** Throws UNKNOWN_SERVICE or PERMISSION_DENIED. A job that is being deleted can only be read. */
-function findJob(world: World, access: Access, action: 'job.read' | 'job.write', given: string): Desired<JobSpec> {
+function findJob(
+  world: World,
+  access: Access,
+  action: 'job.read' | 'job.write',
+  given: string,
+): Desired<JobSpec> {
   const name = given.replace(/^\//, '');
   const desired = name.includes('#') ? null : desiredOf(world, name);
-  if (desired === null) throw new TepuiError('UNKNOWN_SERVICE', `there is no job ${JSON.stringify(name.slice(0, 200))}`);
+  if (desired === null)
+    throw new TepuiError('UNKNOWN_SERVICE', `there is no job ${JSON.stringify(name.slice(0, 200))}`);
   access.check(action, { role: desired.spec.role, name });
   if (action === 'job.write' && desired.deleted === true)
     throw new TepuiError('UNKNOWN_SERVICE', `job ${name} is being deleted`);

@@ -80,7 +80,10 @@ export class Progress {
     const attempts = withAttempt(run.attempts, attempt);
     if (attempt.outcome === 'failed' && record.failures < draft.spec.retries && run.stop === null) {
       const atMs = draft.nowMs + draft.spec.retryDelay * 1000;
-      return [draft.update(run.number, { attempts }), { ...record, failures: record.failures + 1, taskIds: [], atMs }];
+      return [
+        draft.update(run.number, { attempts }),
+        { ...record, failures: record.failures + 1, taskIds: [], atMs },
+      ];
     }
     const change = {
       attempts,
@@ -98,14 +101,17 @@ export class Progress {
     if (succeeded === count) draft.close(number, 'succeeded', '');
     else if (succeeded + failed === count) draft.close(number, 'failed', failureOf(run));
     else if (run.stop !== null) draft.close(number, 'stopped', run.stop);
-    else if (draft.nowMs >= (this.deadlineOf(run) ?? Infinity)) draft.close(number, 'missed', tooLate(draft.spec));
+    else if (draft.nowMs >= (this.deadlineOf(run) ?? Infinity))
+      draft.close(number, 'missed', tooLate(draft.spec));
     else return false;
     return true;
   }
 
   private deadlineOf({ trigger, startedMs, dueMs }: Run): number | null {
     const { missed, startDeadline } = this.draft.spec;
-    return missed === 'skip' && trigger === 'schedule' && startedMs === null ? dueMs + startDeadline * 1000 + 1 : null;
+    return missed === 'skip' && trigger === 'schedule' && startedMs === null
+      ? dueMs + startDeadline * 1000 + 1
+      : null;
   }
 }
 
@@ -115,7 +121,11 @@ function failureOf({ count, failed, attempts }: Run): string {
 }
 
 /** The first indexes that have had no attempt. */
-function untried(run: Run, tasks: readonly TaskRecord[], limit: number): { index: number; failures: number }[] {
+function untried(
+  run: Run,
+  tasks: readonly TaskRecord[],
+  limit: number,
+): { index: number; failures: number }[] {
   const taken = mergeRanges([...run.finished, ...tasks.map(({ index }) => ({ begin: index, end: index }))]);
   const found: { index: number; failures: number }[] = [];
   let index = 0;

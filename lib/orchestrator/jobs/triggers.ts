@@ -3,7 +3,15 @@ import { createHash } from 'node:crypto';
 import { canonicalJson } from '../spec/canonical.js';
 import type { JobSpec } from '../spec/index.js';
 import { MAX_OPEN_RUNS, type Draft } from './draft.js';
-import { desiredOf, isOneOff, stateOf, type JobState, type Records, type ScheduleState, type Trigger } from './records.js';
+import {
+  desiredOf,
+  isOneOff,
+  stateOf,
+  type JobState,
+  type Records,
+  type ScheduleState,
+  type Trigger,
+} from './records.js';
 import { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedule.js';
 
 /** Counting missed slots takes 0.1 ms each. */
@@ -12,7 +20,23 @@ const SLOTS_COUNTED = 1000;
 const START_TOLERANCE_MS = 60_000;
 
 /** The keys of a one-off job whose change runs it again. A key that a later release adds must not, so they are listed. */
-const WORK: readonly (keyof JobSpec)[] = ['command', 'image', 'args', 'user', 'env', 'secrets', 'uris', 'files', 'mounts', 'count', 'cpus', 'mem', 'disk', 'gpus', 'resources'];
+const WORK: readonly (keyof JobSpec)[] = [
+  'command',
+  'image',
+  'args',
+  'user',
+  'env',
+  'secrets',
+  'uris',
+  'files',
+  'mounts',
+  'count',
+  'cpus',
+  'mem',
+  'disk',
+  'gpus',
+  'resources',
+];
 
 export function trigger(draft: Draft, records: Records): void {
   if (draft.state.paused === draft.spec.paused) draft.set({ paused: null });
@@ -39,7 +63,11 @@ function followSchedule(draft: Draft): void {
   if (schedule === null || firstMs === null || firstMs > nowMs) return;
   const next = slotsOf(schedule);
   const miss = (lastDueMs: number, message: string): void =>
-    draft.forgo('schedule', 'missed', message, { dueMs: firstMs, lastDueMs, slots: count(next, firstMs, lastDueMs) });
+    draft.forgo('schedule', 'missed', message, {
+      dueMs: firstMs,
+      lastDueMs,
+      slots: count(next, firstMs, lastDueMs),
+    });
   let lastMs: number;
   if (spec.missed === 'all') {
     const due = slotsFrom(next, firstMs, nowMs, vacanciesOf(draft));
@@ -49,7 +77,8 @@ function followSchedule(draft: Draft): void {
     lastMs = lastSlot(next, firstMs, nowMs) ?? firstMs;
     if (spec.missed === 'skip' && nowMs - lastMs > spec.startDeadline * 1000) miss(lastMs, tooLate(spec));
     else {
-      if (lastMs > firstMs) miss(lastSlot(next, firstMs, lastMs - 1) ?? firstMs, 'a later run was due as well');
+      if (lastMs > firstMs)
+        miss(lastSlot(next, firstMs, lastMs - 1) ?? firstMs, 'a later run was due as well');
       admit(draft, 'schedule', [lastMs]);
     }
   }
@@ -75,7 +104,11 @@ function scheduleOf({ spec, state, desired, isPaused: paused, nowMs }: Draft): S
   return { ...schedule, nextMs: next(Math.max(state.lastSlotMs, startsNow ? 0 : schedule.anchorMs)) };
 }
 
-function slotsOf({ text, timeZone, anchorMs }: Pick<ScheduleState, 'text' | 'timeZone' | 'anchorMs'>): NextSlot {
+function slotsOf({
+  text,
+  timeZone,
+  anchorMs,
+}: Pick<ScheduleState, 'text' | 'timeZone' | 'anchorMs'>): NextSlot {
   return parseSchedule(text, timeZone, anchorMs);
 }
 

@@ -4,7 +4,16 @@ import { WAITING_PART, type Desired, type WaitingRecord } from '../engine/core.j
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobSpec } from '../spec/index.js';
-import { isOneOff, runsOf, stateOf, tasksOf, type Attempt, type JobState, type Run, type TaskRecord } from './records.js';
+import {
+  isOneOff,
+  runsOf,
+  stateOf,
+  tasksOf,
+  type Attempt,
+  type JobState,
+  type Run,
+  type TaskRecord,
+} from './records.js';
 import { parentsOf } from './triggers.js';
 
 export type JobWorld = Pick<World, 'record' | 'parts' | 'task'>;
@@ -66,7 +75,10 @@ export class JobView {
     const shown =
       tasks === 'none'
         ? []
-        : [...run.attempts.map(endedTask), ...live.slice(0, LIVE_TASKS_SHOWN).map((one) => this.liveTask(one))];
+        : [
+            ...run.attempts.map(endedTask),
+            ...live.slice(0, LIVE_TASKS_SHOWN).map((one) => this.liveTask(one)),
+          ];
     return {
       job: this.spec.name,
       number: run.number,
@@ -93,7 +105,9 @@ export class JobView {
   private openState(run: Run, live: number): string {
     if (run.stop !== null) return 'stopping';
     if (live > 0) return 'running';
-    return run !== this.open[0] && this.spec.overlap !== 'allow' && run.startedMs === null ? 'queued' : 'waiting';
+    return run !== this.open[0] && this.spec.overlap !== 'allow' && run.startedMs === null
+      ? 'queued'
+      : 'waiting';
   }
 
   private liveTask({ taskIds, index, failures, agentId, hostname, atMs }: TaskRecord): api.JobTask {
@@ -116,7 +130,8 @@ export class JobView {
     if (this.desired.deleted === true) return 'deleting';
     if (active.length > 0) return active.some(({ running }) => running > 0) ? 'running' : 'waiting';
     if (paused) return 'paused';
-    if (this.spec.schedule !== undefined) return this.state.schedule?.nextMs === null ? 'finished' : 'scheduled';
+    if (this.spec.schedule !== undefined)
+      return this.state.schedule?.nextMs === null ? 'finished' : 'scheduled';
     if (isOneOff(this.spec)) return this.state.onceHash === null ? 'waiting' : 'finished';
     return 'idle';
   }
@@ -124,10 +139,14 @@ export class JobView {
   private explainRuns(active: readonly api.JobRun[]): string[] {
     const waiting = this.world.record<WaitingRecord>(partKey(ownerOf('job', this.spec.name), WAITING_PART));
     const lines = (waiting?.value.reasons ?? []).map(
-      ({ reason, count }) => `${count === 1 ? 'A task waits' : `${count} tasks wait`} for an agent: ${reason}.`,
+      ({ reason, count }) =>
+        `${count === 1 ? 'A task waits' : `${count} tasks wait`} for an agent: ${reason}.`,
     );
     const queued = active.filter(({ state }) => state === 'queued').length;
-    if (queued > 0) lines.push(`${queued === 1 ? 'A run waits' : `${queued} runs wait`} for run ${active[0]!.number} to end.`);
+    if (queued > 0)
+      lines.push(
+        `${queued === 1 ? 'A run waits' : `${queued} runs wait`} for run ${active[0]!.number} to end.`,
+      );
     for (const run of this.open) {
       const retry = this.recordsOf(run).find(({ taskIds }) => taskIds.length === 0);
       if (retry === undefined) continue;
@@ -142,9 +161,13 @@ export class JobView {
     if (paused) return 'It is paused.';
     if (nextMs !== null) return `The next run is due at ${timeOf(nextMs)}.`;
     if (spec.schedule !== undefined)
-      return state.schedule === null ? 'The leader has not read its schedule yet.' : 'Its schedule has no further time.';
+      return state.schedule === null
+        ? 'The leader has not read its schedule yet.'
+        : 'Its schedule has no further time.';
     if (spec.parents.length === 0)
-      return spec.manual ? 'It runs only when it is started by hand.' : 'It runs once, and again when its task changes.';
+      return spec.manual
+        ? 'It runs only when it is started by hand.'
+        : 'It runs once, and again when its task changes.';
     const awaited = parentsOf(this.world, spec, state).filter(({ isNew }) => !isNew);
     return `The next run waits for a success of ${awaited.map(({ name }) => name).join(', ') || 'its parents'}.`;
   }

@@ -45,7 +45,13 @@ export class JobRig {
   apply(input: Omit<JobInput, 'kind'>): void {
     const spec = parseSpec({ kind: 'job', command: 'work', ...input }) as JobSpec;
     const { version = 0, createdMs = this.nowMs } = desiredOf(this.world, spec.name) ?? {};
-    const value: Desired<JobSpec> = { spec, version: version + 1, manager: '', createdMs, updatedMs: this.nowMs };
+    const value: Desired<JobSpec> = {
+      spec,
+      version: version + 1,
+      manager: '',
+      createdMs,
+      updatedMs: this.nowMs,
+    };
     this.commit([{ key: ownerOf('job', spec.name), value }]);
     this.settle();
   }
@@ -67,7 +73,11 @@ export class JobRig {
   /** Lets time pass with a leader, which steps only at the times that the core asked for. */
   pass(seconds: number): void {
     const untilMs = this.nowMs + seconds * 1000;
-    for (let ms = Math.min(...this.alarmsMs.values()); ms <= untilMs; ms = Math.min(...this.alarmsMs.values())) {
+    for (
+      let ms = Math.min(...this.alarmsMs.values());
+      ms <= untilMs;
+      ms = Math.min(...this.alarmsMs.values())
+    ) {
       assert.ok(ms > this.nowMs, 'the core asked to be woken in the past');
       this.nowMs = ms;
       this.settle();
@@ -82,7 +92,8 @@ export class JobRig {
   }
 
   settle(): void {
-    for (let round = 0; this.step('everything'); round++) assert.ok(round < 1000, 'the core does not come to rest');
+    for (let round = 0; this.step('everything'); round++)
+      assert.ok(round < 1000, 'the core does not come to rest');
   }
 
   /** Steps every job once. True if that changed something. */
@@ -134,25 +145,46 @@ export class JobRig {
   summary(name: string): string[] {
     const at = (ms: number): number => (ms - START_MS) / 1000;
     return this.runs(name).map(
-      ({ state, due_ms, last_due_ms }) => `${state}@${at(due_ms)}${last_due_ms === due_ms ? '' : `-${at(last_due_ms)}`}`,
+      ({ state, due_ms, last_due_ms }) =>
+        `${state}@${at(due_ms)}${last_due_ms === due_ms ? '' : `-${at(last_due_ms)}`}`,
     );
   }
 
   private carryOut({ writes = [], kills = [], wants = [] }: Step, reach: Reach): void {
-    const granted = wants.slice(0, Math.max(0, this.capacity - this.live().length)).map((want, i) =>
-      want.grant({ agent: AGENT, role: '*', ports: [], unique: `${this.revision}-${i}`, nowMs: this.nowMs, take: (all) => all }),
-    );
+    const granted = wants
+      .slice(0, Math.max(0, this.capacity - this.live().length))
+      .map((want, i) =>
+        want.grant({
+          agent: AGENT,
+          role: '*',
+          ports: [],
+          unique: `${this.revision}-${i}`,
+          nowMs: this.nowMs,
+          take: (all) => all,
+        }),
+      );
     this.commit([...writes, ...granted.flatMap((one) => one.writes)]);
     if (reach === 'records') return;
     for (const id of kills) this.report(id, { killRequested: true });
-    for (const { launch } of granted.flatMap(({ operations }) => operations)) this.launch(launch!.task_infos![0]!);
+    for (const { launch } of granted.flatMap(({ operations }) => operations))
+      this.launch(launch!.task_infos![0]!);
   }
 
   private launch({ task_id: { value: id }, command = {} }: mesos.TaskInfo): void {
     const variables = command.environment?.variables ?? [];
-    this.started.push({ id, command, env: Object.fromEntries(variables.map(({ name, value = '' }) => [name, value])) });
+    this.started.push({
+      id,
+      command,
+      env: Object.fromEntries(variables.map(({ name, value = '' }) => [name, value])),
+    });
     const unchecked = { healthy: null, checkPassed: null, checkStatus: null, address: null };
-    const running = { state: 'TASK_RUNNING', terminal: false, killRequested: false, exit: null, reason: null } as const;
+    const running = {
+      state: 'TASK_RUNNING',
+      terminal: false,
+      killRequested: false,
+      exit: null,
+      reason: null,
+    } as const;
     const place = { agentId: AGENT.id, role: '*', resources: [] };
     this.report(id, { id, ...place, ...running, ...unchecked, launchedMs: this.nowMs, message: '' });
   }

@@ -11,12 +11,21 @@ describe('the runs of a job', () => {
     rig.apply({ name: 'j', retries: 1, retryDelay: 30 });
     rig.finish(3);
     rig.pass(29);
-    assert.match(rig.status('j').explanation[0]!, /retries a task from 2027-01-01T00:00:30Z on, after: exit code 3/);
+    assert.match(
+      rig.status('j').explanation[0]!,
+      /retries a task from 2027-01-01T00:00:30Z on, after: exit code 3/,
+    );
     rig.pass(1);
     rig.finish(4);
-    assert.deepEqual(rig.started.map(({ env }) => env['TEPUI_JOB_ATTEMPT']), ['1', '2']);
+    assert.deepEqual(
+      rig.started.map(({ env }) => env['TEPUI_JOB_ATTEMPT']),
+      ['1', '2'],
+    );
     assert.deepEqual([last().state, last().message, rig.status('j').failures], ['failed', 'exit code 4', 1]);
-    assert.deepEqual(last().tasks.map(({ task_id }) => task_id), rig.started.map(({ id }) => id));
+    assert.deepEqual(
+      last().tasks.map(({ task_id }) => task_id),
+      rig.started.map(({ id }) => id),
+    );
   });
 
   it('only a task with a retry left may be preempted', () => {
@@ -50,7 +59,10 @@ describe('the runs of a job', () => {
   it('a stopped run is killed and not retried', () => {
     rig.apply({ name: 'j', retries: 5, count: 3, parallelism: 2 });
     rig.end(rig.live()[0]!, 1);
-    assert.deepEqual(rig.change('j', (draft) => stopRuns(draft, null)), [1]);
+    assert.deepEqual(
+      rig.change('j', (draft) => stopRuns(draft, null)),
+      [1],
+    );
     rig.finish();
     rig.pass(100);
     assert.deepEqual([last().state, rig.started.length], ['stopped', 2]);

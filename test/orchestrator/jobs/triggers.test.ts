@@ -40,7 +40,10 @@ describe('what starts a job', () => {
     rig.apply({ name: 'now', schedule: 'R1/2026-12-31T23:59:58Z/PT1H' });
     rig.apply({ name: 'empty', schedule: 'R//PT1H' });
     rig.apply({ name: 'old', schedule: 'R/2001-01-01T00:30:00Z/PT1H', missed: 'all' });
-    assert.deepEqual(['now', 'empty', 'old'].map((name) => rig.summary(name)), [['running@-2'], ['running@0'], []]);
+    assert.deepEqual(
+      ['now', 'empty', 'old'].map((name) => rig.summary(name)),
+      [['running@-2'], ['running@0'], []],
+    );
   });
 
   it('changing the schedule, or a clock that steps back, repeats no slot', () => {
@@ -109,7 +112,10 @@ describe('what starts a job', () => {
     rig.change('j', (draft) => setPaused(draft, false));
     rig.pass(5);
     assert.deepEqual(rig.summary('j'), ['running@25', 'running@30']);
-    assert.deepEqual(rig.started.map(({ command }) => command.value), ['work --fast', 'work']);
+    assert.deepEqual(
+      rig.started.map(({ command }) => command.value),
+      ['work --fast', 'work'],
+    );
   });
 
   it('a child runs each time all of its parents have succeeded', () => {

@@ -48,7 +48,11 @@ export async function serveChronos(exchange: Exchange, { services = [] }: HttpSo
   const path = exchange.rest.replace(/\/$/, '');
   const [, pattern, handler] = HANDLERS.find((row) => row[0] === method && row[1].test(path)) ?? [];
   if (pattern === undefined || handler === undefined)
-    return refuse(exchange, 404, `${method} /v1/scheduler${path} is not among the calls of Chronos's API that are served`);
+    return refuse(
+      exchange,
+      404,
+      `${method} /v1/scheduler${path} is not among the calls of Chronos's API that are served`,
+    );
   const body = await exchange.readBody();
   if (body === null) return;
   exchange.takeTime();
@@ -56,7 +60,8 @@ export async function serveChronos(exchange: Exchange, { services = [] }: HttpSo
     const name = decoded(pattern.exec(path)![1] ?? '');
     const reply = await handler({ exchange, call: localCaller(services, exchange.caller), name, body });
     if (reply === undefined) exchange.send(204);
-    else if (typeof reply === 'string') exchange.send(200, { 'content-type': 'text/plain; charset=utf-8' }, reply);
+    else if (typeof reply === 'string')
+      exchange.send(200, { 'content-type': 'text/plain; charset=utf-8' }, reply);
     else sendJsonText(exchange, 200, JSON.stringify(reply));
   } catch (thrown) {
     const error = asTepuiError(thrown);
@@ -89,7 +94,10 @@ async function search({ exchange, call }: Request): Promise<object> {
   const limit = exchange.count('limit') ?? SEARCH_LIMIT;
   return (await list(call, true))
     .map(jobJson)
-    .filter(({ name, command }) => has('name', name) && has('command', command) && (has('any', name) || has('any', command)))
+    .filter(
+      ({ name, command }) =>
+        has('name', name) && has('command', command) && (has('any', name) || has('any', command)),
+    )
     .slice(offset, offset + limit);
 }
 
@@ -100,7 +108,10 @@ async function stats({ call, name }: Request): Promise<object> {
 
 async function ranking({ call, name: figure }: Request): Promise<object> {
   if (figure !== 'mean' && !PERCENTILES.has(figure))
-    throw new TepuiError('INVALID_ARGUMENT', `${figure} is not one of mean, ${[...PERCENTILES.keys()].join(', ')}`);
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `${figure} is not one of mean, ${[...PERCENTILES.keys()].join(', ')}`,
+    );
   const times: { jobNameLabel: string; time: number }[] = [];
   for (const { name } of await list(call, false)) {
     const { runs } = await call(jobs.listRuns, { name });
@@ -112,7 +123,8 @@ async function ranking({ call, name: figure }: Request): Promise<object> {
 async function put({ call, name: endpoint, body }: Request): Promise<void> {
   const job = fromChronos(jsonOf(body));
   const [field, needed] = job.schedule === undefined ? ['parents', 'dependency'] : ['a schedule', 'iso8601'];
-  if (endpoint !== needed) throw new TepuiError('INVALID_ARGUMENT', `a job with ${field} goes to /v1/scheduler/${needed}`);
+  if (endpoint !== needed)
+    throw new TepuiError('INVALID_ARGUMENT', `a job with ${field} goes to /v1/scheduler/${needed}`);
   await call(apply, { specs: [{ json: JSON.stringify(job) }], manager: MANAGER });
   // `disabled` also undoes `tepui jobs pause` and `resume`, which it shows.
   await call(jobs.pauseJob, { name: job.name, paused: job.paused === true });

@@ -9,7 +9,11 @@ export const PERCENTILES: ReadonlyMap<string, number> = new Map([
   ['99thPercentile', 0.99],
 ]);
 
-const TASK_STATUS: Readonly<Record<string, string>> = { succeeded: 'Success', failed: 'Fail', stopped: 'Fail' };
+const TASK_STATUS: Readonly<Record<string, string>> = {
+  succeeded: 'Success',
+  failed: 'Fail',
+  stopped: 'Fail',
+};
 
 /** The durations of the runs that succeeded, in milliseconds. */
 export function histogramOf(runs: readonly api.JobRun[]): Record<string, number> {
@@ -19,7 +23,9 @@ export function histogramOf(runs: readonly api.JobRun[]): Record<string, number>
     .sort((a, b) => a - b);
   const count = durations.length;
   return {
-    ...Object.fromEntries([...PERCENTILES].map(([name, share]) => [name, durations[Math.ceil(share * count) - 1] ?? 0])),
+    ...Object.fromEntries(
+      [...PERCENTILES].map(([name, share]) => [name, durations[Math.ceil(share * count) - 1] ?? 0]),
+    ),
     mean: durations.reduce((sum, ms) => sum + ms, 0) / Math.max(1, count),
     count,
   };
