@@ -1,6 +1,7 @@
 import { memberOf, type MemberId } from '../base/index.js';
 import { isDrained } from '../master/maintenance/index.js';
 import { bootOfStream } from '../master/numbers.js';
+import type { ReplicaStatus } from '../replica/index.js';
 import {
   NO_RESOURCES,
   add,
@@ -52,6 +53,11 @@ function nonScalar(resources: Resources): NonScalarResource[] {
 
 /** Boot counters of members, by id. */
 export type MemberBoots = ReadonlyMap<MemberId, number>;
+
+/** The present life of each member, as far as it is known here. */
+export function bootsOf({ members }: ReplicaStatus): MemberBoots {
+  return new Map(members.flatMap(({ id, hello }) => (hello === null ? [] : [[id, hello.boot] as const])));
+}
 
 /**
  * Whether the stream that the machine has for an agent may still be open: not when its member was started again

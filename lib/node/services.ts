@@ -1,11 +1,12 @@
 import { serve, type ServedService } from '../api/services.js';
+import { viewsHandlers } from '../api/views/index.js';
 import type { Logger } from '../base/index.js';
 import { SYSTEM } from '../client/internal.js';
 import type { AgentService } from '../master/agents/index.js';
 import { authHandlers, type Master } from '../master/index.js';
 import { jobsHandlers, orchestratorHandlers } from '../orchestrator/index.js';
 import type { Replica } from '../replica/index.js';
-import { authService, jobsService, orchestratorService } from '../wire/index.js';
+import { authService, jobsService, orchestratorService, viewsService } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
 import type { Protection } from './protection.js';
 import type { Orchestrator } from './orchestrator.js';
@@ -28,6 +29,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(authService, authHandlers(master.authority, replica, SYSTEM.clock)),
     serve(jobsService, jobsHandlers(source.orchestrator)),
     serve(orchestratorService, orchestratorHandlers(source.orchestrator)),
+    serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
     ...source.protection.services(),
   ];
 }

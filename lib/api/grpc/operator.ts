@@ -25,7 +25,7 @@ import { encodeAgents, encodeFrameworks, encodeTasks } from './listing.js';
 import { changeMembers, subjectOf } from './members.js';
 import { describeRestored, restoreStep } from './restore.js';
 import { sendSnapshot, type Backups } from './snapshot.js';
-import { summarizeAgent, summarizeFramework, summarizeTask, type MemberBoots } from '../summaries.js';
+import { bootsOf, summarizeAgent, summarizeFramework, summarizeTask } from '../summaries.js';
 
 const HEARTBEAT_MS = 5000;
 /** Longer than agents let a task linger; what is meant by it is "never". */
@@ -125,11 +125,6 @@ function transfer(replica: Replica, to: MemberId | null): Promise<{ leader: Memb
       else reject(new TepuiError(error.code, error.message));
     });
   });
-}
-
-/** The present life of each member, as far as it is known here. */
-function bootsOf({ members }: ReplicaStatus): MemberBoots {
-  return new Map(members.flatMap(({ id, hello }) => (hello === null ? [] : [[id, hello.boot] as const])));
 }
 
 function describeStatus(

@@ -1,0 +1,126 @@
+import type { Access } from '../../auth/index.js';
+import type { AgentId } from '../../base/index.js';
+import { seesTask } from '../../master/index.js';
+import { formatResources, reservedRole } from '../../resources/index.js';
+import { isTerminal, type AgentView, type Machine } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
+import { inSlices } from '../operator-encoding.js';
+import { bootsOf, summarizeAgent, type MemberBoots } from '../summaries.js';
+import { Tally, naturalKey, wantedPage, type Orders, type Page } from './paging.js';
+import { amountsOf, taskRow } from './rows.js';
+import { SharedList } from './shared-list.js';
+import type { ViewSource } from './source.js';
+
+const MAX_TASKS_PER_PAGE = 5000;
+
+const ORDERS: Orders<api.AgentRow> = {
+  name: (agent) => naturalKey(agent.name),
+  state: (agent) => agent.state,
+  cpus: ({ allocated, capacity }) => allocated!.cpus / (capacity!.cpus || 1),
+  mem: ({ allocated, capacity }) => allocated!.mem_mb / (capacity!.mem_mb || 1),
+  tasks: (agent) => agent.task_count,
+};
+
+export class AgentViews {
+  private readonly source: ViewSource;
+  private readonly list: SharedList<api.AgentRow>;
+
+  constructor(source: ViewSource) {
+    this.source = source;
+    this.list = new SharedList(source, () => this.rows(source.replica.machine.agents.list()));
+  }
+
+  async query(
+    { page: request, agent_id: agentId, tasks }: api.QueryAgentsRequest,
+    access: Access,
+  ): Promise<api.AgentPage> {
+    const wanted = wantedPage(request, ORDERS);
+    const { page, rows } =
+      agentId === ''
+        ? await this.list.page(wanted, ({ name, hostname, id, state, attributes }) =>
+            wanted.matches(name, hostname, id, state, ...attributes.map((one) => `${one.name}:${one.value}`)),
+          )
+        : this.one(agentId as AgentId);
+    const most = Math.min(tasks, Math.floor(MAX_TASKS_PER_PAGE / rows.length));
+    return { page, items: await inSlices(this.completed(rows, most, access)) };
+  }
+
+  async totals(): Promise<Pick<api.Totals, 'capacity' | 'allocated' | 'agents'>> {
+    const capacity = { ...amountsOf() };
+    const allocated = { ...amountsOf() };
+    const states = new Tally();
+    await this.list.page(wantedPage(undefined, ORDERS), (agent) => {
+      states.add(agent.state);
+      if (agent.state === 'unreachable') return false;
+      for (const name of ['cpus', 'mem_mb', 'disk_mb', 'gpus'] as const) {
+        capacity[name] += agent.capacity![name];
+        allocated[name] += agent.allocated![name];
+      }
+      return false;
+    });
+    return { capacity, allocated, agents: states.list() };
+  }
+
+  private one(agentId: AgentId): Page<api.AgentRow> {
+    const agent = this.source.replica.machine.agents.get(agentId);
+    const rows = [...this.rows(agent === null ? [] : [agent])];
+    return { page: { total: rows.length, offset: 0, stale: false }, rows };
+  }
+
+  private *rows(agents: readonly AgentView[]): Generator<api.AgentRow, void> {
+    const { replica } = this.source;
+    const boots = bootsOf(replica.status());
+    for (const agent of agents)
+      if (agent.status.kind !== 'removed') yield agentRow(replica.machine, agent, boots);
+  }
+
+  /** Adds the parts that depend on what the caller may see. */
+  private *completed(
+    rows: readonly api.AgentRow[],
+    most: number,
+    access: Access,
+  ): Generator<void, api.AgentRow[]> {
+    const items: api.AgentRow[] = [];
+    for (const row of rows) {
+      const { machine } = this.source.replica;
+      let left = most;
+      const tasks = machine.tasks.ofAgent(row.id as AgentId, (state) => !isTerminal(state) && left-- > 0);
+      const resources = (machine.agents.get(row.id as AgentId)?.resources ?? []).filter((resource) => {
+        const role = reservedRole(resource);
+        return role === null || access.allows('role.read', { role });
+      });
+      items.push({
+        ...row,
+        tasks: tasks.filter((task) => seesTask(access, machine, task)).map((task) => taskRow(machine, task)),
+        resources: formatResources(resources).split(';').filter(Boolean),
+      });
+      for (let i = 0; i <= tasks.length; i++) yield;
+    }
+    return items;
+  }
+}
+
+function agentRow(machine: Machine, agent: AgentView, boots: MemberBoots): api.AgentRow {
+  const { id, name, hostname, state, mode, tasks, warnings, notEnforced, master } = summarizeAgent(
+    machine,
+    agent,
+    boots,
+  );
+  return {
+    id,
+    name,
+    hostname,
+    state: state === 'registered' ? (mode === 'active' ? 'ready' : mode) : state,
+    mode,
+    capacity: amountsOf(agent.resources),
+    allocated: amountsOf(machine.agents.allocated(agent.agentId)),
+    task_count: tasks,
+    tasks: [],
+    attributes: agent.attributes,
+    resources: [],
+    warnings,
+    not_enforced: notEnforced,
+    master,
+    registered_at_ms: agent.registeredMs,
+  };
+}

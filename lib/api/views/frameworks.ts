@@ -1,0 +1,99 @@
+import type { Access } from '../../auth/index.js';
+import { memberOf } from '../../base/index.js';
+import { isCompleted, seesFramework } from '../../master/index.js';
+import type { FrameworkView, Machine } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
+import { inSlices } from '../operator-encoding.js';
+import { naturalKey, sortedPage, wantedPage, type Orders } from './paging.js';
+import { agentName, amountsOf, frameworkName } from './rows.js';
+import type { ViewSource } from './source.js';
+
+const STATES = ['connected', 'disconnected', 'completed'];
+
+const FRAMEWORK_ORDERS: Orders<api.FrameworkRow> = {
+  state: ({ state, name }) => `${STATES.indexOf(state)}${naturalKey(name)}`,
+  name: ({ name }) => naturalKey(name),
+  cpus: ({ allocated }) => allocated!.cpus,
+  mem: ({ allocated }) => allocated!.mem_mb,
+  tasks: (framework) => framework.task_count,
+  registered: (framework) => framework.registered_at_ms,
+};
+
+const OFFER_ORDERS: Orders<api.OfferRow> = {
+  framework: (offer) => naturalKey(offer.framework_name),
+  agent: (offer) => naturalKey(offer.agent_name),
+  cpus: ({ resources }) => resources!.cpus,
+  mem: ({ resources }) => resources!.mem_mb,
+};
+
+export async function queryFrameworks(
+  { replica: { machine } }: ViewSource,
+  { page: request, framework_id: id, completed }: api.QueryFrameworksRequest,
+  access: Access,
+): Promise<api.FrameworkPage> {
+  const wanted = wantedPage(request, FRAMEWORK_ORDERS);
+  const frameworks = machine.frameworks
+    .list()
+    .filter((framework) => (id === '' ? completed || !isCompleted(framework) : framework.frameworkId === id))
+    .filter((framework) => seesFramework(access, machine, framework));
+  const all = await inSlices(mapped(frameworks, (framework) => frameworkRow(machine, framework)));
+  const { page, rows } = await inSlices(
+    sortedPage(all, wanted, (row) => wanted.matches(row.name, row.id, ...row.roles)),
+  );
+  return { page, items: rows };
+}
+
+export async function queryOffers(
+  { operator }: ViewSource,
+  { page: request, framework_id: id }: api.QueryOffersRequest,
+  access: Access,
+): Promise<api.OfferPage> {
+  const wanted = wantedPage(request, OFFER_ORDERS);
+  const cluster = await operator.cluster(access);
+  const { offers, machine } = cluster;
+  const seen = new Set(cluster.frameworks().map(({ frameworkId }) => frameworkId));
+  const all = await inSlices(
+    mapped(
+      offers.filter(({ frameworkId }) => seen.has(frameworkId) && (id === '' || frameworkId === id)),
+      ({ offerId, frameworkId, agentId, role, resources }) => ({
+        id: offerId,
+        framework_id: frameworkId,
+        framework_name: frameworkName(machine, frameworkId),
+        agent_id: agentId,
+        agent_name: agentName(machine, agentId),
+        role,
+        resources: amountsOf(resources),
+      }),
+    ),
+  );
+  const { page, rows } = await inSlices(
+    sortedPage<api.OfferRow>(all, wanted, (row) =>
+      wanted.matches(row.framework_name, row.agent_name, row.role),
+    ),
+  );
+  return { page, items: rows };
+}
+
+function frameworkRow(machine: Machine, framework: FrameworkView): api.FrameworkRow {
+  const { frameworkId, status } = framework;
+  return {
+    id: frameworkId,
+    name: framework.name,
+    state: isCompleted(framework) ? 'completed' : status.kind,
+    roles: framework.roles,
+    suppressed_roles: framework.suppressed,
+    allocated: amountsOf(...machine.frameworks.allocated(frameworkId).map(({ allocated }) => allocated)),
+    task_count: machine.tasks.countOfFramework(frameworkId),
+    user: framework.user,
+    principal: framework.principal,
+    master: status.kind === 'connected' ? memberOf(status.connection.member) : '',
+    registered_at_ms: framework.registeredMs,
+    failover_timeout_ms: framework.failoverTimeoutMs,
+  };
+}
+
+function* mapped<From, To>(items: readonly From[], convert: (item: From) => To): Generator<void, To[]> {
+  const converted: To[] = [];
+  for (const item of items) yield void converted.push(convert(item));
+  return converted;
+}
