@@ -89,6 +89,7 @@ export class Thread {
       return all.filter(({ framework_id }) => framework_id?.value === ORCHESTRATOR_ID);
     },
     openSession: ({ timeoutMs }) => settle((done) => this.parts.sessions.openSession(timeoutMs, done)),
+    status: () => Promise.resolve({}),
     closeSession: ({ session }) =>
       settle((done) => this.parts.sessions.closeSession(session as SessionId, done)),
   };

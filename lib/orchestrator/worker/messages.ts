@@ -8,6 +8,8 @@ export interface Calls {
   write(writes: readonly EncodedWrite[]): Promise<number>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
   openSession(request: { readonly timeoutMs: number }): Promise<object>;
+  /** The SDK asks for it as a sign of life while its calls are slow, and ignores the answer. */
+  status(request: object): Promise<object>;
   closeSession(request: { readonly session: string }): Promise<object>;
 }
 
