@@ -21,6 +21,7 @@ export type ErrorCode =
   | 'INVALID_ARGUMENT'
   | 'UNSUPPORTED'
   | 'CONFIG'
+  | 'BAD_SPEC'
   | 'USAGE'
   | 'NO_LEADER'
   | 'NOT_LEADER'
@@ -121,6 +122,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'A configuration key, file or address is invalid.',
     remedy: 'Correct the configuration; docs/reference/configuration.md lists every key.',
+  },
+  BAD_SPEC: {
+    certainty: 'not-done',
+    meaning: 'A file of services or jobs is invalid.',
+    remedy: 'Nothing was changed. Correct the file and apply it again.',
   },
   USAGE: {
     certainty: 'not-done',

@@ -32,6 +32,7 @@ import type { UnaryTypes } from './messages.js';
 import { asTepuiError } from '../wire/index.js';
 import { operatorSubscription, type SubscriptionHandlers } from './operator-subscription.js';
 import { isRepeatable, memberAnswered } from './refusals.js';
+import { Services } from './services.js';
 import { isRead } from './sharing/calls.js';
 import { drainCall, type DrainOptions } from './sharing/drain.js';
 import { Quotas } from './sharing/quotas.js';
@@ -68,6 +69,7 @@ export class Operator {
   readonly reservations: Reservations = new Reservations((call) => this.call(call));
   readonly volumes: Volumes = new Volumes((call) => this.call(call));
   readonly jobs: Jobs = new Jobs(this, (ms) => this.pause(ms));
+  readonly services: Services = new Services((method, request, waitMs = 0) => this.invoke(method, request, this.timeoutMs + waitMs));
   private readonly ports: Ports;
   private readonly endpoints: Endpoints;
   private readonly doors: MemberDoors;

@@ -57,8 +57,13 @@ export function unitOf(key: string, shape: Shape | undefined): Unit | undefined 
   return named === undefined ? BY_KEY.find(([pattern]) => pattern.test(key))?.[1] : UNITS[named];
 }
 
-/** `4`, `15_000` or `1.5 GB` in the unit; undefined for any other text. `1,500` is ambiguous and not read. */
+/** `4`, `15_000`, `1.5 GB` or `1m30s` in the unit; undefined for any other text. `1,500` is ambiguous and not read. */
 export function parseQuantity(text: string, unit: Unit | undefined): number | undefined {
+  const parts = text.trim().match(/^(\d+[a-z]+) ?(\d+[a-z]+(?: ?\d+[a-z]+){0,2})$/i);
+  if (parts !== null && unit?.suffixes.has('min') === true) {
+    const [first, rest] = parts.slice(1).map((part) => parseQuantity(part, unit));
+    return first === undefined || rest === undefined ? undefined : first + rest;
+  }
   const [, digits, suffix = ''] =
     /^([+-]?(?:\d+(?:_\d+)*(?:\.\d+)?|\.\d+)) ?([a-z]*|%)$/i.exec(text.trim()) ?? [];
   if (digits === undefined) return undefined;

@@ -1,0 +1,135 @@
+import type { Spec, JobInput, ServiceInput, ServiceSpec } from '../orchestrator/spec/index.js';
+import { orchestratorService, type api, type Given, type Unary } from '../wire/index.js';
+
+type CamelKey<K> = K extends `${infer Head}_${infer Rest}` ? `${Head}${Capitalize<CamelKey<Rest>>}` : K;
+
+type Camel<T> = T extends readonly (infer Item)[]
+  ? Camel<Item>[]
+  : T extends object
+    ? { readonly [K in keyof T as CamelKey<K>]: Camel<T[K]> }
+    : T;
+
+function camel<T>(value: T): Camel<T> {
+  if (Array.isArray(value)) return value.map(camel) as Camel<T>;
+  if (typeof value !== 'object' || value === null) return value as Camel<T>;
+  const rename = (key: string): string => key.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [rename(key), camel(one)])) as Camel<T>;
+}
+
+function specOf(json: string): Spec | null {
+  return json === '' ? null : (JSON.parse(json) as Spec);
+}
+
+/** protos/tepui/v1/orchestrator.proto describes the fields. `spec` is null in a listing without details. */
+export type Service = Camel<Omit<api.ServiceStatus, 'spec_json'>> & { readonly spec: ServiceSpec | null };
+export type ServiceVersion = Camel<Omit<api.ServiceVersion, 'spec_json'>> & { readonly spec: ServiceSpec };
+export type ServiceChange = Camel<api.ServiceChange>;
+export type Waiting = Camel<api.Waiting>;
+
+/** What applying did, or would do, to one service or job. */
+export interface SpecChange extends Camel<Omit<api.SpecChange, 'before_json' | 'after_json'>> {
+  readonly before: Spec | null;
+  readonly after: Spec | null;
+}
+
+export interface ApplyOptions {
+  /** Reports the changes, and makes none. */
+  readonly dryRun?: boolean | undefined;
+  /** Also deletes the services and jobs of the same `manager` that are not given. */
+  readonly prune?: boolean | undefined;
+  /** Who maintains these specs. Default: nobody in particular, as with `tepui apply`. */
+  readonly manager?: string | undefined;
+}
+
+export interface ListServicesOptions {
+  readonly prefix?: string;
+  /** Also returns specs and instances. */
+  readonly details?: boolean;
+  /** The `index` of an earlier answer: waits up to two seconds for a change after it. */
+  readonly afterIndex?: number;
+}
+
+export type Invoke = <Request, Reply>(method: Unary<Request, Reply>, request: Given<Request>, waitMs?: number) => Promise<Reply>;
+
+const WAIT_MS = 2000;
+const { methods } = orchestratorService;
+
+function serviceOf({ spec_json, ...status }: api.ServiceStatus): Service {
+  return { ...camel(status), spec: specOf(spec_json) as ServiceSpec | null };
+}
+
+/** The built-in orchestrator's services. A change resolves once it is committed; the deployment follows. */
+export class Services {
+  private readonly invoke: Invoke;
+
+  constructor(invoke: Invoke) {
+    this.invoke = invoke;
+  }
+
+  /** Creates or updates services and jobs, all or none. Durations are in seconds, and sizes in megabytes. */
+  async apply(
+    specs: readonly (ServiceInput | JobInput)[],
+    { dryRun, prune, manager }: ApplyOptions = {},
+  ): Promise<{ readonly index: number; readonly changes: SpecChange[] }> {
+    const request = { specs: specs.map((spec) => ({ json: JSON.stringify(spec) })), dry_run: dryRun, prune, manager };
+    const { index, changes } = await this.invoke(methods.apply, request);
+    return {
+      index,
+      changes: changes.map(({ before_json, after_json, ...rest }) => ({ ...camel(rest), before: specOf(before_json), after: specOf(after_json) })),
+    };
+  }
+
+  async list({ prefix, details, afterIndex }: ListServicesOptions = {}): Promise<{ readonly index: number; readonly items: Service[] }> {
+    const request = { prefix, details, after_index: afterIndex, wait_ms: WAIT_MS };
+    const { index, services } = await this.invoke(methods.listServices, request, afterIndex ? WAIT_MS : 0);
+    return { index, items: services.map(serviceOf) };
+  }
+
+  async get(name: string): Promise<Service> {
+    const { service } = await this.invoke(methods.getService, { name });
+    return serviceOf(service!);
+  }
+
+  /** Newest first. */
+  async versions(name: string): Promise<ServiceVersion[]> {
+    const { versions } = await this.invoke(methods.listVersions, { name });
+    return versions.map(({ spec_json, ...rest }) => ({ ...camel(rest), spec: specOf(spec_json) as ServiceSpec }));
+  }
+
+  scale(name: string, instances: number): Promise<ServiceChange> {
+    return this.invoke(methods.scaleService, { name, instances });
+  }
+
+  restart(name: string): Promise<ServiceChange> {
+    return this.invoke(methods.restartService, { name });
+  }
+
+  /** Deploys an earlier version. Default: the stable one during a deployment, otherwise the previous one. */
+  undo(name: string, version?: number): Promise<ServiceChange> {
+    return this.invoke(methods.undoService, { name, version });
+  }
+
+  /** Lets a canary or blue/green deployment go on. */
+  promote(name: string): Promise<ServiceChange> {
+    return this.invoke(methods.promoteService, { name });
+  }
+
+  /** Stops one instance, given by id or ordinal. A stateful one starts again with its volumes. */
+  kill(name: string, instance: string): Promise<ServiceChange> {
+    return this.invoke(methods.killInstance, { name, instance });
+  }
+
+  /** Deletes the volumes of a stateful instance, and starts it anew on any agent. */
+  replace(name: string, instance: string): Promise<ServiceChange> {
+    return this.invoke(methods.killInstance, { name, instance, replace: true });
+  }
+
+  remove(name: string, { deleteVolumes = false }: { readonly deleteVolumes?: boolean | undefined } = {}): Promise<ServiceChange> {
+    return this.invoke(methods.deleteService, { name, delete_volumes: deleteVolumes });
+  }
+
+  /** Why tasks of a service or job are not launched. */
+  async explain(kind: Spec['kind'], name: string): Promise<Waiting[]> {
+    return camel((await this.invoke(methods.explainWaiting, { kind, name })).waiting);
+  }
+}

@@ -1,0 +1,72 @@
+/** Tells Tepui's, Marathon's and Chronos's documents apart, and reads each. */
+import { Unquoted, isRecord, type KeyPath, type Problem } from '../../../documents/index.js';
+import { APP_FIELDS, POD_FIELDS, fromApp, fromGroup, fromPod, marathonPath } from '../marathon/index.js';
+import type { Checked, Spec } from '../parse.js';
+import { readNative, type ReadIncluded } from './native.js';
+
+export interface Found {
+  readonly spec: Spec;
+  /** Whether its dependencies may name groups. */
+  readonly marathon: boolean;
+  /** Where in the document a key of the spec was written. */
+  readonly placeOf: (path: KeyPath) => KeyPath;
+}
+
+export interface Contents {
+  readonly found: readonly Found[];
+  readonly problems: readonly Problem[];
+}
+
+function refused(text: string): Contents {
+  return { found: [], problems: [{ path: [], text }] };
+}
+
+function single(checked: Checked, marathon: boolean, placeOf: Found['placeOf']): Contents {
+  return checked.spec === undefined
+    ? { found: [], problems: checked.problems }
+    : { found: [{ spec: checked.spec, marathon, placeOf }], problems: [] };
+}
+
+function under(step: string | number, { found, problems }: Contents): Contents {
+  return {
+    found: found.map((one) => ({ ...one, placeOf: (path) => [step, ...one.placeOf(path)] })),
+    problems: problems.map(({ text, path, at = path }) => ({ text, path: [step, ...path], at: [step, ...at] })),
+  };
+}
+
+/** The values as JSON has them; undefined if a YAML alias contains itself. */
+function plain(content: unknown): unknown {
+  try {
+    return JSON.parse(JSON.stringify(content, (_, one: unknown) => (one instanceof Unquoted ? one.value : one)));
+  } catch {
+    return undefined;
+  }
+}
+
+function readMarathon(content: Record<string, unknown>): Contents {
+  const json = plain(content);
+  if ('containers' in content) return single(fromPod(json), true, (path) => marathonPath(path, POD_FIELDS));
+  if (!('apps' in content || 'groups' in content)) return single(fromApp(json), true, (path) => marathonPath(path, APP_FIELDS));
+  const { apps, problems } = fromGroup(json, '');
+  const found = apps.map(({ spec, at }): Found => ({ spec, marathon: true, placeOf: (path) => [...at, ...marathonPath(path, APP_FIELDS)] }));
+  return { found, problems };
+}
+
+function readOne(content: unknown, read: ReadIncluded): Contents {
+  if (!isRecord(content)) return refused('a service or job is a section of `key: value` lines, such as `name: web`');
+  const has = (key: string): boolean => key in content;
+  if (has('apiVersion')) return refused("this is Kubernetes's format; docs/guides/run-services.md shows Tepui's");
+  if (has('name') || has('kind')) return single(readNative(content, read), false, (path) => path);
+  if (has('services')) return refused("this is Compose's format: write each service as a document with its `name`, and `---` between them");
+  // What Marathon answers to GET /v2/apps/ID.
+  if (isRecord(content['app'])) return under('app', readMarathon(content['app']));
+  if (has('id') || has('apps') || has('groups')) return readMarathon(content);
+  return single(readNative(content, read), false, (path) => path);
+}
+
+/** A document is one service, job, app, pod or group, or a list of them. */
+export function readContents(content: unknown, read: ReadIncluded): Contents {
+  if (!Array.isArray(content)) return readOne(content, read);
+  const each = content.map((one, i) => under(i, readOne(one, read)));
+  return { found: each.flatMap(({ found }) => found), problems: each.flatMap(({ problems }) => problems) };
+}
