@@ -6,6 +6,11 @@ export type Shape = z.core.JSONSchema.JSONSchema;
 /** Where a value is: keys of sections and indexes of lists. */
 export type KeyPath = readonly (string | number)[];
 
+/** The path for `ports.0.name`. */
+export function keyPathOf(dotted: string): KeyPath {
+  return dotted.split('.').map((step) => (/^\d+$/.test(step) ? Number(step) : step));
+}
+
 export function shapeOf(schema: z.ZodType): Shape {
   return z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' });
 }

@@ -1,4 +1,5 @@
 /** The one definition of services and jobs. It imports nothing else of the orchestrator, so the SDK and the CLI use it too. */
+export { withoutDefaults } from './brief.js';
 export { canonicalJson, instanceHash } from './canonical.js';
 export type { HealthCheck, ReadinessCheck } from './checks.js';
 export type { ContainerSpec, FileSpec } from './container.js';

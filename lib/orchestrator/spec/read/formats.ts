@@ -1,7 +1,9 @@
 /** Tells Tepui's, Marathon's and Chronos's documents apart, and reads each. */
-import { Unquoted, isRecord, type KeyPath, type Problem } from '../../../documents/index.js';
+import { TepuiError } from '../../../base/index.js';
+import { Unquoted, isRecord, keyPathOf, type KeyPath, type Problem } from '../../../documents/index.js';
+import { fromChronos, isChronosJob } from '../../jobs/chronos/convert.js';
 import { APP_FIELDS, POD_FIELDS, fromApp, fromGroup, fromPod, marathonPath } from '../marathon/index.js';
-import type { Checked, Spec } from '../parse.js';
+import { checkSpec, type Checked, type Spec } from '../parse.js';
 import { readNative, type ReadIncluded } from './native.js';
 
 export interface Found {
@@ -52,10 +54,31 @@ function readMarathon(content: Record<string, unknown>): Contents {
   return { found, problems };
 }
 
+/** A job in Tepui's format that lacks its `kind` has a cron expression, or keys that Chronos does not know. */
+function isChronos(content: Record<string, unknown>): boolean {
+  const { schedule = '', env, image } = content;
+  const isInterval = typeof schedule !== 'string' || /^(?:R|$)/.test(schedule);
+  return isChronosJob(content) && isInterval && env === undefined && image === undefined;
+}
+
+function readChronos(content: Record<string, unknown>): Contents {
+  try {
+    return single(checkSpec(fromChronos(plain(content))), false, (path) => path);
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    const problems = error.message.split(/; (?=[\w.]+: )/).map((one): Problem => {
+      const [, field, text = one] = /^([\w.]+): (.*)$/s.exec(one) ?? [];
+      return { path: field === undefined ? [] : keyPathOf(field), text: `${text} (read as a Chronos job, since it has no \`kind: job\`)` };
+    });
+    return { found: [], problems };
+  }
+}
+
 function readOne(content: unknown, read: ReadIncluded): Contents {
   if (!isRecord(content)) return refused('a service or job is a section of `key: value` lines, such as `name: web`');
   const has = (key: string): boolean => key in content;
   if (has('apiVersion')) return refused("this is Kubernetes's format; docs/guides/run-services.md shows Tepui's");
+  if (isChronos(content)) return readChronos(content);
   if (has('name') || has('kind')) return single(readNative(content, read), false, (path) => path);
   if (has('services')) return refused("this is Compose's format: write each service as a document with its `name`, and `---` between them");
   // What Marathon answers to GET /v2/apps/ID.

@@ -1,7 +1,7 @@
 /** Reads the services and jobs of files and directories. Every fault is reported with its file and line. */
 import path from 'node:path';
 import { TepuiError } from '../../../base/index.js';
-import { keyed, readDocuments, readText, type KeyPath, type SourceDocument } from '../../../documents/index.js';
+import { keyPathOf, keyed, readDocuments, readText, type KeyPath, type SourceDocument } from '../../../documents/index.js';
 import { withGroupsExpanded } from '../marathon/index.js';
 import type { Spec } from '../parse.js';
 import { findCycle } from '../views.js';
@@ -98,8 +98,7 @@ export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unkno
   const placed = lines.map((line) => {
     const [, kind, name, key = ''] = /^(service|job) (\S+): (?:([\w.-]+): )?/.exec(line) ?? [];
     const source = loaded.find(({ spec }) => spec.kind === kind && spec.name === name);
-    const steps = key.split('.').map((step) => (/^\d+$/.test(step) ? Number(step) : step));
-    return source === undefined ? line : `${source.locate(steps)}: ${line}`;
+    return source === undefined ? line : `${source.locate(keyPathOf(key))}: ${line}`;
   });
   return placed.some((line, i) => line !== lines[i]) ? refusal(placed) : error;
 }

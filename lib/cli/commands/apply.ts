@@ -1,0 +1,23 @@
+import { Option, type Command } from 'commander';
+import { addClientFlags, type Run } from '../context.js';
+import type { ApplyFlags } from '../services/apply.js';
+import { DETACH_HELP } from './change-service.js';
+
+export function addApply(program: Command, run: Run): void {
+  const command = program
+    .command('apply')
+    .description('Create or update services and jobs from files, show the changes, and follow the deployment')
+    .requiredOption(
+      '-f, --file <path...>',
+      "YAML or JSON files in Tepui's, Marathon's or Chronos's format, directories of them, or - for standard input",
+    )
+    .option('--dry-run', 'show the changes, and make none')
+    .option('--prune', 'also delete the services and jobs of the same --manager that the files do not define')
+    .option('--manager <name>', 'a name for this set of files, so that --prune leaves other sets alone')
+    .option('-d, --detach', DETACH_HELP)
+    .addOption(new Option('--validate', 'only check the files; needs no cluster').conflicts(['dryRun', 'prune']));
+  addClientFlags(command).action((flags: ApplyFlags) =>
+    // The schemas are loaded only by the commands that need them.
+    run(flags, async (context) => (await import('../services/apply.js')).apply(context)),
+  );
+}

@@ -1,0 +1,31 @@
+import type { Command } from 'commander';
+import { addClientFlags, wholeNumber, type ClientFlags, type Run } from '../context.js';
+import { follow } from '../services/follow.js';
+import { changing, serviceVerb } from './change-service.js';
+import { withOperator } from './with-operator.js';
+
+export function addRollout(program: Command, run: Run): void {
+  const noun = program.command('rollout').description('Follow, undo or promote the deployment of a service');
+  const status = serviceVerb(noun, 'status', 'Follow the current deployment until it is over; exit with 1 if it fails or is a rollback');
+  addClientFlags(status).action((name: string, flags: ClientFlags) =>
+    run(flags, (context) =>
+      withOperator(context, async (operator) => {
+        const { version, deployment, state } = await operator.services.get(name);
+        return follow(context, operator, [{ name, version: state === 'deleting' ? null : deployment?.rollbackOf || version }]);
+      }),
+    ),
+  );
+  const undo = serviceVerb(noun, 'undo', 'Deploy an earlier version again').option(
+    '--to <version>',
+    'the version (default: the stable one during a deployment, otherwise the previous one)',
+  );
+  changing<{ to?: string }>(undo, run, (name, _, { to }) => {
+    const version = to === undefined ? undefined : wholeNumber('--to', to, 1);
+    return { make: (services) => services.undo(name, version), begun: 'going back' };
+  });
+  changing(serviceVerb(noun, 'promote', 'Let a canary or blue/green deployment go on'), run, (name) => ({
+    make: (services) => services.promote(name),
+    begun: 'promoted',
+    awaited: { promoted: true },
+  }));
+}

@@ -1,0 +1,87 @@
+import type { Command } from 'commander';
+import { TepuiError } from '../../base/index.js';
+import type { Services } from '../../client/index.js';
+import { addClientFlags, addListingFlags, wholeNumber, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { instances } from '../services/progress.js';
+import { describeService, servicesTable, versionsTable } from '../services/views.js';
+import { changing, serviceVerb } from './change-service.js';
+import { withOperator } from './with-operator.js';
+
+interface ShowFlags extends ClientFlags {
+  readonly spec?: boolean;
+  readonly at?: string;
+}
+
+export function addServices(program: Command, run: Run): void {
+  const noun = program.command('services').description('List the services');
+  const reading = (verb: Command, read: (context: Context<ShowFlags>, services: Services, name: string) => Promise<void>): void => {
+    verb.action(() =>
+      run(verb.optsWithGlobals<ShowFlags>(), (context) =>
+        withOperator(context, async ({ services }) => {
+          await read(context, services, String(verb.processedArgs[0]));
+          return EXIT.done;
+        }),
+      ),
+    );
+  };
+  reading(addListingFlags(noun), async (context, services) => {
+    const listing = await services.list({ details: context.json });
+    context.print(listing, () => servicesTable(listing.items, Date.now()));
+  });
+  const shower = serviceVerb(noun, 'show', 'Show a service with its deployment and instances')
+    .option('--spec', 'print its spec as YAML that `tepui apply` accepts')
+    .option('--at <version>', 'print the spec of an earlier version');
+  reading(addListingFlags(shower), show);
+  reading(addClientFlags(serviceVerb(noun, 'versions', 'List the versions of a service')), async (context, services, name) => {
+    const items = await services.versions(name);
+    context.print({ items }, () => versionsTable(items, Date.now()));
+  });
+  addChanges(noun, run);
+}
+
+async function show(context: Context<ShowFlags>, services: Services, name: string): Promise<void> {
+  const { spec: wantsSpec, at } = context.flags;
+  const service = await services.get(name);
+  if (wantsSpec !== true && at === undefined) return context.print(service, () => describeService(service, Date.now()));
+  const wanted = at === undefined ? null : wholeNumber('--at', at, 1);
+  const spec = wanted === null ? service.spec : (await services.versions(name)).find(({ version }) => version === wanted)?.spec;
+  if (!spec) throw new TepuiError('USAGE', `${name} has no version ${wanted}; see \`tepui services versions ${name}\``);
+  const [{ stringify }, { withoutDefaults }] = await Promise.all([import('yaml'), import('../../orchestrator/spec/index.js')]);
+  context.print(spec, () => stringify(withoutDefaults(spec), { lineWidth: 0 }));
+}
+
+function addChanges(noun: Command, run: Run): void {
+  const scale = serviceVerb(noun, 'scale', 'Set the number of instances').argument('<instances>', 'the new number; 0 stops the service');
+  changing(scale, run, (name, text) => {
+    const count = wholeNumber('the number of instances', text, 0);
+    return { make: (services) => services.scale(name, count), begun: `scaling to ${instances(count)}` };
+  });
+  changing(serviceVerb(noun, 'restart', 'Replace every instance, as an update would'), run, (name) => ({
+    make: (services) => services.restart(name),
+    begun: 'restarting',
+  }));
+  const remove = serviceVerb(noun, 'remove', 'Stop the instances and delete the service').option(
+    '--volumes',
+    'also delete its persistent volumes with their data, which otherwise stay',
+  );
+  changing<{ volumes?: boolean }>(remove, run, (name, _, { volumes }) => ({
+    make: (services) => services.remove(name, { deleteVolumes: volumes }),
+    begun: 'removing',
+    awaited: { version: null },
+  }));
+  for (const [verb, description, done] of [
+    ['kill', 'Stop one instance; another takes its place, with the same volumes', 'is being stopped'],
+    ['replace', 'Delete the volumes of a stateful instance, and start it anew on any agent', 'is being replaced'],
+  ] as const) {
+    const command = serviceVerb(noun, verb, description).argument('<instance>', 'its id or ordinal');
+    addClientFlags(command).action((name: string, instance: string) =>
+      run(command.optsWithGlobals<ClientFlags>(), (context) =>
+        withOperator(context, async ({ services }) => {
+          context.print({ name, ...(await services[verb](name, instance)) }, () => `${name}: instance ${instance} ${done}\n`);
+          return EXIT.done;
+        }),
+      ),
+    );
+  }
+}

@@ -1,0 +1,80 @@
+/** What `tepui apply` changes, as text. */
+import type { SpecChange } from '../../client/index.js';
+import { isRecord } from '../../documents/index.js';
+import { withoutDefaults } from '../../orchestrator/spec/index.js';
+import { paint } from '../colours.js';
+import { printable } from '../table.js';
+
+const MAX_TEXT_LINES = 20;
+
+const added = (text: string): string => paint('green', printable(`+ ${text}`));
+const removed = (text: string): string => paint('red', printable(`- ${text}`));
+const changed = (text: string): string => paint('yellow', printable(`~ ${text}`));
+
+/** The values by dotted key. A list of plain values is one value. */
+function flat(value: unknown, key = ''): [string, unknown][] {
+  const isNested = Array.isArray(value) ? value.some(isRecord) : isRecord(value);
+  if (!isNested) return Array.isArray(value) && value.length === 0 ? [] : [[key, value]];
+  return Object.entries(value as object).flatMap(([step, one]) => flat(one, key === '' ? step : `${key}.${step}`));
+}
+
+function shown(value: unknown): string {
+  return typeof value === 'string' && value !== '' && value === value.trim() ? value : JSON.stringify(value);
+}
+
+function linesOf(value: unknown): string[] {
+  return value === undefined ? [] : (typeof value === 'string' ? value : shown(value)).split('\n');
+}
+
+/** The lines between the common beginning and the common end of two texts. */
+function textDiff(before: readonly string[], after: readonly string[]): string[] {
+  const most = Math.min(before.length, after.length);
+  let start = 0;
+  while (start < most && before[start] === after[start]) start++;
+  let end = 0;
+  while (start + end < most && before.at(-1 - end) === after.at(-1 - end)) end++;
+  const part = (lines: readonly string[], mark: typeof added): string[] => {
+    const differing = lines.slice(start, lines.length - end).map((line) => mark(line.replaceAll('\t', '  ')));
+    const more = differing.length - MAX_TEXT_LINES;
+    return more > 1 ? [...differing.slice(0, MAX_TEXT_LINES), mark(`… and ${more} more lines`)] : differing;
+  };
+  return [...part(before, removed), ...part(after, added)].map((line) => `    ${line}`);
+}
+
+function keyDiff(key: string, before: unknown, after: unknown): string[] {
+  if (JSON.stringify(before) === JSON.stringify(after)) return [];
+  const [old, fresh] = [linesOf(before), linesOf(after)];
+  const isText = old.length > 1 || fresh.length > 1;
+  const summary = (value: unknown, lines: string[]): string => (isText ? `(${lines.join('\n').trimEnd().split('\n').length} lines)` : shown(value));
+  if (before === undefined) return [added(`${key}: ${summary(after, fresh)}`)];
+  if (after === undefined) return [removed(`${key}: ${summary(before, old)}`)];
+  return isText ? [changed(`${key}:`), ...textDiff(old, fresh)] : [changed(`${key}: ${shown(before)} → ${shown(after)}`)];
+}
+
+function details({ before, after }: SpecChange): string[] {
+  if (after === null) return [];
+  const old = new Map(before === null ? [] : flat(before));
+  const fresh = new Map(flat(before === null ? withoutDefaults(after) : after));
+  // Parts that are new as a whole are shown without their defaults.
+  const written = new Set([before, after].flatMap((spec) => (spec === null ? [] : flat(withoutDefaults(spec)))).map(([key]) => key));
+  return [...new Set([...written, ...fresh.keys()])]
+    .filter((key) => key !== 'name' && key !== 'kind' && (written.has(key) || old.has(key)))
+    .flatMap((key) => keyDiff(key, old.get(key), fresh.get(key)));
+}
+
+function headline({ kind, name, action, version, restarts }: SpecChange): string {
+  const subject = `${kind} ${name}`;
+  if (action === 'create') return added(`${subject}: create`);
+  if (action === 'delete') return removed(`${subject}: delete`);
+  if (action === 'none') return paint('dim', printable(`  ${subject}: unchanged`));
+  if (action === 'scale') return changed(`${subject}: scale`);
+  return changed(`${subject}: update to version ${version}${restarts ? ', which replaces its instances' : ''}`);
+}
+
+export function describeChanges(changes: readonly SpecChange[]): string {
+  const lines = changes.flatMap((change) => [
+    headline(change),
+    ...(change.action === 'none' ? [] : details(change).map((line) => `    ${line}`)),
+  ]);
+  return lines.map((line) => `${line}\n`).join('');
+}
