@@ -112,10 +112,11 @@ export function fromApp(json: unknown, group = ''): Translated {
     const ports = portsOf(app, network, refuse);
     const volumes = app.container?.volumes ?? [];
     checkAcceptedRoles(app.acceptedResourceRoles, app.role, ['acceptedResourceRoles'], refuse);
-    const { user, role, instances, cpus, mem, disk, gpus, labels } = app;
+    const { role, instances, cpus, mem, disk, gpus, labels } = app;
     return {
       name: resolveId(app.id, group),
-      user, role, instances, cpus, mem, disk, gpus, labels, network, ports,
+      user: app.user || undefined,
+ role, instances, cpus, mem, disk, gpus, labels, network, ports,
       ...processOf(app, refuse),
       ...environmentOf(app.env, app.secrets, ['env'], refuse),
       limits: app.resourceLimits,

@@ -6,8 +6,8 @@ import { fromApp } from './from-app.js';
 
 const groupSchema = z.strictObject({
   id: z.string().default('.'),
-  apps: z.array(z.unknown()).default([]),
-  groups: z.array(z.unknown()).default([]),
+  apps: z.array(z.unknown()).optional(),
+  groups: z.array(z.unknown()).optional(),
   dependencies: z.array(z.string()).default([]),
   enforceRole: unsupported(false),
   pods: reported,
@@ -21,6 +21,8 @@ export function isInGroup(name: string, group: string): boolean {
 export interface GroupContent {
   /** `at` is the app's place in the group's JSON. */
   readonly apps: { readonly spec: ServiceSpec; readonly at: KeyPath }[];
+  /** Outer groups come first. */
+  readonly groups: { readonly name: string; readonly listsApps: boolean; readonly listsGroups: boolean }[];
   readonly problems: Problem[];
 }
 
@@ -30,7 +32,7 @@ export function fromGroup(
   parent: string,
   translateApp: (app: unknown, group: string) => Translated = fromApp,
 ): GroupContent {
-  const content: GroupContent = { apps: [], problems: [] };
+  const content: GroupContent = { apps: [], groups: [], problems: [] };
   const report = (at: KeyPath, problems: readonly Problem[]): void => {
     for (const one of problems)
       content.problems.push({ text: one.text, path: [...at, ...one.path], at: [...at, ...(one.at ?? one.path)] });
@@ -39,15 +41,17 @@ export function fromGroup(
     const { value: group, problems } = parsed(groupSchema, node);
     if (group === undefined) return report(at, problems);
     const name = resolveId(group.id, above);
+    if (name !== above && !isInGroup(name, above)) return report(at, [{ path: ['id'], text: `must be inside its group, /${above}` }]);
+    content.groups.push({ name, listsApps: group.apps !== undefined, listsGroups: group.groups !== undefined });
     const dependencies = [...inherited, ...group.dependencies.map((id) => resolveId(id, name))];
-    for (const [i, app] of group.apps.entries()) {
+    for (const [i, app] of (group.apps ?? []).entries()) {
       const place = [...at, 'apps', i];
       const { spec, problems } = translateApp(app, name);
       if (spec === undefined) report(place, problems);
       else if (!isInGroup(spec.name, name)) report(place, [{ path: ['id'], text: `must be inside its group, /${name}` }]);
       else content.apps.push({ spec: { ...spec, dependsOn: [...new Set([...spec.dependsOn, ...dependencies])] }, at: place });
     }
-    for (const [i, inner] of group.groups.entries()) walk(inner, name, [...at, 'groups', i], dependencies);
+    for (const [i, inner] of (group.groups ?? []).entries()) walk(inner, name, [...at, 'groups', i], dependencies);
   };
   walk(json, parent, [], []);
   return content;

@@ -1,0 +1,52 @@
+// /v2/events, as server-sent events
+import { setTimeout as delay } from 'node:timers/promises';
+import { TepuiError } from '../../../base/index.js';
+import type { Exchange } from '../exchange.js';
+import { eventsBetween, type MarathonEvent } from './event-changes.js';
+import type { MarathonRequest } from './request.js';
+
+/** An empty line is sent when nothing has happened for this long. */
+const HEARTBEAT_MS = 10_000;
+/** A client that reads nothing for this long is disconnected. */
+const STUCK_MS = 30_000;
+const LEAST_PAUSE_MS = 50;
+const RETRY_MS = 500;
+
+export async function serveEvents(request: MarathonRequest, exchange: Exchange): Promise<void> {
+  const wanted = request.query.getAll('event_type');
+  let last = await request.list();
+  const state = { open: true, resume: (): void => {} };
+  const stream = exchange.stream({
+    drained: () => state.resume(),
+    closed: () => {
+      state.open = false;
+      state.resume();
+    },
+  });
+  const send = async (events: readonly MarathonEvent[]): Promise<void> => {
+    const timestamp = new Date().toISOString();
+    const frames = events
+      .filter(({ eventType }) => wanted.length === 0 || wanted.includes(eventType))
+      .map((event) => `event: ${event.eventType}\ndata: ${JSON.stringify({ ...event, timestamp })}\n\n`);
+    if (!stream.write(Buffer.from(frames.join('') || '\n')) && state.open) await new Promise<void>((resolve) => (state.resume = resolve));
+  };
+  stream.open({ 'content-type': 'text/event-stream' }, STUCK_MS);
+  await send([{ eventType: 'event_stream_attached', remoteAddress: exchange.caller.peer.replace(/:\d+$/, '') }]);
+  while (state.open) {
+    try {
+      const next = await request.list({ after_index: last.index, wait_ms: HEARTBEAT_MS });
+      const startedMs = performance.now();
+      const events = eventsBetween(last.entries, next.entries);
+      const busyMs = performance.now() - startedMs;
+      last = next;
+      await send(events);
+      // However many services there are, one subscriber takes a small share of the master's time.
+      await delay(LEAST_PAUSE_MS + busyMs * 20, undefined, { ref: false });
+    } catch (error) {
+      if (!(error instanceof TepuiError)) throw error;
+      // The stream outlasts an election: the next listing shows what changed meanwhile.
+      await send([]);
+      await delay(RETRY_MS, undefined, { ref: false });
+    }
+  }
+}

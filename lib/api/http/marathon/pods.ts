@@ -1,0 +1,74 @@
+// /v2/pods
+import { fromPod, toPod, withChanges } from '../../../orchestrator/spec/marathon/index.js';
+import { specAt, versionsOf } from './apps.js';
+import { commit, deploymentAnswer, valid } from './changes.js';
+import { podInstanceOf, podOf, podStatusOf } from './pod-views.js';
+import { Refusal, sortOf, type Answer, type MarathonRequest } from './request.js';
+import { killMembers, membersOf } from './tasks.js';
+
+export async function listPods(request: MarathonRequest): Promise<Answer> {
+  return { body: (await request.all('Pod')).map(podOf) };
+}
+
+export async function listPodStatuses(request: MarathonRequest): Promise<Answer> {
+  return { body: (await request.all('Pod')).map(podStatusOf) };
+}
+
+export async function showPod(request: MarathonRequest, name: string): Promise<Answer> {
+  return { body: podOf(await request.get(name, 'Pod')) };
+}
+
+export async function showPodStatus(request: MarathonRequest, name: string): Promise<Answer> {
+  return { body: podStatusOf(await request.get(name, 'Pod')) };
+}
+
+export async function createPod(request: MarathonRequest): Promise<Answer> {
+  const spec = valid(fromPod(request.object()));
+  const known = await request.all();
+  if (known.some(({ name }) => name === spec.name)) throw new Refusal(409, `A pod or app with id [/${spec.name}] already exists.`);
+  const deployed = await commit(request, known, [spec]);
+  return deploymentAnswer(deployed, 201, podOf(await request.get(spec.name, 'Pod')));
+}
+
+export async function updatePod(request: MarathonRequest, name: string): Promise<Answer> {
+  const sent = fromPod({ id: `/${name}`, ...request.object() });
+  if (valid(sent).name !== name) throw new Refusal(400, `'/${name}' does not match the id of the definition, '/${sent.spec?.name}'`);
+  const known = await request.all();
+  const current = known.find((one) => one.name === name);
+  if (current !== undefined && sortOf(current) === 'App') throw new Refusal(409, `'/${name}' is an app: use /v2/apps`);
+  const spec = valid(current === undefined ? sent : withChanges(current.spec, fromPod(podOf(current)), sent));
+  const deployed = await commit(request, known, [spec]);
+  return deploymentAnswer(deployed, 200, podOf(await request.get(name, 'Pod')));
+}
+
+export async function deletePod(request: MarathonRequest, name: string): Promise<Answer> {
+  return deploymentAnswer(await commit(request, [], [], [await request.get(name, 'Pod')]), 202);
+}
+
+export async function listPodVersions(request: MarathonRequest, name: string): Promise<Answer> {
+  return { body: [...(await versionsOf(request, await request.get(name, 'Pod'))).keys()] };
+}
+
+export async function showPodVersion(request: MarathonRequest, name: string, version: string): Promise<Answer> {
+  const entry = await request.get(name, 'Pod');
+  const spec = await specAt(request, entry, 'Pod', version);
+  return { body: { ...toPod(spec, spec.instances === 'per-agent' ? entry.desired : spec.instances), version } };
+}
+
+async function killInstances(request: MarathonRequest, name: string, ids: readonly unknown[]): Promise<object[]> {
+  const members = membersOf([await request.get(name, 'Pod')]).filter(([, { id }]) => ids.includes(id));
+  await killMembers(request, members);
+  return members.map(([entry, instance]) => podInstanceOf(entry, instance));
+}
+
+export async function killPodInstance(request: MarathonRequest, name: string, id: string): Promise<Answer> {
+  const [body] = await killInstances(request, name, [id]);
+  if (body === undefined) throw new Refusal(404, `Instance '${id}' does not exist`);
+  return { body };
+}
+
+export async function killPodInstances(request: MarathonRequest, name: string): Promise<Answer> {
+  const ids = request.json();
+  if (!Array.isArray(ids)) throw new Refusal(400, 'The body must be a JSON array of instance ids');
+  return { body: await killInstances(request, name, ids) };
+}

@@ -1,0 +1,114 @@
+/** A request to Marathon's API, with the orchestrator's handlers as its caller sees them. */
+import { isRecord, keyed, type Problem } from '../../../documents/index.js';
+import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
+import { isPod, withoutNulls } from '../../../orchestrator/spec/marathon/index.js';
+import { orchestratorService, type api, type Caller, type Given, type Handlers, type OrchestratorMethods, type Unary } from '../../../wire/index.js';
+
+export interface Answer {
+  readonly status?: number;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: unknown;
+}
+
+/** Ends a request with one of Marathon's error bodies. */
+export class Refusal extends Error {
+  readonly answer: Answer;
+
+  constructor(status: number, message: string, more: object = {}) {
+    super(message);
+    this.answer = { status, body: { message, ...more } };
+  }
+}
+
+const MAX_PROBLEMS_SHOWN = 20;
+
+export function invalid(problems: readonly Problem[]): Refusal {
+  const shown = problems.slice(0, MAX_PROBLEMS_SHOWN);
+  const details = shown.map(({ path, at = path, text }) => ({
+    path: `/${at.join('/').replaceAll(/\/(\d+)(?=\/|$)/g, '($1)')}`,
+    errors: [text],
+  }));
+  return new Refusal(422, `Object is not valid: ${shown.map(keyed).join('; ')}`, { details });
+}
+
+/** A service with its spec. */
+export interface Entry extends api.ServiceStatus {
+  readonly spec: ServiceSpec;
+}
+
+export type Sort = 'App' | 'Pod';
+
+export function sortOf({ spec }: { readonly spec: ServiceSpec }): Sort {
+  return isPod(spec) ? 'Pod' : 'App';
+}
+
+export function isLive({ state }: Entry): boolean {
+  return state !== 'deleting';
+}
+
+type Methods = typeof orchestratorService.methods;
+type RequestOf<K extends keyof Methods> = Methods[K] extends Unary<infer Request, infer _> ? Request : never;
+type ReplyOf<K extends keyof Methods> = Methods[K] extends Unary<infer _, infer Reply> ? Reply : never;
+
+export class MarathonRequest {
+  readonly query: URLSearchParams;
+  private readonly handlers: Handlers<OrchestratorMethods>;
+  private readonly caller: Caller;
+  private readonly text: string;
+
+  constructor(handlers: Handlers<OrchestratorMethods>, caller: Caller, query: URLSearchParams, text: string) {
+    this.handlers = handlers;
+    this.caller = caller;
+    this.query = query;
+    this.text = text;
+  }
+
+  flag(name: string, fallback = false): boolean {
+    const text = this.query.get(name)?.toLowerCase();
+    if (text === undefined) return fallback;
+    if (text === 'true' || text === 'false') return text === 'true';
+    throw new Refusal(400, `The parameter ${name} must be true or false`);
+  }
+
+  json(): unknown {
+    try {
+      return withoutNulls(JSON.parse(this.text));
+    } catch (error) {
+      throw new Refusal(400, `Invalid JSON: ${(error as Error).message}`);
+    }
+  }
+
+  object(): Record<string, unknown> {
+    const json = this.json();
+    if (!isRecord(json)) throw new Refusal(400, 'The body must be a JSON object');
+    return json;
+  }
+
+  call<K extends keyof Methods>(name: K, given: Given<RequestOf<K>>): Promise<ReplyOf<K>> {
+    const codec = (orchestratorService.methods[name] as Unary<unknown, unknown>).request;
+    const handler = this.handlers[name] as (request: unknown, caller: Caller) => Promise<ReplyOf<K>>;
+    // The codec fills in the fields that are left out.
+    return handler(codec.decode(codec.encode(given)), this.caller);
+  }
+
+  /** The services that the caller may see, also those that are being deleted. */
+  async list(options: Given<api.ListServicesRequest> = {}): Promise<{ index: number; entries: Entry[] }> {
+    const { index, services } = await this.call('listServices', { ...options, details: true });
+    return { index, entries: services.map((one) => ({ ...one, spec: JSON.parse(one.spec_json) as ServiceSpec })) };
+  }
+
+  async all(sort?: Sort): Promise<Entry[]> {
+    const { entries } = await this.list();
+    return entries.filter((one) => isLive(one) && (sort === undefined || sortOf(one) === sort));
+  }
+
+  async find(name: string): Promise<Entry | undefined> {
+    return (await this.list({ prefix: name })).entries.find((one) => one.name === name && isLive(one));
+  }
+
+  async get(name: string, sort: Sort): Promise<Entry> {
+    const found = await this.find(name);
+    if (found === undefined || sortOf(found) !== sort) throw new Refusal(404, `${sort} '/${name}' does not exist`);
+    return found;
+  }
+}

@@ -1,0 +1,24 @@
+// Marathon's REST API. See docs/reference/marathon-api.md.
+import type { Exchange } from '../exchange.js';
+import type { Route } from '../route.js';
+import { serveAbdication, serveInfo, serveLeader, servePing } from './system.js';
+
+const READ = ['GET', 'HEAD'];
+const PAGE = { match: 'exact', methods: READ, access: 'public', client: 'visitor' } as const;
+const API = { match: 'prefix', access: 'guarded', client: 'visitor' } as const;
+
+/** The adapter and the schemas are loaded by the first request. */
+function adapter(method: string): Route['serve'] {
+  return async (exchange: Exchange, source) => (await import('./serve.js')).serveMarathon(method, exchange, source);
+}
+
+export const MARATHON_ROUTES: readonly Route[] = [
+  { ...PAGE, path: '/ping', action: 'health.read', serve: servePing },
+  { ...PAGE, path: '/v2/info', action: 'cluster.read', serve: serveInfo },
+  { ...PAGE, path: '/v2/leader', action: 'cluster.read', serve: serveLeader },
+  { ...API, match: 'exact', path: '/v2/leader', methods: ['DELETE'], action: 'member.update', serve: serveAbdication },
+  { ...API, path: '/v2', methods: READ, action: 'service.read', serve: adapter('GET') },
+  ...['POST', 'PUT', 'PATCH', 'DELETE'].map(
+    (method): Route => ({ ...API, path: '/v2', methods: [method], action: 'service.write', serve: adapter(method) }),
+  ),
+];
