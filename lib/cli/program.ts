@@ -5,6 +5,7 @@ import { addTokens } from './access/tokens.js';
 import { addWhoAmI } from './access/whoami.js';
 import { addAgents } from './commands/agents.js';
 import { addAudit } from './commands/audit.js';
+import { addApply } from './commands/apply.js';
 import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
 import { addDriver } from './commands/driver.js';
 import { addEvents } from './commands/events.js';
@@ -17,9 +18,11 @@ import { addMembers } from './commands/members.js';
 import { addQuota } from './commands/quota.js';
 import { addReservations } from './commands/reservations.js';
 import { addRoles } from './commands/roles.js';
+import { addRollout } from './commands/rollout.js';
 import { addRun } from './commands/run.js';
 import { addSample } from './commands/sample.js';
 import { addSecrets } from './commands/secrets.js';
+import { addServices } from './commands/services.js';
 import { addStatus } from './commands/status.js';
 import { addTasks } from './commands/tasks.js';
 import { addTop } from './commands/top.js';
@@ -83,6 +86,9 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addFrameworks,
     addTasks,
     addJobs,
+    addApply,
+    addServices,
+    addRollout,
     addRun,
     addLogs,
     addExec,

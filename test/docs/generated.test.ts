@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { GENERATED, withGenerated } from './generate/references.js';
+import { specJsonSchema } from './generate/spec.js';
 import { read } from './pages.js';
 
 describe('a generated reference', () => {
@@ -9,4 +10,8 @@ describe('a generated reference', () => {
       assert.equal(text, withGenerated(text, await generate()), `${page} is stale: run \`npm run docs\``);
     });
   }
+
+  it('docs/reference/spec.schema.json matches the code', () => {
+    assert.equal(read('docs/reference/spec.schema.json'), specJsonSchema(), 'it is stale: run `npm run docs`');
+  });
 });

@@ -3,6 +3,7 @@ import { CHRONOS_ROUTES } from './chronos/routes.js';
 import { serveGateway } from './gateway.js';
 import { serveLiveness, serveMetrics, serveReadiness } from './health.js';
 import { LEGACY_ROUTES } from './legacy/routes.js';
+import { MARATHON_ROUTES } from './marathon/routes.js';
 import { serveOperator } from './mesos/operator.js';
 import { serveHealth, serveRedirect, serveVersion } from './mesos/pages.js';
 import { serveScheduler } from './mesos/scheduler.js';
@@ -32,4 +33,5 @@ export const ROUTES: readonly Route[] = [
   { ...OPERATOR_API, path: '/api/tepui/v1', match: 'prefix', action: 'api.call', serve: serveGateway },
   ...CHRONOS_ROUTES,
   ...LEGACY_ROUTES,
+  ...MARATHON_ROUTES,
 ];

@@ -3,7 +3,6 @@ import type { ServiceChange, Services } from '../../client/index.js';
 import { addClientFlags, type ClientFlags, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { follow } from '../services/follow.js';
-import type { Awaited } from '../services/progress.js';
 import { withOperator } from './with-operator.js';
 
 export const DETACH_HELP = 'return once the change is stored, without following the deployment';
@@ -20,7 +19,7 @@ interface Change {
   readonly make: (services: Services) => Promise<ServiceChange>;
   /** What has begun, such as "restarting". */
   readonly begun: string;
-  readonly awaited?: Partial<Awaited>;
+  readonly removes?: boolean;
 }
 
 /** Gives a verb the action that makes a change and follows it. `prepare` checks the arguments. */
@@ -28,12 +27,12 @@ export function changing<Flags>(verb: Command, run: Run, prepare: (name: string,
   addClientFlags(verb.option('-d, --detach', DETACH_HELP)).action(() => {
     const [name, argument = ''] = verb.processedArgs as [string, string?];
     return run(verb.optsWithGlobals<Flags & ClientFlags & { detach?: boolean }>(), (context) => {
-      const { make, begun, awaited } = prepare(name, argument, context.flags);
+      const { make, begun, removes } = prepare(name, argument, context.flags);
       return withOperator(context, async (operator) => {
         const change = await make(operator.services);
         context.print({ name, ...change }, () => `${name}: ${begun}\n`);
         if (context.flags.detach === true) return EXIT.done;
-        return follow(context, operator, [{ name, version: change.version, ...awaited }]);
+        return follow(context, operator, [{ name, version: removes === true ? null : change.version }]);
       });
     });
   });

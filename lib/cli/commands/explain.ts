@@ -4,12 +4,15 @@ import type { ExplainReply, Operator } from '../../client/index.js';
 import { addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { agentId, frameworkId } from '../names.js';
+import { describeWaiting, explainWorkload, type Workload } from '../services/explain.js';
 import { count, printable, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
 
-const KINDS = ['framework', 'role', 'agent'] as const;
+const KINDS = ['service', 'job', 'framework', 'role', 'agent'] as const;
 
 type Kind = (typeof KINDS)[number];
+
+type Item = Workload | (ExplainReply & { readonly kind: Kind; readonly id: string });
 
 interface ExplainFlags extends ClientFlags {
   readonly kind?: Kind;
@@ -18,8 +21,8 @@ interface ExplainFlags extends ClientFlags {
 export function addExplain(program: Command, run: Run): void {
   const command = program
     .command('explain')
-    .description('Say why a framework, a role or an agent has no offers, with a count for each reason')
-    .argument('<name>', 'the id or name of a framework or an agent, or a role')
+    .description('Say why a service or job waits, or why a framework, a role or an agent has no offers')
+    .argument('<name>', 'a service, a job, a role, or the id or name of a framework or an agent')
     .addOption(
       new Option('--kind <kind>', 'what the name refers to (default: all that have it)').choices(KINDS),
     );
@@ -33,26 +36,27 @@ function explain(context: Context<ExplainFlags>, name: string): Promise<number> 
     const { kind: wanted } = context.flags;
     const kinds = wanted === undefined ? KINDS : [wanted];
     const found = await Promise.all(
-      kinds.map(async (kind) => {
+      kinds.map(async (kind): Promise<Item[]> => {
+ if (kind === 'service' || kind === 'job') return explainWorkload(operator, kind, name, wanted !== undefined);
         const id = await idOf(operator, kind, name);
         return id === null ? [] : [{ kind, id, ...(await operator.explain(kind, id)) }];
       }),
     );
     const items = found.flat();
     if (items.length === 0) {
-      const what = wanted ?? 'framework, role or agent';
+      const what = wanted ?? 'service, job, framework, role or agent';
       const listings = kinds.map((kind) => `\`tepui ${kind}s\``).join(', ');
       throw new TepuiError(
         'INVALID_ARGUMENT',
         `no ${what} is called ${JSON.stringify(name)}; see ${listings}`,
       );
     }
-    context.print({ items }, () => items.map((item) => describe(`${item.kind} ${name}`, item)).join('\n'));
+    context.print({ items }, () => items.map((item) => ('waiting' in item ? describeWaiting(item) : describe(`${item.kind} ${name}`, item))).join('\n'));
     return EXIT.done;
   });
 }
 
-async function idOf(operator: Operator, kind: Kind, name: string): Promise<string | null> {
+async function idOf(operator: Operator, kind: Exclude<Kind, 'service' | 'job'>, name: string): Promise<string | null> {
   if (kind === 'role') return (await operator.roles()).items.some(({ role }) => role === name) ? name : null;
   try {
     return await (kind === 'agent' ? agentId : frameworkId)(operator, name);

@@ -26,6 +26,5 @@ export function addRollout(program: Command, run: Run): void {
   changing(serviceVerb(noun, 'promote', 'Let a canary or blue/green deployment go on'), run, (name) => ({
     make: (services) => services.promote(name),
     begun: 'promoted',
-    awaited: { promoted: true },
   }));
 }

@@ -68,7 +68,7 @@ function addChanges(noun: Command, run: Run): void {
   changing<{ volumes?: boolean }>(remove, run, (name, _, { volumes }) => ({
     make: (services) => services.remove(name, { deleteVolumes: volumes }),
     begun: 'removing',
-    awaited: { version: null },
+    removes: true,
   }));
   for (const [verb, description, done] of [
     ['kill', 'Stop one instance; another takes its place, with the same volumes', 'is being stopped'],

@@ -6,8 +6,6 @@ export interface Awaited {
   readonly name: string;
   /** The version that is deployed, or null if the service is being removed. */
   readonly version: number | null;
-  /** It was just promoted, though its status may not say so yet. */
-  readonly promoted?: boolean;
 }
 
 export interface Progress {
@@ -47,7 +45,7 @@ export function progressOf(awaited: Awaited, service: Service | undefined): Prog
   }
   if (state === 'complete') return is('complete', `version ${version} is deployed, ${counts}`);
   if (state === 'failed') return is('failed', `version ${version} failed: ${deployment?.message}`);
-  if (state === 'awaiting-promotion' && awaited.promoted !== true)
+  if (state === 'awaiting-promotion')
     return is('awaiting-promotion', `version ${version} has ${instances(updated)} ready. Go on with \`tepui rollout promote ${name}\`, or back with \`tepui rollout undo ${name}\``);
   return is('pending', [`version ${version}, ${counts}, ${running} running`, ...obstacles(service)].join('; '));
 }

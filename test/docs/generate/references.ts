@@ -2,12 +2,14 @@ import { cliReference } from './cli.js';
 import { configurationReference } from './configuration.js';
 import { errorReference } from './errors.js';
 import { metricReference } from './metrics.js';
+import { specReference } from './spec.js';
 
 export const GENERATED: Readonly<Record<string, () => string | Promise<string>>> = {
   'docs/reference/cli.md': cliReference,
   'docs/reference/configuration.md': configurationReference,
   'docs/reference/errors.md': errorReference,
   'docs/reference/metrics.md': metricReference,
+  'docs/reference/spec.md': specReference,
 };
 
 const MARKER = '<!-- The rest of this page is generated from the code by `npm run docs`. -->';

@@ -1,0 +1,6 @@
+# yaml-language-server: $schema=../../docs/reference/spec.schema.json
+name: files
+command: exec python3 -m http.server $PORT_HTTP
+instances: 2
+ports: [http]
+health: /

@@ -1,0 +1,27 @@
+import { TepuiError } from '../../base/index.js';
+import type { Operator, Spec, Waiting } from '../../client/index.js';
+import { printable } from '../table.js';
+import { waitingLines } from './views.js';
+
+export interface Workload {
+  readonly kind: Spec['kind'];
+  readonly id: string;
+  readonly waiting: readonly Waiting[];
+}
+
+/** Empty if there is none of that name. Unless the kind was asked for, also if the cluster or the caller has no such things. */
+export async function explainWorkload(operator: Operator, kind: Spec['kind'], id: string, wasAsked: boolean): Promise<Workload[]> {
+  try {
+    return [{ kind, id, waiting: await operator.services.explain(kind, id) }];
+  } catch (error) {
+    const absent = ['UNKNOWN_SERVICE', ...(wasAsked ? [] : ['UNSUPPORTED', 'PERMISSION_DENIED'])];
+    if (error instanceof TepuiError && absent.includes(error.code)) return [];
+    throw error;
+  }
+}
+
+export function describeWaiting({ kind, id, waiting }: Workload): string {
+  const subject = printable(`${kind} ${id}`);
+  if (waiting.length === 0) return `${subject} waits for nothing; \`tepui ${kind}s show ${printable(id)}\` shows its state\n`;
+  return `${subject}:\n${waitingLines(waiting, Date.now()).map((line) => `  ${line}\n`).join('')}`;
+}
