@@ -24,7 +24,7 @@ function specOf(json: string): Spec | null {
 export type Service = Camel<Omit<api.ServiceStatus, 'spec_json'>> & { readonly spec: ServiceSpec | null };
 export type ServiceVersion = Camel<Omit<api.ServiceVersion, 'spec_json'>> & { readonly spec: ServiceSpec };
 export type ServiceChange = Camel<api.ServiceChange>;
-export type Waiting = Camel<api.Waiting>;
+export type WaitingTasks = Camel<api.Waiting>;
 
 /** What applying did, or would do, to one service or job. */
 export interface SpecChange extends Camel<Omit<api.SpecChange, 'before_json' | 'after_json'>> {
@@ -129,7 +129,7 @@ export class Services {
   }
 
   /** Why tasks of a service or job are not launched. */
-  async explain(kind: Spec['kind'], name: string): Promise<Waiting[]> {
+  async explain(kind: Spec['kind'], name: string): Promise<WaitingTasks[]> {
     return camel((await this.invoke(methods.explainWaiting, { kind, name })).waiting);
   }
 }

@@ -15,6 +15,12 @@ export function serviceVerb(noun: Command, verb: string, description: string): C
     .argument('<service>', "the service's name", (name) => name.replace(/^\//, ''));
 }
 
+interface ChangeFlags extends ClientFlags {
+  readonly detach?: boolean;
+  readonly volumes?: boolean;
+  readonly to?: string;
+}
+
 interface Change {
   readonly make: (services: Services) => Promise<ServiceChange>;
   /** What has begun, such as "restarting". */
@@ -23,10 +29,10 @@ interface Change {
 }
 
 /** Gives a verb the action that makes a change and follows it. `prepare` checks the arguments. */
-export function changing<Flags>(verb: Command, run: Run, prepare: (name: string, argument: string, flags: Flags) => Change): void {
+export function changing(verb: Command, run: Run, prepare: (name: string, argument: string, flags: ChangeFlags) => Change): void {
   addClientFlags(verb.option('-d, --detach', DETACH_HELP)).action(() => {
     const [name, argument = ''] = verb.processedArgs as [string, string?];
-    return run(verb.optsWithGlobals<Flags & ClientFlags & { detach?: boolean }>(), (context) => {
+    return run(verb.optsWithGlobals<ChangeFlags>(), (context) => {
       const { make, begun, removes } = prepare(name, argument, context.flags);
       return withOperator(context, async (operator) => {
         const change = await make(operator.services);

@@ -19,7 +19,7 @@ export function addRollout(program: Command, run: Run): void {
     '--to <version>',
     'the version (default: the stable one during a deployment, otherwise the previous one)',
   );
-  changing<{ to?: string }>(undo, run, (name, _, { to }) => {
+  changing(undo, run, (name, _, { to }) => {
     const version = to === undefined ? undefined : wholeNumber('--to', to, 1);
     return { make: (services) => services.undo(name, version), begun: 'going back' };
   });

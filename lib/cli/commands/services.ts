@@ -65,7 +65,7 @@ function addChanges(noun: Command, run: Run): void {
     '--volumes',
     'also delete its persistent volumes with their data, which otherwise stay',
   );
-  changing<{ volumes?: boolean }>(remove, run, (name, _, { volumes }) => ({
+  changing(remove, run, (name, _, { volumes }) => ({
     make: (services) => services.remove(name, { deleteVolumes: volumes }),
     begun: 'removing',
     removes: true,

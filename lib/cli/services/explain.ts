@@ -1,12 +1,12 @@
 import { TepuiError } from '../../base/index.js';
-import type { Operator, Spec, Waiting } from '../../client/index.js';
+import type { Operator, Spec, WaitingTasks } from '../../client/index.js';
 import { printable } from '../table.js';
 import { waitingLines } from './views.js';
 
 export interface Workload {
   readonly kind: Spec['kind'];
   readonly id: string;
-  readonly waiting: readonly Waiting[];
+  readonly waiting: readonly WaitingTasks[];
 }
 
 /** Empty if there is none of that name. Unless the kind was asked for, also if the cluster or the caller has no such things. */

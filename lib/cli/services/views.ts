@@ -1,5 +1,5 @@
 /** Services, their instances and their versions as text. */
-import type { Service, ServiceVersion, Waiting } from '../../client/index.js';
+import type { Service, ServiceVersion, WaitingTasks } from '../../client/index.js';
 import { age, count, printable, table, type Column } from '../table.js';
 
 const SERVICE: readonly Column[] = [
@@ -38,7 +38,7 @@ const INSTANCE: readonly Column[] = [
   { title: 'AGE', right: true },
 ];
 
-export function waitingLines(waiting: readonly Waiting[], nowMs: number): string[] {
+export function waitingLines(waiting: readonly WaitingTasks[], nowMs: number): string[] {
   return waiting.map(({ count, reason, sinceMs }) => {
     const since = sinceMs === 0 ? '' : ` for ${age(nowMs - sinceMs)}`;
     return printable(count === 0 ? `Waiting${since}: ${reason}` : `${count} waiting${since}: ${reason}`);

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { Access } from '../../auth/index.js';
 import { TepuiError, type Clock, type Timers } from '../../base/index.js';
 import { currentState, updateRecords, type Replica } from '../../replica/index.js';
@@ -132,11 +133,14 @@ export function commitWrites(
       world.owners().length > 0
         ? world.agents()
         : machine.agents.list().flatMap(({ agentId }) => agentFacts(machine, agentId) ?? []);
-    return writesOf({ world, agents, access, nowMs: clock.wallMs() }).map(({ key, value }) => ({
+    const nowMs = clock.wallMs();
+ const changeId = randomUUID();
+ const stamped = (key: string, value: object): object => !key.includes('#') && 'updatedMs' in value && value.updatedMs === nowMs ? { ...value, changeId } : value;
+ return writesOf({ world, agents, access, nowMs }).map(({ key, value }) => ({
       namespace: NAMESPACE,
       key,
       expectedVersion: world.record(key)?.version ?? 0,
-      value: value && encodeRecord(value),
+      value: value && encodeRecord(stamped(key, value)),
     }));
   });
 }

@@ -74,6 +74,8 @@ export interface Desired<Spec> {
   readonly manager: string;
   readonly createdMs: number;
   readonly updatedMs: number;
+  /** The request that set `updatedMs`. Absent if the orchestrator did. */
+  readonly changeId?: string;
   /** The core stops the tasks, and then deletes the owner's records. */
   readonly deleted?: true;
 }

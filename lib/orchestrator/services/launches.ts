@@ -1,5 +1,6 @@
 import type { Grant, Want } from '../engine/core.js';
 import { hostPortsOf, launchOperation, requestOf, taskIdsOf, type Identity } from '../launch/index.js';
+import { marathonVariables } from '../spec/marathon/environment.js';
 import { containersOf } from '../spec/views.js';
 import type { Instance, ServiceRecords, Version } from './records.js';
 
@@ -27,7 +28,7 @@ export function instanceWant(records: ServiceRecords, version: Version, agentId?
 
 export function launchInstance(
   records: ServiceRecords,
-  { spec, version, hash }: Version,
+  { spec, version, hash, updatedMs }: Version,
   grant: Grant,
   identity: Identity,
   more: Partial<Instance>,
@@ -53,6 +54,7 @@ export function launchInstance(
     TEPUI_SERVICE: spec.name,
     TEPUI_VERSION: String(version),
     TEPUI_INSTANCE_ID: id,
+    ...marathonVariables(spec, updatedMs, ports),
     ...identity.env,
   };
   return {

@@ -36,13 +36,13 @@ export function serveAbdication(exchange: Exchange, { replica }: HttpSource): vo
 }
 
 export function serveInfo(exchange: Exchange, source: HttpSource): void {
-  const { leader, self } = source.replica.status();
+  const { role, self } = source.replica.status();
   const address = leaderOf(source);
   const info = {
     name: 'marathon',
     version: MARATHON_VERSION,
     buildref: `tepui-${self.release}`,
-    elected: leader === self.id,
+    elected: role === 'leader',
     leader: address,
     frameworkId: 'tepui-orchestrator',
     marathon_config: { checkpoint: true, executor: '//cmd', features: ['secrets', 'gpu_resources', 'task_killing'], ha: true, master: address, mesos_role: '*' },

@@ -1,6 +1,7 @@
 import type { Refuse } from '../workload.js';
 import { appSchema, type App } from './app-schema.js';
 import { checkAcceptedRoles, environmentOf, resolveId, timingOf, translate, type FieldNames, type Translated } from './common.js';
+import { MARATHON_ANNOTATION } from './environment.js';
 
 export const APP_FIELDS: FieldNames = {
   name: ['id'],
@@ -127,6 +128,7 @@ export function fromApp(json: unknown, group = ''): Translated {
       volumes: volumes.flatMap(({ containerPath, persistent }) =>
         persistent === undefined ? [] : [{ path: containerPath, size: persistent.size }],
       ),
+      annotations: { [MARATHON_ANNOTATION]: 'app' },
       startOrder: 'parallel',
       health: healthOf(app.healthChecks, ports, refuse),
       ready: readinessOf(app.readinessChecks),

@@ -1,13 +1,13 @@
 import type { ServiceSpec } from '../service.js';
 import type { Refuse } from '../workload.js';
 import { checkAcceptedRoles, environmentOf, resolveId, timingOf, translate, type FieldNames, type Translated } from './common.js';
+import { MARATHON_ANNOTATION } from './environment.js';
 import { podSchema, type Pod } from './pod-schema.js';
 
-const POD_ANNOTATION = 'marathon/pod';
 
 /** Marathon has pods of one container too. */
 export function isPod(spec: ServiceSpec): boolean {
-  return spec.sidecars.length > 0 || POD_ANNOTATION in spec.annotations;
+  return spec.sidecars.length > 0 || spec.annotations[MARATHON_ANNOTATION] === 'pod';
 }
 
 /** Ports belong to the whole instance, so an annotation remembers which container declared each. */
@@ -76,7 +76,7 @@ export function fromPod(json: unknown): Translated {
       name: resolveId(pod.id, ''),
       containerName: main.name,
       sidecars: others.map((one, i) => ({ ...containerOf(pod, one, i + 1, refuse), name: one.name })),
-      annotations: Object.fromEntries([[POD_ANNOTATION, 'true'], ...owners]),
+      annotations: Object.fromEntries([[MARATHON_ANNOTATION, 'pod'], ...owners]),
       role: pod.role,
       labels: pod.labels,
       instances: pod.scaling.instances,

@@ -69,6 +69,6 @@ export function readNative(content: Section, read: ReadIncluded): Checked {
   }
   const kind = typeof value['kind'] === 'string' && value['kind'].trim().toLowerCase() === 'job' ? 'job' : 'service';
   const checked = checkSpec(coerce(value, shapeOfKind(kind)).value);
-  problems.push(...(checked.problems?.map((one) => withHint(one, kind)) ?? renderProblems(checked.spec)));
+  problems.push(...(checked.spec === undefined ? checked.problems.map((one) => withHint(one, kind)) : renderProblems(checked.spec)));
   return problems.length === 0 ? checked : { problems };
 }
