@@ -6,7 +6,7 @@ import { Harness } from './harness.js';
 /** test/frameworks/shell-completion.test.ts runs the scripts in real shells. */
 describe('completion', () => {
   for (const [line, expected] of [
-    ['a', ['agent', 'agents']],
+    ['age', ['agent', 'agents']],
     ['sam', []],
     ['tasks k', ['kill']],
     ['tasks --a', ['--agent', '--all']],

@@ -77,7 +77,7 @@ export const placement = {
   preempt: z
     .boolean()
     .default(false)
-    .describe('Whether work of a lower priority is stopped to make room for this.'),
+    .describe('Whether work of a lower priority is stopped if this does not fit.'),
 };
 
 export type Constraint = z.output<typeof constraint>;
