@@ -63,7 +63,16 @@ export type {
 export { Operator, type ListOptions, type ListTasksOptions, type OperatorOptions } from './operator.js';
 export type { SubscriptionHandlers } from './operator-subscription.js';
 export type { JobInput, JobSpec, ServiceInput, ServiceSpec, Spec } from '../orchestrator/spec/index.js';
-export type { ApplyOptions, ListServicesOptions, Service, ServiceChange, Services, ServiceVersion, SpecChange, WaitingTasks } from './services.js';
+export type {
+  ApplyOptions,
+  ListServicesOptions,
+  Service,
+  ServiceChange,
+  Services,
+  ServiceVersion,
+  SpecChange,
+  WaitingTasks,
+} from './services.js';
 export type { DrainOptions } from './sharing/drain.js';
 export type { Quota, QuotaOptions, Quotas } from './sharing/quotas.js';
 export type { Reservation, Reservations, ReserveOptions, UnreserveOptions } from './sharing/reservations.js';

@@ -69,7 +69,9 @@ export class Operator {
   readonly reservations: Reservations = new Reservations((call) => this.call(call));
   readonly volumes: Volumes = new Volumes((call) => this.call(call));
   readonly jobs: Jobs = new Jobs(this, (ms) => this.pause(ms));
-  readonly services: Services = new Services((method, request, waitMs = 0) => this.invoke(method, request, this.timeoutMs + waitMs));
+  readonly services: Services = new Services((method, request, waitMs = 0) =>
+    this.invoke(method, request, this.timeoutMs + waitMs),
+  );
   private readonly ports: Ports;
   private readonly endpoints: Endpoints;
   private readonly doors: MemberDoors;

@@ -12,7 +12,8 @@ type Camel<T> = T extends readonly (infer Item)[]
 function camel<T>(value: T): Camel<T> {
   if (Array.isArray(value)) return value.map(camel) as Camel<T>;
   if (typeof value !== 'object' || value === null) return value as Camel<T>;
-  const rename = (key: string): string => key.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+  const rename = (key: string): string =>
+    key.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [rename(key), camel(one)])) as Camel<T>;
 }
 
@@ -49,7 +50,11 @@ export interface ListServicesOptions {
   readonly afterIndex?: number;
 }
 
-export type Invoke = <Request, Reply>(method: Unary<Request, Reply>, request: Given<Request>, waitMs?: number) => Promise<Reply>;
+export type Invoke = <Request, Reply>(
+  method: Unary<Request, Reply>,
+  request: Given<Request>,
+  waitMs?: number,
+) => Promise<Reply>;
 
 const WAIT_MS = 2000;
 const { methods } = orchestratorService;
@@ -71,15 +76,27 @@ export class Services {
     specs: readonly (ServiceInput | JobInput)[],
     { dryRun, prune, manager }: ApplyOptions = {},
   ): Promise<{ readonly index: number; readonly changes: SpecChange[] }> {
-    const request = { specs: specs.map((spec) => ({ json: JSON.stringify(spec) })), dry_run: dryRun, prune, manager };
+    const request = {
+      specs: specs.map((spec) => ({ json: JSON.stringify(spec) })),
+      dry_run: dryRun,
+      prune,
+      manager,
+    };
     const { index, changes } = await this.invoke(methods.apply, request);
     return {
       index,
-      changes: changes.map(({ before_json, after_json, ...rest }) => ({ ...camel(rest), before: specOf(before_json), after: specOf(after_json) })),
+      changes: changes.map(({ before_json, after_json, ...rest }) => ({
+        ...camel(rest),
+        before: specOf(before_json),
+        after: specOf(after_json),
+      })),
     };
   }
 
-  async list({ prefix, details, afterIndex }: ListServicesOptions = {}): Promise<{ readonly index: number; readonly items: Service[] }> {
+  async list({ prefix, details, afterIndex }: ListServicesOptions = {}): Promise<{
+    readonly index: number;
+    readonly items: Service[];
+  }> {
     const request = { prefix, details, after_index: afterIndex, wait_ms: WAIT_MS };
     const { index, services } = await this.invoke(methods.listServices, request, afterIndex ? WAIT_MS : 0);
     return { index, items: services.map(serviceOf) };
@@ -93,7 +110,10 @@ export class Services {
   /** Newest first. */
   async versions(name: string): Promise<ServiceVersion[]> {
     const { versions } = await this.invoke(methods.listVersions, { name });
-    return versions.map(({ spec_json, ...rest }) => ({ ...camel(rest), spec: specOf(spec_json) as ServiceSpec }));
+    return versions.map(({ spec_json, ...rest }) => ({
+      ...camel(rest),
+      spec: specOf(spec_json) as ServiceSpec,
+    }));
   }
 
   scale(name: string, instances: number): Promise<ServiceChange> {
@@ -124,7 +144,10 @@ export class Services {
     return this.invoke(methods.killInstance, { name, instance, replace: true });
   }
 
-  remove(name: string, { deleteVolumes = false }: { readonly deleteVolumes?: boolean | undefined } = {}): Promise<ServiceChange> {
+  remove(
+    name: string,
+    { deleteVolumes = false }: { readonly deleteVolumes?: boolean | undefined } = {},
+  ): Promise<ServiceChange> {
     return this.invoke(methods.deleteService, { name, delete_volumes: deleteVolumes });
   }
 

@@ -88,7 +88,8 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
 /** A text file in UTF-8 or UTF-16, with Unix line ends. */
 export function readText(name: string, purpose: Purpose): string {
   const { text, lossy } = decode(name, readBytes(name, purpose), purpose);
-  if (lossy) throw new TepuiError(purpose.code, `${name} is not UTF-8 (Latin-1 or Windows-1252?): save it as UTF-8`);
+  if (lossy)
+    throw new TepuiError(purpose.code, `${name} is not UTF-8 (Latin-1 or Windows-1252?): save it as UTF-8`);
   return text.replaceAll('\r\n', '\n');
 }
 

@@ -2,5 +2,14 @@
 export { coerce, isBlank, type Remark } from './coerce.js';
 export { Unquoted, readDocuments, readText, type SourceDocument } from './file.js';
 export { keyed, problemsOf, type Problem } from './problems.js';
-export { alternativeOf, alternatives, childOf, definedKeys, isRecord, keyPathOf, shapeOf, wordsIn } from './shape.js';
+export {
+  alternativeOf,
+  alternatives,
+  childOf,
+  definedKeys,
+  isRecord,
+  keyPathOf,
+  shapeOf,
+  wordsIn,
+} from './shape.js';
 export type { KeyPath, Shape } from './shape.js';

@@ -12,6 +12,10 @@ describe('a generated reference', () => {
   }
 
   it('docs/reference/spec.schema.json matches the code', () => {
-    assert.equal(read('docs/reference/spec.schema.json'), specJsonSchema(), 'it is stale: run `npm run docs`');
+    assert.equal(
+      read('docs/reference/spec.schema.json'),
+      specJsonSchema(),
+      'it is stale: run `npm run docs`',
+    );
   });
 });

@@ -15,7 +15,9 @@ export function addApply(program: Command, run: Run): void {
     .option('--prune', 'also delete the services and jobs of the same --manager that the files do not define')
     .option('--manager <name>', 'a name for this set of files, so that --prune leaves other sets alone')
     .option('-d, --detach', DETACH_HELP)
-    .addOption(new Option('--validate', 'only check the files; needs no cluster').conflicts(['dryRun', 'prune']));
+    .addOption(
+      new Option('--validate', 'only check the files; needs no cluster').conflicts(['dryRun', 'prune']),
+    );
   addClientFlags(command).action((flags: ApplyFlags) =>
     // The schemas are loaded only by the commands that need them.
     run(flags, async (context) => (await import('../services/apply.js')).apply(context)),

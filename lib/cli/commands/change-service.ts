@@ -29,7 +29,11 @@ interface Change {
 }
 
 /** Gives a verb the action that makes a change and follows it. `prepare` checks the arguments. */
-export function changing(verb: Command, run: Run, prepare: (name: string, argument: string, flags: ChangeFlags) => Change): void {
+export function changing(
+  verb: Command,
+  run: Run,
+  prepare: (name: string, argument: string, flags: ChangeFlags) => Change,
+): void {
   addClientFlags(verb.option('-d, --detach', DETACH_HELP)).action(() => {
     const [name, argument = ''] = verb.processedArgs as [string, string?];
     return run(verb.optsWithGlobals<ChangeFlags>(), (context) => {

@@ -37,7 +37,8 @@ function explain(context: Context<ExplainFlags>, name: string): Promise<number> 
     const kinds = wanted === undefined ? KINDS : [wanted];
     const found = await Promise.all(
       kinds.map(async (kind): Promise<Item[]> => {
- if (kind === 'service' || kind === 'job') return explainWorkload(operator, kind, name, wanted !== undefined);
+        if (kind === 'service' || kind === 'job')
+          return explainWorkload(operator, kind, name, wanted !== undefined);
         const id = await idOf(operator, kind, name);
         return id === null ? [] : [{ kind, id, ...(await operator.explain(kind, id)) }];
       }),
@@ -51,12 +52,20 @@ function explain(context: Context<ExplainFlags>, name: string): Promise<number> 
         `no ${what} is called ${JSON.stringify(name)}; see ${listings}`,
       );
     }
-    context.print({ items }, () => items.map((item) => ('waiting' in item ? describeWaiting(item) : describe(`${item.kind} ${name}`, item))).join('\n'));
+    context.print({ items }, () =>
+      items
+        .map((item) => ('waiting' in item ? describeWaiting(item) : describe(`${item.kind} ${name}`, item)))
+        .join('\n'),
+    );
     return EXIT.done;
   });
 }
 
-async function idOf(operator: Operator, kind: Exclude<Kind, 'service' | 'job'>, name: string): Promise<string | null> {
+async function idOf(
+  operator: Operator,
+  kind: Exclude<Kind, 'service' | 'job'>,
+  name: string,
+): Promise<string | null> {
   if (kind === 'role') return (await operator.roles()).items.some(({ role }) => role === name) ? name : null;
   try {
     return await (kind === 'agent' ? agentId : frameworkId)(operator, name);

@@ -6,12 +6,18 @@ import { withOperator } from './with-operator.js';
 
 export function addRollout(program: Command, run: Run): void {
   const noun = program.command('rollout').description('Follow, undo or promote the deployment of a service');
-  const status = serviceVerb(noun, 'status', 'Follow the current deployment until it is over; exit with 1 if it fails or is a rollback');
+  const status = serviceVerb(
+    noun,
+    'status',
+    'Follow the current deployment until it is over; exit with 1 if it fails or is a rollback',
+  );
   addClientFlags(status).action((name: string, flags: ClientFlags) =>
     run(flags, (context) =>
       withOperator(context, async (operator) => {
         const { version, deployment, state } = await operator.services.get(name);
-        return follow(context, operator, [{ name, version: state === 'deleting' ? null : deployment?.rollbackOf || version }]);
+        return follow(context, operator, [
+          { name, version: state === 'deleting' ? null : deployment?.rollbackOf || version },
+        ]);
       }),
     ),
   );

@@ -1,7 +1,14 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { Services } from '../../client/index.js';
-import { addClientFlags, addListingFlags, wholeNumber, type ClientFlags, type Context, type Run } from '../context.js';
+import {
+  addClientFlags,
+  addListingFlags,
+  wholeNumber,
+  type ClientFlags,
+  type Context,
+  type Run,
+} from '../context.js';
 import { EXIT } from '../exit.js';
 import { instances } from '../services/progress.js';
 import { describeService, servicesTable, versionsTable } from '../services/views.js';
@@ -15,7 +22,10 @@ interface ShowFlags extends ClientFlags {
 
 export function addServices(program: Command, run: Run): void {
   const noun = program.command('services').description('List the services');
-  const reading = (verb: Command, read: (context: Context<ShowFlags>, services: Services, name: string) => Promise<void>): void => {
+  const reading = (
+    verb: Command,
+    read: (context: Context<ShowFlags>, services: Services, name: string) => Promise<void>,
+  ): void => {
     verb.action(() =>
       run(verb.optsWithGlobals<ShowFlags>(), (context) =>
         withOperator(context, async ({ services }) => {
@@ -33,26 +43,43 @@ export function addServices(program: Command, run: Run): void {
     .option('--spec', 'print its spec as YAML that `tepui apply` accepts')
     .option('--at <version>', 'print the spec of an earlier version');
   reading(addListingFlags(shower), show);
-  reading(addClientFlags(serviceVerb(noun, 'versions', 'List the versions of a service')), async (context, services, name) => {
-    const items = await services.versions(name);
-    context.print({ items }, () => versionsTable(items, Date.now()));
-  });
+  reading(
+    addClientFlags(serviceVerb(noun, 'versions', 'List the versions of a service')),
+    async (context, services, name) => {
+      const items = await services.versions(name);
+      context.print({ items }, () => versionsTable(items, Date.now()));
+    },
+  );
   addChanges(noun, run);
 }
 
 async function show(context: Context<ShowFlags>, services: Services, name: string): Promise<void> {
   const { spec: wantsSpec, at } = context.flags;
   const service = await services.get(name);
-  if (wantsSpec !== true && at === undefined) return context.print(service, () => describeService(service, Date.now()));
+  if (wantsSpec !== true && at === undefined)
+    return context.print(service, () => describeService(service, Date.now()));
   const wanted = at === undefined ? null : wholeNumber('--at', at, 1);
-  const spec = wanted === null ? service.spec : (await services.versions(name)).find(({ version }) => version === wanted)?.spec;
-  if (!spec) throw new TepuiError('USAGE', `${name} has no version ${wanted}; see \`tepui services versions ${name}\``);
-  const [{ stringify }, { withoutDefaults }] = await Promise.all([import('yaml'), import('../../orchestrator/spec/index.js')]);
+  const spec =
+    wanted === null
+      ? service.spec
+      : (await services.versions(name)).find(({ version }) => version === wanted)?.spec;
+  if (!spec)
+    throw new TepuiError(
+      'USAGE',
+      `${name} has no version ${wanted}; see \`tepui services versions ${name}\``,
+    );
+  const [{ stringify }, { withoutDefaults }] = await Promise.all([
+    import('yaml'),
+    import('../../orchestrator/spec/index.js'),
+  ]);
   context.print(spec, () => stringify(withoutDefaults(spec), { lineWidth: 0 }));
 }
 
 function addChanges(noun: Command, run: Run): void {
-  const scale = serviceVerb(noun, 'scale', 'Set the number of instances').argument('<instances>', 'the new number; 0 stops the service');
+  const scale = serviceVerb(noun, 'scale', 'Set the number of instances').argument(
+    '<instances>',
+    'the new number; 0 stops the service',
+  );
   changing(scale, run, (name, text) => {
     const count = wholeNumber('the number of instances', text, 0);
     return { make: (services) => services.scale(name, count), begun: `scaling to ${instances(count)}` };
@@ -72,13 +99,20 @@ function addChanges(noun: Command, run: Run): void {
   }));
   for (const [verb, description, done] of [
     ['kill', 'Stop one instance; another takes its place, with the same volumes', 'is being stopped'],
-    ['replace', 'Delete the volumes of a stateful instance, and start it anew on any agent', 'is being replaced'],
+    [
+      'replace',
+      'Delete the volumes of a stateful instance, and start it anew on any agent',
+      'is being replaced',
+    ],
   ] as const) {
     const command = serviceVerb(noun, verb, description).argument('<instance>', 'its id or ordinal');
     addClientFlags(command).action((name: string, instance: string) =>
       run(command.optsWithGlobals<ClientFlags>(), (context) =>
         withOperator(context, async ({ services }) => {
-          context.print({ name, ...(await services[verb](name, instance)) }, () => `${name}: instance ${instance} ${done}\n`);
+          context.print(
+            { name, ...(await services[verb](name, instance)) },
+            () => `${name}: instance ${instance} ${done}\n`,
+          );
           return EXIT.done;
         }),
       ),

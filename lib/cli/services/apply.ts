@@ -19,14 +19,21 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
   const loaded = loadSpecs(file.map((name) => (name === '-' ? '/dev/stdin' : name)));
   const specs = loaded.map(({ spec }) => spec);
   if (validate === true) {
-    context.print({ items: specs }, () => specs.map(({ kind, name }) => `${kind} ${name} is valid\n`).join(''));
+    context.print({ items: specs }, () =>
+      specs.map(({ kind, name }) => `${kind} ${name} is valid\n`).join(''),
+    );
     return EXIT.done;
   }
   return withOperator(context, async (operator) => {
-    const { index, changes } = await operator.services.apply(specs, { dryRun, prune, manager }).catch((error: unknown) => {
-      throw withPlaces(error, loaded);
-    });
-    context.print({ index, dryRun, changes }, () => describeChanges(changes) + (dryRun ? 'Dry run: nothing was changed.\n' : ''));
+    const { index, changes } = await operator.services
+      .apply(specs, { dryRun, prune, manager })
+      .catch((error: unknown) => {
+        throw withPlaces(error, loaded);
+      });
+    context.print(
+      { index, dryRun, changes },
+      () => describeChanges(changes) + (dryRun ? 'Dry run: nothing was changed.\n' : ''),
+    );
     if (dryRun || detach === true) return EXIT.done;
     const awaited = changes
       .filter(({ kind }) => kind === 'service')

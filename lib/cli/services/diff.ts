@@ -15,7 +15,9 @@ const changed = (text: string): string => paint('yellow', printable(`~ ${text}`)
 function flat(value: unknown, key = ''): [string, unknown][] {
   const isNested = Array.isArray(value) ? value.some(isRecord) : isRecord(value);
   if (!isNested) return Array.isArray(value) && value.length === 0 ? [] : [[key, value]];
-  return Object.entries(value as object).flatMap(([step, one]) => flat(one, key === '' ? step : `${key}.${step}`));
+  return Object.entries(value as object).flatMap(([step, one]) =>
+    flat(one, key === '' ? step : `${key}.${step}`),
+  );
 }
 
 function shown(value: unknown): string {
@@ -45,10 +47,13 @@ function keyDiff(key: string, before: unknown, after: unknown): string[] {
   if (JSON.stringify(before) === JSON.stringify(after)) return [];
   const [old, fresh] = [linesOf(before), linesOf(after)];
   const isText = old.length > 1 || fresh.length > 1;
-  const summary = (value: unknown, lines: string[]): string => (isText ? `(${lines.join('\n').trimEnd().split('\n').length} lines)` : shown(value));
+  const summary = (value: unknown, lines: string[]): string =>
+    isText ? `(${lines.join('\n').trimEnd().split('\n').length} lines)` : shown(value);
   if (before === undefined) return [added(`${key}: ${summary(after, fresh)}`)];
   if (after === undefined) return [removed(`${key}: ${summary(before, old)}`)];
-  return isText ? [changed(`${key}:`), ...textDiff(old, fresh)] : [changed(`${key}: ${shown(before)} → ${shown(after)}`)];
+  return isText
+    ? [changed(`${key}:`), ...textDiff(old, fresh)]
+    : [changed(`${key}: ${shown(before)} → ${shown(after)}`)];
 }
 
 function details({ before, after }: SpecChange): string[] {
@@ -56,7 +61,9 @@ function details({ before, after }: SpecChange): string[] {
   const old = new Map(before === null ? [] : flat(before));
   const fresh = new Map(flat(before === null ? withoutDefaults(after) : after));
   // Parts that are new as a whole are shown without their defaults.
-  const written = new Set([before, after].flatMap((spec) => (spec === null ? [] : flat(withoutDefaults(spec)))).map(([key]) => key));
+  const written = new Set(
+    [before, after].flatMap((spec) => (spec === null ? [] : flat(withoutDefaults(spec)))).map(([key]) => key),
+  );
   return [...new Set([...written, ...fresh.keys()])]
     .filter((key) => key !== 'name' && key !== 'kind' && (written.has(key) || old.has(key)))
     .flatMap((key) => keyDiff(key, old.get(key), fresh.get(key)));
@@ -68,7 +75,9 @@ function headline({ kind, name, action, version, restarts }: SpecChange): string
   if (action === 'delete') return removed(`${subject}: delete`);
   if (action === 'none') return paint('dim', printable(`  ${subject}: unchanged`));
   if (action === 'scale') return changed(`${subject}: scale`);
-  return changed(`${subject}: update to version ${version}${restarts ? ', which replaces its instances' : ''}`);
+  return changed(
+    `${subject}: update to version ${version}${restarts ? ', which replaces its instances' : ''}`,
+  );
 }
 
 export function describeChanges(changes: readonly SpecChange[]): string {

@@ -10,7 +10,12 @@ export interface Workload {
 }
 
 /** Empty if there is none of that name. Unless the kind was asked for, also if the cluster or the caller has no such things. */
-export async function explainWorkload(operator: Operator, kind: Spec['kind'], id: string, wasAsked: boolean): Promise<Workload[]> {
+export async function explainWorkload(
+  operator: Operator,
+  kind: Spec['kind'],
+  id: string,
+  wasAsked: boolean,
+): Promise<Workload[]> {
   try {
     return [{ kind, id, waiting: await operator.services.explain(kind, id) }];
   } catch (error) {
@@ -22,6 +27,9 @@ export async function explainWorkload(operator: Operator, kind: Spec['kind'], id
 
 export function describeWaiting({ kind, id, waiting }: Workload): string {
   const subject = printable(`${kind} ${id}`);
-  if (waiting.length === 0) return `${subject} waits for nothing; \`tepui ${kind}s show ${printable(id)}\` shows its state\n`;
-  return `${subject}:\n${waitingLines(waiting, Date.now()).map((line) => `  ${line}\n`).join('')}`;
+  if (waiting.length === 0)
+    return `${subject} waits for nothing; \`tepui ${kind}s show ${printable(id)}\` shows its state\n`;
+  return `${subject}:\n${waitingLines(waiting, Date.now())
+    .map((line) => `  ${line}\n`)
+    .join('')}`;
 }

@@ -8,7 +8,14 @@ import { printable } from '../table.js';
 import { progressOf, type Awaited, type Progress } from './progress.js';
 
 /** A deployment outlasts a failover, and so does its display. */
-const OUTAGES: ReadonlySet<ErrorCode> = new Set(['UNREACHABLE', 'NO_LEADER', 'NOT_LEADER', 'DEADLINE', 'OUTCOME_UNKNOWN', 'OVERLOADED']);
+const OUTAGES: ReadonlySet<ErrorCode> = new Set([
+  'UNREACHABLE',
+  'NO_LEADER',
+  'NOT_LEADER',
+  'DEADLINE',
+  'OUTCOME_UNKNOWN',
+  'OVERLOADED',
+]);
 const MAX_FAILED_REQUESTS = 12;
 const RETRY_MS = 500;
 const BAR_COLUMNS = 20;
@@ -50,10 +57,15 @@ async function terminalDisplay({ io }: Context): Promise<Display> {
   };
 }
 
-async function untilOver(operator: Operator, awaited: readonly Awaited[], display: Display, signal: AbortSignal): Promise<Progress[]> {
+async function untilOver(
+  operator: Operator,
+  awaited: readonly Awaited[],
+  display: Display,
+  signal: AbortSignal,
+): Promise<Progress[]> {
   const prefix = awaited.length === 1 ? awaited[0]!.name : '';
   let all: Progress[] = [];
-  for (let afterIndex = 0, failures = 0; !signal.aborted; ) {
+  for (let afterIndex = 0, failures = 0; !signal.aborted;) {
     try {
       const { index, items } = await operator.services.list({ prefix, afterIndex });
       [afterIndex, failures] = [index, 0];
@@ -63,7 +75,8 @@ async function untilOver(operator: Operator, awaited: readonly Awaited[], displa
       if (all.every(({ outcome }) => outcome !== 'pending')) break;
     } catch (error) {
       if (signal.aborted) break;
-      if (!(error instanceof TepuiError && OUTAGES.has(error.code)) || ++failures >= MAX_FAILED_REQUESTS) throw error;
+      if (!(error instanceof TepuiError && OUTAGES.has(error.code)) || ++failures >= MAX_FAILED_REQUESTS)
+        throw error;
       await delay(RETRY_MS);
     }
   }
@@ -71,10 +84,15 @@ async function untilOver(operator: Operator, awaited: readonly Awaited[], displa
 }
 
 /** Resolves with the exit code: 1 if a deployment failed or was rolled back. */
-export async function follow(context: Context, operator: Operator, awaited: readonly Awaited[]): Promise<number> {
+export async function follow(
+  context: Context,
+  operator: Operator,
+  awaited: readonly Awaited[],
+): Promise<number> {
   if (awaited.length === 0) return EXIT.done;
   const { io } = context;
-  const display = io.terminals?.out === true && !context.json ? await terminalDisplay(context) : plainDisplay(context);
+  const display =
+    io.terminals?.out === true && !context.json ? await terminalDisplay(context) : plainDisplay(context);
   const interruption = new AbortController();
   const release = io.onInterrupt(() => {
     interruption.abort();
@@ -85,8 +103,12 @@ export async function follow(context: Context, operator: Operator, awaited: read
     display.close();
   });
   if (interruption.signal.aborted) {
-    io.err('tepui: the deployment goes on; `tepui rollout status NAME` follows it, and `tepui rollout undo NAME` reverts it\n');
+    io.err(
+      'tepui: the deployment goes on; `tepui rollout status NAME` follows it, and `tepui rollout undo NAME` reverts it\n',
+    );
     return EXIT.interrupted;
   }
-  return all.some(({ outcome }) => outcome === 'failed' || outcome === 'rolled-back') ? EXIT.endedBadly : EXIT.done;
+  return all.some(({ outcome }) => outcome === 'failed' || outcome === 'rolled-back')
+    ? EXIT.endedBadly
+    : EXIT.done;
 }

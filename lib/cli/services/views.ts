@@ -16,13 +16,24 @@ const SERVICE: readonly Column[] = [
 function noteOf({ deployment, waiting }: Service): string {
   if (deployment?.state === 'awaiting-promotion') return 'awaits promotion';
   if (deployment?.state === 'failed') return deployment.message;
-  return waiting[0]?.reason ?? (deployment?.rollbackOf ? `version ${deployment.rollbackOf} was rolled back` : '');
+  return (
+    waiting[0]?.reason ?? (deployment?.rollbackOf ? `version ${deployment.rollbackOf} was rolled back` : '')
+  );
 }
 
 export function servicesTable(services: readonly Service[], nowMs: number): string {
   const rows = services.map((one) => {
     const { name, state, ready, desired, updated, version, role, createdMs } = one;
-    return [name, state, `${ready}/${desired}`, count(updated), String(version), role, age(nowMs - createdMs), noteOf(one)];
+    return [
+      name,
+      state,
+      `${ready}/${desired}`,
+      count(updated),
+      String(version),
+      role,
+      age(nowMs - createdMs),
+      noteOf(one),
+    ];
   });
   return table(SERVICE, rows);
 }
@@ -47,7 +58,9 @@ export function waitingLines(waiting: readonly WaitingTasks[], nowMs: number): s
 
 function statusLines(service: Service, nowMs: number): string[] {
   const { name, state, ready, desired, version, role, deployment, lastFailure: failure } = service;
-  const lines = [`Service ${name} is ${state}: ${ready} of ${desired} ready, version ${version}, role ${role}`];
+  const lines = [
+    `Service ${name} is ${state}: ${ready} of ${desired} ready, version ${version}, role ${role}`,
+  ];
   if (deployment !== undefined) {
     const { strategy, message, rollbackOf, rollbackReason } = deployment;
     lines.push(`Deployment: ${strategy}, ${deployment.state}${message === '' ? '' : `: ${message}`}`);
@@ -61,16 +74,18 @@ function statusLines(service: Service, nowMs: number): string[] {
 }
 
 export function describeService(service: Service, nowMs: number): string {
-  const rows = service.instances.map(({ id, ordinal, state, ready, healthy, version, host, ports, launchedMs }) => [
-    id,
-    ordinal === undefined ? '' : String(ordinal),
-    healthy === false ? 'unhealthy' : state,
-    ready ? 'yes' : 'no',
-    String(version),
-    host,
-    ports.map(({ name, port }) => `${name}=${port}`).join(' '),
-    age(nowMs - launchedMs),
-  ]);
+  const rows = service.instances.map(
+    ({ id, ordinal, state, ready, healthy, version, host, ports, launchedMs }) => [
+      id,
+      ordinal === undefined ? '' : String(ordinal),
+      healthy === false ? 'unhealthy' : state,
+      ready ? 'yes' : 'no',
+      String(version),
+      host,
+      ports.map(({ name, port }) => `${name}=${port}`).join(' '),
+      age(nowMs - launchedMs),
+    ],
+  );
   return `${statusLines(service, nowMs).join('\n')}\n${rows.length === 0 ? '' : `\n${table(INSTANCE, rows)}`}`;
 }
 

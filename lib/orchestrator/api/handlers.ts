@@ -134,9 +134,12 @@ export function commitWrites(
         ? world.agents()
         : machine.agents.list().flatMap(({ agentId }) => agentFacts(machine, agentId) ?? []);
     const nowMs = clock.wallMs();
- const changeId = randomUUID();
- const stamped = (key: string, value: object): object => !key.includes('#') && 'updatedMs' in value && value.updatedMs === nowMs ? { ...value, changeId } : value;
- return writesOf({ world, agents, access, nowMs }).map(({ key, value }) => ({
+    const changeId = randomUUID();
+    const stamped = (key: string, value: object): object =>
+      !key.includes('#') && 'updatedMs' in value && value.updatedMs === nowMs
+        ? { ...value, changeId }
+        : value;
+    return writesOf({ world, agents, access, nowMs }).map(({ key, value }) => ({
       namespace: NAMESPACE,
       key,
       expectedVersion: world.record(key)?.version ?? 0,

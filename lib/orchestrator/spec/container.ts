@@ -34,7 +34,10 @@ const uri = withShortForm(
 const file = z.strictObject({
   path: sandboxPath.describe("The file's path in the sandbox."),
   content: text.describe("The file's text, as a Liquid template."),
-  from: z.never({ error: 'must be the name of a file, which only `tepui apply` reads' }).optional().describe("In place of `content`: a file that `tepui apply` reads, relative to the spec's file."),
+  from: z
+    .never({ error: 'must be the name of a file, which only `tepui apply` reads' })
+    .optional()
+    .describe("In place of `content`: a file that `tepui apply` reads, relative to the spec's file."),
   template: z.boolean().default(true).describe('With `false`, the text is written as it is.'),
   executable: z.boolean().default(false).describe('Whether the file is made executable.'),
 });

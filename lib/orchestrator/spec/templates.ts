@@ -74,7 +74,10 @@ function rendered<T extends Templated>(one: T, shared: object): T {
         throw new Error(`it is longer than ${MAX_RENDERED_LENGTH} characters`);
       return { ...file, content, template: false };
     } catch (cause) {
-      throw new TepuiError('INVALID_ARGUMENT', `${file.path} cannot be rendered: ${causeOf(cause)}`, { cause, fields: { path: file.path } });
+      throw new TepuiError('INVALID_ARGUMENT', `${file.path} cannot be rendered: ${causeOf(cause)}`, {
+        cause,
+        fields: { path: file.path },
+      });
     }
   });
   return { ...one, files };

@@ -1,13 +1,27 @@
 // The reference page and the JSON Schema of services and jobs, both from their zod schemas.
-import { alternativeOf, childOf, definedKeys, isRecord, wordsIn, type Shape } from '../../../lib/documents/index.js';
+import {
+  alternativeOf,
+  childOf,
+  definedKeys,
+  isRecord,
+  wordsIn,
+  type Shape,
+} from '../../../lib/documents/index.js';
 import { shapeOfKind } from '../../../lib/orchestrator/spec/parse.js';
 import { code, prose, table } from './markdown.js';
 
-const UNITS: Readonly<Record<string, string>> = { seconds: 'duration', megabytes: 'size', share: 'share', cpus: 'number' };
+const UNITS: Readonly<Record<string, string>> = {
+  seconds: 'duration',
+  megabytes: 'size',
+  share: 'share',
+  cpus: 'number',
+};
 
 export function specReference(): string {
   const [service, job] = [shapeOfKind('service'), shapeOfKind('job')];
-  const shared = definedKeys(service).filter((key) => key !== 'kind' && key !== 'name' && definedKeys(job).includes(key));
+  const shared = definedKeys(service).filter(
+    (key) => key !== 'kind' && key !== 'name' && definedKeys(job).includes(key),
+  );
   const own = (shape: Shape): string[] => definedKeys(shape).filter((key) => !shared.includes(key));
   const section = (title: string, shape: Shape, keys: readonly string[]): string =>
     `## ${title}\n\n${table(['Key', 'Value', 'Default', 'Meaning'], rows(shape, keys, ''))}`;
@@ -23,7 +37,12 @@ function rows(section: Shape, keys: readonly string[], prefix: string): string[]
     const shape = childOf(section, key) ?? {};
     if (shape.description === undefined) throw new Error(`The spec key ${prefix}${key} has no .describe()`);
     const required = alternativeOf(section, 'object')?.required?.includes(key) === true && key !== 'content';
-    const row = [code(prefix + key), kindOf(shape), required ? 'required' : defaultOf(shape), prose(shape.description)];
+    const row = [
+      code(prefix + key),
+      kindOf(shape),
+      required ? 'required' : defaultOf(shape),
+      prose(shape.description),
+    ];
     // Its keys are those of the service's own container.
     if (key === 'sidecars') return [row];
     const item = childOf(shape, 0);
@@ -61,7 +80,8 @@ function asWritten(key: string, value: unknown): unknown {
   if (unit !== undefined) return either(shape, QUANTITY);
   if (key === 'from') return { description, type: 'string' };
   if (key === 'env') return either(shape, { type: 'array', items: { type: 'string', pattern: '=' } });
-  if (shape.type === 'array' && key !== 'sidecars' && !/^\d+$/.test(key)) return either(shape, { type: 'string' });
+  if (shape.type === 'array' && key !== 'sidecars' && !/^\d+$/.test(key))
+    return either(shape, { type: 'string' });
   if (shape.type === 'string' && shape.pattern === undefined && wordsIn(shape).length === 0)
     return { ...value, type: ['string', 'number', 'boolean'] };
   if (shape.properties?.['from'] !== undefined) return { ...value, required: ['path'] };
@@ -73,7 +93,11 @@ export function specJsonSchema(): string {
     const { $schema: _, ...shape } = JSON.parse(JSON.stringify(shapeOfKind(kind)), asWritten) as Shape;
     return { ...shape, patternProperties: { '^x-|^\\$schema$': {} } };
   });
-  const schema = { $schema: 'http://json-schema.org/draft-07/schema#', title: 'A service or job of Tepui', anyOf: kinds };
+  const schema = {
+    $schema: 'http://json-schema.org/draft-07/schema#',
+    title: 'A service or job of Tepui',
+    anyOf: kinds,
+  };
   // One line for each key, so that a change is a small diff and the file stays short.
   return `${JSON.stringify(schema).replaceAll(/(?="\w+":\{"description")/g, '\n')}\n`;
 }

@@ -7,7 +7,11 @@ import { Refusal, invalid, type Answer, type Entry, type MarathonRequest, type S
 import { labelSelector } from './selectors.js';
 import { appInfoOf, embedsOf, timestamp, versionOf, versionTimes } from './views.js';
 
-async function infosOf(request: MarathonRequest, entries: readonly Entry[], ...embeds: string[]): Promise<object[]> {
+async function infosOf(
+  request: MarathonRequest,
+  entries: readonly Entry[],
+  ...embeds: string[]
+): Promise<object[]> {
   const [wanted, times] = [embedsOf(request, ...embeds), await versionTimes(request, entries)];
   return entries.map((one) => appInfoOf(one, wanted, times));
 }
@@ -15,7 +19,8 @@ async function infosOf(request: MarathonRequest, entries: readonly Entry[], ...e
 export async function listApps(request: MarathonRequest): Promise<Answer> {
   const { query } = request;
   const contains = (text: unknown, parameter: string): boolean =>
-    !query.has(parameter) || (typeof text === 'string' && text.toLowerCase().includes(query.get(parameter)!.toLowerCase()));
+    !query.has(parameter) ||
+    (typeof text === 'string' && text.toLowerCase().includes(query.get(parameter)!.toLowerCase()));
   const hasLabels = labelSelector(query.get('label') ?? '');
   const apps = (await request.all('App')).filter(
     ({ name, spec }) => contains(`/${name}`, 'id') && contains(spec.command, 'cmd') && hasLabels(spec.labels),
@@ -36,7 +41,8 @@ export async function showApp(request: MarathonRequest, name: string): Promise<A
 export async function createApp(request: MarathonRequest): Promise<Answer> {
   const spec = valid(fromApp(request.object()));
   const known = await request.all();
-  if (known.some(({ name }) => name === spec.name)) throw new Refusal(409, `An app with id [/${spec.name}] already exists.`);
+  if (known.some(({ name }) => name === spec.name))
+    throw new Refusal(409, `An app with id [/${spec.name}] already exists.`);
   const deployed = await commit(request, known, [spec]);
   const [app] = await infosOf(request, [await request.get(spec.name, 'App')], 'tasks');
   const answer = deploymentAnswer(deployed, 201, { ...app, deployments: [{ id: deployed.deploymentId }] });
@@ -46,31 +52,51 @@ export async function createApp(request: MarathonRequest): Promise<Answer> {
 /** The versions of a service by their times, newest first. Scaling gives the current one a later time too. */
 export async function versionsOf(request: MarathonRequest, entry: Entry): Promise<Map<string, ServiceSpec>> {
   const { versions } = await request.call('listVersions', { name: entry.name });
-  const earlier = versions.map(({ created_ms, spec_json }) => [timestamp(created_ms), JSON.parse(spec_json) as ServiceSpec] as const);
+  const earlier = versions.map(
+    ({ created_ms, spec_json }) => [timestamp(created_ms), JSON.parse(spec_json) as ServiceSpec] as const,
+  );
   return new Map([[versionOf(entry), entry.spec], ...earlier]);
 }
 
-export async function specAt(request: MarathonRequest, entry: Entry, sort: Sort, version: string): Promise<ServiceSpec> {
+export async function specAt(
+  request: MarathonRequest,
+  entry: Entry,
+  sort: Sort,
+  version: string,
+): Promise<ServiceSpec> {
   const ms = Date.parse(version);
   const spec = Number.isNaN(ms) ? undefined : (await versionsOf(request, entry)).get(timestamp(ms));
-  if (spec === undefined) throw new Refusal(404, `${sort} '/${entry.name}' does not exist in version ${version}`);
+  if (spec === undefined)
+    throw new Refusal(404, `${sort} '/${entry.name}' does not exist in version ${version}`);
   return spec;
 }
 
-async function updated(request: MarathonRequest, known: readonly Entry[], name: string, update: Record<string, unknown>, isPatch: boolean): Promise<ServiceSpec> {
+async function updated(
+  request: MarathonRequest,
+  known: readonly Entry[],
+  name: string,
+  update: Record<string, unknown>,
+  isPatch: boolean,
+): Promise<ServiceSpec> {
   const current = known.find((one) => one.name === name);
   const { id: _, version, ...rest } = update;
   const isRollback = typeof version === 'string' && Object.keys(rest).length === 0;
-  if (current === undefined && (isPatch || isRollback)) throw new Refusal(404, `App '/${name}' does not exist`);
+  if (current === undefined && (isPatch || isRollback))
+    throw new Refusal(404, `App '/${name}' does not exist`);
   if (current !== undefined && isRollback) return specAt(request, current, 'App', version);
-  return valid(updatedApp(current, { ...rest, id: `/${name}` }, isPatch || request.flag('partialUpdate', true)));
+  return valid(
+    updatedApp(current, { ...rest, id: `/${name}` }, isPatch || request.flag('partialUpdate', true)),
+  );
 }
 
 export function updateApp(isPatch: boolean) {
   return async (request: MarathonRequest, name: string): Promise<Answer> => {
     const known = await request.all();
     const spec = await updated(request, known, name, request.object(), isPatch);
-    return deploymentAnswer(await commit(request, known, [spec]), known.some((one) => one.name === name) ? 200 : 201);
+    return deploymentAnswer(
+      await commit(request, known, [spec]),
+      known.some((one) => one.name === name) ? 200 : 201,
+    );
   };
 }
 
@@ -81,7 +107,8 @@ export function updateApps(isPatch: boolean) {
     const known = await request.all();
     const specs: ServiceSpec[] = [];
     for (const [i, update] of updates.entries()) {
-      if (!isRecord(update) || typeof update['id'] !== 'string') throw invalid([{ path: [i, 'id'], text: 'is required' }]);
+      if (!isRecord(update) || typeof update['id'] !== 'string')
+        throw invalid([{ path: [i, 'id'], text: 'is required' }]);
       specs.push(await updated(request, known, resolveId(update['id'], ''), update, isPatch));
       // Checking an app takes a millisecond, and a master must not stall.
       await new Promise(setImmediate);
@@ -104,8 +131,14 @@ export async function listAppVersions(request: MarathonRequest, name: string): P
   return { body: { versions: [...(await versionsOf(request, await request.get(name, 'App'))).keys()] } };
 }
 
-export async function showAppVersion(request: MarathonRequest, name: string, version: string): Promise<Answer> {
+export async function showAppVersion(
+  request: MarathonRequest,
+  name: string,
+  version: string,
+): Promise<Answer> {
   const entry = await request.get(name, 'App');
   const spec = await specAt(request, entry, 'App', version);
-  return { body: { ...toApp(spec, spec.instances === 'per-agent' ? entry.desired : spec.instances), version } };
+  return {
+    body: { ...toApp(spec, spec.instances === 'per-agent' ? entry.desired : spec.instances), version },
+  };
 }

@@ -1,7 +1,13 @@
 /** Changes that are made in one commit, with Marathon's locks and answers. */
 import { randomUUID } from 'node:crypto';
 import { canonicalJson, type ServiceSpec } from '../../../orchestrator/spec/index.js';
-import { fromApp, withChanges, withGroupsExpanded, toApp, type Translated } from '../../../orchestrator/spec/marathon/index.js';
+import {
+  fromApp,
+  withChanges,
+  withGroupsExpanded,
+  toApp,
+  type Translated,
+} from '../../../orchestrator/spec/marathon/index.js';
 import { isRecord } from '../../../documents/index.js';
 import { Refusal, invalid, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';
 import { deploymentIdOf, isDeploying, timestamp, versionOf } from './views.js';
@@ -12,31 +18,49 @@ export function valid({ spec, problems }: Translated): ServiceSpec {
 }
 
 /** Fields that say the same in another way: whichever a request has replaces the others. */
-const ALTERNATIVES = [['cmd', 'args'], ['uris', 'fetch']] as const;
+const ALTERNATIVES = [
+  ['cmd', 'args'],
+  ['uris', 'fetch'],
+] as const;
 
 function overlaid(shown: Record<string, unknown>, update: Record<string, unknown>): Record<string, unknown> {
   const dropped: string[] = ALTERNATIVES.filter((keys) => keys.some((key) => key in update)).flat();
   const { container } = update;
   const docker = isRecord(container) ? container['docker'] : undefined;
-  const hasMappings = [container, docker].some((one) => isRecord(one) && Array.isArray(one['portMappings']) && one['portMappings'].length > 0);
+  const hasMappings = [container, docker].some(
+    (one) => isRecord(one) && Array.isArray(one['portMappings']) && one['portMappings'].length > 0,
+  );
   if (isRecord(docker) && 'network' in docker) dropped.push('networks');
   if ('ports' in update || hasMappings) dropped.push('portDefinitions');
-  return { ...Object.fromEntries(Object.entries(shown).filter(([key]) => !dropped.includes(key))), ...update };
+  return {
+    ...Object.fromEntries(Object.entries(shown).filter(([key]) => !dropped.includes(key))),
+    ...update,
+  };
 }
 
 /** The spec after an app's JSON was sent for it. With `partial`, fields that are left out keep their values. */
-export function updatedApp(current: Entry | undefined, update: Record<string, unknown>, partial: boolean, group = ''): Translated {
+export function updatedApp(
+  current: Entry | undefined,
+  update: Record<string, unknown>,
+  partial: boolean,
+  group = '',
+): Translated {
   if (current === undefined) return fromApp(update, group);
   if (sortOf(current) === 'Pod') throw new Refusal(409, `'/${current.name}' is a pod: use /v2/pods`);
   const shown = toApp(current.spec, current.desired);
-  return withChanges(current.spec, fromApp(shown), fromApp(partial ? overlaid(shown, update) : update, group));
+  return withChanges(
+    current.spec,
+    fromApp(shown),
+    fromApp(partial ? overlaid(shown, update) : update, group),
+  );
 }
 
 /** As in Marathon, a service that is being deployed is changed only with `force=true`. */
 export function checkUnlocked(request: MarathonRequest, entries: readonly Entry[]): void {
   const ids = [...new Set(entries.filter(isDeploying).map(deploymentIdOf))];
   if (ids.length === 0 || request.flag('force')) return;
-  const message = "App is locked by one or more deployments. Override with the option '?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.";
+  const message =
+    "App is locked by one or more deployments. Override with the option '?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.";
   throw new Refusal(409, message, { deployments: ids.map((id) => ({ id })) });
 }
 
@@ -47,7 +71,10 @@ export interface Deployed {
 
 /** The deployment that a change of `name` has just begun. Without one, the id is that of a deployment that is over. */
 export async function deployedFor(request: MarathonRequest, name: string | undefined): Promise<Deployed> {
-  const found = name === undefined ? undefined : (await request.list({ prefix: name })).entries.find((one) => one.name === name);
+  const found =
+    name === undefined
+      ? undefined
+      : (await request.list({ prefix: name })).entries.find((one) => one.name === name);
   if (found === undefined) return { deploymentId: randomUUID(), version: timestamp(Date.now()) };
   return { deploymentId: deploymentIdOf(found), version: versionOf(found) };
 }
@@ -57,7 +84,11 @@ export function deploymentAnswer(deployed: Deployed, status = 200, body: unknown
 }
 
 /** Writes `specs` and deletes `removed`, unless one of them has changed since `known` was listed. */
-export function applyRequestOf(known: readonly Entry[], specs: readonly ServiceSpec[], removed: readonly Entry[]) {
+export function applyRequestOf(
+  known: readonly Entry[],
+  specs: readonly ServiceSpec[],
+  removed: readonly Entry[],
+) {
   const before = new Map(known.map((one) => [one.name, one]));
   const names = [...known.filter((one) => !removed.includes(one)), ...specs].map(({ name }) => name);
   const changed = specs
@@ -67,12 +98,21 @@ export function applyRequestOf(known: readonly Entry[], specs: readonly ServiceS
   const managers = new Set(changed.map(({ name }) => before.get(name)?.manager ?? 'marathon'));
   return {
     manager: managers.size === 1 ? [...managers][0] : 'marathon',
-    specs: changed.map((spec) => ({ name: spec.name, json: JSON.stringify(spec), expected_version: before.get(spec.name)?.version ?? 0 })),
+    specs: changed.map((spec) => ({
+      name: spec.name,
+      json: JSON.stringify(spec),
+      expected_version: before.get(spec.name)?.version ?? 0,
+    })),
     remove: removed.map(({ name }) => ({ kind: 'service', name })),
   };
 }
 
-export async function commit(request: MarathonRequest, known: readonly Entry[], specs: readonly ServiceSpec[], removed: readonly Entry[] = []): Promise<Deployed> {
+export async function commit(
+  request: MarathonRequest,
+  known: readonly Entry[],
+  specs: readonly ServiceSpec[],
+  removed: readonly Entry[] = [],
+): Promise<Deployed> {
   const change = applyRequestOf(known, specs, removed);
   const written = new Set(change.specs.map(({ name }) => name));
   checkUnlocked(request, [...known.filter(({ name }) => written.has(name)), ...removed]);

@@ -16,7 +16,8 @@ async function specBefore(request: MarathonRequest, entry: Entry): Promise<Servi
   const before = versions.find(({ stable }) => stable) ?? versions.find((one) => one.version < version);
   if (before === undefined) return null;
   // Scaling has no version to return to, so it stops at the instances that are ready.
-  if (before.version === version) return typeof spec.instances === 'number' ? { ...spec, instances: ready } : spec;
+  if (before.version === version)
+    return typeof spec.instances === 'number' ? { ...spec, instances: ready } : spec;
   return JSON.parse(before.spec_json) as ServiceSpec;
 }
 
@@ -26,18 +27,31 @@ export async function cancelDeployment(request: MarathonRequest, id: string): Pr
   const members = deploymentsOf(entries).get(id)?.filter(isLive);
   if (members === undefined) throw new Refusal(404, `DeploymentPlan ${id} does not exist`);
   if (request.flag('force'))
-    throw new Refusal(400, 'force is not supported: a deployment cannot be left half done. Roll it back, or send the next change with force=true');
+    throw new Refusal(
+      400,
+      'force is not supported: a deployment cannot be left half done. Roll it back, or send the next change with force=true',
+    );
   if (members.length === 0) throw new Refusal(409, 'A deletion cannot be rolled back: create the app again');
   const before = await Promise.all(members.map((one) => specBefore(request, one)));
   request.query.set('force', 'true');
   const created = members.filter((_, i) => before[i] === null);
-  return deploymentAnswer(await commit(request, entries.filter(isLive), before.filter((spec) => spec !== null), created));
+  return deploymentAnswer(
+    await commit(
+      request,
+      entries.filter(isLive),
+      before.filter((spec) => spec !== null),
+      created,
+    ),
+  );
 }
 
 export async function listQueue(request: MarathonRequest): Promise<Answer> {
   const queue = (await request.all()).flatMap((entry) => {
     const { waiting, backoff_until_ms, role, desired, instances } = entry;
-    const missing = desired - instances.filter(({ current, state }) => current && (state === 'starting' || state === 'running')).length;
+    const missing =
+      desired -
+      instances.filter(({ current, state }) => current && (state === 'starting' || state === 'running'))
+        .length;
     if (missing <= 0) return [];
     const timeLeftSeconds = Math.max(0, Math.ceil((backoff_until_ms - Date.now()) / 1000));
     const reasons = waiting.map(({ reason, count }) => ({ reason, declined: count, processed: count }));
@@ -48,7 +62,11 @@ export async function listQueue(request: MarathonRequest): Promise<Answer> {
         role,
         delay: { timeLeftSeconds, overdue: timeLeftSeconds === 0 },
         since: timestamp(waiting[0]?.since_ms || entry.updated_ms),
-        processedOffersSummary: { processedOffersCount: 0, unusedOffersCount: 0, rejectSummaryLastOffers: reasons },
+        processedOffersSummary: {
+          processedOffersCount: 0,
+          unusedOffersCount: 0,
+          rejectSummaryLastOffers: reasons,
+        },
       },
     ];
   });
@@ -59,6 +77,7 @@ export async function listQueue(request: MarathonRequest): Promise<Answer> {
 export async function resetDelay(request: MarathonRequest, name: string): Promise<Answer> {
   const entry = await request.find(name);
   if (entry === undefined) throw new Refusal(404, `Application /${name} not found in tasks queue.`);
-  if (entry.backoff_until_ms > Date.now()) await request.call('undoService', { name, version: entry.version });
+  if (entry.backoff_until_ms > Date.now())
+    await request.call('undoService', { name, version: entry.version });
   return { status: 204 };
 }

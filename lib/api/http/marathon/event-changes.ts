@@ -1,26 +1,73 @@
 /** Marathon's events, derived from two listings of the services. */
 import type { api } from '../../../wire/index.js';
 import { sortOf, type Entry } from './request.js';
-import { actionOf, definitionOf, deploymentsOf, ipAddressesOf, planOf, taskStateOf, versionOf } from './views.js';
+import {
+  actionOf,
+  definitionOf,
+  deploymentsOf,
+  ipAddressesOf,
+  planOf,
+  taskStateOf,
+  versionOf,
+} from './views.js';
 
 export type MarathonEvent = { readonly eventType: string } & Readonly<Record<string, unknown>>;
 
-function statusEvents(entry: Entry, instance: api.InstanceStatus, taskStatus: string, message: string): MarathonEvent[] {
+function statusEvents(
+  entry: Entry,
+  instance: api.InstanceStatus,
+  taskStatus: string,
+  message: string,
+): MarathonEvent[] {
   const { id, host, agent_id, task_ids } = instance;
   const [appId, version] = [`/${entry.name}`, versionOf(entry)];
   const condition = taskStatus.charAt(5) + taskStatus.slice(6).toLowerCase();
-  const place = { slaveId: agent_id, host, ports: instance.ports.map(({ port }) => port), ipAddresses: ipAddressesOf(instance) };
+  const place = {
+    slaveId: agent_id,
+    host,
+    ports: instance.ports.map(({ port }) => port),
+    ipAddresses: ipAddressesOf(instance),
+  };
   return [
-    ...task_ids.map((taskId) => ({ eventType: 'status_update_event', appId, taskId, taskStatus, message, version, ...place })),
-    { eventType: 'instance_changed_event', instanceId: id, condition, runSpecId: appId, runSpecVersion: version, agentId: agent_id, host },
+    ...task_ids.map((taskId) => ({
+      eventType: 'status_update_event',
+      appId,
+      taskId,
+      taskStatus,
+      message,
+      version,
+      ...place,
+    })),
+    {
+      eventType: 'instance_changed_event',
+      instanceId: id,
+      condition,
+      runSpecId: appId,
+      runSpecVersion: version,
+      agentId: agent_id,
+      host,
+    },
   ];
 }
 
 function healthEvents(entry: Entry, { id, healthy }: api.InstanceStatus): MarathonEvent[] {
   const [appId, version] = [`/${entry.name}`, versionOf(entry)];
   return [
-    { eventType: 'health_status_changed_event', appId, instanceId: id, taskId: id, version, alive: healthy ?? true },
-    { eventType: 'instance_health_changed_event', runSpecId: appId, instanceId: id, runSpecVersion: version, healthy: healthy ?? true },
+    {
+      eventType: 'health_status_changed_event',
+      appId,
+      instanceId: id,
+      taskId: id,
+      version,
+      alive: healthy ?? true,
+    },
+    {
+      eventType: 'instance_health_changed_event',
+      runSpecId: appId,
+      instanceId: id,
+      runSpecVersion: version,
+      healthy: healthy ?? true,
+    },
   ];
 }
 
@@ -35,11 +82,15 @@ function instanceEvents(before: Entry | undefined, after: Entry | undefined): Ma
     const hasChanged = old === undefined || taskStateOf(old) !== state || old.ready !== instance.ready;
     return [
       ...(hasChanged ? statusEvents(entry, instance, state, instance.message) : []),
-      ...(instance.healthy !== undefined && instance.healthy !== old?.healthy ? healthEvents(entry, instance) : []),
+      ...(instance.healthy !== undefined && instance.healthy !== old?.healthy
+        ? healthEvents(entry, instance)
+        : []),
     ];
   });
   for (const instance of gone.values()) {
-    const failure = instance.task_ids.includes(entry.last_failure?.task_id ?? '') ? entry.last_failure : undefined;
+    const failure = instance.task_ids.includes(entry.last_failure?.task_id ?? '')
+      ? entry.last_failure
+      : undefined;
     events.push(...statusEvents(entry, instance, failure?.state ?? 'TASK_KILLED', failure?.message ?? ''));
   }
   return events;
@@ -53,7 +104,14 @@ function definitionEvents(before: Entry | undefined, after: Entry | undefined): 
     return [{ eventType: `pod_${what}_event`, clientIp: '', uri: `/v2/pods/${entry.name}` }];
   }
   if (after === undefined) return [{ eventType: 'app_terminated_event', appId: `/${entry.name}` }];
-  return [{ eventType: 'api_post_event', clientIp: '', uri: `/v2/apps/${entry.name}`, appDefinition: definitionOf(after) }];
+  return [
+    {
+      eventType: 'api_post_event',
+      clientIp: '',
+      uri: `/v2/apps/${entry.name}`,
+      appDefinition: definitionOf(after),
+    },
+  ];
 }
 
 function stepOf(members: readonly Entry[]): object {
@@ -61,9 +119,16 @@ function stepOf(members: readonly Entry[]): object {
 }
 
 /** A deployment may begin and end between two listings. */
-function deploymentEvents(before: readonly Entry[], after: readonly Entry[]): [begun: MarathonEvent[], ended: MarathonEvent[]] {
+function deploymentEvents(
+  before: readonly Entry[],
+  after: readonly Entry[],
+): [begun: MarathonEvent[], ended: MarathonEvent[]] {
   const known = new Set(before.map(({ change_id }) => change_id));
-  const fresh = deploymentsOf(after.filter(({ change_id }) => !known.has(change_id)).map((one) => ({ ...one, state: one.state === 'deleting' ? one.state : 'deploying' })));
+  const fresh = deploymentsOf(
+    after
+      .filter(({ change_id }) => !known.has(change_id))
+      .map((one) => ({ ...one, state: one.state === 'deleting' ? one.state : 'deploying' })),
+  );
   const [active, now] = [deploymentsOf(after), new Map(after.map((one) => [one.name, one]))];
   const ended = [...deploymentsOf(before), ...fresh].flatMap(([id, members]): MarathonEvent[] => {
     if (active.has(id)) return [];
@@ -76,17 +141,28 @@ function deploymentEvents(before: readonly Entry[], after: readonly Entry[]): [b
       { eventType: succeeded ? 'deployment_success' : 'deployment_failed', id, plan: planOf(members) },
     ];
   });
-  return [[...fresh.values()].map((members) => ({ eventType: 'deployment_info', ...stepOf(members) })), ended];
+  return [
+    [...fresh.values()].map((members) => ({ eventType: 'deployment_info', ...stepOf(members) })),
+    ended,
+  ];
 }
 
 export function eventsBetween(before: readonly Entry[], after: readonly Entry[]): MarathonEvent[] {
-  const [old, now] = [new Map(before.map((one) => [one.name, one])), new Map(after.map((one) => [one.name, one]))];
-  const pairs = [...new Set([...old.keys(), ...now.keys()])].map((name) => [old.get(name), now.get(name)] as const);
+  const [old, now] = [
+    new Map(before.map((one) => [one.name, one])),
+    new Map(after.map((one) => [one.name, one])),
+  ];
+  const pairs = [...new Set([...old.keys(), ...now.keys()])].map(
+    (name) => [old.get(name), now.get(name)] as const,
+  );
   const [begun, ended] = deploymentEvents(before, after);
   return [
     ...pairs.flatMap(([a, b]) => (b === undefined ? [] : definitionEvents(a, b))),
     ...begun,
-    ...pairs.flatMap(([a, b]) => [...instanceEvents(a, b), ...(b === undefined ? definitionEvents(a, b) : [])]),
+    ...pairs.flatMap(([a, b]) => [
+      ...instanceEvents(a, b),
+      ...(b === undefined ? definitionEvents(a, b) : []),
+    ]),
     ...ended,
   ];
 }

@@ -28,10 +28,13 @@ export async function serveEvents(request: MarathonRequest, exchange: Exchange):
     const frames = events
       .filter(({ eventType }) => wanted.length === 0 || wanted.includes(eventType))
       .map((event) => `event: ${event.eventType}\ndata: ${JSON.stringify({ ...event, timestamp })}\n\n`);
-    if (!stream.write(Buffer.from(frames.join('') || '\n')) && state.open) await new Promise<void>((resolve) => (state.resume = resolve));
+    if (!stream.write(Buffer.from(frames.join('') || '\n')) && state.open)
+      await new Promise<void>((resolve) => (state.resume = resolve));
   };
   stream.open({ 'content-type': 'text/event-stream' }, STUCK_MS);
-  await send([{ eventType: 'event_stream_attached', remoteAddress: exchange.caller.peer.replace(/:\d+$/, '') }]);
+  await send([
+    { eventType: 'event_stream_attached', remoteAddress: exchange.caller.peer.replace(/:\d+$/, '') },
+  ]);
   while (state.open) {
     try {
       const next = await request.list({ after_index: last.index, wait_ms: HEARTBEAT_MS });

@@ -1,7 +1,13 @@
 // /v2/groups. A group is the common prefix of its services' names, and exists as long as they do.
 import { isRecord } from '../../../documents/index.js';
 import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
-import { fromApp, fromGroup, isInGroup, resolveId, type GroupContent } from '../../../orchestrator/spec/marathon/index.js';
+import {
+  fromApp,
+  fromGroup,
+  isInGroup,
+  resolveId,
+  type GroupContent,
+} from '../../../orchestrator/spec/marathon/index.js';
 import { applyRequestOf, commit, deploymentAnswer, updatedApp } from './changes.js';
 import { podStatusOf } from './pod-views.js';
 import { Refusal, invalid, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';
@@ -25,16 +31,23 @@ export async function showGroup(request: MarathonRequest, name: string): Promise
   const all = membersOf(await request.all(), name);
   const [embeds, times] = [embedsOf(request), await versionTimes(request, all)];
   const asked = request.query.getAll('embed');
-  const shows = (part: string): boolean => asked.length === 0 || asked.some((one) => one.includes(`group.${part}`));
+  const shows = (part: string): boolean =>
+    asked.length === 0 || asked.some((one) => one.includes(`group.${part}`));
   const groupOf = (group: string, members: readonly Entry[]): object => {
     const own = members.filter((one) => parentOf(one.name) === group);
     const depth = group === '' ? 1 : group.split('/').length + 1;
-    const inner = new Set(members.filter((one) => parentOf(one.name) !== group).map((one) => one.name.split('/', depth).join('/')));
+    const inner = new Set(
+      members
+        .filter((one) => parentOf(one.name) !== group)
+        .map((one) => one.name.split('/', depth).join('/')),
+    );
     return {
       id: `/${group}`,
       version: versionOfAll(members),
       dependencies: [],
-      apps: shows('apps') ? own.filter((one) => sortOf(one) === 'App').map((one) => appInfoOf(one, embeds, times)) : undefined,
+      apps: shows('apps')
+        ? own.filter((one) => sortOf(one) === 'App').map((one) => appInfoOf(one, embeds, times))
+        : undefined,
       pods: shows('pods') ? own.filter((one) => sortOf(one) === 'Pod').map(podStatusOf) : undefined,
       groups: shows('groups') ? [...inner].map((one) => groupOf(one, membersOf(members, one))) : undefined,
     };
@@ -47,7 +60,11 @@ export async function listGroupVersions(request: MarathonRequest, name: string):
 }
 
 /** The group that a request is about, and its JSON with an absolute id. */
-function targetOf(request: MarathonRequest, path: string, isCreation: boolean): [string, Record<string, unknown>] {
+function targetOf(
+  request: MarathonRequest,
+  path: string,
+  isCreation: boolean,
+): [string, Record<string, unknown>] {
   const { id = '.', ...rest } = request.object();
   if (typeof id !== 'string') throw invalid([{ path: ['id'], text: 'must be text' }]);
   const name = isCreation || path === '' ? resolveId(id, path) : path;
@@ -58,7 +75,12 @@ function contentOf(json: unknown, known: readonly Entry[]): GroupContent {
   const content = fromGroup(json, '', (app, group) => {
     if (!isRecord(app) || typeof app['id'] !== 'string') return fromApp(app, group);
     const name = resolveId(app['id'], group);
-    return updatedApp(known.find((one) => one.name === name), app, false, group);
+    return updatedApp(
+      known.find((one) => one.name === name),
+      app,
+      false,
+      group,
+    );
   });
   if (content.problems.length > 0) throw invalid(content.problems);
   return content;
@@ -67,7 +89,8 @@ function contentOf(json: unknown, known: readonly Entry[]): GroupContent {
 export async function createGroup(request: MarathonRequest, path: string): Promise<Answer> {
   const [name, json] = targetOf(request, path, true);
   const known = await request.all();
-  if (known.some((one) => isInGroup(one.name, name))) throw new Refusal(409, `Group /${name} is already created. Use PUT to change this group.`);
+  if (known.some((one) => isInGroup(one.name, name)))
+    throw new Refusal(409, `Group /${name} is already created. Use PUT to change this group.`);
   const specs = contentOf(json, known).apps.map(({ spec }) => spec);
   return deploymentAnswer(await commit(request, known, specs), 201);
 }
@@ -83,20 +106,29 @@ function leftOut(known: readonly Entry[], { apps, groups }: GroupContent): Entry
 }
 
 function scaled(members: readonly Entry[], factor: unknown): ServiceSpec[] {
-  if (typeof factor !== 'number' || factor < 0) throw invalid([{ path: ['scaleBy'], text: 'must be a number, at least 0' }]);
-  return members.flatMap(({ spec }) => (spec.instances === 'per-agent' ? [] : [{ ...spec, instances: Math.ceil(spec.instances * factor) }]));
+  if (typeof factor !== 'number' || factor < 0)
+    throw invalid([{ path: ['scaleBy'], text: 'must be a number, at least 0' }]);
+  return members.flatMap(({ spec }) =>
+    spec.instances === 'per-agent' ? [] : [{ ...spec, instances: Math.ceil(spec.instances * factor) }],
+  );
 }
 
 export async function updateGroup(request: MarathonRequest, path: string): Promise<Answer> {
   const [name, { scaleBy, ...json }] = targetOf(request, path, false);
   const known = await request.all();
   const others = Object.keys(json).filter((key) => key !== 'id');
-  if (scaleBy !== undefined && others.length > 0) throw invalid([{ path: ['scaleBy'], text: `does not go with ${others.join(', ')}` }]);
-  if (others.join() === 'version') throw invalid([{ path: ['version'], text: 'is not supported for groups: return each app to its version' }]);
+  if (scaleBy !== undefined && others.length > 0)
+    throw invalid([{ path: ['scaleBy'], text: `does not go with ${others.join(', ')}` }]);
+  if (others.join() === 'version')
+    throw invalid([
+      { path: ['version'], text: 'is not supported for groups: return each app to its version' },
+    ]);
   const content = contentOf(json, known);
-  const specs = scaleBy === undefined ? content.apps.map(({ spec }) => spec) : scaled(membersOf(known, name), scaleBy);
+  const specs =
+    scaleBy === undefined ? content.apps.map(({ spec }) => spec) : scaled(membersOf(known, name), scaleBy);
   const removed = leftOut(known, content);
-  if (request.flag('dryRun')) return { body: { steps: [{ actions: await plannedActions(request, known, specs, removed) }] } };
+  if (request.flag('dryRun'))
+    return { body: { steps: [{ actions: await plannedActions(request, known, specs, removed) }] } };
   return deploymentAnswer(await commit(request, known, specs, removed));
 }
 
@@ -107,9 +139,19 @@ const ACTIONS: Readonly<Record<string, string>> = {
   delete: 'StopApplication',
 };
 
-async function plannedActions(request: MarathonRequest, known: readonly Entry[], specs: readonly ServiceSpec[], removed: readonly Entry[]): Promise<object[]> {
-  const { changes } = await request.call('apply', { ...applyRequestOf(known, specs, removed), dry_run: true });
-  return changes.filter(({ action }) => action !== 'none').map(({ action, name }) => ({ action: ACTIONS[action], app: `/${name}` }));
+async function plannedActions(
+  request: MarathonRequest,
+  known: readonly Entry[],
+  specs: readonly ServiceSpec[],
+  removed: readonly Entry[],
+): Promise<object[]> {
+  const { changes } = await request.call('apply', {
+    ...applyRequestOf(known, specs, removed),
+    dry_run: true,
+  });
+  return changes
+    .filter(({ action }) => action !== 'none')
+    .map(({ action, name }) => ({ action: ACTIONS[action], app: `/${name}` }));
 }
 
 export async function deleteGroup(request: MarathonRequest, name: string): Promise<Answer> {

@@ -25,17 +25,20 @@ export async function showPodStatus(request: MarathonRequest, name: string): Pro
 export async function createPod(request: MarathonRequest): Promise<Answer> {
   const spec = valid(fromPod(request.object()));
   const known = await request.all();
-  if (known.some(({ name }) => name === spec.name)) throw new Refusal(409, `A pod or app with id [/${spec.name}] already exists.`);
+  if (known.some(({ name }) => name === spec.name))
+    throw new Refusal(409, `A pod or app with id [/${spec.name}] already exists.`);
   const deployed = await commit(request, known, [spec]);
   return deploymentAnswer(deployed, 201, podOf(await request.get(spec.name, 'Pod')));
 }
 
 export async function updatePod(request: MarathonRequest, name: string): Promise<Answer> {
   const sent = fromPod({ id: `/${name}`, ...request.object() });
-  if (valid(sent).name !== name) throw new Refusal(400, `'/${name}' does not match the id of the definition, '/${sent.spec?.name}'`);
+  if (valid(sent).name !== name)
+    throw new Refusal(400, `'/${name}' does not match the id of the definition, '/${sent.spec?.name}'`);
   const known = await request.all();
   const current = known.find((one) => one.name === name);
-  if (current !== undefined && sortOf(current) === 'App') throw new Refusal(409, `'/${name}' is an app: use /v2/apps`);
+  if (current !== undefined && sortOf(current) === 'App')
+    throw new Refusal(409, `'/${name}' is an app: use /v2/apps`);
   const spec = valid(current === undefined ? sent : withChanges(current.spec, fromPod(podOf(current)), sent));
   const deployed = await commit(request, known, [spec]);
   return deploymentAnswer(deployed, 200, podOf(await request.get(name, 'Pod')));
@@ -49,13 +52,23 @@ export async function listPodVersions(request: MarathonRequest, name: string): P
   return { body: [...(await versionsOf(request, await request.get(name, 'Pod'))).keys()] };
 }
 
-export async function showPodVersion(request: MarathonRequest, name: string, version: string): Promise<Answer> {
+export async function showPodVersion(
+  request: MarathonRequest,
+  name: string,
+  version: string,
+): Promise<Answer> {
   const entry = await request.get(name, 'Pod');
   const spec = await specAt(request, entry, 'Pod', version);
-  return { body: { ...toPod(spec, spec.instances === 'per-agent' ? entry.desired : spec.instances), version } };
+  return {
+    body: { ...toPod(spec, spec.instances === 'per-agent' ? entry.desired : spec.instances), version },
+  };
 }
 
-async function killInstances(request: MarathonRequest, name: string, ids: readonly unknown[]): Promise<object[]> {
+async function killInstances(
+  request: MarathonRequest,
+  name: string,
+  ids: readonly unknown[],
+): Promise<object[]> {
   const members = membersOf([await request.get(name, 'Pod')]).filter(([, { id }]) => ids.includes(id));
   await killMembers(request, members);
   return members.map(([entry, instance]) => podInstanceOf(entry, instance));

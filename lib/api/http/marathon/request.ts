@@ -2,7 +2,15 @@
 import { isRecord, keyed, type Problem } from '../../../documents/index.js';
 import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
 import { isPod, withoutNulls } from '../../../orchestrator/spec/marathon/index.js';
-import { orchestratorService, type api, type Caller, type Given, type Handlers, type OrchestratorMethods, type Unary } from '../../../wire/index.js';
+import {
+  orchestratorService,
+  type api,
+  type Caller,
+  type Given,
+  type Handlers,
+  type OrchestratorMethods,
+  type Unary,
+} from '../../../wire/index.js';
 
 export interface Answer {
   readonly status?: number;
@@ -94,7 +102,10 @@ export class MarathonRequest {
   /** The services that the caller may see, also those that are being deleted. */
   async list(options: Given<api.ListServicesRequest> = {}): Promise<{ index: number; entries: Entry[] }> {
     const { index, services } = await this.call('listServices', { ...options, details: true });
-    return { index, entries: services.map((one) => ({ ...one, spec: JSON.parse(one.spec_json) as ServiceSpec })) };
+    return {
+      index,
+      entries: services.map((one) => ({ ...one, spec: JSON.parse(one.spec_json) as ServiceSpec })),
+    };
   }
 
   async all(sort?: Sort): Promise<Entry[]> {
@@ -108,7 +119,8 @@ export class MarathonRequest {
 
   async get(name: string, sort: Sort): Promise<Entry> {
     const found = await this.find(name);
-    if (found === undefined || sortOf(found) !== sort) throw new Refusal(404, `${sort} '/${name}' does not exist`);
+    if (found === undefined || sortOf(found) !== sort)
+      throw new Refusal(404, `${sort} '/${name}' does not exist`);
     return found;
   }
 }

@@ -9,16 +9,28 @@ const API = { match: 'prefix', access: 'guarded', client: 'visitor' } as const;
 
 /** The adapter and the schemas are loaded by the first request. */
 function adapter(method: string): Route['serve'] {
-  return async (exchange: Exchange, source) => (await import('./serve.js')).serveMarathon(method, exchange, source);
+  return async (exchange: Exchange, source) =>
+    (await import('./serve.js')).serveMarathon(method, exchange, source);
 }
 
 export const MARATHON_ROUTES: readonly Route[] = [
   { ...PAGE, path: '/ping', action: 'health.read', serve: servePing },
   { ...PAGE, path: '/v2/info', action: 'cluster.read', serve: serveInfo },
   { ...PAGE, path: '/v2/leader', action: 'cluster.read', serve: serveLeader },
-  { ...API, match: 'exact', path: '/v2/leader', methods: ['DELETE'], action: 'member.update', serve: serveAbdication },
+  {
+    ...API,
+    match: 'exact',
+    path: '/v2/leader',
+    methods: ['DELETE'],
+    action: 'member.update',
+    serve: serveAbdication,
+  },
   { ...API, path: '/v2', methods: READ, action: 'service.read', serve: adapter('GET') },
-  ...['POST', 'PUT', 'PATCH', 'DELETE'].map(
-    (method): Route => ({ ...API, path: '/v2', methods: [method], action: 'service.write', serve: adapter(method) }),
-  ),
+  ...['POST', 'PUT', 'PATCH', 'DELETE'].map((method): Route => ({
+    ...API,
+    path: '/v2',
+    methods: [method],
+    action: 'service.write',
+    serve: adapter(method),
+  })),
 ];

@@ -17,16 +17,25 @@ type Handler = (request: MarathonRequest, name: string, detail: string) => Promi
 
 /** Ids contain slashes, so the first pattern that matches counts. */
 const RESOURCES: readonly (readonly [RegExp, Readonly<Record<string, Handler>>])[] = [
-  [/^apps$/, { GET: apps.listApps, POST: apps.createApp, PUT: apps.updateApps(false), PATCH: apps.updateApps(true) }],
+  [
+    /^apps$/,
+    { GET: apps.listApps, POST: apps.createApp, PUT: apps.updateApps(false), PATCH: apps.updateApps(true) },
+  ],
   [/^apps\/(?:(.+)\/)?\*$/, { GET: apps.listAppsOfGroup }],
   [/^apps\/(.+)\/restart$/, { POST: apps.restartApp }],
   [/^apps\/(.+)\/tasks$/, { GET: tasks.listAppTasks, DELETE: tasks.killAppTasks }],
   [/^apps\/(.+)\/tasks\/([^/]+)$/, { DELETE: tasks.killAppTask }],
   [/^apps\/(.+)\/versions$/, { GET: apps.listAppVersions }],
   [/^apps\/(.+)\/versions\/([^/]+)$/, { GET: apps.showAppVersion }],
-  [/^apps\/(.+)$/, { GET: apps.showApp, PUT: apps.updateApp(false), PATCH: apps.updateApp(true), DELETE: apps.deleteApp }],
+  [
+    /^apps\/(.+)$/,
+    { GET: apps.showApp, PUT: apps.updateApp(false), PATCH: apps.updateApp(true), DELETE: apps.deleteApp },
+  ],
   [/^groups\/(?:(.+)\/)?versions$/, { GET: groups.listGroupVersions }],
-  [/^groups(?:\/(.+))?$/, { GET: groups.showGroup, POST: groups.createGroup, PUT: groups.updateGroup, DELETE: groups.deleteGroup }],
+  [
+    /^groups(?:\/(.+))?$/,
+    { GET: groups.showGroup, POST: groups.createGroup, PUT: groups.updateGroup, DELETE: groups.deleteGroup },
+  ],
   [/^pods$/, { GET: pods.listPods, POST: pods.createPod }],
   [/^pods\/::status$/, { GET: pods.listPodStatuses }],
   [/^pods\/(.+)::status$/, { GET: pods.showPodStatus }],
@@ -53,12 +62,14 @@ function pathOf({ rest }: Exchange): string {
 
 function answer(method: string, path: string, request: MarathonRequest): Promise<Answer> {
   const matching = RESOURCES.filter(([pattern]) => pattern.test(path));
-  if (matching.length === 0) throw new Refusal(404, 'There is no such resource; docs/reference/marathon-api.md lists them');
+  if (matching.length === 0)
+    throw new Refusal(404, 'There is no such resource; docs/reference/marathon-api.md lists them');
   const [pattern, handlers] = matching.find(([, each]) => method in each) ?? [];
   const handler = handlers?.[method];
   if (handler === undefined) throw new Refusal(405, `${method} is not allowed here`);
   const [, id = '', detail = ''] = pattern?.exec(path) ?? [];
-  if (id.split('/').some((part) => part === '.' || part === '..')) throw new Refusal(400, 'The id in a path must not contain . or ..');
+  if (id.split('/').some((part) => part === '.' || part === '..'))
+    throw new Refusal(400, 'The id in a path must not contain . or ..');
   return handler(request, resolveId(id, ''), detail);
 }
 
@@ -66,18 +77,28 @@ function refusalOf(error: unknown): Answer {
   if (error instanceof Refusal) return error.answer;
   if (!(error instanceof TepuiError)) throw error;
   const { code, message } = error;
-  if (code === 'INVALID_ARGUMENT') return { status: 422, body: { message, details: [{ path: '/', errors: message.split('\n') }] } };
+  if (code === 'INVALID_ARGUMENT')
+    return { status: 422, body: { message, details: [{ path: '/', errors: message.split('\n') }] } };
   return { status: httpStatusOf(error), body: { message } };
 }
 
-export async function serveMarathon(method: string, exchange: Exchange, { services = [] }: HttpSource): Promise<void> {
+export async function serveMarathon(
+  method: string,
+  exchange: Exchange,
+  { services = [] }: HttpSource,
+): Promise<void> {
   const served = services.find(({ service }) => service.name === orchestratorService.name);
   if (served === undefined) return exchange.sendText(404, 'there is no such page');
   const bytes = await exchange.readBody();
   if (bytes === null) return;
   exchange.takeTime();
   const handlers = served.handlers as Handlers<OrchestratorMethods>;
-  const request = new MarathonRequest(handlers, exchange.caller, exchange.query, new TextDecoder().decode(bytes));
+  const request = new MarathonRequest(
+    handlers,
+    exchange.caller,
+    exchange.query,
+    new TextDecoder().decode(bytes),
+  );
   let result: Answer;
   try {
     const path = pathOf(exchange);

@@ -17,7 +17,9 @@ export function servePing(exchange: Exchange): void {
 }
 
 function leaderOf({ replica }: HttpSource): string | undefined {
-  return replica.status().leader === null ? undefined : schedulerMasters(replica).find(({ leads }) => leads)?.address;
+  return replica.status().leader === null
+    ? undefined
+    : schedulerMasters(replica).find(({ leads }) => leads)?.address;
 }
 
 export function serveLeader(exchange: Exchange, source: HttpSource): void {
@@ -28,7 +30,8 @@ export function serveLeader(exchange: Exchange, source: HttpSource): void {
 
 export function serveAbdication(exchange: Exchange, { replica }: HttpSource): void {
   const other = ['backup', 'restore'].find((name) => exchange.query.has(name));
-  if (other !== undefined) return sendMessage(exchange, 400, `${other} is not supported: use \`tepui snapshot\``);
+  if (other !== undefined)
+    return sendMessage(exchange, 400, `${other} is not supported: use \`tepui snapshot\``);
   replica.transferLeadership(null, (error) => {
     if (error === null) sendMessage(exchange, 200, 'Leadership abdicated');
     else sendMessage(exchange, httpStatusOf(new TepuiError(error.code, error.message)), error.message);
@@ -45,7 +48,14 @@ export function serveInfo(exchange: Exchange, source: HttpSource): void {
     elected: role === 'leader',
     leader: address,
     frameworkId: 'tepui-orchestrator',
-    marathon_config: { checkpoint: true, executor: '//cmd', features: ['secrets', 'gpu_resources', 'task_killing'], ha: true, master: address, mesos_role: '*' },
+    marathon_config: {
+      checkpoint: true,
+      executor: '//cmd',
+      features: ['secrets', 'gpu_resources', 'task_killing'],
+      ha: true,
+      master: address,
+      mesos_role: '*',
+    },
     zookeeper_config: {},
     http_config: {},
   };

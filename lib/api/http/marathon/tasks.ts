@@ -32,10 +32,17 @@ export async function listAppTasks(request: MarathonRequest, name: string): Prom
 }
 
 /** Resolves with the answer if the request scales, which makes it a deployment. */
-export async function killMembers(request: MarathonRequest, members: readonly Member[]): Promise<Answer | undefined> {
+export async function killMembers(
+  request: MarathonRequest,
+  members: readonly Member[],
+): Promise<Answer | undefined> {
   const [scale, wipe] = [request.flag('scale'), request.flag('wipe')];
   if (scale && wipe) throw new Refusal(400, 'You cannot use scale and wipe at the same time.');
-  if (scale) checkUnlocked(request, members.map(([entry]) => entry));
+  if (scale)
+    checkUnlocked(
+      request,
+      members.map(([entry]) => entry),
+    );
   for (const [{ name, spec }, { id }] of members)
     await request.call('killInstance', { name, instance: id, scale, replace: wipe && spec.stateful });
   return scale ? deploymentAnswer(await deployedFor(request, members[0]?.[0].name)) : undefined;
@@ -49,7 +56,10 @@ async function kill(request: MarathonRequest, members: readonly Member[]): Promi
 export async function killAppTasks(request: MarathonRequest, name: string): Promise<Answer> {
   const host = request.query.get('host') || '*';
   const members = membersOf([await request.get(name, 'App')]);
-  return kill(request, members.filter(([, instance]) => host === '*' || instance.host === host));
+  return kill(
+    request,
+    members.filter(([, instance]) => host === '*' || instance.host === host),
+  );
 }
 
 export async function killAppTask(request: MarathonRequest, name: string, id: string): Promise<Answer> {
@@ -63,5 +73,8 @@ export async function killTasks(request: MarathonRequest): Promise<Answer> {
   const { ids } = request.object();
   if (!Array.isArray(ids)) throw invalid([{ path: ['ids'], text: 'must be a list of task ids' }]);
   const wanted = new Set(ids);
-  return kill(request, membersOf(await request.all()).filter(([, { task_ids }]) => task_ids.some((id) => wanted.has(id))));
+  return kill(
+    request,
+    membersOf(await request.all()).filter(([, { task_ids }]) => task_ids.some((id) => wanted.has(id))),
+  );
 }

@@ -24,9 +24,17 @@ export function isDeploying(entry: Entry): boolean {
 
 export function actionOf(entry: Entry): object {
   const isOutdated = entry.instances.some(({ current }) => !current);
-  const verb = !isLive(entry) ? 'Stop' : isOutdated ? 'Restart' : entry.created_ms === entry.updated_ms ? 'Start' : 'Scale';
+  const verb = !isLive(entry)
+    ? 'Stop'
+    : isOutdated
+      ? 'Restart'
+      : entry.created_ms === entry.updated_ms
+        ? 'Start'
+        : 'Scale';
   const id = `/${entry.name}`;
-  return sortOf(entry) === 'Pod' ? { action: `${verb}Pod`, pod: id } : { action: `${verb}Application`, app: id };
+  return sortOf(entry) === 'Pod'
+    ? { action: `${verb}Pod`, pod: id }
+    : { action: `${verb}Application`, app: id };
 }
 
 export function taskStateOf({ state }: api.InstanceStatus): string {
@@ -39,15 +47,22 @@ export function taskStateOf({ state }: api.InstanceStatus): string {
 /** The time of the version that an instance runs. */
 export type VersionTimes = (entry: Entry, version: number) => string;
 
-export async function versionTimes(request: MarathonRequest, entries: readonly Entry[]): Promise<VersionTimes> {
+export async function versionTimes(
+  request: MarathonRequest,
+  entries: readonly Entry[],
+): Promise<VersionTimes> {
   const times = new Map<string, number>();
-  for (const { name } of entries.filter((one) => isLive(one) && one.instances.some(({ current }) => !current))) {
+  for (const { name } of entries.filter(
+    (one) => isLive(one) && one.instances.some(({ current }) => !current),
+  )) {
     const { versions } = await request.call('listVersions', { name }).catch(() => ({ versions: [] }));
     for (const one of versions) times.set(`${name} ${one.version}`, one.created_ms);
   }
   return (entry, version) => {
     const isOutdated = entry.instances.some((one) => one.version === version && !one.current);
-    return isOutdated ? timestamp(times.get(`${entry.name} ${version}`) ?? entry.created_ms) : versionOf(entry);
+    return isOutdated
+      ? timestamp(times.get(`${entry.name} ${version}`) ?? entry.created_ms)
+      : versionOf(entry);
   };
 }
 
@@ -70,7 +85,10 @@ export function taskOf(entry: Entry, instance: api.InstanceStatus, times: Versio
     startedAt: state === 'starting' ? undefined : timestamp(launched_ms),
     version: times(entry, instance.version),
     role: entry.role,
-    healthCheckResults: healthy === undefined ? [] : [{ alive: healthy, consecutiveFailures: Number(!healthy), instanceId: id }],
+    healthCheckResults:
+      healthy === undefined
+        ? []
+        : [{ alive: healthy, consecutiveFailures: Number(!healthy), instanceId: id }],
   };
 }
 
@@ -85,13 +103,26 @@ function lastFailureOf(entry: Entry): object | undefined {
   if (failure === undefined) return undefined;
   const { task_id, agent_id, state, message, time_ms } = failure;
   const host = entry.instances.find((one) => one.agent_id === agent_id)?.host ?? '';
-  return { appId: `/${entry.name}`, taskId: task_id, slaveId: agent_id, host, state, message, timestamp: timestamp(time_ms), version: versionOf(entry) };
+  return {
+    appId: `/${entry.name}`,
+    taskId: task_id,
+    slaveId: agent_id,
+    host,
+    state,
+    message,
+    timestamp: timestamp(time_ms),
+    version: versionOf(entry),
+  };
 }
 
 export function definitionOf(entry: Entry): Record<string, unknown> {
   const version = versionOf(entry);
   const lastConfigChangeAt = timestamp(entry.version_ms);
-  return { ...toApp(entry.spec, entry.desired), version, versionInfo: { lastScalingAt: version, lastConfigChangeAt } };
+  return {
+    ...toApp(entry.spec, entry.desired),
+    version,
+    versionInfo: { lastScalingAt: version, lastConfigChangeAt },
+  };
 }
 
 /** `embeds` are the last parts of Marathon's `embed` parameters, such as `tasks`. */
@@ -105,7 +136,10 @@ export function appInfoOf(entry: Entry, embeds: ReadonlySet<string>, times: Vers
     tasksHealthy: running.filter(({ healthy }) => healthy === true).length,
     tasksUnhealthy: running.filter(({ healthy }) => healthy === false).length,
     deployments: isDeploying(entry) ? [{ id: deploymentIdOf(entry) }] : [],
-    tasks: embeds.has('tasks') || withFailures ? entry.instances.map((one) => taskOf(entry, one, times)) : undefined,
+    tasks:
+      embeds.has('tasks') || withFailures
+        ? entry.instances.map((one) => taskOf(entry, one, times))
+        : undefined,
     readinessCheckResults: embeds.has('readiness') ? readinessResultsOf(entry) : undefined,
     lastTaskFailure: embeds.has('lastTaskFailure') || withFailures ? lastFailureOf(entry) : undefined,
   };
@@ -118,7 +152,11 @@ export function embedsOf({ query }: MarathonRequest, ...always: string[]): Set<s
 
 /** The plan of one deployment. Its services change at the same time, as far as their dependencies allow. */
 export function planOf(members: readonly Entry[]) {
-  return { id: deploymentIdOf(members[0]!), version: versionOf(members[0]!), steps: [{ actions: members.map(actionOf) }] };
+  return {
+    id: deploymentIdOf(members[0]!),
+    version: versionOf(members[0]!),
+    steps: [{ actions: members.map(actionOf) }],
+  };
 }
 
 export function deploymentsOf(entries: readonly Entry[]): Map<string, Entry[]> {
@@ -131,12 +169,16 @@ export function deploymentsOf(entries: readonly Entry[]): Map<string, Entry[]> {
 }
 
 export function deploymentOf(members: readonly Entry[]): object {
-  const ids = (sort: string): string[] => members.filter((one) => sortOf(one) === sort).map(({ name }) => `/${name}`);
+  const ids = (sort: string): string[] =>
+    members.filter((one) => sortOf(one) === sort).map(({ name }) => `/${name}`);
   return {
     ...planOf(members),
     affectedApps: ids('App'),
     affectedPods: ids('Pod'),
-    currentActions: members.map((one) => ({ ...actionOf(one), readinessCheckResults: readinessResultsOf(one) })),
+    currentActions: members.map((one) => ({
+      ...actionOf(one),
+      readinessCheckResults: readinessResultsOf(one),
+    })),
     currentStep: 1,
     totalSteps: 1,
   };

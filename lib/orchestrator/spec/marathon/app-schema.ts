@@ -44,10 +44,10 @@ const container = z.strictObject({
           external: unsupported(),
           secret: unsupported(),
         })
-        .refine(
-          ({ hostPath, persistent }) => (hostPath === undefined) !== (persistent === undefined),
-          { error: 'needs either hostPath or persistent', when: ({ issues }) => issues.length === 0 },
-        ),
+        .refine(({ hostPath, persistent }) => (hostPath === undefined) !== (persistent === undefined), {
+          error: 'needs either hostPath or persistent',
+          when: ({ issues }) => issues.length === 0,
+        }),
     )
     .default([]),
   portMappings,
@@ -55,7 +55,9 @@ const container = z.strictObject({
 });
 
 const healthCheck = z.strictObject({
-  protocol: z.enum(['HTTP', 'HTTPS', 'TCP', 'COMMAND', 'MESOS_HTTP', 'MESOS_HTTPS', 'MESOS_TCP']).default('HTTP'),
+  protocol: z
+    .enum(['HTTP', 'HTTPS', 'TCP', 'COMMAND', 'MESOS_HTTP', 'MESOS_HTTPS', 'MESOS_TCP'])
+    .default('HTTP'),
   command: z.strictObject({ value: z.string() }).optional(),
   path: z.string().optional(),
   port: anyPort.optional(),
@@ -102,7 +104,10 @@ export const appSchema = z.strictObject({
   ports: z.array(anyPort).optional(),
   requirePorts: z.boolean().default(false),
   healthChecks: z.array(healthCheck).max(1, 'more than one health check is not supported').default([]),
-  readinessChecks: z.array(readinessCheck).max(1, 'more than one readiness check is not supported').default([]),
+  readinessChecks: z
+    .array(readinessCheck)
+    .max(1, 'more than one readiness check is not supported')
+    .default([]),
   constraints: z.array(z.array(z.string()).min(2).max(3)).default([]),
   dependencies: z.array(z.string()).default([]),
   backoffSeconds: z.number().default(1),
@@ -112,7 +117,10 @@ export const appSchema = z.strictObject({
   upgradeStrategy: common.upgrade,
   unreachableStrategy: common.unreachableStrategy,
   residency: z
-    .strictObject({ taskLostBehavior: unsupported('WAIT_FOREVER'), relaunchEscalationTimeoutSeconds: reported })
+    .strictObject({
+      taskLostBehavior: unsupported('WAIT_FOREVER'),
+      relaunchEscalationTimeoutSeconds: reported,
+    })
     .optional(),
   killSelection: common.killSelection,
   executor: unsupported('', '//cmd'),

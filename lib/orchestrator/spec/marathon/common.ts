@@ -51,7 +51,10 @@ export const networks = z
         mode: z.enum(['host', 'container', 'container/bridge']).default('container'),
         labels: unsupported(),
       })
-      .refine(({ name, mode }) => mode !== 'container' || name !== undefined, 'needs the name of a CNI network')
+      .refine(
+        ({ name, mode }) => mode !== 'container' || name !== undefined,
+        'needs the name of a CNI network',
+      )
       .transform(({ name, mode }) => (mode === 'container' ? name : mode.replace('container/', ''))),
   )
   .max(1, 'more than one network is not supported')
@@ -61,14 +64,21 @@ export const upgrade = z
   .strictObject({ minimumHealthCapacity: z.number().default(1), maximumOverCapacity: z.number().default(1) })
   // Marathon's deployments have no deadline, and never turn back by themselves.
   .transform(({ minimumHealthCapacity: minHealthy, maximumOverCapacity: maxSurge }) => ({
-    minHealthy, maxSurge, autoRollback: false, maxFailures: 0, deadline: 0,
+    minHealthy,
+    maxSurge,
+    autoRollback: false,
+    maxFailures: 0,
+    deadline: 0,
   }))
   .prefault({});
 
 export const unreachableStrategy = z
   .union([
     z.literal('disabled'),
-    z.strictObject({ inactiveAfterSeconds: z.number().default(0), expungeAfterSeconds: z.number().default(0) }),
+    z.strictObject({
+      inactiveAfterSeconds: z.number().default(0),
+      expungeAfterSeconds: z.number().default(0),
+    }),
   ])
   .transform((strategy) =>
     strategy === 'disabled'
@@ -111,9 +121,15 @@ export const killSelection = unsupported('YOUNGEST_FIRST');
 export const STOP_GRACE_SECONDS = 3;
 
 /** Instances use unreserved resources and those of their role; Marathon's narrower choices cannot be kept. */
-export function checkAcceptedRoles(accepted: readonly string[], role: string | undefined, at: KeyPath, refuse: Refuse): void {
+export function checkAcceptedRoles(
+  accepted: readonly string[],
+  role: string | undefined,
+  at: KeyPath,
+  refuse: Refuse,
+): void {
   const other = accepted.find((one) => one !== '*' && one !== role);
-  if (other !== undefined) refuse(at, `is not supported, except as * or the role: set "role": ${JSON.stringify(other)}`);
+  if (other !== undefined)
+    refuse(at, `is not supported, except as * or the role: set "role": ${JSON.stringify(other)}`);
 }
 
 /** Splits Marathon's variables into plain ones and secrets. */
@@ -130,7 +146,9 @@ export function environmentOf(
     if (source === undefined) refuse([...at, name, 'secret'], 'is not defined under secrets');
     return [[name, source?.replace(/^\//, '') ?? ''] as const];
   });
-  const plain = entries.flatMap(([name, value]) => (typeof value === 'string' ? [[name, value] as const] : []));
+  const plain = entries.flatMap(([name, value]) =>
+    typeof value === 'string' ? [[name, value] as const] : [],
+  );
   return { env: Object.fromEntries(plain), secrets: Object.fromEntries(hidden) };
 }
 
@@ -158,9 +176,14 @@ export type Translated =
 /** Marathon's field for each key of a spec that has another name there. */
 export type FieldNames = Readonly<Record<string, KeyPath>>;
 
-export function parsed<T extends z.ZodType>(schema: T, json: unknown): { value?: z.output<T>; problems: Problem[] } {
+export function parsed<T extends z.ZodType>(
+  schema: T,
+  json: unknown,
+): { value?: z.output<T>; problems: Problem[] } {
   const result = schema.safeParse(withoutNulls(json), { reportInput: true });
-  return result.success ? { value: result.data, problems: [] } : { problems: problemsOf(result.error.issues, shapeOf(schema)) };
+  return result.success
+    ? { value: result.data, problems: [] }
+    : { problems: problemsOf(result.error.issues, shapeOf(schema)) };
 }
 
 export function marathonPath(path: KeyPath, names: FieldNames): KeyPath {

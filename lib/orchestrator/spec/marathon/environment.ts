@@ -4,9 +4,15 @@ import type { ServiceSpec } from '../service.js';
 export const MARATHON_ANNOTATION = 'marathon';
 
 /** The variables that programs under Marathon rely on, beside `HOST` and the ports. */
-export function marathonVariables(spec: ServiceSpec, versionMs: number, ports: Readonly<Record<string, number>>): Record<string, string> {
+export function marathonVariables(
+  spec: ServiceSpec,
+  versionMs: number,
+  ports: Readonly<Record<string, number>>,
+): Record<string, string> {
   if (spec.annotations[MARATHON_ANNOTATION] === undefined) return {};
-  const labels = Object.entries(spec.labels).map(([key, value]) => [key.toUpperCase().replaceAll(/\W+/g, '_'), value] as const);
+  const labels = Object.entries(spec.labels).map(
+    ([key, value]) => [key.toUpperCase().replaceAll(/\W+/g, '_'), value] as const,
+  );
   const declared = spec.ports.flatMap(({ name, containerPort, lb }) => {
     const number = containerPort ?? lb?.port;
     return number === undefined ? [] : [[`PORT_${number}`, String(ports[name])] as const];
@@ -23,6 +29,9 @@ export function marathonVariables(spec: ServiceSpec, versionMs: number, ports: R
       ]),
     ),
     MARATHON_APP_LABELS: labels.map(([key]) => key).join(' '),
-    ...Object.fromEntries([...labels.map(([key, value]) => [`MARATHON_APP_LABEL_${key}`, value] as const), ...declared]),
+    ...Object.fromEntries([
+      ...labels.map(([key, value]) => [`MARATHON_APP_LABEL_${key}`, value] as const),
+      ...declared,
+    ]),
   };
 }

@@ -1,6 +1,14 @@
 import type { Refuse } from '../workload.js';
 import { appSchema, type App } from './app-schema.js';
-import { checkAcceptedRoles, environmentOf, resolveId, timingOf, translate, type FieldNames, type Translated } from './common.js';
+import {
+  checkAcceptedRoles,
+  environmentOf,
+  resolveId,
+  timingOf,
+  translate,
+  type FieldNames,
+  type Translated,
+} from './common.js';
 import { MARATHON_ANNOTATION } from './environment.js';
 
 export const APP_FIELDS: FieldNames = {
@@ -54,7 +62,8 @@ function portsOf(app: App, network: string, refuse: Refuse): Port[] {
       lb: balancer(servicePort, protocol),
     }));
   }
-  if (mappings.length > 0) refuse(['container', 'portMappings'], 'need a network of mode container/bridge or container');
+  if (mappings.length > 0)
+    refuse(['container', 'portMappings'], 'need a network of mode container/bridge or container');
   const plain = (port: number, name?: string) => ({ port, name, protocol: 'tcp', labels: {} });
   const definitions = app.portDefinitions ?? app.ports?.map((port) => plain(port)) ?? [plain(0, 'default')];
   return definitions.map(({ name, protocol, labels, port }, i) => ({
@@ -76,8 +85,16 @@ function healthOf([check]: App['healthChecks'], ports: readonly Port[], refuse: 
       ? ports[check.portIndex ?? 0]
       : ports.find((one) => (one.containerPort ?? one.hostPort) === check.port);
   if (port === undefined)
-    refuse(['healthChecks', 0, check.port === undefined ? 'portIndex' : 'port'], "must name one of the app's ports");
-  return { ...timing, type, port: port?.name, path: type === 'tcp' ? undefined : check.path?.replace(/^\/?/, '/') };
+    refuse(
+      ['healthChecks', 0, check.port === undefined ? 'portIndex' : 'port'],
+      "must name one of the app's ports",
+    );
+  return {
+    ...timing,
+    type,
+    port: port?.name,
+    path: type === 'tcp' ? undefined : check.path?.replace(/^\/?/, '/'),
+  };
 }
 
 function readinessOf([check]: App['readinessChecks']): object | undefined {
@@ -99,7 +116,8 @@ function processOf(app: App, refuse: Refuse): object {
   const args = app.args.length > 0 ? app.args : undefined;
   if (cmd !== undefined && args !== undefined) refuse(['args'], 'do not go with cmd: remove one');
   if (docker === undefined) {
-    if (cmd === undefined && args === undefined) refuse(['cmd'], 'is required, unless there are args or an image');
+    if (cmd === undefined && args === undefined)
+      refuse(['cmd'], 'is required, unless there are args or an image');
     return { command: cmd ?? args };
   }
   const pull = docker.forcePullImage ? 'always' : 'missing';
@@ -117,14 +135,26 @@ export function fromApp(json: unknown, group = ''): Translated {
     return {
       name: resolveId(app.id, group),
       user: app.user || undefined,
- role, instances, cpus, mem, disk, gpus, labels, network, ports,
+      role,
+      instances,
+      cpus,
+      mem,
+      disk,
+      gpus,
+      labels,
+      network,
+      ports,
       ...processOf(app, refuse),
       ...environmentOf(app.env, app.secrets, ['env'], refuse),
       limits: app.resourceLimits,
       uris: app.fetch.length > 0 ? app.fetch : app.uris,
       mounts: volumes
         .filter(({ hostPath }) => hostPath !== undefined)
-        .map(({ hostPath, containerPath, mode }) => ({ source: hostPath, path: containerPath, readOnly: mode === 'RO' })),
+        .map(({ hostPath, containerPath, mode }) => ({
+          source: hostPath,
+          path: containerPath,
+          readOnly: mode === 'RO',
+        })),
       volumes: volumes.flatMap(({ containerPath, persistent }) =>
         persistent === undefined ? [] : [{ path: containerPath, size: persistent.size }],
       ),
@@ -132,7 +162,11 @@ export function fromApp(json: unknown, group = ''): Translated {
       startOrder: 'parallel',
       health: healthOf(app.healthChecks, ports, refuse),
       ready: readinessOf(app.readinessChecks),
-      constraints: app.constraints.map(([field, operator, value]) => ({ field, operator, value: value || undefined })),
+      constraints: app.constraints.map(([field, operator, value]) => ({
+        field,
+        operator,
+        value: value || undefined,
+      })),
       dependsOn: app.dependencies.map((id) => resolveId(id, group)),
       restart: { delay: app.backoffSeconds, factor: app.backoffFactor, maxDelay: app.maxLaunchDelaySeconds },
       stopGrace: app.taskKillGracePeriodSeconds,

@@ -1,9 +1,16 @@
 import type { ServiceSpec } from '../service.js';
 import type { Refuse } from '../workload.js';
-import { checkAcceptedRoles, environmentOf, resolveId, timingOf, translate, type FieldNames, type Translated } from './common.js';
+import {
+  checkAcceptedRoles,
+  environmentOf,
+  resolveId,
+  timingOf,
+  translate,
+  type FieldNames,
+  type Translated,
+} from './common.js';
 import { MARATHON_ANNOTATION } from './environment.js';
 import { podSchema, type Pod } from './pod-schema.js';
-
 
 /** Marathon has pods of one container too. */
 export function isPod(spec: ServiceSpec): boolean {
@@ -15,7 +22,22 @@ export function endpointAnnotation(port: string): string {
   return `marathon/endpoint/${port}`;
 }
 
-const MAIN_KEYS = ['containerName', 'command', 'args', 'image', 'cpus', 'mem', 'disk', 'gpus', 'limits', 'env', 'uris', 'mounts', 'health', 'stopGrace'];
+const MAIN_KEYS = [
+  'containerName',
+  'command',
+  'args',
+  'image',
+  'cpus',
+  'mem',
+  'disk',
+  'gpus',
+  'limits',
+  'env',
+  'uris',
+  'mounts',
+  'health',
+  'stopGrace',
+];
 
 export const POD_FIELDS: FieldNames = {
   ...Object.fromEntries(MAIN_KEYS.map((key) => [key, ['containers', 0]])),
@@ -37,7 +59,8 @@ function healthOf(check: Container['healthCheck']): object | undefined {
   if (check === undefined) return undefined;
   const { http, tcp, exec } = check;
   const timing = timingOf(check, true);
-  if (http !== undefined) return { ...timing, type: http.scheme.toLowerCase(), port: http.endpoint, path: http.path };
+  if (http !== undefined)
+    return { ...timing, type: http.scheme.toLowerCase(), port: http.endpoint, path: http.path };
   return { ...timing, port: tcp?.endpoint, command: exec?.command.shell ?? exec?.command.argv };
 }
 
@@ -49,7 +72,12 @@ function containerOf(pod: Pod, one: Container, index: number, refuse: Refuse): o
   return {
     ...(keepsEntrypoint ? { args: argv } : { command: shell ?? argv }),
     ...one.resources,
-    ...environmentOf({ ...pod.environment, ...one.environment }, pod.secrets, ['containers', index, 'environment'], refuse),
+    ...environmentOf(
+      { ...pod.environment, ...one.environment },
+      pod.secrets,
+      ['containers', index, 'environment'],
+      refuse,
+    ),
     image: image?.id,
     pull: image?.forcePull === true ? 'always' : 'missing',
     user: one.user ?? pod.user,
@@ -59,7 +87,8 @@ function containerOf(pod: Pod, one: Container, index: number, refuse: Refuse): o
     stopGrace: one.lifecycle.killGracePeriodSeconds,
     mounts: one.volumeMounts.map(({ name, mountPath, readOnly }, i) => {
       const volume = pod.volumes.find((each) => each.name === name);
-      if (volume === undefined) refuse(['containers', index, 'volumeMounts', i, 'name'], "is not one of the pod's volumes");
+      if (volume === undefined)
+        refuse(['containers', index, 'volumeMounts', i, 'name'], "is not one of the pod's volumes");
       return { source: volume?.host ?? name, path: mountPath, readOnly };
     }),
   };
@@ -68,9 +97,16 @@ function containerOf(pod: Pod, one: Container, index: number, refuse: Refuse): o
 export function fromPod(json: unknown): Translated {
   return translate(podSchema, json, POD_FIELDS, (pod, refuse) => {
     const { backoff, placement, upgrade, unreachableStrategy } = pod.scheduling;
-    checkAcceptedRoles(placement.acceptedResourceRoles, pod.role, ['scheduling', 'placement', 'acceptedResourceRoles'], refuse);
+    checkAcceptedRoles(
+      placement.acceptedResourceRoles,
+      pod.role,
+      ['scheduling', 'placement', 'acceptedResourceRoles'],
+      refuse,
+    );
     const [main, ...others] = pod.containers as [Container, ...Container[]];
-    const owners = others.flatMap(({ name, endpoints }) => endpoints.map((one) => [endpointAnnotation(one.name), name]));
+    const owners = others.flatMap(({ name, endpoints }) =>
+      endpoints.map((one) => [endpointAnnotation(one.name), name]),
+    );
     return {
       ...containerOf(pod, main, 0, refuse),
       name: resolveId(pod.id, ''),
@@ -84,9 +120,15 @@ export function fromPod(json: unknown): Translated {
       ports: pod.containers
         .flatMap(({ endpoints }) => endpoints)
         .map(({ name, labels, containerPort, hostPort, protocol }) => ({
-          name, labels, containerPort, hostPort: hostPort || undefined, protocol: protocol[0],
+          name,
+          labels,
+          containerPort,
+          hostPort: hostPort || undefined,
+          protocol: protocol[0],
         })),
-      volumes: pod.volumes.flatMap(({ name, persistent }) => (persistent ? [{ path: name, size: persistent.size }] : [])),
+      volumes: pod.volumes.flatMap(({ name, persistent }) =>
+        persistent ? [{ path: name, size: persistent.size }] : [],
+      ),
       startOrder: 'parallel',
       constraints: placement.constraints.map(({ fieldName, ...rest }) => ({ field: fieldName, ...rest })),
       restart: { delay: backoff.backoff, factor: backoff.backoffFactor, maxDelay: backoff.maxLaunchDelay },

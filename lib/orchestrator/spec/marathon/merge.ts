@@ -17,7 +17,8 @@ function merged(current: unknown, shown: unknown, sent: unknown): unknown {
   if (same(shown, sent)) return current;
   if (Array.isArray(sent)) return sent.map((item) => merged(named(current, item), named(shown, item), item));
   if (!isRecord(current) || !isRecord(shown) || !isRecord(sent)) return sent;
-  const own = (from: Record<string, unknown>, key: string): unknown => (Object.hasOwn(from, key) ? from[key] : undefined);
+  const own = (from: Record<string, unknown>, key: string): unknown =>
+    Object.hasOwn(from, key) ? from[key] : undefined;
   // A list of arguments shows as `args`, whether it is the spec's `command` or its `args`.
   const start = ({ command, args }: Record<string, unknown>): object => ({ command, args });
   const restarted = 'cpus' in sent && !same(start(shown), start(sent));

@@ -9,13 +9,20 @@ const command = z
 const healthCheck = z
   .strictObject({
     http: z
-      .strictObject({ endpoint: z.string(), path: z.string().optional(), scheme: z.enum(['HTTP', 'HTTPS']).default('HTTP') })
+      .strictObject({
+        endpoint: z.string(),
+        path: z.string().optional(),
+        scheme: z.enum(['HTTP', 'HTTPS']).default('HTTP'),
+      })
       .optional(),
     tcp: z.strictObject({ endpoint: z.string() }).optional(),
     exec: z.strictObject({ command }).optional(),
     ...common.checkTiming,
   })
-  .refine(({ http, tcp, exec }) => [http, tcp, exec].filter(Boolean).length === 1, 'needs one of http, tcp and exec');
+  .refine(
+    ({ http, tcp, exec }) => [http, tcp, exec].filter(Boolean).length === 1,
+    'needs one of http, tcp and exec',
+  );
 
 const container = z.strictObject({
   name: z.string(),
@@ -33,7 +40,10 @@ const container = z.strictObject({
         name: z.string(),
         containerPort: z.int().optional(),
         hostPort: z.int().default(0),
-        protocol: z.array(z.enum(['tcp', 'udp'])).max(1, 'more than one protocol is not supported').default([]),
+        protocol: z
+          .array(z.enum(['tcp', 'udp']))
+          .max(1, 'more than one protocol is not supported')
+          .default([]),
         labels,
         networkNames: unsupported(),
       }),
@@ -55,7 +65,9 @@ const container = z.strictObject({
     .array(z.strictObject({ name: z.string(), mountPath: z.string(), readOnly: z.boolean().default(false) }))
     .default([]),
   artifacts: common.artifacts,
-  lifecycle: z.strictObject({ killGracePeriodSeconds: z.number().default(common.STOP_GRACE_SECONDS) }).prefault({}),
+  lifecycle: z
+    .strictObject({ killGracePeriodSeconds: z.number().default(common.STOP_GRACE_SECONDS) })
+    .prefault({}),
   labels: unsupported(),
   check: unsupported(),
   linuxInfo: unsupported(),
@@ -103,7 +115,11 @@ export const podSchema = z.strictObject({
     .default([]),
   networks: common.networks,
   scaling: z
-    .strictObject({ kind: z.literal('fixed').optional(), instances: z.number().default(1), maxInstances: unsupported() })
+    .strictObject({
+      kind: z.literal('fixed').optional(),
+      instances: z.number().default(1),
+      maxInstances: unsupported(),
+    })
     .prefault({}),
   scheduling: scheduling.prefault({}),
   executorResources: common.executorResources,

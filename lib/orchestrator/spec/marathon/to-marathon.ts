@@ -10,7 +10,10 @@ type Json = Record<string, unknown>;
 const { ceil } = Math;
 
 function variablesOf({ env, secrets }: ContainerSpec): Json {
-  return { ...env, ...Object.fromEntries(Object.entries(secrets).map(([name, secret]) => [name, { secret }])) };
+  return {
+    ...env,
+    ...Object.fromEntries(Object.entries(secrets).map(([name, secret]) => [name, { secret }])),
+  };
 }
 
 function secretsOf(spec: ServiceSpec): Json {
@@ -47,18 +50,26 @@ function upgradeOf({ update }: ServiceSpec): Json {
 
 function unreachableOf({ unreachable: { replaceAfter, forgetAfter } }: ServiceSpec): unknown {
   if (replaceAfter === 'never') return 'disabled';
-  return { inactiveAfterSeconds: ceil(replaceAfter), expungeAfterSeconds: ceil(forgetAfter === 'never' ? replaceAfter : forgetAfter) };
+  return {
+    inactiveAfterSeconds: ceil(replaceAfter),
+    expungeAfterSeconds: ceil(forgetAfter === 'never' ? replaceAfter : forgetAfter),
+  };
 }
 
 function shellLine(command: string | readonly string[]): string {
-  return typeof command === 'string' ? command : command.map((word) => `'${word.replaceAll("'", String.raw`'\''`)}'`).join(' ');
+  return typeof command === 'string'
+    ? command
+    : command.map((word) => `'${word.replaceAll("'", String.raw`'\''`)}'`).join(' ');
 }
 
 function appHealthOf({ health, ports }: ServiceSpec): Json[] {
   if (health === undefined) return [];
-  if (health.command !== undefined) return [{ protocol: 'COMMAND', command: { value: shellLine(health.command) }, ...timingOf(health) }];
+  if (health.command !== undefined)
+    return [{ protocol: 'COMMAND', command: { value: shellLine(health.command) }, ...timingOf(health) }];
   const portIndex = ports.findIndex(({ name }) => name === health.port);
-  return [{ protocol: `MESOS_${health.type.toUpperCase()}`, path: health.path, portIndex, ...timingOf(health) }];
+  return [
+    { protocol: `MESOS_${health.type.toUpperCase()}`, path: health.path, portIndex, ...timingOf(health) },
+  ];
 }
 
 function appReadinessOf({ ready }: ServiceSpec): Json[] {
@@ -80,13 +91,31 @@ function appReadinessOf({ ready }: ServiceSpec): Json[] {
 function appContainerOf(spec: ServiceSpec): Json | undefined {
   const { image, network, ports } = spec;
   const volumes = [
-    ...spec.volumes.map(({ path, size }) => ({ containerPath: path, mode: 'RW', persistent: { type: 'root', size: ceil(size) } })),
-    ...spec.mounts.map(({ source, path, readOnly }) => ({ containerPath: path, hostPath: source, mode: readOnly ? 'RO' : 'RW' })),
+    ...spec.volumes.map(({ path, size }) => ({
+      containerPath: path,
+      mode: 'RW',
+      persistent: { type: 'root', size: ceil(size) },
+    })),
+    ...spec.mounts.map(({ source, path, readOnly }) => ({
+      containerPath: path,
+      hostPath: source,
+      mode: readOnly ? 'RO' : 'RW',
+    })),
   ];
   if (image === undefined && network === 'host' && volumes.length === 0) return undefined;
-  const docker = { image, forcePullImage: spec.pull === 'always', privileged: spec.privileged, parameters: [] };
+  const docker = {
+    image,
+    forcePullImage: spec.pull === 'always',
+    privileged: spec.privileged,
+    parameters: [],
+  };
   const portMappings = ports.map(({ name, protocol, labels, containerPort = 0, hostPort = 0, lb }) => ({
-    name, protocol, labels, containerPort, hostPort, servicePort: lb?.port ?? 0,
+    name,
+    protocol,
+    labels,
+    containerPort,
+    hostPort,
+    servicePort: lb?.port ?? 0,
   }));
   return {
     ...(image === undefined ? { type: 'MESOS' } : { type: 'DOCKER', docker }),
@@ -101,12 +130,22 @@ export function toApp(spec: ServiceSpec, instances: number): Json {
   const { command, user, role, cpus, mem, disk, gpus, labels, ports, restart } = spec;
   const requirePorts = spec.network === 'host' && ports.some(({ hostPort }) => hostPort !== undefined);
   const portDefinitions = ports.map(({ name, protocol, labels, hostPort, lb }) => ({
-    port: (requirePorts ? hostPort : lb?.port) ?? 0, name, protocol, labels,
+    port: (requirePorts ? hostPort : lb?.port) ?? 0,
+    name,
+    protocol,
+    labels,
   }));
   return {
     id: `/${spec.name}`,
     ...(typeof command === 'string' ? { cmd: command } : { args: command ?? spec.args }),
-    user, role, instances, cpus, mem, disk, gpus, labels,
+    user,
+    role,
+    instances,
+    cpus,
+    mem,
+    disk,
+    gpus,
+    labels,
     resourceLimits: limitsOf(main),
     env: variablesOf(main),
     secrets: secretsOf(spec),
@@ -117,7 +156,11 @@ export function toApp(spec: ServiceSpec, instances: number): Json {
     requirePorts,
     healthChecks: appHealthOf(spec),
     readinessChecks: appReadinessOf(spec),
-    constraints: spec.constraints.map(({ field, operator, value }) => [field, operator, ...(value === undefined ? [] : [value])]),
+    constraints: spec.constraints.map(({ field, operator, value }) => [
+      field,
+      operator,
+      ...(value === undefined ? [] : [value]),
+    ]),
     dependencies: spec.dependsOn.map((name) => `/${name}`),
     backoffSeconds: ceil(restart.delay),
     backoffFactor: restart.factor,
@@ -138,20 +181,24 @@ function podHealthOf({ health }: ContainerSpec): Json | undefined {
   if (health === undefined) return undefined;
   const { type, command, path, port: endpoint } = health;
   if (command !== undefined) return { exec: podCommand(command), ...timingOf(health) };
-  const probe = type === 'tcp' ? { tcp: { endpoint } } : { http: { endpoint, path, scheme: type.toUpperCase() } };
+  const probe =
+    type === 'tcp' ? { tcp: { endpoint } } : { http: { endpoint, path, scheme: type.toUpperCase() } };
   return { ...probe, ...timingOf(health) };
 }
 
 /** The ports that a container of a pod declares. */
 export function endpointsOf(spec: ServiceSpec, container: string): ServiceSpec['ports'] {
-  return spec.ports.filter(({ name }) => (spec.annotations[endpointAnnotation(name)] ?? spec.containerName) === container);
+  return spec.ports.filter(
+    ({ name }) => (spec.annotations[endpointAnnotation(name)] ?? spec.containerName) === container,
+  );
 }
 
 export function toPod(spec: ServiceSpec, instances: number): Json {
   const containers = containersOf(spec);
   const mounted = containers.flatMap(({ mounts }) => mounts.map(({ source }) => source));
   const sources = [...new Set([...spec.volumes.map(({ path }) => path), ...mounted])];
-  const volumeName = (source: string): string => (source.startsWith('/') ? `host${sources.indexOf(source)}` : source);
+  const volumeName = (source: string): string =>
+    source.startsWith('/') ? `host${sources.indexOf(source)}` : source;
   const { restart } = spec;
   return {
     id: `/${spec.name}`,
@@ -169,11 +216,19 @@ export function toPod(spec: ServiceSpec, instances: number): Json {
         resources: { cpus, mem, disk, gpus },
         resourceLimits: limitsOf(one),
         endpoints: endpointsOf(spec, name).map(({ name, containerPort, hostPort = 0, protocol, labels }) => ({
-          name, containerPort, hostPort, protocol: [protocol], labels,
+          name,
+          containerPort,
+          hostPort,
+          protocol: [protocol],
+          labels,
         })),
         environment: variablesOf(one),
         healthCheck: podHealthOf(one),
-        volumeMounts: one.mounts.map(({ source, path, readOnly }) => ({ name: volumeName(source), mountPath: path, readOnly })),
+        volumeMounts: one.mounts.map(({ source, path, readOnly }) => ({
+          name: volumeName(source),
+          mountPath: path,
+          readOnly,
+        })),
         artifacts: artifactsOf(one),
         lifecycle: { killGracePeriodSeconds: one.stopGrace },
       };
@@ -188,7 +243,9 @@ export function toPod(spec: ServiceSpec, instances: number): Json {
     scheduling: {
       backoff: { backoff: restart.delay, backoffFactor: restart.factor, maxLaunchDelay: restart.maxDelay },
       upgrade: upgradeOf(spec),
-      placement: { constraints: spec.constraints.map(({ field, ...rest }) => ({ fieldName: field, ...rest })) },
+      placement: {
+        constraints: spec.constraints.map(({ field, ...rest }) => ({ fieldName: field, ...rest })),
+      },
       unreachableStrategy: unreachableOf(spec),
       killSelection: 'YOUNGEST_FIRST',
     },

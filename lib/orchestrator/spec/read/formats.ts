@@ -32,14 +32,20 @@ function single(checked: Checked, marathon: boolean, placeOf: Found['placeOf']):
 function under(step: string | number, { found, problems }: Contents): Contents {
   return {
     found: found.map((one) => ({ ...one, placeOf: (path) => [step, ...one.placeOf(path)] })),
-    problems: problems.map(({ text, path, at = path }) => ({ text, path: [step, ...path], at: [step, ...at] })),
+    problems: problems.map(({ text, path, at = path }) => ({
+      text,
+      path: [step, ...path],
+      at: [step, ...at],
+    })),
   };
 }
 
 /** The values as JSON has them; undefined if a YAML alias contains itself. */
 function plain(content: unknown): unknown {
   try {
-    return JSON.parse(JSON.stringify(content, (_, one: unknown) => (one instanceof Unquoted ? one.value : one)));
+    return JSON.parse(
+      JSON.stringify(content, (_, one: unknown) => (one instanceof Unquoted ? one.value : one)),
+    );
   } catch {
     return undefined;
   }
@@ -48,9 +54,14 @@ function plain(content: unknown): unknown {
 function readMarathon(content: Record<string, unknown>): Contents {
   const json = plain(content);
   if ('containers' in content) return single(fromPod(json), true, (path) => marathonPath(path, POD_FIELDS));
-  if (!('apps' in content || 'groups' in content)) return single(fromApp(json), true, (path) => marathonPath(path, APP_FIELDS));
+  if (!('apps' in content || 'groups' in content))
+    return single(fromApp(json), true, (path) => marathonPath(path, APP_FIELDS));
   const { apps, problems } = fromGroup(json, '');
-  const found = apps.map(({ spec, at }): Found => ({ spec, marathon: true, placeOf: (path) => [...at, ...marathonPath(path, APP_FIELDS)] }));
+  const found = apps.map(({ spec, at }): Found => ({
+    spec,
+    marathon: true,
+    placeOf: (path) => [...at, ...marathonPath(path, APP_FIELDS)],
+  }));
   return { found, problems };
 }
 
@@ -68,19 +79,27 @@ function readChronos(content: Record<string, unknown>): Contents {
     if (!(error instanceof TepuiError)) throw error;
     const problems = error.message.split(/; (?=[\w.]+: )/).map((one): Problem => {
       const [, field, text = one] = /^([\w.]+): (.*)$/s.exec(one) ?? [];
-      return { path: field === undefined ? [] : keyPathOf(field), text: `${text} (read as a Chronos job, since it has no \`kind: job\`)` };
+      return {
+        path: field === undefined ? [] : keyPathOf(field),
+        text: `${text} (read as a Chronos job, since it has no \`kind: job\`)`,
+      };
     });
     return { found: [], problems };
   }
 }
 
 function readOne(content: unknown, read: ReadIncluded): Contents {
-  if (!isRecord(content)) return refused('a service or job is a section of `key: value` lines, such as `name: web`');
+  if (!isRecord(content))
+    return refused('a service or job is a section of `key: value` lines, such as `name: web`');
   const has = (key: string): boolean => key in content;
-  if (has('apiVersion')) return refused("this is Kubernetes's format; docs/guides/run-services.md shows Tepui's");
+  if (has('apiVersion'))
+    return refused("this is Kubernetes's format; docs/guides/run-services.md shows Tepui's");
   if (isChronos(content)) return readChronos(content);
   if (has('name') || has('kind')) return single(readNative(content, read), false, (path) => path);
-  if (has('services')) return refused("this is Compose's format: write each service as a document with its `name`, and `---` between them");
+  if (has('services'))
+    return refused(
+      "this is Compose's format: write each service as a document with its `name`, and `---` between them",
+    );
   // What Marathon answers to GET /v2/apps/ID.
   if (isRecord(content['app'])) return under('app', readMarathon(content['app']));
   if (has('id') || has('apps') || has('groups')) return readMarathon(content);

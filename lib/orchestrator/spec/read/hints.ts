@@ -37,9 +37,19 @@ function editDistance(a: string, b: string): number {
   return row[b.length]!;
 }
 
-function hintFor(key: string, known: readonly string[], kind: Spec['kind'], isTop: boolean): string | undefined {
-  const letters = key.toLowerCase().replaceAll(/[^a-z]/g, '').slice(0, 64);
-  const ours = known.find((one) => one.toLowerCase() === letters || OTHER_NAMES[one]?.split(' ').includes(letters));
+function hintFor(
+  key: string,
+  known: readonly string[],
+  kind: Spec['kind'],
+  isTop: boolean,
+): string | undefined {
+  const letters = key
+    .toLowerCase()
+    .replaceAll(/[^a-z]/g, '')
+    .slice(0, 64);
+  const ours = known.find(
+    (one) => one.toLowerCase() === letters || OTHER_NAMES[one]?.split(' ').includes(letters),
+  );
   if (ours !== undefined) return `write ${ours}`;
   const otherKind = kind === 'job' ? 'service' : 'job';
   if (isTop && definedKeys(shapeOfKind(otherKind)).includes(key))
@@ -55,5 +65,7 @@ export function withHint(problem: Problem, kind: Spec['kind']): Problem {
   if (typeof key !== 'string') return problem;
   const known = definedKeys(problem.path.reduce<Shape | undefined>(childOf, shapeOfKind(kind)));
   const hint = hintFor(key, known, kind, problem.path.length === 0);
-  return hint === undefined ? problem : { ...problem, text: `unknown key ${JSON.stringify(key.slice(0, 60))}: ${hint}` };
+  return hint === undefined
+    ? problem
+    : { ...problem, text: `unknown key ${JSON.stringify(key.slice(0, 60))}: ${hint}` };
 }

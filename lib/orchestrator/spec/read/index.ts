@@ -1,7 +1,14 @@
 /** Reads the services and jobs of files and directories. Every fault is reported with its file and line. */
 import path from 'node:path';
 import { TepuiError } from '../../../base/index.js';
-import { keyPathOf, keyed, readDocuments, readText, type KeyPath, type SourceDocument } from '../../../documents/index.js';
+import {
+  keyPathOf,
+  keyed,
+  readDocuments,
+  readText,
+  type KeyPath,
+  type SourceDocument,
+} from '../../../documents/index.js';
 import { withGroupsExpanded } from '../marathon/index.js';
 import type { Spec } from '../parse.js';
 import { findCycle } from '../views.js';
@@ -63,11 +70,15 @@ function faultsBetween(loaded: readonly LoadedSpec[]): string[] {
     for (const one of loaded.filter(({ spec }) => spec.kind === kind)) {
       const first = byName.get(one.spec.name);
       if (first === undefined) byName.set(one.spec.name, one);
-      else faults.push(`${one.locate(['name'])}: the ${kind} ${one.spec.name} is already defined in ${first.locate(['name'])}`);
+      else
+        faults.push(
+          `${one.locate(['name'])}: the ${kind} ${one.spec.name} is already defined in ${first.locate(['name'])}`,
+        );
     }
     const cycle = findCycle([...byName.values()].map(({ spec }) => spec));
     const key = kind === 'job' ? 'parents' : 'dependsOn';
-    if (cycle !== undefined) faults.push(`${byName.get(cycle[0]!)?.locate([key])}: ${key}: there is a cycle: ${cycle.join(' → ')}`);
+    if (cycle !== undefined)
+      faults.push(`${byName.get(cycle[0]!)?.locate([key])}: ${key}: there is a cycle: ${cycle.join(' → ')}`);
     return faults;
   });
 }

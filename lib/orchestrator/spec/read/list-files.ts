@@ -29,7 +29,8 @@ export function listFiles(names: readonly string[]): string[] {
   const visit = (name: string, isNamed: boolean): void => {
     if (!isDirectory(name)) {
       if (isNamed || SPEC_FILE.test(name)) files.set(path.resolve(name), name);
-      if (files.size > MAX_FILES) throw new TepuiError('BAD_SPEC', `${names.join(', ')}: more than ${MAX_FILES} files`);
+      if (files.size > MAX_FILES)
+        throw new TepuiError('BAD_SPEC', `${names.join(', ')}: more than ${MAX_FILES} files`);
       return;
     }
     const real = realpathSync(name);

@@ -12,8 +12,11 @@ type Section = Record<string, unknown>;
 
 /** Compose's `- NAME=value` lines as a section. */
 function asVariables(env: unknown): unknown {
-  if (!Array.isArray(env) || !env.every((one): one is string => typeof one === 'string' && one.includes('='))) return env;
-  return Object.fromEntries(env.map((one) => [one.slice(0, one.indexOf('=')), one.slice(one.indexOf('=') + 1)]));
+  if (!Array.isArray(env) || !env.every((one): one is string => typeof one === 'string' && one.includes('=')))
+    return env;
+  return Object.fromEntries(
+    env.map((one) => [one.slice(0, one.indexOf('=')), one.slice(one.indexOf('=') + 1)]),
+  );
 }
 
 /** Resolves the forms that exist only in files. */
@@ -44,7 +47,13 @@ function withFileForms(container: Section, at: KeyPath, read: ReadIncluded, prob
 /** Renders the templates for an invented instance, which finds misspelt variables before an agent would. */
 function renderProblems(spec: Spec): Problem[] {
   const ports = Object.fromEntries(spec.ports.map(({ name }, i) => [name, 31_000 + i]));
-  const peer = (ordinal: number) => ({ ordinal, name: `instance-${ordinal}`, host: 'host', ip: '192.0.2.1', ports });
+  const peer = (ordinal: number) => ({
+    ordinal,
+    name: `instance-${ordinal}`,
+    host: 'host',
+    ip: '192.0.2.1',
+    ports,
+  });
   const { name, host, ip } = peer(0);
   const count = spec.kind === 'service' && spec.instances !== 'per-agent' ? spec.instances : 1;
   const peers = Array.from({ length: Math.min(Math.max(count, 1), 100) }, (_, i) => peer(i));
@@ -61,14 +70,23 @@ function renderProblems(spec: Spec): Problem[] {
 export function readNative(content: Section, read: ReadIncluded): Checked {
   const problems: Problem[] = [];
   // As in Compose, keys that begin with x- hold anchors.
-  const own = Object.fromEntries(Object.entries(content).filter(([key]) => !key.startsWith('x-') && key !== '$schema'));
+  const own = Object.fromEntries(
+    Object.entries(content).filter(([key]) => !key.startsWith('x-') && key !== '$schema'),
+  );
   const value = withFileForms(own, [], read, problems);
   const { sidecars } = value;
   if (Array.isArray(sidecars)) {
-    value['sidecars'] = sidecars.map((one: unknown, i) => (isRecord(one) ? withFileForms(one, ['sidecars', i], read, problems) : one));
+    value['sidecars'] = sidecars.map((one: unknown, i) =>
+      isRecord(one) ? withFileForms(one, ['sidecars', i], read, problems) : one,
+    );
   }
-  const kind = typeof value['kind'] === 'string' && value['kind'].trim().toLowerCase() === 'job' ? 'job' : 'service';
+  const kind =
+    typeof value['kind'] === 'string' && value['kind'].trim().toLowerCase() === 'job' ? 'job' : 'service';
   const checked = checkSpec(coerce(value, shapeOfKind(kind)).value);
-  problems.push(...(checked.spec === undefined ? checked.problems.map((one) => withHint(one, kind)) : renderProblems(checked.spec)));
+  problems.push(
+    ...(checked.spec === undefined
+      ? checked.problems.map((one) => withHint(one, kind))
+      : renderProblems(checked.spec)),
+  );
   return problems.length === 0 ? checked : { problems };
 }
