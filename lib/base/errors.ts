@@ -393,8 +393,8 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   },
   TOKEN_REFUSED: {
     certainty: 'not-done',
-    meaning: 'The join token is used, expired or from another cluster.',
-    remedy: 'Get a new token with `tepui members add`.',
+    meaning: 'The join token is used, revoked, expired or from another cluster.',
+    remedy: 'Get a new token with `tepui join-tokens create`, or without `tepui init`, `tepui members add`.',
   },
   KEY_MISSING: {
     certainty: 'not-done',

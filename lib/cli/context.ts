@@ -7,6 +7,8 @@ import { checkAddresses } from '../client/internal.js';
 import { withColours } from './colours.js';
 import { findDevClusters, type AddressKind, type DevRecord } from './dev-clusters.js';
 import type { CliIo } from './io.js';
+import { clusterAt, currentContext } from './remembered-cluster.js';
+import { namedContext, readContexts, type SavedContext } from './saved-contexts.js';
 import { addWatchFlag, type WatchFlag } from './watch.js';
 
 /** The masters of the cluster that `tepui dev` starts. */
@@ -21,6 +23,7 @@ const ADDRESSES = {
 
 /** Variables that the client commands read. */
 export const CLIENT_VARIABLES = [
+  'TEPUI_CONTEXT',
   'TEPUI_MASTERS',
   'TEPUI_TIMEOUT',
   'TEPUI_TOKEN',
@@ -41,6 +44,7 @@ export interface TlsFlags {
 
 /** What every command that talks to masters takes. */
 export interface ClientFlags extends TlsFlags, WatchFlag {
+  readonly context?: string;
   readonly masters?: string;
   /** `zk` has this instead of `masters`. */
   readonly servers?: string;
@@ -76,6 +80,7 @@ export function addListingFlags(command: Command): Command {
 
 /** What does not depend on the door. */
 export function addSharedFlags(command: Command): Command {
+  command.option('--context <name>', 'a saved context to take addresses, CA and token from [TEPUI_CONTEXT]');
   command.option('--timeout <seconds>', 'how long to keep trying [TEPUI_TIMEOUT] (default: 5)');
   return addTlsFlags(command).option('--json', 'print JSON');
 }
@@ -87,20 +92,33 @@ export function addTlsFlags(command: Command): Command {
     .option('--key <file>', 'private key (PEM) of the client certificate [TEPUI_TLS_KEY]');
 }
 
-/** A command's way to the cluster: what its flags and the environment say. */
+/** A command's way to the cluster: what its flags, the environment and the saved contexts say, in that order. */
 export class Context<Flags extends ClientFlags = ClientFlags> {
   readonly io: CliIo;
   readonly flags: Flags;
-  readonly tls: TlsOptions | null;
+  readonly env: CliIo['env'];
+  private kind: AddressKind = 'masters';
   readonly timeoutMs: number;
   private devCluster: DevRecord | undefined;
 
   constructor(io: CliIo, flags: Flags) {
     this.io = io;
     this.flags = flags;
-    this.tls = tlsOptions(flags, io);
+    // The variables may be those of another cluster.
+    this.env = flags.context === undefined ? io.env : withoutCluster(io.env);
     const timeout = flags.timeout ?? io.env['TEPUI_TIMEOUT'] ?? '5';
     this.timeoutMs = positive('--timeout', timeout) * 1000;
+  }
+
+  /** Throws USAGE. */
+  get tls(): TlsOptions | null {
+    return tlsOptions(this.flags, this, this.remembered()?.ca);
+  }
+
+  /** Throws USAGE. A client certificate takes the place of a saved token. */
+  get token(): ReturnType<typeof tokenOptions> {
+    const saved = this.tls?.cert === undefined ? this.remembered()?.token : undefined;
+    return { ...(saved === undefined ? {} : { token: saved }), ...tokenOptions(this.flags, this) };
   }
 
   /** Throws USAGE. Not before it is asked for: `zk` has no use for the addresses of masters. */
@@ -109,13 +127,18 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
     return {
       addresses: this.addresses('masters'),
       ...(tls === null ? {} : { tls }),
-      ...tokenOptions(this.flags, this.io),
+      ...this.token,
     };
   }
 
-  /** From the flag, the variable, the cluster that `findCluster` found, or the defaults. Throws USAGE. */
+  /** From the flag, the variable, the context, the cluster that `findCluster` found, or the defaults. Throws USAGE. */
   addresses(kind: AddressKind): readonly string[] {
-    const text = this.given(kind) ?? this.devCluster?.[kind].join(',') ?? ADDRESSES[kind].fallback;
+    const text =
+      this.given(kind) ??
+      (this.chosen(kind) ?? this.devCluster)?.[kind].join(',') ??
+      ADDRESSES[kind].fallback;
+    if (text === '' && this.given(kind) === undefined)
+      throw new TepuiError('USAGE', `the context has no ZooKeeper addresses: give --${kind}`);
     const addresses = text.split(',').map((address) => address.trim());
     asUsage(`--${kind}`, () => checkAddresses(addresses));
     return addresses;
@@ -123,7 +146,8 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
 
   /** Without addresses, looks for a cluster of `tepui dev` that has a port offset. Call it before connecting. */
   async findCluster(kind: AddressKind): Promise<void> {
-    if (this.given(kind) !== undefined) return;
+    this.kind = kind;
+    if (this.given(kind) !== undefined || this.chosen(kind) !== undefined) return;
     const { io } = this;
     const defaults = ADDRESSES[kind].fallback.split(',');
     const found = await findDevClusters({ env: io.env, cwd: path.resolve(), kind, defaults });
@@ -139,8 +163,26 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
       io.err(`tepui: using the dev cluster in ${this.devCluster.dir}\n`);
   }
 
+  /** The context of `--context`. Without addresses, else that of the variable or the current one. */
+  private chosen(kind: AddressKind): SavedContext | undefined {
+    const name = this.flags.context ?? (this.env['TEPUI_CONTEXT'] || undefined);
+    if (this.flags.context === undefined && this.given(kind) !== undefined) return undefined;
+    if (name !== undefined) return namedContext(readContexts(this.env), name);
+    return currentContext(this.env);
+  }
+
+  /** Whoever gives both addresses and a CA gets nothing that was saved. */
+  private remembered(): SavedContext | undefined {
+    const { kind, env } = this;
+    const chosen = this.chosen(kind);
+    if (chosen !== undefined || (this.flags.ca ?? env['TEPUI_TLS_CA']) !== undefined) return chosen;
+    const addresses = this.addresses(kind);
+    // A dev cluster may have fewer masters than the default addresses name.
+    return clusterAt(env, kind, this.given(kind) === undefined ? addresses.slice(0, 1) : addresses);
+  }
+
   private given(kind: AddressKind): string | undefined {
-    return this.flags[kind] ?? this.io.env[ADDRESSES[kind].variable];
+    return this.flags[kind] ?? this.env[ADDRESSES[kind].variable];
   }
 
   get json(): boolean {
@@ -156,6 +198,11 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
   print(json: unknown, text: () => string): void {
     this.io.out(this.json ? `${JSON.stringify(json)}\n` : withColours(this.io, text));
   }
+}
+
+function withoutCluster(env: CliIo['env']): CliIo['env'] {
+  const ofCluster = /^TEPUI_(?:MASTERS|ZK_SERVERS|TOKEN|TLS_\w+)$/;
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !ofCluster.test(name)));
 }
 
 /** Runs what a command does and keeps its exit code; called from commander's actions. */
@@ -178,26 +225,31 @@ export function wholeNumber(flag: string, text: string, low: number): number {
   throw new TepuiError('USAGE', `${flag} must be a whole number, at least ${low}, not "${text}"`);
 }
 
-export function tlsOptions(flags: TlsFlags, { env }: CliIo): TlsOptions | null {
+export function tlsOptions(
+  flags: TlsFlags,
+  { env }: Pick<CliIo, 'env'>,
+  savedCa?: string,
+): TlsOptions | null {
   const ca = flags.ca ?? env['TEPUI_TLS_CA'];
   const cert = flags.cert ?? env['TEPUI_TLS_CERT'];
   const key = flags.key ?? env['TEPUI_TLS_KEY'];
   if ((cert === undefined) !== (key === undefined)) {
     throw new TepuiError('USAGE', '--cert and --key must be given together');
   }
-  if (ca === undefined) {
+  const trusted = ca === undefined ? savedCa : read('--ca', ca);
+  if (trusted === undefined) {
     if (cert === undefined) return null;
     throw new TepuiError('USAGE', '--cert and --key need --ca too');
   }
   const own =
     cert === undefined || key === undefined ? {} : { cert: read('--cert', cert), key: read('--key', key) };
-  return { ca: read('--ca', ca), ...own };
+  return { ca: trusted, ...own };
 }
 
 /** Throws USAGE. A file is read again for each call, so that a command that runs for long finds a renewed token. */
 export function tokenOptions(
   flags: Pick<ClientFlags, 'token'>,
-  { env }: CliIo,
+  { env }: Pick<CliIo, 'env'>,
 ): Pick<ConnectionOptions, 'token' | 'allowPlaintextToken'> {
   const given = flags.token ?? (env['TEPUI_TOKEN'] || undefined);
   const allowed = /^(1|true|yes)$/i.test(env['TEPUI_ALLOW_PLAINTEXT_TOKEN'] ?? '')
@@ -205,6 +257,11 @@ export function tokenOptions(
     : {};
   if (given === undefined) return allowed;
   return { token: given.startsWith('@') ? () => read('--token', given.slice(1)) : given, ...allowed };
+}
+
+/** The value of `--token`, or the content of the file that it names with `@`. Throws USAGE. */
+export function tokenText(given: string): string {
+  return (given.startsWith('@') ? read('--token', given.slice(1)) : given).trim();
 }
 
 /** A file that a flag names, as text. Throws USAGE. */

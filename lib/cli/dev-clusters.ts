@@ -14,6 +14,9 @@ export interface DevRecord {
   readonly masters: readonly string[];
   /** Addresses for ZooKeeper clients. */
   readonly servers: readonly string[];
+  /** Of `dev --secure`. */
+  readonly caFile?: string;
+  readonly tokenFile?: string;
 }
 
 export type AddressKind = 'masters' | 'servers';
@@ -43,14 +46,18 @@ export function recordDevCluster(env: CliIo['env'], record: DevRecord): () => vo
   return () => remove(record.pid);
 }
 
+export function runningDevClusters(env: CliIo['env']): DevRecord[] {
+  const dir = recordsDir(env);
+  return dir === null ? [] : readRecords(dir).filter(({ pid }) => isRunning(pid));
+}
+
 /**
  * The dev clusters that a command without addresses may mean; none if it means the default addresses. The cluster in
  * this directory's `.tepui/dev` comes first. Clusters elsewhere count only while nothing listens on a default address,
  * so that an experiment does not divert commands from a real master on the same host.
  */
 export async function findDevClusters({ env, cwd, kind, defaults }: DevSearch): Promise<DevRecord[]> {
-  const dir = recordsDir(env);
-  const running = dir === null ? [] : readRecords(dir).filter(({ pid }) => isRunning(pid));
+  const running = runningDevClusters(env);
   const here = await listening(
     running.filter((record) => record.dir === path.resolve(cwd, DEFAULT_DEV_DIR)),
     kind,

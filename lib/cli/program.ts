@@ -6,13 +6,16 @@ import { addWhoAmI } from './access/whoami.js';
 import { addAgents } from './commands/agents.js';
 import { addAudit } from './commands/audit.js';
 import { addApply } from './commands/apply.js';
+import { addCertificates } from './commands/certificates.js';
 import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
+import { addContext } from './commands/context.js';
 import { addDriver } from './commands/driver.js';
 import { addEvents } from './commands/events.js';
 import { addExec } from './commands/exec.js';
 import { addExplain } from './commands/explain.js';
 import { addFrameworks } from './commands/frameworks.js';
 import { addJobs } from './commands/jobs.js';
+import { addJoinTokens } from './commands/join-tokens.js';
 import { addLogs } from './commands/logs.js';
 import { addMembers } from './commands/members.js';
 import { addQuota } from './commands/quota.js';
@@ -105,6 +108,9 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addWhoAmI,
     addTokens,
     addPolicies,
+    addJoinTokens,
+    addCertificates,
+    addContext,
     addSample,
     addZk,
     addDriver,

@@ -7,3 +7,4 @@ export type { StreamTypes, UnaryTypes } from './messages.js';
 export { duration } from './refusals.js';
 export { SYSTEM, type World } from './system.js';
 export { probeTcp } from './tcp-probe.js';
+export { fetchPinnedCa, normalFingerprint } from './pinned-ca.js';

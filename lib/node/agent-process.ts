@@ -16,6 +16,7 @@ import { fixedAmounts } from './config/oversubscription.js';
 import { isLoopback } from './addresses.js';
 import { attributesOf, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
+import { AgentRenewal } from './agent-certificate.js';
 import { dieOnUncaught } from './fatal.js';
 import { echoWarnings, fileLogger } from './logging.js';
 import { loadEstimator } from './modules.js';
@@ -41,6 +42,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   const logger = echoWarnings(fileLogger(config.dataDir, config.logLevel, { agent: config.id }));
   dieOnUncaught(logger);
   const fd = lifelineFd(process.env);
+  const renewal = new AgentRenewal(config, logger);
   await runAgentProcess({
     folder: config.dataDir,
     hostname: config.hostname ?? hostname(),
@@ -53,7 +55,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     // The name that its operator gave it: lists show it beside the id that the group gave it.
     attributes: attributesOf({ name: config.id, ...config.attributes }),
     domain: domainInfoOf(config.domain),
-    masters: config.masters,
+    masters: renewal.masters,
     fetcher: config.fetcher,
     executors: config.executors,
     logs: config.logs,
@@ -78,6 +80,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     ...(fd === undefined ? {} : { lifelineFd: fd }),
   });
   writePid(config.dataDir);
+  renewal.start();
 }
 
 function estimatorOf({ oversubscription }: AgentConfig): AgentOptions['estimator'] {

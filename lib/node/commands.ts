@@ -57,6 +57,7 @@ interface DevFlags {
   readonly json?: boolean;
   readonly fresh?: boolean;
   readonly limits?: boolean;
+  readonly secure?: boolean;
 }
 
 interface ConfigFlags {
@@ -176,6 +177,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
     .option('--port-offset <n>', 'a number to add to every port', wholeNumber('--port-offset', 0, 60_000), 0)
     .option('--no-sample', 'do not run the sample framework')
     .option('--limits', 'hold tasks to their CPUs, memory and disk; all but disk need Linux and root')
+    .option('--secure', 'serve TLS and require tokens, as a cluster of `tepui init` does')
     .option('--respawn', 'restart processes that exit')
     .option('--fresh', 'first delete the data of an earlier cluster in the directory')
     .option('--json', 'print one line of JSON with addresses and pids once the cluster is ready')
@@ -193,6 +195,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
             json: flags.json === true,
             fresh: flags.fresh === true,
             limits: flags.limits === true,
+            secure: flags.secure === true,
           },
           io,
         );

@@ -5,10 +5,11 @@ import { shareLookups } from './lookups.js';
 export const LOADERS: readonly ModuleLoader[] = [
   async () => (await import('./commands.js')).processCommands,
   async () => (await import('./offline/commands.js')).offlineCommands,
+  async () => (await import('./setup/commands.js')).setupCommands,
 ];
 
 /** They end in order when their lifeline does; every other command just ends. */
-const WATCH_THEMSELVES: ReadonlySet<string | undefined> = new Set(['master', 'agent']);
+const WATCH_THEMSELVES: ReadonlySet<string | undefined> = new Set(['master', 'agent', 'init', 'join']);
 
 /** The `tepui` command. Processes (master, agent) go on running after this resolves. */
 export async function main(argv: readonly string[]): Promise<void> {

@@ -16,6 +16,7 @@ import {
   type Master,
   type VerdictListener,
 } from '../master/index.js';
+import { AgentGate } from '../pki/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
 import { DEFAULT_LIMITS } from '../state/index.js';
 import { FolderSource, openDataFolder, type DataFolder } from '../storage/index.js';
@@ -37,6 +38,7 @@ import { tuneEngine } from './engine.js';
 import { die, dieOnUncaught } from './fatal.js';
 import { FolderSize } from './folder-size.js';
 import { fileLogger, type FileLogger } from './logging.js';
+import { MasterRenewal, issueMasterCertificate } from './master-certificate.js';
 import { MasterKeys } from './master-keys.js';
 import { loadMasterModules } from './modules.js';
 import { makeOrchestrator, type Orchestrator } from './orchestrator.js';
@@ -81,6 +83,7 @@ export function checkMaster(config: MasterConfig): {
 /** Runs a master as the business of this process, until a signal or the end of the lifeline. */
 export async function runMaster(config: MasterConfig): Promise<void> {
   const listen = listenOf(config);
+  await issueMasterCertificate(config);
   // Whatever can be known to be wrong is, before the folder is touched.
   const { warnings, secrets } = checkMaster(config);
   for (const key of LISTENERS) {
@@ -117,6 +120,8 @@ class MasterProcess {
   private readonly secrets: Secrets;
   private readonly logger: FileLogger;
   private readonly keys: MasterKeys;
+  private readonly renewal: MasterRenewal;
+  private readonly watches: CertificateWatch[] = [];
   private transport: NetworkTransport | null = null;
   private stops: (() => Promise<void> | void)[] = [];
   private stopping = false;
@@ -129,6 +134,7 @@ class MasterProcess {
     this.secrets = secrets;
     this.logger = logger;
     this.keys = new MasterKeys(config, secrets.tls?.material ?? null, logger);
+    this.renewal = new MasterRenewal(config, this.keys.ring, logger);
   }
 
   async start(): Promise<void> {
@@ -224,6 +230,7 @@ class MasterProcess {
     this.watchCertificates(this.secrets.grpcTls, [door]);
     this.watchCertificates(this.secrets.tls, [http, this.transport, this.keys]);
     this.watchCertificates(this.secrets.zookeeperTls, [zookeeper]);
+    this.stops.push(this.renewal.start(() => this.watches.forEach((watch) => watch.look())));
     const { backup } = config;
     if (backup !== undefined) {
       const schedule = await startBackups(backup, { ...context, replica, source: backups });
@@ -334,7 +341,7 @@ class MasterProcess {
       mesosOperator: mesosOperatorHandlers(master),
       scheduler: schedulerHandlers(master.scheduler),
       relay: relayHandlers(agents, replica),
-      agents: agentHandlers(agents, this.secrets.tls !== null),
+      agents: agentHandlers(agents, this.secrets.tls === null ? null : new AgentGate(replica)),
       more: generatedServices({
         config: this.config,
         replica,
@@ -342,11 +349,13 @@ class MasterProcess {
         agents,
         orchestrator,
         protection: this.protection,
+        ring: this.keys.ring,
         logger: this.logger,
       }),
       backups,
       warnings: () => [
         ...space.warnings(),
+        ...this.renewal.warnings(),
         ...master.authority.warnings(),
         ...absentWithoutRoom(replica),
         ...(this.schedule?.warnings() ?? []),
@@ -414,6 +423,7 @@ class MasterProcess {
     const doors = wanted.filter((door) => door !== null);
     if (tls === null || doors.length === 0) return;
     const watch = new CertificateWatch({ ...tls, doors, clock: SYSTEM.clock, logger: this.logger });
+    this.watches.push(watch);
     this.stops.push(every(CERTIFICATES_INTERVAL_MS, () => watch.look()));
   }
 

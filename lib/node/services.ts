@@ -6,8 +6,10 @@ import type { AgentService } from '../master/agents/index.js';
 import { authHandlers, type Master } from '../master/index.js';
 import { jobsHandlers, orchestratorHandlers } from '../orchestrator/index.js';
 import type { Replica } from '../replica/index.js';
-import { authService, jobsService, orchestratorService, viewsService } from '../wire/index.js';
+import { authService, jobsService, orchestratorService, viewsService, keysService } from '../wire/index.js';
+import type { KeyRing } from '../pki/index.js';
 import type { MasterConfig } from './config/schema.js';
+import { keysServiceOf } from './keys-service.js';
 import type { Protection } from './protection.js';
 import type { Orchestrator } from './orchestrator.js';
 
@@ -19,6 +21,7 @@ export interface ServiceSource {
   readonly agents: AgentService;
   readonly protection: Protection;
   readonly orchestrator: Orchestrator;
+  readonly ring: KeyRing;
   readonly logger: Logger;
 }
 
@@ -30,6 +33,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(jobsService, jobsHandlers(source.orchestrator)),
     serve(orchestratorService, orchestratorHandlers(source.orchestrator)),
     serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
+    serve(keysService, keysServiceOf(source)),
     ...source.protection.services(),
   ];
 }

@@ -1,4 +1,32 @@
+export {
+  Authority,
+  DAY_MS,
+  fingerprintOf,
+  newAuthority,
+  renewalIntervalMs,
+} from './certificates/authority.js';
+export { issueToFiles, publicKeyIn, writeCertificate } from './certificates/certificate-files.js';
+export { renewalProof } from './certificates/renewal-proof.js';
+export { makePrivateDirectory, replaceFile } from './files.js';
+export { AgentGate } from './joining/agent-gate.js';
+export {
+  JOIN_TTL_MS,
+  newJoinToken,
+  parseJoinToken,
+  type JoinRole,
+  type JoinToken,
+} from './joining/join-token.js';
+export type { NewJoinToken } from './joining/join-tokens.js';
 export { KeyExchange } from './keys/key-exchange.js';
 export { KeyFile } from './keys/key-file.js';
 export { KeyRing } from './keys/key-ring.js';
+export {
+  currentKey,
+  formatKeySet,
+  importable,
+  newSecretsKey,
+  parseKeySet,
+  type KeySet,
+} from './keys/key-set.js';
 export { sealedKeyId } from './keys/sealing.js';
+export { keysHandlers } from './service.js';

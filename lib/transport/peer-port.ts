@@ -1,6 +1,13 @@
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
-import { identityOf, listenError, Places, serverContext, type TlsMaterial } from '../wire/index.js';
+import {
+  gateHandshakes,
+  identityOf,
+  listenError,
+  Places,
+  serverContext,
+  type TlsMaterial,
+} from '../wire/index.js';
 
 /** How a stream between members begins, in both directions. HTTP/2 begins with "PRI * HTTP/2.0". */
 export const PREFACE: Buffer = Buffer.from('TEPUI/1\n');
@@ -81,7 +88,7 @@ export class PeerPort {
       },
     );
     server.on('tlsClientError', (_, socket) => socket.destroy());
-    return server;
+    return gateHandshakes(server);
   }
 
   private sort(socket: Socket): void {

@@ -189,6 +189,7 @@ export {
   type TlsFiles,
   type TlsMaterial,
 } from './tls.js';
+export { gateHandshakes } from './handshake-gate.js';
 export { identityOf, identityUri, type CertificateIdentity } from './identity.js';
 export { Places } from './places.js';
 export { accessRefusal, type HttpAccess } from './http-access.js';

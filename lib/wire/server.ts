@@ -1,5 +1,6 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+import { Server as TlsServer } from 'node:tls';
 import {
   Server,
   ServerCredentials,
@@ -17,6 +18,7 @@ import {
 } from '@grpc/grpc-js';
 import { TepuiError } from '../base/index.js';
 import { checkSize } from './codec.js';
+import { gateHandshakes } from './handshake-gate.js';
 import { CLIENT_REPLY_LIMIT_BYTES, HARD_LIMIT_FACTOR } from './limits.js';
 import type { Method, Service, Shape } from './methods.js';
 import { ServerStream, callerOf, type Caller } from './server-stream.js';
@@ -81,6 +83,16 @@ function leaveCancelled(server: Server): void {
     !stream.closed && !stream.destroyed && verify(stream, headers);
 }
 
+/** grpc-js makes its listeners itself, and shows them to nobody. */
+function gateListeners(server: Server): void {
+  const raw = server as unknown as { createHttp2Server(credentials: ServerCredentials): object };
+  const create = raw.createHttp2Server.bind(server);
+  raw.createHttp2Server = (credentials) => {
+    const listener = create(credentials);
+    return listener instanceof TlsServer ? gateHandshakes(listener) : listener;
+  };
+}
+
 /** A gRPC door: typed services on one listener. Messages are coded by us, so that refusals carry our codes. */
 export class GrpcServer {
   /** For what registers itself on a server of grpc-js (health, reflection). */
@@ -102,6 +114,7 @@ export class GrpcServer {
     if (process.env['GRPC_VERBOSITY'] === undefined) setLogVerbosity(logVerbosity.NONE);
     this.raw = new Server(options);
     leaveCancelled(this.raw);
+    gateListeners(this.raw);
     this.credentials = credentials;
   }
 

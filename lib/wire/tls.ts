@@ -67,10 +67,11 @@ function checkAuthorities(file: string, pem: Buffer): void {
 
 /**
  * The context of a door that knows its callers by certificates. It gives no tickets: a session that is resumed keeps the verdict of
- * its first handshake and gets a new ticket, so that a certificate would outlive its end for good.
+ * its first handshake and gets a new ticket, so that a certificate would outlive its end for good. A renegotiation would
+ * get round the limits on handshakes.
  */
 export function serverContext({ cert, key, ca }: TlsMaterial): SecureContextOptions {
-  return { cert, key, ca, secureOptions: constants.SSL_OP_NO_TICKET };
+  return { cert, key, ca, secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION };
 }
 
 function read(setting: string, file: string): Buffer {

@@ -38,7 +38,7 @@ export class DoorWorld extends AgentWorld {
       mesosOperator: mesosOperatorHandlers(master),
       scheduler: schedulerHandlers(master.scheduler),
       relay: relayHandlers(this.services[0]!, this.replica),
-      agents: agentHandlers(this.services[0]!, false),
+      agents: agentHandlers(this.services[0]!, null),
       backups: { begin: (options) => this.beginBackup(options) },
       warnings: () => this.warnings,
       every: (ms, callback) => {

@@ -1,188 +1,117 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFileSync, mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
-import { Operator } from '../../lib/client/index.js';
-import {
-  GrpcChannel,
-  agentService,
-  channelCredentials,
-  operatorService,
-  peerService,
-} from '../../lib/wire/index.js';
-import { authority, certificate } from '../support/certificates.js';
-import { TEPUI } from '../support/dev-cluster.js';
-import { blocksOf, commandsOf, shapeOf, type Block, type Command } from '../support/document.js';
+import { promisify } from 'node:util';
+import { TEPUI, freeOffset } from '../support/dev-cluster.js';
+import { blocksOf, commandsOf, shapeOf, type Command } from '../support/document.js';
 import { eventually } from '../support/eventually.js';
-import { Hosts } from '../support/hosts.js';
+import { PATIENCE_MS } from '../support/init-cluster.js';
 import { processesMentioning } from '../support/processes.js';
 import { tempFolder } from '../support/temp-folder.js';
-import { TepuiProcess, logTail } from '../support/tepui-process.js';
+import { TepuiProcess } from '../support/tepui-process.js';
 
 const PAGE = 'docs/guides/three-hosts.md';
-const LIMIT_MS = 60_000;
-/** What the commands of the page themselves are given. */
-const COMMAND_LIMIT_MS = 30_000;
+const PLACEHOLDERS = {
+  FINGERPRINT: /sha256:\w+/,
+  ADMIN_TOKEN: /(?<=Admin token: +)\S+/,
+  MASTER_TOKEN: /tepui_master_\w+/,
+  AGENT_TOKEN: /tepui_agent_\w+/,
+};
 
+/** The hosts are directories and port offsets on 127.0.0.1, which the test adds to the page's commands as flags. */
 describe(PAGE, function () {
   this.timeout(240_000);
   const folder = tempFolder();
   const services = new Map<string, TepuiProcess>();
-  let hosts: Hosts;
-  /** Lines that the page exports in its client's shell. */
-  const exported: string[] = [];
+  const offsets = new Map<string, number>();
+  const printed = new Map<string, string>();
+  const commands = blocksOf(PAGE).flatMap((block) =>
+    commandsOf(block).map((command) => ({ ...command, host: block.where })),
+  );
 
   before(async () => {
-    hosts = await Hosts.prepare(folder.path);
-    hosts.giveCertificates();
+    for (const host of ['host1', 'host2', 'host3']) offsets.set(host, await freeOffset(1));
     mkdirSync(path.join(folder.path, 'bin'));
     symlinkSync(TEPUI, path.join(folder.path, 'bin', 'tepui'));
   });
 
   after(async () => {
-    const of = (kind: string): TepuiProcess[] =>
-      [...services].filter(([key]) => key.endsWith(kind)).map(([, service]) => service);
-    for (const agent of of('agent')) await agent.end('SIGINT');
-    await Promise.all(of('master').map((master) => master.end('SIGTERM')));
-    assert.deepEqual(processesMentioning(folder.path), []);
+    for (const [key, service] of services) if (key.endsWith('agent')) await service.end('SIGINT');
+    await Promise.all([...services.values()].map((service) => service.end()));
+    await eventually(() => processesMentioning(folder.path).length === 0, PATIENCE_MS);
     folder.remove();
   });
 
-  async function perform(host: string, command: Command): Promise<void> {
-    const line = hosts.translate(command.line, host);
-    const service = /^tepui (master|agent) (.*)$/.exec(line);
-    if (service !== null) startService(host, service[1]!, service[2]!.split(' '));
-    else if (line.startsWith('export ')) exported.push(line);
-    else await perhapsTwice(host, line, command);
+  function translate(text: string, host: string): string {
+    return text
+      .replaceAll(
+        /(host\d)\.example\.org:5060/g,
+        (_, name: string) => `127.0.0.1:${5060 + offsets.get(name)!}`,
+      )
+      .replaceAll(/host\d\.example\.org/g, '127.0.0.1')
+      .replaceAll('/etc/tepui', path.join(folder.path, host))
+      .replaceAll(/FINGERPRINT|[A-Z]+_TOKEN/g, (name) => printed.get(name) ?? name);
   }
 
-  function startService(host: string, kind: string, args: readonly string[]): void {
-    // Like a host of its own, it does not see the environment of the client's shell.
-    services.set(`${host} ${kind}`, new TepuiProcess([kind, ...args]));
+  function envOf(host: string): Record<string, string> {
+    const home = path.join(folder.path, host, 'home');
+    return { HOME: home, XDG_CONFIG_HOME: '', XDG_STATE_HOME: '' };
   }
 
-  /** Services that were just started need a moment, so a command may be repeated until it shows what the page does. */
-  async function perhapsTwice(host: string, line: string, { output }: Command): Promise<void> {
-    const wanted = shapeOf(hosts.translate(output.join('\n'), host));
-    let last = '';
+  async function shell(host: string, line: string): Promise<string> {
+    const PATH = `${path.join(folder.path, 'bin')}:${path.dirname(process.execPath)}:${process.env['PATH']}`;
+    const options = { env: { ...envOf(host), PATH }, cwd: folder.path, timeout: PATIENCE_MS };
+    return (await promisify(execFile)('sh', ['-c', line], options)).stdout;
+  }
+
+  async function startService(host: string, line: string): Promise<string> {
+    const role = line.startsWith('tepui join agent') ? 'agent' : 'master';
+    const place =
+      role === 'agent' ? ['--set', 'listen.http=127.0.0.1:0'] : ['--port-offset', String(offsets.get(host))];
+    const args = [...line.split(' ').slice(1), '--dir', path.join(folder.path, host), ...place];
+    const service = new TepuiProcess(args, { env: envOf(host) });
+    services.set(`${host} ${role}`, service);
     await eventually(
-      async () => {
-        last = await shell(host === 'client' ? [...exported, line] : [line]);
-        return shapeOf(last) === wanted;
-      },
-      LIMIT_MS,
-      `the output of \`${line}\``,
-    ).catch((cause: unknown) => {
-      const logs = [1, 2, 3].map((n) => logTail(path.join(hosts.folder(`host${n}`), 'var/lib/master'), 5));
-      throw new Error(`${line} printed:\n${last}\nlogs:\n${logs.join('\n')}`, { cause });
-    });
-  }
-
-  function shell(lines: readonly string[]): Promise<string> {
-    const bin = path.join(folder.path, 'bin');
-    const env = { ...process.env, PATH: `${bin}:${path.dirname(process.execPath)}:${process.env['PATH']}` };
-    return new Promise((resolve, reject) => {
-      const options = { env, timeout: COMMAND_LIMIT_MS };
-      execFile('sh', ['-c', lines.join('\n')], options, (error, stdout, stderr) => {
-        if (error === null) resolve(stdout);
-        else reject(new Error(`${lines.at(-1)}: ${error.message}\n${stderr}`));
-      });
-    });
-  }
-
-  async function follow({ language, where, text }: Block): Promise<void> {
-    if (language === 'yaml') {
-      const [host, file] = where.split(':');
-      hosts.write(host!, file!, hosts.translate(text, host!));
-    } else {
-      for (const command of commandsOf({ language, where, text })) await perform(where, command);
+      () => service.hasEnded || service.stdout.includes(`tepui ${role} --config`),
+      PATIENCE_MS,
+    );
+    assert.ok(!service.hasEnded, service.stderr);
+    for (const [name, pattern] of Object.entries(PLACEHOLDERS)) {
+      if (!printed.has(name)) printed.set(name, pattern.exec(service.stdout)![0]);
     }
+    return service.stdout;
   }
 
-  it('works as it is written', async () => {
-    const blocks = blocksOf(PAGE);
-    assert.equal(blocks.filter(({ language }) => language === 'yaml').length, 5);
-    assert.ok(blocks.filter(({ language }) => language === 'console').length >= 10);
-    for (const block of blocks) await follow(block);
-    if (hosts.shortcoming !== '') console.log(`      (${hosts.shortcoming})`);
+  async function perform({ host, line, output }: Command & { readonly host: string }): Promise<void> {
+    const typed = translate(line, host);
+    const got = await (/^tepui (init|join) /.test(line) ? startService(host, typed) : shell(host, typed));
+    if (output.length > 0) assert.equal(shapeOf(got), shapeOf(translate(output.join('\n'), host)));
+  }
+
+  const count = async (host: string, command: string, pattern: RegExp): Promise<number> =>
+    (await shell(host, command)).match(pattern)?.length ?? 0;
+
+  it('has at most ten commands, which work as they are written', async () => {
+    assert.ok(commands.length <= 10, `${commands.length} commands`);
+    for (const command of commands) await perform(command);
+    await eventually(
+      async () => (await count('host1', 'tepui status --json', /"voter":true/g)) === 3,
+      PATIENCE_MS,
+    );
+    await eventually(async () => (await count('client', 'tepui agents', /registered/g)) === 3, PATIENCE_MS);
   });
 
-  it('hands leadership to the member that has it already', async () => {
-    const transfer = hosts.translate('tepui members transfer m3', 'client');
-    assert.match(await shell([...exported, transfer]), /^m3 leads in term (\d+)\n$/);
-    const before = await shell([...exported, 'tepui status --json']);
-    assert.match(await shell([...exported, transfer]), /^m3 leads in term (\d+)\n$/);
-    const after = await shell([...exported, 'tepui status --json']);
-    const termOf = (status: string): number => (JSON.parse(status) as { term: number }).term;
-    assert.equal(termOf(after), termOf(before));
+  it('leaves no join token on the command line of a process', function () {
+    if (process.platform !== 'linux') return;
+    for (const { pid } of services.values())
+      assert.match(readFileSync(`/proc/${pid}/cmdline`, 'utf8'), /^tepui (master|agent) --config \S+$/);
   });
 
-  function file(host: string, name: string): Buffer {
-    return readFileSync(path.join(hosts.folder(host), 'etc', name));
-  }
-
-  const address = (port: number): string => {
-    const door = hosts.door(1, port);
-    return `${door.host}:${door.port}`;
-  };
-
-  const empty = Buffer.alloc(0);
-  const onlyAuthority = (): { ca: Buffer; cert: Buffer; key: Buffer } => {
-    return { ca: file('client', 'ca.pem'), cert: empty, key: empty };
-  };
-
-  function stranger(): { ca: Buffer; cert: Buffer; key: Buffer } {
-    const own = authority('somebody else');
-    const { cert, key } = certificate('host1', [hosts.door(1, 5060).host], own, 'somebody else');
-    return { ca: file('client', 'ca.pem'), cert, key };
-  }
-
-  /** The code that ends a stream opened at a service, or null if a first answer comes. */
-  async function refusalAt(
-    port: number,
-    show: 'nothing' | 'a stranger',
-    peers: boolean,
-  ): Promise<string | null> {
-    const security =
-      show === 'nothing' ? channelCredentials(onlyAuthority(), false) : channelCredentials(stranger(), true);
-    const channel = new GrpcChannel(address(port), { credentials: security });
-    try {
-      return await new Promise((resolve) => {
-        const stream = peers
-          ? channel.open(peerService.methods.stream)
-          : channel.open(agentService.methods.connect);
-        stream.listen({
-          message: () => resolve(null),
-          closed: (error) => resolve(error?.code ?? 'closed without a reason'),
-        });
-      });
-    } finally {
-      channel.close();
-    }
-  }
-
-  it('lets clients in without a certificate, and none without TLS', async () => {
-    const channel = new GrpcChannel(address(5060), {
-      credentials: channelCredentials(onlyAuthority(), false),
-    });
-    const { members } = await channel.call(operatorService.methods.status, {}, { deadlineMs: 10_000 });
-    channel.close();
-    assert.deepEqual(members.map(({ id }) => id).sort(), ['m1', 'm2', 'm3']);
-    const blind = new Operator({ addresses: [address(5060)] });
-    const { clusterId, unanswered } = await blind.status(3000);
-    blind.close();
-    assert.equal(clusterId, null);
-    assert.equal(unanswered.length, 1);
+  it('survives the loss of the host that the others joined at', async () => {
+    await services.get('host1 master')!.end('SIGKILL');
+    await services.get('host1 agent')!.end('SIGINT');
+    const run = 'tepui run --timeout 60 --instances 2 -- true | tail -n 1';
+    assert.equal(await shell('client', run), '2 finished, 0 failed, 0 lost\n');
   });
-
-  for (const show of ['nothing', 'a stranger'] as const) {
-    it(`refuses an agent that shows ${show === 'nothing' ? 'no certificate' : 'one of another authority'}`, async () => {
-      assert.equal(await refusalAt(5060, show, false), 'UNAUTHENTICATED');
-    });
-
-    it(`refuses a peer that shows ${show === 'nothing' ? 'no certificate' : 'one of another authority'}`, async () => {
-      const code = await refusalAt(5070, show, true);
-      assert.ok(code !== null && code !== 'closed without a reason', `${code}`);
-    });
-  }
 });

@@ -1,4 +1,11 @@
-import { createPrivateKey, createPublicKey, generateKeyPairSync, sign, type KeyObject } from 'node:crypto';
+import {
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  getCurves,
+  sign,
+  type KeyObject,
+} from 'node:crypto';
 
 // Certificates for tests, made on the spot: nothing expires in the repository and no other program is needed.
 // Just enough X.509 (RFC 5280) in DER: version 3, one common name, P-256 keys, ECDSA with SHA-256.
@@ -106,4 +113,16 @@ export function certificate(
     years,
   );
   return { cert, key: pem(privateKey) };
+}
+
+/** A chain of strangers' certificates whose signatures are as slow to verify as this Node's curves allow. */
+export function slowChain(length: number): Identity {
+  const namedCurve = getCurves().includes('sect571r1') ? 'sect571r1' : 'P-521';
+  const authorityKeys = generateKeyPairSync('ec', { namedCurve });
+  const leaf = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const basic = extension('551d13', true, sequence(yes));
+  const chain = Array.from({ length }, (_, i) =>
+    issue(`${i}`, `${i + 1}`, (i === 0 ? leaf : authorityKeys).publicKey, authorityKeys.privateKey, [basic]),
+  );
+  return { cert: Buffer.concat(chain), key: pem(leaf.privateKey) };
 }

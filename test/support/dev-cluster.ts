@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import type { ConnectionOptions } from '../../lib/client/index.js';
 
 export const TEPUI = path.join(path.dirname(fileURLToPath(import.meta.url)), '../../../bin/tepui');
 
@@ -31,6 +32,9 @@ interface Announcement {
   readonly masters: readonly MasterProcess[];
   readonly agents: readonly AgentProcess[];
   readonly leader: string;
+  /** With `secure`: the admin token, and the path of the CA's certificate. */
+  readonly token?: string;
+  readonly ca?: string;
 }
 
 export interface DevClusterOptions {
@@ -39,6 +43,7 @@ export interface DevClusterOptions {
   readonly sample?: boolean;
   readonly respawn?: boolean;
   readonly limits?: boolean;
+  readonly secure?: boolean;
   /** Kept between two clusters; a new temporary folder otherwise, removed at the end. */
   readonly dir?: string;
   /** Default: one at which the ports are free. */
@@ -67,6 +72,7 @@ export class DevCluster {
     args.push('--masters', String(masters), '--agents', String(options.agents ?? 0));
     if (options.sample !== true) args.push('--no-sample');
     if (options.limits === true) args.push('--limits');
+    if (options.secure === true) args.push('--secure');
     if (options.respawn === true) args.push('--respawn');
     const env = { ...process.env, XDG_STATE_HOME: STATE_HOME };
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -82,6 +88,20 @@ export class DevCluster {
 
   get grpcAddresses(): string[] {
     return this.announcement.masters.map(({ grpc }) => grpc);
+  }
+
+  /** Options for the SDK, as the admin of a secure cluster. */
+  get connection(): ConnectionOptions {
+    const { token, ca } = this.announcement;
+    const credentials = token === undefined ? {} : { token, tls: { ca: readFileSync(ca!, 'utf8') } };
+    return { addresses: this.grpcAddresses, ...credentials };
+  }
+
+  /** The same as variables for the CLI. */
+  get env(): Record<string, string> {
+    const { token, ca } = this.announcement;
+    const credentials = token === undefined ? {} : { TEPUI_TOKEN: token, TEPUI_TLS_CA: ca! };
+    return { TEPUI_MASTERS: this.grpcAddresses.join(','), ...credentials };
   }
 
   master(id: string): MasterProcess {

@@ -59,6 +59,7 @@ const NIGHTLY_ONLY = [
   'processes/load-generator',
   'processes/members',
   'processes/operator-failover',
+  'processes/own-ca',
   'processes/reconfig',
   'processes/recover',
   'processes/recover-tls',

@@ -1,17 +1,20 @@
 import { TepuiError } from '../../base/index.js';
 import type { AgentService } from '../../master/agents/index.js';
+import type { AgentGate } from '../../pki/index.js';
 import type { AgentMethods, Handlers, MasterMessage } from '../../wire/index.js';
 
-/** The Agent service of this member. With TLS on, agents prove who they are by a certificate of the authority. */
-export function agentHandlers(service: AgentService, certificateRequired: boolean): Handlers<AgentMethods> {
+/** The Agent service of this member. With TLS on, there is a `gate`, and agents prove who they are by a certificate of the authority. */
+export function agentHandlers(service: AgentService, gate: AgentGate | null): Handlers<AgentMethods> {
   return {
     connect: (stream) => {
-      if (certificateRequired && stream.caller.certificate === null) {
+      const { certificate } = stream.caller;
+      if (gate !== null && certificate === null) {
         throw new TepuiError(
           'UNAUTHENTICATED',
           `agent ${stream.caller.peer} presented no certificate from the CA of this cluster`,
         );
       }
+      const pass = gate?.admit(certificate!, (revocation) => stream.fail(revocation));
       const write = (message: MasterMessage): void => {
         try {
           stream.write(message);
@@ -23,6 +26,7 @@ export function agentHandlers(service: AgentService, certificateRequired: boolea
       };
       const connection = service.connect({
         write,
+        certifiedName: pass?.name ?? null,
         ip: ipOfPeer(stream.caller.peer),
         get queued() {
           return stream.queued;
@@ -36,7 +40,10 @@ export function agentHandlers(service: AgentService, certificateRequired: boolea
       stream.listen({
         message: (message) => connection.message(message),
         ended: () => stream.end(),
-        closed: () => connection.closed(),
+        closed: () => {
+          pass?.release();
+          connection.closed();
+        },
       });
     },
   };

@@ -3,7 +3,7 @@ import { createServer as createTlsServer, Server as TlsServer } from 'node:https
 import type { Socket } from 'node:net';
 import type { Logger } from '../../base/index.js';
 import { httpAddressOf } from '../../master/index.js';
-import { type HttpAccess, type TlsMaterial } from '../../wire/index.js';
+import { gateHandshakes, type HttpAccess, type TlsMaterial } from '../../wire/index.js';
 import { inTurn } from '../turns.js';
 import { admitRequest } from './admit.js';
 import { Bodies } from './bodies.js';
@@ -47,7 +47,8 @@ export class HttpDoor {
       this.connections.inOrder(request.socket, response, () => this.dispatch(request, response));
     const plain = { connectionsCheckingInterval: limits.checkMs };
     const secured = { ...plain, cert: tls?.cert, key: tls?.key, handshakeTimeout: limits.headersMs };
-    this.server = tls === null ? createServer(plain, answer) : createTlsServer(secured, answer);
+    this.server =
+      tls === null ? createServer(plain, answer) : gateHandshakes(createTlsServer(secured, answer));
     this.server.on('connection', (socket: Socket) => {
       this.connections.accept(socket);
       options.replica.giveWay();

@@ -26,6 +26,7 @@ import type { LivenessReporter } from '../liveness/index.js';
 import { scheduledMachine, withDrainReason } from '../maintenance/index.js';
 import { frameworkInfoOf } from '../mesos/index.js';
 import { PUSH_TOPICS, type StreamNumbers } from '../numbers.js';
+import { impostureOf } from './certified-name.js';
 import { firstAgentId, registerCommand, updateCommand } from './commands.js';
 import { compareReport } from './differences.js';
 import { recordEstimate } from './estimates.js';
@@ -208,6 +209,10 @@ export class AgentService {
     if (scheduledMachine(this.machine, hostname)?.down === true)
       return stream.refuse('AGENT_REMOVED', `${hostname} is down for maintenance; post it to /machine/up`);
     const agentId = request.agentId ?? firstAgentId(request, this.machine, this.context.random);
+    const { certifiedName = null } = stream.sink;
+    const imposture =
+      certifiedName === null ? null : impostureOf(certifiedName, request, agentId, this.machine);
+    if (imposture !== null) return stream.refuse('UNAUTHENTICATED', imposture);
     // An agent behind a member that is cut off is silent for `leaderSilenceMs`, and then finds another one.
     findRival(this.context.replica, agentId, request.bootId, 2 * this.limits.leaderSilenceMs, (refusal) => {
       if (stream.state.kind !== 'registering') return;

@@ -5,6 +5,8 @@ import type { AgentMessage, MasterMessage } from '../../wire/index.js';
 /** The way back to one agent. */
 export interface AgentSink {
   write(message: MasterMessage): void;
+  /** The agent's name by its certificate, if that has one. */
+  readonly certifiedName?: string | null;
   /** Messages written and not yet sent. */
   readonly queued: number;
   /** The address that the stream comes from. */

@@ -2,7 +2,6 @@ import { z } from 'zod';
 import type { ContainerSettings } from '../../agent/images/settings.js';
 import type { IsolationSettings } from '../../agent/isolation/settings.js';
 import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
-import type { TlsFiles } from '../../wire/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import type { ThrottleSettings } from '../../master/throttle/index.js';
 import { auditSchema, limitsSchema, type AuditConfig } from './protection.js';
@@ -33,6 +32,7 @@ import {
   type ResourcesConfig,
 } from './resources.js';
 import { timeoutProblem, zookeeperSchema, type ZooKeeperConfig } from './zookeeper.js';
+import { agentTlsSchema, masterTlsSchema, type AgentTlsConfig, type MasterTlsConfig } from './tls.js';
 import { HEARTBEATS_PER_ELECTION, type Timing } from './timing.js';
 
 /** Where doors open, or how they are reached, as `host:port`. */
@@ -71,8 +71,7 @@ export interface MasterConfig {
   readonly membersOnly: boolean;
   /** For a new master of an existing group. Of no effect once its folder belongs to one. */
   readonly join?: { readonly token: string; readonly masters: readonly string[] } | undefined;
-  /** `agentCa`: a file with the authority of agents' certificates, if that is not `ca`: one of `ca` opens the peer door too. */
-  readonly tls?: (TlsFiles & { readonly agentCa?: string | undefined }) | undefined;
+  readonly tls?: MasterTlsConfig | undefined;
   readonly insecure: boolean;
   readonly auth?: AuthConfig | undefined;
   readonly audit: AuditConfig;
@@ -110,7 +109,7 @@ export interface AgentConfig {
   readonly fetcher: FetcherLimits;
   readonly isolation: IsolationSettings;
   readonly containers: ContainerSettings;
-  readonly tls?: TlsFiles | undefined;
+  readonly tls?: AgentTlsConfig | undefined;
   readonly logLevel: LogLevel;
 }
 
@@ -131,12 +130,6 @@ const logLevel = z
   .enum(['debug', 'info', 'warn', 'error'])
   .default('info')
   .describe('The lowest level that is written to `log.jsonl` in the data directory.');
-
-const tls = z.strictObject({
-  cert: localPath.describe('The certificate of this process (PEM).'),
-  key: localPath.describe('The private key of that certificate (PEM).'),
-  ca: localPath.describe("The certificate authority (PEM) that signed the other processes' certificates."),
-});
 
 const listen = z.strictObject({
   dns: address.optional().describe('The DNS listener, for UDP and TCP. Default: none.'),
@@ -193,16 +186,7 @@ const masterKeys = z.strictObject({
     .describe(
       'Connect only to the peer addresses in `members`, and ignore those that other masters advertise.',
     ),
-  tls: tls
-    .extend({
-      agentCa: localPath
-        .optional()
-        .describe(
-          "The certificate authority (PEM) for agents' certificates. Default: `tls.ca`, whose certificates are also accepted on the peer port.",
-        ),
-    })
-    .optional()
-    .describe('Turns TLS on for all listeners.'),
+  tls: masterTlsSchema.optional().describe('Turns TLS on for all listeners.'),
   insecure: z
     .boolean()
     .default(false)
@@ -326,6 +310,10 @@ export const masterSchema: z.ZodType<MasterConfig> = masterKeys.superRefine((con
     if (config.modules?.[key] !== undefined && config.auth === undefined)
       wrong(['modules', key], 'needs auth');
   }
+  for (const key of ['lifetimeMs', 'names'] as const) {
+    if (config.tls?.[key] !== undefined && config.tls.managed !== true)
+      wrong(['tls', key], 'needs tls.managed');
+  }
   if (config.zookeeper.clientCa !== undefined && config.tls === undefined) {
     wrong(['zookeeper', 'clientCa'], 'is of no use without tls');
   }
@@ -397,6 +385,6 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .describe('When the sandboxes of ended tasks are deleted. The oldest go first.'),
   executors: executorsSchema.prefault({}).describe('Time limits for the executors of frameworks.'),
   fetcher: fetcherSchema.prefault({}).describe('Limits on downloading and unpacking the `uris` of tasks.'),
-  tls: tls.optional().describe('Turns TLS on for the connection to the masters.'),
+  tls: agentTlsSchema.optional().describe('Turns TLS on for the connection to the masters.'),
   logLevel,
 });

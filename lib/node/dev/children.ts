@@ -4,6 +4,7 @@ export interface ChildSpec {
   readonly id: string;
   readonly folder: string;
   readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 export interface ChildExit {

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { rememberedAddress } from '../../agent/api/address.js';
 import { agentFolder } from '../../agent/names.js';
@@ -21,6 +22,7 @@ import {
   type DevOptions,
   type DevPlan,
 } from './plan.js';
+import { devSecurity } from './secure.js';
 import { shutDown } from './shutdown.js';
 import { Vacancy } from './vacancy.js';
 import { JsonView, LinesView, TableView, type View } from './views.js';
@@ -35,7 +37,8 @@ const EARLY_ENDS = 5;
 
 /** Runs a local cluster as separate processes until it is interrupted; resolves with the exit code. */
 export async function runDev(options: DevOptions, io: CliIo): Promise<number> {
-  const plan = makePlan(options);
+  const open = makePlan(options);
+  const plan = options.secure === true ? { ...open, security: devSecurity(open, options.fresh) } : open;
   const doors = plan.masters.flatMap(({ grpc, peer, zookeeper, http, dns }) =>
     [grpc, peer, zookeeper, http, dns].filter((door) => door !== undefined),
   );
@@ -53,7 +56,13 @@ function record({ dir, portOffset }: DevOptions, plan: DevPlan, io: CliIo): () =
   const masters = plan.masters.map(({ grpc }) => grpc);
   const servers = plan.masters.map(({ zookeeper }) => zookeeper);
   try {
-    return recordDevCluster(io.env, { pid: process.pid, dir, masters, servers });
+    return recordDevCluster(io.env, {
+      pid: process.pid,
+      dir,
+      masters,
+      servers,
+      ...(plan.security && { caFile: plan.security.ca, tokenFile: plan.security.tokenFile }),
+    });
   } catch (error) {
     const remedy = `export TEPUI_MASTERS=${masters.join(',')}`;
     if (portOffset > 0)
@@ -70,7 +79,14 @@ function viewOf({ json }: DevOptions, plan: DevPlan, io: CliIo, children: Childr
     const folder = plan.agents.find((one) => one.id === id)?.folder;
     return folder === undefined ? null : rememberedAddress(agentFolder(folder));
   };
-  if (json) return new JsonView(io, (id) => master(id) ?? null, started, agentHttp);
+  if (json)
+    return new JsonView(
+      io,
+      (id) => master(id) ?? null,
+      started,
+      agentHttp,
+      plan.security && { token: plan.security.token, ca: plan.security.ca },
+    );
   if (!process.stdout.isTTY) return new LinesView(io, mesosAddresses(plan));
   // A terminal that does not know its size says 0.
   const size = () => ({ columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 });
@@ -118,7 +134,15 @@ class Dev {
     this.io = io;
     this.children = tepuiChildren(options.respawn, (exit) => this.ended(exit));
     this.view = viewOf(options, plan, io, this.children);
-    this.operator = new Operator({ addresses: plan.masters.map(({ grpc }) => grpc), timeoutMs: LOOK_MS * 5 });
+    const credentials = plan.security && {
+      token: plan.security.token,
+      tls: { ca: readFileSync(plan.security.ca, 'utf8') },
+    };
+    this.operator = new Operator({
+      addresses: plan.masters.map(({ grpc }) => grpc),
+      timeoutMs: LOOK_MS * 5,
+      ...credentials,
+    });
     this.observer = new Observer(this.operator);
   }
 

@@ -9,6 +9,7 @@ import { checkGroupSize } from './group-size.js';
 import { checkVacant } from './owner.js';
 import { keepDirectoriesSearchable } from '../process-folder.js';
 import { childSpecs, configFile, configFiles, outputFile, type DevOptions, type DevPlan } from './plan.js';
+import { provision } from './secure.js';
 import { madeByDev } from './traces.js';
 
 /** Names of the folders of the processes that `dev` starts. */
@@ -32,6 +33,7 @@ export async function prepareFolder(options: FolderOptions, plan: DevPlan): Prom
       appendFileSync(outputFile(path.dirname(file)), '');
       writeFileSync(file, stringify(value));
     }
+    if (plan.security !== undefined) await provision(plan, plan.security);
     return lock;
   } catch (error) {
     lock?.release();

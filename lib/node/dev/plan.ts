@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { literalPath } from '../config/paths.js';
 import { TepuiError } from '../../base/index.js';
+import type { TlsFiles } from '../../wire/index.js';
 import { OFF } from '../config/schema.js';
 import type { ChildSpec } from './children.js';
 
@@ -15,6 +16,7 @@ export interface DevOptions {
   readonly json: boolean;
   readonly fresh: boolean;
   readonly limits?: boolean;
+  readonly secure?: boolean;
 }
 
 export interface MasterPlan {
@@ -33,7 +35,17 @@ export interface AgentPlan {
   readonly folder: string;
 }
 
+export interface DevSecurity {
+  /** The admin token. */
+  readonly token: string;
+  readonly tokenFile: string;
+  readonly bootstrapToken: string;
+  /** The path of the CA's certificate. */
+  readonly ca: string;
+}
+
 export interface DevPlan {
+  readonly security?: DevSecurity;
   readonly masters: readonly MasterPlan[];
   readonly agents: readonly AgentPlan[];
   readonly sampleFolder: string;
@@ -105,12 +117,15 @@ function taskPorts({ agents, firstTaskPort = TASK_PORTS.first }: DevPlan, agent:
   return `${first}-${first + share - 1}`;
 }
 
-/** The two ways to name this cluster to a Mesos framework, as lines to show. */
-export function mesosAddresses({ masters }: DevPlan): string[] {
+/** The two ways to name this cluster to a Mesos framework, and its credentials, as lines to show. */
+export function mesosAddresses({ masters, security }: DevPlan): string[] {
   const http = masters[0]?.http;
   if (http === undefined) return [];
   const ensemble = masters.map(({ zookeeper }) => zookeeper).join(',');
-  return [`Mesos API:    http://${http}`, `Mesos master: zk://${ensemble}${MESOS_ZK_PATH}`];
+  const scheme = security === undefined ? 'http' : 'https';
+  const secured =
+    security === undefined ? [] : [`CA:           ${security.ca}`, `Admin token:  in ${security.tokenFile}`];
+  return [`Mesos API:    ${scheme}://${http}`, `Mesos master: zk://${ensemble}${MESOS_ZK_PATH}`, ...secured];
 }
 
 /** Where the configuration of a process of the plan is. */
@@ -123,10 +138,21 @@ export function outputFile(folder: string): string {
   return path.join(folder, 'output.log');
 }
 
+export function keysFolder(folder: string): string {
+  return path.join(folder, 'keys');
+}
+
+export function tlsFiles(folder: string): TlsFiles {
+  const file = (name: string): string => path.join(keysFolder(folder), name);
+  return { cert: file('cert.pem'), key: file('key.pem'), ca: file('ca.pem') };
+}
+
 /** Configuration files of the plan, by path, as plain values for YAML. */
 export function configFiles(plan: DevPlan): Map<string, unknown> {
   const members = Object.fromEntries(plan.masters.map(({ id, peer }) => [id, peer]));
   const files = new Map<string, unknown>();
+  const { security } = plan;
+  const tls = (folder: string) => ({ managed: true, ...tlsFiles(literalPath(folder)) });
   for (const { id, folder, grpc, peer, zookeeper, http, dns } of plan.masters) {
     const listen = { grpc, peer, zookeeper, http: http ?? OFF, ...(dns === undefined ? {} : { dns }) };
     const mesos = http === undefined ? {} : { zkPath: MESOS_ZK_PATH };
@@ -137,6 +163,7 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       members,
       zookeeper: LOCAL,
       mesos,
+      ...(security && { tls: tls(folder), auth: { bootstrapToken: security.bootstrapToken } }),
     });
   }
   const masters = plan.masters.map(({ grpc }) => grpc);
@@ -151,7 +178,7 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       dataDir: literalPath(folder),
       masters,
       listen,
-      http: { open: true },
+      ...(security === undefined ? { http: { open: true } } : { tls: tls(folder) }),
       resources,
       ...limits,
     });
@@ -160,16 +187,20 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
 }
 
 /** The processes of the plan, in the order in which they are started. */
-export function childSpecs({ masters, agents, sampleFolder }: DevPlan, sample: boolean): ChildSpec[] {
+export function childSpecs(
+  { masters, agents, sampleFolder, security }: DevPlan,
+  sample: boolean,
+): ChildSpec[] {
   const process = (kind: string) => {
     return ({ id, folder }: AgentPlan) => ({ id, folder, args: [kind, '--config', configFile(folder)] });
   };
   const addresses = masters.map(({ grpc }) => grpc).join(',');
   const state = path.join(sampleFolder, 'framework.json');
   const sampleArgs = ['sample', '--masters', addresses, '--state', state];
+  const credentials = security && { env: { TEPUI_TOKEN: security.token, TEPUI_TLS_CA: security.ca } };
   return [
     ...masters.map(process('master')),
     ...agents.map(process('agent')),
-    ...(sample ? [{ id: 'sample', folder: sampleFolder, args: sampleArgs }] : []),
+    ...(sample ? [{ id: 'sample', folder: sampleFolder, args: sampleArgs, ...credentials }] : []),
   ];
 }

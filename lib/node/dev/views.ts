@@ -23,6 +23,7 @@ export class JsonView implements View {
   private readonly planOf: (id: string) => DoorPlan | null;
   private readonly started: () => Started;
   private readonly agentHttp: (id: string) => string | null;
+  private readonly credentials: object;
   wantsPictures = true;
 
   constructor(
@@ -30,7 +31,9 @@ export class JsonView implements View {
     planOf: (id: string) => DoorPlan | null,
     started: () => Started,
     agentHttp: (id: string) => string | null = () => null,
+    credentials: { readonly token?: string; readonly ca?: string } = {},
   ) {
+    this.credentials = credentials;
     this.agentHttp = agentHttp;
     this.io = io;
     this.planOf = planOf;
@@ -40,7 +43,9 @@ export class JsonView implements View {
   show(picture: Picture): void {
     if (!this.wantsPictures || !serves(picture, this.started())) return;
     this.wantsPictures = false;
-    this.io.out(`${JSON.stringify(announce(picture, this.planOf, this.agentHttp))}\n`);
+    this.io.out(
+      `${JSON.stringify({ ...announce(picture, this.planOf, this.agentHttp), ...this.credentials })}\n`,
+    );
   }
 
   note(text: string): void {

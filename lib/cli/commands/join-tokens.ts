@@ -1,0 +1,92 @@
+import type { Command } from 'commander';
+import { keysService, type api } from '../../wire/index.js';
+import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { lifetimeFlag } from '../lifetime.js';
+import { table } from '../table.js';
+import { withOperator } from './with-operator.js';
+
+const { createJoinToken, listJoinTokens, revokeJoinToken } = keysService.methods;
+
+interface CreateFlags extends ClientFlags {
+  readonly ttl?: string;
+  readonly description?: string;
+}
+
+export function joinCommand(role: string, token: string, masters: readonly string[]): string {
+  const list = masters.join(',');
+  // A shell would take the brackets of an IPv6 address for a pattern.
+  const word = /^[\w.:,-]+$/.test(list) ? list : `'${list.replaceAll("'", '')}'`;
+  return `tepui join ${role} --masters ${word} --token ${token}`;
+}
+
+export function addJoinTokens(program: Command, run: Run): void {
+  const command = program
+    .command('join-tokens')
+    .description('List, create and revoke the tokens with which masters and agents join');
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, list));
+  const create = command
+    .command('create')
+    .description('Print a join command whose token works on any number of hosts until it expires')
+    .argument('<role>', 'master or agent')
+    .option('--ttl <duration>', 'how long the token is valid (default: 1h for masters, 1d for agents)')
+    .option('--description <text>', 'what the token is for');
+  addClientFlags(create).action((role: string) =>
+    run(create.optsWithGlobals<CreateFlags>(), (context) => createToken(context, role)),
+  );
+  const revoke = command
+    .command('revoke')
+    .description('Revoke a join token; hosts that joined with it stay')
+    .argument('<id>', 'the id of the token');
+  addClientFlags(revoke).action((id: string) =>
+    run(revoke.optsWithGlobals<ClientFlags>(), (context) => revokeToken(context, id)),
+  );
+}
+
+function itemOf({ id, role, description, expires_ms: expiresAtMs, revoked }: api.JoinTokenInfo) {
+  return { id, role, description, expiresAtMs, revoked };
+}
+
+function list(context: Context): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const items = (await operator.invoke(listJoinTokens, {})).tokens.map(itemOf);
+    const rows = items.map((one) => [
+      one.id,
+      one.role,
+      one.revoked ? 'revoked' : new Date(one.expiresAtMs).toISOString(),
+      one.description,
+    ]);
+    context.print({ items }, () =>
+      table(
+        ['ID', 'ROLE', 'EXPIRES', 'DESCRIPTION'].map((title) => ({ title })),
+        rows,
+      ),
+    );
+    return EXIT.done;
+  });
+}
+
+function createToken(context: Context<CreateFlags>, role: string): Promise<number> {
+  const { ttl, description } = context.flags;
+  const request = { role, description, ttl_ms: ttl === undefined ? 0 : lifetimeFlag('--ttl', ttl) };
+  return withOperator(context, async (operator) => {
+    const { token, info, masters } = await operator.invoke(createJoinToken, request);
+    const item = { ...itemOf(info!), token, masters, command: joinCommand(role, token, masters) };
+    context.print(
+      item,
+      () =>
+        `Add ${role}s by running this on each, until ${new Date(item.expiresAtMs).toISOString()}:\n\n  ${item.command}\n`,
+    );
+    return EXIT.done;
+  });
+}
+
+function revokeToken(context: Context, id: string): Promise<number> {
+  return withOperator(context, async (operator) => {
+    context.print(
+      itemOf(await operator.invoke(revokeJoinToken, { id })),
+      () => `join token ${id} is revoked\n`,
+    );
+    return EXIT.done;
+  });
+}

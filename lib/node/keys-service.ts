@@ -1,0 +1,38 @@
+import type { Logger } from '../base/index.js';
+import { SYSTEM } from '../client/internal.js';
+import { keysHandlers, type KeyRing } from '../pki/index.js';
+import type { Replica } from '../replica/index.js';
+import type { Handlers, KeysMethods } from '../wire/index.js';
+import type { MasterConfig } from './config/schema.js';
+import { managedLifetimeMs } from './master-certificate.js';
+import { keysDirOf } from './master-keys.js';
+import type { Protection } from './protection.js';
+import { readFirstTokens } from './setup/first-tokens.js';
+
+interface KeysSource {
+  readonly config: MasterConfig;
+  readonly replica: Replica;
+  readonly ring: KeyRing;
+  readonly protection: Protection;
+  readonly logger: Logger;
+}
+
+export function keysServiceOf({
+  config,
+  replica,
+  ring,
+  protection,
+  logger,
+}: KeysSource): Handlers<KeysMethods> {
+  const first = readFirstTokens(keysDirOf(config));
+  const firstTokens = first === null ? [] : [first.master, first.agent];
+  return keysHandlers({
+    replica,
+    ring,
+    sealed: protection.secrets,
+    logger,
+    firstTokens,
+    clock: SYSTEM.clock,
+    lifetimeMs: managedLifetimeMs(config),
+  });
+}

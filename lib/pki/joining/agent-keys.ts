@@ -1,0 +1,84 @@
+// Each agent name belongs to one key. That keeps a holder of a shared join token from taking another agent's name.
+import { createHash, type KeyObject } from 'node:crypto';
+import { TepuiError } from '../../base/index.js';
+import { updateRecords, type Replica } from '../../replica/index.js';
+import type { Machine, RecordWrite, StateEvent } from '../../state/index.js';
+import { ownCodec, type api } from '../../wire/index.js';
+
+const NAMESPACE = 'agent-keys';
+const STORED = ownCodec<api.StoredAgentKey>('tepui.v1.StoredAgentKey');
+
+export function keyHashOf(publicKey: KeyObject): string {
+  return createHash('sha256')
+    .update(publicKey.export({ type: 'spki', format: 'der' }))
+    .digest('hex');
+}
+
+function stored({ store }: Machine, name: string): api.StoredAgentKey | null {
+  const record = store.get(NAMESPACE, name);
+  return record === null ? null : STORED.decode(record.value);
+}
+
+function write({ store }: Machine, name: string, value: api.StoredAgentKey): RecordWrite[] {
+  const expectedVersion = store.get(NAMESPACE, name)?.version ?? 0;
+  return [{ namespace: NAMESPACE, key: name, expectedVersion, value: STORED.encode(value) }];
+}
+
+/** Null if the key may act as that agent. A name without a record is trusted: the state may come from an older backup. */
+export function revocationOf(machine: Machine, name: string, key: string): TepuiError | null {
+  const known = stored(machine, name);
+  if (known === null || (known.key === key && !known.revoked)) return null;
+  return new TepuiError(
+    'UNAUTHENTICATED',
+    `the certificate of agent ${name} was revoked: run \`tepui join agent\` with a new token`,
+  );
+}
+
+export interface AgentKeyClaim {
+  readonly name: string;
+  readonly key: string;
+  readonly authority: string;
+  /** With a join token a new key may take a name that was revoked. */
+  readonly by: 'token' | 'certificate';
+}
+
+export async function claimName(
+  replica: Replica,
+  { name, key, authority, by }: AgentKeyClaim,
+): Promise<void> {
+  await updateRecords(replica, (machine) => {
+    const known = stored(machine, name);
+    if (by === 'token' && known !== null && known.key !== key) {
+      if (!known.revoked) {
+        const remedy = `choose another --id, or free the name with \`tepui certificates revoke ${name}\``;
+        throw new TepuiError('INVALID_ARGUMENT', `another agent has joined as ${name}: ${remedy}`);
+      }
+    } else {
+      const revocation = revocationOf(machine, name, key);
+      if (revocation !== null) throw revocation;
+      if (known?.authority === authority) return [];
+    }
+    return write(machine, name, { key, authority, revoked: false });
+  });
+}
+
+export async function revokeName(replica: Replica, name: string): Promise<void> {
+  await updateRecords(replica, (machine) => {
+    const known = stored(machine, name);
+    if (known === null) throw new TepuiError('UNKNOWN_AGENT', `no agent has joined as ${name}`);
+    return known.revoked ? [] : write(machine, name, { ...known, revoked: true });
+  });
+}
+
+/** The names of the agents whose newest certificate is from that CA. */
+export function agentsOf({ store }: Machine, authority: string): string[] {
+  return store.list(NAMESPACE).flatMap(({ key, value }) => {
+    const one = STORED.decode(value);
+    return one.authority === authority && !one.revoked ? [key] : [];
+  });
+}
+
+/** The agent whose key an event is about. */
+export function changedAgent(event: StateEvent): string | null {
+  return event.kind === 'record-changed' && event.namespace === NAMESPACE ? event.key : null;
+}

@@ -1,0 +1,172 @@
+import { X509Certificate, type KeyObject } from 'node:crypto';
+import { TepuiError, type Clock, type Logger, type MemberId } from '../../base/index.js';
+import type { Replica } from '../../replica/index.js';
+import { identityOf, type api, type CertificateIdentity } from '../../wire/index.js';
+import { Authority, DAY_MS, parsePublicKey, renewalIntervalMs } from '../certificates/authority.js';
+import { isProven } from '../certificates/renewal-proof.js';
+import type { KeyRing } from '../keys/key-ring.js';
+import { formatKeySet } from '../keys/key-set.js';
+import { claimName, keyHashOf, type AgentKeyClaim } from './agent-keys.js';
+import type { JoinTokens } from './join-tokens.js';
+
+/** An agent that was down for longer than this after its certificate expired needs a join token again. */
+const EXPIRED_GRACE_MS = 30 * DAY_MS;
+const MAX_CERTIFICATE_BYTES = 2048;
+const NODE_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
+const CLIENT_NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
+
+export interface EnrolmentOptions {
+  readonly replica: Replica;
+  readonly ring: KeyRing;
+  readonly tokens: JoinTokens;
+  /** Of agents' certificates; null if the cluster does not run its own CA. */
+  readonly lifetimeMs: number | null;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly logger: Logger;
+}
+
+/** Lets masters and agents in, and signs the certificates of agents and clients. */
+export class Enrolment {
+  private readonly options: EnrolmentOptions;
+
+  constructor(options: EnrolmentOptions) {
+    this.options = options;
+  }
+
+  /** Throws INVALID_ARGUMENT or KEY_MISSING. */
+  authority(): Authority {
+    if (this.options.lifetimeMs !== null) return new Authority(this.options.ring.keys);
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      'this cluster does not run its own CA, as those of `tepui init` do',
+    );
+  }
+
+  trust(authority: Authority = this.authority()): api.ClusterTrust {
+    const { self, members } = this.options.replica.status();
+    const doors = [self, ...members.map(({ hello }) => hello)].flatMap((hello) => hello?.doors ?? []);
+    const addresses = (kind: 'grpc' | 'zk'): string[] =>
+      [...new Set(doors.flatMap((one) => one[kind] ?? []))].sort();
+    const { bundle: ca, fingerprint } = authority;
+    return { ca, fingerprint, masters: addresses('grpc'), servers: addresses('zk') };
+  }
+
+  async join({ token, name, public_key }: api.ClusterJoinRequest): Promise<api.ClusterJoinReply> {
+    this.authority();
+    const { role, id } = await this.options.tokens.verify(token);
+    if (!NODE_NAME.test(name)) {
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        'an id has letters, digits, ".", "_" or "-", and at most 63 characters',
+      );
+    }
+    const reply =
+      role === 'master'
+        ? { master: await this.invite(name as MemberId) }
+        : { agent: await this.certify(name, parsePublicKey(public_key), 'token') };
+    this.options.logger.info({ role, name, token: id }, 'a join token was used');
+    return reply;
+  }
+
+  async renew(request: api.RenewAgentRequest): Promise<api.IssuedCertificate> {
+    const authority = this.authority();
+    const certificate = parseCertificate(request.certificate);
+    const identity = identityOf({ subjectaltname: certificate?.subjectAltName ?? '' });
+    const again = 'run `tepui join agent` with a new token';
+    if (
+      certificate === null ||
+      identity?.kind !== 'agent' ||
+      !authority.signed(certificate) ||
+      !isProven(request, certificate)
+    ) {
+      throw new TepuiError(
+        'UNAUTHENTICATED',
+        `the caller has no agent certificate of this cluster's CA: ${again}`,
+      );
+    }
+    if (Date.parse(certificate.validTo) + EXPIRED_GRACE_MS < this.options.clock.wallMs()) {
+      const when = `${certificate.validTo}, more than ${EXPIRED_GRACE_MS / DAY_MS} days ago`;
+      throw new TepuiError(
+        'UNAUTHENTICATED',
+        `the certificate of agent ${identity.name} expired on ${when}: ${again}`,
+      );
+    }
+    return this.certify(identity.name, certificate.publicKey, 'certificate');
+  }
+
+  async certifyClient(
+    name: string,
+    publicKey: Uint8Array,
+    lifetimeMs: number,
+  ): Promise<api.IssuedCertificate> {
+    if (!CLIENT_NAME.test(name)) {
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        'a name has letters, digits, ".", "_", "@" or "-", and at most 64 characters',
+      );
+    }
+    return this.issue(this.authority(), { kind: 'client', name }, parsePublicKey(publicKey), lifetimeMs);
+  }
+
+  private async certify(
+    name: string,
+    publicKey: KeyObject,
+    by: AgentKeyClaim['by'],
+  ): Promise<api.IssuedCertificate> {
+    const authority = this.authority();
+    await claimName(this.options.replica, { name, key: keyHashOf(publicKey), authority: authority.id, by });
+    return this.issue(authority, { kind: 'agent', name }, publicKey, this.options.lifetimeMs!);
+  }
+
+  private async issue(
+    authority: Authority,
+    identity: CertificateIdentity,
+    publicKey: KeyObject,
+    lifetimeMs: number,
+  ): Promise<api.IssuedCertificate> {
+    const nowMs = Math.floor(this.options.clock.wallMs());
+    return {
+      certificate: await authority.issue({ identity, publicKey, nowMs, lifetimeMs }),
+      trust: this.trust(authority),
+      expires_ms: nowMs + lifetimeMs,
+      renew_after_ms: renewalIntervalMs(lifetimeMs),
+    };
+  }
+
+  private async invite(id: MemberId): Promise<api.MasterInvitation> {
+    const { replica, ring } = this.options;
+    const { self, members, group } = replica.status();
+    if (id === self.memberId || members.some((one) => one.id === id && one.connected)) {
+      throw new TepuiError('INVALID_ARGUMENT', `a master with the id ${id} is running: choose another --id`);
+    }
+    const isMember = [...(group?.voters ?? []), ...(group?.learners ?? [])].includes(id);
+    const hellos = [self, ...members.flatMap(({ hello }) => hello ?? [])];
+    const peers = new Map(
+      hellos.flatMap(({ memberId, doors }) =>
+        memberId === id || doors.peer === null ? [] : [[memberId, doors.peer]],
+      ),
+    );
+    return {
+      member_token: isMember ? '' : await memberToken(replica, id),
+      keys: formatKeySet(ring.add([])),
+      peers: [...peers].map(([id, address]) => ({ id, address })),
+    };
+  }
+}
+
+function memberToken(replica: Replica, member: MemberId): Promise<string> {
+  return new Promise((resolve, reject) => {
+    replica.changeMembers({ kind: 'add', member, replaces: null }, (reply) => {
+      if (reply.ok) resolve(reply.answer.token!);
+      else reject(new TepuiError(reply.code, reply.message));
+    });
+  });
+}
+
+function parseCertificate(der: Uint8Array): X509Certificate | null {
+  try {
+    return der.length > MAX_CERTIFICATE_BYTES ? null : new X509Certificate(der);
+  } catch {
+    return null;
+  }
+}

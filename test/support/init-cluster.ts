@@ -1,0 +1,148 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { Operator } from '../../lib/client/index.js';
+import type { TlsMaterial } from '../../lib/wire/index.js';
+import { freeOffset } from './dev-cluster.js';
+import { eventually } from './eventually.js';
+import { tempFolder } from './temp-folder.js';
+import { TepuiProcess, tepui, type Ending } from './tepui-process.js';
+
+export const PATIENCE_MS = 90_000;
+
+type Role = 'master' | 'agent';
+
+/** What `tepui init --json` prints. */
+export interface Initialized {
+  readonly changed: boolean;
+  readonly masters: readonly string[];
+  readonly ca: string;
+  readonly fingerprint: string;
+  readonly token: string;
+  readonly context: string | null;
+  readonly join: Readonly<Record<Role, { readonly token: string; readonly command: string }>>;
+}
+
+/** A cluster of `tepui init` and `tepui join` on loopback. Each process has a directory named by its id; all share a home directory. */
+export class InitCluster {
+  private readonly folder = tempFolder();
+  readonly dir: string = this.folder.path;
+  readonly env: Record<string, string> = {
+    HOME: this.dir,
+    XDG_CONFIG_HOME: path.join(this.dir, 'config'),
+    XDG_STATE_HOME: path.join(this.dir, 'state'),
+  };
+  initialized!: Initialized;
+  private readonly offsets = new Map<string, number>();
+  private readonly processes = new Map<string, TepuiProcess>();
+
+  /** Runs a command that finds the cluster by the context of `init`. */
+  cli(...args: string[]): Promise<Ending> {
+    return tepui(args, { env: this.env, cwd: this.dir });
+  }
+
+  async json<T>(...args: string[]): Promise<T> {
+    const { code, stdout, stderr } = await this.cli(...args, '--json');
+    assert.equal(code, 0, stderr);
+    return JSON.parse(stdout) as T;
+  }
+
+  /** The flags that place a process, and keep it from starting. */
+  async flagsOf(role: Role, id: string, dir: string = id): Promise<string[]> {
+    const shared = ['--id', id, '--dir', path.join(this.dir, dir), '--no-start'];
+    if (role === 'agent')
+      return [...shared, '--resources', 'cpus:4;mem:4096', '--set', 'listen.http=127.0.0.1:0'];
+    if (!this.offsets.has(id)) this.offsets.set(id, await freeOffset(1));
+    return [...shared, '--advertise', '127.0.0.1', '--port-offset', String(this.offsets.get(id))];
+  }
+
+  async init(...more: string[]): Promise<Initialized> {
+    return (this.initialized = await this.json('init', ...(await this.flagsOf('master', 'm1')), ...more));
+  }
+
+  async joinArgs(role: Role, id: string, dir: string = id): Promise<string[]> {
+    return ['join', role, '--masters', this.address('m1'), ...(await this.flagsOf(role, id, dir))];
+  }
+
+  async join(role: Role, id: string, ...more: string[]): Promise<{ readonly changed: boolean }> {
+    return this.json(
+      ...(await this.joinArgs(role, id)),
+      '--token',
+      this.initialized.join[role].token,
+      ...more,
+    );
+  }
+
+  start(role: Role, id: string): TepuiProcess {
+    const started = new TepuiProcess([role, '--config', this.configOf(role, id)], { env: this.env });
+    this.processes.set(id, started);
+    return started;
+  }
+
+  async stop(id: string, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+    await this.processes.get(id)?.end(signal);
+  }
+
+  configOf(role: Role, id: string): string {
+    return path.join(this.dir, id, `${role}.yaml`);
+  }
+
+  keyFile(role: Role, id: string, name: string): string {
+    return path.join(this.dir, id, `${role}-keys`, name);
+  }
+
+  material(role: Role, id: string): TlsMaterial {
+    const file = (name: string): Buffer => readFileSync(this.keyFile(role, id, name));
+    return { cert: file('cert.pem'), key: file('key.pem'), ca: file('ca.pem') };
+  }
+
+  address(id: string, port = 5060): string {
+    return `127.0.0.1:${port + this.offsets.get(id)!}`;
+  }
+
+  /** As the admin, trusting the CAs that m1 trusts now. */
+  operator(masters: readonly string[] = ['m1']): Operator {
+    const { token, ca } = this.initialized;
+    return new Operator({
+      addresses: masters.map((id) => this.address(id)),
+      token,
+      tls: { ca: readFileSync(ca, 'utf8') },
+      timeoutMs: 30_000,
+    });
+  }
+
+  async asAdmin<T>(action: (operator: Operator) => Promise<T>): Promise<T> {
+    const operator = this.operator();
+    return action(operator).finally(() => operator.close());
+  }
+
+  async voters(count: number): Promise<void> {
+    await this.asAdmin((operator) =>
+      eventually(async () => {
+        const { members, leader } = await operator.status(5000);
+        return (
+          leader !== null &&
+          members.filter(({ voter, role }) => voter && role !== 'unreachable').length === count
+        );
+      }, PATIENCE_MS),
+    );
+  }
+
+  async agentState(name: string, wanted: string): Promise<void> {
+    await this.asAdmin((operator) =>
+      eventually(
+        async () =>
+          (await operator.agents()).items.some((agent) => agent.name === name && agent.state === wanted),
+        PATIENCE_MS,
+        `${name} is ${wanted}`,
+      ),
+    );
+  }
+
+  async remove(): Promise<void> {
+    const ids = [...this.processes.keys()];
+    await Promise.all(ids.filter((id) => id.startsWith('a')).map((id) => this.stop(id, 'SIGINT')));
+    await Promise.all(ids.map((id) => this.stop(id)));
+    this.folder.remove();
+  }
+}
