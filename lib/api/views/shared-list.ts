@@ -1,23 +1,14 @@
-import type { TimerHandle } from '../../base/index.js';
+import type { Clock, TimerHandle } from '../../base/index.js';
 import { inSlices } from '../operator-encoding.js';
 import { pageOf, sorted, type Page, type Wanted } from './paging.js';
 import type { ViewSource } from './source.js';
 
 /** A list that took a time t to read and sort is used for 9 t more, so this work takes a tenth of a master's time at most. */
 const REST_FACTOR = 9;
-/** Small lists are always read again. */
+/** A list of up to so many rows is read again after every change. */
 const CHEAP_ROWS = 2000;
 /** The rows are released after this long. */
 const KEEP_MS = 60_000;
-
-interface Reading<Row> {
-  readonly revision: number;
-  readonly rows: Promise<Row[]>;
-  readonly orders: Map<unknown, Promise<Row[]>>;
-  /** Reads and sorts that are under way. */
-  working: number;
-  usableUntilMs: number;
-}
 
 /** A long list of the state that all callers page through. It is read in slices, and only while somebody asks. */
 export class SharedList<Row> {
@@ -33,43 +24,60 @@ export class SharedList<Row> {
   }
 
   async page(wanted: Wanted<Row>, keep: (row: Row) => boolean): Promise<Page<Row>> {
-    const { revision } = this.source.replica.machine;
-    const reading = this.current(revision);
-    const rows = await reading.rows;
-    let order = reading.orders.get(wanted.keyOf);
-    if (order === undefined)
-      reading.orders.set(wanted.keyOf, (order = this.timed(reading, sorted(rows, wanted.keyOf))));
-    const found = await inSlices(pageOf(await order, wanted, keep));
-    return { rows: found.rows, page: { ...found.page, stale: reading.revision !== revision } };
+    const { replica, clock, timers } = this.source;
+    const { revision } = replica.machine;
+    if (this.reading === null || (this.reading.revision !== revision && this.reading.hasRested)) {
+      this.reading = new Reading(clock, revision, this.scan());
+      this.release?.cancel();
+      this.release = timers.after(KEEP_MS, () => (this.reading = null));
+    }
+    const stale = this.reading.revision !== revision;
+    const { page, rows } = await inSlices(pageOf(await this.reading.sortedBy(wanted.keyOf), wanted, keep));
+    return { rows, page: { ...page, stale } };
+  }
+}
+
+/** The rows as of one revision, in each order that was asked for. */
+class Reading<Row> {
+  readonly revision: number;
+  private readonly clock: Clock;
+  private readonly scan: Iterable<Row | null>;
+  private readonly orders: Map<unknown, Promise<Row[]>> = new Map();
+  private rows: Promise<Row[]> | null = null;
+  private working = 0;
+  private restsUntilMs = 0;
+
+  constructor(clock: Clock, revision: number, scan: Iterable<Row | null>) {
+    this.clock = clock;
+    this.revision = revision;
+    this.scan = scan;
   }
 
-  private current(revision: number): Reading<Row> {
-    const { clock, timers } = this.source;
-    const last = this.reading;
-    if (
-      last !== null &&
-      (last.revision === revision || last.working > 0 || clock.monotonicMs() < last.usableUntilMs)
-    )
-      return last;
-    this.release?.cancel();
-    this.release = timers.after(KEEP_MS, () => (this.reading = null));
-    const work = { working: 0, usableUntilMs: 0 };
-    const rows = this.timed(work, collect(this.scan()));
-    return (this.reading = Object.assign(work, { revision, rows, orders: new Map() }));
+  get hasRested(): boolean {
+    return this.working === 0 && this.clock.monotonicMs() >= this.restsUntilMs;
   }
 
-  private async timed(
-    work: Pick<Reading<Row>, 'working' | 'usableUntilMs'>,
-    steps: Generator<void, Row[]>,
-  ): Promise<Row[]> {
-    const { clock } = this.source;
-    const startedMs = clock.monotonicMs();
-    work.working++;
-    const rows = await inSlices(steps).finally(() => work.working--);
-    const nowMs = clock.monotonicMs();
-    if (rows.length > CHEAP_ROWS)
-      work.usableUntilMs = Math.max(work.usableUntilMs, nowMs) + REST_FACTOR * (nowMs - startedMs);
-    return rows;
+  async sortedBy(keyOf: Wanted<Row>['keyOf']): Promise<Row[]> {
+    const rows = await (this.rows ??= inSlices(this.timed(collect(this.scan))));
+    if (!this.orders.has(keyOf)) this.orders.set(keyOf, inSlices(this.timed(sorted(rows, keyOf))));
+    return this.orders.get(keyOf)!;
+  }
+
+  private *timed(steps: Generator<void, Row[]>): Generator<void, Row[]> {
+    this.working++;
+    try {
+      for (let busyMs = 0; ; yield) {
+        const beforeMs = this.clock.monotonicMs();
+        const step = steps.next();
+        const nowMs = this.clock.monotonicMs();
+        busyMs += nowMs - beforeMs;
+        if (step.done !== true) continue;
+        if (step.value.length > CHEAP_ROWS) this.restsUntilMs = Math.max(this.restsUntilMs, nowMs) + REST_FACTOR * busyMs;
+        return step.value;
+      }
+    } finally {
+      this.working--;
+    }
   }
 }
 
