@@ -47,8 +47,20 @@ function isOwnHost(url: URL | null, access: HttpAccess): boolean {
 function isOwnOrigin(url: URL | null, host: string | undefined, access: HttpAccess): boolean {
   if (url === null) return false;
   if (isAllowed(url, access)) return true;
-  const isAt = (address: string): boolean => parseUrl(`${url.protocol}//${address}`)?.host === url.host;
-  return (host !== undefined && isAt(host) && isOwnHost(url, access)) || access.members().some(isAt);
+  const isRequested = host !== undefined && parseUrl(`${url.protocol}//${host}`)?.host === url.host;
+  return (isRequested && isOwnHost(url, access)) || isMemberOrigin(url.origin, access);
+}
+
+/** Whether a member served the page: it has a member's port, and that member's host or a name of `allowedHosts`. */
+export function isMemberOrigin(origin: string, access: HttpAccess): boolean {
+  const url = parseUrl(origin);
+  if (url === null) return false;
+  return access.members().some((address) => {
+    const member = parseUrl(`${url.protocol}//${address}`);
+    if (member?.port !== url.port) return false;
+    if (url.hostname === 'localhost' && member.hostname === '127.0.0.1') return true;
+    return member.hostname === url.hostname || isAllowed(url, access);
+  });
 }
 
 function isAllowed({ hostname }: URL, { allowedHosts }: HttpAccess): boolean {

@@ -192,7 +192,7 @@ export {
 export { gateHandshakes } from './handshake-gate.js';
 export { identityOf, identityUri, type CertificateIdentity } from './identity.js';
 export { Places } from './places.js';
-export { accessRefusal, type HttpAccess } from './http-access.js';
+export { accessRefusal, isMemberOrigin, type HttpAccess } from './http-access.js';
 export { MESOS_VERSION, mesosVersion } from './mesos-version.js';
 export { BRIDGE_NETWORK, networkOf, type NetworkSpec, type PortMapping } from './containers/network.js';
 export {

@@ -2,7 +2,6 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Logger } from '../../base/index.js';
-import { httpAddressOf } from '../../master/index.js';
 import { gateHandshakes, type HttpAccess, type TlsMaterial } from '../../wire/index.js';
 import { inTurn } from '../turns.js';
 import { admitRequest } from './admit.js';
@@ -11,9 +10,11 @@ import { Connections } from './connections.js';
 import { EventStreams } from './event-streams.js';
 import { Exchange, pathOf, type ExchangeContext } from './exchange.js';
 import { HTTP_LIMITS, type HttpLimits } from './limits.js';
+import { memberAddresses } from './members.js';
 import type { HttpSource, Route } from './route.js';
 import { matchRoutes } from './router.js';
 import { ROUTES } from './routes.js';
+import { allowMemberPage } from './ui/cors.js';
 
 export interface HttpDoorOptions extends HttpSource {
   readonly host: string;
@@ -26,6 +27,8 @@ export interface HttpDoorOptions extends HttpSource {
 }
 
 type Handler = Pick<Route, 'client' | 'serve'>;
+
+const PREFLIGHT: Handler = { client: 'visitor', serve: (exchange) => exchange.send(200) };
 
 /** The HTTP listener of a master. It serves the table in `routes.ts`. */
 export class HttpDoor {
@@ -42,7 +45,7 @@ export class HttpDoor {
     this.connections = new Connections(limits);
     const streams = new EventStreams(this.connections, limits);
     this.context = { limits, logger, streams, bodies: new Bodies(limits) };
-    this.access = { ...options.access, members: () => this.memberAddresses() };
+    this.access = { ...options.access, members: () => memberAddresses(options.replica) };
     const answer = (request: IncomingMessage, response: ServerResponse): void =>
       this.connections.inOrder(request.socket, response, () => this.dispatch(request, response));
     const plain = { connectionsCheckingInterval: limits.checkMs };
@@ -91,7 +94,8 @@ export class HttpDoor {
     if (socket.destroyed) return;
     const match = matchRoutes(ROUTES, pathOf(request));
     const exchange = new Exchange(request, response, match?.rest ?? '', this.context);
-    const { client, serve } = this.choose(request, match?.routes ?? []);
+    const preflight = allowMemberPage(request, response, this.access);
+    const { client, serve } = preflight ? PREFLIGHT : this.choose(request, match?.routes ?? []);
     const run = async (): Promise<void> => {
       if (!socket.destroyed) await serve(exchange, this.options);
     };
@@ -118,14 +122,6 @@ export class HttpDoor {
         await route.serve(exchange, source);
     };
     return { client: route.client, serve };
-  }
-
-  private memberAddresses(): string[] {
-    const { members, self } = this.options.replica.status();
-    return [self, ...members.map(({ hello }) => hello)].flatMap((hello) => {
-      const address = hello === null ? null : httpAddressOf(hello.doors);
-      return address === null ? [] : [address];
-    });
   }
 }
 

@@ -118,11 +118,11 @@ export class Exchange {
     endWith(response, request.method === 'HEAD' ? '' : body, (error) => this.fail(error));
   }
 
-  /** Status 200, with a body that is already encoded. */
+  /** Status 200, with a body that is already encoded. `headers` may allow caching. */
   sendParts(headers: OutgoingHttpHeaders, parts: readonly Buffer[]): void {
     const body = Buffer.concat(parts);
     this.request.socket.setTimeout(this.context.limits.stuckMs);
-    this.response.writeHead(200, { ...headers, 'content-length': body.length, ...COMMON_HEADERS }).end(body);
+    this.response.writeHead(200, { ...COMMON_HEADERS, ...headers, 'content-length': body.length }).end(body);
   }
 
   sendText(status: number, line: string, headers: OutgoingHttpHeaders = {}): void {

@@ -8,6 +8,7 @@ import { serveOperator } from './mesos/operator.js';
 import { serveHealth, serveRedirect, serveVersion } from './mesos/pages.js';
 import { serveScheduler } from './mesos/scheduler.js';
 import type { Route } from './route.js';
+import { UI_ROUTES } from './ui/files.js';
 
 const PUBLIC_PAGE = { methods: ['GET', 'HEAD'], access: 'public', client: 'visitor' } as const;
 const FRAMEWORK_API = { methods: ['POST'], access: 'guarded', client: 'framework' } as const;
@@ -34,4 +35,5 @@ export const ROUTES: readonly Route[] = [
   ...CHRONOS_ROUTES,
   ...LEGACY_ROUTES,
   ...MARATHON_ROUTES,
+  ...UI_ROUTES,
 ];

@@ -72,7 +72,8 @@ class Reading<Row> {
         const nowMs = this.clock.monotonicMs();
         busyMs += nowMs - beforeMs;
         if (step.done !== true) continue;
-        if (step.value.length > CHEAP_ROWS) this.restsUntilMs = Math.max(this.restsUntilMs, nowMs) + REST_FACTOR * busyMs;
+        if (step.value.length > CHEAP_ROWS)
+          this.restsUntilMs = Math.max(this.restsUntilMs, nowMs) + REST_FACTOR * busyMs;
         return step.value;
       }
     } finally {
