@@ -18,7 +18,10 @@ describe('the door for HTTP', () => {
     http = await HttpWorld.open(world);
   }
 
+  let turns: NodeJS.Immediate | undefined;
+
   afterEach(async () => {
+    clearImmediate(turns);
     await http.close();
     await world.close();
   });
@@ -46,7 +49,7 @@ describe('the door for HTTP', () => {
 
   it('knows no other page, and leaves the query of those that it knows alone', async () => {
     await open(DoorWorld.open());
-    assert.equal((await http.get('/')).status, 404);
+    assert.equal((await http.get('/other')).status, 404);
     assert.equal((await http.get('/livez?verbose')).status, 200);
   });
 
@@ -85,9 +88,13 @@ describe('the door for HTTP', () => {
     const { member } = world.process;
     let inThisTurn = 0;
     let most = 0;
+    const nextTurn = (): void => {
+      inThisTurn = 0;
+      turns = setImmediate(nextTurn);
+    };
+    turns = setImmediate(nextTurn);
     const status = (): ReturnType<Replica['status']> => {
-      if (inThisTurn++ === 0) setImmediate(() => (inThisTurn = 0));
-      most = Math.max(most, inThisTurn);
+      most = Math.max(most, ++inThisTurn);
       return member.status();
     };
     const replica = Object.assign(Object.create(member) as Replica, { status });
