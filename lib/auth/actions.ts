@@ -41,7 +41,7 @@ const ROWS = {
   'cluster.read': { grant: 'any-policy', on: 'none', does: 'Read the status and the addresses of the masters' },
   'state.read': { grant: 'any-policy', on: 'none', does: 'Read the state and its events, as far as the other actions allow' },
   'operator.call': { grant: 'any-policy', on: 'none', does: 'Send a call of the operator API, which has an action of its own' },
-  'spec.apply': { grant: 'any-policy', on: 'none', audited: true, does: 'Apply specs, each of which needs `service.write` or `job.write`' },
+  'spec.apply': { grant: 'operator', on: 'none', audited: true, does: 'Apply specs, each of which is checked; `service.write` and `job.write` include it' },
   'agent.call': { grant: 'any-policy', on: 'none', does: 'Send a call of the agent API, which has an action of its own' },
 
   'metrics.read': { grant: 'read-only', on: 'none', does: 'Read metrics' },

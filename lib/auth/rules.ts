@@ -33,6 +33,13 @@ export const RULE_KEYS = {
 
 const KINDS = Object.keys(RULE_KEYS) as TargetKind[];
 const RUNS_CODE: readonly Action[] = ['task.launch', 'task.exec'];
+/** The first is of no use without the second, which has no target to restrict. */
+const INCLUDES: readonly (readonly [Action, Action])[] = [
+  ['framework.call', 'session.open'],
+  ['tree.write', 'session.open'],
+  ['service.write', 'spec.apply'],
+  ['job.write', 'spec.apply'],
+];
 
 function granted(...grants: Grant[]): Action[] {
   return ACTION_NAMES.filter((action) => grants.includes(ACTIONS[action].grant));
@@ -93,7 +100,7 @@ export class Permissions {
     const implied = granted('public');
     if (self !== '' || rules.length > 0) implied.push(...granted('authenticated'));
     if (rules.length > 0) implied.push(...granted('any-policy'));
-    if (this.rules.has('framework.call') || this.rules.has('tree.write')) implied.push('session.open');
+    for (const [action, included] of INCLUDES) if (this.rules.has(action)) implied.push(included);
     for (const action of implied) this.add(action, { actions: [action] });
   }
 

@@ -174,7 +174,7 @@ export {
   type SchedulerReply,
   type SchedulerRequest,
 } from './scheduler.js';
-export { ServerStream, type Caller, type ServerStreamListener } from './server-stream.js';
+export { ServerStream, callerOf, type Caller, type ServerStreamListener } from './server-stream.js';
 export { EncodedMessage, GrpcServer, listenError, type GrpcServerOptions, type Handlers } from './server.js';
 export { GRPC_STATUS, asTepuiError, errorFromStatus, statusOf } from './status.js';
 export {

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Agent, request, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
+import { Agent as TlsAgent } from 'node:https';
 import { text } from 'node:stream/consumers';
 import {
   decodeMesos,
@@ -23,6 +24,10 @@ export interface SubscribeOptions {
   readonly mediaType?: MesosMediaType;
   /** A connection that is silent for this long is closed. */
   readonly timeoutMs?: number;
+  /** The header of that name, for every request. */
+  readonly authorization?: string;
+  /** The CA certificate (PEM) of a listener with TLS. */
+  readonly ca?: string;
 }
 
 type WithoutFramework<T> = T extends unknown ? Omit<T, 'framework_id'> : never;
@@ -34,11 +39,14 @@ export class Subscription {
   streamId = '';
   /** Resolves when the event stream has ended, for whatever reason. */
   closed: Promise<void> = Promise.resolve();
-  private readonly agent: Agent = new Agent({ keepAlive: true });
+  private readonly agent: Agent;
+  private readonly credentials: OutgoingHttpHeaders;
   private readonly mediaType: MesosMediaType;
   private readonly timeoutMs: number;
 
-  private constructor({ address, mediaType = 'application/json', timeoutMs = 30_000 }: SubscribeOptions) {
+  private constructor({ address, mediaType = 'application/json', timeoutMs = 30_000, authorization, ca }: SubscribeOptions) {
+    this.agent = ca === undefined ? new Agent({ keepAlive: true }) : new TlsAgent({ keepAlive: true, ca });
+    this.credentials = authorization === undefined ? {} : { authorization };
     this.address = address;
     this.mediaType = mediaType;
     this.timeoutMs = timeoutMs;
@@ -106,8 +114,8 @@ export class Subscription {
     more: OutgoingHttpHeaders = {},
   ): Promise<IncomingMessage> {
     const { agent, mediaType, timeoutMs: timeout } = this;
-    const headers = { 'content-type': mediaType, accept: mediaType, ...more };
-    const sent = request(`http://${address}/api/v1/scheduler`, { method: 'POST', agent, headers, timeout });
+    const headers = { 'content-type': mediaType, accept: mediaType, ...this.credentials, ...more };
+    const sent = request(`${agent instanceof TlsAgent ? 'https' : 'http'}://${address}/api/v1/scheduler`, { method: 'POST', agent, headers, timeout });
     sent.on('timeout', () => sent.destroy(new Error(`${address} was silent for ${timeout} ms`)));
     // Errors after the response has begun show as its early end.
     sent.on('error', () => {});

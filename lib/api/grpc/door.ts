@@ -25,7 +25,7 @@ import { withAdmission } from '../admit.js';
 import { serve, type ServedService } from '../services.js';
 import { coordinationHandlers } from './coordination.js';
 import { operatorHandlers } from './operator.js';
-import { addReflection, servedDescriptors } from './reflection.js';
+import { addReflection, reflectionGate, servedDescriptors } from './reflection.js';
 import type { Backups } from './snapshot.js';
 
 export interface GrpcDoorOptions {
@@ -94,7 +94,7 @@ export class GrpcDoor {
     this.services = this.served.map(({ service }) => service.name);
     this.health = new HealthImplementation();
     this.health.addToServer(this.server.raw);
-    addReflection(this.server.raw, servedDescriptors);
+    addReflection(this.server.raw, servedDescriptors, options.authority && reflectionGate(options.authority));
   }
 
   /** Resolves to the port. Rejects with PORT_IN_USE or TLS. */

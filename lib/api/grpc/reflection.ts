@@ -6,11 +6,15 @@ import type {
 } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
 import { protoPath as healthSchema } from 'grpc-health-check';
-import { clientDescriptors } from '../../wire/index.js';
+import type { Authority } from '../../master/index.js';
+import { asTepuiError, callerOf, clientDescriptors, statusOf } from '../../wire/index.js';
 
 type Schemas = ConstructorParameters<typeof ReflectionService>[0];
 
 type Call = ServerDuplexStream<unknown, unknown>;
+
+/** Calls `serve`, or refuses the call. */
+type Gate = (call: Call, serve: () => void) => void;
 
 interface Part {
   readonly definition: ServiceDefinition;
@@ -26,19 +30,34 @@ export function servedDescriptors(): Buffer[] {
  * Adds the services through which tools ask for all others. Taking the schemas apart costs a starting master a fifth of
  * a second of processor time, in which it could serve: so `schemas` are asked for when the first tool asks.
  */
-export function addReflection(server: Pick<Server, 'addService'>, schemas: () => Buffer[]): void {
+export function addReflection(server: Pick<Server, 'addService'>, schemas: () => Buffer[], gate: Gate = (_, serve) => serve()): void {
   let parts: Part[] | null = null;
   for (const [number, { definition, implementation }] of partsOf([]).entries()) {
     const late = Object.keys(implementation).map((method) => {
-      const handler = (call: Call): void => {
+      const handler = (call: Call): void => gate(call, () => {
         parts ??= partsOf(schemas());
         (parts[number]!.implementation[method] as unknown as (call: Call) => void)(call);
         call.on('data', () => waitForReader(call));
-      };
+      });
       return [method, handler] as const;
     });
     server.addService(definition, Object.fromEntries(late));
   }
+}
+
+/** The schemas are those of the package, so a stream that was let in may outlive its token. */
+export function reflectionGate(authority: Authority): Gate {
+  return (call, serve) => {
+    const caller = callerOf(call);
+    const credentials = { authorization: caller.metadata('authorization'), certificate: caller.certificate, peer: caller.peer };
+    authority
+      .admit({ credentials, action: 'cluster.read', route: call.getPath(), stream: false })
+      .then(({ finish }) => {
+        serve();
+        return finish({ error: null });
+      })
+      .catch((error: unknown) => call.emit('error', statusOf(asTepuiError(error))));
+  };
 }
 
 /** The library answers all that it reads, and would keep what its client does not take. */

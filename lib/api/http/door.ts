@@ -1,8 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
+import type { SecureContextOptions } from 'node:tls';
 import type { Logger } from '../../base/index.js';
-import { gateHandshakes, type HttpAccess, type TlsMaterial } from '../../wire/index.js';
+import { gateHandshakes, serverContext, type HttpAccess, type TlsMaterial } from '../../wire/index.js';
 import { inTurn } from '../turns.js';
 import { admitRequest } from './admit.js';
 import { Bodies } from './bodies.js';
@@ -48,8 +49,9 @@ export class HttpDoor {
     this.access = { ...options.access, members: () => memberAddresses(options.replica) };
     const answer = (request: IncomingMessage, response: ServerResponse): void =>
       this.connections.inOrder(request.socket, response, () => this.dispatch(request, response));
+    const asksCertificates = this.authenticates ? { requestCert: true, rejectUnauthorized: false } : {};
     const plain = { connectionsCheckingInterval: limits.checkMs };
-    const secured = { ...plain, cert: tls?.cert, key: tls?.key, handshakeTimeout: limits.headersMs };
+    const secured = { ...plain, ...(tls && this.contextOf(tls)), ...asksCertificates, handshakeTimeout: limits.headersMs };
     this.server =
       tls === null ? createServer(plain, answer) : gateHandshakes(createTlsServer(secured, answer));
     this.server.on('connection', (socket: Socket) => {
@@ -78,8 +80,8 @@ export class HttpDoor {
   }
 
   /** Shows connections that come from now on another certificate. */
-  renew({ cert, key }: TlsMaterial): void {
-    if (this.server instanceof TlsServer) this.server.setSecureContext({ cert, key });
+  renew(tls: TlsMaterial): void {
+    if (this.server instanceof TlsServer) this.server.setSecureContext(this.contextOf(tls));
   }
 
   async stop(): Promise<void> {
@@ -87,6 +89,14 @@ export class HttpDoor {
     this.context.streams.close();
     this.connections.close();
     await closed;
+  }
+
+  private get authenticates(): boolean {
+    return (this.options.authority?.mode ?? 'off') !== 'off';
+  }
+
+  private contextOf(tls: TlsMaterial): SecureContextOptions {
+    return this.authenticates ? serverContext(tls) : { cert: tls.cert, key: tls.key };
   }
 
   private dispatch(request: IncomingMessage, response: ServerResponse): void {

@@ -22,7 +22,7 @@ export const MARATHON_ROUTES: readonly Route[] = [
     match: 'exact',
     path: '/v2/leader',
     methods: ['DELETE'],
-    action: 'member.update',
+    action: 'leader.transfer',
     serve: serveAbdication,
   },
   { ...API, path: '/v2', methods: READ, action: 'service.read', serve: adapter('GET') },

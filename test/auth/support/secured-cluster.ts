@@ -1,0 +1,171 @@
+import { once } from 'node:events';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { Agent, request } from 'node:https';
+import path from 'node:path';
+import { text } from 'node:stream/consumers';
+import { stringify } from 'yaml';
+import { newToken, type Policy } from '../../../lib/auth/index.js';
+import { Operator, type ConnectionOptions } from '../../../lib/client/index.js';
+import { authService } from '../../../lib/wire/index.js';
+import { authority, certificate, type Identity } from '../../support/certificates.js';
+import { freeOffset } from '../../support/dev-cluster.js';
+import { eventually } from '../../support/eventually.js';
+import { tempFolder } from '../../support/temp-folder.js';
+import { TepuiProcess, tepui, type Ending } from '../../support/tepui-process.js';
+
+export const PATIENCE_MS = 60_000;
+
+export interface HttpRequest {
+  readonly method?: string;
+  readonly token?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** An object is sent as JSON. */
+  readonly body?: object | string | undefined;
+  readonly certificate?: Identity;
+  /** The index of the master. */
+  readonly at?: number;
+}
+
+export interface HttpReply {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly text: string;
+}
+
+/** Real masters with TLS from a CA of the test, each of which can be restarted with another configuration. */
+export class SecuredCluster {
+  readonly ca = authority('test-ca');
+  readonly bootstrap = newToken();
+  readonly grpc: readonly string[];
+  readonly http: readonly string[];
+  readonly admin: Operator;
+  private readonly folder = tempFolder();
+  private readonly agent = new Agent({ keepAlive: true });
+  private readonly peers: readonly string[];
+  private readonly processes = new Map<string, TepuiProcess>();
+  private readonly operators: Operator[] = [];
+
+  private constructor(masters: number, offset: number) {
+    const addresses = (port: number): string[] => Array.from({ length: masters }, (_, i) => `127.0.0.1:${port + 100 * i + offset}`);
+    this.grpc = addresses(5060);
+    this.http = addresses(5050);
+    this.peers = addresses(5070);
+    // Tasks of other users must reach their sandboxes.
+    chmodSync(this.folder.path, 0o755);
+    this.admin = this.operator(this.bootstrap.token);
+  }
+
+  static async create(masters: number): Promise<SecuredCluster> {
+    return new SecuredCluster(masters, await freeOffset(masters));
+  }
+
+  /** `more`: further keys of the configuration. Those under `auth` are added to the bootstrap token; `auth: null` leaves it out. */
+  async start(more: { readonly auth?: object | null; readonly [key: string]: unknown } = {}): Promise<void> {
+    await Promise.all(this.grpc.map((_, i) => this.restart(i, more)));
+  }
+
+  /** Resolves once the master is ready. */
+  async restart(i: number, { auth = {}, ...more }: Parameters<SecuredCluster['start']>[0] = {}): Promise<void> {
+    const process = await this.run('master', `m${i + 1}`, {
+      listen: { grpc: this.grpc[i], http: this.http[i], peer: this.peers[i], zookeeper: 'off' },
+      members: Object.fromEntries(this.peers.map((peer, n) => [`m${n + 1}`, peer])),
+      ...(auth && { auth: { bootstrapToken: this.bootstrap.digest, ...auth } }),
+      ...more,
+    });
+    await eventually(async () => process.hasEnded || (await this.request('/readyz', { at: i })).status === 200, PATIENCE_MS, 'a ready master');
+    if (process.hasEnded) throw new Error(process.stderr);
+  }
+
+  async startAgent(): Promise<void> {
+    await this.run('agent', 'a1', { masters: this.grpc, listen: { http: '127.0.0.1:0' }, resources: { cpus: 8, mem: 4096, disk: 4096 } });
+    await eventually(async () => (await this.admin.agents()).items.length > 0, PATIENCE_MS, 'the agent');
+  }
+
+  async kill(id: string): Promise<void> {
+    await this.processes.get(id)!.end('SIGKILL');
+  }
+
+  async stop(): Promise<void> {
+    for (const operator of this.operators) operator.close();
+    this.agent.destroy();
+    await Promise.all([...this.processes.values()].map((process) => process.end('SIGINT')));
+    this.folder.remove();
+  }
+
+  stderr(id: string): string {
+    return this.processes.get(id)!.stderr;
+  }
+
+  log(id: string): string {
+    return readFileSync(path.join(this.folder.path, id, 'log.jsonl'), 'utf8');
+  }
+
+  /** Returns the file's path. */
+  write(name: string, content: string | Buffer): string {
+    const file = path.join(this.folder.path, name);
+    writeFileSync(file, content);
+    return file;
+  }
+
+  certificateOf(name: string): Identity {
+    return certificate(name, ['127.0.0.1'], this.ca, 'test-ca');
+  }
+
+  connection(token: ConnectionOptions['token'], addresses = this.grpc): ConnectionOptions {
+    return { addresses, tls: { ca: this.ca.cert.toString() }, token };
+  }
+
+  /** It is closed with the cluster. */
+  operator(token: ConnectionOptions['token'], more: Partial<ConnectionOptions> = {}): Operator {
+    const operator = new Operator({ ...this.connection(token), timeoutMs: PATIENCE_MS, ...more });
+    this.operators.push(operator);
+    return operator;
+  }
+
+  async token(principal: string, policies: readonly string[], ttlMs = 0): Promise<string> {
+    return (await this.admin.invoke(authService.methods.createToken, { principal, policies, ttl_ms: ttlMs })).token;
+  }
+
+  async put(...policies: Policy[]): Promise<void> {
+    await this.admin.invoke(authService.methods.putPolicies, { policies });
+  }
+
+  cli(token: string | null, ...args: string[]): Promise<Ending> {
+    const ca = this.write('ca.pem', this.ca.cert);
+    return tepui(args, { env: { TEPUI_MASTERS: this.grpc.join(), TEPUI_TLS_CA: ca, TEPUI_TOKEN: token ?? '', TEPUI_TIMEOUT: '30' } });
+  }
+
+  /** Resolves when the response begins. */
+  async open(route: string, { body, method = body === undefined ? 'GET' : 'POST', token, headers, certificate, at = 0 }: HttpRequest = {}): Promise<IncomingMessage> {
+    const sent = request(`https://${this.http[at]}${route}`, {
+      method,
+      ca: this.ca.cert,
+      ...certificate,
+      agent: this.agent,
+      headers: { 'content-type': 'application/json', ...(token !== undefined && { authorization: `Bearer ${token}` }), ...headers },
+    });
+    sent.on('error', () => {});
+    sent.end(typeof body === 'object' ? JSON.stringify(body) : body);
+    return ((await once(sent, 'response')) as [IncomingMessage])[0];
+  }
+
+  async request(route: string, options: HttpRequest = {}): Promise<HttpReply> {
+    const response = await this.open(route, options);
+    return { status: response.statusCode!, headers: response.headers, text: await text(response) };
+  }
+
+  private async run(kind: string, id: string, config: object): Promise<TepuiProcess> {
+    await this.processes.get(id)?.end();
+    const { cert, key } = this.certificateOf(id);
+    const tls = { cert: this.write(`${id}.pem`, cert), key: this.write(`${id}.key`, key), ca: this.write(`${id}-ca.pem`, this.ca.cert) };
+    const file = this.write(`${id}.yaml`, stringify({ id, dataDir: path.join(this.folder.path, id), tls, ...config }));
+    const process = new TepuiProcess([kind, '--config', file]);
+    this.processes.set(id, process);
+    return process;
+  }
+}
+
+export function basic(principal: string, secret: string): string {
+  return `Basic ${Buffer.from(`${principal}:${secret}`).toString('base64')}`;
+}
