@@ -32,10 +32,9 @@ export function policyFault(policy: Policy): PolicyFault | null {
   return rules.reduce((found, rule, i) => found ?? ruleFault(['rules', i], rule), subjects);
 }
 
-/** `rules[0].roles[1]: must …` */
+/** `rules.0.roles.1: must …` */
 export function describeFault({ path, text }: PolicyFault): string {
-  const keys = path.map((key, i) => (typeof key === 'number' ? `[${key}]` : i === 0 ? key : `.${key}`));
-  return `${keys.join('')}: ${text}`;
+  return `${path.join('.')}: ${text}`;
 }
 
 /** For the principal of a token. Throws INVALID_ARGUMENT. */

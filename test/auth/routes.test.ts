@@ -52,12 +52,18 @@ describe("the table of a master's routes", () => {
   before(async () => {
     cluster = await SecuredCluster.create(1);
     await cluster.start({ limits: { badCredentialsPerSecond: 100_000 } });
-    client = new Client(cluster.grpc[0]!, credentials.createSsl(cluster.ca.cert), { 'grpc.enable_http_proxy': 0, 'grpc.ssl_target_name_override': 'localhost' });
+    client = new Client(cluster.grpc[0]!, credentials.createSsl(cluster.ca.cert), {
+      'grpc.enable_http_proxy': 0,
+      'grpc.ssl_target_name_override': 'localhost',
+    });
     tokens['an expired token'] = await cluster.token('late', ['admin'], 1);
     tokens['a read-only token'] = await cluster.token('reader', ['read-only']);
     tokens['a token without a policy'] = await cluster.token('nobody', []);
     const token = tokens['an expired token'];
-    await eventually(async () => /expired/.test((await cluster.request('/metrics', { token })).text), PATIENCE_MS);
+    await eventually(
+      async () => /expired/.test((await cluster.request('/metrics', { token })).text),
+      PATIENCE_MS,
+    );
   });
 
   after(async () => {
@@ -65,12 +71,25 @@ describe("the table of a master's routes", () => {
     await cluster.stop();
   });
 
-  async function overHttp(route: string, method: string, token: string | undefined, body: object = {}): Promise<Verdict> {
-    const response = await cluster.open(route, { method, token, body: /^(POST|PUT|PATCH)$/.test(method) ? body : undefined });
+  async function overHttp(
+    route: string,
+    method: string,
+    token: string | undefined,
+    body: object = {},
+  ): Promise<Verdict> {
+    const response = await cluster.open(route, {
+      method,
+      token,
+      body: /^(POST|PUT|PATCH)$/.test(method) ? body : undefined,
+    });
     // A stream has no end to wait for. Other responses are read, so that their connection serves the next request.
     if (response.headers['content-length'] === undefined) response.destroy();
     else await once(response.resume(), 'end');
-    return response.statusCode === 401 ? 'unauthenticated' : response.statusCode === 403 ? 'denied' : 'served';
+    return response.statusCode === 401
+      ? 'unauthenticated'
+      : response.statusCode === 403
+        ? 'denied'
+        : 'served';
   }
 
   /** Sends an empty message. A call that is let in answers, or ends with some other status. */
@@ -83,26 +102,44 @@ describe("the table of a master's routes", () => {
     return new Promise<Verdict>((resolve) => {
       call.on('data', () => resolve('served')).on('error', () => {});
       call.on('status', ({ code }: StatusObject) =>
-        resolve(code === Status.UNAUTHENTICATED ? 'unauthenticated' : code === Status.PERMISSION_DENIED ? 'denied' : 'served'),
+        resolve(
+          code === Status.UNAUTHENTICATED
+            ? 'unauthenticated'
+            : code === Status.PERMISSION_DENIED
+              ? 'denied'
+              : 'served',
+        ),
       );
     }).finally(() => call.cancel());
   }
 
   it('gives every route and method an action of the catalogue', () => {
-    assert.deepEqual(ROUTES.filter(({ action }) => !isAction(action)).map(({ path }) => path), ['/api/tepui/v1']);
-    assert.deepEqual(METHODS.filter(({ action }) => !isAction(action)), []);
+    assert.deepEqual(
+      ROUTES.filter(({ action }) => !isAction(action)).map(({ path }) => path),
+      ['/api/tepui/v1'],
+    );
+    assert.deepEqual(
+      METHODS.filter(({ action }) => !isAction(action)),
+      [],
+    );
   });
 
   it('has no public route or method but the known ones', () => {
-    const open = [...ROUTES, ...METHODS].filter(({ action }) => isAction(action) && ACTIONS[action].grant === 'public');
-    assert.deepEqual(open.map(({ path }) => path).filter((path) => ![...PUBLIC_ROUTES, ...PUBLIC_METHODS].includes(path)), []);
+    const open = [...ROUTES, ...METHODS].filter(
+      ({ action }) => isAction(action) && ACTIONS[action].grant === 'public',
+    );
+    assert.deepEqual(
+      open.map(({ path }) => path).filter((path) => ![...PUBLIC_ROUTES, ...PUBLIC_METHODS].includes(path)),
+      [],
+    );
   });
 
   const EXPECTED: Readonly<Record<string, (action: Action) => Verdict>> = {
     'no token': () => 'unauthenticated',
     'an expired token': () => 'unauthenticated',
     'a token without a policy': (action) => (action === 'identity.read' ? 'served' : 'denied'),
-    'a read-only token': (action) => (READS.test(action) && !SENSITIVE_READS.test(action) ? 'served' : 'denied'),
+    'a read-only token': (action) =>
+      READS.test(action) && !SENSITIVE_READS.test(action) ? 'served' : 'denied',
   };
 
   for (const [caller, expect] of Object.entries(EXPECTED)) {
@@ -116,7 +153,8 @@ describe("the table of a master's routes", () => {
         for (const { path, methods, action } of ROUTES) {
           if (action === 'api.call') continue;
           const expected = PUBLIC_ROUTES.includes(path) ? 'served' : expect(action);
-          for (const method of methods) note(`${method} ${path}`, await overHttp(path, method, tokens[caller]), expected);
+          for (const method of methods)
+            note(`${method} ${path}`, await overHttp(path, method, tokens[caller]), expected);
         }
         assert.deepEqual(wrong.splice(0), []);
       });

@@ -2,7 +2,13 @@ import assert from 'node:assert/strict';
 import type { Policy } from '../../lib/auth/index.js';
 import type { SessionId } from '../../lib/base/index.js';
 import { scalar, taskInfos, type Operator, type TepuiError } from '../../lib/client/index.js';
-import { GrpcChannel, authService, channelCredentials, schedulerService, type mesos } from '../../lib/wire/index.js';
+import {
+  GrpcChannel,
+  authService,
+  channelCredentials,
+  schedulerService,
+  type mesos,
+} from '../../lib/wire/index.js';
 import { eventually } from '../support/eventually.js';
 import { Subscription } from '../support/mesos-client.js';
 import { PATIENCE_MS, SecuredCluster, basic } from './support/secured-cluster.js';
@@ -34,11 +40,17 @@ describe('two teams on three masters', () => {
   const frameworks: TeamFramework[] = [];
 
   function framework(token: string | (() => string), name: string, more: object = {}): TeamFramework {
-    frameworks.push(new TeamFramework({ ...cluster.connection(token, [cluster.grpc[follower]!]), name, ...more }));
+    frameworks.push(
+      new TeamFramework({ ...cluster.connection(token, [cluster.grpc[follower]!]), name, ...more }),
+    );
     return frameworks.at(-1)!;
   }
 
-  function subscribe(authorization: string, info: Partial<mesos.FrameworkInfo>, events: mesos.Event[] = []): Promise<Subscription> {
+  function subscribe(
+    authorization: string,
+    info: Partial<mesos.FrameworkInfo>,
+    events: mesos.Event[] = [],
+  ): Promise<Subscription> {
     return Subscription.open({
       address: cluster.http[follower]!,
       ca: cluster.ca.cert.toString(),
@@ -67,7 +79,9 @@ describe('two teams on three masters', () => {
     await a.run('task-of-a');
     await b.run('task-of-b');
     await cluster.operator(tokenB).weights.set({ b: 7 });
-    await cluster.operator(tokenB).call({ type: 'RESERVE_RESOURCES', reserve_resources: reservation('b', 'bob') });
+    await cluster
+      .operator(tokenB)
+      .call({ type: 'RESERVE_RESOURCES', reserve_resources: reservation('b', 'bob') });
   });
 
   after(async () => {
@@ -77,7 +91,9 @@ describe('two teams on three masters', () => {
 
   function reservation(role: string, principal: string) {
     const labels = { labels: [{ key: `label-of-${role}` }] };
-    const resources = [{ ...scalar('disk', 10), reservations: [{ type: 'DYNAMIC' as const, role, principal, labels }] }];
+    const resources = [
+      { ...scalar('disk', 10), reservations: [{ type: 'DYNAMIC' as const, role, principal, labels }] },
+    ];
     return { agent_id: { value: agentId }, resources };
   }
 
@@ -85,15 +101,24 @@ describe('two teams on three masters', () => {
     it("cannot subscribe in B's role, or in both", async () => {
       await assert.rejects(framework(tokenA, 'x', { roles: ['b'] }).framework.start(), DENIED);
       await assert.rejects(framework(tokenA, 'x', { roles: ['a', 'b'] }).framework.start(), DENIED);
-      await assert.rejects(subscribe(basic('ann', tokenA), { role: 'b' }), /ann has no policy that allows framework.call for role "b"/);
+      await assert.rejects(
+        subscribe(basic('ann', tokenA), { role: 'b' }),
+        /ann has no policy that allows framework.call for role "b"/,
+      );
     });
 
     it('cannot launch as root, as another user, with privileges or with a secret', async () => {
-      await assert.rejects(a.run('x', { user: 'root' }), { ...DENIED, message: /task.launch for role "a", user "root"/ });
+      await assert.rejects(a.run('x', { user: 'root' }), {
+        ...DENIED,
+        message: /task.launch for role "a", user "root"/,
+      });
       await assert.rejects(a.run('x', { user: 'daemon' }), DENIED);
       await assert.rejects(a.run('x', { image: 'busybox' }), { ...DENIED, message: /counts as root/ });
       const container = { type: 'DOCKER' as const, docker: { image: 'busybox', privileged: true } };
-      await assert.rejects(a.run('x', { user: TASK_USER }, { container }), { ...DENIED, message: /privileged/ });
+      await assert.rejects(a.run('x', { user: TASK_USER }, { container }), {
+        ...DENIED,
+        message: /privileged/,
+      });
       await assert.rejects(a.run('x', { secrets: { DB: 'b/db' } }), { ...DENIED, message: /secret.use/ });
     });
 
@@ -102,19 +127,39 @@ describe('two teams on three masters', () => {
       await root.framework.start();
       await assert.rejects(root.run('x'), DENIED);
       await root.framework.teardown();
-      await assert.rejects(framework(tokenA, 'of-a', { id: idA, roles: ['a'], user: 'root' }).framework.start(), DENIED);
+      await assert.rejects(
+        framework(tokenA, 'of-a', { id: idA, roles: ['a'], user: 'root' }).framework.start(),
+        DENIED,
+      );
     });
 
     it("gets Mesos's TASK_ERROR for a launch as root over HTTP, and cannot move to B's role there", async () => {
       const events: mesos.Event[] = [];
       const subscription = await subscribe(basic('ann', tokenA), {}, events);
-      const offer = await eventually(() => events.flatMap((one) => (one.type === 'OFFERS' ? (one.offers.offers ?? []) : []))[0], PATIENCE_MS);
+      const offer = await eventually(
+        () => events.flatMap((one) => (one.type === 'OFFERS' ? (one.offers.offers ?? []) : []))[0],
+        PATIENCE_MS,
+      );
       const task_infos = taskInfos(offer, [{ id: 'x', command: 'true', user: 'root', cpus: 0.1, memMb: 32 }]);
-      await subscription.call({ type: 'ACCEPT', accept: { offer_ids: [offer.id], operations: [{ type: 'LAUNCH', launch: { task_infos } }] } });
+      await subscription.call({
+        type: 'ACCEPT',
+        accept: { offer_ids: [offer.id], operations: [{ type: 'LAUNCH', launch: { task_infos } }] },
+      });
       const { update } = await eventually(() => events.find((one) => one.type === 'UPDATE'), PATIENCE_MS);
-      assert.deepEqual([update.status.state, update.status.reason], ['TASK_ERROR', 'REASON_TASK_UNAUTHORIZED']);
-      const framework_info = { id: { value: subscription.frameworkId }, name: 'over-http', user: TASK_USER, role: 'b' };
-      assert.equal((await subscription.call({ type: 'UPDATE_FRAMEWORK', update_framework: { framework_info } })).status, 403);
+      assert.deepEqual(
+        [update.status.state, update.status.reason],
+        ['TASK_ERROR', 'REASON_TASK_UNAUTHORIZED'],
+      );
+      const framework_info = {
+        id: { value: subscription.frameworkId },
+        name: 'over-http',
+        user: TASK_USER,
+        role: 'b',
+      };
+      assert.equal(
+        (await subscription.call({ type: 'UPDATE_FRAMEWORK', update_framework: { framework_info } })).status,
+        403,
+      );
       await subscription.call({ type: 'TEARDOWN' });
       subscription.close();
     });
@@ -122,23 +167,43 @@ describe('two teams on three masters', () => {
     it("cannot kill B's task or tear down B's framework, by any API", async () => {
       await assert.rejects(asA.killTask(idB, 'task-of-b'), DENIED);
       await assert.rejects(asA.teardownFramework(idB), DENIED);
-      await assert.rejects(asA.call({ type: 'TEARDOWN', teardown: { framework_id: { value: idB } } }), DENIED);
-      assert.equal((await cluster.request('/teardown', { token: tokenA, at: follower, body: `frameworkId=${idB}` })).status, 403);
+      await assert.rejects(
+        asA.call({ type: 'TEARDOWN', teardown: { framework_id: { value: idB } } }),
+        DENIED,
+      );
+      assert.equal(
+        (await cluster.request('/teardown', { token: tokenA, at: follower, body: `frameworkId=${idB}` }))
+          .status,
+        403,
+      );
       const ca = cluster.ca.cert;
       const channel = new GrpcChannel(cluster.grpc[follower]!, {
         credentials: channelCredentials({ ca, cert: ca, key: ca }, false),
         authorization: () => `Bearer ${tokenA}`,
       });
-      const call = { type: 'KILL', framework_id: { value: idB }, kill: { task_id: { value: 'task-of-b' } } } as const;
-      const reply = await channel.call(schedulerService.methods.call, { session: 's' as SessionId, sequence: 1, acknowledgedBelow: 1, call });
+      const call = {
+        type: 'KILL',
+        framework_id: { value: idB },
+        kill: { task_id: { value: 'task-of-b' } },
+      } as const;
+      const reply = await channel.call(schedulerService.methods.call, {
+        session: 's' as SessionId,
+        sequence: 1,
+        acknowledgedBelow: 1,
+        call,
+      });
       channel.close();
       assert.equal(reply.kind === 'refused' && reply.refusal.code, 'PERMISSION_DENIED');
       assert.equal((await cluster.admin.tasks({ frameworkId: idB })).items[0]?.state, 'TASK_RUNNING');
     });
 
     it("reads and enters its own task, and not B's", async () => {
-      const output = async (files: ReturnType<Operator['taskFiles']>): Promise<string> => Buffer.from((await files.read('stdout')).data).toString();
-      await eventually(async () => (await output(asA.taskFiles(idA, 'task-of-a'))) === 'output of task-of-a\n', PATIENCE_MS);
+      const output = async (files: ReturnType<Operator['taskFiles']>): Promise<string> =>
+        Buffer.from((await files.read('stdout')).data).toString();
+      await eventually(
+        async () => (await output(asA.taskFiles(idA, 'task-of-a'))) === 'output of task-of-a\n',
+        PATIENCE_MS,
+      );
       const session = await asA.exec(idA, 'task-of-a', { command: ['id', '-un'] });
       let printed = '';
       for await (const { data } of session.output()) printed += Buffer.from(data).toString();
@@ -155,18 +220,37 @@ describe('two teams on three masters', () => {
       await assert.rejects(asA.callAgent(agentId, read), DENIED);
       await assert.rejects(asA.callAgent(agentId, { type: 'GET_TASKS' }), DENIED);
       const listed = await cluster.admin.callAgent(agentId, { type: 'GET_CONTAINERS' });
-      const ofB = listed?.type === 'GET_CONTAINERS' && listed.get_containers?.containers?.find((one) => one.framework_id?.value === idB);
+      const ofB =
+        listed?.type === 'GET_CONTAINERS' &&
+        listed.get_containers?.containers?.find((one) => one.framework_id?.value === idB);
       assert.ok(ofB);
-      const launch_nested_container = { container_id: { value: 'x', parent: ofB.container_id }, command: { value: 'true' } };
-      const body = { task: { framework_id: idA, task_id: 'task-of-a' }, call: { type: 'LAUNCH_NESTED_CONTAINER', launch_nested_container } };
-      assert.equal((await cluster.request('/api/tepui/v1/Relay/CallAgent', { token: tokenA, body })).status, 403);
+      const launch_nested_container = {
+        container_id: { value: 'x', parent: ofB.container_id },
+        command: { value: 'true' },
+      };
+      const body = {
+        task: { framework_id: idA, task_id: 'task-of-a' },
+        call: { type: 'LAUNCH_NESTED_CONTAINER', launch_nested_container },
+      };
+      assert.equal(
+        (await cluster.request('/api/tepui/v1/Relay/CallAgent', { token: tokenA, body })).status,
+        403,
+      );
     });
 
     it("cannot take over B's framework id, or name B's principal", async () => {
-      for (const claim of [{ roles: ['a'] }, { roles: ['b'] }, { roles: [] }, { roles: ['a'], principal: 'ann' }]) {
+      for (const claim of [
+        { roles: ['a'] },
+        { roles: ['b'] },
+        { roles: [] },
+        { roles: ['a'], principal: 'ann' },
+      ]) {
         await assert.rejects(framework(tokenA, 'of-b', { id: idB, ...claim }).framework.start(), DENIED);
       }
-      await assert.rejects(subscribe(`Bearer ${tokenA}`, { id: { value: idB }, principal: 'ann' }), /no policy/);
+      await assert.rejects(
+        subscribe(`Bearer ${tokenA}`, { id: { value: idB }, principal: 'ann' }),
+        /no policy/,
+      );
       await assert.rejects(subscribe(basic('ann', tokenA), { principal: 'bob' }), /principal.impersonate/);
       await assert.rejects(subscribe(basic('bob', tokenA), {}), /401/);
       await b.run('second-of-b');
@@ -180,11 +264,23 @@ describe('two teams on three masters', () => {
     it("changes the quota and reservations of its own role, and not of B's", async () => {
       await asA.weights.set({ a: 2 });
       await assert.rejects(asA.weights.set({ a: 3, b: 3 }), DENIED);
-      await assert.rejects(asA.call({ type: 'UPDATE_QUOTA', update_quota: { quota_configs: [{ role: 'b' }] } }), DENIED);
+      await assert.rejects(
+        asA.call({ type: 'UPDATE_QUOTA', update_quota: { quota_configs: [{ role: 'b' }] } }),
+        DENIED,
+      );
       await asA.call({ type: 'RESERVE_RESOURCES', reserve_resources: reservation('a', 'ann') });
-      await assert.rejects(asA.call({ type: 'RESERVE_RESOURCES', reserve_resources: reservation('b', 'ann') }), DENIED);
-      await assert.rejects(asA.call({ type: 'RESERVE_RESOURCES', reserve_resources: reservation('a', 'bob') }), DENIED);
-      await assert.rejects(asA.call({ type: 'UNRESERVE_RESOURCES', unreserve_resources: reservation('b', 'bob') }), DENIED);
+      await assert.rejects(
+        asA.call({ type: 'RESERVE_RESOURCES', reserve_resources: reservation('b', 'ann') }),
+        DENIED,
+      );
+      await assert.rejects(
+        asA.call({ type: 'RESERVE_RESOURCES', reserve_resources: reservation('a', 'bob') }),
+        DENIED,
+      );
+      await assert.rejects(
+        asA.call({ type: 'UNRESERVE_RESOURCES', unreserve_resources: reservation('b', 'bob') }),
+        DENIED,
+      );
       const moved = { ...reservation('a', 'ann'), source: reservation('b', 'bob').resources };
       await assert.rejects(asA.call({ type: 'RESERVE_RESOURCES', reserve_resources: moved }), DENIED);
       assert.deepEqual(await asA.weights.list(), [{ role: 'a', weight: 2 }]);
@@ -193,14 +289,24 @@ describe('two teams on three masters', () => {
     it('finds nothing of B in any listing', async () => {
       const ofB = new RegExp(`of-b|${idB}|bob|"b"`);
       const requests: [string, object?][] = [
-        ...['/state', '/state-summary', '/frameworks', '/tasks', '/slaves', '/roles', '/weights'].map((route): [string] => [route]),
-        ...['GET_STATE', 'GET_TASKS', 'GET_FRAMEWORKS', 'GET_AGENTS', 'GET_ROLES', 'GET_WEIGHTS'].map((type): [string, object] => ['/api/v1', { type }]),
-        ...['Operator/ListTasks', 'Operator/ListFrameworks', 'MesosOperator/ListRoles'].map((name): [string, object] => [`/api/tepui/v1/${name}`, {}]),
+        ...['/state', '/state-summary', '/frameworks', '/tasks', '/slaves', '/roles', '/weights'].map(
+          (route): [string] => [route],
+        ),
+        ...['GET_STATE', 'GET_TASKS', 'GET_FRAMEWORKS', 'GET_AGENTS', 'GET_ROLES', 'GET_WEIGHTS'].map(
+          (type): [string, object] => ['/api/v1', { type }],
+        ),
+        ...['Operator/ListTasks', 'Operator/ListFrameworks', 'MesosOperator/ListRoles'].map(
+          (name): [string, object] => [`/api/tepui/v1/${name}`, {}],
+        ),
         ['/api/tepui/v1/Relay/CallAgent', { agent_id: agentId, call: { type: 'GET_CONTAINERS' } }],
       ];
       for (const [route, body] of requests) {
         const what = `${route} ${JSON.stringify(body)}`;
-        assert.match((await cluster.request(route, { token: cluster.bootstrap.token, body })).text, ofB, what);
+        assert.match(
+          (await cluster.request(route, { token: cluster.bootstrap.token, body })).text,
+          ofB,
+          what,
+        );
         const { text } = await cluster.request(route, { token: tokenA, body, at: follower });
         assert.match(text, /of-a|"a"/, what);
         assert.doesNotMatch(text, ofB, what);
@@ -222,82 +328,126 @@ describe('two teams on three masters', () => {
     });
 
     it('is told by WhoAmI what it may do to each task', async () => {
-      const question = (framework_id: string, task_id: string) => ({ action: 'task.kill', target: { framework_id, task_id } });
-      const reply = await asA.invoke(whoAmI, { questions: [question(idA, 'task-of-a'), question(idB, 'task-of-b'), { action: 'snapshot.save' }] });
-      assert.deepEqual([reply.principal, reply.policies, reply.answers], ['ann', ['team-a'], [true, false, false]]);
+      const question = (framework_id: string, task_id: string) => ({
+        action: 'task.kill',
+        target: { framework_id, task_id },
+      });
+      const reply = await asA.invoke(whoAmI, {
+        questions: [question(idA, 'task-of-a'), question(idB, 'task-of-b'), { action: 'snapshot.save' }],
+      });
+      assert.deepEqual(
+        [reply.principal, reply.policies, reply.answers],
+        ['ann', ['team-a'], [true, false, false]],
+      );
     });
   });
 
-  it('lets the built-in policy framework see only its own tasks', async () => {
-    const token = await cluster.token('fred', ['framework']);
-    const own = framework(token, 'of-fred', { roles: ['b'] });
-    await own.framework.start();
-    await own.run('task-of-fred');
-    await assert.rejects(own.run('x', { user: 'root' }), DENIED);
-    assert.deepEqual((await cluster.operator(token).tasks()).items.map(({ id }) => id), ['task-of-fred']);
-    await own.framework.teardown();
-  });
+  describe('tokens and policies', () => {
+    it('lets the built-in policy framework see only its own tasks', async () => {
+      const token = await cluster.token('fred', ['framework']);
+      const own = framework(token, 'of-fred', { roles: ['b'] });
+      await own.framework.start();
+      await own.run('task-of-fred');
+      await assert.rejects(own.run('x', { user: 'root' }), DENIED);
+      assert.deepEqual(
+        (await cluster.operator(token).tasks()).items.map(({ id }) => id),
+        ['task-of-fred'],
+      );
+      await own.framework.teardown();
+    });
 
-  it('applies a changed policy to a framework that is subscribed', async () => {
-    await cluster.put({ name: 'team-a', rules: [{ actions: ['framework.call'], roles: ['a'] }] });
-    await asA.status();
-    await assert.rejects(a.run('x'), DENIED);
-    await cluster.put(teamPolicy('a'));
-  });
+    it('applies a changed policy to a framework that is subscribed', async () => {
+      await cluster.put({ name: 'team-a', rules: [{ actions: ['framework.call'], roles: ['a'] }] });
+      await asA.status();
+      await assert.rejects(a.run('x'), DENIED);
+      await cluster.put(teamPolicy('a'));
+    });
 
-  it('keeps the tasks of a framework whose token ends, and lets it come back with a new one', async () => {
-    let token = await cluster.token('ann', ['team-a']);
-    const renewing = framework(() => token, 'renewing', { roles: ['a'], failoverTimeoutMs: 0 });
-    const id = await renewing.framework.start();
-    await renewing.run('before-renewal');
-    const old = token;
-    token = await cluster.token('ann', ['team-a']);
-    await cluster.admin.invoke(revokeToken, { id: old.split('_')[1] });
-    await asA.status();
-    await renewing.run('after-renewal');
-    assert.deepEqual((await asA.tasks({ frameworkId: id })).items.map(({ state }) => state), ['TASK_RUNNING', 'TASK_RUNNING']);
-    await renewing.framework.teardown();
-  });
+    it('keeps the tasks of a framework whose token ends, and lets it come back with a new one', async () => {
+      let token = await cluster.token('ann', ['team-a']);
+      const renewing = framework(() => token, 'renewing', { roles: ['a'], failoverTimeoutMs: 0 });
+      const id = await renewing.framework.start();
+      await renewing.run('before-renewal');
+      const old = token;
+      token = await cluster.token('ann', ['team-a']);
+      await cluster.admin.invoke(revokeToken, { id: old.split('_')[1] });
+      await asA.status();
+      await renewing.run('after-renewal');
+      assert.deepEqual(
+        (await asA.tasks({ frameworkId: id })).items.map(({ state }) => state),
+        ['TASK_RUNNING', 'TASK_RUNNING'],
+      );
+      await renewing.framework.teardown();
+    });
 
-  it('ends a stream when its token expires', async () => {
-    const token = await cluster.token('ann', ['team-a'], 1_500);
-    const error = await new Promise<TepuiError>((ended) => cluster.operator(token).events(0, { event: () => {}, ended }));
-    assert.match(error.message, /expired/);
-  });
+    it('ends a stream when its token expires', async () => {
+      const token = await cluster.token('ann', ['team-a'], 1_500);
+      const error = await new Promise<TepuiError>((ended) =>
+        cluster.operator(token).events(0, { event: () => {}, ended }),
+      );
+      assert.match(error.message, /expired/);
+    });
 
-  it('refuses a revoked token at once on all masters, ends its streams, and still refuses it after a failover', async () => {
-    const token = await cluster.token('ann', ['team-a']);
-    const each = cluster.grpc.map((address) => cluster.operator(token, { addresses: [address] }));
-    const grpcEnds: Promise<TepuiError>[] = [];
-    for (const operator of each) {
-      await new Promise((event) => grpcEnds.push(new Promise((ended) => operator.events(0, { event, ended }))));
-    }
-    const responses = await Promise.all(each.map((_, at) => cluster.open('/api/v1', { token, at, body: { type: 'SUBSCRIBE' } })));
-    assert.deepEqual(responses.map(({ statusCode }) => statusCode), [200, 200, 200]);
-    const httpEnds = responses.map((response) => new Promise((resolve) => response.on('error', () => {}).once('close', resolve).resume()));
-    const scheduler = framework(token, 'revoked', { roles: ['a'] }).framework;
-    await scheduler.start();
-    const overHttp = await subscribe(basic('ann', token), {});
+    it('refuses a revoked token at once on all masters, ends its streams, and still refuses it after a failover', async () => {
+      const token = await cluster.token('ann', ['team-a']);
+      const each = cluster.grpc.map((address) => cluster.operator(token, { addresses: [address] }));
+      const grpcEnds: Promise<TepuiError>[] = [];
+      for (const operator of each) {
+        await new Promise((event) =>
+          grpcEnds.push(new Promise((ended) => operator.events(0, { event, ended }))),
+        );
+      }
+      const responses = await Promise.all(
+        each.map((_, at) => cluster.open('/api/v1', { token, at, body: { type: 'SUBSCRIBE' } })),
+      );
+      assert.deepEqual(
+        responses.map(({ statusCode }) => statusCode),
+        [200, 200, 200],
+      );
+      const httpEnds = responses.map(
+        (response) =>
+          new Promise((resolve) =>
+            response
+              .on('error', () => {})
+              .once('close', resolve)
+              .resume(),
+          ),
+      );
+      const scheduler = framework(token, 'revoked', { roles: ['a'] }).framework;
+      await scheduler.start();
+      const overHttp = await subscribe(basic('ann', token), {});
 
-    await cluster.admin.invoke(revokeToken, { id: token.split('_')[1] });
-    const revoked = { code: 'UNAUTHENTICATED', message: /is revoked/ };
-    await Promise.all(each.map((operator) => assert.rejects(operator.tasks({ consistency: 'LOCAL' }), revoked)));
-    assert.deepEqual((await Promise.all(grpcEnds)).map(({ code }) => code), Array(3).fill('UNAUTHENTICATED'));
-    await Promise.all([...httpEnds, overHttp.closed]);
-    overHttp.close();
-    assert.equal((await scheduler.whenEnded())?.code, 'UNAUTHENTICATED');
+      await cluster.admin.invoke(revokeToken, { id: token.split('_')[1] });
+      const revoked = { code: 'UNAUTHENTICATED', message: /is revoked/ };
+      await Promise.all(
+        each.map((operator) => assert.rejects(operator.tasks({ consistency: 'LOCAL' }), revoked)),
+      );
+      assert.deepEqual(
+        (await Promise.all(grpcEnds)).map(({ code }) => code),
+        Array(3).fill('UNAUTHENTICATED'),
+      );
+      await Promise.all([...httpEnds, overHttp.closed]);
+      overHttp.close();
+      assert.equal((await scheduler.whenEnded())?.code, 'UNAUTHENTICATED');
 
-    const leader = await leaderIndex();
-    await cluster.kill(`m${leader + 1}`);
-    assert.equal((await cluster.operator(tokenA).tasks({ frameworkId: idA })).items.length, 2);
-    await cluster.restart(leader);
-    await Promise.all(each.map((operator) => assert.rejects(operator.tasks(), revoked)));
-  });
+      const leader = await leaderIndex();
+      await cluster.kill(`m${leader + 1}`);
+      assert.equal(
+        (await cluster.operator(tokenA).tasks({ frameworkId: idA })).items[0]?.state,
+        'TASK_RUNNING',
+      );
+      await cluster.restart(leader);
+      await Promise.all(each.map((operator) => assert.rejects(operator.tasks(), revoked)));
+    });
 
-  it('does not bring a revoked bootstrap token back when a master restarts with it in its configuration', async () => {
-    const successor = cluster.operator(await cluster.token('root', ['admin']));
-    await successor.invoke(revokeToken, { id: cluster.bootstrap.id });
-    await cluster.restart(0);
-    await assert.rejects(cluster.operator(cluster.bootstrap.token, { addresses: [cluster.grpc[0]!] }).agents(), /is revoked/);
+    it('does not bring a revoked bootstrap token back when a master restarts with it in its configuration', async () => {
+      const successor = cluster.operator(await cluster.token('root', ['admin']));
+      await successor.invoke(revokeToken, { id: cluster.bootstrap.id });
+      await cluster.restart(0);
+      await assert.rejects(
+        cluster.operator(cluster.bootstrap.token, { addresses: [cluster.grpc[0]!] }).agents(),
+        /is revoked/,
+      );
+    });
   });
 });

@@ -44,7 +44,13 @@ export class Subscription {
   private readonly mediaType: MesosMediaType;
   private readonly timeoutMs: number;
 
-  private constructor({ address, mediaType = 'application/json', timeoutMs = 30_000, authorization, ca }: SubscribeOptions) {
+  private constructor({
+    address,
+    mediaType = 'application/json',
+    timeoutMs = 30_000,
+    authorization,
+    ca,
+  }: SubscribeOptions) {
     this.agent = ca === undefined ? new Agent({ keepAlive: true }) : new TlsAgent({ keepAlive: true, ca });
     this.credentials = authorization === undefined ? {} : { authorization };
     this.address = address;
@@ -115,7 +121,12 @@ export class Subscription {
   ): Promise<IncomingMessage> {
     const { agent, mediaType, timeoutMs: timeout } = this;
     const headers = { 'content-type': mediaType, accept: mediaType, ...this.credentials, ...more };
-    const sent = request(`${agent instanceof TlsAgent ? 'https' : 'http'}://${address}/api/v1/scheduler`, { method: 'POST', agent, headers, timeout });
+    const sent = request(`${agent instanceof TlsAgent ? 'https' : 'http'}://${address}/api/v1/scheduler`, {
+      method: 'POST',
+      agent,
+      headers,
+      timeout,
+    });
     sent.on('timeout', () => sent.destroy(new Error(`${address} was silent for ${timeout} ms`)));
     // Errors after the response has begun show as its early end.
     sent.on('error', () => {});

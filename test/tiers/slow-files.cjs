@@ -6,6 +6,9 @@ const SAMPLE = [
   'agent/agent-api',
   'agent/fetcher/download',
   'agent/fetcher/extract',
+  'auth/credentials',
+  'auth/routes',
+  'auth/teams',
   'contracts/storage-state',
   'master/large-cluster',
   'node/recover',
@@ -39,6 +42,7 @@ const SAMPLE = [
 ];
 
 const NIGHTLY_ONLY = [
+  'auth/turning-on',
   'api/zookeeper/memory',
   'api/zookeeper/read-only',
   'chaos/linearizability-long',

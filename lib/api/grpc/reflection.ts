@@ -30,15 +30,20 @@ export function servedDescriptors(): Buffer[] {
  * Adds the services through which tools ask for all others. Taking the schemas apart costs a starting master a fifth of
  * a second of processor time, in which it could serve: so `schemas` are asked for when the first tool asks.
  */
-export function addReflection(server: Pick<Server, 'addService'>, schemas: () => Buffer[], gate: Gate = (_, serve) => serve()): void {
+export function addReflection(
+  server: Pick<Server, 'addService'>,
+  schemas: () => Buffer[],
+  gate: Gate = (_, serve) => serve(),
+): void {
   let parts: Part[] | null = null;
   for (const [number, { definition, implementation }] of partsOf([]).entries()) {
     const late = Object.keys(implementation).map((method) => {
-      const handler = (call: Call): void => gate(call, () => {
-        parts ??= partsOf(schemas());
-        (parts[number]!.implementation[method] as unknown as (call: Call) => void)(call);
-        call.on('data', () => waitForReader(call));
-      });
+      const handler = (call: Call): void =>
+        gate(call, () => {
+          parts ??= partsOf(schemas());
+          (parts[number]!.implementation[method] as unknown as (call: Call) => void)(call);
+          call.on('data', () => waitForReader(call));
+        });
       return [method, handler] as const;
     });
     server.addService(definition, Object.fromEntries(late));
@@ -49,7 +54,11 @@ export function addReflection(server: Pick<Server, 'addService'>, schemas: () =>
 export function reflectionGate(authority: Authority): Gate {
   return (call, serve) => {
     const caller = callerOf(call);
-    const credentials = { authorization: caller.metadata('authorization'), certificate: caller.certificate, peer: caller.peer };
+    const credentials = {
+      authorization: caller.metadata('authorization'),
+      certificate: caller.certificate,
+      peer: caller.peer,
+    };
     authority
       .admit({ credentials, action: 'cluster.read', route: call.getPath(), stream: false })
       .then(({ finish }) => {

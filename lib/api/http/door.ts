@@ -51,7 +51,12 @@ export class HttpDoor {
       this.connections.inOrder(request.socket, response, () => this.dispatch(request, response));
     const asksCertificates = this.authenticates ? { requestCert: true, rejectUnauthorized: false } : {};
     const plain = { connectionsCheckingInterval: limits.checkMs };
-    const secured = { ...plain, ...(tls && this.contextOf(tls)), ...asksCertificates, handshakeTimeout: limits.headersMs };
+    const secured = {
+      ...plain,
+      ...(tls && this.contextOf(tls)),
+      ...asksCertificates,
+      handshakeTimeout: limits.headersMs,
+    };
     this.server =
       tls === null ? createServer(plain, answer) : gateHandshakes(createTlsServer(secured, answer));
     this.server.on('connection', (socket: Socket) => {

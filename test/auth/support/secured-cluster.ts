@@ -11,6 +11,7 @@ import { authService } from '../../../lib/wire/index.js';
 import { authority, certificate, type Identity } from '../../support/certificates.js';
 import { freeOffset } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
+import { filesContaining } from '../../support/file-search.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { TepuiProcess, tepui, type Ending } from '../../support/tepui-process.js';
 
@@ -47,7 +48,8 @@ export class SecuredCluster {
   private readonly operators: Operator[] = [];
 
   private constructor(masters: number, offset: number) {
-    const addresses = (port: number): string[] => Array.from({ length: masters }, (_, i) => `127.0.0.1:${port + 100 * i + offset}`);
+    const addresses = (port: number): string[] =>
+      Array.from({ length: masters }, (_, i) => `127.0.0.1:${port + 100 * i + offset}`);
     this.grpc = addresses(5060);
     this.http = addresses(5050);
     this.peers = addresses(5070);
@@ -66,19 +68,30 @@ export class SecuredCluster {
   }
 
   /** Resolves once the master is ready. */
-  async restart(i: number, { auth = {}, ...more }: Parameters<SecuredCluster['start']>[0] = {}): Promise<void> {
+  async restart(
+    i: number,
+    { auth = {}, ...more }: Parameters<SecuredCluster['start']>[0] = {},
+  ): Promise<void> {
     const process = await this.run('master', `m${i + 1}`, {
       listen: { grpc: this.grpc[i], http: this.http[i], peer: this.peers[i], zookeeper: 'off' },
       members: Object.fromEntries(this.peers.map((peer, n) => [`m${n + 1}`, peer])),
       ...(auth && { auth: { bootstrapToken: this.bootstrap.digest, ...auth } }),
       ...more,
     });
-    await eventually(async () => process.hasEnded || (await this.request('/readyz', { at: i })).status === 200, PATIENCE_MS, 'a ready master');
+    await eventually(
+      async () => process.hasEnded || (await this.request('/readyz', { at: i })).status === 200,
+      PATIENCE_MS,
+      'a ready master',
+    );
     if (process.hasEnded) throw new Error(process.stderr);
   }
 
   async startAgent(): Promise<void> {
-    await this.run('agent', 'a1', { masters: this.grpc, listen: { http: '127.0.0.1:0' }, resources: { cpus: 8, mem: 4096, disk: 4096 } });
+    await this.run('agent', 'a1', {
+      masters: this.grpc,
+      listen: { http: '127.0.0.1:0' },
+      resources: { cpus: 8, mem: 4096, disk: 4096 },
+    });
     await eventually(async () => (await this.admin.agents()).items.length > 0, PATIENCE_MS, 'the agent');
   }
 
@@ -99,6 +112,10 @@ export class SecuredCluster {
 
   log(id: string): string {
     return readFileSync(path.join(this.folder.path, id, 'log.jsonl'), 'utf8');
+  }
+
+  filesContaining(text: string, id: string): string[] {
+    return filesContaining(path.join(this.folder.path, id), text);
   }
 
   /** Returns the file's path. */
@@ -124,7 +141,8 @@ export class SecuredCluster {
   }
 
   async token(principal: string, policies: readonly string[], ttlMs = 0): Promise<string> {
-    return (await this.admin.invoke(authService.methods.createToken, { principal, policies, ttl_ms: ttlMs })).token;
+    return (await this.admin.invoke(authService.methods.createToken, { principal, policies, ttl_ms: ttlMs }))
+      .token;
   }
 
   async put(...policies: Policy[]): Promise<void> {
@@ -133,17 +151,38 @@ export class SecuredCluster {
 
   cli(token: string | null, ...args: string[]): Promise<Ending> {
     const ca = this.write('ca.pem', this.ca.cert);
-    return tepui(args, { env: { TEPUI_MASTERS: this.grpc.join(), TEPUI_TLS_CA: ca, TEPUI_TOKEN: token ?? '', TEPUI_TIMEOUT: '30' } });
+    return tepui(args, {
+      env: {
+        TEPUI_MASTERS: this.grpc.join(),
+        TEPUI_TLS_CA: ca,
+        TEPUI_TOKEN: token ?? '',
+        TEPUI_TIMEOUT: '30',
+      },
+    });
   }
 
   /** Resolves when the response begins. */
-  async open(route: string, { body, method = body === undefined ? 'GET' : 'POST', token, headers, certificate, at = 0 }: HttpRequest = {}): Promise<IncomingMessage> {
+  async open(
+    route: string,
+    {
+      body,
+      method = body === undefined ? 'GET' : 'POST',
+      token,
+      headers,
+      certificate,
+      at = 0,
+    }: HttpRequest = {},
+  ): Promise<IncomingMessage> {
     const sent = request(`https://${this.http[at]}${route}`, {
       method,
       ca: this.ca.cert,
       ...certificate,
       agent: this.agent,
-      headers: { 'content-type': 'application/json', ...(token !== undefined && { authorization: `Bearer ${token}` }), ...headers },
+      headers: {
+        'content-type': 'application/json',
+        ...(token !== undefined && { authorization: `Bearer ${token}` }),
+        ...headers,
+      },
     });
     sent.on('error', () => {});
     sent.end(typeof body === 'object' ? JSON.stringify(body) : body);
@@ -158,8 +197,15 @@ export class SecuredCluster {
   private async run(kind: string, id: string, config: object): Promise<TepuiProcess> {
     await this.processes.get(id)?.end();
     const { cert, key } = this.certificateOf(id);
-    const tls = { cert: this.write(`${id}.pem`, cert), key: this.write(`${id}.key`, key), ca: this.write(`${id}-ca.pem`, this.ca.cert) };
-    const file = this.write(`${id}.yaml`, stringify({ id, dataDir: path.join(this.folder.path, id), tls, ...config }));
+    const tls = {
+      cert: this.write(`${id}.pem`, cert),
+      key: this.write(`${id}.key`, key),
+      ca: this.write(`${id}-ca.pem`, this.ca.cert),
+    };
+    const file = this.write(
+      `${id}.yaml`,
+      stringify({ id, dataDir: path.join(this.folder.path, id), tls, ...config }),
+    );
     const process = new TepuiProcess([kind, '--config', file]);
     this.processes.set(id, process);
     return process;

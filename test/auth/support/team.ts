@@ -1,5 +1,13 @@
 import { userInfo } from 'node:os';
-import { Framework, taskInfos, type FrameworkOptions, type Offer, type TaskInfo, type TaskSpec, type TaskStatus } from '../../../lib/client/index.js';
+import {
+  Framework,
+  taskInfos,
+  type FrameworkOptions,
+  type Offer,
+  type TaskInfo,
+  type TaskSpec,
+  type TaskStatus,
+} from '../../../lib/client/index.js';
 import { eventually } from '../../support/eventually.js';
 import { PATIENCE_MS } from './secured-cluster.js';
 
@@ -34,14 +42,17 @@ export class TeamFramework {
   /** Resolves once the task runs, and rejects if its launch is refused. */
   async run(id: string, spec: Partial<TaskSpec> = {}, more: Partial<TaskInfo> = {}): Promise<void> {
     const offer = await this.offer();
-    const [task] = taskInfos(offer, [{ id, command: `echo output of ${id}; exec sleep 600`, cpus: 0.1, memMb: 32, ...spec }]);
+    const [task] = taskInfos(offer, [
+      { id, command: `echo output of ${id}; exec sleep 600`, cpus: 0.1, memMb: 32, ...spec },
+    ]);
     try {
       await this.framework.accept([offer.id.value], [{ ...task!, ...more }], { refuse_seconds: 3600 });
     } catch (error) {
       await this.framework.decline([offer.id.value], { refuse_seconds: 3600 });
       throw error;
     }
-    const started = ({ task_id, state }: TaskStatus): boolean => task_id.value === id && state !== 'TASK_STARTING';
+    const started = ({ task_id, state }: TaskStatus): boolean =>
+      task_id.value === id && state !== 'TASK_STARTING';
     const status = await eventually(() => this.updates.find(started), PATIENCE_MS, `task ${id}`);
     if (status.state !== 'TASK_RUNNING') throw new Error(`${id} is ${status.state}: ${status.message}`);
   }
