@@ -3,9 +3,9 @@ import {
   agentService,
   authService,
   auditService,
-  catalogService,
   coordinationService,
   keysService,
+  discoveryService,
   mesosOperatorService,
   jobsService,
   operatorService,
@@ -126,7 +126,7 @@ export const SERVICES: readonly ServiceRow[] = [
     getZnode: 'tree.read',
   }),
   row(relayService, { callAgent: 'agent.call' }),
-  row(catalogService, { list: 'service.read', watch: 'service.read' }),
+  row(discoveryService, { list: 'service.read', watch: 'service.read' }),
 ];
 
 /** Joins a service of the table with its handlers. Both listeners call handlers only through the result. */

@@ -16,6 +16,7 @@ import { addExplain } from './commands/explain.js';
 import { addFrameworks } from './commands/frameworks.js';
 import { addJobs } from './commands/jobs.js';
 import { addJoinTokens } from './commands/join-tokens.js';
+import { addLb } from './commands/lb.js';
 import { addLogs } from './commands/logs.js';
 import { addMembers } from './commands/members.js';
 import { addQuota } from './commands/quota.js';
@@ -96,6 +97,7 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addLogs,
     addExec,
     addTop,
+    addLb,
     addRoles,
     addQuota,
     addWeights,

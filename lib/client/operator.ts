@@ -280,7 +280,7 @@ export class Operator {
     }
   }
 
-  /** Any unary method of a generated service, such as `catalogService.methods.list`. Fields that are left out have their defaults. */
+  /** Any unary method of a generated service, such as `discoveryService.methods.list`. Fields that are left out have their defaults. */
   async invoke<Request, Reply>(
     method: Unary<Request, Reply>,
     request: Given<Request>,

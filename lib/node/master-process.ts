@@ -7,6 +7,7 @@ import { schedulerHandlers } from '../api/grpc/scheduler.js';
 import { lifelineFd, watchLifeline } from '../agent/lifeline.js';
 import { SYSTEM } from '../client/internal.js';
 import { CoordinationService } from '../coordination/index.js';
+import { startDns } from '../discovery/index.js';
 import { AGENT_SERVICE_LIMITS, AgentService } from '../master/agents/index.js';
 import {
   MASTER_LIMITS,
@@ -222,10 +223,14 @@ class MasterProcess {
       await zookeeper.start();
       this.stops.push(() => zookeeper.stop());
     }
-    const http = this.makeHttpDoor(replica, master, zookeeper, door);
+    const http = this.makeHttpDoor(replica, master, zookeeper, door, orchestrator);
     if (http !== null) {
       await http.start();
       this.stops.push(() => http.stop());
+    }
+    if (config.listen.dns !== undefined) {
+      const { directory } = orchestrator;
+      this.stops.push(await startDns({ ...config.dns, listen: config.listen.dns, replica, directory }));
     }
     this.watchCertificates(this.secrets.grpcTls, [door]);
     this.watchCertificates(this.secrets.tls, [http, this.transport, this.keys]);
@@ -399,6 +404,7 @@ class MasterProcess {
     master: Master,
     zookeeper: ZooKeeperDoor | null,
     grpc: GrpcDoor,
+    orchestrator: Orchestrator,
   ): HttpDoor | null {
     const { logger } = this;
     const tls = this.secrets.tls?.material ?? null;
@@ -412,6 +418,7 @@ class MasterProcess {
       mesos: master.mesos,
       operator: master.operator,
       services: grpc.served,
+      directory: orchestrator.directory,
       jsonp: this.config.http.jsonp,
       access: { ...this.config.http, loopback: isLoopback(listen) },
       tls,

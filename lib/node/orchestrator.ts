@@ -1,5 +1,6 @@
 import { SYSTEM } from '../client/internal.js';
 import { CoordinationService } from '../coordination/index.js';
+import { ServiceDirectory } from '../discovery/index.js';
 import { OrchestratorHost, OrchestratorView, type ApiParts } from '../orchestrator/index.js';
 import type { AgentService } from '../master/agents/index.js';
 import type { Logger } from '../base/index.js';
@@ -7,6 +8,7 @@ import type { Master } from '../master/index.js';
 import type { Replica } from '../replica/index.js';
 
 export interface Orchestrator extends ApiParts {
+  readonly directory: ServiceDirectory;
   /** Once the replica and the master have started. Returns its stop. */
   start(): () => void;
 }
@@ -26,6 +28,7 @@ export function makeOrchestrator(
   return {
     replica,
     view,
+    directory: new ServiceDirectory(view),
     clock,
     timers,
     start() {

@@ -1,3 +1,4 @@
+import { discoveryHandlers } from '../api/discovery.js';
 import { serve, type ServedService } from '../api/services.js';
 import { viewsHandlers } from '../api/views/index.js';
 import type { Logger } from '../base/index.js';
@@ -6,7 +7,14 @@ import type { AgentService } from '../master/agents/index.js';
 import { authHandlers, type Master } from '../master/index.js';
 import { jobsHandlers, orchestratorHandlers } from '../orchestrator/index.js';
 import type { Replica } from '../replica/index.js';
-import { authService, jobsService, orchestratorService, viewsService, keysService } from '../wire/index.js';
+import {
+  authService,
+  discoveryService,
+  jobsService,
+  orchestratorService,
+  viewsService,
+  keysService,
+} from '../wire/index.js';
 import type { KeyRing } from '../pki/index.js';
 import type { MasterConfig } from './config/schema.js';
 import { keysServiceOf } from './keys-service.js';
@@ -34,6 +42,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(orchestratorService, orchestratorHandlers(source.orchestrator)),
     serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
     serve(keysService, keysServiceOf(source)),
+    serve(discoveryService, discoveryHandlers(replica, source.orchestrator.directory)),
     ...source.protection.services(),
   ];
 }

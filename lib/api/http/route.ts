@@ -1,5 +1,6 @@
 import type { Action } from '../../auth/index.js';
 import type { Authority, MesosOperator, MesosScheduler } from '../../master/index.js';
+import type { ServiceDirectory } from '../../discovery/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { ServedService } from '../services.js';
 import type { WordSource } from '../zookeeper/words/index.js';
@@ -16,6 +17,7 @@ export interface HttpSource {
   readonly operator: MesosOperator;
   /** The gRPC services, which `/api/tepui/v1` serves as JSON. */
   readonly services?: readonly ServedService[];
+  readonly directory?: ServiceDirectory;
   /** The configuration key `http.jsonp`. */
   readonly jsonp?: boolean;
 }

@@ -1,5 +1,6 @@
 import { serveCommands } from './admin/page.js';
 import { CHRONOS_ROUTES } from './chronos/routes.js';
+import { DISCOVERY_ROUTES } from './discovery.js';
 import { serveGateway } from './gateway.js';
 import { serveLiveness, serveMetrics, serveReadiness } from './health.js';
 import { LEGACY_ROUTES } from './legacy/routes.js';
@@ -33,6 +34,7 @@ export const ROUTES: readonly Route[] = [
   { ...OPERATOR_API, path: '/api/v1', match: 'mesos', action: 'operator.call', serve: serveOperator },
   { ...OPERATOR_API, path: '/api/tepui/v1', match: 'prefix', action: 'api.call', serve: serveGateway },
   ...CHRONOS_ROUTES,
+  ...DISCOVERY_ROUTES,
   ...LEGACY_ROUTES,
   ...MARATHON_ROUTES,
   ...UI_ROUTES,

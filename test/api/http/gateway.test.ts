@@ -3,15 +3,15 @@ import { HttpDoor } from '../../../lib/api/index.js';
 import { serve } from '../../../lib/api/services.js';
 import { TepuiError } from '../../../lib/base/index.js';
 import { Operator } from '../../../lib/client/index.js';
-import { GrpcServer, catalogService, serverCredentials } from '../../../lib/wire/index.js';
+import { GrpcServer, discoveryService, serverCredentials } from '../../../lib/wire/index.js';
 import { quiet } from '../../support/quiet.js';
 import { DoorWorld } from '../door-world.js';
 
 /** Echoes its request, and ends its stream with an error after one message. */
-const echo = serve(catalogService, {
-  list: async ({ service }) => ({ index: 2 ** 40, services: [], unchanged: service === '' }),
+const echo = serve(discoveryService, {
+  list: async ({ service }) => ({ index: 2 ** 40, services: [], removed: [], complete: service === '' }),
   watch: ({ service }, stream) => {
-    if (service !== 'refused') stream.write({ index: 1, services: [], unchanged: false });
+    if (service !== 'refused') stream.write({ index: 1, services: [], removed: [], complete: false });
     setImmediate(() => stream.fail(new TepuiError('OUT_OF_RANGE', 'too far')));
   },
 });
@@ -56,9 +56,9 @@ describe('gRPC methods as JSON', () => {
   };
 
   it('answers with every field, and with numbers for 64-bit integers', async () => {
-    assert.deepEqual(await answer('Catalog/List', '{"service": "web"}'), [
+    assert.deepEqual(await answer('Discovery/List', '{"service": "web"}'), [
       200,
-      { index: 2 ** 40, services: [], unchanged: false },
+      { index: 2 ** 40, services: [], removed: [], complete: false },
     ]);
   });
 
@@ -68,7 +68,7 @@ describe('gRPC methods as JSON', () => {
   });
 
   it('names a wrong field', async () => {
-    const [status, { error }] = await answer('Catalog/List', '{"service": 7}');
+    const [status, { error }] = await answer('Discovery/List', '{"service": 7}');
     assert.deepEqual([status, error.code], [400, 'MALFORMED']);
     assert.match(error.message, /'service' must be a string/);
   });
@@ -90,22 +90,22 @@ describe('gRPC methods as JSON', () => {
   });
 
   it('refuses a page of another origin', async () => {
-    assert.equal((await post('Catalog/List', '', { origin: 'http://example.org' })).status, 403);
+    assert.equal((await post('Discovery/List', '', { origin: 'http://example.org' })).status, 403);
   });
 
   it('sends a stream as lines, the last of which is its error', async () => {
-    const lines = (await (await post('Catalog/Watch')).text()).trim().split('\n');
+    const lines = (await (await post('Discovery/Watch')).text()).trim().split('\n');
     assert.deepEqual(
       lines.map((line) => JSON.parse(line) as unknown),
       [
-        { result: { index: 1, services: [], unchanged: false } },
+        { result: { index: 1, services: [], removed: [], complete: false } },
         { error: { code: 'OUT_OF_RANGE', message: 'too far', outcome_unknown: false } },
       ],
     );
   });
 
   it('refuses a stream with a status if it fails before its first message', async () => {
-    assert.equal((await answer('Catalog/Watch', '{"service": "refused"}'))[0], 400);
+    assert.equal((await answer('Discovery/Watch', '{"service": "refused"}'))[0], 400);
   });
 });
 
@@ -118,14 +118,15 @@ describe('generated services in the SDK', () => {
     server.add(echo.service, echo.handlers);
     const operator = new Operator({ addresses: [`127.0.0.1:${await server.listen('127.0.0.1', 0)}`] });
     try {
-      assert.deepEqual(await operator.invoke(catalogService.methods.list, {}), {
+      assert.deepEqual(await operator.invoke(discoveryService.methods.list, {}), {
         index: 2 ** 40,
         services: [],
-        unchanged: true,
+        removed: [],
+        complete: true,
       });
       const seen: number[] = [];
       const error = await new Promise<TepuiError>((ended) =>
-        operator.watch(catalogService.methods.watch, {
+        operator.watch(discoveryService.methods.watch, {
           request: () => ({}),
           message: ({ index }) => seen.push(index),
           ended,

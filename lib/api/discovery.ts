@@ -1,0 +1,88 @@
+import type { Access } from '../auth/index.js';
+import { TepuiError } from '../base/index.js';
+import type { ServiceDirectory } from '../discovery/index.js';
+import { currentState, type Replica } from '../replica/index.js';
+import {
+  asTepuiError,
+  type DiscoveryMethods,
+  type Handlers,
+  type ServerStream,
+  type api,
+} from '../wire/index.js';
+
+type Service = api.DiscoveredService;
+type Wanted = (service: Service) => boolean;
+
+const HEARTBEAT_MS = 5000;
+/** A load balancer must leave a master that has lost touch before the drain delay of an instance is over. */
+const CHECK_MS = 250;
+/** Changes that a watcher has not read yet. One that falls further behind starts anew. */
+const BACKLOG_LIMIT = 100;
+
+/** Which services the caller asked for and may see. */
+export function wantedBy(access: Access, only: string): Wanted {
+  return ({ name, role }) => (only === '' || name === only) && access.allows('service.read', { role, name });
+}
+
+export function catalogueOf({ index, services }: ServiceDirectory, wanted: Wanted): api.DiscoveryReply {
+  const shown = [...services.values()].filter(wanted).sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { index, complete: true, services: shown, removed: [] };
+}
+
+export function discoveryHandlers(replica: Replica, directory: ServiceDirectory): Handlers<DiscoveryMethods> {
+  return {
+    list: async ({ service }, { access }) => {
+      await directory.refresh();
+      return catalogueOf(directory, wantedBy(access, service));
+    },
+    watch: ({ service }, stream) => {
+      watch(replica, directory, wantedBy(stream.caller.access, service), stream).catch((error: unknown) =>
+        stream.fail(asTepuiError(error)),
+      );
+    },
+  };
+}
+
+async function watch(
+  replica: Replica,
+  directory: ServiceDirectory,
+  wanted: Wanted,
+  stream: ServerStream<never, api.DiscoveryReply>,
+): Promise<void> {
+  // A watcher that comes from another master must not go back in time.
+  await currentState(replica);
+  await directory.refresh();
+  const first = catalogueOf(directory, wanted);
+  const shown = new Set(first.services.map(({ name }) => name));
+  stream.write(first);
+  const send = (services: readonly Service[], removed: readonly string[]): void => {
+    try {
+      if (stream.queued > BACKLOG_LIMIT)
+        throw new TepuiError('OVERLOADED', 'the watcher reads too slowly; watch again');
+      stream.write({ index: directory.index, complete: false, services, removed });
+    } catch (error) {
+      stream.fail(asTepuiError(error));
+    }
+  };
+  const unwatch = directory.watch(({ changed, removed }) => {
+    const visible = changed.filter(wanted);
+    const gone = [...removed, ...changed.filter((one) => !wanted(one))]
+      .map(({ name }) => name)
+      .filter((name) => shown.delete(name));
+    for (const { name } of visible) shown.add(name);
+    if (visible.length + gone.length > 0) send(visible, gone);
+  });
+  const heartbeat = setInterval(() => send([], []), HEARTBEAT_MS);
+  const check = setInterval(() => {
+    if (replica.leadership().kind === 'none' || replica.stale)
+      stream.fail(new TepuiError('NO_LEADER', 'this master has no leader, so its catalogue may be old'));
+  }, CHECK_MS);
+  stream.listen({
+    message: () => {},
+    closed: () => {
+      unwatch();
+      clearInterval(heartbeat);
+      clearInterval(check);
+    },
+  });
+}

@@ -1,0 +1,171 @@
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import type { Command } from 'commander';
+import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import { Balancer, listenFault } from '../../discovery/balancer/balancer.js';
+import { renderConfig } from '../../discovery/balancer/haproxy-config.js';
+import { Haproxy } from '../../discovery/balancer/haproxy.js';
+import { planOf, type Plan } from '../../discovery/balancer/plan.js';
+import { discoveryService, parseAddress, type api } from '../../wire/index.js';
+import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { printable } from '../table.js';
+import { withOperator } from './with-operator.js';
+
+interface LbFlags extends ClientFlags {
+  readonly listen: string;
+  readonly haproxy?: string;
+  readonly include?: readonly string[];
+  readonly label?: readonly string[];
+  readonly print?: boolean;
+}
+
+type Service = api.DiscoveredService;
+
+/** Debian's place, which is not on the PATH of ordinary users. */
+const SYSTEM_HAPROXY = '/usr/sbin/haproxy';
+/** How often a change that failed is tried again, and a stopped HAProxy started. */
+const RETRY_MS = 2000;
+const STOP_GRACE_MS = 5000;
+
+const collect = (value: string, all: readonly string[] = []): string[] => [...all, value];
+
+export function addLb(program: Command, run: Run): void {
+  addClientFlags(
+    program
+      .command('lb')
+      .description('Run HAProxy, and route to the ready instances of every service port that has `lb`'),
+  )
+    .option(
+      '--listen <address>',
+      'the shared HTTP port; services with a port of their own get the same host',
+      '127.0.0.1:8080',
+    )
+    .option('--label <key=value>', 'only services with this label; may be repeated', collect)
+    .option(
+      '--include <file>',
+      'a file of further HAProxy sections, such as one that ends TLS; may be repeated',
+      collect,
+    )
+    .option(
+      '--haproxy <program>',
+      `HAProxy 2.6 or later (default: ${SYSTEM_HAPROXY}, else haproxy on the PATH)`,
+    )
+    .option('--print', "print HAProxy's configuration, and exit")
+    .action((flags: LbFlags) => run(flags, lb));
+}
+
+function lb(context: Context<LbFlags>): Promise<number> {
+  const { listen, label = [], print } = context.flags;
+  if (!/^(?:[\d.]+|\[[\da-f:]+\]):\d{1,5}$/i.test(listen) || listen.endsWith(':0')) {
+    throw new TepuiError(
+      'USAGE',
+      `--listen must be an IP address and a port, such as 0.0.0.0:80, not ${JSON.stringify(listen)}`,
+    );
+  }
+  const { host, port } = parseAddress(listen);
+  const selected = selector(label);
+  return withOperator(context, async (operator) => {
+    const services = (await operator.invoke(discoveryService.methods.list, {})).services.filter(selected);
+    if (print === true) {
+      const config = renderConfig(planOf(services, port, new Map()), listen.replace(/:\d+$/, ''));
+      context.print({ config }, () => config);
+      return EXIT.done;
+    }
+    const fault = await listenFault(host, port);
+    if (fault !== null)
+      throw new TepuiError(
+        'PORT_IN_USE',
+        `cannot listen on ${listen}: ${fault}; choose another with --listen`,
+      );
+    return serve(context, operator, services, selected);
+  });
+}
+
+function selector(labels: readonly string[]): (service: Service) => boolean {
+  const pairs = labels.map((text) => {
+    const [, key, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
+    if (key === undefined)
+      throw new TepuiError('USAGE', `--label must be KEY=VALUE, not ${JSON.stringify(text)}`);
+    return [key, value] as const;
+  });
+  return (service) => pairs.every(([key, value]) => service.labels[key] === value);
+}
+
+/** While no master answers, HAProxy keeps the routes that it has. */
+async function serve(
+  context: Context<LbFlags>,
+  operator: Operator,
+  first: readonly Service[],
+  selected: (service: Service) => boolean,
+): Promise<number> {
+  const { io, flags } = context;
+  const warn = (text: string): void => io.err(`tepui: warning: ${printable(text)}\n`);
+  const directory = await mkdtemp(path.join(tmpdir(), 'tepui-lb-'));
+  const program = flags.haproxy ?? (existsSync(SYSTEM_HAPROXY) ? SYSTEM_HAPROXY : 'haproxy');
+  const haproxy = new Haproxy({
+    program,
+    directory,
+    includes: flags.include ?? [],
+    onOutput: (text) => io.err(alertsOf(text)),
+  });
+  const balancer = new Balancer({ haproxy, listen: flags.listen, onApplied: reporter(context, warn) });
+  const services = new Map(first.map((one) => [one.name, one]));
+  const state = { due: false, stopped: false, failure: null as TepuiError | null, wake: (): void => {} };
+  const wake = (change: Partial<typeof state>): void => Object.assign(state, change).wake();
+  const stopInterrupts = io.onInterrupt(() => wake({ stopped: true }));
+  const timer = setInterval(() => wake({ due: true }), RETRY_MS);
+  try {
+    await balancer.apply(first);
+    operator.watch(discoveryService.methods.watch, {
+      request: () => ({}),
+      message: ({ complete, services: changed, removed }) => {
+        if (complete) services.clear();
+        for (const name of [...removed, ...changed.map((one) => one.name)]) services.delete(name);
+        for (const one of changed.filter(selected)) services.set(one.name, one);
+        wake({ due: true });
+      },
+      ended: (failure) => wake({ stopped: true, failure }),
+    });
+    while (!state.stopped) {
+      if (!state.due) await new Promise<void>((resolve) => (state.wake = resolve));
+      state.due = false;
+      if (!state.stopped)
+        await balancer.apply([...services.values()]).catch((error: Error) => warn(error.message));
+    }
+    if (state.failure !== null) throw state.failure;
+    return EXIT.done;
+  } finally {
+    clearInterval(timer);
+    await haproxy.stop(STOP_GRACE_MS);
+    await rm(directory, { recursive: true, force: true });
+    stopInterrupts();
+  }
+}
+
+/** HAProxy reports every change of a server; only its alerts are news. */
+function alertsOf(output: string): string {
+  return output
+    .split('\n')
+    .filter((line) => line.startsWith('[ALERT]'))
+    .map((line) => `haproxy: ${line}\n`)
+    .join('');
+}
+
+/** Prints the backends whose servers changed, and each conflict once. */
+function reporter(context: Context<LbFlags>, warn: (text: string) => void): (plan: Plan) => void {
+  let before: Plan | null = null;
+  return (plan) => {
+    const known = new Map(before?.backends.map(({ name, servers }) => [name, servers.join()]));
+    const lines = plan.backends
+      .filter(({ name, servers }) => known.get(name) !== servers.join())
+      .map(({ name, servers }) => `${name}: ${servers.length} ready\n`);
+    if (before === null) lines.unshift(`HAProxy listens on ${context.flags.listen}. Ctrl-C stops it.\n`);
+    for (const conflict of plan.conflicts) if (before?.conflicts.includes(conflict) !== true) warn(conflict);
+    context.io.out(context.flags.json === true ? `${JSON.stringify(plan)}\n` : lines.join(''));
+    before = plan;
+  };
+}

@@ -1,0 +1,115 @@
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { parseAddress, type api } from '../../wire/index.js';
+import { SERVER_OPTIONS, renderConfig, serverName } from './haproxy-config.js';
+import type { Haproxy } from './haproxy.js';
+import { planOf, type Plan } from './plan.js';
+
+export interface BalancerOptions {
+  readonly haproxy: Haproxy;
+  /** The shared HTTP port, as `host:port`. Services with a port of their own get the same host. */
+  readonly listen: string;
+  /** Called with each plan that has come into force and differs from the one before. */
+  readonly onApplied: (plan: Plan) => void;
+}
+
+/**
+ * Keeps HAProxy in step with the catalogue. Instances come and go through the runtime API, which touches no connection. Only a
+ * change of routes reloads. Calls must not overlap.
+ */
+export class Balancer {
+  private readonly options: BalancerOptions;
+  private applied: Plan | null = null;
+  /** Servers that get no new requests, and are deleted once their last connection has ended. */
+  private readonly leaving: Set<string> = new Set();
+
+  constructor(options: BalancerOptions) {
+    this.options = options;
+  }
+
+  async apply(services: readonly api.DiscoveredService[]): Promise<void> {
+    const { haproxy, listen, onApplied } = this.options;
+    if (!haproxy.running) this.applied = null;
+    const plan = planOf(services, parseAddress(listen).port, await this.obstacles(services));
+    const before = this.applied;
+    if (JSON.stringify(plan) === JSON.stringify(before)) return this.deleteLeaving();
+    const inStep =
+      before !== null && routesOf(before) === routesOf(plan) && (await this.changeServers(before, plan));
+    if (!inStep) {
+      await haproxy.load(renderConfig(plan, listen.replace(/:\d+$/, '')));
+      this.leaving.clear();
+    }
+    this.applied = plan;
+    onApplied(plan);
+  }
+
+  /** One port that another program has must not keep all other changes from HAProxy. */
+  private async obstacles(services: readonly api.DiscoveredService[]): Promise<Map<number, string>> {
+    const { host, port: shared } = parseAddress(this.options.listen);
+    const own = new Set([0, shared, ...(this.applied?.frontends.map(({ port }) => port) ?? [])]);
+    const wanted = new Set(services.flatMap(({ ports }) => ports.map(({ lb }) => lb?.port ?? 0)));
+    const obstacles = new Map<number, string>();
+    for (const port of wanted) {
+      const why = own.has(port) ? null : await listenFault(host, port);
+      if (why !== null) obstacles.set(port, `the load balancer cannot listen on port ${port} (${why})`);
+    }
+    return obstacles;
+  }
+
+  /** False if HAProxy did not take a change. */
+  private async changeServers(before: Plan, plan: Plan): Promise<boolean> {
+    const known = new Map(before.backends.map(({ name, servers }) => [name, servers]));
+    const additions: string[] = [];
+    const removals: string[] = [];
+    for (const { name, servers } of plan.backends) {
+      const old = known.get(name) ?? [];
+      for (const server of servers.filter((one) => !old.includes(one))) {
+        const id = `${name}/${serverName(server)}`;
+        this.leaving.delete(id);
+        additions.push(
+          `add server ${id} ${server} ${SERVER_OPTIONS}`,
+          `enable health ${id}`,
+          `set server ${id} state ready`,
+        );
+      }
+      for (const server of old.filter((one) => !servers.includes(one))) {
+        const id = `${name}/${serverName(server)}`;
+        this.leaving.add(id);
+        removals.push(`set server ${id} state maint`);
+      }
+    }
+    for (const line of [...additions, ...removals]) {
+      const answer = await this.options.haproxy.command(line).catch(() => 'no answer');
+      if (!/^(?:$|New server registered|Already exists)/.test(answer)) return false;
+    }
+    return true;
+  }
+
+  private async deleteLeaving(): Promise<void> {
+    for (const id of this.leaving) {
+      if (!/still has connections/.test(await this.options.haproxy.command(`del server ${id}`)))
+        this.leaving.delete(id);
+    }
+  }
+}
+
+function routesOf({ frontends }: Plan): string {
+  return JSON.stringify(frontends);
+}
+
+/** Null if the port is free. */
+export async function listenFault(host: string, port: number): Promise<string | null> {
+  const server = createServer();
+  try {
+    await once(server.listen({ host, port, exclusive: true }), 'listening');
+    await once(server.close(), 'close');
+    return null;
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    return code === 'EADDRINUSE'
+      ? 'another program has it'
+      : code === 'EACCES'
+        ? 'that needs root or CAP_NET_BIND_SERVICE'
+        : message;
+  }
+}

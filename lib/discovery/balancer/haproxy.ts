@@ -1,0 +1,114 @@
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { rename, writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { TepuiError } from '../../base/index.js';
+
+export interface HaproxyOptions {
+  readonly program: string;
+  /** For the configuration and the control socket. */
+  readonly directory: string;
+  /** More configuration files, read after the generated one. */
+  readonly includes: readonly string[];
+  readonly onOutput: (text: string) => void;
+}
+
+const START_LIMIT_MS = 30_000;
+const POLL_MS = 20;
+const COMMAND_LIMIT_MS = 10_000;
+
+/** One HAProxy in master-worker mode. A reload starts a new worker, and the old ones finish their connections. */
+export class Haproxy {
+  private readonly options: HaproxyOptions;
+  private readonly file: string;
+  private readonly socket: string;
+  private child: ChildProcess | null = null;
+
+  constructor(options: HaproxyOptions) {
+    this.options = options;
+    this.file = path.join(options.directory, 'haproxy.cfg');
+    this.socket = path.join(options.directory, 'master.sock');
+  }
+
+  get running(): boolean {
+    return this.child !== null && this.child.exitCode === null && this.child.signalCode === null;
+  }
+
+  /** Has HAProxy check the configuration, then runs it. Rejects with CONFIG, and leaves the former one in force. */
+  async load(config: string): Promise<void> {
+    const { program, includes } = this.options;
+    const files = (first: string): string[] => [first, ...includes].flatMap((file) => ['-f', file]);
+    await writeFile(`${this.file}.new`, config);
+    await promisify(execFile)(program, ['-c', ...files(`${this.file}.new`)]).catch((error: unknown) => {
+      throw refusalOf(program, error as NodeJS.ErrnoException & { stderr?: string });
+    });
+    await rename(`${this.file}.new`, this.file);
+    const before = this.running ? await this.workers() : [];
+    if (this.running) this.child!.kill('SIGUSR2');
+    else this.start(['-W', '-S', `${this.socket},mode,600`, ...files(this.file)]);
+    for (let waitedMs = 0; this.running && waitedMs < START_LIMIT_MS; waitedMs += POLL_MS) {
+      if ((await this.workers()).some((pid) => !before.includes(pid))) return;
+      await delay(POLL_MS);
+    }
+    throw new TepuiError(
+      'CONFIG',
+      'HAProxy did not start with the new configuration; its own output says why',
+    );
+  }
+
+  /** The pids of the workers, the current one first; none while HAProxy starts or reloads. */
+  async workers(): Promise<string[]> {
+    const listing = await this.ask('show proc').catch(() => '');
+    return [...listing.matchAll(/^(\d+)\s+worker\b/gm)].map(([, pid]) => pid!);
+  }
+
+  /** Runs a command of HAProxy's runtime API in the current worker, and resolves with its answer. */
+  async command(line: string): Promise<string> {
+    return (await this.ask(`@1 ${line}`)).trim();
+  }
+
+  /** Stops accepting, and gives open connections `graceMs` to end. */
+  async stop(graceMs: number): Promise<void> {
+    const { child } = this;
+    if (child === null || !this.running) return;
+    child.kill('SIGUSR1');
+    const timer = setTimeout(() => child.kill('SIGTERM'), graceMs);
+    await once(child, 'exit');
+    clearTimeout(timer);
+  }
+
+  private start(args: readonly string[]): void {
+    // In a process group of its own, so that Ctrl-C does not drop its connections.
+    const child = spawn(this.options.program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+    for (const output of [child.stdout, child.stderr])
+      output.setEncoding('utf8').on('data', this.options.onOutput);
+    child.on('error', (error) => this.options.onOutput(`${error.message}\n`));
+    this.child = child;
+  }
+
+  private async ask(line: string): Promise<string> {
+    const socket = connect({ path: this.socket, signal: AbortSignal.timeout(COMMAND_LIMIT_MS) }).setEncoding(
+      'utf8',
+    );
+    socket.end(`${line}\n`);
+    let answer = '';
+    for await (const text of socket) answer += text as string;
+    return answer;
+  }
+}
+
+function refusalOf(program: string, error: NodeJS.ErrnoException & { stderr?: string }): TepuiError {
+  if (error.code === 'ENOENT') {
+    return new TepuiError(
+      'CONFIG',
+      `${program} was not found; install HAProxy 2.6 or later, or name it with --haproxy`,
+    );
+  }
+  return new TepuiError(
+    'CONFIG',
+    `HAProxy refuses the configuration: ${error.stderr?.trim() || error.message}`,
+  );
+}

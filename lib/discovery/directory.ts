@@ -1,0 +1,122 @@
+import { isDeepStrictEqual } from 'node:util';
+import {
+  ownerOf,
+  serviceNames,
+  serviceView,
+  splitOwner,
+  type OrchestratorView,
+  type World,
+} from '../orchestrator/index.js';
+import type { api } from '../wire/index.js';
+
+type Service = api.DiscoveredService;
+
+export interface DirectoryChange {
+  readonly changed: readonly Service[];
+  /** As they last were. */
+  readonly removed: readonly Service[];
+}
+
+/** Changes are gathered for this long before watchers hear of them. */
+const GATHER_MS = 20;
+/** Services that are read in one turn of the event loop. */
+const SERVICES_PER_TURN = 50;
+
+/** The catalogue of services on one master. It costs nothing until it is first asked, and then reads only what changed. */
+export class ServiceDirectory {
+  /** The revision of the last change. */
+  index = 0;
+  readonly services: Map<string, Service> = new Map();
+  private readonly view: OrchestratorView;
+  private readonly watchers: Set<(change: DirectoryChange) => void> = new Set();
+  private readonly stale: Set<string> = new Set();
+  private following = false;
+  private timer: NodeJS.Timeout | null = null;
+  private refreshing: Promise<void> | null = null;
+
+  constructor(view: OrchestratorView) {
+    this.view = view;
+  }
+
+  /** Resolves when `services` has the changes that the orchestrator's view had reported at the call. */
+  async refresh(): Promise<void> {
+    if (!this.following) this.follow();
+    await this.refreshing;
+    if (this.stale.size > 0) this.refreshing ??= this.readStale().finally(() => (this.refreshing = null));
+    await this.refreshing;
+  }
+
+  /** Calls back after each change, until the result is called. */
+  watch(watcher: (change: DirectoryChange) => void): () => void {
+    this.watchers.add(watcher);
+    return () => void this.watchers.delete(watcher);
+  }
+
+  private follow(): void {
+    this.following = true;
+    for (const name of serviceNames(this.view.world())) this.stale.add(name);
+    this.index = this.view.changedAt();
+    this.view.listen((owners) => {
+      for (const { kind, name } of [...owners].map(splitOwner)) if (kind === 'service') this.stale.add(name);
+      this.timer ??= setTimeout(() => {
+        this.timer = null;
+        void this.refresh();
+      }, GATHER_MS).unref();
+    });
+  }
+
+  private async readStale(): Promise<void> {
+    const due = [...this.stale];
+    this.stale.clear();
+    const read = new Map<string, Service | null>();
+    for (const name of due) {
+      read.set(name, describe(this.view.world(), name));
+      if (read.size % SERVICES_PER_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
+    }
+    this.publish(read);
+  }
+
+  private publish(read: ReadonlyMap<string, Service | null>): void {
+    const change = { changed: [] as Service[], removed: [] as Service[] };
+    let { index } = this;
+    for (const [name, service] of read) {
+      const before = this.services.get(name) ?? null;
+      if (isDeepStrictEqual(before, service)) continue;
+      // A blocking query must see a higher index, even if this change was applied before the last one was read.
+      index = Math.max(index, this.index + 1, this.view.changedAt(ownerOf('service', name)));
+      if (service === null) this.services.delete(name);
+      else this.services.set(name, service);
+      (service === null ? change.removed : change.changed).push(service ?? before!);
+    }
+    if (index === this.index) return;
+    this.index = index;
+    for (const watcher of this.watchers) watcher(change);
+  }
+}
+
+function describe(world: World, name: string): Service | null {
+  const view = serviceView(world, name);
+  if (view === null) return null;
+  const { spec, status } = view;
+  return {
+    name,
+    role: spec.role,
+    labels: spec.labels,
+    created_ms: status.created_ms,
+    ports: spec.ports.map(({ name, protocol, labels, lb }) => ({
+      name,
+      protocol,
+      labels,
+      ...(lb && { lb: { mode: lb.mode, port: lb.port ?? 0, hosts: lb.hosts, path: lb.path ?? '' } }),
+    })),
+    instances: status.instances.map(({ id, ordinal, agent_id, ip, ports, version, ready }) => ({
+      id,
+      ...(ordinal === undefined ? {} : { ordinal }),
+      agent_id,
+      address: ip,
+      ports: Object.fromEntries(ports.map((one) => [one.name, one.port])),
+      version,
+      ready,
+    })),
+  };
+}

@@ -1,0 +1,42 @@
+// How services, tasks and addresses are spelled in DNS.
+import { isIPv4, isIPv6 } from 'node:net';
+
+const LABEL_LIMIT = 63;
+
+/** As Mesos-DNS makes a label: dots and underscores become dashes, and other characters are dropped. */
+export function mesosLabel(name: string): string {
+  const kept = name
+    .toLowerCase()
+    .replaceAll(/[._]/g, '-')
+    .replaceAll(/[^a-z\d-]/g, '');
+  return kept.replace(/^-+/, '').slice(0, LABEL_LIMIT).replace(/-+$/, '');
+}
+
+/** A framework's name keeps its dots. */
+export function frameworkLabels(name: string): string {
+  return name.split('.').map(mesosLabel).filter(Boolean).join('.');
+}
+
+/** `shop/web` is `web.shop`. */
+export function serviceLabels(name: string): string {
+  return name.split('/').reverse().join('.');
+}
+
+/** `shop/web` is `web-shop`, as a Marathon app is in Mesos-DNS. */
+export function marathonLabel(name: string): string {
+  return mesosLabel(serviceLabels(name));
+}
+
+/** The label under `addr` that stands for an IP address, such as `10-0-0-7`. Null for a host name. */
+export function addressLabel(host: string): string | null {
+  if (isIPv4(host)) return host.replaceAll('.', '-');
+  if (!isIPv6(host) || host.includes('%')) return null;
+  // The URL parser gives the shortest form, in hexadecimal only. A label may not begin or end with a dash.
+  const shortest = new URL(`http://[${host}]`).hostname.slice(1, -1);
+  return shortest.replace(/^:/, '0:').replace(/:$/, ':0').replaceAll(':', '-');
+}
+
+export function addressOfLabel(label: string): string | null {
+  const [v4, v6] = [label.replaceAll('-', '.'), label.replaceAll('-', ':')];
+  return isIPv4(v4) ? v4 : isIPv6(v6) ? v6 : null;
+}

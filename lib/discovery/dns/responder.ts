@@ -1,0 +1,164 @@
+import { randomInt } from 'node:crypto';
+import { isIP } from 'node:net';
+import packets, { type Answer, type Packet, type Question } from 'dns-packet';
+import { addressLabel, addressOfLabel } from './names.js';
+import type { Endpoint, Lookup } from './zone.js';
+
+export interface ResponderOptions {
+  readonly domains: readonly string[];
+  readonly ttlSeconds: number;
+  readonly lookup: Lookup;
+  /** The IP addresses of a host name; none if it has none. */
+  readonly resolve: (host: string) => Promise<readonly string[]>;
+}
+
+const RCODE = { ok: 0, formatError: 1, failure: 2, noName: 3, notImplemented: 4, refused: 5 } as const;
+const OPCODE_MASK = 0x7800;
+const HEADER_BYTES = 12;
+const PLAIN_UDP_BYTES = 512;
+/** Fits one packet on any IPv6 path. */
+const EDNS_UDP_BYTES = 1232;
+const TCP_BYTES = 65_535;
+/** No question of ours is longer, even with padding. */
+export const QUERY_LIMIT_BYTES = 1024;
+/** A name with more endpoints is answered with a random choice of them. */
+const ENDPOINT_LIMIT = 1000;
+
+interface Found {
+  readonly rcode: number;
+  readonly answers?: Answer[];
+  readonly additionals?: Answer[];
+  readonly authorities?: Answer[];
+}
+
+/** Answers DNS queries for the cluster's domains. It is authoritative for those, and forwards nothing. */
+export class Responder {
+  private readonly options: ResponderOptions;
+  private readonly domains: readonly string[];
+
+  constructor(options: ResponderOptions) {
+    this.options = options;
+    this.domains = options.domains.toSorted((a, b) => b.length - a.length);
+  }
+
+  /** Null for bytes that deserve no answer. Never rejects. */
+  async answer(bytes: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | null> {
+    if (bytes.length < HEADER_BYTES || (bytes[2]! & 0x80) !== 0) return null;
+    const id = bytes.readUInt16BE(0);
+    const echoed = bytes.readUInt16BE(2) & (OPCODE_MASK | packets.RECURSION_DESIRED);
+    const bare = (rcode: number): Buffer => packets.encode({ type: 'response', id, flags: echoed | rcode });
+    if ((echoed & OPCODE_MASK) !== 0) return bare(RCODE.notImplemented);
+    const query = decode(bytes);
+    if (query?.questions?.length !== 1) return bare(RCODE.formatError);
+    const edns = query.additionals?.find((record) => record.type === 'OPT');
+    const offered = Math.min(Math.max(edns?.udpPayloadSize ?? 0, PLAIN_UDP_BYTES), EDNS_UDP_BYTES);
+    try {
+      const { rcode, ...sections } = await this.find(query.questions[0]!);
+      const flags = echoed | rcode | (rcode === RCODE.refused ? 0 : packets.AUTHORITATIVE_ANSWER);
+      const packet: Packet = { type: 'response', id, flags, questions: query.questions, ...sections };
+      return fitted(packet, edns !== undefined, transport === 'tcp' ? TCP_BYTES : offered);
+    } catch {
+      return bare(RCODE.failure);
+    }
+  }
+
+  private async find(question: Question): Promise<Found> {
+    const asked = question.name.toLowerCase();
+    const type: string = question.type;
+    const domain = this.domains.find((one) => asked === one || asked.endsWith(`.${one}`));
+    if (domain === undefined || question.class !== 'IN') return { rcode: RCODE.refused };
+    const ttl = this.options.ttlSeconds;
+    const server = `master.${domain}`;
+    const zone = { mname: server, rname: `hostmaster.${domain}`, serial: 1, refresh: 3600, retry: 600 };
+    const soa: Answer = { type: 'SOA', name: domain, ttl, data: { ...zone, expire: 86_400, minimum: ttl } };
+    if (asked === domain && type === 'SOA') return { rcode: RCODE.ok, answers: [soa] };
+    if (asked === domain && type === 'NS')
+      return { rcode: RCODE.ok, answers: [{ type, name: domain, ttl, data: server }] };
+    const endpoints = await this.endpointsOf(asked.slice(0, -domain.length).replace(/\.$/, ''));
+    if (endpoints === null) return { rcode: RCODE.noName, authorities: [soa] };
+    const chosen = shuffled(endpoints);
+    const found =
+      type === 'SRV'
+        ? this.services(question.name, chosen, domain)
+        : await this.addresses(question.name, type, chosen);
+    return found.answers.length === 0
+      ? { rcode: RCODE.ok, authorities: [soa] }
+      : { rcode: RCODE.ok, ...found };
+  }
+
+  private endpointsOf(name: string): ReturnType<Lookup> {
+    if (name === '' || name === 'addr') return [];
+    const address = name.endsWith('.addr') ? addressOfLabel(name.slice(0, -'.addr'.length)) : null;
+    return address === null ? this.options.lookup(name) : [{ host: address }];
+  }
+
+  private services(
+    name: string,
+    endpoints: readonly Endpoint[],
+    domain: string,
+  ): { answers: Answer[]; additionals: Answer[] } {
+    const ttl = this.options.ttlSeconds;
+    const targets = new Map<string, Answer>();
+    const answers = endpoints.flatMap(({ host, port }): Answer[] => {
+      if (port === undefined) return [];
+      const label = addressLabel(host);
+      const target = label === null ? host : `${label}.addr.${domain}`;
+      if (label !== null) targets.set(target, { type: typeOf(host), name: target, ttl, data: host });
+      return [{ type: 'SRV', name, ttl, data: { priority: 1, weight: 1, port, target } }];
+    });
+    return { answers, additionals: [...targets.values()] };
+  }
+
+  private async addresses(
+    name: string,
+    type: string,
+    endpoints: readonly Endpoint[],
+  ): Promise<{ answers: Answer[] }> {
+    if (name.startsWith('_') || !['A', 'AAAA', 'ANY'].includes(type)) return { answers: [] };
+    const hosts = [...new Set(endpoints.map(({ host }) => host))];
+    const resolved = await Promise.all(
+      hosts.map(async (host) => (isIP(host) === 0 ? this.options.resolve(host) : [host])),
+    );
+    const wanted = [...new Set(resolved.flat())].filter(
+      (address) => type === 'ANY' || typeOf(address) === type,
+    );
+    return {
+      answers: wanted.map((data) => ({ type: typeOf(data), name, ttl: this.options.ttlSeconds, data })),
+    };
+  }
+}
+
+function typeOf(address: string): 'A' | 'AAAA' {
+  return address.includes(':') ? 'AAAA' : 'A';
+}
+
+function decode(bytes: Buffer): Packet | null {
+  try {
+    return bytes.length > QUERY_LIMIT_BYTES ? null : packets.decode(bytes);
+  } catch {
+    return null;
+  }
+}
+
+function shuffled(endpoints: readonly Endpoint[]): Endpoint[] {
+  const all = [...endpoints];
+  const count = Math.min(all.length, ENDPOINT_LIMIT);
+  for (let i = 0; i < count; i++) {
+    const j = randomInt(i, all.length);
+    [all[i], all[j]] = [all[j]!, all[i]!];
+  }
+  return all.slice(0, count);
+}
+
+/** Leaves out additional records, then answers, until it fits. Over UDP, missing answers are flagged, so that the client asks over TCP. */
+function fitted(packet: Packet, edns: boolean, limitBytes: number): Buffer {
+  const option = edns ? [{ type: 'OPT', name: '.', udpPayloadSize: EDNS_UDP_BYTES } as Answer] : [];
+  let spare = limitBytes - packets.encodingLength({ ...packet, answers: [], additionals: option });
+  const fits = (record: Answer): boolean =>
+    (spare -= packets.encodingLength({ answers: [record] }) - HEADER_BYTES) >= 0;
+  const answers = (packet.answers ?? []).filter(fits);
+  const additionals = [...(packet.additionals ?? []).filter(fits), ...option];
+  const truncated = answers.length < (packet.answers?.length ?? 0) && limitBytes < TCP_BYTES;
+  const flags = (packet.flags ?? 0) | (truncated ? packets.TRUNCATED_RESPONSE : 0);
+  return packets.encode({ ...packet, flags, answers, additionals });
+}

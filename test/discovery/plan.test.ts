@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { planOf } from '../../lib/discovery/balancer/plan.js';
+import { instance, routed, service } from './samples.js';
+
+const NONE = new Map<number, string>();
+
+describe("the load balancer's plan", () => {
+  it('has the ready instances of ports with lb', () => {
+    const instances = [
+      instance('10.0.0.1', 1),
+      instance('fd00::1', 2),
+      instance('10.0.0.3', 3, { ready: false }),
+    ];
+    const { backends } = planOf(
+      [routed('shop/web', {}, { instances }), service('db', { instances })],
+      80,
+      NONE,
+    );
+    assert.deepEqual(backends, [
+      { name: 'shop_web:http', mode: 'http', servers: ['10.0.0.1:1', '[fd00::1]:2'] },
+    ]);
+  });
+
+  it('puts exact hosts before wildcards, and longer paths before shorter ones', () => {
+    const services = [
+      routed('any', {}),
+      routed('wild', { hosts: ['*.a-long-name.test'] }),
+      routed('host', { hosts: ['a.test'] }),
+      routed('api', { hosts: ['a.test'], path: '/api/' }),
+    ];
+    const { rules } = planOf(services, 80, NONE).frontends[0]!;
+    assert.deepEqual(
+      rules.map(({ backend }) => backend),
+      ['api:http', 'host:http', 'wild:http', 'any:http'],
+    );
+  });
+
+  it('leaves a route with the service that had it first', () => {
+    const services = [
+      routed('a', { hosts: ['x.test'] }, { created_ms: 2 }),
+      routed('b', { hosts: ['x.test'] }),
+    ];
+    const { backends, conflicts } = planOf(services, 80, NONE);
+    assert.deepEqual(
+      backends.map(({ name }) => name),
+      ['b:http'],
+    );
+    assert.match(conflicts.join(), /port http of a is not routed: b:http has the same route on port 80/);
+  });
+
+  it('leaves out a route whose port is taken, has the other mode, or whose text could be configuration', () => {
+    const services = [
+      routed('busy', { port: 81 }),
+      routed('raw', { mode: 'tcp', port: 80 }),
+      routed('sly', { path: '/a }\n  bind :22' }),
+      routed('fine', { mode: 'tcp', port: 82 }),
+    ];
+    const { backends, conflicts } = planOf(services, 80, new Map([[81, 'taken']]));
+    assert.deepEqual([backends.map(({ name }) => name), conflicts.length], [['fine:http'], 3]);
+  });
+});

@@ -1,0 +1,21 @@
+import type { api } from '../../lib/wire/index.js';
+
+type Service = api.DiscoveredService;
+
+export function instance(address: string, http: number, more: Partial<Service['instances'][number]> = {}) {
+  return { id: `i${http}`, agent_id: 'a1', address, ports: { http }, version: 1, ready: true, ...more };
+}
+
+export function service(name: string, more: Partial<Service> = {}): Service {
+  const ports = [{ name: 'http', protocol: 'tcp', labels: {} }];
+  return { name, role: '*', labels: {}, ports, instances: [], created_ms: 1, ...more };
+}
+
+export function routed(
+  name: string,
+  lb: Partial<api.DiscoveredServiceRoute>,
+  more: Partial<Service> = {},
+): Service {
+  const route = { mode: 'http', port: 0, hosts: [], path: '', ...lb };
+  return service(name, { ports: [{ name: 'http', protocol: 'tcp', labels: {}, lb: route }], ...more });
+}

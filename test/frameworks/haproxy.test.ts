@@ -1,0 +1,135 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { Agent, createServer, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { Balancer } from '../../lib/discovery/balancer/balancer.js';
+import { Haproxy } from '../../lib/discovery/balancer/haproxy.js';
+import type { Plan } from '../../lib/discovery/balancer/plan.js';
+import { instance, routed } from '../discovery/samples.js';
+import { debianPackages } from '../support/debian-packages.js';
+import { freeOffset } from '../support/dev-cluster.js';
+import { httpGet } from '../support/http-get.js';
+
+describe('the load balancer with a real HAProxy', () => {
+  const servers: Server[] = [];
+  let directory: string;
+  let haproxy: Haproxy;
+  let balancer: Balancer;
+  let plan: Plan;
+  let port: number;
+
+  before(() => debianPackages('haproxy'));
+
+  beforeEach(async () => {
+    directory = mkdtempSync(path.join(tmpdir(), 'tepui-test-'));
+    port = (await freeOffset(1)) + 5050;
+    const extra = path.join(directory, 'extra.cfg');
+    writeFileSync(extra, '# Nothing yet.\n');
+    haproxy = new Haproxy({ program: '/usr/sbin/haproxy', directory, includes: [extra], onOutput: () => {} });
+    balancer = new Balancer({
+      haproxy,
+      listen: `127.0.0.1:${port}`,
+      onApplied: (applied) => (plan = applied),
+    });
+  });
+
+  afterEach(async () => {
+    await haproxy.stop(0);
+    for (const server of servers.splice(0)) server.close().closeAllConnections();
+    rmSync(directory, { recursive: true });
+  });
+
+  /** Answers with its name, except to /hold, whose response it hands out in a `held` event. */
+  async function backend(name: string) {
+    const server = createServer((request, response) =>
+      request.url === '/hold' ? server.emit('held', response) : response.end(name),
+    );
+    servers.push(server);
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    return { server, instances: [instance('127.0.0.1', (server.address() as AddressInfo).port)] };
+  }
+
+  const get = (url = '/', host = 'other.test', agent?: Agent) =>
+    httpGet(`http://127.0.0.1:${port}${url}`, { headers: { host }, agent });
+
+  it('routes by host, wildcard and whole path segments', async () => {
+    const routes = {
+      api: { hosts: ['a.test'], path: '/api' },
+      site: { hosts: ['a.test'] },
+      wild: { hosts: ['*.b.test'] },
+      docs: { path: '/docs' },
+    };
+    const services = Object.entries(routes).map(async ([name, lb]) =>
+      routed(name, lb, { instances: (await backend(name)).instances }),
+    );
+    await balancer.apply(await Promise.all(services));
+    const answers = [
+      get('/api/x', 'A.test:80'),
+      get('/api', 'a.test'),
+      get('/apiary', 'a.test'),
+      get('/', 'x.b.test'),
+      get('/docs/'),
+      get('/'),
+    ];
+    assert.deepEqual(await Promise.all(answers), ['api', 'api', 'site', 'wild', 'docs', 'status 503']);
+  });
+
+  it('replaces an instance without a reload, and lets its request finish', async () => {
+    const [old, next] = [await backend('old'), await backend('next')];
+    await balancer.apply([routed('web', {}, { instances: old.instances })]);
+    const workers = await haproxy.workers();
+    const slow = get('/hold');
+    const [held] = (await once(old.server, 'held')) as [ServerResponse];
+    for (let round = 0; round < 2; round++)
+      await balancer.apply([routed('web', {}, { instances: next.instances })]);
+    assert.deepEqual([await get(), await get()], ['next', 'next']);
+    held.end('finished');
+    assert.deepEqual([await slow, await haproxy.workers()], ['finished', workers]);
+    await balancer.apply([routed('web', {}, { instances: old.instances })]);
+    assert.deepEqual([await get(), await haproxy.workers()], ['old', workers]);
+  });
+
+  it('serves the next request of an idle connection after a reload', async () => {
+    const web = routed('web', {}, { instances: (await backend('web')).instances });
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    await balancer.apply([web]);
+    assert.equal(await get('/', 'x', agent), 'web');
+    await balancer.apply([web, routed('added', { hosts: ['added.test'] })]);
+    assert.equal((await haproxy.workers()).length, 2, 'the old worker keeps the connection');
+    assert.equal(await get('/', 'x', agent), 'web');
+    agent.destroy();
+  });
+
+  it('balances TCP on a port of its own, and leaves out a port that another program has', async () => {
+    const { instances } = await backend('raw');
+    const taken = instances[0]!.ports['http']!;
+    await balancer.apply([
+      routed('raw', { mode: 'tcp', port: port + 10 }, { instances }),
+      routed('late', { port: taken }),
+    ]);
+    assert.equal(await httpGet(`http://127.0.0.1:${port + 10}/`), 'raw');
+    assert.match(plan.conflicts.join(), /late is not routed: .*another program has it/);
+  });
+
+  it('keeps the running configuration when HAProxy refuses a new one', async () => {
+    const web = routed('web', {}, { instances: (await backend('web')).instances });
+    await balancer.apply([web]);
+    writeFileSync(path.join(directory, 'extra.cfg'), 'nonsense\n');
+    await assert.rejects(balancer.apply([web, routed('added', { path: '/x' })]), {
+      code: 'CONFIG',
+      message: /extra\.cfg:1/,
+    });
+    assert.equal(await get(), 'web');
+  });
+
+  it('starts HAProxy again after it has exited', async () => {
+    const web = routed('web', {}, { instances: (await backend('web')).instances });
+    await balancer.apply([web]);
+    await haproxy.stop(0);
+    await balancer.apply([web]);
+    assert.equal(await get(), 'web');
+  });
+});
