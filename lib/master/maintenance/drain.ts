@@ -1,6 +1,8 @@
 // Draining and deactivating agents: the operator calls, and what a drain does next.
 import { TepuiError, type AgentId } from '../../base/index.js';
 import {
+  ORCHESTRATOR_ID,
+  SERVICE_LABEL,
   isTerminal,
   type AgentMode,
   type AgentView,
@@ -8,7 +10,7 @@ import {
   type PlainCommand,
   type TaskView,
 } from '../../state/index.js';
-import type { master, mesos } from '../../wire/index.js';
+import { mesosCodecs, type master, type mesos } from '../../wire/index.js';
 
 type Drain = Extract<AgentMode, { readonly kind: 'draining' }>;
 
@@ -33,11 +35,11 @@ export function deactivateCommands(machine: Machine, id: mesos.AgentID): PlainCo
   return mode.kind === 'draining' ? [] : [{ kind: 'agent-mode', agentId, mode: { kind: 'deactivated' } }];
 }
 
-/** A drain can be cancelled until it begins to kill. */
+/** A drain can be cancelled until it begins to kill, and while it only waits for a disruption budget. */
 export function reactivateCommand(machine: Machine, id: mesos.AgentID): PlainCommand {
   const { agentId, mode } = knownAgent(machine, id);
   if (mode.kind === 'active') invalid(`agent ${agentId} is not deactivated`);
-  if (mode.kind === 'draining' && isDue(mode, machine.clockMs) && !isDrained(machine, agentId)) {
+  if (mode.kind === 'draining' && isDue(mode, machine.clockMs) && !isDrained(machine, agentId) && !onlyWaits(machine, agentId, mode)) {
     const [tasks, executors] = [machine.tasks.countOfAgent(agentId), machine.executors.ofAgent(agentId)];
     invalid(
       `agent ${agentId} is still draining, with ${tasks} tasks and ${executors.length} executors; wait until it is DRAINED`,
@@ -59,7 +61,8 @@ export function drainSteps(machine: Machine, { agentId, mode }: AgentView, nowMs
   if (!isDue(mode, nowMs)) return [];
   const tasks = machine.tasks.ofAgent(agentId, (state) => !isTerminal(state));
   const overdue = mode.maxGraceMs !== null && isDue(mode, nowMs - mode.maxGraceMs - EXECUTOR_MARGIN_MS);
-  const busy = new Set(overdue ? [] : tasks.map((task) => `${task.frameworkId}\0${task.executorId}`));
+  const spared = new Set(tasks.filter((task) => isLeftToService(task, mode)));
+  const busy = new Set((overdue ? [...spared] : tasks).map((task) => `${task.frameworkId}\0${task.executorId}`));
   const shutdowns = machine.executors
     .ofAgent(agentId)
     .filter(
@@ -69,7 +72,18 @@ export function drainSteps(machine: Machine, { agentId, mode }: AgentView, nowMs
       ({ frameworkId, executorId }) =>
         ({ kind: 'executor-shutdown', agentId, frameworkId, executorId }) as const,
     );
-  return [...tasks.flatMap((task) => killOf(task, mode)), ...shutdowns];
+  return [...tasks.flatMap((task) => (spared.has(task) ? [] : killOf(task, mode))), ...shutdowns];
+}
+
+/** The orchestrator moves a service's instances within its disruption budget. Only a deadline overrules that. */
+function isLeftToService({ frameworkId, kill, spec }: TaskView, { deadlineMs }: Drain): boolean {
+  if (frameworkId !== ORCHESTRATOR_ID || kill !== null || deadlineMs > 0) return false;
+  return mesosCodecs.taskInfo.decode(spec).labels?.labels?.some(({ key }) => key === SERVICE_LABEL) === true;
+}
+
+function onlyWaits(machine: Machine, agentId: AgentId, mode: Drain): boolean {
+  const tasks = machine.tasks.ofAgent(agentId);
+  return tasks.length > 0 && tasks.every((task) => isLeftToService(task, mode));
 }
 
 function killOf({ frameworkId, taskId, kill, killGraceMs }: TaskView, { maxGraceMs }: Drain): PlainCommand[] {

@@ -1,4 +1,5 @@
 import { add, toMesos, type Resources } from '../../resources/index.js';
+import { SERVICE_LABEL } from '../../state/frameworks/orchestrator.js';
 import type { mesos } from '../../wire/index.js';
 import { nanosecondsOf } from '../../wire/mesos-time.js';
 import type { Grant } from '../engine/core.js';
@@ -8,9 +9,6 @@ import { containersOf, portVariable } from '../spec/views.js';
 import { checksOf, commandOf } from './checks.js';
 import { networkContainer, podContainer, taskContainer } from './container.js';
 import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';
-
-/** The label that names a task's service. A drain leaves such tasks to the orchestrator. */
-export const SERVICE_LABEL = 'tepui.service';
 
 export interface Peer {
   readonly ordinal: number;

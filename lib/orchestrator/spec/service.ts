@@ -44,7 +44,7 @@ const update = z.strictObject({
 });
 
 const restart = z.strictObject({
-  delay: seconds.default(1).describe('The wait before an instance that failed is started again.'),
+  delay: seconds.default(1).describe('The wait before a start after the second failure in a row. The first is made up for at once.'),
   factor: z.number().min(1).max(100).default(2).describe('Each further failure multiplies the wait by this.'),
   maxDelay: seconds.default(300).describe('The longest wait.'),
 });

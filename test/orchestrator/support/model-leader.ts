@@ -1,0 +1,241 @@
+import assert from 'node:assert/strict';
+import { TepuiError, type Timers } from '../../../lib/base/index.js';
+import { Engine } from '../../../lib/orchestrator/engine/engine.js';
+import type { EncodedWrite, EnginePorts } from '../../../lib/orchestrator/engine/ports.js';
+import type { Changes } from '../../../lib/orchestrator/engine/world.js';
+import { stepService } from '../../../lib/orchestrator/services/core.js';
+import {
+  contains,
+  convert,
+  createVolumes,
+  destroyVolumes,
+  formatResources,
+  fromMesos,
+  reserve,
+  reservedRole,
+  subtract,
+  toMesos,
+  unreserve,
+  type Conversion,
+  type Resources,
+} from '../../../lib/resources/index.js';
+import type { mesos } from '../../../lib/wire/index.js';
+import type { ModelCluster, ModelTask } from './model-cluster.js';
+
+interface Offered {
+  readonly agentId: string;
+  readonly role: string;
+  readonly resources: Resources;
+}
+
+/** One term: the master's side of the engine's ports, with delays on the way there and back. */
+export class ModelLeader {
+  /** How often the core was stepped. */
+  steps = 0;
+  private readonly cluster: ModelCluster;
+  private readonly engine: Engine;
+  private readonly timers: Timers;
+  private readonly offers: Map<string, Offered> = new Map();
+  private readonly declined: Map<string, Resources> = new Map();
+  private roles: readonly string[] = [];
+  private unsent: Changes[] = [];
+  private state: 'starting' | 'leading' | 'dead' = 'starting';
+  private offerCount = 0;
+  private cpuSeconds = 0;
+  private sampledMs = 0;
+
+  constructor(cluster: ModelCluster) {
+    const { time } = cluster;
+    const guarded = (callback: () => void) => (): void => void (this.state === 'dead' || callback());
+    this.cluster = cluster;
+    this.timers = { after: (ms, callback) => time.after(ms, guarded(callback)), soon: (callback) => time.soon(guarded(callback)) };
+    this.engine = new Engine(this.ports(), {
+      service: (...input) => {
+        this.steps++;
+        return stepService(...input);
+      },
+    });
+    cluster.later(20, 600, guarded(() => this.start()));
+  }
+
+  die(): void {
+    this.state = 'dead';
+    this.offers.clear();
+  }
+
+  changed(changes: Changes): void {
+    if (this.state !== 'leading') return;
+    this.unsent.push(changes);
+    for (const [id, agent] of changes.agents)
+      if (agent?.status !== 'connected' || agent.mode !== 'active') this.rescind(id);
+    if (changes.agents.length + changes.tasks.length > 0) this.allocateSoon();
+    this.deliver(() => {});
+  }
+
+  ended({ facts: { id, state } }: ModelTask): void {
+    if (this.state === 'leading') this.deliver(() => this.engine.updated({ task_id: { value: id }, state }));
+  }
+
+  /** The history of ended tasks is as short as it may be: it has none that was acknowledged. */
+  private start(): void {
+    const { records, tasks, agents } = this.cluster;
+    const known = [...tasks.values()].filter(({ acknowledged }) => !acknowledged);
+    this.state = 'leading';
+    this.engine.changed({
+      records: [...records].map(([key, { version, value }]) => [key, version, value]),
+      tasks: known.map(({ facts }) => [facts.id, facts]),
+      agents: [...agents],
+    });
+    this.engine.connected();
+    for (const task of known) if (task.facts.terminal) this.ended(task);
+  }
+
+  private ports(): EnginePorts {
+    const { cluster } = this;
+    const fail = (fields: object, message: string): never => assert.fail(`${message}: ${JSON.stringify(fields)}`);
+    const failSoon = (fields: object, message: string): void => cluster.time.soon(() => fail(fields, message));
+    return {
+      clock: cluster.time,
+      timers: this.timers,
+      random: cluster.random,
+      logger: { info: () => {}, warn: failSoon, error: failSoon },
+      write: (writes) => this.remote(() => this.write(writes)),
+      accept: (ids, operations) => this.remote(() => this.accept(ids, operations)),
+      decline: (ids, seconds) => this.remote(() => this.decline(ids, seconds)),
+      kill: (id) => this.remote(() => cluster.kill(id)),
+      acknowledge: ({ task_id }) => this.remote(() => void (cluster.tasks.get(task_id.value)!.acknowledged = true)),
+      request: (roles) =>
+        this.remote(() => {
+          this.roles = roles;
+          this.declined.clear();
+          this.allocateSoon();
+        }),
+      containers: async (agentId) => this.containers(agentId),
+    };
+  }
+
+  /** Calls arrive in their order, as on one stream. */
+  private remote(action: () => TepuiError | void): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.cluster.time.after(8, () => {
+        const error = action();
+        this.deliver(() => (error instanceof TepuiError ? reject(error) : resolve()));
+      }),
+    );
+  }
+
+  private deliver(then: () => void): void {
+    this.timers.after(4, () => {
+      const all = this.unsent.splice(0);
+      this.engine.changed({
+        records: all.flatMap(({ records }) => records),
+        tasks: all.flatMap(({ tasks }) => tasks),
+        agents: all.flatMap(({ agents }) => agents),
+      });
+      then();
+    });
+  }
+
+  private write(writes: readonly EncodedWrite[]): TepuiError | void {
+    if (this.state === 'dead') return new TepuiError('NOT_LEADER', 'another term');
+    if (writes.some(({ key, expectedVersion }) => (this.cluster.records.get(key)?.version ?? 0) !== expectedVersion))
+      return new TepuiError('BAD_VERSION', 'it has changed');
+    this.cluster.commit(writes);
+  }
+
+  private accept(ids: readonly string[], operations: readonly mesos.OfferOperation[]): TepuiError | void {
+    const { cluster } = this;
+    const offer = this.offers.get(ids[0]!);
+    if (offer === undefined) return new TepuiError('INVALID_OFFER', 'it is void');
+    let left = offer.resources;
+    const use = (resources: Resources): void => {
+      assert.ok(contains(left, resources), `${formatResources(resources)} is not in ${formatResources(left)}`);
+      left = subtract(left, resources);
+    };
+    for (const operation of operations) {
+      const conversion = conversionOf(operation);
+      if (conversion !== null) {
+        use(conversion.consumed);
+        left = convert(left, { ...conversion, consumed: [] });
+        cluster.changeAgent(offer.agentId, { resources: convert(cluster.agents.get(offer.agentId)!.resources, conversion) });
+      }
+      const { launch, launch_group: group } = operation;
+      for (const [i, info] of (launch?.task_infos ?? group?.task_group.tasks ?? []).entries()) {
+        const held = fromMesos([...(info.resources ?? []), ...(i === 0 ? (group?.executor.resources ?? []) : [])]);
+        use(held);
+        cluster.launch(info, offer.role, held);
+      }
+    }
+    this.decline(ids, 0);
+  }
+
+  private decline(ids: readonly string[], seconds: number): void {
+    for (const id of ids) {
+      const offer = this.offers.get(id);
+      if (offer !== undefined && seconds > 0) this.declined.set(`${offer.agentId} ${offer.role}`, offer.resources);
+      this.offers.delete(id);
+    }
+    this.allocateSoon();
+  }
+
+  private rescind(agentId: string): void {
+    for (const [id, offer] of this.offers) {
+      if (offer.agentId !== agentId) continue;
+      this.offers.delete(id);
+      this.deliver(() => this.engine.rescinded(id));
+    }
+  }
+
+  private allocateSoon(): void {
+    this.timers.after(1, () => {
+      const busy = new Set([...this.offers.values()].map(({ agentId }) => agentId));
+      for (const { id, status, mode } of this.cluster.agents.values())
+        if (status === 'connected' && mode === 'active' && !busy.has(id)) this.roles.some((role) => this.offer(id, role));
+    });
+  }
+
+  private offer(agentId: string, role: string): boolean {
+    const resources = this.cluster.free(agentId).filter((one) => (reservedRole(one) ?? role) === role);
+    if (contains(this.declined.get(`${agentId} ${role}`) ?? [], resources)) return false;
+    const { hostname, attributes } = this.cluster.agents.get(agentId)!;
+    const id = { value: `offer-${++this.offerCount}` };
+    this.offers.set(id.value, { agentId, role, resources });
+    const offer: mesos.Offer = {
+      id,
+      framework_id: { value: 'orchestrator' },
+      agent_id: { value: agentId },
+      hostname,
+      attributes: Object.entries(attributes).map(([name, value]) => ({ name, type: 'TEXT', text: { value } })),
+      allocation_info: { role },
+      resources: toMesos(resources, { allocatedTo: role }),
+    };
+    this.deliver(() => this.engine.offered([offer]));
+    return true;
+  }
+
+  /** `usage` is the whole service's, and is shared evenly between its tasks. */
+  private containers(agentId: string): Awaited<ReturnType<EnginePorts['containers']>> {
+    const { usage, time } = this.cluster;
+    const tasks = this.cluster.live();
+    this.cpuSeconds += ((usage.cpus / tasks.length) * (time.monotonicMs() - this.sampledMs)) / 1000;
+    this.sampledMs = time.monotonicMs();
+    return tasks
+      .filter(({ facts }) => facts.agentId === agentId)
+      .map(({ facts }) => ({
+        container_id: { value: facts.id },
+        executor_id: { value: facts.id },
+        resource_statistics: {
+          timestamp: this.sampledMs / 1000,
+          cpus_user_time_secs: this.cpuSeconds,
+          mem_rss_bytes: String(Math.round((usage.memMb / tasks.length) * 2 ** 20)),
+        },
+      }));
+  }
+}
+
+function conversionOf(operation: mesos.OfferOperation): Conversion | null {
+  if (operation.reserve) return reserve(operation.reserve.resources);
+  if (operation.unreserve) return unreserve(operation.unreserve.resources);
+  if (operation.create) return createVolumes(operation.create.volumes);
+  return operation.destroy ? destroyVolumes(operation.destroy.volumes) : null;
+}
