@@ -4,7 +4,15 @@ const { readFileSync, rmSync, writeFileSync } = require('node:fs');
 const path = require('node:path');
 const { pathToFileURL } = require('node:url');
 const { loadBundle } = require('./load.js');
-const { codeFile, compiledFile, folder, root, stampOf, writeManifest } = require('./manifest.js');
+const {
+  codeFile,
+  compiledFile,
+  folder,
+  orchestratorFile,
+  root,
+  stampOf,
+  writeManifest,
+} = require('./manifest.js');
 
 /** Code finds schemas and programs beside itself: it is told where it came from. */
 function placed(code, file) {
@@ -23,26 +31,32 @@ async function make() {
     return file.endsWith('js') ? placed(readFileSync(file, 'utf8'), file) : null;
   };
   rmSync(folder, { recursive: true, force: true });
-  await build({
-    input: path.join(root, 'dist', 'lib', 'node', 'master-main.js'),
+  const common = {
     platform: 'node',
     // It has native code.
     external: ['classic-level'],
     preserveEntrySignatures: 'allow-extension',
     plugins: [{ name: 'sources', load }],
     checks: { eval: false, ineffectiveDynamicImport: false, pluginTimings: false },
-    output: {
-      dir: folder,
-      format: 'cjs',
-      strict: true,
-      comments: false,
-      entryFileNames: path.basename(codeFile),
-      chunkFileNames: '[name].cjs',
+  };
+  const output = { format: 'cjs', strict: true, comments: false };
+  await build({
+    ...common,
+    input: path.join(root, 'dist', 'lib', 'node', 'master-main.js'),
+    output: { ...output, dir: folder, entryFileNames: path.basename(codeFile), chunkFileNames: '[name].cjs' },
+  });
+  // Each new leader starts the orchestrator's thread, which uses little of the modules that it imports.
+  await build({
+    ...common,
+    input: path.join(root, 'dist', 'lib', 'orchestrator', 'worker', 'main.js'),
+    treeshake: {
+      moduleSideEffects: (file) => file.includes(`${path.sep}node_modules${path.sep}`) && undefined,
     },
+    output: { ...output, file: orchestratorFile, codeSplitting: false },
   });
   // After it has run: V8 compiles a function when it is first called.
   writeFileSync(compiledFile, loadBundle(undefined).script.createCachedData());
-  for (const file of [__filename, codeFile, compiledFile]) note(file);
+  for (const file of [__filename, codeFile, compiledFile, orchestratorFile]) note(file);
   writeManifest(sources);
 }
 

@@ -36,6 +36,7 @@ module.exports = {
   compiledFile: path.join(folder, 'tepui.v8'),
   folder,
   isCurrent,
+  orchestratorFile: path.join(folder, 'orchestrator.cjs'),
   root,
   stampOf,
   writeManifest,

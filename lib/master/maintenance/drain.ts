@@ -35,11 +35,16 @@ export function deactivateCommands(machine: Machine, id: mesos.AgentID): PlainCo
   return mode.kind === 'draining' ? [] : [{ kind: 'agent-mode', agentId, mode: { kind: 'deactivated' } }];
 }
 
-/** A drain can be cancelled until it begins to kill, and while it only waits for a disruption budget. */
+/** A drain can be cancelled until it begins to kill, and while it waits for a service's disruption budget. */
 export function reactivateCommand(machine: Machine, id: mesos.AgentID): PlainCommand {
   const { agentId, mode } = knownAgent(machine, id);
   if (mode.kind === 'active') invalid(`agent ${agentId} is not deactivated`);
-  if (mode.kind === 'draining' && isDue(mode, machine.clockMs) && !isDrained(machine, agentId) && !onlyWaits(machine, agentId, mode)) {
+  if (
+    mode.kind === 'draining' &&
+    isDue(mode, machine.clockMs) &&
+    !isDrained(machine, agentId) &&
+    !waitsForService(machine, agentId, mode)
+  ) {
     const [tasks, executors] = [machine.tasks.countOfAgent(agentId), machine.executors.ofAgent(agentId)];
     invalid(
       `agent ${agentId} is still draining, with ${tasks} tasks and ${executors.length} executors; wait until it is DRAINED`,
@@ -62,7 +67,9 @@ export function drainSteps(machine: Machine, { agentId, mode }: AgentView, nowMs
   const tasks = machine.tasks.ofAgent(agentId, (state) => !isTerminal(state));
   const overdue = mode.maxGraceMs !== null && isDue(mode, nowMs - mode.maxGraceMs - EXECUTOR_MARGIN_MS);
   const spared = new Set(tasks.filter((task) => isLeftToService(task, mode)));
-  const busy = new Set((overdue ? [...spared] : tasks).map((task) => `${task.frameworkId}\0${task.executorId}`));
+  const busy = new Set(
+    (overdue ? [...spared] : tasks).map((task) => `${task.frameworkId}\0${task.executorId}`),
+  );
   const shutdowns = machine.executors
     .ofAgent(agentId)
     .filter(
@@ -81,9 +88,10 @@ function isLeftToService({ frameworkId, kill, spec }: TaskView, { deadlineMs }: 
   return mesosCodecs.taskInfo.decode(spec).labels?.labels?.some(({ key }) => key === SERVICE_LABEL) === true;
 }
 
-function onlyWaits(machine: Machine, agentId: AgentId, mode: Drain): boolean {
-  const tasks = machine.tasks.ofAgent(agentId);
-  return tasks.length > 0 && tasks.every((task) => isLeftToService(task, mode));
+function waitsForService(machine: Machine, agentId: AgentId, mode: Drain): boolean {
+  return machine.tasks
+    .ofAgent(agentId, (state) => !isTerminal(state))
+    .some((task) => isLeftToService(task, mode));
 }
 
 function killOf({ frameworkId, taskId, kill, killGraceMs }: TaskView, { maxGraceMs }: Drain): PlainCommand[] {

@@ -5,7 +5,7 @@ import type { Desired, Write } from '../engine/core.js';
 import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js';
 import type { AgentFacts, World } from '../engine/world.js';
 import { ServiceRecords } from '../services/records.js';
-import { versionWrites } from '../services/versions.js';
+import { rescaled, versionWrites } from '../services/versions.js';
 import { canonicalJson, instanceHash, type ServiceSpec, type Spec } from '../spec/index.js';
 import { faultsOf, graphFaults } from './faults.js';
 import { checkRun, checkWrite } from './rights.js';
@@ -131,8 +131,6 @@ function planSpec({ world, nowMs }: Situation, spec: Spec, manager: string): Pla
       before!.version,
       before!.manager === manager ? [] : [{ key, value: { ...before, manager } }],
     );
-  if (before !== null && isScaling(before.spec, spec))
-    return planned('scale', before.version, [{ key, value: { ...before, spec, manager, updatedMs: nowMs } }]);
   const [action, version] = [before === null ? 'create' : 'update', (stored?.version ?? 0) + 1];
   if (spec.kind === 'job') {
     const value: Desired<Spec> = {
@@ -145,6 +143,10 @@ function planSpec({ world, nowMs }: Situation, spec: Spec, manager: string): Pla
     return planned(action, version, [{ key, value }]);
   }
   const records = new ServiceRecords(world, name);
+  if (before !== null && isScaling(before.spec, spec))
+    return planned('scale', before.version, [
+      { key, value: { ...rescaled(records.desired()!, spec, nowMs), manager } },
+    ]);
   const restart = records.desired()?.restart ?? 0;
   const hash = hashOf(spec, restart);
   const writes = versionWrites(records, { spec, hash, restart, cause: 'apply', manager }, nowMs);

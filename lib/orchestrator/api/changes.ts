@@ -3,9 +3,15 @@ import { TepuiError } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
 import type { Write } from '../engine/core.js';
 import { isOf } from '../services/deployment.js';
-import { ServiceRecords, type DesiredService, type Release, type Slot } from '../services/records.js';
-import { revertedTo, versionWrites } from '../services/versions.js';
-import { parseSpec } from '../spec/index.js';
+import {
+  ServiceRecords,
+  type DesiredService,
+  type Release,
+  type Slot,
+  type Version,
+} from '../services/records.js';
+import { rescaled, revertedTo, versionWrites } from '../services/versions.js';
+import { canonicalJson, parseSpec, type ServiceSpec } from '../spec/index.js';
 import { hashOf, planApply, type Situation } from './apply.js';
 import { checkRun, findService, unknownService } from './rights.js';
 
@@ -50,13 +56,13 @@ function scaled(records: ServiceRecords, desired: DesiredService, instances: num
     invalid(
       `service ${name} scales itself from ${autoscale.min} to ${autoscale.max} instances; change autoscale in its spec`,
     );
-  const spec = parseSpec({ ...desired.spec, instances });
+  const spec = parseSpec({ ...desired.spec, instances }) as ServiceSpec;
   const status = records.status();
   const overruled = status !== null && status.autoscale !== null && status.autoscale.count !== instances;
   return [
     ...(instances === desired.spec.instances
       ? []
-      : [{ key: records.key, value: { ...desired, spec, updatedMs: nowMs } }]),
+      : [{ key: records.key, value: rescaled(desired, spec, nowMs) }]),
     ...(overruled ? [{ key: records.statusKey, value: { ...status, autoscale: null } }] : []),
   ];
 }
@@ -71,19 +77,7 @@ export function restartWrites({ world, access, nowMs }: Situation, { name }: api
 export function undoWrites(situation: Situation, { name, version }: api.UndoServiceRequest): Write[] {
   const { records, desired } = findService(situation.world, situation.access, 'service.write', name);
   const versions = records.versions();
-  const stable = records.status()?.stable?.version ?? desired.version;
-  // The version before an automatic rollback is the one that failed.
-  const previous = versions.find(
-    (one) =>
-      one.version < desired.version &&
-      (desired.rollback === undefined || (one.version !== desired.rollback.of && one.hash !== desired.hash)),
-  );
-  const target =
-    version !== 0
-      ? records.version(version)
-      : stable !== desired.version && desired.rollback === undefined
-        ? records.version(stable)
-        : (previous ?? null);
+  const target = version === 0 ? lastGood(records, desired) : records.version(version);
   if (target === null) {
     const kept = versions.map((one) => one.version).join(', ');
     invalid(
@@ -94,6 +88,18 @@ export function undoWrites(situation: Situation, { name, version }: api.UndoServ
   checkRun(situation.access, next.spec);
   planApply(situation, { specs: [{ spec: next.spec }], remove: [], prune: false, manager: desired.manager });
   return versionWrites(records, { ...next, cause: 'undo' }, situation.nowMs);
+}
+
+function lastGood(records: ServiceRecords, desired: DesiredService): Version | null {
+  const stable = records.status()?.stable ?? desired;
+  if (stable.hash !== desired.hash) return records.version(stable.version);
+  const versions = records.versions();
+  // The version before an automatic rollback is the one that failed.
+  const failed = new Set(versions.flatMap(({ cause, version }) => (cause === 'rollback' ? version - 1 : [])));
+  const differs = ({ spec, hash }: Version): boolean =>
+    hash !== desired.hash ||
+    canonicalJson({ ...spec, instances: desired.spec.instances }) !== canonicalJson(desired.spec);
+  return versions.find((one) => !failed.has(one.version) && differs(one)) ?? null;
 }
 
 export function promoteWrites({ world, access }: Situation, { name }: api.ServiceName): Write[] {
@@ -118,7 +124,11 @@ export function killWrites({ world, access, nowMs }: Situation, request: api.Kil
     .find(({ ordinal }) => ordinal === instance?.ordinal || String(ordinal) === wanted);
   if (request.scale && spec.stateful)
     invalid('a stateful service shrinks from its highest ordinal; scale it instead');
-  if (request.replace && slot !== undefined) return releaseWrites(records, slot);
+  if (request.replace && slot !== undefined) {
+    // The volumes may be those of an earlier service of this name.
+    access.check('service.write', { role: slot.role, name: records.name });
+    return releaseWrites(records, slot);
+  }
   if (instance === undefined)
     throw new TepuiError(
       'UNKNOWN_TASK',

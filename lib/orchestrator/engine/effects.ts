@@ -96,7 +96,10 @@ async function accept(
 ): Promise<TepuiError | null> {
   const failures = await Promise.all(parts.map(({ owner }) => commits.get(owner)!));
   const operations = parts.flatMap((part, i) => (failures[i] === null ? part.operations : []));
-  return errorOf(operations.length === 0 ? ports.decline(offerIds, 0) : ports.accept(offerIds, operations));
+  const error = operations.length === 0 ? null : await errorOf(ports.accept(offerIds, operations));
+  // An ACCEPT that is invalid in itself does not use up its offers.
+  if (operations.length === 0 || error !== null) await errorOf(ports.decline(offerIds, 0));
+  return error;
 }
 
 function errorOf(call: Promise<unknown>): Promise<TepuiError | null> {

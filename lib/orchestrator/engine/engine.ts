@@ -73,6 +73,7 @@ export class Engine {
 
   connected(): void {
     this.isConnected = true;
+    this.world.leaderSinceMs = this.ports.clock.wallMs();
     this.offers.reset();
     for (const owner of this.world.owners()) this.agenda.add(owner);
     this.schedule();
@@ -218,14 +219,19 @@ export class Engine {
     // What is left of the offers that are used comes back, and may be enough for the others.
     if (matches.length > 0) return this.perform(new Map(), matches);
     const byOwner = new Map<Owner, Unmet[]>();
-    for (const one of unmet)
-      if (roles.has(one.role)) byOwner.set(one.owner, [...(byOwner.get(one.owner) ?? []), one]);
+    for (const one of unmet.filter(({ role }) => roles.has(role))) {
+      if (byOwner.get(one.owner)?.push(one) === undefined) byOwner.set(one.owner, [one]);
+    }
     const plans = new Map<Owner, Plan>();
     for (const [owner, all] of byOwner) {
       const kills = all.flatMap(({ victims }) => victims);
+      // Of very many wants only the first are placed, and the rest wait for the same reason.
+      const untried = Array.from({ length: this.wanting.get(owner)!.wants!.length - all.length }, () =>
+        all.at(-1)!,
+      );
       const writes = this.waitingWrites(
         owner,
-        all.map(({ reason }) => reason),
+        [...all, ...untried].map(({ reason }) => reason),
       );
       if (kills.length > 0) this.ports.logger.info({ owner, tasks: kills }, 'preempting tasks');
       if (writes.length + kills.length > 0) plans.set(owner, { writes, kills, updates: [] });

@@ -36,6 +36,8 @@ export class OfferBook {
   private readonly filtered: Set<string> = new Set();
   /** Roles that have asked, and whose outcome has not been reported. */
   private readonly fresh: Set<string> = new Set();
+  /** Requests that the masters have not answered. */
+  private asking = 0;
   private gathering = false;
   private heldSinceMs: number | null = null;
   private readonly timers: Partial<Record<'gather' | 'release' | 'review', TimerHandle>> = {};
@@ -91,11 +93,20 @@ export class OfferBook {
     this.filtered.clear();
     this.gathering = roles.length > 0 && this.held.size < this.handlers.agentCount();
     if (this.held.size > 0) this.after('gather', TIMING.gatherMs, () => this.gathered());
-    this.ports.request(roles).catch((error: unknown) => {
+    void this.send(roles);
+  }
+
+  private async send(roles: readonly string[]): Promise<void> {
+    this.asking++;
+    try {
+      await this.ports.request(roles);
+    } catch (error) {
       this.ports.logger.warn({ why: String(error) }, 'could not ask for offers');
       this.requested = null;
       this.after('review', TIMING.holdMs, () => this.want(this.wanted, this.wanted));
-    });
+    }
+    this.asking--;
+    if (roles.length > 0 || this.fresh.size > 0) this.linger();
   }
 
   private gathered(): void {
@@ -118,7 +129,9 @@ export class OfferBook {
     const offers = [...this.held.values()];
     // A role without offers may get those that another role is about to give back.
     const offered = new Set(offers.map(roleOf));
-    const roles = new Set([...this.fresh].filter((role) => offers.length === 0 || offered.has(role)));
+    const roles = new Set(
+      [...this.fresh].filter((role) => this.asking === 0 && (offers.length === 0 || offered.has(role))),
+    );
     for (const role of roles) this.fresh.delete(role);
     this.handlers.exhausted(offers, roles);
     if (this.wanted.size === 0) {

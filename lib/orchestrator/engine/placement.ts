@@ -20,8 +20,11 @@ import type { AgentFacts, Claim, Mirror, StoredRecord, TaskFacts } from './world
 /** The key of the label on each reservation of a stateful instance. No other task may use those resources. */
 export const RESERVATION_LABEL = 'tepui.instance';
 
+/** The principal of the framework and of its reservations. Only a caller that may impersonate can act as it. */
+export const PRINCIPAL = 'tepui:orchestrator';
+
 /** Keeps one owner's writes well within one command of the record store. */
-const WANTS_PER_ROUND = 200;
+const GRANTS_PER_ROUND = 250;
 
 export interface Demand {
   readonly owner: Owner;
@@ -65,6 +68,9 @@ export function match(
   const running = runningTasks(world, new Set(demands.flatMap(({ step }) => [...(step.uncounted ?? [])])));
   const matches: Match[] = [];
   const unmet: Unmet[] = [];
+  const granted = new Map<Owner, number>();
+  const admits = (owner: Owner): boolean =>
+    granted.set(owner, (granted.get(owner) ?? 0) + 1).get(owner)! <= GRANTS_PER_ROUND;
   let left = offers.filter(({ agent_id }) => world.agent(agent_id.value) !== null);
   for (const requests of passesOf(demands)) {
     const reserving = requests[0]?.want.reserved !== undefined;
@@ -78,11 +84,13 @@ export function match(
     });
     for (const { agent, offer, offerIds, tasks } of assignments) {
       const facts = { agent: world.agent(agent.id)!, take: taker(fromMesos(offer.resources)) };
-      const grants = tasks.map(({ request: { owner, want, role }, ports }) => ({
-        owner,
-        want,
-        grant: { ...facts, role, ports },
-      }));
+      const grants = tasks
+        .filter(({ request }) => admits(request.owner))
+        .map(({ request: { owner, want, role }, ports }) => ({
+          owner,
+          want,
+          grant: { ...facts, role, ports },
+        }));
       matches.push({ offerIds, grants });
     }
     for (const one of waiting) {
@@ -119,7 +127,7 @@ function passesOf(demands: readonly Demand[]): Request[][] {
       const pass = passes.get(key) ?? [];
       passes.set(key, pass);
       // Wants for particular agents are not cut short: those that cannot be met would block the rest.
-      if (i < WANTS_PER_ROUND || want.request.agentId !== undefined)
+      if (i < GRANTS_PER_ROUND || want.request.agentId !== undefined)
         pass.push({ ...want.request, id: `${owner} ${i}`, group: owner, owner, want });
     }
   }

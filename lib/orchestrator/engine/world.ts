@@ -68,6 +68,8 @@ export interface StoredRecord<T = object> {
 }
 
 export interface World {
+  /** When this leader's orchestrator began to work; 0 in a view. */
+  readonly leaderSinceMs: number;
   /** A value is the same object until its record changes. */
   record<T extends object>(key: string): StoredRecord<T> | null;
   /** The owner's records whose part begins with `prefix`, in no particular order. */
@@ -96,6 +98,7 @@ export class Mirror implements World {
   /** Keys of records, by task id and by agent id. */
   private readonly claims: Map<string, Set<string>> = new Map();
   private readonly residents: Map<string, Set<string>> = new Map();
+  leaderSinceMs = 0;
   usages: ReadonlyMap<string, Usage> = new Map();
 
   /** `owners`: those whose records, tasks or agents changed. `orphans`: live tasks that no record claims. */

@@ -36,7 +36,7 @@ export class Thread {
     this.parts = parts;
     this.term = term;
     this.feed = new Feed(parts.replica.machine);
-    this.worker = new Worker(new URL('../worker/main.js', import.meta.url), {
+    this.worker = new Worker(new URL('../../../../bin/bundle/orchestrator.js', import.meta.url), {
       workerData: { frameworkId: ORCHESTRATOR_ID },
     });
     this.worker.on('message', (message: ToMaster) => this.stopped || this.receive(message));

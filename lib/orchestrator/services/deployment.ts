@@ -1,5 +1,5 @@
 // A deployment from its start to its end: dependencies, promotion, the deadline and the rollback.
-import { isActive, type Pass } from './pass.js';
+import { isActive, type Member, type Pass } from './pass.js';
 import { ServiceRecords, type Deployment, type DesiredService, type Status } from './records.js';
 import type { Rollout } from './rollout.js';
 import { revertedTo, versionWrites } from './versions.js';
@@ -79,8 +79,12 @@ export function advance(rollout: Rollout): Status {
     deployment: { ...deployment, ...changes },
   });
   if (deployment.state === 'complete' || deployment.state === 'blocked') return status;
-  const available = pass.members.filter((one) => rollout.isCurrent(one) && rollout.isAvailable(one)).length;
-  const old = pass.members.filter((one) => !rollout.isCurrent(one) && one.phase !== 'unreachable');
+  // The instance on a deactivated agent is replaced when that agent takes tasks again.
+  const isDone = (one: Member): boolean =>
+    rollout.isCurrent(one) ||
+    (spec.instances === 'per-agent' && pass.world.agent(one.instance.agentId)?.mode === 'deactivated');
+  const available = pass.members.filter((one) => isDone(one) && rollout.isAvailable(one)).length;
+  const old = pass.members.filter((one) => !isDone(one) && one.phase !== 'unreachable');
   const leaving = pass.members.filter((one) => !isActive(one) && one.phase !== 'unreachable');
   if (available >= count && old.length + leaving.length === 0) {
     const stable = { version: desired.version, hash: desired.hash };

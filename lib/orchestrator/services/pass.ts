@@ -71,8 +71,11 @@ export class Pass {
   }
 
   finish(more: Step = {}): Step {
+    // What the last leader committed may have reached the other masters, and so discovery, only with this one.
+    const drainedMs = this.world.leaderSinceMs + (this.records.desired()?.spec.drainDelay ?? 0) * 1000;
     for (const { instance, phase, tasks } of this.members) {
-      if (phase !== 'ending' && !this.reached(instance.killAtMs ?? Infinity)) continue;
+      const killAtMs = Math.max(instance.killAtMs ?? Infinity, phase === 'running' ? drainedMs : 0);
+      if (phase !== 'ending' && !this.reached(killAtMs)) continue;
       this.kills.push(...tasks.filter((task) => !task.terminal && !task.killRequested).map(({ id }) => id));
     }
     const { wants, kills, watches, uncounted } = this;

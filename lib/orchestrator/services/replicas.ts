@@ -14,13 +14,10 @@ export function stepReplicas(rollout: Rollout): void {
   const current = staying.filter((one) => rollout.isCurrent(one));
   const old = staying.filter((one) => !rollout.isCurrent(one));
   const serving = (): number => active.filter((one) => rollout.isServing(one)).length;
+  // Constraints such as UNIQUE would otherwise keep a replacement from starting.
+  const counted = new Set(current);
   for (const member of pass.members)
-    if (
-      !rollout.isCurrent(member) ||
-      rollout.isEvicted(member) ||
-      (isActive(member) && !active.includes(member))
-    )
-      pass.uncounted.add(pass.records.keyOf('instance', member.instance.id));
+    if (!counted.has(member)) pass.uncounted.add(pass.records.keyOf('instance', member.instance.id));
 
   for (const member of surplus(rollout, current, quota)) rollout.stop(member);
   let missing = Math.max(0, quota - current.length);

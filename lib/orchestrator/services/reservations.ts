@@ -13,7 +13,7 @@ import {
 } from '../../resources/index.js';
 import type { mesos } from '../../wire/index.js';
 import type { Want } from '../engine/core.js';
-import { RESERVATION_LABEL, footprintOf } from '../engine/placement.js';
+import { PRINCIPAL, RESERVATION_LABEL, footprintOf } from '../engine/placement.js';
 import type { World } from '../engine/world.js';
 import { demandOf, portResources, requestOf } from '../launch/index.js';
 import type { ServiceSpec } from '../spec/index.js';
@@ -44,7 +44,7 @@ export function holdingOf(world: World, { agentId, reservation }: Release): Hold
 
 export function reserved(resources: Resources, { role, reservation }: Release): Resources {
   const labels = [{ key: RESERVATION_LABEL, value: reservation }];
-  const reservations = [{ type: 'DYNAMIC', role, principal: null, labels }] as const;
+  const reservations = [{ type: 'DYNAMIC', role, principal: PRINCIPAL, labels }] as const;
   return normalize(resources.map((one) => withTraits(one, { reservations })));
 }
 
@@ -137,7 +137,7 @@ export function unreserve(plain: Resources, slot: Release): mesos.OfferOperation
 }
 
 function volumeOf(slot: Slot, suffix: string, containerPath: string, sizeMb: number): Resource[] {
-  const persistence = { id: `${slot.reservation.replace(/\.\w+$/, '')}.${suffix}`, principal: null };
+  const persistence = { id: `${slot.reservation.replace(/\.\w+$/, '')}.${suffix}`, principal: PRINCIPAL };
   const disk = { persistence, volume: { containerPath, mode: 'RW' }, source: null } as const;
   return reserved(scalars({ disk: sizeMb }), slot).map((one) => withTraits(one, { disk }));
 }

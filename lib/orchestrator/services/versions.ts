@@ -48,3 +48,9 @@ export function revertedTo(
   const bothCounted = typeof spec.instances === 'number' && typeof current.spec.instances === 'number';
   return { spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec, hash, restart };
 }
+
+/** The same version with another number of instances. Its deployment is no longer a rollback. */
+export function rescaled(desired: DesiredService, spec: Version['spec'], nowMs: number): DesiredService {
+  const { rollback: _, ...kept } = desired;
+  return { ...kept, spec, updatedMs: nowMs };
+}

@@ -17,6 +17,9 @@ const never = z.literal('never');
 /** Long enough for a load balancer to see that the instance is no longer ready. */
 const BALANCED_DRAIN_SECONDS = 2;
 
+/** Each instance is told where all the others are. */
+const MOST_STATEFUL = 1000;
+
 const update = z.strictObject({
   strategy: z
     .enum(['rolling', 'canary', 'blue-green'])
@@ -44,7 +47,9 @@ const update = z.strictObject({
 });
 
 const restart = z.strictObject({
-  delay: seconds.default(1).describe('The wait before a start after the second failure in a row. The first is made up for at once.'),
+  delay: seconds
+    .default(1)
+    .describe('The wait before a start after the second failure in a row. The first is made up for at once.'),
   factor: z.number().min(1).max(100).default(2).describe('Each further failure multiplies the wait by this.'),
   maxDelay: seconds.default(300).describe('The longest wait.'),
 });
@@ -148,6 +153,8 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
   const perAgent = spec.instances === 'per-agent';
   if (!stateful && spec.volumes.length > 0) refuse(['stateful'], 'must be true for a service with volumes');
   if (stateful && perAgent) refuse(['instances'], 'must be a number for a stateful service');
+  if (stateful && Math.max(Number(spec.instances), autoscale?.max ?? 0) > MOST_STATEFUL)
+    refuse(['instances'], `must be at most ${MOST_STATEFUL} for a stateful service`);
   if ((stateful || perAgent) && update.strategy === 'blue-green')
     refuse(
       ['update', 'strategy'],

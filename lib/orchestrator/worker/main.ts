@@ -3,6 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { Framework } from '../../client/framework.js';
 import { SYSTEM } from '../../client/system.js';
 import { Engine } from '../engine/engine.js';
+import { PRINCIPAL } from '../engine/placement.js';
 import { stepJob } from '../jobs/core.js';
 import { stepService } from '../services/core.js';
 import { MasterLink } from './master-link.js';
@@ -33,6 +34,7 @@ const framework: Framework = new Framework(
     id: (workerData as { frameworkId: string }).frameworkId,
     name: 'orchestrator',
     user: '',
+    principal: PRINCIPAL,
     gpus: true,
     capabilities: ['RESERVATION_REFINEMENT'],
     failoverTimeoutMs: FAILOVER_TIMEOUT_MS,

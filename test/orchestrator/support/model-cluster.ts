@@ -5,7 +5,13 @@ import { planApply, type Situation } from '../../../lib/orchestrator/api/apply.j
 import type { Write } from '../../../lib/orchestrator/engine/core.js';
 import type { EncodedWrite } from '../../../lib/orchestrator/engine/ports.js';
 import { encodeRecord } from '../../../lib/orchestrator/engine/records.js';
-import { Mirror, type AgentFacts, type Changes, type TaskFacts, type Usage } from '../../../lib/orchestrator/engine/world.js';
+import {
+  Mirror,
+  type AgentFacts,
+  type Changes,
+  type TaskFacts,
+  type Usage,
+} from '../../../lib/orchestrator/engine/world.js';
 import { serviceView } from '../../../lib/orchestrator/services/view.js';
 import { parseSpec, type ServiceInput } from '../../../lib/orchestrator/spec/index.js';
 import { add, fromMesos, parseResources, subtract, type Resources } from '../../../lib/resources/index.js';
@@ -62,7 +68,10 @@ export class ModelCluster {
     for (const task of this.live().filter(({ facts }) => facts.agentId === agentId)) {
       const { hidden, facts } = task;
       task.hidden = null;
-      this.update(task, reachable ? { ...hidden, killRequested: facts.killRequested } : { state: 'TASK_UNREACHABLE' });
+      this.update(
+        task,
+        reachable ? { ...hidden, killRequested: facts.killRequested } : { state: 'TASK_UNREACHABLE' },
+      );
       if (!reachable) task.hidden = facts;
       else if (facts.killRequested) this.end(task, 'TASK_KILLED');
     }
@@ -76,12 +85,22 @@ export class ModelCluster {
 
   /** Makes a call of the API. */
   call(writesOf: (situation: Situation) => readonly Write[]): void {
-    const situation = { world: this.truth, agents: this.truth.agents(), access: FULL_ACCESS, nowMs: this.time.wallMs() };
+    const situation = {
+      world: this.truth,
+      agents: this.truth.agents(),
+      access: FULL_ACCESS,
+      nowMs: this.time.wallMs(),
+    };
     this.commit(writesOf(situation).map(({ key, value }) => ({ key, value: value && encodeRecord(value) })));
   }
 
   apply(...inputs: readonly ServiceInput[]): void {
-    const application = { specs: inputs.map((one) => ({ spec: parseSpec(one) })), remove: [], prune: false, manager: '' };
+    const application = {
+      specs: inputs.map((one) => ({ spec: parseSpec(one) })),
+      remove: [],
+      prune: false,
+      manager: '',
+    };
     this.call((situation) => planApply(situation, application).flatMap(({ writes }) => writes));
   }
 
@@ -148,14 +167,17 @@ export class ModelCluster {
       reason: null,
       message: '',
     };
-    const env = Object.fromEntries((info.command?.environment?.variables ?? []).map(({ name, value }) => [name, value]));
+    const env = Object.fromEntries(
+      (info.command?.environment?.variables ?? []).map(({ name, value }) => [name, value]),
+    );
     const task = { facts, hidden: null, info, env, held, acknowledged: false };
     this.tasks.set(id, task);
     this.update(task, {});
     this.later(5, 200, () => {
       this.update(task, { state: 'TASK_RUNNING' });
       if (env['FAULT'] === 'crash') this.later(5, 300, () => this.end(task, 'TASK_FAILED'));
-      else if (env['FAULT'] !== 'sick') this.later(5, 500, () => this.update(task, { healthy: true, checkPassed: true }));
+      else if (env['FAULT'] !== 'sick')
+        this.later(5, 500, () => this.update(task, { healthy: true, checkPassed: true }));
     });
   }
 

@@ -48,14 +48,21 @@ export class ModelLeader {
     const { time } = cluster;
     const guarded = (callback: () => void) => (): void => void (this.state === 'dead' || callback());
     this.cluster = cluster;
-    this.timers = { after: (ms, callback) => time.after(ms, guarded(callback)), soon: (callback) => time.soon(guarded(callback)) };
+    this.timers = {
+      after: (ms, callback) => time.after(ms, guarded(callback)),
+      soon: (callback) => time.soon(guarded(callback)),
+    };
     this.engine = new Engine(this.ports(), {
       service: (...input) => {
         this.steps++;
         return stepService(...input);
       },
     });
-    cluster.later(20, 600, guarded(() => this.start()));
+    cluster.later(
+      20,
+      600,
+      guarded(() => this.start()),
+    );
   }
 
   die(): void {
@@ -92,8 +99,10 @@ export class ModelLeader {
 
   private ports(): EnginePorts {
     const { cluster } = this;
-    const fail = (fields: object, message: string): never => assert.fail(`${message}: ${JSON.stringify(fields)}`);
-    const failSoon = (fields: object, message: string): void => cluster.time.soon(() => fail(fields, message));
+    const fail = (fields: object, message: string): never =>
+      assert.fail(`${message}: ${JSON.stringify(fields)}`);
+    const failSoon = (fields: object, message: string): void =>
+      cluster.time.soon(() => fail(fields, message));
     return {
       clock: cluster.time,
       timers: this.timers,
@@ -103,7 +112,8 @@ export class ModelLeader {
       accept: (ids, operations) => this.remote(() => this.accept(ids, operations)),
       decline: (ids, seconds) => this.remote(() => this.decline(ids, seconds)),
       kill: (id) => this.remote(() => cluster.kill(id)),
-      acknowledge: ({ task_id }) => this.remote(() => void (cluster.tasks.get(task_id.value)!.acknowledged = true)),
+      acknowledge: ({ task_id }) =>
+        this.remote(() => void (cluster.tasks.get(task_id.value)!.acknowledged = true)),
       request: (roles) =>
         this.remote(() => {
           this.roles = roles;
@@ -138,7 +148,11 @@ export class ModelLeader {
 
   private write(writes: readonly EncodedWrite[]): TepuiError | void {
     if (this.state === 'dead') return new TepuiError('NOT_LEADER', 'another term');
-    if (writes.some(({ key, expectedVersion }) => (this.cluster.records.get(key)?.version ?? 0) !== expectedVersion))
+    if (
+      writes.some(
+        ({ key, expectedVersion }) => (this.cluster.records.get(key)?.version ?? 0) !== expectedVersion,
+      )
+    )
       return new TepuiError('BAD_VERSION', 'it has changed');
     this.cluster.commit(writes);
   }
@@ -149,7 +163,10 @@ export class ModelLeader {
     if (offer === undefined) return new TepuiError('INVALID_OFFER', 'it is void');
     let left = offer.resources;
     const use = (resources: Resources): void => {
-      assert.ok(contains(left, resources), `${formatResources(resources)} is not in ${formatResources(left)}`);
+      assert.ok(
+        contains(left, resources),
+        `${formatResources(resources)} is not in ${formatResources(left)}`,
+      );
       left = subtract(left, resources);
     };
     for (const operation of operations) {
@@ -157,11 +174,16 @@ export class ModelLeader {
       if (conversion !== null) {
         use(conversion.consumed);
         left = convert(left, { ...conversion, consumed: [] });
-        cluster.changeAgent(offer.agentId, { resources: convert(cluster.agents.get(offer.agentId)!.resources, conversion) });
+        cluster.changeAgent(offer.agentId, {
+          resources: convert(cluster.agents.get(offer.agentId)!.resources, conversion),
+        });
       }
       const { launch, launch_group: group } = operation;
       for (const [i, info] of (launch?.task_infos ?? group?.task_group.tasks ?? []).entries()) {
-        const held = fromMesos([...(info.resources ?? []), ...(i === 0 ? (group?.executor.resources ?? []) : [])]);
+        const held = fromMesos([
+          ...(info.resources ?? []),
+          ...(i === 0 ? (group?.executor.resources ?? []) : []),
+        ]);
         use(held);
         cluster.launch(info, offer.role, held);
       }
@@ -172,7 +194,8 @@ export class ModelLeader {
   private decline(ids: readonly string[], seconds: number): void {
     for (const id of ids) {
       const offer = this.offers.get(id);
-      if (offer !== undefined && seconds > 0) this.declined.set(`${offer.agentId} ${offer.role}`, offer.resources);
+      if (offer !== undefined && seconds > 0)
+        this.declined.set(`${offer.agentId} ${offer.role}`, offer.resources);
       this.offers.delete(id);
     }
     this.allocateSoon();
@@ -190,7 +213,8 @@ export class ModelLeader {
     this.timers.after(1, () => {
       const busy = new Set([...this.offers.values()].map(({ agentId }) => agentId));
       for (const { id, status, mode } of this.cluster.agents.values())
-        if (status === 'connected' && mode === 'active' && !busy.has(id)) this.roles.some((role) => this.offer(id, role));
+        if (status === 'connected' && mode === 'active' && !busy.has(id))
+          this.roles.some((role) => this.offer(id, role));
     });
   }
 
@@ -205,7 +229,11 @@ export class ModelLeader {
       framework_id: { value: 'orchestrator' },
       agent_id: { value: agentId },
       hostname,
-      attributes: Object.entries(attributes).map(([name, value]) => ({ name, type: 'TEXT', text: { value } })),
+      attributes: Object.entries(attributes).map(([name, value]) => ({
+        name,
+        type: 'TEXT',
+        text: { value },
+      })),
       allocation_info: { role },
       resources: toMesos(resources, { allocatedTo: role }),
     };

@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict';
+import { FULL_ACCESS, type Access } from '../../lib/auth/index.js';
+import { TepuiError } from '../../lib/base/index.js';
+import { planApply, type Application } from '../../lib/orchestrator/api/apply.js';
+import { parseSpec } from '../../lib/orchestrator/spec/index.js';
+import { ModelCluster } from './support/model-cluster.js';
+
+describe('applying specs', () => {
+  let cluster: ModelCluster;
+
+  beforeEach(() => (cluster = new ModelCluster(1, 1)));
+
+  function apply(inputs: readonly object[], more: Partial<Application> = {}, access = FULL_ACCESS): string[] {
+    const specs = inputs.map((input) => ({ spec: parseSpec({ command: 'run', ...input }) }));
+    const changes: string[] = [];
+    cluster.call((situation) => {
+      const planned = planApply(
+        { ...situation, access },
+        { specs, remove: [], prune: false, manager: '', ...more },
+      );
+      changes.push(...planned.map(({ change }) => `${change.action} ${change.name} ${change.version}`));
+      return planned.flatMap(({ writes }) => writes);
+    });
+    return changes;
+  }
+
+  it('only a change of the spec makes a version', () => {
+    const inputs = [{}, {}, { instances: 5 }, { instances: 5, mem: 64 }];
+    assert.deepEqual(
+      inputs.flatMap((input) => apply([{ name: 'a', ...input }])),
+      ['create a 1', 'none a 1', 'scale a 1', 'update a 2'],
+    );
+  });
+
+  it('pruning deletes only what has the same manager', () => {
+    apply([{ name: 'a' }, { name: 'b' }, { kind: 'job', name: 'c' }]);
+    apply([{ name: 'd' }], { manager: 'marathon' });
+    assert.deepEqual(apply([{ name: 'a' }], { prune: true }), ['none a 1', 'delete c 1', 'delete b 1']);
+  });
+
+  it('a spec with an expected version is refused after another change', () => {
+    apply([{ name: 'a' }]);
+    const specs = [{ spec: parseSpec({ name: 'a', command: 'other' }), expectedVersion: 0 }];
+    assert.throws(() => apply([], { specs }), { code: 'BAD_VERSION' });
+  });
+
+  for (const [input, fault] of [
+    [{ name: 'b', dependsOn: ['x'] }, /^service b: dependsOn: there is no service x/],
+    [
+      { name: 'db', dependsOn: ['web'], volumes: [{ path: 'data', size: 5 }] },
+      /^service db: dependsOn: .* is a cycle/,
+    ],
+    [{ name: 'b', mem: 9000 }, /^service b: mem: 9000 MB is more than any agent has \(at most 8192 MB\)/],
+    [
+      { name: 'db', volumes: [{ path: 'data', size: 6 }] },
+      /^service db: volumes.0.size: cannot change from 5 MB/,
+    ],
+    [{ name: 'db' }, /^service db: stateful: cannot change/],
+    [{ name: 'b', image: 'x', network: 'no such' }, /^service b: image: cannot be launched/],
+    [{ name: 'new' }, /^service new: name: it is given twice/],
+  ] as const) {
+    it(`${JSON.stringify(input)} is refused, and the rest is not applied`, () => {
+      apply([
+        { name: 'db', volumes: [{ path: 'data', size: 5 }] },
+        { name: 'web', dependsOn: ['db'] },
+      ]);
+      assert.throws(() => apply([{ name: 'new' }, input]), { code: 'INVALID_ARGUMENT', message: fault });
+      assert.equal(cluster.truth.record('service/new'), null);
+    });
+  }
+
+  it('a service that another depends on is deleted only with it', () => {
+    apply([{ name: 'db' }, { name: 'web', dependsOn: ['db'] }]);
+    const remove = ['db', 'web'].map((name) => ({ kind: 'service', name }));
+    assert.throws(() => apply([], { remove: remove.slice(0, 1) }), /it needs db, which would be deleted/);
+    assert.deepEqual(apply([], { remove }), ['delete db 1', 'delete web 1']);
+  });
+
+  it('a caller needs the old role, the new role, and the user, secrets and privileges of every container', () => {
+    const allows: Access['allows'] = (_action, { role, user, secret, privileged } = {}) =>
+      (role ?? 'mine') === 'mine' && (user ?? 'me') === 'me' && secret === undefined && privileged !== true;
+    const check: Access['check'] = (action, target) => {
+      if (!allows(action, target)) throw new TepuiError('PERMISSION_DENIED', action);
+    };
+    const access = { ...FULL_ACCESS, allows, check };
+    const own = { name: 'own', role: 'mine', user: 'me' };
+    apply([{ name: 'theirs', role: 'other' }]);
+    for (const more of [
+      { name: 'theirs' },
+      { role: 'other' },
+      { secrets: { KEY: 'key' } },
+      { image: 'x', mounts: ['/etc:/host'] },
+      { sidecars: [{ name: 'root', command: 'id' }] },
+    ])
+      assert.throws(() => apply([{ ...own, ...more }], {}, access), { code: 'PERMISSION_DENIED' });
+    assert.deepEqual(apply([own], { prune: true }, access), ['create own 1']);
+  });
+});
