@@ -40,7 +40,7 @@ function serviceObject({ name, methodsArray }) {
   });
   return (
     `\nexport type ${name}Methods = MethodsOf<api.${name}Calls>;\n` +
-    `export const ${camel(name)}Service: Service<${name}Methods> = generatedService('tepui.v1.${name}', {\n${lines.join('')}});\n`
+    `export const ${camel(name)}Service: Service<${name}Methods> = generatedService<${name}Methods>('tepui.v1.${name}', {\n${lines.join('')}});\n`
   );
 }
 
