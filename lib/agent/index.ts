@@ -8,3 +8,4 @@ export { fixedEstimator, type Estimator, type EstimatorInput } from './revocable
 export { UsageEstimator } from './revocable/usage-estimator.js';
 export { runAgentProcess } from './run-process.js';
 export type { AgentSetup } from './setup.js';
+export { HostMonitor } from './host/monitor.js';

@@ -86,7 +86,7 @@ export type AgentMessage =
   | { readonly kind: 'estimate'; readonly resources: readonly mesos.Resource[] }
   | { readonly kind: 'executor-exit'; readonly run: RunRef; readonly waitStatus: number | null }
   | ExecutorMessage
-  | { readonly kind: 'heartbeat'; readonly sentAtMs: number };
+  | { readonly kind: 'heartbeat'; readonly sentAtMs: number; readonly report?: Uint8Array };
 
 export interface LinkEvents {
   onMessage(message: MasterMessage): void;

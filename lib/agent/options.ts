@@ -6,6 +6,7 @@ import type { HostEnvironment } from './environment.js';
 import type { ExecutorTiming } from './executors/types.js';
 import type { Fetcher, FetcherLimits } from './fetcher/index.js';
 import type { Holder } from './holder/port.js';
+import type { HostMonitor } from './host/monitor.js';
 import type { ContainerSettings } from './images/settings.js';
 import type { IsolationSettings } from './isolation/settings.js';
 import type { MasterConnector } from './link.js';
@@ -78,6 +79,7 @@ export interface AgentOptions {
   /** What tasks get as PATH, HOME and LANG. Default: that of this process. */
   readonly host?: HostEnvironment;
   readonly limits?: Partial<AgentLimits>;
+  readonly monitor?: HostMonitor;
   /** Absent: the agent has no revocable resources. */
   readonly estimator?: Estimator | undefined;
   readonly estimateIntervalMs?: number | undefined;

@@ -239,6 +239,7 @@ function makeTable(
     logger,
     maxTasks,
     maxStarts,
+    startTiming: options.monitor?.starts,
     executorTiming,
     taskOrder: (agentId, task) => taskOrder(context, agentId, task),
     executorOrder: (agentId, executor, token) => executorOrder(context, agentId, executor, token),

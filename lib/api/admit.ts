@@ -37,6 +37,7 @@ function admitter(
       route: path,
       stream: shape !== 'unary',
       strict,
+      traceparent: caller.metadata('traceparent'),
     });
     caller.access = admission.access;
     return admission;

@@ -1,4 +1,5 @@
 import { memberOf, type MemberId } from '../base/index.js';
+import { healthWarnings, isTakenOut } from '../master/health/index.js';
 import { isDrained } from '../master/maintenance/index.js';
 import { bootOfStream } from '../master/numbers.js';
 import type { ReplicaStatus } from '../replica/index.js';
@@ -79,6 +80,11 @@ function notEnforcedOn({ spec, resources }: AgentView): string[] {
   return limits.filter((name) => !enforced.includes(name));
 }
 
+function modeOf(machine: Machine, { agentId, mode }: AgentView): string {
+  if (mode.kind === 'draining' && isDrained(machine, agentId)) return 'drained';
+  return mode.kind === 'active' && isTakenOut(machine, agentId) ? 'unhealthy' : mode.kind;
+}
+
 export function summarizeAgent(machine: Machine, agent: AgentView, boots: MemberBoots): AgentSummary {
   const { agentId, hostname, status, resources, attributes } = agent;
   const name = attributes.find((attribute) => attribute.name === 'name')?.value ?? hostname;
@@ -90,13 +96,14 @@ export function summarizeAgent(machine: Machine, agent: AgentView, boots: Member
     name,
     hostname,
     state,
-    mode: agent.mode.kind === 'draining' && isDrained(machine, agentId) ? 'drained' : agent.mode.kind,
+    mode: modeOf(machine, agent),
     total: amounts(resources),
     used: amounts(used),
     totalNonScalar: nonScalar(resources),
     usedNonScalar: nonScalar(used),
     notEnforced: notEnforcedOn(agent),
-    warnings: status.kind === 'removed' ? [] : shortages(used, resources),
+    warnings:
+      status.kind === 'removed' ? [] : [...shortages(used, resources), ...healthWarnings(machine, agentId)],
     tasks: machine.tasks.countOfAgent(agentId),
     http: null,
     master: held ? memberOf(status.connection.member) : '',

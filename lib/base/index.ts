@@ -34,7 +34,7 @@ export {
 export { KeyedQueue } from './keyed-queue.js';
 export { pathFault } from './node-path.js';
 export { PathTrie } from './path-trie.js';
-export type { Clock, Logger, Random, TimerHandle, Timers } from './ports.js';
+export type { Clock, Logger, Random, TimerHandle, Timers, Timing } from './ports.js';
 export { BoundedQueue } from './queue.js';
 export { SeededRandom, below, between, chance, pick, randomHex } from './random.js';
 export { repeat } from './repeat.js';
@@ -54,3 +54,4 @@ export {
 } from './record-run.js';
 export { bytesOf, compareWords, copyWords, wordsOf } from './words.js';
 export { index, unindex } from './set-index.js';
+export { scrubbedJson } from './scrub.js';

@@ -38,3 +38,8 @@ export interface Logger {
   error(fields: object, message: string): void;
   child(fields: object): Logger;
 }
+
+/** Takes the durations of one kind of work, for a metric. */
+export interface Timing {
+  observe(ms: number): void;
+}

@@ -7,13 +7,16 @@ export type Colour = keyof typeof CODES;
 const STATES: readonly (readonly [Colour, RegExp])[] = [
   [
     'red',
-    /^(task_)?(failed|failure|error|lost|dropped|gone|unreachable|unhealthy|critical|denied|expired)(\b|_)/i,
+    /^(task_)?(failed|failure|error|lost|dropped|gone|unreachable|unhealthy|critical|denied|expired|alarm|deployment-failed)(\b|_)/i,
   ],
   [
     'yellow',
-    /^(task_)?(staging|starting|killing|unknown|warning|pending|waiting|deploying|updating|paused|degraded|disconnected|inactive|deactivated|draining|drained|candidate)\b/i,
+    /^(task_)?(staging|starting|killing|unknown|warning|pending|waiting|deploying|updating|paused|degraded|disconnected|inactive|deactivated|draining|drained|taken-out|backing-off|rolled-back|blocked|candidate)\b/i,
   ],
-  ['green', /^(task_)?(running|registered|connected|active|healthy|ready|leader|succeeded|success|ok)\b/i],
+  [
+    'green',
+    /^(task_)?(running|registered|connected|active|healthy|ready|leader|succeeded|success|deployed|ok)\b/i,
+  ],
   ['dim', /^(task_)?(finished|killed|removed|stopped|disabled|skipped|revoked)\b/i],
 ];
 

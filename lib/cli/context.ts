@@ -209,6 +209,8 @@ function withoutCluster(env: CliIo['env']): CliIo['env'] {
 export type Run = <Flags extends ClientFlags>(
   flags: Flags,
   action: (context: Context<Flags>) => Promise<number>,
+  /** Reports an error in place of the usual message, and returns the exit code. */
+  failed?: (io: CliIo, error: unknown) => number,
 ) => Promise<void>;
 
 /** A flag's value as a number above 0. Throws USAGE. */

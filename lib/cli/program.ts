@@ -9,6 +9,8 @@ import { addApply } from './commands/apply.js';
 import { addCertificates } from './commands/certificates.js';
 import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
 import { addContext } from './commands/context.js';
+import { addDebug } from './commands/debug.js';
+import { addDoctor } from './commands/doctor.js';
 import { addDriver } from './commands/driver.js';
 import { addEvents } from './commands/events.js';
 import { addExec } from './commands/exec.js';
@@ -17,6 +19,7 @@ import { addFrameworks } from './commands/frameworks.js';
 import { addJobs } from './commands/jobs.js';
 import { addJoinTokens } from './commands/join-tokens.js';
 import { addLb } from './commands/lb.js';
+import { addLogLevel } from './commands/log-level.js';
 import { addLogs } from './commands/logs.js';
 import { addMembers } from './commands/members.js';
 import { addQuota } from './commands/quota.js';
@@ -29,6 +32,7 @@ import { addSecrets } from './commands/secrets.js';
 import { addServices } from './commands/services.js';
 import { addStatus } from './commands/status.js';
 import { addTasks } from './commands/tasks.js';
+import { addTimeline } from './commands/timeline.js';
 import { addTop } from './commands/top.js';
 import { addVolumes } from './commands/volumes.js';
 import { addWeights } from './commands/weights.js';
@@ -36,6 +40,7 @@ import { addZk } from './commands/zk.js';
 import { CLIENT_VARIABLES, Context, type Run } from './context.js';
 import { EXIT, describeError, errorJson, exitCodeOf } from './exit.js';
 import type { CliIo } from './io.js';
+import { nagiosFailure } from './nagios.js';
 import { watchListing } from './watch.js';
 
 /** Commands that another room brings along. */
@@ -59,13 +64,14 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
   const finish = (code: number): void => {
     exitCode = code;
   };
-  const run: Run = async (flags, action) => {
+  const run: Run = async (flags, action, failed) => {
     const describe = (error: unknown): string =>
       `${(flags.json === true ? errorJson : describeError)(error)}\n`;
     const once = async (to: CliIo): Promise<number> => action(new Context(to, flags));
     try {
       finish(await (flags.repeatListing === true ? watchListing(io, flags, once, describe) : once(io)));
     } catch (error) {
+      if (failed !== undefined) return finish(failed(io, error));
       io.err(describe(error));
       finish(exitCodeOf(error));
     }
@@ -105,6 +111,10 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addVolumes,
     addExplain,
     addEvents,
+    addTimeline,
+    addDoctor,
+    addDebug,
+    addLogLevel,
     addSecrets,
     addAudit,
     addWhoAmI,
@@ -139,6 +149,8 @@ export async function main(
     return exitCode();
   } catch (error) {
     // Commander has printed its own: usage errors, but also help and version, which are no errors.
+    if (error instanceof CommanderError && error.exitCode !== 0 && argv.includes('--nagios'))
+      return nagiosFailure(io, error);
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
     io.err(`${describeError(error)}\n`);
     return exitCodeOf(error);

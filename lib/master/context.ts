@@ -1,4 +1,5 @@
-import type { Clock, Logger, Random, Timers } from '../base/index.js';
+import type { Access } from '../auth/index.js';
+import type { Clock, FrameworkId, Logger, Random, TaskId, Timers, Timing } from '../base/index.js';
 import type { Outcome, Replica, Wanted } from '../replica/types.js';
 import { encodeCommand, type Command } from '../state/index.js';
 import type { LaunchHook, mesos } from '../wire/index.js';
@@ -13,6 +14,19 @@ export interface MasterContext {
   /** This master's fault domain. */
   readonly domain?: mesos.DomainInfo | undefined;
   readonly launchHook?: LaunchHook | undefined;
+  readonly probes?: MasterProbes | undefined;
+}
+
+/** Where metrics and traces hear of a master's work. */
+export interface MasterProbes {
+  /** Each slice of an allocation round. */
+  readonly allocation: Timing;
+  /** An ACCEPT is on its way to the leader. Returns what is called with its refusal, or with null. */
+  accepting?: (
+    frameworkId: FrameworkId,
+    taskIds: readonly TaskId[],
+    access: Access,
+  ) => (refusal: string | null) => void;
 }
 
 export function proposeCommand(

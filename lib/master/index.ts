@@ -2,7 +2,7 @@ export { DEFAULT_MINIMUM } from './allocator/allocator.js';
 export type { Explanation, ExplainTarget } from './allocator/explain.js';
 export { parseMinimum } from './allocator/minimum.js';
 export type { SortCandidate, Sorter } from './allocator/sorter.js';
-export type { MasterContext } from './context.js';
+export type { MasterContext, MasterProbes } from './context.js';
 export { httpAddressOf, schedulerMasters } from './discovery/index.js';
 export { MASTER_LIMITS, type MasterLimits } from './limits.js';
 export { createMaster, type Master, type MasterOptions } from './master.js';

@@ -7,6 +7,7 @@ import { SoftQuotas } from './cluster/soft-quotas.js';
 import type { MasterContext } from './context.js';
 import { Collector } from './collector/collector.js';
 import { FailoverTimers } from './failover/failover-timers.js';
+import { HealthLoop } from './health/index.js';
 import type { LeaderLoop } from './leader-loop.js';
 import type { MasterLimits } from './limits.js';
 import { LivenessLoop } from './liveness/index.js';
@@ -18,7 +19,7 @@ import { Launches } from './offers/launches.js';
 import { OfferDesk } from './offers/offer-desk.js';
 import { OfferEvents } from './offers/offer-events.js';
 import { encodeOfferNews } from './offers/push-codec.js';
-import type { Offer } from './offers/types.js';
+import type { Hoarder, Offer } from './offers/types.js';
 import { Sweeps } from './sweeps/sweeps.js';
 import { SteadyTime } from './time/steady-time.js';
 
@@ -36,6 +37,7 @@ export class LeaderOffice {
   private readonly sweeps: Sweeps;
   private readonly collector: Collector;
   private readonly maintenance: MaintenanceLoop;
+  private readonly health: HealthLoop;
   private readonly serverList: ServerList;
   private readonly desk: OfferDesk;
   private readonly offerEvents: OfferEvents;
@@ -64,7 +66,9 @@ export class LeaderOffice {
       this.desk.filters.agentChanged(agentId);
       this.desk.withdrawAgent(agentId);
     });
+    this.health = new HealthLoop(context, limits.maxShareOut);
     this.resting = [
+      this.health,
       this.liveness,
       this.failover,
       this.sweeps,
@@ -83,6 +87,7 @@ export class LeaderOffice {
       this.desk,
       this.launches,
       this.maintenance,
+      this.health,
       checkpoints,
     ];
   }
@@ -118,6 +123,10 @@ export class LeaderOffice {
     return this.desk.outstanding();
   }
 
+  hoarders(): Hoarder[] {
+    return this.desk.hoarders();
+  }
+
   leadership(view: LeadershipView): void {
     const term = view.kind === 'leading' ? view.term : null;
     if (term === this.term) return;
@@ -142,6 +151,7 @@ export class LeaderOffice {
     this.failover.applied(events);
     this.sweeps.applied(events);
     this.maintenance.applied(events);
+    this.health.applied(events);
     this.offerEvents.applied(events);
     if (events.some((event) => event.kind === 'alarm-raised' || event.kind === 'alarm-cleared'))
       this.review();

@@ -4,6 +4,7 @@ import { SOFT_QUOTA_LIMITS, type SoftQuotaLimits } from './cluster/soft-quotas.j
 import { ALLOCATOR_LIMITS, type AllocatorLimits } from './allocator/allocator.js';
 import { COLLECTOR_LIMITS, type CollectorLimits } from './collector/collector.js';
 import { FAILOVER_LIMITS, type FailoverLimits } from './failover/failover-timers.js';
+import { DEFAULT_MAX_SHARE_OUT } from './health/index.js';
 import { LIVENESS_LIMITS, type LivenessLimits } from './liveness/index.js';
 import { OFFER_LIMITS, type OfferLimits } from './offers/types.js';
 import { SCHEDULER_LIMITS, type SchedulerLimits } from './scheduler/types.js';
@@ -20,6 +21,8 @@ export interface MasterLimits {
   readonly allocator: AllocatorLimits;
   readonly offers: OfferLimits;
   readonly scheduler: SchedulerLimits;
+  /** The share of agents that failing health checks may take out. */
+  readonly maxShareOut: number;
   readonly checkpointIntervalMs: number;
   /** A proposal of this member about itself that came to nothing is repeated after this long. */
   readonly announceRetryMs: number;
@@ -37,6 +40,7 @@ export const MASTER_LIMITS: MasterLimits = {
   allocator: ALLOCATOR_LIMITS,
   offers: OFFER_LIMITS,
   scheduler: SCHEDULER_LIMITS,
+  maxShareOut: DEFAULT_MAX_SHARE_OUT,
   checkpointIntervalMs: 30_000,
   announceRetryMs: 500,
   announceLookMs: 1_000,

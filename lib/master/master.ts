@@ -13,6 +13,7 @@ import { MASTER_LIMITS, checkMasterLimits, type MasterLimits } from './limits.js
 import { BatchingReporter, type LivenessReporter } from './liveness/index.js';
 import { StreamNumbers } from './numbers.js';
 import { askExplanation } from './offers/explain-call.js';
+import type { Hoarder, Offer } from './offers/types.js';
 import { OperatorService, type MesosOperator, type ProcessSettings } from './operator/index.js';
 import { MesosCalls } from './scheduler/mesos-scheduler.js';
 import type { MesosScheduler } from './scheduler/mesos-types.js';
@@ -44,6 +45,9 @@ export interface Master {
   readonly liveness: LivenessReporter;
   /** Numbers for every stream that this member accepts and names in the log. */
   readonly streams: StreamNumbers;
+  /** The outstanding offers, and the frameworks that sit on theirs. Empty unless this master leads. */
+  offers(): Offer[];
+  hoarders(): Hoarder[];
   /** Why a framework, a role or an agent has no more offers, as the leader sees it. */
   explain(target: ExplainTarget, done: (answer: Explanation | Refusal) => void): void;
 }
@@ -79,6 +83,7 @@ class MemberMaster implements Master {
       logger,
       domain: options.domain,
       launchHook: options.launchHook,
+      probes: options.probes,
     };
     this.authority = new Authority(this.context, options.auth ?? { mode: 'off' });
     this.streams = new StreamNumbers(replica);
@@ -159,6 +164,14 @@ class MemberMaster implements Master {
     this.announcements.stop();
     this.publisher?.stop();
     this.office.stop();
+  }
+
+  offers(): Offer[] {
+    return this.office.offers();
+  }
+
+  hoarders(): Hoarder[] {
+    return this.office.hoarders();
   }
 
   explain(target: ExplainTarget, done: (answer: Explanation | Refusal) => void): void {

@@ -28,6 +28,8 @@ export const PUSH_TOPICS = {
   toExecutor: 6,
   agentRequest: 20,
   agentReply: 21,
+  peerQuestion: 40,
+  peerAnswer: 41,
 } as const;
 
 const STREAMS_PER_BOOT = 2 ** 32;

@@ -20,6 +20,7 @@ import { AgentRenewal } from './agent-certificate.js';
 import { dieOnUncaught } from './fatal.js';
 import { echoWarnings, fileLogger } from './logging.js';
 import { loadEstimator } from './modules.js';
+import { agentMonitor } from './monitoring.js';
 import { keepDirectoriesSearchable, openProcessFolder, writePid } from './process-folder.js';
 import { release } from './release.js';
 
@@ -39,11 +40,14 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   checkAgent(config);
   keepDirectoriesSearchable();
   openProcessFolder(config.dataDir);
-  const logger = echoWarnings(fileLogger(config.dataDir, config.logLevel, { agent: config.id }));
+  const file = fileLogger(config.dataDir, config.logLevel, { agent: config.id }, config.logRotation);
+  const logger = echoWarnings(file);
   dieOnUncaught(logger);
   const fd = lifelineFd(process.env);
   const renewal = new AgentRenewal(config, logger);
+  const monitor = agentMonitor(config, file, logger);
   await runAgentProcess({
+    monitor,
     folder: config.dataDir,
     hostname: config.hostname ?? hostname(),
     resources: add(
@@ -79,6 +83,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     ...SYSTEM,
     ...(fd === undefined ? {} : { lifelineFd: fd }),
   });
+  monitor.start();
   writePid(config.dataDir);
   renewal.start();
 }

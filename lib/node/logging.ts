@@ -1,14 +1,14 @@
-import { openSync } from 'node:fs';
-import path from 'node:path';
-import { destination, pino } from 'pino';
+import { pino } from 'pino';
 import type { Logger } from '../base/index.js';
-
-/** Kept of lines that could not be written, as on a full disk: they go out with the next one that can. */
-const UNWRITTEN_BYTES = 1 << 20;
+import { logFileSchema, type LogFileConfig } from './config/monitoring.js';
+import { LogFile } from './log-file.js';
 
 export interface FileLogger extends Logger {
   /** Switches every level on, or back to the configured one. */
   readonly setVerbose: (verbose: boolean) => void;
+  /** Null is the configured level, which also returns after `durationMs` unless that is 0. */
+  readonly setLevel: (level: string | null, durationMs: number) => void;
+  readonly levels: () => { readonly level: string; readonly configured: string };
 }
 
 /**
@@ -16,13 +16,24 @@ export interface FileLogger extends Logger {
  * the ones that matter, and there are few of them. No line is worth the process, least of all the one that says why
  * it ends.
  */
-export function fileLogger(folder: string, level: string, fields: object): FileLogger {
-  const fd = openSync(path.join(folder, 'log.jsonl'), 'a');
-  const lines = destination({ dest: fd, sync: true, maxLength: UNWRITTEN_BYTES });
-  lines.on('error', () => undefined);
-  const root = pino({ level: 'debug', base: { pid: process.pid, ...fields } }, lines);
-  const configured = root.levels.values[level] ?? 0;
-  let lowest = configured;
+export function fileLogger(
+  folder: string,
+  configured: string,
+  fields: object,
+  rotation: LogFileConfig = logFileSchema.parse({}),
+): FileLogger {
+  const root = pino({ level: 'debug', base: { pid: process.pid, ...fields } }, new LogFile(folder, rotation));
+  let level = configured;
+  let lowest = root.levels.values[level] ?? 0;
+  let timer: NodeJS.Timeout | undefined;
+  const setLevel = (wanted: string | null, durationMs: number): void => {
+    clearTimeout(timer);
+    if (durationMs > 0) timer = setTimeout(() => setLevel(null, 0), durationMs).unref();
+    if ((wanted ?? configured) === level) return;
+    root.info({ from: level, to: wanted ?? configured }, 'the log level is changed');
+    level = wanted ?? configured;
+    lowest = root.levels.values[level] ?? 0;
+  };
   // The level is kept here, because pino's child loggers do not follow a change of their parent's.
   const filtered = (logger: Logger): Logger => {
     const method = (name: 'debug' | 'info' | 'warn' | 'error'): Logger['debug'] => {
@@ -38,7 +49,12 @@ export function fileLogger(folder: string, level: string, fields: object): FileL
       child,
     };
   };
-  return { ...filtered(root), setVerbose: (verbose) => void (lowest = verbose ? 0 : configured) };
+  return {
+    ...filtered(root),
+    setLevel,
+    setVerbose: (verbose) => setLevel(verbose ? 'debug' : null, 0),
+    levels: () => ({ level, configured }),
+  };
 }
 
 /** Also writes warnings to standard error, for the person who started the process or reads its journal. */

@@ -18,12 +18,14 @@ import {
   type VerdictListener,
 } from '../master/index.js';
 import { AgentGate } from '../pki/index.js';
+import { MasterTimings, type Observer } from '../observe/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
 import { DEFAULT_LIMITS } from '../state/index.js';
 import { FolderSource, openDataFolder, type DataFolder } from '../storage/index.js';
 import { NetworkTransport } from '../transport/index.js';
 import { NO_AUTH_WARNING, authSettingsOf, authWarnings } from './auth-settings.js';
 import { startBackups } from './backups/index.js';
+import { notingSaves } from './backups/record.js';
 import type { BackupSchedule } from './backups/schedule.js';
 import { checkApart, checkExposure, checkReachable, isLoopback, parseAddress } from './addresses.js';
 import { CertificateWatch, type LoadedTls, type RenewingDoor } from './certificates.js';
@@ -43,6 +45,7 @@ import { MasterRenewal, issueMasterCertificate } from './master-certificate.js';
 import { MasterKeys } from './master-keys.js';
 import { loadMasterModules } from './modules.js';
 import { makeOrchestrator, type Orchestrator } from './orchestrator.js';
+import { masterObserver } from './monitoring.js';
 import { checkPortsFree } from './ports.js';
 import { completeExchange } from './offline/place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
@@ -95,7 +98,7 @@ export async function runMaster(config: MasterConfig): Promise<void> {
     if (address !== null) await checkPortsFree([address], remedy);
   }
   openProcessFolder(config.dataDir, PRIVATE);
-  const logger = fileLogger(config.dataDir, config.logLevel, { member: config.id });
+  const logger = fileLogger(config.dataDir, config.logLevel, { member: config.id }, config.logRotation);
   dieOnUncaught(logger);
   if (config.auth === undefined) warnings.push(NO_AUTH_WARNING);
   for (const warning of warnings) {
@@ -127,6 +130,8 @@ class MasterProcess {
   private stops: (() => Promise<void> | void)[] = [];
   private stopping = false;
   private protection!: Protection;
+  private readonly timings = new MasterTimings(SYSTEM.clock);
+  private observer!: Observer;
   private schedule: BackupSchedule | null = null;
 
   constructor(config: MasterConfig, listen: Listen, secrets: Secrets, logger: FileLogger) {
@@ -181,10 +186,12 @@ class MasterProcess {
       liveness,
       allocator,
       offers: { ...MASTER_LIMITS.offers, offerTimeoutMs },
+      maxShareOut: config.hostHealth.maxShareOut,
     };
     const guard = this.makeGuard(disk, replica);
     const verdict: VerdictListener = (one, measured) => guard.judged(one, measured);
     const settings = { flags: flatConfig(config), setVerbose: logger.setVerbose };
+    const probes = { allocation: this.timings.allocation };
     const master = createMaster({
       ...context,
       replica,
@@ -193,6 +200,7 @@ class MasterProcess {
       verdict,
       zkPath,
       settings,
+      probes,
       auth: authSettingsOf(config),
       ...loadMasterModules(config.modules),
       domain: domainInfoOf(config.domain),
@@ -205,6 +213,16 @@ class MasterProcess {
       master.liveness,
       this.protection,
     );
+    this.observer = masterObserver(config, logger, {
+      replica,
+      master,
+      agents,
+      probes,
+      timings: this.timings,
+      diskIsFull: () => disk.space.growthRefused,
+      schedule: () => this.schedule,
+    });
+    this.stops.push(this.observer.start());
     const backups = this.makeBackups(disk, replica);
     const orchestrator = makeOrchestrator(replica, master, agents, logger);
     const door = this.makeDoor(replica, master, agents, orchestrator, backups, space);
@@ -298,6 +316,7 @@ class MasterProcess {
       logger,
       limits: { ...REPLICA_LIMITS, tickMs, electionTicks },
       machineLimits: DEFAULT_LIMITS,
+      timings: this.timings,
       heartbeatTicks,
       leaseMs: config.timing.leaseMs ?? null,
       fatal: (error) => die(logger, error),
@@ -355,9 +374,10 @@ class MasterProcess {
         orchestrator,
         protection: this.protection,
         ring: this.keys.ring,
+        observer: this.observer,
         logger: this.logger,
       }),
-      backups,
+      backups: notingSaves(backups, this.config.dataDir),
       warnings: () => [
         ...space.warnings(),
         ...this.renewal.warnings(),
@@ -419,6 +439,7 @@ class MasterProcess {
       operator: master.operator,
       services: grpc.served,
       directory: orchestrator.directory,
+      metrics: () => this.observer.metrics.families(),
       jsonp: this.config.http.jsonp,
       access: { ...this.config.http, loopback: isLoopback(listen) },
       tls,

@@ -5,10 +5,12 @@ import type { Logger } from '../base/index.js';
 import { SYSTEM } from '../client/internal.js';
 import type { AgentService } from '../master/agents/index.js';
 import { authHandlers, type Master } from '../master/index.js';
+import type { Observer } from '../observe/index.js';
 import { jobsHandlers, orchestratorHandlers } from '../orchestrator/index.js';
 import type { Replica } from '../replica/index.js';
 import {
   authService,
+  diagnosticsService,
   discoveryService,
   jobsService,
   orchestratorService,
@@ -30,6 +32,7 @@ export interface ServiceSource {
   readonly protection: Protection;
   readonly orchestrator: Orchestrator;
   readonly ring: KeyRing;
+  readonly observer: Observer;
   readonly logger: Logger;
 }
 
@@ -43,6 +46,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
     serve(keysService, keysServiceOf(source)),
     serve(discoveryService, discoveryHandlers(replica, source.orchestrator.directory)),
+    serve(diagnosticsService, source.observer.handlers()),
     ...source.protection.services(),
   ];
 }

@@ -1,4 +1,4 @@
-import type { Clock, Logger, MemberId, Random, Timers } from '../base/index.js';
+import type { Clock, Logger, MemberId, Random, Timers, Timing } from '../base/index.js';
 import type { MachineLimits } from '../state/index.js';
 import type { DataFolder } from '../storage/index.js';
 import type { Doors, Transport, TransportHandlers } from '../transport/types.js';
@@ -30,6 +30,8 @@ export interface ReplicaOptions {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  /** For metrics: each synced write of the log, sampled commits of the leader, and each run of applied entries. */
+  readonly timings?: { readonly sync: Timing; readonly commit: Timing; readonly apply: Timing };
   readonly limits: ReplicaLimits;
   readonly machineLimits: MachineLimits;
   readonly heartbeatTicks: number;

@@ -106,6 +106,8 @@ export class RunningMember {
     this.standing = this.makeStanding(nowMs);
     const persister = new Persister({
       log,
+      clock,
+      timing: options.timings?.sync,
       done: (installed) => this.turn.persisted(installed),
       fatal: hooks.fatal,
     });
@@ -126,6 +128,7 @@ export class RunningMember {
     this.condition = new Condition({ node, lag, roster, standing, state, configuration, view, nowMs });
     const outgoing = new Outgoing(transport);
     this.turn = new Turn({
+      commitTiming: options.timings?.commit,
       timers,
       clock,
       raft,

@@ -124,7 +124,7 @@ export type AgentMessage =
   | ({ readonly kind: 'relayedReply' } & RelayedCall)
   | ({ readonly kind: 'register' } & RegisterAgent)
   | ({ readonly kind: 'update' } & StatusUpdate)
-  | { readonly kind: 'heartbeat'; readonly sentAtMs: number }
+  | { readonly kind: 'heartbeat'; readonly sentAtMs: number; readonly report?: Uint8Array }
   | ({ readonly kind: 'volumeDeleted' } & VolumeName)
   | { readonly kind: 'estimate'; readonly resources: readonly Resource[] }
   | ({ readonly kind: 'executorExit' } & ExecutorExit)
@@ -257,6 +257,16 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
   enforced: texts(),
 });
 
+const heartbeatFields = struct({ sentAtMs: uint64, report: bytes });
+
+const agentHeartbeat: Codec<{ readonly sentAtMs: number; readonly report?: Uint8Array }> = {
+  toWire: ({ sentAtMs, report = new Uint8Array(0) }) => heartbeatFields.toWire({ sentAtMs, report }),
+  fromWire(raw) {
+    const { sentAtMs, report } = heartbeatFields.fromWire(raw);
+    return report.length === 0 ? { sentAtMs } : { sentAtMs, report };
+  },
+};
+
 const agentMessage: Codec<AgentMessage> = union<AgentMessage>('message', {
   register: nested(register),
   relayedReply: nested(relayed),
@@ -264,7 +274,7 @@ const agentMessage: Codec<AgentMessage> = union<AgentMessage>('message', {
   update: nested(statusUpdate),
   volumeDeleted: nested(volumeName),
   estimate: nested(struct({ resources: repeated(foreign<Resource>()) })),
-  heartbeat: nested(struct({ sentAtMs: uint64 })),
+  heartbeat: nested(agentHeartbeat),
   executorExit: nested(struct<ExecutorExit>({ run: nested(executorRun), waitStatus: uint64OrNull })),
   executorMessage: nested(executorMessage),
 });

@@ -218,3 +218,5 @@ export type * as api from './generated/tepui.js';
 export * from './generated/services.js';
 export { methodJson, ownCodec, type Given, type MethodJson } from './generated-service.js';
 export { Undecoded, requestFor, takingUndecoded } from './undecoded.js';
+export { hostReport } from './host-report.js';
+export { FINDING_CODES } from './finding-codes.js';

@@ -44,6 +44,7 @@ export interface AgentRequest {
   readonly task: TaskTarget | null;
   readonly request:
     | { readonly kind: 'call'; readonly value: agent.Call }
+    | { readonly kind: 'diagnose'; readonly value: string }
     | ({ readonly kind: 'readOutput' } & ReadOutput)
     | { readonly kind: 'readSession'; readonly container: string; readonly position: number }
     | {
@@ -95,6 +96,7 @@ export const agentRequest: MessageCodec<AgentRequest> = messageCodec(
     ),
     request: embedded<AgentRequest['request']>({
       call: bare(nested(agentCall)),
+      diagnose: bare(text),
       readOutput: nested(
         struct<ReadOutput>({ stderr: bool, cursor: text, tailLines: uint64OrNull, wait: bool }),
       ),

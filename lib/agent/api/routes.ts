@@ -1,8 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { Action } from '../../auth/index.js';
+import { METRICS_TYPE } from '../../metrics/index.js';
 import { mesosVersion } from '../../wire/index.js';
 import type { CallContext } from '../calls/context.js';
 import { flagsOf, metricsOf } from '../calls/state.js';
+import { exposeAgent } from '../host/metrics.js';
 import { isStreamed, serveAgentCall, type AgentApiContext } from './agent-api.js';
 import { HttpRefusal, queryOf, respond, type Exchange } from './exchange.js';
 import { serveExecutorCall, type ExecutorApiContext } from './executor-api.js';
@@ -31,6 +33,7 @@ export const AGENT_ROUTES: readonly Route[] = [
   { path: '/health', methods: READ, action: 'health.read', serve: ({ response }) => respond(response, 200) },
   { path: '/version', methods: READ, action: 'version.read', serve: serveVersion },
   { path: '/api/v1', methods: ['POST'], action: 'agent.call', streams: isStreamed, serve: serveAgentCall },
+  { path: '/metrics', methods: READ, action: 'metrics.read', serve: serveMetrics },
   jsonRoute('/metrics/snapshot', 'metrics.read', metricsOf),
   jsonRoute('/state', 'task.read', stateJson),
   jsonRoute('/flags', 'config.read', (calls) => ({ flags: flagsOf(calls) })),
@@ -66,6 +69,13 @@ export function routeOf(method: string, url: string): Route {
   if (route.methods.includes(method)) return route;
   const allowed = route.methods.join(', ');
   throw new HttpRefusal(405, `Expecting ${allowed}, but received ${method}`, { Allow: allowed });
+}
+
+/** The series of a task show its id, so they are only for a client that may read that task. */
+async function serveMetrics(exchange: Exchange, { calls, gate }: RouteContext): Promise<void> {
+  const wanted = queryOf(exchange.request).get('tasks') !== 'false';
+  const seen = wanted ? await gate.admit(exchange, 'task.read', calls).catch(() => null) : null;
+  respond(exchange.response, 200, await exposeAgent(calls, seen), { 'Content-Type': METRICS_TYPE });
 }
 
 function serveVersion({ response }: Exchange, { release }: RouteContext): void {

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/index.js';
 import type { Subject, TaskTarget, mesos } from '../../wire/index.js';
 import type { AgentModel } from '../checkpoint/model.js';
+import type { HostMonitor } from '../host/monitor.js';
 import type { Containers } from '../isolation/containers.js';
 import type { Locator } from '../logs/locator.js';
 import type { AgentFolder } from '../names.js';
@@ -13,6 +14,7 @@ export interface CallContext {
   readonly containers: Containers;
   readonly nested: NestedContainers;
   readonly locator: Locator;
+  readonly monitor?: HostMonitor | undefined;
   readonly clock: Clock;
   readonly startedAtMs: number;
   /** Without the id. */

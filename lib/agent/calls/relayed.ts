@@ -11,6 +11,7 @@ import {
   type TaskOutput,
   type TaskTarget,
 } from '../../wire/index.js';
+import { exposeAgent } from '../host/metrics.js';
 import { noSandbox } from '../logs/locator.js';
 import { readOutput } from '../logs/output.js';
 import type { CallContext } from './context.js';
@@ -86,6 +87,7 @@ async function serve(
   const scope = { task, signal };
   if (request.kind === 'call')
     return { response: await rowOf(request.value).serve(request.value, context, scope) };
+  if (request.kind === 'diagnose') return { output: await diagnose(request.value, context) };
   if (task === null) throw new TepuiError('INVALID_ARGUMENT', "this request needs 'task'");
   if (request.kind === 'readOutput') return { output: await awaitOutput(task, request, context, signal) };
   const container = find({ container_id: { value: request.container } }, context, scope);
@@ -94,6 +96,13 @@ async function serve(
     return { busy: !(await container.process.write(request.input, signal, request.sequence)) };
   container.process.acknowledge(request.position);
   return { session: await container.process.read(request.position, signal) };
+}
+
+async function diagnose(question: string, context: CallContext): Promise<TaskOutput> {
+  if (context.monitor === undefined)
+    throw new TepuiError('UNSUPPORTED', 'this agent does not watch its host');
+  const answer = await context.monitor.diagnose(question, () => exposeAgent(context, null));
+  return { data: Buffer.from(answer), cursor: '', more: false, ended: true, skipped: false };
 }
 
 async function awaitOutput(

@@ -1,4 +1,4 @@
-import type { AgentId } from '../../base/index.js';
+import type { AgentId, Clock, Timing } from '../../base/index.js';
 import type { Checkpoint } from '../checkpoint/checkpoint.js';
 import type { HeldTask, Holder, Outcome } from '../holder/port.js';
 import { taskKey, type TaskRef, type Unrunnable } from '../types.js';
@@ -32,6 +32,8 @@ export interface ProcessesOptions {
   readonly holder: Holder;
   /** Starts asked of the supervisor and not yet answered. */
   readonly maxStarts: number;
+  readonly clock: Clock;
+  readonly startTiming?: Timing | undefined;
 }
 
 interface Process {
@@ -40,6 +42,8 @@ interface Process {
   phase: 'recovered' | 'queued' | 'starting' | 'running' | 'ended';
   /** Null while it is to run. */
   killGraceMs: number | null;
+  /** Absent for one that an earlier agent process started. */
+  queuedMs?: number;
 }
 
 /**
@@ -77,6 +81,7 @@ export class Processes {
   start(owner: ProcessOwner): void {
     const name = owner.processName;
     const process = this.track(owner, 'queued');
+    process.queuedMs = this.options.clock.monotonicMs();
     if (this.doubtful.delete(taskKey(name)) || this.doubtful.delete(keyWithoutRevision(name))) {
       return this.end(process, { kind: 'lost', reason: 'start-unknown' });
     }
@@ -126,6 +131,8 @@ export class Processes {
     if (process === undefined || process.phase === 'ended' || process.phase === 'running') return;
     this.starts.remove(process);
     process.phase = 'running';
+    if (process.queuedMs !== undefined)
+      this.options.startTiming?.observe(this.options.clock.monotonicMs() - process.queuedMs);
     process.owner.onStarted(pid);
     this.startNext();
   }

@@ -29,6 +29,8 @@ export interface SessionOptions {
   /** host:port of as many masters as are known; any one suffices. */
   readonly addresses: readonly string[];
   readonly registration: () => Registration;
+  /** About the host. A heartbeat carries it when it is another object than the last one on that stream. */
+  readonly report?: () => Uint8Array | undefined;
   readonly timing: SessionTiming;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -41,7 +43,13 @@ type State =
   | { readonly kind: 'stopped' }
   | { readonly kind: 'waiting'; readonly timer: TimerHandle }
   | { readonly kind: 'registering'; readonly link: MasterLink; readonly timer: TimerHandle }
-  | { readonly kind: 'registered'; readonly link: MasterLink; heardAtMs: number; timer: TimerHandle };
+  | {
+      readonly kind: 'registered';
+      readonly link: MasterLink;
+      heardAtMs: number;
+      timer: TimerHandle;
+      reported?: Uint8Array | undefined;
+    };
 
 /** One silent master costs less than it takes for the group to give the agent up. */
 const MOST_PATIENCE = 4;
@@ -177,7 +185,10 @@ export class Session {
       return this.next(`nothing received for ${Math.round(silentMs)} ms`);
     }
     state.timer = this.armHeartbeat(terms);
-    state.link.send({ kind: 'heartbeat', sentAtMs: this.options.clock.wallMs() });
+    const report = this.options.report?.();
+    const news = report === undefined || report === state.reported ? {} : { report };
+    state.reported = report;
+    state.link.send({ kind: 'heartbeat', sentAtMs: this.options.clock.wallMs(), ...news });
   }
 
   private refused(code: string, message: string): void {

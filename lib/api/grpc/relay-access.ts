@@ -1,6 +1,12 @@
 // Who may send which call to an agent through a master. The agent trusts what its master relays.
 import type { Access } from '../../auth/index.js';
-import type { AgentId, ExecutorId, FrameworkId, TaskId } from '../../base/index.js';
+import {
+  TepuiError,
+  type AgentId,
+  type ExecutorId,
+  type FrameworkId,
+  type TaskId,
+} from '../../base/index.js';
 import { checkTask, executorTarget, seesTask, taskTarget } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Machine } from '../../state/index.js';
@@ -18,6 +24,8 @@ export async function checkAgentRequest(
   access: Access,
   { agentId, task, request }: AgentRequest,
 ): Promise<void> {
+  if (request.kind === 'diagnose')
+    throw new TepuiError('INVALID_ARGUMENT', 'use the Diagnostics service instead of `diagnose`');
   const call = request.kind === 'call' ? request.value : null;
   const action =
     request.kind === 'readOutput' ? 'sandbox.read' : call === null ? 'task.exec' : agentCallAction(call.type);

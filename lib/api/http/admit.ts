@@ -33,6 +33,7 @@ export async function admitRequest(
       route: `${route.methods[0]} ${route.path}`,
       stream: false,
       strict,
+      traceparent: exchange.caller.metadata('traceparent'),
     });
     exchange.meter = received;
     exchange.admitted(access, (status) => void finish({ error: null, status }));

@@ -1,5 +1,6 @@
+import { METRICS_TYPE, expose } from '../../metrics/index.js';
 import type { Exchange } from './exchange.js';
-import { expose, METRICS_TYPE } from './metrics.js';
+import { basicFamilies } from './metrics.js';
 import type { HttpSource } from './route.js';
 
 export function serveLiveness(exchange: Exchange): void {
@@ -13,6 +14,10 @@ export function serveReadiness(exchange: Exchange, { replica }: HttpSource): voi
   else exchange.sendText(503, trouble);
 }
 
-export function serveMetrics(exchange: Exchange, { replica, zookeeper }: HttpSource): void {
-  exchange.send(200, { 'content-type': METRICS_TYPE }, expose(replica, zookeeper));
+export async function serveMetrics(
+  exchange: Exchange,
+  { replica, zookeeper, metrics }: HttpSource,
+): Promise<void> {
+  const families = [...basicFamilies(replica, zookeeper), ...((await metrics?.()) ?? [])];
+  exchange.send(200, { 'content-type': METRICS_TYPE }, await expose(families));
 }

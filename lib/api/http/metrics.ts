@@ -1,48 +1,38 @@
-import process from 'node:process';
+import { processFamilies, type Family } from '../../metrics/index.js';
 import type { Replica } from '../../replica/index.js';
-import { metrics, openFiles, openFilesLimit, type WordSource } from '../zookeeper/words/index.js';
-
-interface Sample {
-  readonly name: string;
-  readonly help: string;
-  readonly type: 'gauge' | 'counter';
-  readonly value: number;
-  /** What is no number. */
-  readonly labels?: Readonly<Record<string, string>>;
-}
-
-export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+import { metrics, type WordSource } from '../zookeeper/words/index.js';
 
 /**
- * All numbers in the text form of Prometheus (version 0.0.4). Those of the door for ZooKeeper clients have the names and
- * the type that ZooKeeper's own provider gives them, so its dashboards show them; ours begin with `tepui_`.
+ * The metrics of the process, of Raft and of the ZooKeeper port. Those of the port have the names that
+ * ZooKeeper's own provider gives them, so its dashboards show them; ours begin with `tepui_`.
  */
-export function expose(replica: Replica, zookeeper: WordSource | null): string {
-  const samples = [...ofProcess(), ...ofMember(replica), ...ofState(replica)];
-  if (zookeeper !== null) samples.push(...ofClients(zookeeper));
-  return samples.map(print).join('');
-}
-
-function print({ name, help, type, value, labels = {} }: Sample): string {
-  const pairs = Object.entries(labels).map(([label, text]) => `${label}=${JSON.stringify(text)}`);
-  const told = pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
-  return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name}${told} ${value}\n`;
+export function basicFamilies(replica: Replica, zookeeper: WordSource | null): Family[] {
+  return [
+    ...processFamilies(),
+    ...ofMember(replica),
+    ...ofState(replica),
+    ...(zookeeper === null ? [] : ofClients(zookeeper)),
+  ];
 }
 
 /** What `mntr` tells: numbers by its names, and what is no number as labels of one metric. */
-function ofClients(source: WordSource): Sample[] {
-  const samples: Sample[] = [];
+function ofClients(source: WordSource): Family[] {
+  const samples: Family[] = [];
   const labels: Record<string, string> = {};
   for (const [name, value] of metrics(source)) {
     if (typeof value === 'string') labels[name] = value;
-    else samples.push(gauge(name, `zk_${name} of the four-letter word mntr`, value));
+    else {
+      // Prometheus reserves the suffix `_count` for histograms, unless a metric has no type.
+      const type = name.endsWith('_count') ? 'untyped' : 'gauge';
+      samples.push({ ...gauge(name, `zk_${name} of the four-letter word mntr`, value), type });
+    }
   }
   const help = 'Always 1; its labels are the text values of the four-letter word mntr';
-  samples.push({ ...gauge('tepui_zookeeper_info', help, 1), labels });
+  samples.push({ name: 'tepui_zookeeper_info', help, type: 'gauge', samples: [[labels, 1]] });
   return samples;
 }
 
-function ofMember(replica: Replica): Sample[] {
+function ofMember(replica: Replica): Family[] {
   const status = replica.status();
   const { members, interruptions, lease, group } = status;
   const leads = replica.leadership().kind === 'leading';
@@ -87,7 +77,7 @@ function ofMember(replica: Replica): Sample[] {
   ];
 }
 
-function ofState({ machine }: Replica): Sample[] {
+function ofState({ machine }: Replica): Family[] {
   const { bytes, records, budgetBytes } = machine.usage();
   return [
     gauge('tepui_state_bytes', 'Size of the state, as it counts against the budget', bytes),
@@ -104,24 +94,10 @@ function ofState({ machine }: Replica): Sample[] {
   ];
 }
 
-/** Under the names of Prometheus' own client libraries. */
-function ofProcess(): Sample[] {
-  const { rss, heapUsed } = process.memoryUsage();
-  const { user, system } = process.cpuUsage();
-  return [
-    gauge('process_resident_memory_bytes', 'Resident memory', rss),
-    gauge('nodejs_heap_size_used_bytes', 'Heap in use', heapUsed),
-    counter('process_cpu_seconds_total', 'User and system CPU time', (user + system) / 1e6),
-    gauge('process_start_time_seconds', 'Start time since the Unix epoch', performance.timeOrigin / 1000),
-    gauge('process_open_fds', 'Open file descriptors', openFiles()),
-    gauge('process_max_fds', 'File descriptors that may be open', openFilesLimit()),
-  ];
+function gauge(name: string, help: string, value: number): Family {
+  return { name, help, type: 'gauge', samples: [[{}, value]] };
 }
 
-function gauge(name: string, help: string, value: number): Sample {
-  return { name, help, type: 'gauge', value };
-}
-
-function counter(name: string, help: string, value: number): Sample {
-  return { name, help, type: 'counter', value };
+function counter(name: string, help: string, value: number): Family {
+  return { name, help, type: 'counter', samples: [[{}, value]] };
 }

@@ -1,6 +1,7 @@
 import type { Action } from '../../auth/index.js';
 import type { Authority, MesosOperator, MesosScheduler } from '../../master/index.js';
 import type { ServiceDirectory } from '../../discovery/index.js';
+import type { Family } from '../../metrics/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { ServedService } from '../services.js';
 import type { WordSource } from '../zookeeper/words/index.js';
@@ -18,6 +19,8 @@ export interface HttpSource {
   /** The gRPC services, which `/api/tepui/v1` serves as JSON. */
   readonly services?: readonly ServedService[];
   readonly directory?: ServiceDirectory;
+  /** What `/metrics` shows besides the metrics of the process, of Raft and of the ZooKeeper port. */
+  readonly metrics?: () => Promise<readonly Family[]>;
   /** The configuration key `http.jsonp`. */
   readonly jsonp?: boolean;
 }

@@ -112,7 +112,7 @@ async function follow(
         report(context, agent, now);
       }
       if (now?.mode === 'removed' || (now?.mode === 'drained' && !markGone)) return EXIT.done;
-      if (now?.mode === 'active' || now?.mode === 'deactivated') {
+      if (now !== null && ['active', 'deactivated', 'unhealthy'].includes(now.mode)) {
         io.err('tepui: the drain was cancelled\n');
         return EXIT.endedBadly;
       }
@@ -134,7 +134,7 @@ function duringOutage(error: unknown): null {
   throw error;
 }
 
-function durationMs(flag: string, text: string | undefined): number | undefined {
+export function durationMs(flag: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const [, amount, unit = ''] = /^(\d{1,9}(?:\.\d+)?)([smh]?)$/.exec(text) ?? [];
   if (amount !== undefined) return Number(amount) * UNITS_MS[unit]!;

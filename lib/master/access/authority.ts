@@ -225,8 +225,11 @@ export class Authority implements AccessSource {
   }
 }
 
-function callOf({ principal }: Identity, { credentials, action, route, stream }: CallRequest): Call {
-  return { principal, peer: credentials.peer, action, route, stream };
+function callOf(
+  { principal }: Identity,
+  { credentials, action, route, stream, traceparent }: CallRequest,
+): Call {
+  return { principal, peer: credentials.peer, action, route, stream, traceparent };
 }
 
 function freshnessOf({ action, stream }: CallRequest): Freshness {

@@ -34,7 +34,7 @@ export class CallerAccess implements Access {
   readonly principal: Principal;
   readonly identity: Identity;
   private readonly source: AccessSource;
-  private readonly call: Call;
+  readonly call: Call;
   private readonly strictness: Strictness;
   private permissions: Permissions | null = null;
   private epoch = -1;
@@ -125,4 +125,9 @@ export class CallerAccess implements Access {
       new TepuiError('PERMISSION_DENIED', `${this.principal.name} has no policy that allows ${action}${on}`)
     );
   }
+}
+
+/** Null for a master's own work. */
+export function callOf(access: Access): Call | null {
+  return access instanceof CallerAccess ? access.call : null;
 }

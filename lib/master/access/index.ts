@@ -15,3 +15,4 @@ export { hostOf } from './host.js';
 export { storedToken } from './records.js';
 export { judgeAgentClient } from './agent-clients.js';
 export { TreeGuard, type TreeAction, type TreeCaller } from './tree-guard.js';
+export { callOf } from './caller-access.js';

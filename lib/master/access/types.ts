@@ -42,6 +42,8 @@ export interface CallRequest {
   readonly stream: boolean;
   /** Refuse in the mode `log` too. For what was closed before `auth` was set. */
   readonly strict?: boolean;
+  /** The W3C header of that name. */
+  readonly traceparent?: string | null;
 }
 
 /** The same object is passed to every hook of one call. */
@@ -51,6 +53,7 @@ export interface Call {
   readonly action: Action;
   readonly route: string;
   readonly stream: boolean;
+  readonly traceparent?: string | null | undefined;
 }
 
 export interface Decision {

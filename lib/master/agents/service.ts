@@ -29,6 +29,7 @@ import { PUSH_TOPICS, type StreamNumbers } from '../numbers.js';
 import { impostureOf } from './certified-name.js';
 import { firstAgentId, registerCommand, updateCommand } from './commands.js';
 import { compareReport } from './differences.js';
+import type { HostWatch } from '../health/index.js';
 import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
 import { ForgottenTasks } from './forgotten-tasks.js';
@@ -132,6 +133,11 @@ export class AgentService {
     this.dismissAll('SHUTTING_DOWN', 'this master is stopping');
   }
 
+  /** The hosts of the agents that are connected to this master. */
+  hosts(): [AgentId, HostWatch][] {
+    return Array.from(this.attached, ([agentId, { host }]) => [agentId, host]);
+  }
+
   connect(sink: AgentSink): AgentConnection {
     const now = this.context.clock.monotonicMs();
     const stream = new AgentStream(this.numbers.next(), now, sink, this.limits);
@@ -175,6 +181,7 @@ export class AgentService {
     }
     this.alive(state.agentId);
     if (message.kind === 'update') this.update(stream, state.agentId, state.attachment, message);
+    else if (message.kind === 'heartbeat') stream.host.heartbeat(this.context, state.agentId, message);
     else if (message.kind === 'volumeDeleted') this.deletions.deleted(state.agentId, message.instance);
     else if (message.kind === 'estimate') recordEstimate(this.context, stream, message.resources);
     else if (message.kind === 'relayedReply') this.relay.fromAgent(state.agentId, message);

@@ -1,5 +1,6 @@
 import type { AgentId, ErrorCode } from '../../base/index.js';
 import type { MasterMessage } from '../../wire/index.js';
+import { HostWatch } from '../health/index.js';
 import type { AgentServiceLimits, AgentSink } from './types.js';
 
 export type AgentStreamState =
@@ -16,6 +17,7 @@ export class AgentStream {
   readonly openedMs: number;
   /** Estimates of revocable resources that are proposed and not yet committed. */
   estimatesInFlight = 0;
+  readonly host = new HostWatch();
   readonly sink: AgentSink;
   private readonly limits: AgentServiceLimits;
   private current: AgentStreamState = { kind: 'new' };

@@ -166,7 +166,11 @@ export class Allocator implements LeaderLoop {
     this.scheduled = true;
     this.context.timers.soon(() => {
       this.scheduled = false;
-      if (this.term !== null) this.slice();
+      if (this.term === null) return;
+      const { clock, probes } = this.context;
+      const beganMs = probes === undefined ? 0 : clock.monotonicMs();
+      this.slice();
+      probes?.allocation.observe(clock.monotonicMs() - beganMs);
     });
   }
 

@@ -98,6 +98,7 @@ function connectionFault({ member }: FrameworkStock, inventory: Inventory): stri
 }
 
 function stateFault({ state }: AgentStock): string | null {
+  if (state === 'unhealthy') return 'the agent fails a health check of its host';
   return state === 'active' ? null : `the agent is ${state}`;
 }
 

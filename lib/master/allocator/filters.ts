@@ -65,6 +65,12 @@ export class Filters {
     this.silences.delete(frameworkId);
   }
 
+  /** Since when the framework has left its offers unanswered; null if it has not, or not lately. */
+  silentSinceMs(frameworkId: FrameworkId, nowMs: number): number | null {
+    const silence = this.silences.get(frameworkId);
+    return silence !== undefined && silence.untilMs > nowMs ? silence.sinceMs : null;
+  }
+
   /** Frameworks that get only what nobody else wants. */
   silent(nowMs: number): ReadonlySet<FrameworkId> {
     return new Set([...this.silences].filter(([, { untilMs }]) => untilMs > nowMs).map(([id]) => id));

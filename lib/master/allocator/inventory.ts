@@ -12,6 +12,7 @@ import {
   type Resources,
 } from '../../resources/index.js';
 import { FRAMEWORK_CAPABILITY, type AgentView, type Machine, type RoleShare } from '../../state/index.js';
+import { isTakenOut } from '../health/index.js';
 import { quotas } from '../quota/index.js';
 import { clientsOf } from './clients.js';
 import { placementOf } from './constraints.js';
@@ -33,7 +34,7 @@ export interface AllocationPolicy {
 export interface AgentStock extends OfferableAgent {
   readonly view: AgentView;
   /** Only an active agent is offered. */
-  readonly state: 'active' | 'deactivated' | 'draining' | 'disconnected' | 'unreachable';
+  readonly state: 'active' | 'deactivated' | 'draining' | 'unhealthy' | 'disconnected' | 'unreachable';
   readonly allocated: Resources;
   offered: Resources;
   free: Resources;
@@ -203,10 +204,11 @@ export class Inventory {
   private stockOf(view: AgentView, former: AgentStock | undefined): AgentStock | null {
     const { agentId, status, mode } = view;
     if (status.kind === 'removed') return null;
+    const unhealthy = mode.kind === 'active' && isTakenOut(this.machine(), agentId);
     return {
       agentId,
       view,
-      state: status.kind === 'connected' ? mode.kind : status.kind,
+      state: status.kind !== 'connected' ? status.kind : unhealthy ? 'unhealthy' : mode.kind,
       needs: former?.view === view ? former.needs : this.needsOf(view),
       placement: () => placementOf(view),
       allocated: this.machine().agents.allocated(agentId),

@@ -66,6 +66,10 @@ export class OfferBook {
       .map((offer) => this.remove(offer));
   }
 
+  idsOf(frameworkId: FrameworkId): OfferId[] {
+    return Array.from(this.byFramework.get(frameworkId) ?? [], ({ offerId }) => offerId);
+  }
+
   all(): Offer[] {
     return [...this.byId.values()];
   }

@@ -13,7 +13,10 @@ import { Deadlines } from '../time/deadlines.js';
 import { OfferBook } from './book.js';
 import { offerIdOf } from './offer-id.js';
 import { encodeOfferNews, encodeRescindNews, encodeVoidNews } from './push-codec.js';
-import type { Offer, OfferLimits } from './types.js';
+import type { Hoarder, Offer, OfferLimits } from './types.js';
+
+/** However long the offer timeout is. */
+const HOARDING_MS = 60_000;
 
 /** Makes offers, withdraws them and takes back what is not used. All of it is soft: a new leader starts afresh. */
 export class OfferDesk implements LeaderLoop {
@@ -76,6 +79,20 @@ export class OfferDesk implements LeaderLoop {
 
   outstanding(): Offer[] {
     return this.book.all();
+  }
+
+  /** Frameworks that have held an offer for half of the offer timeout, or that answer late again and again. */
+  hoarders(): Hoarder[] {
+    if (this.term === null) return [];
+    const nowMs = this.nowMs();
+    const { offerTimeoutMs } = this.limits;
+    return [...this.inventory.frameworks].flatMap(([frameworkId, { member }]) => {
+      const offerIds = this.book.idsOf(frameworkId);
+      const oldestMs = this.book.firstTimeoutMs(offerIds) - offerTimeoutMs;
+      const forMs = nowMs - Math.min(oldestMs, this.filters.silentSinceMs(frameworkId, nowMs) ?? Infinity);
+      const hoards = member !== null && forMs >= Math.min(offerTimeoutMs / 2, HOARDING_MS);
+      return hoards ? [{ frameworkId, offers: offerIds.length, forMs }] : [];
+    });
   }
 
   /** Nothing is offered until `resume`, and what was offered is withdrawn. */

@@ -1,6 +1,7 @@
 import type { AgentId, FrameworkId } from '../../base/index.js';
 import type { StateEvent } from '../../state/index.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
+import { OUT, changedAgent as agentOfRecord } from '../health/index.js';
 import { QUOTA_NAMESPACE } from '../quota/index.js';
 import type { OfferDesk } from './offer-desk.js';
 
@@ -52,8 +53,12 @@ export class OfferEvents {
         if (event.change === 'revived') this.revived(event.frameworkId, event.roles);
         else framework(event);
       },
-      'record-changed': ({ namespace }) => {
-        this.quotasChanged ||= namespace === QUOTA_NAMESPACE;
+      'record-changed': (event) => {
+        this.quotasChanged ||= event.namespace === QUOTA_NAMESPACE;
+        const agentId = agentOfRecord(event, OUT);
+        if (agentId === null) return;
+        this.desk.withdrawAgent(agentId);
+        agent({ agentId });
       },
       'role-weight-changed': () => {
         this.weightsChanged = true;

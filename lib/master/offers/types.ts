@@ -44,3 +44,12 @@ export interface OfferNews {
 export interface RescindNews {
   readonly offers: readonly { readonly frameworkId: FrameworkId; readonly offerId: OfferId }[];
 }
+
+/** A framework that neither uses nor declines its offers. */
+export interface Hoarder {
+  readonly frameworkId: FrameworkId;
+  /** Those that it holds now. */
+  readonly offers: number;
+  /** For how long it has done so. */
+  readonly forMs: number;
+}

@@ -97,7 +97,7 @@ export class Accepts {
     const end = this.begin(job, operations);
     this.send(job, call, body, (answer) => {
       job.answered(answer);
-      end();
+      end(answer);
     });
   }
 
@@ -120,7 +120,7 @@ export class Accepts {
     const finish = (answer: Answer, notices: readonly Notice[] = []): void => {
       for (const notice of notices) this.host.notify(frameworkId, notice);
       job.answered(answer);
-      end();
+      end(answer);
     };
     const decided = (answer: Answer, body: Uint8Array): void => {
       const { machine } = this.host.context.replica;
@@ -149,11 +149,17 @@ export class Accepts {
     }, finish);
   }
 
-  private begin({ frameworkId }: Job, operations: readonly AcceptOperation[]): () => void {
-    return this.host.launches.begin(
-      frameworkId,
-      tasksOf(operations).map(({ taskId }) => taskId),
-    );
+  private begin(
+    { frameworkId, access }: Job,
+    operations: readonly AcceptOperation[],
+  ): (answer: Answer) => void {
+    const taskIds = tasksOf(operations).map(({ taskId }) => taskId);
+    const end = this.host.launches.begin(frameworkId, taskIds);
+    const traced = this.host.context.probes?.accepting?.(frameworkId, taskIds, access);
+    return (answer) => {
+      traced?.(answer.kind === 'refused' ? answer.code : null);
+      end();
+    };
   }
 
   /** An operation without an id gets no status, so the log is the only place to look. */

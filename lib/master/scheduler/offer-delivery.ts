@@ -53,7 +53,8 @@ export class OfferDelivery {
       this.inbox.add(0, () => {
         for (const stream of this.streams.subscribed()) stream.rescindBefore(term + 1);
       });
-    } else this.context.logger.warn({ topic }, 'dropped a message of a kind that this release does not know');
+    } else if (!Object.values<number>(PUSH_TOPICS).includes(topic))
+      this.context.logger.warn({ topic }, 'dropped a message of a kind that this release does not know');
   }
 
   private deliver(offers: readonly Offer[]): void {

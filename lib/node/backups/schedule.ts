@@ -65,6 +65,11 @@ export class BackupSchedule {
     this.timer = null;
   }
 
+  /** When the newest backup that is kept was begun; undefined if there is none, or the directory cannot be read. */
+  async newestMs(): Promise<number | undefined> {
+    return (await this.options.store.list().catch(() => [])).at(-1)?.atMs;
+  }
+
   /** What an operator should know: why backups fail; empty while they do not. */
   warnings(): string[] {
     if (this.trouble === null) return [];

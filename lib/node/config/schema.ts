@@ -24,6 +24,16 @@ import {
   type AgentModulesConfig,
   type MasterModulesConfig,
 } from './modules.js';
+import {
+  healthChecksSchema,
+  hostHealthSchema,
+  logFileSchema,
+  tracesSchema,
+  type HealthChecksConfig,
+  type HostHealthConfig,
+  type LogFileConfig,
+  type TracesConfig,
+} from './monitoring.js';
 import { oversubscriptionSchema, type OversubscriptionConfig } from './oversubscription.js';
 import {
   attributesSchema,
@@ -86,6 +96,9 @@ export interface MasterConfig {
   readonly backup?: BackupConfig | undefined;
   /** Memory that the replicated state may take on this member. */
   readonly memoryBudgetMb: number;
+  readonly hostHealth: HostHealthConfig;
+  readonly traces?: TracesConfig | undefined;
+  readonly logRotation: LogFileConfig;
   readonly logLevel: LogLevel;
 }
 
@@ -110,6 +123,8 @@ export interface AgentConfig {
   readonly isolation: IsolationSettings;
   readonly containers: ContainerSettings;
   readonly tls?: AgentTlsConfig | undefined;
+  readonly healthChecks: HealthChecksConfig;
+  readonly logRotation: LogFileConfig;
   readonly logLevel: LogLevel;
 }
 
@@ -130,6 +145,8 @@ const logLevel = z
   .enum(['debug', 'info', 'warn', 'error'])
   .default('info')
   .describe('The lowest level that is written to `log.jsonl` in the data directory.');
+
+const logRotation = logFileSchema.prefault({}).describe('Rotation of `log.jsonl`.');
 
 const listen = z.strictObject({
   dns: address.optional().describe('The DNS listener, for UDP and TCP. Default: none.'),
@@ -276,6 +293,11 @@ const masterKeys = z.strictObject({
     .describe(
       'The memory that the replicated state may use. The smallest budget of all masters applies to the cluster. Default: half of what the container or host has beyond 384 MiB, from 64 to 2048.',
     ),
+  hostHealth: hostHealthSchema
+    .prefault({})
+    .describe("What happens to agents that fail their hosts' health checks."),
+  traces: tracesSchema.optional().describe('Turns OpenTelemetry traces on.'),
+  logRotation,
   logLevel,
 });
 
@@ -386,5 +408,9 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
   executors: executorsSchema.prefault({}).describe('Time limits for the executors of frameworks.'),
   fetcher: fetcherSchema.prefault({}).describe('Limits on downloading and unpacking the `uris` of tasks.'),
   tls: agentTlsSchema.optional().describe('Turns TLS on for the connection to the masters.'),
+  healthChecks: healthChecksSchema
+    .default({})
+    .describe('Checks of the host, by name. While one fails, the agent gets no offers.'),
+  logRotation,
   logLevel,
 });

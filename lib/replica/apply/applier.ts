@@ -1,4 +1,4 @@
-import { assert, type Clock, type NodeId } from '../../base/index.js';
+import { assert, type Clock, type NodeId, type Timing } from '../../base/index.js';
 import type { Entry } from '../../raft/types.js';
 import type { ApplyObserver, Machine, StateEvent } from '../../state/index.js';
 import type { Lane } from '../proposals/lane.js';
@@ -10,6 +10,7 @@ export interface ApplierHost {
   /** A turn that has taken so long begins no further entry. */
   readonly turnMs: number;
   readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly timing?: Timing | undefined;
   readonly lane: Lane;
   /** No entry is to be applied for now; a later turn goes on. */
   readonly held: () => boolean;
@@ -155,6 +156,15 @@ export class Applier {
 
   private drain(): void {
     if (this.machine === null || this.waiting.length === 0) return;
+    const { timing, clock } = this.host;
+    if (timing === undefined) return this.applyWaiting();
+    const before = this.index;
+    const beganMs = clock.monotonicMs();
+    this.applyWaiting();
+    if (this.index > before) timing.observe(clock.monotonicMs() - beganMs);
+  }
+
+  private applyWaiting(): void {
     const entries = this.waiting;
     this.waiting = [];
     for (let i = 0; i < entries.length; i++) {
@@ -164,7 +174,7 @@ export class Applier {
         return;
       }
       this.room -= entry.data.length;
-      if (!this.apply(this.machine, entry)) return;
+      if (!this.apply(this.machine!, entry)) return;
     }
   }
 

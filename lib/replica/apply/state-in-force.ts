@@ -245,6 +245,7 @@ export class StateInForce {
       turnBytes: options.limits.applyBytes,
       turnMs: options.limits.applyMs,
       clock: options.clock,
+      timing: options.timings?.apply,
       lane,
       held: () => this.cuts.overflowing || this.host.listenerBehind(),
       event: (event: StateEvent) => this.host.event(event),

@@ -1,4 +1,4 @@
-import { assert, type NodeId } from '../../base/index.js';
+import { assert, type Clock, type NodeId, type Timing } from '../../base/index.js';
 import type { Persist } from '../../raft/types.js';
 import type { InstalledState, LogPoint, RaftLog } from '../../storage/types.js';
 
@@ -6,6 +6,8 @@ const NOBODY: ReadonlyMap<NodeId, LogPoint> = new Map();
 
 export interface PersistHost {
   readonly log: RaftLog;
+  readonly clock: Clock;
+  readonly timing: Timing | undefined;
   /** The write is durable; runs in a fresh turn. `installed` is what came with it. */
   readonly done: (installed: InstalledState | null) => void;
   readonly fatal: (error: unknown) => void;
@@ -30,8 +32,11 @@ export class Persister {
     assert(!this.busy, 'consensus handed out a write while one is in flight');
     this.busy = true;
     const acknowledged = this.takeAcknowledged();
+    const { clock, timing } = this.host;
+    const beganMs = clock.monotonicMs();
     this.host.log.append(batch, acknowledged, installed).then(
       () => {
+        timing?.observe(clock.monotonicMs() - beganMs);
         this.busy = false;
         this.host.done(installed);
       },

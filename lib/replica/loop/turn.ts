@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '../../base/index.js';
+import type { Clock, Timers, Timing } from '../../base/index.js';
 import type { NewsHold, RaftNode, Ready } from '../../raft/index.js';
 import type { InstalledState } from '../../storage/types.js';
 import type { CommandLevels } from '../peers/command-levels.js';
@@ -17,6 +17,7 @@ import type { StateInForce } from '../apply/state-in-force.js';
 export interface TurnParts {
   readonly timers: Timers;
   readonly clock: Clock;
+  readonly commitTiming: Timing | undefined;
   readonly raft: RaftNode;
   readonly gaps: LoopGaps;
   readonly tracker: LeadershipTracker;
@@ -49,7 +50,13 @@ export class Turn {
   constructor(parts: TurnParts) {
     this.parts = parts;
     this.rounds = new Rounds(parts.timers, parts.clock, () => this.run());
-    this.heldNews = new HeldNews(parts.timers, parts.clock, parts.raft, () => this.newsDue());
+    this.heldNews = new HeldNews(
+      parts.timers,
+      parts.clock,
+      parts.raft,
+      () => this.newsDue(),
+      parts.commitTiming,
+    );
   }
 
   /** Nothing runs any more. */

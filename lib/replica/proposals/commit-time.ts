@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/index.js';
+import type { Clock, Timing } from '../../base/index.js';
 import type { NodeView } from '../../raft/index.js';
 
 /** How much the newest measurement counts (RFC 6298, §2.3). */
@@ -7,10 +7,12 @@ const GAIN = 1 / 8;
 /** How long a leader's entries take from their append to their commit. As TCP does with segments, it times one at a time. */
 export class CommitTime {
   private readonly clock: Clock;
+  private readonly timing: Timing | undefined;
   private timed: { readonly index: number; readonly sinceMs: number } | null = null;
   private smoothedMs = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, timing?: Timing) {
+    this.timing = timing;
     this.clock = clock;
   }
 
@@ -26,7 +28,9 @@ export class CommitTime {
       return;
     }
     if (this.timed !== null && commit >= this.timed.index) {
-      this.smoothedMs += GAIN * (this.clock.monotonicMs() - this.timed.sinceMs - this.smoothedMs);
+      const tookMs = this.clock.monotonicMs() - this.timed.sinceMs;
+      this.timing?.observe(tookMs);
+      this.smoothedMs += GAIN * (tookMs - this.smoothedMs);
       this.timed = null;
     }
     if (lastIndex > commit) this.timed ??= { index: lastIndex, sinceMs: this.clock.monotonicMs() };

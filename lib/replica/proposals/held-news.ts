@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '../../base/index.js';
+import type { Clock, Timers, Timing } from '../../base/index.js';
 import type { RaftNode } from '../../raft/index.js';
 import { CommitTime } from './commit-time.js';
 
@@ -33,11 +33,11 @@ export class HeldNews {
   /** The last of those, without a commit. */
   private stillMs = 0;
 
-  constructor(timers: Timers, clock: Clock, raft: Raft, due: () => void) {
+  constructor(timers: Timers, clock: Clock, raft: Raft, due: () => void, commits?: Timing) {
     this.timers = timers;
     this.raft = raft;
     this.due = due;
-    this.commitTime = new CommitTime(clock);
+    this.commitTime = new CommitTime(clock, commits);
   }
 
   stop(): void {

@@ -39,7 +39,7 @@ describe('metrics for Prometheus', () => {
     for (let i = 0; i < all.length; i += 3) {
       const [, name] = SAMPLE.exec(all[i + 2]!) ?? [];
       assert.ok(name !== undefined && all[i]!.startsWith(`# HELP ${name} `), all[i + 2]);
-      assert.match(all[i + 1]!, new RegExp(`^# TYPE ${name} (gauge|counter)$`));
+      assert.match(all[i + 1]!, new RegExp(`^# TYPE ${name} (gauge|counter|untyped)$`));
       names.add(name);
     }
     assert.equal(names.size * 3, all.length);

@@ -1,3 +1,6 @@
+import { AGENT_METRICS } from '../../../lib/agent/host/metrics.js';
+import { HOST_METRICS, PROCESS_METRICS, type MetricRow } from '../../../lib/metrics/index.js';
+import { MASTER_METRICS } from '../../../lib/observe/metrics/catalogue.js';
 import { HttpWorld } from '../../api/http/http-world.js';
 import { DoorWorld } from '../../api/zookeeper/door-world.js';
 import { code, prose, table } from './markdown.js';
@@ -14,6 +17,16 @@ async function scrape(): Promise<string> {
   }
 }
 
+function section(title: string, rows: Readonly<Record<string, MetricRow>>): string {
+  const cells = Object.entries(rows).map(([name, { type, labels = [], help }]) => [
+    code(name),
+    type,
+    labels.map(code).join(', '),
+    prose(help),
+  ]);
+  return `## ${title}\n\n${table(['Name', 'Type', 'Labels', 'Meaning'], cells)}`;
+}
+
 export async function metricReference(): Promise<string> {
   const metrics = Array.from(
     (await scrape()).matchAll(/^# HELP (\w+) (.*)\n# TYPE \1 (\w+)$/gm),
@@ -24,9 +37,14 @@ export async function metricReference(): Promise<string> {
       own: /^(tepui|process|nodejs)_/.test(name),
     }),
   );
-  const rows = metrics
-    .filter(({ own }) => own)
-    .map(({ name, type, help }) => [code(name), type, prose(help)]);
+  const basic = metrics
+    .filter(({ own, name }) => own && !(name in PROCESS_METRICS))
+    .map(({ name, type, help }) => [name, { type, help } as MetricRow] as const);
   const zookeeper = metrics.filter(({ own }) => !own).map(({ name }) => code(name));
-  return `${table(['Name', 'Type', 'Meaning'], rows)}\n\nWith ZooKeeper's names: ${zookeeper.sort().join(', ')}.`;
+  return [
+    section('Masters and agents', { ...PROCESS_METRICS, ...HOST_METRICS }),
+    section('Masters', { ...Object.fromEntries(basic), ...MASTER_METRICS }),
+    `With ZooKeeper's names: ${zookeeper.sort().join(', ')}.`,
+    section('Agents', AGENT_METRICS),
+  ].join('\n\n');
 }

@@ -49,6 +49,8 @@ describe("a master's configuration", () => {
         fairSharingExcludedResources: [],
       },
       memoryBudgetMb: defaultBudgetMb(),
+      hostHealth: { maxShareOut: 0.5 },
+      logRotation: { maxFileMb: 50, maxFiles: 5 },
       logLevel: 'info',
     });
   });
@@ -169,6 +171,8 @@ describe("an agent's configuration", () => {
       fetcher: FETCHER_LIMITS,
       isolation: ISOLATION_SETTINGS,
       containers: CONTAINER_SETTINGS,
+      healthChecks: {},
+      logRotation: { maxFileMb: 50, maxFiles: 5 },
       logLevel: 'info',
     });
   });

@@ -1,5 +1,4 @@
 export { answerWord, NO_TRACE } from './answer.js';
-export { openFiles, openFilesLimit } from './descriptors.js';
 export { environmentOf, propertiesOf } from './environment.js';
 export { isServing, mode, roundedMs, version, type Mode } from './format.js';
 export { digestNumber } from './hash.js';

@@ -1,4 +1,4 @@
-import { openFiles, openFilesLimit } from './descriptors.js';
+import { openFiles, openFilesLimit } from '../../../metrics/index.js';
 import { decimal, mode, roundedMs, version } from './format.js';
 import { outstanding } from './server.js';
 import type { WordSource } from './types.js';

@@ -1,0 +1,66 @@
+import { repeat, type Logger, type Timers } from '../../base/index.js';
+import {
+  Histogram,
+  LONG_MS,
+  hostFacts,
+  hostFamilies,
+  sampleLoopDelay,
+  type Family,
+  type HostFacts,
+  type HostSource,
+} from '../../metrics/index.js';
+import { hostReport } from '../../wire/index.js';
+import { HealthChecks, runCommand, type HostCheckSettings } from './health-checks.js';
+
+export interface HostMonitorOptions extends HostSource {
+  readonly checks: Readonly<Record<string, HostCheckSettings>>;
+  /** Answers a master's question about this process; both are JSON. */
+  readonly diagnose: (question: string, metrics: () => Promise<string>) => Promise<string>;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+const MEASURE_MS = 15_000;
+
+/** Watches the agent's host for as long as the process lives. */
+export class HostMonitor {
+  /** The encoded HostReport. It is another object after each change. */
+  report: Uint8Array | undefined;
+  readonly checks: HealthChecks;
+  readonly diagnose: HostMonitorOptions['diagnose'];
+  /** From the order to start a process until it runs. */
+  readonly starts = new Histogram(LONG_MS);
+  private readonly options: HostMonitorOptions;
+  private loopDelay = new Histogram();
+  private facts: HostFacts | null = null;
+
+  constructor(options: HostMonitorOptions) {
+    this.options = options;
+    this.diagnose = options.diagnose;
+    this.checks = new HealthChecks({ ...options, run: runCommand, changed: () => this.encode() });
+  }
+
+  start(): void {
+    this.loopDelay = sampleLoopDelay();
+    this.checks.start();
+    void this.measure();
+    repeat(this.options.timers, MEASURE_MS, () => void this.measure());
+  }
+
+  async families(): Promise<Family[]> {
+    return hostFamilies('agent', await hostFacts(this.options), this.loopDelay);
+  }
+
+  private async measure(): Promise<void> {
+    const facts = await hostFacts(this.options);
+    // Rounded, so that a busy disk does not make every report a new one.
+    this.facts = { ...facts, disk_free_bytes: Number(facts.disk_free_bytes.toPrecision(2)) };
+    this.encode();
+  }
+
+  private encode(): void {
+    if (this.facts === null) return;
+    const report = hostReport.encode({ ...this.facts, ...this.checks.report() });
+    if (this.report === undefined || Buffer.compare(report, this.report) !== 0) this.report = report;
+  }
+}

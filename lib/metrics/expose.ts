@@ -1,0 +1,37 @@
+import { createRequire } from 'node:module';
+import type { Metric, Registry } from 'prom-client';
+import type { Family, Labels, Sample } from './family.js';
+
+export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+
+interface Value {
+  readonly metricName: string;
+  readonly labels: Labels;
+  readonly value: number;
+}
+
+/** The metrics in Prometheus's text format. */
+export async function expose(families: readonly Family[]): Promise<string> {
+  // The package's index loads cluster support and OpenTelemetry too, which would stall a master at its first scrape.
+  const registry = new (createRequire(import.meta.url)('prom-client/lib/registry.js') as typeof Registry)();
+  for (const { name, help, type, samples } of families) {
+    const values = samples.flatMap((sample) => valuesOf(name, sample));
+    registry.registerMetric({ name, get: () => ({ name, help, type, values }) } as unknown as Metric);
+  }
+  return (await registry.metrics()).replaceAll('\n\n', '\n');
+}
+
+function valuesOf(name: string, [labels, value]: Sample): Value[] {
+  if (typeof value === 'number') return [{ metricName: name, labels, value }];
+  let count = 0;
+  const buckets = Array.from(value.counts, (inBucket, i) => {
+    const boundMs = value.boundsMs[i];
+    const le = boundMs === undefined ? '+Inf' : String(boundMs / 1000);
+    return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: (count += inBucket) };
+  });
+  return [
+    ...buckets,
+    { metricName: `${name}_sum`, labels, value: value.sumMs / 1000 },
+    { metricName: `${name}_count`, labels, value: count },
+  ];
+}

@@ -1,0 +1,103 @@
+// What masters and agents alike measure about their host, for metrics and for the doctor.
+import { X509Certificate } from 'node:crypto';
+import { readFile, statfs } from 'node:fs/promises';
+import type { api } from '../wire/index.js';
+import { familiesOf, type Family, type MetricRow } from './family.js';
+import type { Histogram } from './histogram.js';
+
+export type HostFacts = Omit<api.HostReport, 'checked' | 'failing'>;
+
+export interface HostSource {
+  readonly release: string;
+  readonly dataDir: string;
+  /** Null without TLS. */
+  readonly tls: { readonly cert: string; readonly ca: string; readonly managed?: boolean | undefined } | null;
+}
+
+export const HOST_METRICS = {
+  tepui_build_info: {
+    type: 'gauge',
+    labels: ['release', 'component'],
+    help: 'Always 1; the component is master or agent',
+  },
+  tepui_event_loop_delay_seconds: {
+    type: 'histogram',
+    help: 'How late a timer fires, sampled four times a second',
+  },
+  tepui_disk_free_bytes: { type: 'gauge', help: "Free space on the data directory's file system" },
+  tepui_disk_size_bytes: { type: 'gauge', help: 'Size of that file system' },
+  tepui_certificate_expiry_timestamp_seconds: {
+    type: 'gauge',
+    labels: ['file'],
+    help: 'When the certificate or its CA expires',
+  },
+  tepui_certificate_due_timestamp_seconds: {
+    type: 'gauge',
+    labels: ['file'],
+    help: 'When it should have been replaced',
+  },
+} as const satisfies Record<string, MetricRow>;
+
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+const WARNING_MS = 30 * 86_400_000;
+
+/** What cannot be read is left out, or 0. */
+export async function hostFacts({ release, dataDir, tls }: HostSource): Promise<HostFacts> {
+  const disk = await statfs(dataDir).catch(() => ({ bavail: 0, blocks: 0, bsize: 0 }));
+  const [chain, bundle] =
+    tls === null
+      ? [[], []]
+      : await Promise.all([datesIn(tls.cert, tls.managed === true), datesIn(tls.ca, false)]);
+  // A bundle keeps its old CA for a while after it has got a new one.
+  const authority = bundle.toSorted((a, b) => b.until_ms - a.until_ms)[0];
+  return {
+    release,
+    disk_free_bytes: disk.bavail * disk.bsize,
+    disk_bytes: disk.blocks * disk.bsize,
+    certificates: [chain[0], authority].filter((one) => one !== undefined),
+  };
+}
+
+async function datesIn(file: string, renewed: boolean): Promise<api.HostCertificate[]> {
+  try {
+    return Array.from((await readFile(file, 'utf8')).matchAll(PEM), ([pem]) => {
+      const { validFrom, validTo } = new X509Certificate(pem);
+      return {
+        file,
+        from_ms: Math.max(0, Date.parse(validFrom)),
+        until_ms: Math.max(0, Date.parse(validTo)),
+        renewed,
+      };
+    });
+  } catch {
+    return [];
+  }
+}
+
+/** 30 days before it expires. One that renews itself is due only once it has missed its renewals. */
+export function dueMsOf({ from_ms, until_ms, renewed }: api.HostCertificate): number {
+  return until_ms - (renewed ? Math.min(WARNING_MS, (until_ms - from_ms) / 4) : WARNING_MS);
+}
+
+export function hostFamilies(
+  component: 'master' | 'agent',
+  facts: HostFacts,
+  loopDelay: Histogram,
+): Family[] {
+  // The certificate and its CA may be in one file.
+  const certificates = [...new Map(facts.certificates.toReversed().map((one) => [one.file, one])).values()];
+  return familiesOf(HOST_METRICS, {
+    tepui_build_info: [[{ release: facts.release, component }, 1]],
+    tepui_event_loop_delay_seconds: loopDelay,
+    tepui_disk_free_bytes: facts.disk_free_bytes,
+    tepui_disk_size_bytes: facts.disk_bytes,
+    tepui_certificate_expiry_timestamp_seconds: certificates.map((one) => [
+      { file: one.file },
+      one.until_ms / 1000,
+    ]),
+    tepui_certificate_due_timestamp_seconds: certificates.map((one) => [
+      { file: one.file },
+      dueMsOf(one) / 1000,
+    ]),
+  });
+}

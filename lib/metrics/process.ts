@@ -1,0 +1,40 @@
+import { openFiles, openFilesLimit } from './descriptors.js';
+import { familiesOf, type Family, type MetricRow } from './family.js';
+import { Histogram } from './histogram.js';
+
+/** Under the names of Prometheus's own client libraries. */
+export const PROCESS_METRICS = {
+  process_resident_memory_bytes: { type: 'gauge', help: 'Resident memory' },
+  nodejs_heap_size_used_bytes: { type: 'gauge', help: 'Heap in use' },
+  process_cpu_seconds_total: { type: 'counter', help: 'User and system CPU time' },
+  process_start_time_seconds: { type: 'gauge', help: 'Start time since the Unix epoch' },
+  process_open_fds: { type: 'gauge', help: 'Open file descriptors' },
+  process_max_fds: { type: 'gauge', help: 'File descriptors that may be open' },
+} as const satisfies Record<string, MetricRow>;
+
+export function processFamilies(): Family[] {
+  const { rss, heapUsed } = process.memoryUsage();
+  const { user, system } = process.cpuUsage();
+  return familiesOf(PROCESS_METRICS, {
+    process_resident_memory_bytes: rss,
+    nodejs_heap_size_used_bytes: heapUsed,
+    process_cpu_seconds_total: (user + system) / 1e6,
+    process_start_time_seconds: performance.timeOrigin / 1000,
+    process_open_fds: openFiles(),
+    process_max_fds: openFilesLimit(),
+  });
+}
+
+const LOOP_SAMPLE_MS = 250;
+
+/** Measures how late a timer fires, from now until the process exits. */
+export function sampleLoopDelay(): Histogram {
+  const delays = new Histogram();
+  let lastMs = performance.now();
+  setInterval(() => {
+    const nowMs = performance.now();
+    delays.observe(Math.max(0, nowMs - lastMs - LOOP_SAMPLE_MS));
+    lastMs = nowMs;
+  }, LOOP_SAMPLE_MS).unref();
+  return delays;
+}

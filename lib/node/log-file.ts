@@ -1,0 +1,67 @@
+import { close, existsSync, fstatSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
+import path from 'node:path';
+import type { LogFileConfig } from './config/monitoring.js';
+
+/** Kept of lines that could not be written, as on a full disk: they go out with the next one that can. */
+const UNWRITTEN_BYTES = 1 << 20;
+
+export function logFileOf(folder: string): string {
+  return path.join(folder, 'log.jsonl');
+}
+
+/** `log.jsonl`, which becomes `log.jsonl.1` when it is full, and so on. No failure to write or rotate is thrown. */
+export class LogFile {
+  private readonly file: string;
+  private readonly config: LogFileConfig;
+  private fd: number;
+  private size: number;
+  private unwritten = Buffer.alloc(0);
+
+  constructor(folder: string, config: LogFileConfig) {
+    this.file = logFileOf(folder);
+    this.config = config;
+    this.fd = openSync(this.file, 'a');
+    this.size = fstatSync(this.fd).size;
+  }
+
+  write(line: string): void {
+    const bytes = Buffer.from(line);
+    if (this.unwritten.length === 0) this.makeRoom(bytes.length);
+    if (this.unwritten.length < UNWRITTEN_BYTES) this.unwritten = Buffer.concat([this.unwritten, bytes]);
+    try {
+      while (this.unwritten.length > 0) {
+        const written = writeSync(this.fd, this.unwritten);
+        this.size += written;
+        this.unwritten = this.unwritten.subarray(written);
+      }
+    } catch {
+      // The next line tries again.
+    }
+  }
+
+  private makeRoom(bytes: number): void {
+    const isFull = (): boolean => this.size > 0 && this.size + bytes > this.config.maxFileMb * 2 ** 20;
+    if (!isFull()) return;
+    try {
+      // Another program may have truncated it.
+      this.size = fstatSync(this.fd).size;
+      if (isFull()) this.rotate();
+    } catch {
+      // The file grows beyond its size until a rotation works.
+    }
+  }
+
+  private rotate(): void {
+    const name = (n: number): string => (n === 0 ? this.file : `${this.file}.${n}`);
+    const last = this.config.maxFiles - 1;
+    // Only as far as the first gap, so that a rotation which failed halfway deletes nothing more when it is repeated.
+    let free = 0;
+    while (free < last && existsSync(name(free))) free++;
+    rmSync(name(free), { force: true });
+    for (let n = free; n > 0; n--) renameSync(name(n - 1), name(n));
+    const fd = openSync(this.file, 'a');
+    // Closing the last descriptor of a deleted file frees its blocks, which can be slow.
+    close(this.fd, () => undefined);
+    [this.fd, this.size] = [fd, 0];
+  }
+}

@@ -1,0 +1,59 @@
+// Joins lib/observe to a master, and the host monitor to an agent.
+import { HostMonitor } from '../agent/index.js';
+import { basicFamilies } from '../api/http/metrics.js';
+import { SYSTEM } from '../client/internal.js';
+import { shapeOf } from '../documents/index.js';
+import { Observer, type ObserverOptions, type ProcessQuestion } from '../observe/index.js';
+import { backupFacts } from './backups/record.js';
+import type { BackupSchedule } from './backups/schedule.js';
+import { redact } from './config/redact.js';
+import { agentSchema, masterSchema, type AgentConfig, type MasterConfig } from './config/schema.js';
+import type { FileLogger } from './logging.js';
+import { processAnswers } from './process-questions.js';
+import { release } from './release.js';
+
+type MasterParts = Pick<
+  ObserverOptions,
+  'replica' | 'master' | 'agents' | 'timings' | 'probes' | 'diskIsFull'
+> & {
+  readonly schedule: () => BackupSchedule | null;
+};
+
+export function masterObserver(config: MasterConfig, logger: FileLogger, parts: MasterParts): Observer {
+  const { dataDir } = config;
+  return new Observer({
+    ...SYSTEM,
+    ...parts,
+    logger,
+    host: { release: release(), dataDir, tls: config.tls ?? null },
+    timing: config.timing,
+    traces: config.traces,
+    backups: () => backupFacts(config, parts.schedule()),
+    basicMetrics: () => basicFamilies(parts.replica, null),
+    answerProcess: processAnswers({ dataDir, logger, config: () => redact(config, shapeOf(masterSchema)) }),
+  });
+}
+
+/** `file` is the logger behind `logger`. */
+export function agentMonitor(
+  config: AgentConfig,
+  file: FileLogger,
+  logger: ObserverOptions['logger'],
+): HostMonitor {
+  const { dataDir } = config;
+  const answer = processAnswers({
+    dataDir,
+    logger: file,
+    config: () => redact(config, shapeOf(agentSchema)),
+  });
+  return new HostMonitor({
+    release: release(),
+    dataDir,
+    tls: config.tls ?? null,
+    checks: config.healthChecks,
+    diagnose: async (question, metrics) =>
+      JSON.stringify(await answer(JSON.parse(question) as ProcessQuestion, metrics)),
+    timers: SYSTEM.timers,
+    logger,
+  });
+}

@@ -1,0 +1,85 @@
+import { FAILING, agentsIn, describeFailure, failureOf, isTakenOut } from '../../master/health/index.js';
+import type { Machine } from '../../state/index.js';
+import { agentName } from '../names.js';
+import type { Event } from '../timeline/event.js';
+import { argument, counted, duration } from '../words.js';
+import type { Finding } from './finding.js';
+
+export const FLAPPING = { losses: 3, withinMs: 10 * 60_000 } as const;
+
+/** `events`: the recent ones, oldest first. */
+export function agentFindings(machine: Machine, events: readonly Event[], nowMs: number): Finding[] {
+  return [...unreachable(machine, nowMs), ...flapping(machine, events, nowMs), ...unhealthy(machine, nowMs)];
+}
+
+function about(id: string): Pick<Finding, 'severity' | 'subject_kind' | 'subject' | 'command'> {
+  return {
+    severity: 'warning',
+    subject_kind: 'agent',
+    subject: id,
+    command: `tepui timeline --kind agent --notable ${argument(id)}`,
+  };
+}
+
+function unreachable(machine: Machine, nowMs: number): Finding[] {
+  return machine.agents.list().flatMap(({ agentId, hostname, status }): Finding[] => {
+    if (status.kind !== 'unreachable') return [];
+    const tasks = counted(machine.tasks.countOfAgent(agentId), 'task');
+    return [
+      {
+        code: 'agent-unreachable',
+        ...about(agentId),
+        summary: `Agent ${agentName(machine, agentId)} is unreachable`,
+        evidence: [`it was marked ${duration(nowMs - status.sinceMs)} ago, with ${tasks} on ${hostname}`],
+        remedy: `Start it again. If its host is gone for good, run \`tepui agents remove ${argument(agentId)}\`.`,
+      },
+    ];
+  });
+}
+
+function flapping(machine: Machine, events: readonly Event[], nowMs: number): Finding[] {
+  const losses = new Map<string, number[]>();
+  const away = new Set<string>();
+  for (const { kind, id, event, timeMs } of events) {
+    if (kind !== 'agent' || timeMs < nowMs - FLAPPING.withinMs) continue;
+    if (event === 'reconnected' || event === 'returned') away.delete(id);
+    else if (event === 'removed') losses.delete(id);
+    else if ((event === 'disconnected' || event === 'unreachable') && !away.has(id)) {
+      away.add(id);
+      losses.set(id, [...(losses.get(id) ?? []), timeMs]);
+    }
+  }
+  return [...losses]
+    .filter(([, times]) => times.length >= FLAPPING.losses)
+    .map(([id, times]) => ({
+      code: 'agent-flapping',
+      ...about(id),
+      summary: `Agent ${agentName(machine, id)} keeps losing its connection`,
+      evidence: [
+        `${times.length} times in the last ${duration(nowMs - times[0]!)}, most recently ${duration(nowMs - times.at(-1)!)} ago`,
+      ],
+      remedy: "The agent's log says whether it restarts or its network fails.",
+    }));
+}
+
+function unhealthy(machine: Machine, nowMs: number): Finding[] {
+  return agentsIn(machine, FAILING).flatMap((id): Finding[] => {
+    const status = machine.agents.get(id)?.status.kind;
+    if (status !== 'connected' && status !== 'disconnected') return [];
+    const failure = failureOf(machine, id)!;
+    const isOut = isTakenOut(machine, id);
+    return [
+      {
+        code: 'host-unhealthy',
+        ...about(id),
+        severity: isOut ? 'warning' : 'critical',
+        summary: `Agent ${agentName(machine, id)} fails a health check, ${isOut ? 'and gets no offers' : 'but is not taken out'}`,
+        evidence: [
+          `${describeFailure(failure)}, for ${duration(nowMs - failure.since_ms)}`,
+          ...(isOut ? [] : ['hostHealth.maxShareOut allows no more agents to be taken out']),
+        ],
+        remedy: 'Repair the host; it returns by itself. If many hosts fail together, suspect the check.',
+      },
+    ];
+  });
+}

@@ -1,0 +1,111 @@
+// Findings about how the cluster is set up, and about its state as a whole.
+import { memberOf } from '../../base/index.js';
+import type { Machine } from '../../state/index.js';
+import { duration, listed, size } from '../words.js';
+import { CLUSTER, type Finding } from './finding.js';
+import type { Surveyed } from './survey.js';
+
+const DAY_MS = 86_400_000;
+const BUDGET_SHARE = { warning: 0.8, critical: 0.95 } as const;
+
+/** Null if no master that answered knows of one. */
+export function backupAgeMs(masters: readonly Surveyed[], nowMs: number): number | null {
+  const times = masters.flatMap(({ report }) => report?.backups.newestMs ?? []);
+  return times.length === 0 ? null : Math.max(0, nowMs - Math.max(...times));
+}
+
+export function backupFindings(masters: readonly Surveyed[], nowMs: number): Finding[] {
+  const ageMs = backupAgeMs(masters, nowMs);
+  const everyMs = Math.max(0, ...masters.map(({ report }) => report?.backups.everyMs ?? 0));
+  const failures = masters.flatMap(
+    ({ id, report }) => report?.backups.failures.map((text) => `${id}: ${text}`) ?? [],
+  );
+  // The hour is for a daily job that runs a little late.
+  const isRecent = ageMs !== null && ageMs <= Math.max(DAY_MS + DAY_MS / 24, 2 * everyMs);
+  if (isRecent && failures.length === 0) return [];
+  const newest =
+    ageMs === null ? 'no master knows of a backup' : `the newest backup is ${duration(ageMs)} old`;
+  return [
+    {
+      code: 'no-backup',
+      severity: 'warning',
+      ...CLUSTER,
+      summary: isRecent ? 'Scheduled backups fail' : 'There is no recent backup',
+      evidence: [newest, ...failures, ...(everyMs === 0 ? ['no master has a backup schedule'] : [])],
+      remedy: `Save one now, and ${everyMs === 0 ? 'set' : 'check'} \`backup.dir\` on the masters; see docs/operations/backup.md.`,
+      command: 'tepui snapshot save backup.snap',
+    },
+  ];
+}
+
+export function authFindings(masters: readonly Surveyed[]): Finding[] {
+  const evidence = Object.entries({
+    off: 'no `auth` in the configuration',
+    log: 'refusals are only logged',
+  }).flatMap(([mode, words]) => {
+    const ids = masters.filter(({ report }) => report?.auth === mode).map(({ id }) => id);
+    return ids.length === 0 ? [] : [`${listed(ids)}: ${words}`];
+  });
+  if (evidence.length === 0) return [];
+  const remedy =
+    'Turn authentication on. `tepui init` sets up a new cluster with it, and `tepui dev --secure` a local one.';
+  return [
+    {
+      code: 'no-auth',
+      severity: 'warning',
+      ...CLUSTER,
+      summary: 'Whoever reaches a master may run tasks and change the cluster',
+      evidence,
+      remedy,
+      command: 'tepui init --help',
+    },
+  ];
+}
+
+/** The smallest that a master was configured with. One whose disk is full announces a budget of a byte. */
+export function budgetOf(machine: Machine): {
+  readonly share: number;
+  readonly bytes: number;
+  readonly member: string;
+} {
+  const budgets = machine.cluster.members().filter(({ memoryBudgetBytes }) => memoryBudgetBytes > 1);
+  const [least] = budgets.sort((a, b) => a.memoryBudgetBytes - b.memoryBudgetBytes);
+  if (least === undefined) return { share: 0, bytes: 0, member: '' };
+  return {
+    share: machine.usage().bytes / least.memoryBudgetBytes,
+    bytes: least.memoryBudgetBytes,
+    member: memberOf(least.node),
+  };
+}
+
+export function stateFindings(machine: Machine): Finding[] {
+  const findings: Finding[] = [];
+  const { share, bytes, member } = budgetOf(machine);
+  if (share >= BUDGET_SHARE.warning) {
+    findings.push({
+      code: 'memory-budget',
+      severity: share >= BUDGET_SHARE.critical ? 'critical' : 'warning',
+      ...CLUSTER,
+      summary: `The state takes ${Math.floor(share * 100)}% of its memory budget`,
+      evidence: [
+        `${size(share * bytes)} of the ${size(bytes)} that ${member} allows`,
+        `znodes hold ${size(machine.tree.contentBytes)}, and there are ${machine.tasks.size} tasks`,
+      ],
+      remedy:
+        'At 100% the cluster refuses writes that add data. Delete znodes, or raise `memoryBudgetMb` on every master.',
+      command: 'tepui zk ls /',
+    });
+  }
+  if (machine.alarm !== null) {
+    findings.push({
+      code: 'diverged',
+      severity: 'critical',
+      ...CLUSTER,
+      summary: "The masters' copies of the state differ, so writes are refused",
+      evidence: [`no copy has a majority at entry ${machine.alarm.index}`],
+      remedy: 'See docs/operations/damaged-data.md.',
+      command: 'tepui status',
+    });
+  }
+  return findings;
+}

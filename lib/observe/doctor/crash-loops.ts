@@ -1,0 +1,61 @@
+import type { FrameworkId } from '../../base/index.js';
+import type { Machine } from '../../state/index.js';
+import { frameworkName } from '../names.js';
+import type { Event } from '../timeline/event.js';
+import { workloadOf } from '../timeline/workload-events.js';
+import { argument, duration, shellWord } from '../words.js';
+import type { Finding } from './finding.js';
+
+const CRASH_LOOP = { failures: 3, withinMs: 15 * 60_000 } as const;
+
+/** Tasks of one name that fail one after the other. Many that fail side by side are no loop. */
+export function crashLoopFindings(machine: Machine, events: readonly Event[], nowMs: number): Finding[] {
+  const chains = new Map<string, Event[]>();
+  for (const event of events) {
+    if (event.kind !== 'task' || event.event !== 'failed' || event.timeMs < nowMs - CRASH_LOOP.withinMs)
+      continue;
+    const key = JSON.stringify([event.frameworkId, nameOf(event)]);
+    const chain = chains.get(key) ?? [];
+    if (event.launchedMs! >= (chain.at(-1)?.timeMs ?? 0)) chain.push(event);
+    chains.set(key, chain);
+  }
+  return [...chains.values()].flatMap((chain) => {
+    const sinceMs = chain.length < CRASH_LOOP.failures ? null : currentSinceMs(machine, chain[0]!);
+    const current = sinceMs === null ? [] : chain.filter(({ launchedMs }) => launchedMs! >= sinceMs);
+    return current.length < CRASH_LOOP.failures ? [] : [findingOf(machine, current, nowMs)];
+  });
+}
+
+function nameOf({ owner = '', name }: Event): string {
+  return owner === '' ? name : owner;
+}
+
+/** A new spec may be the cure, so only its tasks count. Null if nothing will launch the task again. */
+function currentSinceMs(machine: Machine, { owner = '', frameworkId }: Event): number | null {
+  if (owner !== '') return workloadOf(machine, owner)?.updatedMs ?? null;
+  const status = machine.frameworks.get(frameworkId as FrameworkId)?.status.kind;
+  return status === 'connected' || status === 'disconnected' ? 0 : null;
+}
+
+function findingOf(machine: Machine, chain: readonly Event[], nowMs: number): Finding {
+  const last = chain.at(-1)!;
+  const { id, frameworkId = '', owner = '' } = last;
+  const kind = owner === '' ? 'task' : workloadOf(machine, owner)!.kind;
+  const whose =
+    owner === ''
+      ? `named ${last.name} of framework ${frameworkName(machine, frameworkId)}`
+      : `of ${kind} ${owner}`;
+  return {
+    code: 'crash-loop',
+    severity: 'warning',
+    subject_kind: kind,
+    subject: owner === '' ? id : owner,
+    summary: `Tasks ${whose} fail again and again`,
+    evidence: [
+      `${chain.length} failed one after the other in the last ${duration(nowMs - chain[0]!.timeMs)}`,
+      `${id}: ${last.detail}`,
+    ],
+    remedy: "Read the last one's output.",
+    command: `tepui logs --stderr --framework ${shellWord(frameworkId)} ${argument(id)}`,
+  };
+}

@@ -1,0 +1,86 @@
+import type { Access } from '../../auth/index.js';
+import type { Machine } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
+import type { Peers } from '../peers.js';
+import type { PeerQuestion } from '../questions.js';
+import type { Event } from '../timeline/event.js';
+import type { Timeline } from '../timeline/timeline.js';
+import { seesEvent } from '../timeline/visibility.js';
+import { agentFindings } from './agents.js';
+import { authFindings, backupAgeMs, backupFindings, budgetOf, stateFindings } from './cluster.js';
+import { crashLoopFindings } from './crash-loops.js';
+import { ranked, type Finding } from './finding.js';
+import {
+  isUp,
+  peerFindings,
+  quorumFindings,
+  quorumMargin,
+  skewFindings,
+  versionFindings,
+} from './masters.js';
+import type { ReportSource } from './report.js';
+import { survey, type Surveyed } from './survey.js';
+
+/** The newest events in which loops and flapping are looked for. */
+const EVENTS = 2000;
+
+/** Surveys the masters, and lists what is wrong as far as the caller may see it. */
+export async function examine(
+  source: ReportSource,
+  peers: Peers<PeerQuestion>,
+  timeline: Timeline,
+  access: Access,
+): Promise<api.DoctorReply> {
+  const { replica, clock, timing } = source;
+  const masters = await survey(source, peers);
+  const visible = (event: Event): boolean => seesEvent(access, replica.machine, event);
+  const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
+  const { events } = await timeline.gather({ of: 'cluster', notable: true }, EVENTS, visible, answering);
+  const { machine } = replica;
+  const [status, nowMs] = [replica.status(), clock.wallMs()];
+  const all = [
+    ...quorumFindings(masters, status),
+    ...peerFindings(masters, replica.memberId, timing.heartbeatMs),
+    ...skewFindings(masters),
+    ...versionFindings(masters),
+    ...backupFindings(masters, nowMs),
+    ...authFindings(masters),
+    ...stateFindings(machine),
+    ...agentFindings(machine, events, nowMs),
+    ...crashLoopFindings(machine, events, nowMs),
+    ...masters.flatMap(({ report }) => report?.findings ?? []),
+  ];
+  const sees = ({ subject_kind: kind, subject: id }: Finding): boolean =>
+    (kind !== 'agent' && kind !== 'framework') || seesEvent(access, machine, { kind, id });
+  const measurements = [
+    measurement('masters_up', masters.filter((one) => isUp(one, status)).length),
+    measurement('quorum_margin', quorumMargin(masters, status)),
+    ...measure(masters, machine, nowMs),
+  ];
+  return { findings: ranked(all.filter(sees)), measurements, master: replica.memberId };
+}
+
+function measurement(name: string, value: number, unit = ''): api.DoctorMeasurement {
+  return { name, value: Math.round(value * 100) / 100, unit };
+}
+
+/** Each is that of the master where it is worst. */
+function measure(masters: readonly Surveyed[], machine: Machine, nowMs: number): api.DoctorMeasurement[] {
+  const probes = masters.flatMap(({ probe }) => probe ?? []);
+  const reports = masters.flatMap(({ report }) => report ?? []);
+  const offsets = probes.map(({ offsetMs }) => offsetMs);
+  const agents = (kind: string): number =>
+    machine.agents.list().filter(({ status }) => status.kind === kind).length;
+  const ageMs = backupAgeMs(masters, nowMs);
+  return [
+    measurement('agents_connected', agents('connected')),
+    measurement('agents_unreachable', agents('unreachable')),
+    measurement('tasks', machine.tasks.size),
+    measurement('sync', Math.max(...reports.map(({ syncMs }) => syncMs)), 'ms'),
+    measurement('round_trip', Math.max(...probes.map(({ roundTripMs }) => roundTripMs)), 'ms'),
+    measurement('clock_skew', Math.max(...offsets) - Math.min(...offsets), 'ms'),
+    measurement('memory_budget_used', budgetOf(machine).share * 100, '%'),
+    measurement('disk_free', Math.min(...reports.map(({ diskFreeBytes }) => diskFreeBytes)), 'B'),
+    ...(ageMs === null ? [] : [measurement('backup_age', Math.round(ageMs / 1000), 's')]),
+  ].filter(({ value }) => Number.isFinite(value));
+}

@@ -1,0 +1,27 @@
+import { FINDING_CODES, type api } from '../../wire/index.js';
+
+export interface Finding extends api.DoctorFinding {
+  readonly code: (typeof FINDING_CODES)[number];
+  readonly severity: 'critical' | 'warning';
+}
+
+export const CLUSTER = { subject_kind: 'cluster', subject: '' } as const;
+
+const MOST_OF_A_CODE = 20;
+
+/** The most severe first, and a bounded number of each code. */
+export function ranked(findings: readonly Finding[]): Finding[] {
+  const bySeverity = (a: Finding, b: Finding): number =>
+    Number(b.severity === 'critical') - Number(a.severity === 'critical');
+  const kept = FINDING_CODES.flatMap((code) => {
+    const all = findings.filter((one) => one.code === code).sort(bySeverity);
+    if (all.length <= MOST_OF_A_CODE) return all;
+    const last = all[MOST_OF_A_CODE - 1]!;
+    const evidence = [
+      ...last.evidence,
+      `${all.length - MOST_OF_A_CODE} more findings of this kind are not shown`,
+    ];
+    return [...all.slice(0, MOST_OF_A_CODE - 1), { ...last, evidence }];
+  });
+  return kept.sort(bySeverity);
+}

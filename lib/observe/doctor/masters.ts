@@ -1,0 +1,152 @@
+// Findings that compare the masters with each other.
+import type { ReplicaStatus } from '../../replica/index.js';
+import { counted, duration, listed } from '../words.js';
+import { CLUSTER, type Finding } from './finding.js';
+import { clockFindings } from './hosts.js';
+import type { Surveyed } from './survey.js';
+
+const LAGGING_ENTRIES = 1000;
+
+/** One of another release may be too old to answer. */
+export function isUp({ connected, probe, release }: Surveyed, { self }: ReplicaStatus): boolean {
+  return connected && (probe !== null || release !== self.release);
+}
+
+/** How many more voters may fail; negative without a quorum. */
+export function quorumMargin(masters: readonly Surveyed[], status: ReplicaStatus): number {
+  const voters = masters.filter(({ voter }) => voter);
+  return voters.filter((one) => isUp(one, status)).length - (Math.floor(voters.length / 2) + 1);
+}
+
+export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStatus): Finding[] {
+  const down = masters.filter((one) => !isUp(one, status));
+  const voters = masters.filter(({ voter }) => voter).length;
+  const up = `${masters.filter((one) => one.voter && isUp(one, status)).length} of ${counted(voters, 'voter')} up`;
+  const evidence = [
+    up,
+    ...down.map(
+      ({ id, connected }) =>
+        `${id} ${connected ? 'does not answer' : 'is not connected to'} ${status.self.memberId}`,
+    ),
+  ];
+  const common = { ...CLUSTER, evidence, command: 'tepui status' };
+  if (status.leader === null) {
+    const remedy = 'Start the masters that are down. If they are lost, see docs/operations/lost-quorum.md.';
+    return [
+      {
+        ...common,
+        code: 'no-leader',
+        severity: 'critical',
+        summary: 'The cluster has no leader',
+        evidence: [status.trouble ?? up, ...evidence.slice(1)],
+        remedy,
+      },
+    ];
+  }
+  const restart = 'Start it again, or replace it with `tepui members replace`.';
+  if (quorumMargin(masters, status) <= 0) {
+    const summary = 'The loss of one more master would stop the cluster';
+    const cure =
+      down.length > 0
+        ? { remedy: `A master is down. ${restart}` }
+        : { remedy: 'Run three or five masters.', command: 'tepui members add' };
+    return [
+      {
+        ...common,
+        code: 'thin-quorum',
+        severity: down.length > 0 ? 'critical' : 'warning',
+        summary,
+        ...cure,
+      },
+    ];
+  }
+  return down.map(({ id }) => ({
+    ...common,
+    code: 'master-down',
+    severity: 'warning',
+    subject_kind: 'master',
+    subject: id,
+    summary: `Master ${id} is down`,
+    remedy: restart,
+  }));
+}
+
+export function peerFindings(masters: readonly Surveyed[], self: string, heartbeatMs: number): Finding[] {
+  const leader = masters.find(({ report }) => report !== null && report.synced !== null)?.report;
+  const isFar = ({ probe }: Surveyed): boolean => probe !== null && probe.roundTripMs > heartbeatMs;
+  const others = masters.filter(({ id, probe }) => id !== self && probe !== null);
+  // A master that is far from all others is the slow one itself.
+  const isolated = others.length > 1 && others.every(isFar);
+  const trip = ({ id, probe }: Surveyed): string =>
+    `a round trip between ${self} and ${id} takes at least ${duration(probe!.roundTripMs)}; the heartbeat interval is ${duration(heartbeatMs)}`;
+  return masters.flatMap((master): Finding[] => {
+    const { id, report } = master;
+    const far = isolated ? (id === self ? others : []) : [master].filter(isFar);
+    const lag =
+      leader && report && !leader.synced!.includes(id) ? leader.appliedIndex - report.appliedIndex : 0;
+    const evidence = [
+      ...far.map(trip),
+      ...(lag > LAGGING_ENTRIES ? [`it is ${lag} log entries behind the leader`] : []),
+    ];
+    if (evidence.length === 0) return [];
+    const remedy =
+      'Check the network and the load of that host. Over a long distance, raise `timing.heartbeatMs` and `timing.electionMs`.';
+    return [
+      {
+        code: 'slow-peer',
+        severity: 'warning',
+        subject_kind: 'master',
+        subject: id,
+        summary: `Master ${id} is slow to reach or to keep up`,
+        evidence,
+        remedy,
+        command: 'tepui status --watch',
+      },
+    ];
+  });
+}
+
+/** Against the median, so that the master that asks can be the one with the wrong clock. */
+export function skewFindings(masters: readonly Surveyed[]): Finding[] {
+  const probed = masters
+    .flatMap(({ id, probe }) => (probe === null ? [] : [{ id, ...probe }]))
+    .sort((a, b) => a.offsetMs - b.offsetMs);
+  const median = probed[Math.floor((probed.length - 1) / 2)]!;
+  return probed.flatMap(({ id, offsetMs, roundTripMs }) =>
+    clockFindings(
+      { kind: 'master', id, name: id },
+      median.id,
+      offsetMs - median.offsetMs,
+      (roundTripMs + median.roundTripMs) / 2,
+    ),
+  );
+}
+
+export function versionFindings(masters: readonly Surveyed[]): Finding[] {
+  const agents = new Map<string, number>();
+  for (const [release, count] of masters.flatMap(({ report }) => report?.agentReleases ?? []))
+    agents.set(release, (agents.get(release) ?? 0) + count);
+  const releaseOf = ({ release, connected }: Surveyed): string | null => (connected ? release : null);
+  const releases = [...new Set([...masters.flatMap((one) => releaseOf(one) ?? []), ...agents.keys()])].sort();
+  if (releases.length < 2) return [];
+  const evidence = releases.map((release) => {
+    const ids = masters.filter((one) => releaseOf(one) === release).map(({ id }) => id);
+    const who = [
+      ...(ids.length === 0 ? [] : [listed(ids)]),
+      ...(agents.has(release) ? [counted(agents.get(release)!, 'agent')] : []),
+    ];
+    return `${release}: ${who.join(' and ')}`;
+  });
+  const remedy = 'Finish the upgrade, masters first; see docs/operations/upgrade.md.';
+  return [
+    {
+      code: 'mixed-versions',
+      severity: 'warning',
+      ...CLUSTER,
+      summary: `The cluster runs ${releases.length} releases`,
+      evidence,
+      remedy,
+      command: 'tepui status --json',
+    },
+  ];
+}

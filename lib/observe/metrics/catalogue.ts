@@ -1,0 +1,86 @@
+import type { MetricRow } from '../../metrics/index.js';
+
+/** Of roles, and of resource names: the most that get series of their own. */
+export const MOST = { roles: 100, resources: 20 } as const;
+
+/** Masters' metrics besides those of the process, the host, Raft and the ZooKeeper port. */
+export const MASTER_METRICS = {
+  tepui_log_sync_duration_seconds: { type: 'histogram', help: 'A synced write of the Raft log' },
+  tepui_commit_duration_seconds: {
+    type: 'histogram',
+    help: 'On the leader: from the append of an entry to its commit, timed for one entry at a time',
+  },
+  tepui_apply_duration_seconds: {
+    type: 'histogram',
+    help: 'Applying the entries of one turn of the event loop',
+  },
+  tepui_allocation_duration_seconds: {
+    type: 'histogram',
+    help: 'On the leader: one slice of an allocation round',
+  },
+  tepui_launch_duration_seconds: {
+    type: 'histogram',
+    help: "From a task's launch until it is reported running",
+  },
+  tepui_call_duration_seconds: {
+    type: 'histogram',
+    labels: ['route'],
+    help: 'A unary gRPC call, or an HTTP request until its answer ends',
+  },
+  tepui_calls_total: {
+    type: 'counter',
+    labels: ['route', 'outcome'],
+    help: 'Those calls: ok, refused for a fault of the caller, or failed',
+  },
+  tepui_leader_changes_total: {
+    type: 'counter',
+    help: 'Elections that this master has seen since its first leader',
+  },
+  tepui_tasks_by_state: { type: 'gauge', labels: ['state'], help: 'Tasks that have not ended' },
+  tepui_tasks_launched_total: { type: 'counter', help: 'Launches that this master has applied' },
+  tepui_tasks_ended_total: { type: 'counter', labels: ['state'], help: 'Ends of tasks that it has applied' },
+  tepui_agents_by_state: {
+    type: 'gauge',
+    labels: ['state'],
+    help: 'Agents that are connected, disconnected or unreachable',
+  },
+  tepui_agents_failing: { type: 'gauge', help: 'Agents with a failing health check' },
+  tepui_agents_taken_out: { type: 'gauge', help: 'Those of them that get no offers for it' },
+  tepui_frameworks_by_state: {
+    type: 'gauge',
+    labels: ['state'],
+    help: 'Frameworks that are connected or disconnected',
+  },
+  tepui_offers_outstanding: { type: 'gauge', help: 'On the leader: offers that wait for an answer' },
+  tepui_frameworks_hoarding: {
+    type: 'gauge',
+    help: 'On the leader: frameworks that neither use nor decline their offers',
+  },
+  tepui_resources_capacity: {
+    type: 'gauge',
+    labels: ['resource'],
+    help: `What the reachable agents have, in CPUs, MB or units; at most ${MOST.resources} resources`,
+  },
+  tepui_resources_allocated: {
+    type: 'gauge',
+    labels: ['resource'],
+    help: 'What tasks and executors hold of that',
+  },
+  tepui_role_share_ratio: {
+    type: 'gauge',
+    labels: ['role'],
+    help: `A role's dominant share; for the ${MOST.roles} largest roles`,
+  },
+  tepui_role_weight: { type: 'gauge', labels: ['role'], help: 'Its weight' },
+  tepui_role_allocated: {
+    type: 'gauge',
+    labels: ['role', 'resource'],
+    help: 'What its tasks and executors hold',
+  },
+  tepui_role_quota_guarantee: { type: 'gauge', labels: ['role', 'resource'], help: 'Its guarantee' },
+  tepui_role_quota_limit: { type: 'gauge', labels: ['role', 'resource'], help: 'Its limit' },
+  tepui_backup_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When this master last took or served a backup; 0 if never',
+  },
+} as const satisfies Record<string, MetricRow>;

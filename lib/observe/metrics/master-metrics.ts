@@ -1,0 +1,177 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { FAILING, OUT, agentsIn } from '../../master/health/index.js';
+import { roleTree, type RoleSummary } from '../../master/index.js';
+import {
+  by,
+  familiesOf,
+  hostFacts,
+  hostFamilies,
+  sampleLoopDelay,
+  type Family,
+  type Sample,
+} from '../../metrics/index.js';
+import { countOf, isRevocable, type Resources } from '../../resources/index.js';
+import {
+  NO_REASON,
+  TASK_STATE,
+  isTerminal,
+  type Machine,
+  type TaskState,
+  type TaskView,
+} from '../../state/index.js';
+import type { ReportSource } from '../doctor/report.js';
+import type { Recorder } from '../timeline/recorder.js';
+import { stateWord } from '../timeline/task-events.js';
+import { CallMetrics } from './calls.js';
+import { MASTER_METRICS, MOST } from './catalogue.js';
+
+const STATES: readonly TaskState[] = Object.values(TASK_STATE).filter(
+  (state) => state !== TASK_STATE.UNKNOWN,
+);
+
+/** Counts what happens on a master, and reads the rest off its state when it is scraped. */
+export class MasterMetrics {
+  private readonly source: ReportSource;
+  private readonly recorder: Recorder;
+  private readonly calls: CallMetrics;
+  private readonly loopDelay = sampleLoopDelay();
+  private readonly ended = new Map(STATES.filter(isTerminal).map((state) => [state, 0]));
+  private launched = 0;
+
+  constructor(source: ReportSource, recorder: Recorder) {
+    this.source = source;
+    this.recorder = recorder;
+    this.calls = new CallMetrics(source.clock);
+    source.master.authority.addHooks(this.calls);
+    recorder.taskListeners.push((change, task) =>
+      change === 'task-launched' ? this.launched++ : this.updated(task),
+    );
+  }
+
+  async families(): Promise<Family[]> {
+    const { replica, master, timings, host, backups } = this.source;
+    const [facts, { newestMs }] = await Promise.all([hostFacts(host), backups()]);
+    // Each of these reads a whole table.
+    const tasks = tasksByState(replica.machine);
+    await nextTurn();
+    const roles = roleTree(replica.machine)
+      .sort((a, b) => b.share - a.share)
+      .slice(0, MOST.roles);
+    await nextTurn();
+    const { machine } = replica;
+    const routes = [...this.calls.routes];
+    const own = familiesOf(MASTER_METRICS, {
+      tepui_log_sync_duration_seconds: timings.sync,
+      tepui_commit_duration_seconds: timings.commit,
+      tepui_apply_duration_seconds: timings.apply,
+      tepui_allocation_duration_seconds: timings.allocation,
+      tepui_launch_duration_seconds: timings.launch,
+      tepui_call_duration_seconds: routes.map(([route, { durations }]) => [{ route }, durations]),
+      tepui_calls_total: routes.flatMap(([route, { outcomes }]) =>
+        Object.entries(outcomes).map(([outcome, count]): Sample => [{ route, outcome }, count]),
+      ),
+      tepui_leader_changes_total: this.recorder.leaderChanges,
+      tepui_tasks_by_state: byState(tasks),
+      tepui_tasks_launched_total: this.launched,
+      tepui_tasks_ended_total: byState(this.ended),
+      tepui_agents_by_state: byStatus(machine.agents.list(), ['connected', 'disconnected', 'unreachable']),
+      tepui_agents_failing: agentsIn(machine, FAILING).filter(
+        (id) => machine.agents.get(id)?.status.kind !== 'unreachable',
+      ).length,
+      tepui_agents_taken_out: agentsIn(machine, OUT).length,
+      tepui_frameworks_by_state: byStatus(machine.frameworks.list(), ['connected', 'disconnected']),
+      tepui_offers_outstanding: master.offers().length,
+      tepui_frameworks_hoarding: master.hoarders().length,
+      ...resourceValues(machine),
+      ...roleValues(roles),
+      tepui_backup_timestamp_seconds: (newestMs ?? 0) / 1000,
+    });
+    return [...hostFamilies('master', facts, this.loopDelay), ...own];
+  }
+
+  private updated({ state, reason, sequence, stateMs, launchedMs }: TaskView): void {
+    if (isTerminal(state)) this.ended.set(state, (this.ended.get(state) ?? 0) + 1);
+    // Later updates of a running task are the results of its checks.
+    else if (state === TASK_STATE.RUNNING && reason === NO_REASON && sequence <= 2)
+      this.source.timings.launch.observe(stateMs - launchedMs);
+  }
+}
+
+function tasksByState({ frameworks, tasks }: Machine): Map<TaskState, number> {
+  const counts = new Map(STATES.filter((state) => !isTerminal(state)).map((state) => [state, 0]));
+  const count = (state: TaskState): false => {
+    if (counts.has(state)) counts.set(state, counts.get(state)! + 1);
+    return false;
+  };
+  for (const { frameworkId } of frameworks.list()) tasks.namesOf(frameworkId, count);
+  return counts;
+}
+
+function byState(counts: ReadonlyMap<TaskState, number>): Sample[] {
+  return Array.from(counts, ([state, count]) => [{ state: stateWord(state) }, count]);
+}
+
+function byStatus(
+  all: readonly { readonly status: { readonly kind: string } }[],
+  states: readonly string[],
+): Sample[] {
+  return states.map((state) => [{ state }, all.filter(({ status }) => status.kind === state).length]);
+}
+
+/** Thousandths by name, without revocable resources. */
+function sumInto(sums: Map<string, number>, resources: Resources): Map<string, number> {
+  for (const resource of resources) {
+    const { name, amount } = resource;
+    if (!isRevocable(resource))
+      sums.set(
+        name,
+        (sums.get(name) ?? 0) + (amount.type === 'SCALAR' ? amount.milli : countOf(amount) * 1000),
+      );
+  }
+  return sums;
+}
+
+function unitsOf(sums: ReadonlyMap<string, number>): [string, number][] {
+  return [...sums].slice(0, MOST.resources).map(([name, milli]) => [name, milli / 1000]);
+}
+
+function resourceValues({
+  agents,
+}: Machine): Record<'tepui_resources_capacity' | 'tepui_resources_allocated', Sample[]> {
+  const [capacity, allocated] = [
+    new Map(['cpus', 'mem', 'disk'].map((name) => [name, 0])),
+    new Map<string, number>(),
+  ];
+  for (const { agentId, status, resources } of agents.list()) {
+    if (status.kind === 'removed' || status.kind === 'unreachable') continue;
+    sumInto(capacity, resources);
+    sumInto(allocated, agents.allocated(agentId));
+  }
+  const units = unitsOf(capacity);
+  return {
+    tepui_resources_capacity: by('resource', units),
+    tepui_resources_allocated: by(
+      'resource',
+      units.map(([name]) => [name, (allocated.get(name) ?? 0) / 1000]),
+    ),
+  };
+}
+
+function roleValues(
+  roles: readonly RoleSummary[],
+): Record<Extract<keyof typeof MASTER_METRICS, `tepui_role_${string}`>, Sample[]> {
+  const amounts = (read: (role: RoleSummary) => ReadonlyMap<string, number> | undefined): Sample[] =>
+    roles.flatMap((one) =>
+      unitsOf(read(one) ?? new Map()).map(([resource, value]): Sample => [
+        { role: one.role, resource },
+        value,
+      ]),
+    );
+  return {
+    tepui_role_share_ratio: roles.map(({ role, share }) => [{ role }, share]),
+    tepui_role_weight: roles.map(({ role, weight }) => [{ role }, weight]),
+    tepui_role_allocated: amounts(({ allocated }) => sumInto(new Map(), allocated)),
+    tepui_role_quota_guarantee: amounts(({ quota }) => quota?.guarantees),
+    tepui_role_quota_limit: amounts(({ quota }) => quota?.limits),
+  };
+}

@@ -1,0 +1,14 @@
+import type { AgentId, FrameworkId } from '../base/index.js';
+import type { Machine } from '../state/index.js';
+
+/** The id of the built-in framework. Its tasks are named after their service or job. */
+export const ORCHESTRATOR = 'tepui-orchestrator';
+
+export function agentName({ agents }: Machine, agentId: string): string {
+  const agent = agents.get(agentId as AgentId);
+  return agent?.attributes.find(({ name }) => name === 'name')?.value ?? agent?.hostname ?? agentId;
+}
+
+export function frameworkName({ frameworks }: Machine, frameworkId: string): string {
+  return frameworks.get(frameworkId as FrameworkId)?.name ?? frameworkId;
+}

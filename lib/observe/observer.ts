@@ -1,0 +1,120 @@
+import { TepuiError, utf8Decode, type MemberId } from '../base/index.js';
+import type { MasterProbes } from '../master/index.js';
+import { expose, type Family } from '../metrics/index.js';
+import { agentReply, type DiagnosticsMethods, type Handlers, type api } from '../wire/index.js';
+import { examine } from './doctor/doctor.js';
+import { ownReport, type ReportSource } from './doctor/report.js';
+import { MasterMetrics } from './metrics/master-metrics.js';
+import { Peers } from './peers.js';
+import type { AnswerProcess, PeerQuestion, ProcessQuestion } from './questions.js';
+import { Recorder } from './timeline/recorder.js';
+import { Timeline } from './timeline/timeline.js';
+import { startProvider, type TraceSettings } from './traces/provider.js';
+import { Traces } from './traces/traces.js';
+
+export interface ObserverOptions extends ReportSource {
+  readonly probes: MasterProbes;
+  readonly traces: TraceSettings | undefined;
+  readonly answerProcess: AnswerProcess;
+  /** The metrics of the process and of Raft, for a support bundle. */
+  readonly basicMetrics: () => readonly Family[];
+}
+
+const LEVELS = ['debug', 'info', 'warn', 'error', 'default'];
+const LONGEST_LEVEL_MS = 7 * 86_400_000;
+const PROCESS_MS = 4000;
+
+/** One master's metrics, history and traces, and its Diagnostics service. */
+export class Observer {
+  readonly metrics: MasterMetrics;
+  private readonly options: ObserverOptions;
+  private readonly recorder: Recorder;
+  private readonly peers: Peers<PeerQuestion>;
+  private readonly timeline: Timeline;
+
+  constructor(options: ObserverOptions) {
+    this.options = options;
+    this.recorder = new Recorder(options);
+    this.metrics = new MasterMetrics(options, this.recorder);
+    this.peers = new Peers(options, (question) => this.answer(question));
+    this.timeline = new Timeline(options, this.recorder, this.peers);
+  }
+
+  /** Call it before the replica starts, so that the history has what is replayed. Returns what stops it. */
+  start(): () => Promise<void> {
+    const stops = [this.recorder.start(), this.peers.start()];
+    const stopTraces = this.startTraces();
+    return async () => {
+      for (const stop of stops) stop();
+      await stopTraces?.();
+    };
+  }
+
+  handlers(): Handlers<DiagnosticsMethods> {
+    return {
+      doctor: (_request, { access }) => examine(this.options, this.peers, this.timeline, access),
+      timeline: (request, { access }) => this.timeline.answer(request, access),
+      logLevel: async (request) => this.askProcess(request, levelQuestion(request)),
+      supportFiles: (request) => this.askProcess(request, { kind: 'support-files' }),
+    };
+  }
+
+  private startTraces(): (() => Promise<void>) | null {
+    const { traces: settings, replica, host, logger, master, probes } = this.options;
+    if (settings === undefined) return null;
+    const provider = startProvider(settings, replica.memberId, host.release, logger);
+    const traces = new Traces(provider);
+    master.authority.addHooks(traces);
+    probes.accepting = (...accept) => traces.accepting(...accept);
+    this.recorder.taskListeners.push((_change, task) => traces.taskChanged(task));
+    return provider.stop;
+  }
+
+  private async answer(question: PeerQuestion): Promise<unknown> {
+    const { clock, answerProcess, basicMetrics } = this.options;
+    if (question.kind === 'time') return clock.wallMs();
+    if (question.kind === 'report') return ownReport(this.options);
+    if (question.kind === 'history') return this.timeline.recall(question);
+    return answerProcess(question, async () =>
+      expose([...basicMetrics(), ...(await this.metrics.families())]),
+    );
+  }
+
+  private async askProcess<Answer>(
+    { master, agent }: api.SupportFilesRequest,
+    question: ProcessQuestion,
+  ): Promise<Answer> {
+    const { replica, agents } = this.options;
+    if ((master === '') === (agent === ''))
+      throw new TepuiError('INVALID_ARGUMENT', 'name either a master or an agent');
+    if (agent !== '') {
+      const request = {
+        agentId: agent,
+        task: null,
+        request: { kind: 'diagnose', value: JSON.stringify(question) },
+      } as const;
+      const answer = await new Promise<Uint8Array | TepuiError>((resolve) =>
+        agents.relay.call(request, resolve),
+      );
+      if (answer instanceof TepuiError) throw answer;
+      return JSON.parse(utf8Decode(agentReply.decode(answer).output!.data)) as Answer;
+    }
+    const member = replica.status().members.find(({ id }) => id === master);
+    if (member === undefined)
+      throw new TepuiError('UNKNOWN_MEMBER', `no master has the id ${JSON.stringify(master.slice(0, 100))}`);
+    if (master !== replica.memberId && !member.connected)
+      throw new TepuiError('UNREACHABLE', `master ${master} is not connected to ${replica.memberId}`);
+    return this.peers.ask<Answer>(master as MemberId, question, PROCESS_MS);
+  }
+}
+
+function levelQuestion({ level, duration_ms: durationMs }: api.LogLevelRequest): ProcessQuestion {
+  if (level !== '' && !LEVELS.includes(level))
+    throw new TepuiError('INVALID_ARGUMENT', `level must be one of ${LEVELS.join(', ')}`);
+  if (durationMs > LONGEST_LEVEL_MS)
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      'a log level can be set for a week at most, or until the next restart',
+    );
+  return { kind: 'log-level', level, durationMs };
+}

@@ -1,0 +1,53 @@
+export type Kind = 'task' | 'service' | 'job' | 'agent' | 'framework' | 'cluster';
+export type Severity = 'info' | 'warning' | 'error';
+
+/** `TimelineEvent` in diagnostics.proto describes the fields. */
+export interface Event {
+  readonly timeMs: number;
+  readonly revision: number;
+  readonly kind: Kind;
+  readonly id: string;
+  readonly name: string;
+  readonly event: string;
+  readonly detail: string;
+  readonly severity: Severity;
+  readonly frameworkId?: string;
+  readonly agentId?: string;
+  /** Of a task, service or job: it decides who may see the event. */
+  readonly role?: string;
+  /** The service or job of a task. */
+  readonly owner?: string;
+  readonly launchedMs?: number;
+}
+
+/** What happened, without its subject and its time. */
+export type Happening = readonly [event: string, detail: string, severity?: Severity];
+
+export type Subject = Pick<Event, 'kind' | 'id' | 'name' | 'role'>;
+
+export function eventOf(
+  subject: Subject,
+  [event, detail, severity = 'info']: Happening,
+  timeMs: number,
+  revision: number,
+): Event {
+  return { timeMs, revision, ...subject, event, detail: shortened(detail), severity };
+}
+
+const DETAIL_LENGTH = 300;
+
+/** It copies, since a slice would keep the whole text in memory. */
+export function shortened(text: string): string {
+  return text.length <= DETAIL_LENGTH
+    ? text
+    : `${Array.from(text.slice(0, DETAIL_LENGTH + 1))
+        .slice(0, -2)
+        .join('')}…`;
+}
+
+/** Equal for the same event from two masters, or from the history and the state. */
+export function keyOf({ kind, id, frameworkId, event, detail, timeMs, revision }: Event): string {
+  // Each master notes an election by its own clock.
+  if (event === 'leader') return `leader ${detail}`;
+  return JSON.stringify([kind, id, frameworkId, event, timeMs, kind === 'task' ? revision : 0]);
+}

@@ -1,0 +1,44 @@
+import type { Event } from './event.js';
+
+/** Which events are wanted. It is plain data, so that other masters can be asked too. */
+export type Query =
+  | { readonly of: 'cluster'; readonly notable: boolean }
+  | { readonly of: 'task'; readonly name: string; readonly frameworkIds: readonly string[] | null }
+  | { readonly of: 'service' | 'job'; readonly name: string; readonly notable: boolean }
+  | { readonly of: 'agent' | 'framework'; readonly ids: readonly string[]; readonly notable: boolean }
+  /** What happened around a subject: to the cluster, and to these agents and frameworks. */
+  | {
+      readonly of: 'context';
+      readonly ids: readonly string[];
+      readonly fromMs: number;
+      readonly toMs: number;
+    };
+
+export function matches(query: Query, event: Event): boolean {
+  const { kind, id } = event;
+  if (kind === 'task' && 'notable' in query && query.notable && event.severity === 'info') return false;
+  switch (query.of) {
+    case 'cluster':
+      return true;
+    case 'task':
+      return (
+        kind === 'task' &&
+        (id === query.name || event.name === query.name) &&
+        (query.frameworkIds?.includes(event.frameworkId!) ?? true)
+      );
+    case 'service':
+    case 'job':
+      return kind === 'task' ? event.owner === query.name : kind === query.of && id === query.name;
+    case 'agent':
+      return kind === 'task'
+        ? query.ids.includes(event.agentId!)
+        : kind === 'agent' && query.ids.includes(id);
+    case 'framework':
+      return kind === 'task'
+        ? query.ids.includes(event.frameworkId!)
+        : kind === 'framework' && query.ids.includes(id);
+    case 'context':
+      if (kind === 'task' || event.timeMs < query.fromMs || event.timeMs > query.toMs) return false;
+      return kind === 'cluster' || ((kind === 'agent' || kind === 'framework') && query.ids.includes(id));
+  }
+}

@@ -1,0 +1,81 @@
+import type { MasterContext } from '../../master/index.js';
+import { NAMESPACE } from '../../orchestrator/engine/records.js';
+import type { LeadershipView } from '../../replica/index.js';
+import type { StateEvent, TaskView } from '../../state/index.js';
+import { ClusterEvents, leaderEvent } from './cluster-events.js';
+import { History } from './history.js';
+import { killEvent, launchEvent, updateEvent } from './task-events.js';
+import { WorkloadEvents } from './workload-events.js';
+
+/** Hears of each launch and status update, with the task as that left it. */
+export type TaskListener = (change: 'task-launched' | 'task-updated', task: TaskView) => void;
+
+/** Turns what this master applies into a history. Every master applies the same log, so they all record the same events. */
+export class Recorder {
+  history: History;
+  leaderChanges = 0;
+  readonly taskListeners: TaskListener[] = [];
+  private readonly context: MasterContext;
+  private cluster = new ClusterEvents();
+  private workloads = new WorkloadEvents();
+  private term = 0;
+
+  constructor(context: MasterContext) {
+    this.context = context;
+    this.history = new History(context.clock.wallMs());
+  }
+
+  /** Returns what stops it. */
+  start(): () => void {
+    const { replica, clock } = this.context;
+    return replica.listen({
+      changed: (event) => this.changed(event),
+      leadership: (view) => this.leadership(view),
+      // What a snapshot skipped is a gap, which the other masters can fill.
+      reset: () => {
+        this.history = new History(clock.wallMs());
+        [this.cluster, this.workloads] = [new ClusterEvents(), new WorkloadEvents()];
+      },
+    });
+  }
+
+  private changed(event: StateEvent): void {
+    if (event.kind === 'tree-changed') return;
+    try {
+      this.record(event);
+    } catch (err) {
+      // Such as a record of a newer release. An exception here would end every master at the same entry.
+      this.context.logger.warn({ err, kind: event.kind }, 'an event is missing from the timeline');
+    }
+  }
+
+  private record(event: StateEvent): void {
+    const { history } = this;
+    const { machine } = this.context.replica;
+    if (event.kind === 'task-launched' || event.kind === 'task-updated' || event.kind === 'kill-requested') {
+      const task = machine.tasks.get(event.frameworkId, event.taskId);
+      if (task === null) return;
+      if (event.kind === 'kill-requested') return history.add(killEvent(machine, task));
+      history.add(event.kind === 'task-launched' ? launchEvent(task) : updateEvent(task));
+      for (const listener of this.taskListeners) listener(event.kind, task);
+    } else if (event.kind === 'record-changed' && event.namespace === NAMESPACE) {
+      for (const one of this.workloads.changed(machine, event.key)) history.add(one);
+    } else if (
+      event.kind !== 'update-acknowledged' &&
+      event.kind !== 'resources-freed' &&
+      event.kind !== 'task-completed'
+    ) {
+      const one = this.cluster.changed(machine, event);
+      if (one !== null) history.add(one);
+    }
+  }
+
+  private leadership(view: LeadershipView): void {
+    if (view.kind === 'none' || view.term <= this.term) return;
+    const { replica, clock } = this.context;
+    if (this.term > 0) this.leaderChanges++;
+    this.term = view.term;
+    const leader = view.kind === 'following' ? view.leader : replica.memberId;
+    this.history.add(leaderEvent(leader, view.term, clock.wallMs(), 0));
+  }
+}

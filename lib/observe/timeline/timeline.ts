@@ -1,0 +1,197 @@
+import type { Access } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
+import type { MasterContext } from '../../master/index.js';
+import { TASK_STATE, isTerminal, type Machine } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
+import { ORCHESTRATOR, agentName, frameworkName } from '../names.js';
+import type { Peers } from '../peers.js';
+import type { PeerQuestion } from '../questions.js';
+import { keyOf, type Event } from './event.js';
+import { inOrder } from './history.js';
+import { matches, type Query } from './query.js';
+import type { Recorder } from './recorder.js';
+import { SUBJECT_KINDS, lookUp, storedEventsOfTasksNamed, type SubjectKind } from './subjects.js';
+import { stateWord } from './task-events.js';
+import { seesEvent } from './visibility.js';
+
+export interface Recollection {
+  readonly events: readonly Event[];
+  readonly completeSinceMs: number;
+}
+
+const [DEFAULT_LIMIT, MAX_LIMIT] = [100, 1000];
+const UNKNOWN = {
+  task: 'UNKNOWN_TASK',
+  service: 'UNKNOWN_SERVICE',
+  job: 'UNKNOWN_SERVICE',
+  agent: 'UNKNOWN_AGENT',
+  framework: 'UNKNOWN_FRAMEWORK',
+} as const;
+const PEER_MS = 500;
+const CATCH_UP_MS = 1000;
+/** Events carry the leader's time, which may differ from this master's. */
+const OVERLAP_MS = 10_000;
+const ENDS: ReadonlySet<string> = new Set(Object.values(TASK_STATE).filter(isTerminal).map(stateWord));
+
+/** Answers from this master's history, from that of masters which have run for longer, and from the state. */
+export class Timeline {
+  private readonly context: MasterContext;
+  private readonly recorder: Recorder;
+  private readonly peers: Peers<PeerQuestion>;
+
+  constructor(context: MasterContext, recorder: Recorder, peers: Peers<PeerQuestion>) {
+    this.context = context;
+    this.recorder = recorder;
+    this.peers = peers;
+  }
+
+  async answer(request: api.TimelineRequest, access: Access): Promise<api.TimelineReply> {
+    const kinds = kindsOf(request);
+    const limit = request.limit === 0 ? DEFAULT_LIMIT : request.limit;
+    if (limit > MAX_LIMIT)
+      throw new TepuiError('INVALID_ARGUMENT', `a limit of ${limit} events; the most is ${MAX_LIMIT}`);
+    await this.catchUp();
+    const { machine } = this.context.replica;
+    const visible = (event: Event): boolean => seesEvent(access, machine, event);
+    const find = async (query: Query, stored: readonly Event[]): Promise<Recollection> => {
+      const { events, completeSinceMs } = await this.gather(query, limit + 1, visible);
+      const older = stored.filter((event) => event.timeMs < completeSinceMs && visible(event));
+      return { events: merged(events, older), completeSinceMs };
+    };
+    if (request.name === '')
+      return replyOf(machine, '', await find({ of: 'cluster', notable: request.notable }, []), limit);
+    for (const kind of kinds) {
+      const { query, stored } = lookUp(machine, kind, request);
+      let found = await find(query, stored);
+      if (kind === 'task' && !found.events.some(({ event }) => event === 'launched'))
+        found = await find(query, await storedEventsOfTasksNamed(machine, request));
+      // The tasks of a job would also pass for those of a service with its name.
+      if (!found.events.some((event) => event.kind === kind) && !stored.some(visible)) continue;
+      const around =
+        found.events.length === 0 ? [] : (await find(contextOf(kind, found.events.slice(-limit)), [])).events;
+      return replyOf(machine, kind, { ...found, events: merged(found.events, around) }, limit);
+    }
+    const what = kinds.length === 1 ? kinds[0] : 'task, service, job, agent or framework';
+    throw new TepuiError(
+      UNKNOWN[kinds.length === 1 ? kinds[0]! : 'task'],
+      `no ${what} is called ${JSON.stringify(request.name.slice(0, 200))}`,
+    );
+  }
+
+  /** For another master. */
+  recall({ query, beforeMs, limit }: Extract<PeerQuestion, { kind: 'history' }>): Recollection {
+    const { history } = this.recorder;
+    const events = history.newest((event) => event.timeMs < beforeMs && matches(query, event), limit);
+    return { events, completeSinceMs: history.completeSinceMs };
+  }
+
+  /** The newest events that match, also from before this master started. */
+  async gather(
+    query: Query,
+    limit: number,
+    visible: (event: Event) => boolean,
+    masters = this.peers.connected(),
+  ): Promise<Recollection> {
+    const { history } = this.recorder;
+    const own = history.newest((event) => matches(query, event) && visible(event), limit);
+    const beforeMs = history.beganMs + OVERLAP_MS;
+    const fromMs = own.length === limit ? own[0]!.timeMs : 'fromMs' in query ? query.fromMs : 0;
+    const asked = fromMs >= beforeMs ? [] : masters.filter((id) => id !== this.context.replica.memberId);
+    const answers = await Promise.all(
+      asked.map((member) =>
+        this.peers
+          .ask<Recollection>(member, { kind: 'history', query, beforeMs, limit }, PEER_MS)
+          .catch(() => null),
+      ),
+    );
+    const others = answers.filter((answer) => answer !== null);
+    return {
+      events: merged(
+        own,
+        others.flatMap(({ events }) => events.filter(visible)),
+      ),
+      completeSinceMs: Math.min(
+        history.completeSinceMs,
+        ...others.map(({ completeSinceMs }) => completeSinceMs),
+      ),
+    };
+  }
+
+  /** A caller may have just seen a change at another master. Without a leader, this master's history has to do. */
+  private catchUp(): Promise<void> {
+    const { replica, timers } = this.context;
+    return new Promise((resolve) => {
+      if (replica.leadership().kind === 'none') return resolve();
+      const timer = timers.after(CATCH_UP_MS, resolve);
+      replica.read(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+}
+
+function kindsOf({ kind }: api.TimelineRequest): readonly SubjectKind[] {
+  const kinds = SUBJECT_KINDS.filter((one) => kind === '' || kind === one);
+  if (kinds.length > 0) return kinds;
+  throw new TepuiError('INVALID_ARGUMENT', `kind must be one of ${SUBJECT_KINDS.join(', ')}, or empty`);
+}
+
+/** Of two reports of one event, the earlier counts. */
+function merged(some: readonly Event[], others: readonly Event[]): Event[] {
+  const byKey = new Map<string, Event>();
+  for (const event of inOrder([...some, ...others]))
+    if (!byKey.has(keyOf(event))) byKey.set(keyOf(event), event);
+  return [...byKey.values()];
+}
+
+/** Elections explain a pause, and the agents and frameworks of tasks often explain their end. */
+function contextOf(kind: SubjectKind, events: readonly Event[]): Query {
+  const last = events.at(-1)!;
+  const isOver =
+    kind === 'task' ? ENDS.has(last.event) : last.event === 'removed' || last.event === 'deleted';
+  const related =
+    kind === 'agent' || kind === 'framework'
+      ? []
+      : events.flatMap(({ agentId = '', frameworkId = '' }) => [agentId, frameworkId]);
+  const ids = [...new Set(related)].filter((id) => id !== ORCHESTRATOR);
+  return {
+    of: 'context',
+    ids,
+    fromMs: events[0]!.timeMs,
+    toMs: isOver ? last.timeMs : Number.MAX_SAFE_INTEGER,
+  };
+}
+
+function replyOf(
+  machine: Machine,
+  kind: string,
+  { events, completeSinceMs }: Recollection,
+  limit: number,
+): api.TimelineReply {
+  return {
+    kind,
+    events: events.slice(-limit).map((one) => {
+      const { timeMs, revision, kind, id, name, event, severity, frameworkId = '', agentId = '' } = one;
+      const by = frameworkId === ORCHESTRATOR ? '' : ` by framework ${frameworkName(machine, frameworkId)}`;
+      const detail =
+        event === 'launched'
+          ? `on agent ${agentName(machine, agentId)}${by}, in role ${one.role}`
+          : one.detail;
+      return {
+        time_ms: timeMs,
+        revision,
+        kind,
+        id,
+        name,
+        event,
+        detail,
+        severity,
+        framework_id: frameworkId,
+        agent_id: agentId,
+      };
+    }),
+    truncated: events.length > limit,
+    complete_since_ms: completeSinceMs,
+  };
+}

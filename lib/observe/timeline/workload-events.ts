@@ -1,0 +1,146 @@
+// Events of services and jobs, read off the orchestrator's records.
+
+import type { Desired, WaitingRecord } from '../../orchestrator/engine/core.js';
+import { NAMESPACE, decodeRecord, ownerOfKey, splitOwner } from '../../orchestrator/engine/records.js';
+import type { DesiredService, Status, Version } from '../../orchestrator/services/records.js';
+import type { Machine } from '../../state/index.js';
+import { duration } from '../words.js';
+import { eventOf, type Event, type Happening, type Subject } from './event.js';
+
+/** One thing that a record says. It is an event when it differs from what was last said of that topic. */
+type Statement = readonly [topic: string, happening: Happening, timeMs: number];
+
+type Main = Desired<{ readonly role: string; readonly instances?: number | string }> &
+  Partial<Pick<DesiredService, 'cause' | 'promoted' | 'rollback'>>;
+
+const TELLING_KEY = /^(service\/[^#]+(#status|#waiting)?|job\/[^#]+(#waiting)?)$/;
+
+export class WorkloadEvents {
+  private readonly said = new Map<string, Map<string, string>>();
+  private readonly subjects = new Map<string, Subject>();
+
+  changed(machine: Machine, key: string): Event[] {
+    if (!TELLING_KEY.test(key)) return [];
+    const owner = ownerOfKey(key);
+    const value = read(machine, key);
+    const subject =
+      (key === owner ? null : this.subjects.get(owner)) ??
+      subjectOf(machine, owner) ??
+      this.subjects.get(owner);
+    if (value === null) this.said.delete(key);
+    if (subject === undefined) return [];
+    if (value === null && key === owner) {
+      this.subjects.delete(owner);
+      return [eventOf(subject, ['deleted', ''], machine.clockMs, machine.revision)];
+    }
+    this.subjects.set(owner, subject);
+    if (value === null) return [];
+    const statements = statementsOf(key, value, machine.clockMs);
+    const before = this.said.get(key);
+    this.said.set(key, new Map(statements.map(([topic, happening]) => [topic, happening.join()])));
+    return (
+      statements
+        // The first number that is seen is no change.
+        .filter(
+          ([topic, happening]) =>
+            before?.get(topic) !== happening.join() && (before !== undefined || topic !== 'instances'),
+        )
+        .map(([, happening, timeMs]) => eventOf(subject, happening, timeMs, machine.revision))
+    );
+  }
+}
+
+/** What the records still tell of a service or job. Null if there is none. */
+export function storedWorkloadEvents(machine: Machine, owner: string): Event[] | null {
+  const subject = subjectOf(machine, owner);
+  if (subject === null) return null;
+  const versions = machine.store
+    .list(NAMESPACE, `${owner}#version/`)
+    .map(({ value }) => versionStatement(decodeRecord(value) as Version));
+  const others = [owner, `${owner}#status`, `${owner}#waiting`].flatMap((key) => {
+    const value = TELLING_KEY.test(key) ? read(machine, key) : null;
+    return value === null ? [] : statementsOf(key, value, 0);
+  });
+  return [...versions, ...others]
+    .filter(([, , timeMs]) => timeMs > 0)
+    .map(([, happening, timeMs]) => eventOf(subject, happening, timeMs, 0));
+}
+
+/** Null unless a service or job has this name and is not being deleted. */
+export function workloadOf(
+  machine: Machine,
+  name: string,
+): { readonly kind: string; readonly updatedMs: number } | null {
+  for (const kind of ['service', 'job']) {
+    const main = read(machine, `${kind}/${name}`) as Main | null;
+    if (main !== null && main.deleted !== true) return { kind, updatedMs: main.updatedMs };
+  }
+  return null;
+}
+
+function read({ store }: Machine, key: string): object | null {
+  const record = store.get(NAMESPACE, key);
+  return record && decodeRecord(record.value);
+}
+
+function subjectOf(machine: Machine, owner: string): Subject | null {
+  const { kind, name } = splitOwner(ownerOfKey(owner));
+  const main = read(machine, owner) as Main | null;
+  return main && { kind, id: name, name, role: main.spec.role };
+}
+
+/** `nowMs` is the time of what has none of its own. */
+function statementsOf(key: string, value: object, nowMs: number): Statement[] {
+  if (key.endsWith('#status')) return statusStatements(value as Status);
+  if (key.endsWith('#waiting')) {
+    const { reasons, sinceMs } = value as WaitingRecord;
+    return [['waiting', ['waiting', reasons.map(({ reason }) => reason).join('; '), 'warning'], sinceMs]];
+  }
+  const main = value as Main;
+  const { instances } = main.spec;
+  const statements: Statement[] = [versionStatement(main)];
+  if (instances !== undefined) statements.push(['instances', ['scaled', `instances: ${instances}`], nowMs]);
+  if (main.promoted === true) statements.push(['promoted', ['promoted', `version ${main.version}`], nowMs]);
+  if (main.deleted === true) statements.push(['deleted', ['deleting', 'its tasks are being stopped'], nowMs]);
+  return statements;
+}
+
+function versionStatement({
+  version,
+  cause,
+  rollback,
+  updatedMs,
+}: Pick<Main, 'version' | 'cause' | 'rollback' | 'updatedMs'>): Statement {
+  const words = {
+    apply: version === 1 ? 'created' : 'updated',
+    restart: 'restarted',
+    undo: 'undone',
+    rollback: 'rolled-back',
+  };
+  const why = rollback === undefined ? '' : `, because version ${rollback.of} failed: ${rollback.reason}`;
+  return [
+    'version',
+    [words[cause ?? 'apply'], `version ${version}${why}`, cause === 'rollback' ? 'warning' : 'info'],
+    updatedMs,
+  ];
+}
+
+function statusStatements({ deployment, backoff, autoscale }: Status): Statement[] {
+  const { state, version, message, startedMs, progressMs, finishedMs } = deployment;
+  const what = `version ${version}`;
+  const byState: Record<typeof state, readonly [Happening, number]> = {
+    blocked: [['blocked', `${what}: ${message}`, 'warning'], startedMs],
+    running: [['deploying', what], startedMs],
+    'awaiting-promotion': [['awaiting-promotion', what], progressMs],
+    complete: [['deployed', what], finishedMs],
+    failed: [['deployment-failed', `${what}: ${message}`, 'error'], finishedMs],
+  };
+  const statements: Statement[] = [['deployment', ...byState[state]]];
+  if (backoff !== null) {
+    const detail = `${backoff.failures} in a row failed; the next launch waits ${duration(backoff.untilMs - backoff.sinceMs)}`;
+    statements.push(['backoff', ['backing-off', detail, 'warning'], backoff.sinceMs]);
+  }
+  if (autoscale !== null)
+    statements.push(['autoscale', ['autoscaled', `instances: ${autoscale.count}`], autoscale.changedMs]);
+  return statements;
+}

@@ -1,0 +1,21 @@
+/** The codes of the doctor's findings, which docs/operations/doctor.md explains. */
+export const FINDING_CODES = [
+  'no-leader',
+  'diverged',
+  'thin-quorum',
+  'master-down',
+  'slow-peer',
+  'slow-disk',
+  'clock-skew',
+  'low-disk',
+  'memory-budget',
+  'certificate-expiry',
+  'mixed-versions',
+  'no-backup',
+  'no-auth',
+  'agent-unreachable',
+  'agent-flapping',
+  'host-unhealthy',
+  'crash-loop',
+  'offer-hoarding',
+] as const;
