@@ -10,6 +10,7 @@ import {
   type CliIo,
   type CommandModule,
 } from '../cli/index.js';
+import type { Spec } from '../client/index.js';
 import type { ProcessKind } from './config/inspect.js';
 import { loadConfig, surroundingsOf, type Overrides } from './config/load.js';
 import { attributesFlag, resourcesFlag } from './config/resources.js';
@@ -58,6 +59,7 @@ interface DevFlags {
   readonly fresh?: boolean;
   readonly limits?: boolean;
   readonly secure?: boolean;
+  readonly apply?: string;
 }
 
 interface ConfigFlags {
@@ -176,6 +178,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
     .option('--agents <n>', 'number of agents', wholeNumber('--agents', 0, 100), 2)
     .option('--port-offset <n>', 'a number to add to every port', wholeNumber('--port-offset', 0, 60_000), 0)
     .option('--no-sample', 'do not run the sample framework')
+    .option('--apply <path>', 'apply the services and jobs of this file or directory at each start, and show them')
     .option('--limits', 'hold tasks to their CPUs, memory and disk; all but disk need Linux and root')
     .option('--secure', 'serve TLS and require tokens, as a cluster of `tepui init` does')
     .option('--respawn', 'restart processes that exit')
@@ -196,11 +199,17 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
             fresh: flags.fresh === true,
             limits: flags.limits === true,
             secure: flags.secure === true,
+            ...(flags.apply === undefined ? {} : { specs: await specsIn(flags.apply) }),
           },
           io,
         );
       }),
     );
+}
+
+async function specsIn(name: string): Promise<Spec[]> {
+  const { loadSpecs } = await import('../orchestrator/spec/read/index.js');
+  return loadSpecs([name]).map(({ spec }) => spec);
 }
 
 function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => void): void {

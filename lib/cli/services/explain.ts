@@ -7,6 +7,8 @@ export interface Workload {
   readonly kind: Spec['kind'];
   readonly id: string;
   readonly waiting: readonly WaitingTasks[];
+  /** A job's own account, which includes its schedule and its parents. */
+  readonly explanation?: readonly string[];
 }
 
 /** Empty if there is none of that name. Unless the kind was asked for, also if the cluster or the caller has no such things. */
@@ -17,7 +19,8 @@ export async function explainWorkload(
   wasAsked: boolean,
 ): Promise<Workload[]> {
   try {
-    return [{ kind, id, waiting: await operator.services.explain(kind, id) }];
+    const waiting = await operator.services.explain(kind, id);
+    return [{ kind, id, waiting, ...(kind === 'job' ? { explanation: (await operator.jobs.get(id)).explanation } : {}) }];
   } catch (error) {
     const absent = ['UNKNOWN_SERVICE', ...(wasAsked ? [] : ['UNSUPPORTED', 'PERMISSION_DENIED'])];
     if (error instanceof TepuiError && absent.includes(error.code)) return [];
@@ -25,11 +28,11 @@ export async function explainWorkload(
   }
 }
 
-export function describeWaiting({ kind, id, waiting }: Workload): string {
+export function describeWaiting({ kind, id, waiting, explanation }: Workload): string {
   const subject = printable(`${kind} ${id}`);
-  if (waiting.length === 0)
+  const lines = explanation?.map(printable) ?? waitingLines(waiting, Date.now());
+  if (lines.length === 0)
     return `${subject} waits for nothing; \`tepui ${kind}s show ${printable(id)}\` shows its state\n`;
-  return `${subject}:\n${waitingLines(waiting, Date.now())
-    .map((line) => `  ${line}\n`)
+  return `${subject}:\n${lines.map((line) => `  ${line}\n`)
     .join('')}`;
 }

@@ -26,7 +26,8 @@ export function describeChanges(before: Picture | null, now: Picture): string[] 
     const was = before?.agents.find((agent) => agent.id === id);
     if (was?.state !== state) lines.push(`agent ${id}: ${state}${pid === null ? '' : ` (pid ${pid})`}`);
   }
-  return [...lines, ...describeTasks(before?.tasks ?? [], now.tasks)];
+  const workloads = now.workloads?.filter((line) => before?.workloads?.includes(line) !== true) ?? [];
+  return [...lines, ...describeTasks(before?.tasks ?? [], now.tasks), ...workloads];
 }
 
 function describeTasks(before: Picture['tasks'], now: Picture['tasks']): string[] {

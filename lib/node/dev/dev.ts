@@ -26,6 +26,7 @@ import { devSecurity } from './secure.js';
 import { shutDown } from './shutdown.js';
 import { Vacancy } from './vacancy.js';
 import { JsonView, LinesView, TableView, type View } from './views.js';
+import { Workloads } from './workloads.js';
 
 const LOOK_MS = 200;
 /** While nobody leads: a person watches the clock. */
@@ -121,6 +122,7 @@ class Dev {
   private readonly children: Children;
   private readonly operator: Operator;
   private readonly observer: Observer;
+  private readonly workloads: Workloads | null;
   private readonly vacancy = new Vacancy();
   /** How often each process has ended before the line of `--json`. */
   private readonly earlyEnds = new Map<string, number>();
@@ -144,6 +146,7 @@ class Dev {
       ...credentials,
     });
     this.observer = new Observer(this.operator);
+    this.workloads = options.specs ? new Workloads(options.specs, this.operator, (text) => this.view.note(text)) : null;
   }
 
   async run(): Promise<number> {
@@ -191,7 +194,10 @@ class Dev {
     if (this.exitCode !== null) return leader;
     const withoutMs = this.vacancy.seen(leader, term, SYSTEM.clock.monotonicMs());
     const pids = { child: (id: string) => this.children.pid(id), folder: livingPid };
-    this.view.show(drawPicture(this.plan, seen, pids), withoutMs);
+    if (leader !== null) this.workloads?.refresh();
+    // A script may rely on the specs once it has read the line.
+    if (this.options.json && this.workloads?.isApplied === false) return leader;
+    this.view.show({ ...drawPicture(this.plan, seen, pids), workloads: this.workloads?.lines ?? [] }, withoutMs);
     return leader;
   }
 

@@ -7,6 +7,8 @@ export interface Picture {
   readonly masters: readonly MasterRow[];
   readonly agents: readonly AgentRow[];
   readonly tasks: readonly TaskRow[];
+  /** A line for each service and job, under `--apply`. */
+  readonly workloads?: readonly string[];
   readonly leader: string | null;
   /** Why nothing is served, in numbers; empty when all is well. */
   readonly trouble: string;

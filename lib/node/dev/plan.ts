@@ -1,4 +1,5 @@
 import path from 'node:path';
+import type { Spec } from '../../client/index.js';
 import { literalPath } from '../config/paths.js';
 import { TepuiError } from '../../base/index.js';
 import type { TlsFiles } from '../../wire/index.js';
@@ -17,6 +18,8 @@ export interface DevOptions {
   readonly fresh: boolean;
   readonly limits?: boolean;
   readonly secure?: boolean;
+  /** Services and jobs to apply once the cluster serves. */
+  readonly specs?: readonly Spec[];
 }
 
 export interface MasterPlan {

@@ -38,11 +38,13 @@ const loadBalancer = z
 
 export const port = withShortForm(
   z.strictObject({
-    name: label
-      .refine(
-        (name) => !/^\d+$/.test(name),
-        'must be a name such as http. For a fixed number write {name: http, hostPort: 8080}',
-      )
+    name: z
+      .string()
+      .refine((name) => !/^[\d:]+(?:\/\w+)?$/.test(name), {
+        error: 'must be a name such as http. For numbers write {name: http, hostPort: 8080, containerPort: 80}',
+        abort: true,
+      })
+      .pipe(label)
       .describe('The instance finds the number of a port named `http` in `$PORT_HTTP`.'),
     hostPort: portNumber
       .optional()

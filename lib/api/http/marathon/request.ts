@@ -5,12 +5,13 @@ import { isPod, withoutNulls } from '../../../orchestrator/spec/marathon/index.j
 import {
   orchestratorService,
   type api,
-  type Caller,
+  
   type Given,
-  type Handlers,
-  type OrchestratorMethods,
+  
+  
   type Unary,
 } from '../../../wire/index.js';
+import type { LocalCall } from '../../local-calls.js';
 
 export interface Answer {
   readonly status?: number;
@@ -60,13 +61,11 @@ type ReplyOf<K extends keyof Methods> = Methods[K] extends Unary<infer _, infer 
 
 export class MarathonRequest {
   readonly query: URLSearchParams;
-  private readonly handlers: Handlers<OrchestratorMethods>;
-  private readonly caller: Caller;
+  private readonly local: LocalCall;
   private readonly text: string;
 
-  constructor(handlers: Handlers<OrchestratorMethods>, caller: Caller, query: URLSearchParams, text: string) {
-    this.handlers = handlers;
-    this.caller = caller;
+  constructor(local: LocalCall, query: URLSearchParams, text: string) {
+    this.local = local;
     this.query = query;
     this.text = text;
   }
@@ -93,10 +92,7 @@ export class MarathonRequest {
   }
 
   call<K extends keyof Methods>(name: K, given: Given<RequestOf<K>>): Promise<ReplyOf<K>> {
-    const codec = (orchestratorService.methods[name] as Unary<unknown, unknown>).request;
-    const handler = this.handlers[name] as (request: unknown, caller: Caller) => Promise<ReplyOf<K>>;
-    // The codec fills in the fields that are left out.
-    return handler(codec.decode(codec.encode(given)), this.caller);
+    return this.local(orchestratorService.methods[name] as Unary<RequestOf<K>, ReplyOf<K>>, given);
   }
 
   /** The services that the caller may see, also those that are being deleted. */

@@ -1,5 +1,4 @@
 // Marathon's REST API. See docs/reference/marathon-api.md.
-import type { Exchange } from '../exchange.js';
 import type { Route } from '../route.js';
 import { serveAbdication, serveInfo, serveLeader, servePing } from './system.js';
 
@@ -8,10 +7,7 @@ const PAGE = { match: 'exact', methods: READ, access: 'public', client: 'visitor
 const API = { match: 'prefix', access: 'guarded', client: 'visitor' } as const;
 
 /** The adapter and the schemas are loaded by the first request. */
-function adapter(method: string): Route['serve'] {
-  return async (exchange: Exchange, source) =>
-    (await import('./serve.js')).serveMarathon(method, exchange, source);
-}
+const serve: Route['serve'] = async (exchange, source) => (await import('./serve.js')).serveMarathon(exchange, source);
 
 export const MARATHON_ROUTES: readonly Route[] = [
   { ...PAGE, path: '/ping', action: 'health.read', serve: servePing },
@@ -25,12 +21,6 @@ export const MARATHON_ROUTES: readonly Route[] = [
     action: 'leader.transfer',
     serve: serveAbdication,
   },
-  { ...API, path: '/v2', methods: READ, action: 'service.read', serve: adapter('GET') },
-  ...['POST', 'PUT', 'PATCH', 'DELETE'].map((method): Route => ({
-    ...API,
-    path: '/v2',
-    methods: [method],
-    action: 'service.write',
-    serve: adapter(method),
-  })),
+  { ...API, path: '/v2', methods: READ, action: 'service.read', serve },
+  { ...API, path: '/v2', methods: ['POST', 'PUT', 'PATCH', 'DELETE'], action: 'service.write', serve },
 ];

@@ -1,6 +1,6 @@
 import { TepuiError } from '../../../base/index.js';
 import { resolveId } from '../../../orchestrator/spec/marathon/index.js';
-import { orchestratorService, type Handlers, type OrchestratorMethods } from '../../../wire/index.js';
+import { localCaller } from '../../local-calls.js';
 import type { Exchange } from '../exchange.js';
 import { httpStatusOf, sendJsonText } from '../json-answers.js';
 import type { HttpSource } from '../route.js';
@@ -82,27 +82,21 @@ function refusalOf(error: unknown): Answer {
   return { status: httpStatusOf(error), body: { message } };
 }
 
-export async function serveMarathon(
-  method: string,
-  exchange: Exchange,
+export async function serveMarathon(exchange: Exchange,
   { services = [] }: HttpSource,
 ): Promise<void> {
-  const served = services.find(({ service }) => service.name === orchestratorService.name);
-  if (served === undefined) return exchange.sendText(404, 'there is no such page');
+  const method = exchange.method === 'HEAD' ? 'GET' : exchange.method;
   const bytes = await exchange.readBody();
   if (bytes === null) return;
   exchange.takeTime();
-  const handlers = served.handlers as Handlers<OrchestratorMethods>;
-  const request = new MarathonRequest(
-    handlers,
-    exchange.caller,
+  const request = new MarathonRequest(localCaller(services, exchange.caller),
     exchange.query,
     new TextDecoder().decode(bytes),
   );
   let result: Answer;
   try {
     const path = pathOf(exchange);
-    if (method === 'GET' && path === 'events') return await serveEvents(request, exchange);
+    if (exchange.method === 'GET' && path === 'events') return await serveEvents(request, exchange);
     result = await answer(method, path, request);
   } catch (error) {
     result = refusalOf(error);

@@ -1,0 +1,184 @@
+import assert from 'node:assert/strict';
+import { get, type ClientRequest } from 'node:http';
+import { createInterface } from 'node:readline';
+import { Operator } from '../../lib/client/index.js';
+import { DevCluster } from '../support/dev-cluster.js';
+import { eventually } from '../support/eventually.js';
+import { MarathonClient, webApp, type MarathonApp, type MarathonTask } from '../support/marathon-client.js';
+
+const PATIENCE_MS = 60_000;
+
+interface Deployed {
+  readonly deploymentId: string;
+  readonly version: string;
+}
+
+const sleeper = (id: string, more: object = {}): object => ({ id, cmd: 'exec sleep 600', cpus: 0.01, mem: 16, ...more });
+
+describe("Marathon's API", () => {
+  let cluster: DevCluster;
+  let operator: Operator;
+  let marathon: MarathonClient;
+  let subscription: ClientRequest;
+  const events: Record<string, unknown>[] = [];
+
+  before(async () => {
+    cluster = await DevCluster.start({ masters: 1, agents: 1 });
+    operator = new Operator({ addresses: cluster.grpcAddresses, timeoutMs: PATIENCE_MS });
+    marathon = new MarathonClient(cluster.master('m1').http!);
+    subscription = get(`${marathon.url}/v2/events`, (response) => {
+      createInterface(response)
+        .on('error', () => undefined)
+        .on('line', (line) => line.startsWith('data: ') && events.push(JSON.parse(line.slice(6)) as Record<string, unknown>));
+    });
+    await event({ eventType: 'event_stream_attached' });
+  });
+
+  after(async () => {
+    subscription.destroy();
+    operator.close();
+    await cluster.stop();
+  });
+
+  function event(fields: Record<string, unknown>): Promise<unknown> {
+    const matches = (one: Record<string, unknown>): boolean => Object.entries(fields).every(([key, value]) => one[key] === value);
+    return eventually(() => events.find(matches), PATIENCE_MS, JSON.stringify(fields));
+  }
+  const ids = async (query = ''): Promise<string[]> => (await marathon.get<{ apps: MarathonApp[] }>(`/apps${query}`)).apps.map(({ id }) => id);
+  const bodyOf = async ({ ports }: MarathonTask): Promise<string> => (await fetch(`http://127.0.0.1:${ports[0]}/`)).text();
+
+  it('answers ping, and names the leader', async () => {
+    assert.equal(await (await fetch(`${marathon.url}/ping`)).text(), 'pong');
+    assert.deepEqual(await marathon.get('/leader'), { leader: cluster.master('m1').http });
+    assert.equal((await marathon.get<{ elected: boolean }>('/info')).elected, true);
+  });
+
+  it('creates an app, and reports its deployment and its task as events', async () => {
+    const created = await marathon.send<{ deployments: { id: string }[] }>(201, 'POST', '/apps', webApp('/shop/web', 'one', { labels: { tier: 'front' } }));
+    await event({ eventType: 'deployment_success', id: created.deployments[0]!.id });
+    const { tasks, tasksHealthy, version } = await marathon.app('/shop/web');
+    assert.deepEqual([tasksHealthy, tasks[0]?.version, await bodyOf(tasks[0]!)], [1, version, 'one']);
+    await event({ eventType: 'status_update_event', taskId: tasks[0]!.id, taskStatus: 'TASK_RUNNING' });
+    await event({ eventType: 'health_status_changed_event', appId: '/shop/web', alive: true });
+    await marathon.send(409, 'POST', '/apps', webApp('/shop/web', 'again'));
+  });
+
+  it('changes only the fields that a PUT has, and returns to an earlier version', async () => {
+    const first = await marathon.app('/shop/web');
+    const { version } = await marathon.send<Deployed>(200, 'PUT', '/apps//shop/web', { env: { BODY: 'two' } });
+    await marathon.settled();
+    assert.equal(await bodyOf((await marathon.app('/shop/web')).tasks[0]!), 'two');
+    await event({ eventType: 'status_update_event', taskId: first.tasks[0]!.id, taskStatus: 'TASK_KILLED' });
+    assert.deepEqual(await marathon.get('/apps/shop/web/versions'), { versions: [version, first.version] });
+    assert.deepEqual((await marathon.get<MarathonApp>(`/apps/shop/web/versions/${first.version}`)).env, { BODY: 'one' });
+    await marathon.send(200, 'PUT', '/apps/shop/web', { version: first.version });
+    await marathon.settled();
+    assert.equal(await bodyOf((await marathon.app('/shop/web')).tasks[0]!), 'one');
+  });
+
+  it('takes back what it reported without a change, also for a service with more than its fields', async () => {
+    await operator.services.apply([{ name: 'own', command: 'exec sleep 600', files: [{ path: 'a', content: 'b' }], stopGrace: 0.5 }]);
+    await marathon.settled();
+    for (const name of ['own', 'shop/web']) {
+      const before = await operator.services.get(name);
+      for (const query of ['', '?partialUpdate=false']) await marathon.send(200, 'PUT', `/apps/${name}${query}`, await marathon.app(`/${name}`));
+      await marathon.send(200, 'PUT', '/groups', await marathon.get('/groups'));
+      assert.deepEqual(await operator.services.get(name), before);
+    }
+  });
+
+  it('filters apps by id, command and labels', async () => {
+    assert.deepEqual(await ids('/?id=SHOP'), ['/shop/web']);
+    assert.deepEqual(await ids('?cmd=sleep'), ['/own']);
+    assert.deepEqual(await ids('?label=tier in (back, front),tier!=x'), ['/shop/web']);
+    assert.deepEqual(await ids('?label=tier==back'), []);
+  });
+
+  it('scales, restarts, and kills tasks with and without scaling', async () => {
+    await marathon.send(200, 'PATCH', '/apps/own', { instances: 2 });
+    await marathon.settled();
+    const [first, second] = (await marathon.app('/own')).tasks;
+    await marathon.send(200, 'DELETE', `/apps/own/tasks/${first!.id}?scale=true`);
+    await marathon.settled();
+    assert.deepEqual((await marathon.app('/own')).tasks.map(({ id }) => id), [second!.id]);
+    await marathon.send(200, 'POST', '/tasks/delete', { ids: [second!.id] });
+    await event({ taskId: second!.id, taskStatus: 'TASK_KILLED' });
+    const { deploymentId } = await marathon.send<Deployed>(200, 'POST', '/apps/own/restart');
+    await event({ eventType: 'deployment_success', id: deploymentId });
+    assert.equal((await marathon.get<{ tasks: unknown[] }>('/tasks?status=running')).tasks.length, 2);
+  });
+
+  it('locks an app whose deployment waits, lists it in the queue, and rolls it back', async () => {
+    const { deploymentId } = await marathon.send<Deployed>(200, 'PUT', '/apps/own', { constraints: [['rack', 'IS', 'moon']] });
+    const locked = await marathon.send<{ deployments: unknown }>(409, 'PUT', '/apps/own', { instances: 3 });
+    assert.deepEqual(locked.deployments, [{ id: deploymentId }]);
+    await eventually(async () => /"count":1.*"reason":".*rack IS moon/.test(JSON.stringify(await marathon.get('/queue'))), PATIENCE_MS);
+    await marathon.send(200, 'DELETE', `/deployments/${deploymentId}`);
+    await event({ eventType: 'deployment_failed', id: deploymentId });
+    await marathon.settled();
+    assert.deepEqual((await operator.services.get('own')).spec?.constraints, []);
+  });
+
+  it('starts an app again at once when its delay is reset', async () => {
+    await marathon.send(201, 'PUT', '/apps/crash', sleeper('/crash', { cmd: 'echo $MARATHON_APP_ID; exit 1', backoffSeconds: 3000, maxLaunchDelaySeconds: 3000 }));
+    const delayed = (other?: string): Promise<string> =>
+      eventually(async () => {
+        const { backoffUntilMs, lastFailure } = await operator.services.get('crash');
+        return backoffUntilMs > Date.now() + 1_000_000 && lastFailure?.taskId !== other && lastFailure?.taskId;
+      }, PATIENCE_MS);
+    const failed = await delayed();
+    await marathon.send(204, 'DELETE', '/queue/crash/delay');
+    await delayed(failed);
+    await marathon.send(200, 'DELETE', '/apps/crash?force=true');
+    await event({ eventType: 'app_terminated_event', appId: '/crash' });
+    await marathon.send(404, 'GET', '/apps/crash');
+  });
+
+  it('deploys a group as one, scales it, replaces its apps and deletes it', async () => {
+    const group = { id: '/p', groups: [{ id: 'db', apps: [sleeper('a')] }, { id: 'front', dependencies: ['/p/db'], apps: [sleeper('b'), sleeper('c')] }] };
+    const { deploymentId } = await marathon.send<Deployed>(201, 'POST', '/groups', group);
+    await event({ eventType: 'deployment_success', id: deploymentId });
+    assert.deepEqual((await operator.services.list({ prefix: 'p/' })).items.map(({ ready }) => ready), [1, 1, 1]);
+    const smaller = { dependencies: ['/p/db'], apps: [sleeper('b')] };
+    assert.deepEqual(await marathon.send(200, 'PUT', '/groups/p/front?dryRun=true', smaller), {
+      steps: [{ actions: [{ action: 'StopApplication', app: '/p/front/c' }] }],
+    });
+    await marathon.send(200, 'PUT', '/groups/p/front', smaller);
+    await marathon.send(200, 'PUT', '/groups/p', { scaleBy: 1.5 });
+    const shown = await marathon.get<{ groups: { apps: MarathonApp[] }[] }>('/groups/p');
+    assert.deepEqual(shown.groups.map(({ apps }) => apps.map(({ id, instances }) => `${id} ${instances}`)), [['/p/db/a 2'], ['/p/front/b 2']]);
+    await marathon.send(200, 'DELETE', '/groups/p?force=true');
+    await marathon.settled();
+    await marathon.send(404, 'GET', '/groups/p');
+  });
+
+  it('runs a pod, and takes back its definition', async () => {
+    const container = (name: string): object => ({ name, exec: { command: { shell: 'exec sleep 600' } }, resources: { cpus: 0.01, mem: 32 }, endpoints: [{ name, hostPort: 0 }] });
+    await marathon.send(201, 'POST', '/pods', { id: '/pair', containers: [container('a'), container('b')] });
+    await marathon.settled();
+    const status = await marathon.get<{ status: string; instances: { id: string; containers: { endpoints: { name: string }[] }[] }[] }>('/pods/pair::status');
+    assert.deepEqual([status.status, status.instances[0]?.containers.map(({ endpoints }) => endpoints[0]?.name)], ['STABLE', ['a', 'b']]);
+    await marathon.send(200, 'PUT', '/pods/pair', await marathon.get('/pods/pair'));
+    assert.equal((await marathon.get<string[]>('/pods/pair::versions')).length, 1);
+    assert.ok(!(await ids()).includes('/pair'));
+    await marathon.send(200, 'DELETE', `/pods/pair::instances/${status.instances[0]!.id}`);
+    await marathon.send(202, 'DELETE', '/pods/pair');
+    await event({ eventType: 'pod_deleted_event' });
+  });
+
+  it('refuses bad requests with their cause, and stores nothing', async () => {
+    const before = await ids();
+    const { details } = await marathon.send<{ details: unknown }>(422, 'POST', '/apps', sleeper('/x', { healthChecks: [{ ipProtocol: 'IPv6' }] }));
+    assert.deepEqual(details, [{ path: '/healthChecks(0)/ipProtocol', errors: ['is not supported, except as "IPv4": remove it'] }]);
+    const big = await marathon.send<{ message: string }>(422, 'PUT', '/apps', [sleeper('/small'), sleeper('/big', { cpus: 9999 })]);
+    assert.match(big.message, /big: cpus: 9999 is more than any agent has/);
+    await marathon.send(400, 'POST', '/apps', '{"id": ');
+    await marathon.send(400, 'POST', '/apps', '['.repeat(20_000) + ']'.repeat(20_000));
+    await marathon.send(422, 'POST', '/apps', sleeper('/'));
+    await marathon.send(400, 'GET', '/apps/%ff');
+    await marathon.send(400, 'GET', '/apps?label=a=');
+    await marathon.send(404, 'PATCH', '/apps/none', { instances: 1 });
+    await marathon.send(405, 'POST', '/deployments');
+    assert.deepEqual(await ids(), before);
+  });
+});
