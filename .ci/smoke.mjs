@@ -8,9 +8,13 @@ import { createInterface } from 'node:readline';
 const LEADER = /\bleader (m\d)\b/;
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tepui-smoke-'));
-const child = spawn(process.execPath, ['bin/tepui', 'dev', '--dir', dir, '--port-offset', '21000', '--apply', 'examples/demo'], {
-  stdio: ['ignore', 'pipe', 'inherit'],
-});
+const child = spawn(
+  process.execPath,
+  ['bin/tepui', 'dev', '--dir', dir, '--port-offset', '21000', '--apply', 'examples/demo'],
+  {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  },
+);
 const lines = [];
 const waiting = [];
 createInterface({ input: child.stdout }).on('line', (line) => {
@@ -41,7 +45,8 @@ try {
   await line(LEADER, 0, 30);
   await line(/task .*: TASK_RUNNING/, 0, 30);
   const web = await line(/^service web: 2 of 2 ready (\S+)/, 0, 60);
-  if (!(await (await fetch(web.match[1])).text()).startsWith('Hello from')) throw new Error('the web service does not greet');
+  if (!(await (await fetch(web.match[1])).text()).startsWith('Hello from'))
+    throw new Error('the web service does not greet');
   await line(/^job clock .*: run \d+ succeeded/, 0, 60);
   // The last one that was named: a crowded machine may have had an election since the first.
   const leader = LEADER.exec(lines.findLast((text) => LEADER.test(text)))[1];

@@ -52,7 +52,8 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
     // Cron expressions and `@zone` begin with characters that YAML reserves.
     const line = text.split(/\r\n?|\n/)[lineAt(error.pos[0]) - 1] ?? '';
     const [, reserved] = /(?:^ *-|:)[ []+(@|\*(?=[\s/]))/.exec(line) ?? [];
-    if (reserved !== undefined) throw refusal(error.pos[0], `a value that begins with ${reserved} must be in quotes`);
+    if (reserved !== undefined)
+      throw refusal(error.pos[0], `a value that begins with ${reserved} must be in quotes`);
     throw new TepuiError(code, `${name} is not YAML: line ${lineAt(error.pos[0])}: ${syntaxProblem(error)}`);
   }
   const filled = documents.filter(({ contents }) => !isScalar(contents) || contents.value !== null);

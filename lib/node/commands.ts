@@ -178,7 +178,10 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
     .option('--agents <n>', 'number of agents', wholeNumber('--agents', 0, 100), 2)
     .option('--port-offset <n>', 'a number to add to every port', wholeNumber('--port-offset', 0, 60_000), 0)
     .option('--no-sample', 'do not run the sample framework')
-    .option('--apply <path>', 'apply the services and jobs of this file or directory at each start, and show them')
+    .option(
+      '--apply <path>',
+      'apply the services and jobs of this file or directory at each start, and show them',
+    )
     .option('--limits', 'hold tasks to their CPUs, memory and disk; all but disk need Linux and root')
     .option('--secure', 'serve TLS and require tokens, as a cluster of `tepui init` does')
     .option('--respawn', 'restart processes that exit')

@@ -57,12 +57,18 @@ describe("unmodified clients of Marathon's API", () => {
       '--providers.providersthrottleduration=100ms',
     ]));
     const routes = (body: string): Promise<unknown> =>
-      traefik.until(async () => (await answerOf(`http://${address}/`, 'web')) === body, `the answer "${body}"`);
+      traefik.until(
+        async () => (await answerOf(`http://${address}/`, 'web')) === body,
+        `the answer "${body}"`,
+      );
     await routes('one');
     await marathon.send(200, 'PUT', '/apps/web', { env: { BODY: 'two' } });
     await marathon.settled();
     await routes('two');
-    assert.deepEqual(traefik.lines.filter((line) => /level=error/.test(line)), []);
+    assert.deepEqual(
+      traefik.lines.filter((line) => /level=error/.test(line)),
+      [],
+    );
   });
 
   it("Prometheus's marathon_sd finds the app's task with its labels", async () => {
@@ -70,9 +76,16 @@ describe("unmodified clients of Marathon's API", () => {
     const address = await freeAddress();
     const config = path.join(cluster.dir, 'prometheus.yml');
     const discovery = { servers: [marathon.url], refresh_interval: '1s' };
-    writeFileSync(config, JSON.stringify({ scrape_configs: [{ job_name: 'apps', marathon_sd_configs: [discovery] }] }));
+    writeFileSync(
+      config,
+      JSON.stringify({ scrape_configs: [{ job_name: 'apps', marathon_sd_configs: [discovery] }] }),
+    );
     const storage = path.join(cluster.dir, 'prometheus');
-    program = new Program('prometheus', [`--config.file=${config}`, `--storage.tsdb.path=${storage}`, `--web.listen-address=${address}`]);
+    program = new Program('prometheus', [
+      `--config.file=${config}`,
+      `--storage.tsdb.path=${storage}`,
+      `--web.listen-address=${address}`,
+    ]);
     const labels = await program.until(async () => {
       const answer = JSON.parse(await answerOf(`http://${address}/api/v1/targets`, address)) as {
         data: { activeTargets: { discoveredLabels: Record<string, string> }[] };
@@ -81,7 +94,12 @@ describe("unmodified clients of Marathon's API", () => {
     }, 'a target');
     const [task] = (await marathon.app('/web')).tasks;
     assert.deepEqual(
-      [labels['__meta_marathon_app'], labels['__meta_marathon_app_label_team'], labels['__meta_marathon_task'], labels['__address__']?.split(':').at(-1)],
+      [
+        labels['__meta_marathon_app'],
+        labels['__meta_marathon_app_label_team'],
+        labels['__meta_marathon_task'],
+        labels['__address__']?.split(':').at(-1),
+      ],
       ['/web', 'shop', task?.id, String(task?.ports[0])],
     );
   });

@@ -39,11 +39,17 @@ describe('tepui apply, services and rollout on a cluster', () => {
     dir.remove();
   });
 
-  function start(argv: readonly string[], terminal = false): { harness: Harness; finished: Promise<Finished> } {
+  function start(
+    argv: readonly string[],
+    terminal = false,
+  ): { harness: Harness; finished: Promise<Finished> } {
     const harness = new Harness();
     Object.assign(harness.env, { TEPUI_MASTERS: cluster.grpcAddresses.join(), TEPUI_TIMEOUT: '60' });
     const io = { ...harness.io, ports: systemPorts, terminals: { out: terminal, err: terminal } };
-    return { harness, finished: main(argv, io).then((exitCode) => ({ exitCode, out: harness.out, err: harness.err })) };
+    return {
+      harness,
+      finished: main(argv, io).then((exitCode) => ({ exitCode, out: harness.out, err: harness.err })),
+    };
   }
   const tepui = (...argv: string[]): Promise<Finished> => start(argv).finished;
   async function succeeds(...argv: string[]): Promise<string> {
@@ -58,7 +64,9 @@ describe('tepui apply, services and rollout on a cluster', () => {
   }
   async function bodies(): Promise<string[]> {
     const ready = (await operator.services.get('web')).instances.filter((one) => one.ready);
-    return Promise.all(ready.map(async ({ ports }) => (await fetch(`http://127.0.0.1:${ports[0]!.port}/`)).text()));
+    return Promise.all(
+      ready.map(async ({ ports }) => (await fetch(`http://127.0.0.1:${ports[0]!.port}/`)).text()),
+    );
   }
   const names = async (): Promise<string[]> => (await operator.services.list()).items.map(({ name }) => name);
 
@@ -72,11 +80,15 @@ describe('tepui apply, services and rollout on a cluster', () => {
     const name = file('web.yaml', web('env: { BODY: one }'));
     assert.match(await succeeds('apply', '-f', name), /web: version 1 is deployed, 1 of 1 instance ready\n$/);
     assert.deepEqual(await bodies(), ['one']);
-    assert.match(await succeeds('apply', '-f', name), /^ {2}service web: unchanged\nweb: version 1 is deployed/);
+    assert.match(
+      await succeeds('apply', '-f', name),
+      /^ {2}service web: unchanged\nweb: version 1 is deployed/,
+    );
   });
 
   it('an update shows its diff, and a bar on a terminal', async () => {
-    const { out, exitCode } = await start(['apply', '-f', file('web.yaml', web('env: { BODY: two }'))], true).finished;
+    const { out, exitCode } = await start(['apply', '-f', file('web.yaml', web('env: { BODY: two }'))], true)
+      .finished;
     assert.equal(exitCode, 0);
     assert.ok(out.includes('~ service web: update to version 2, which replaces its instances'), out);
     assert.ok(out.includes('~ env.BODY: one → two'), out);
@@ -87,7 +99,10 @@ describe('tepui apply, services and rollout on a cluster', () => {
   it('a version that fails is reported with its rollback, and exits with 1', async () => {
     const broken = 'name: web\ncommand: exit 7\nports: [http]\nhealth: /\nupdate: { maxFailures: 1 }';
     const { out, exitCode } = await tepui('apply', '-f', file('web.yaml', broken));
-    assert.match(out, /web: version 3 failed: .*status 7.*; rolled back as version 4, 1 of 1 instance ready\n$/);
+    assert.match(
+      out,
+      /web: version 3 failed: .*status 7.*; rolled back as version 4, 1 of 1 instance ready\n$/,
+    );
     assert.equal(exitCode, 1);
     assert.deepEqual(await bodies(), ['two']);
     assert.equal((await tepui('rollout', 'status', 'web')).exitCode, 1);
@@ -111,7 +126,10 @@ describe('tepui apply, services and rollout on a cluster', () => {
     await succeeds('services', 'restart', 'web');
     const shown = await succeeds('services', 'show', 'web');
     assert.match(shown, /^Service web is healthy: 2 of 2 ready/);
-    assert.deepEqual(before.filter((id) => shown.includes(id)), []);
+    assert.deepEqual(
+      before.filter((id) => shown.includes(id)),
+      [],
+    );
     assert.match(await succeeds('services'), /^web +healthy +2\/2 /m);
   });
 
@@ -121,15 +139,25 @@ describe('tepui apply, services and rollout on a cluster', () => {
   });
 
   it('more than any agent has is refused with file and line, and the other specs are not stored', async () => {
-    const name = file('big.yaml', 'name: small\ncommand: sleep 600\n---\nname: big\ncommand: sleep 600\nmem: 900T\n');
+    const name = file(
+      'big.yaml',
+      'name: small\ncommand: sleep 600\n---\nname: big\ncommand: sleep 600\nmem: 900T\n',
+    );
     const { err, exitCode } = await tepui('apply', '-f', name);
-    assert.ok(err.startsWith(`tepui: ${name}: line 6: service big: mem: 943718400 MB is more than any agent has`), err);
+    assert.ok(
+      err.startsWith(`tepui: ${name}: line 6: service big: mem: 943718400 MB is more than any agent has`),
+      err,
+    );
     assert.equal(exitCode, 2);
     assert.deepEqual(await names(), ['web']);
   });
 
   it('an instance that fits no agent is explained, and Ctrl-C leaves its deployment running', async () => {
-    const { harness, finished } = start(['apply', '-f', file('far.yaml', 'name: far\ncommand: sleep 600\nconstraints: rack IS moon')]);
+    const { harness, finished } = start([
+      'apply',
+      '-f',
+      file('far.yaml', 'name: far\ncommand: sleep 600\nconstraints: rack IS moon'),
+    ]);
     await eventually(() => /far: version 1, .*rack IS moon/.test(harness.out), PATIENCE_MS);
     harness.interrupt();
     assert.equal((await finished).exitCode, 130);
@@ -137,20 +165,28 @@ describe('tepui apply, services and rollout on a cluster', () => {
     assert.match(await succeeds('services', 'remove', 'far'), /far: removed\n$/);
   });
 
-  it("prune deletes what left the directory, and nothing of another manager", async () => {
+  it('prune deletes what left the directory, and nothing of another manager', async () => {
     const app = file('git/app.json', '{"id": "/shop/app", "cmd": "sleep 600", "cpus": 0.1}');
-    file('git/job.json', '{"name": "report", "command": "true", "schedule": "R/2099-01-01T00:00:00Z/P1D", "disk": 1}');
-    const apply = (): Promise<string> => succeeds('apply', '-f', path.dirname(app), '--prune', '--manager', 'git');
+    file(
+      'git/job.json',
+      '{"name": "report", "command": "true", "schedule": "R/2099-01-01T00:00:00Z/P1D", "disk": 1}',
+    );
+    const apply = (): Promise<string> =>
+      succeeds('apply', '-f', path.dirname(app), '--prune', '--manager', 'git');
     await apply();
     assert.deepEqual(await names(), ['shop/app', 'web']);
     rmSync(app);
-    assert.match(await apply(), /job report: unchanged\n- service shop\/app: delete\n(?:.*\n)*shop\/app: removed\n$/);
+    assert.match(
+      await apply(),
+      /job report: unchanged\n- service shop\/app: delete\n(?:.*\n)*shop\/app: removed\n$/,
+    );
     assert.deepEqual(await names(), ['web']);
     assert.match(await succeeds('explain', 'report'), /^job report:\n.*2099/);
   });
 
   it('replace gives a stateful instance an empty volume, and kill does not', async () => {
-    const spec = 'name: db\ncommand: echo started >> data/log; cat data/log; exec sleep 600\nvolumes: [{ path: data, size: 1 }]';
+    const spec =
+      'name: db\ncommand: echo started >> data/log; cat data/log; exec sleep 600\nvolumes: [{ path: data, size: 1 }]';
     await succeeds('apply', '-f', file('db.yaml', spec));
     const starts = (count: number, after = ''): Promise<string> =>
       eventually(async () => {

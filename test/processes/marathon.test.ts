@@ -13,7 +13,13 @@ interface Deployed {
   readonly version: string;
 }
 
-const sleeper = (id: string, more: object = {}): object => ({ id, cmd: 'exec sleep 600', cpus: 0.01, mem: 16, ...more });
+const sleeper = (id: string, more: object = {}): object => ({
+  id,
+  cmd: 'exec sleep 600',
+  cpus: 0.01,
+  mem: 16,
+  ...more,
+});
 
 describe("Marathon's API", () => {
   let cluster: DevCluster;
@@ -29,7 +35,11 @@ describe("Marathon's API", () => {
     subscription = get(`${marathon.url}/v2/events`, (response) => {
       createInterface(response)
         .on('error', () => undefined)
-        .on('line', (line) => line.startsWith('data: ') && events.push(JSON.parse(line.slice(6)) as Record<string, unknown>));
+        .on(
+          'line',
+          (line) =>
+            line.startsWith('data: ') && events.push(JSON.parse(line.slice(6)) as Record<string, unknown>),
+        );
     });
     await event({ eventType: 'event_stream_attached' });
   });
@@ -41,11 +51,14 @@ describe("Marathon's API", () => {
   });
 
   function event(fields: Record<string, unknown>): Promise<unknown> {
-    const matches = (one: Record<string, unknown>): boolean => Object.entries(fields).every(([key, value]) => one[key] === value);
+    const matches = (one: Record<string, unknown>): boolean =>
+      Object.entries(fields).every(([key, value]) => one[key] === value);
     return eventually(() => events.find(matches), PATIENCE_MS, JSON.stringify(fields));
   }
-  const ids = async (query = ''): Promise<string[]> => (await marathon.get<{ apps: MarathonApp[] }>(`/apps${query}`)).apps.map(({ id }) => id);
-  const bodyOf = async ({ ports }: MarathonTask): Promise<string> => (await fetch(`http://127.0.0.1:${ports[0]}/`)).text();
+  const ids = async (query = ''): Promise<string[]> =>
+    (await marathon.get<{ apps: MarathonApp[] }>(`/apps${query}`)).apps.map(({ id }) => id);
+  const bodyOf = async ({ ports }: MarathonTask): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${ports[0]}/`)).text();
 
   it('answers ping, and names the leader', async () => {
     assert.equal(await (await fetch(`${marathon.url}/ping`)).text(), 'pong');
@@ -54,7 +67,12 @@ describe("Marathon's API", () => {
   });
 
   it('creates an app, and reports its deployment and its task as events', async () => {
-    const created = await marathon.send<{ deployments: { id: string }[] }>(201, 'POST', '/apps', webApp('/shop/web', 'one', { labels: { tier: 'front' } }));
+    const created = await marathon.send<{ deployments: { id: string }[] }>(
+      201,
+      'POST',
+      '/apps',
+      webApp('/shop/web', 'one', { labels: { tier: 'front' } }),
+    );
     await event({ eventType: 'deployment_success', id: created.deployments[0]!.id });
     const { tasks, tasksHealthy, version } = await marathon.app('/shop/web');
     assert.deepEqual([tasksHealthy, tasks[0]?.version, await bodyOf(tasks[0]!)], [1, version, 'one']);
@@ -65,23 +83,30 @@ describe("Marathon's API", () => {
 
   it('changes only the fields that a PUT has, and returns to an earlier version', async () => {
     const first = await marathon.app('/shop/web');
-    const { version } = await marathon.send<Deployed>(200, 'PUT', '/apps//shop/web', { env: { BODY: 'two' } });
+    const { version } = await marathon.send<Deployed>(200, 'PUT', '/apps//shop/web', {
+      env: { BODY: 'two' },
+    });
     await marathon.settled();
     assert.equal(await bodyOf((await marathon.app('/shop/web')).tasks[0]!), 'two');
     await event({ eventType: 'status_update_event', taskId: first.tasks[0]!.id, taskStatus: 'TASK_KILLED' });
     assert.deepEqual(await marathon.get('/apps/shop/web/versions'), { versions: [version, first.version] });
-    assert.deepEqual((await marathon.get<MarathonApp>(`/apps/shop/web/versions/${first.version}`)).env, { BODY: 'one' });
+    assert.deepEqual((await marathon.get<MarathonApp>(`/apps/shop/web/versions/${first.version}`)).env, {
+      BODY: 'one',
+    });
     await marathon.send(200, 'PUT', '/apps/shop/web', { version: first.version });
     await marathon.settled();
     assert.equal(await bodyOf((await marathon.app('/shop/web')).tasks[0]!), 'one');
   });
 
   it('takes back what it reported without a change, also for a service with more than its fields', async () => {
-    await operator.services.apply([{ name: 'own', command: 'exec sleep 600', files: [{ path: 'a', content: 'b' }], stopGrace: 0.5 }]);
+    await operator.services.apply([
+      { name: 'own', command: 'exec sleep 600', files: [{ path: 'a', content: 'b' }], stopGrace: 0.5 },
+    ]);
     await marathon.settled();
     for (const name of ['own', 'shop/web']) {
       const before = await operator.services.get(name);
-      for (const query of ['', '?partialUpdate=false']) await marathon.send(200, 'PUT', `/apps/${name}${query}`, await marathon.app(`/${name}`));
+      for (const query of ['', '?partialUpdate=false'])
+        await marathon.send(200, 'PUT', `/apps/${name}${query}`, await marathon.app(`/${name}`));
       await marathon.send(200, 'PUT', '/groups', await marathon.get('/groups'));
       assert.deepEqual(await operator.services.get(name), before);
     }
@@ -100,7 +125,10 @@ describe("Marathon's API", () => {
     const [first, second] = (await marathon.app('/own')).tasks;
     await marathon.send(200, 'DELETE', `/apps/own/tasks/${first!.id}?scale=true`);
     await marathon.settled();
-    assert.deepEqual((await marathon.app('/own')).tasks.map(({ id }) => id), [second!.id]);
+    assert.deepEqual(
+      (await marathon.app('/own')).tasks.map(({ id }) => id),
+      [second!.id],
+    );
     await marathon.send(200, 'POST', '/tasks/delete', { ids: [second!.id] });
     await event({ taskId: second!.id, taskStatus: 'TASK_KILLED' });
     const { deploymentId } = await marathon.send<Deployed>(200, 'POST', '/apps/own/restart');
@@ -109,10 +137,15 @@ describe("Marathon's API", () => {
   });
 
   it('locks an app whose deployment waits, lists it in the queue, and rolls it back', async () => {
-    const { deploymentId } = await marathon.send<Deployed>(200, 'PUT', '/apps/own', { constraints: [['rack', 'IS', 'moon']] });
+    const { deploymentId } = await marathon.send<Deployed>(200, 'PUT', '/apps/own', {
+      constraints: [['rack', 'IS', 'moon']],
+    });
     const locked = await marathon.send<{ deployments: unknown }>(409, 'PUT', '/apps/own', { instances: 3 });
     assert.deepEqual(locked.deployments, [{ id: deploymentId }]);
-    await eventually(async () => /"count":1.*"reason":".*rack IS moon/.test(JSON.stringify(await marathon.get('/queue'))), PATIENCE_MS);
+    await eventually(
+      async () => /"count":1.*"reason":".*rack IS moon/.test(JSON.stringify(await marathon.get('/queue'))),
+      PATIENCE_MS,
+    );
     await marathon.send(200, 'DELETE', `/deployments/${deploymentId}`);
     await event({ eventType: 'deployment_failed', id: deploymentId });
     await marathon.settled();
@@ -120,11 +153,22 @@ describe("Marathon's API", () => {
   });
 
   it('starts an app again at once when its delay is reset', async () => {
-    await marathon.send(201, 'PUT', '/apps/crash', sleeper('/crash', { cmd: 'echo $MARATHON_APP_ID; exit 1', backoffSeconds: 3000, maxLaunchDelaySeconds: 3000 }));
+    await marathon.send(
+      201,
+      'PUT',
+      '/apps/crash',
+      sleeper('/crash', {
+        cmd: 'echo $MARATHON_APP_ID; exit 1',
+        backoffSeconds: 3000,
+        maxLaunchDelaySeconds: 3000,
+      }),
+    );
     const delayed = (other?: string): Promise<string> =>
       eventually(async () => {
         const { backoffUntilMs, lastFailure } = await operator.services.get('crash');
-        return backoffUntilMs > Date.now() + 1_000_000 && lastFailure?.taskId !== other && lastFailure?.taskId;
+        return (
+          backoffUntilMs > Date.now() + 1_000_000 && lastFailure?.taskId !== other && lastFailure?.taskId
+        );
       }, PATIENCE_MS);
     const failed = await delayed();
     await marathon.send(204, 'DELETE', '/queue/crash/delay');
@@ -135,10 +179,19 @@ describe("Marathon's API", () => {
   });
 
   it('deploys a group as one, scales it, replaces its apps and deletes it', async () => {
-    const group = { id: '/p', groups: [{ id: 'db', apps: [sleeper('a')] }, { id: 'front', dependencies: ['/p/db'], apps: [sleeper('b'), sleeper('c')] }] };
+    const group = {
+      id: '/p',
+      groups: [
+        { id: 'db', apps: [sleeper('a')] },
+        { id: 'front', dependencies: ['/p/db'], apps: [sleeper('b'), sleeper('c')] },
+      ],
+    };
     const { deploymentId } = await marathon.send<Deployed>(201, 'POST', '/groups', group);
     await event({ eventType: 'deployment_success', id: deploymentId });
-    assert.deepEqual((await operator.services.list({ prefix: 'p/' })).items.map(({ ready }) => ready), [1, 1, 1]);
+    assert.deepEqual(
+      (await operator.services.list({ prefix: 'p/' })).items.map(({ ready }) => ready),
+      [1, 1, 1],
+    );
     const smaller = { dependencies: ['/p/db'], apps: [sleeper('b')] };
     assert.deepEqual(await marathon.send(200, 'PUT', '/groups/p/front?dryRun=true', smaller), {
       steps: [{ actions: [{ action: 'StopApplication', app: '/p/front/c' }] }],
@@ -146,18 +199,32 @@ describe("Marathon's API", () => {
     await marathon.send(200, 'PUT', '/groups/p/front', smaller);
     await marathon.send(200, 'PUT', '/groups/p', { scaleBy: 1.5 });
     const shown = await marathon.get<{ groups: { apps: MarathonApp[] }[] }>('/groups/p');
-    assert.deepEqual(shown.groups.map(({ apps }) => apps.map(({ id, instances }) => `${id} ${instances}`)), [['/p/db/a 2'], ['/p/front/b 2']]);
+    assert.deepEqual(
+      shown.groups.map(({ apps }) => apps.map(({ id, instances }) => `${id} ${instances}`)),
+      [['/p/db/a 2'], ['/p/front/b 2']],
+    );
     await marathon.send(200, 'DELETE', '/groups/p?force=true');
     await marathon.settled();
     await marathon.send(404, 'GET', '/groups/p');
   });
 
   it('runs a pod, and takes back its definition', async () => {
-    const container = (name: string): object => ({ name, exec: { command: { shell: 'exec sleep 600' } }, resources: { cpus: 0.01, mem: 32 }, endpoints: [{ name, hostPort: 0 }] });
+    const container = (name: string): object => ({
+      name,
+      exec: { command: { shell: 'exec sleep 600' } },
+      resources: { cpus: 0.01, mem: 32 },
+      endpoints: [{ name, hostPort: 0 }],
+    });
     await marathon.send(201, 'POST', '/pods', { id: '/pair', containers: [container('a'), container('b')] });
     await marathon.settled();
-    const status = await marathon.get<{ status: string; instances: { id: string; containers: { endpoints: { name: string }[] }[] }[] }>('/pods/pair::status');
-    assert.deepEqual([status.status, status.instances[0]?.containers.map(({ endpoints }) => endpoints[0]?.name)], ['STABLE', ['a', 'b']]);
+    const status = await marathon.get<{
+      status: string;
+      instances: { id: string; containers: { endpoints: { name: string }[] }[] }[];
+    }>('/pods/pair::status');
+    assert.deepEqual(
+      [status.status, status.instances[0]?.containers.map(({ endpoints }) => endpoints[0]?.name)],
+      ['STABLE', ['a', 'b']],
+    );
     await marathon.send(200, 'PUT', '/pods/pair', await marathon.get('/pods/pair'));
     assert.equal((await marathon.get<string[]>('/pods/pair::versions')).length, 1);
     assert.ok(!(await ids()).includes('/pair'));
@@ -168,9 +235,19 @@ describe("Marathon's API", () => {
 
   it('refuses bad requests with their cause, and stores nothing', async () => {
     const before = await ids();
-    const { details } = await marathon.send<{ details: unknown }>(422, 'POST', '/apps', sleeper('/x', { healthChecks: [{ ipProtocol: 'IPv6' }] }));
-    assert.deepEqual(details, [{ path: '/healthChecks(0)/ipProtocol', errors: ['is not supported, except as "IPv4": remove it'] }]);
-    const big = await marathon.send<{ message: string }>(422, 'PUT', '/apps', [sleeper('/small'), sleeper('/big', { cpus: 9999 })]);
+    const { details } = await marathon.send<{ details: unknown }>(
+      422,
+      'POST',
+      '/apps',
+      sleeper('/x', { healthChecks: [{ ipProtocol: 'IPv6' }] }),
+    );
+    assert.deepEqual(details, [
+      { path: '/healthChecks(0)/ipProtocol', errors: ['is not supported, except as "IPv4": remove it'] },
+    ]);
+    const big = await marathon.send<{ message: string }>(422, 'PUT', '/apps', [
+      sleeper('/small'),
+      sleeper('/big', { cpus: 9999 }),
+    ]);
     assert.match(big.message, /big: cpus: 9999 is more than any agent has/);
     await marathon.send(400, 'POST', '/apps', '{"id": ');
     await marathon.send(400, 'POST', '/apps', '['.repeat(20_000) + ']'.repeat(20_000));

@@ -22,7 +22,15 @@ export interface MarathonApp {
 
 /** An app that answers every request with `body`. */
 export function webApp(id: string, body: string, more: object = {}): object {
-  return { id, args: WEB_SERVER, cpus: 0.1, mem: 32, env: { BODY: body }, healthChecks: [{ path: '/health', intervalSeconds: 0.1 }], ...more };
+  return {
+    id,
+    args: WEB_SERVER,
+    cpus: 0.1,
+    mem: 32,
+    env: { BODY: body },
+    healthChecks: [{ path: '/health', intervalSeconds: 0.1 }],
+    ...more,
+  };
 }
 
 export class MarathonClient {
@@ -34,7 +42,8 @@ export class MarathonClient {
 
   /** Asserts the status, and returns the JSON of the answer. */
   async send<T = unknown>(status: number, method: string, path: string, body?: unknown): Promise<T> {
-    const content = body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) };
+    const content =
+      body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) };
     const response = await fetch(`${this.url}/v2${path}`, { method, ...content });
     const text = await response.text();
     assert.equal(response.status, status, `${method} ${path}: ${text}`);

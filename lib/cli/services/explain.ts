@@ -20,7 +20,14 @@ export async function explainWorkload(
 ): Promise<Workload[]> {
   try {
     const waiting = await operator.services.explain(kind, id);
-    return [{ kind, id, waiting, ...(kind === 'job' ? { explanation: (await operator.jobs.get(id)).explanation } : {}) }];
+    return [
+      {
+        kind,
+        id,
+        waiting,
+        ...(kind === 'job' ? { explanation: (await operator.jobs.get(id)).explanation } : {}),
+      },
+    ];
   } catch (error) {
     const absent = ['UNKNOWN_SERVICE', ...(wasAsked ? [] : ['UNSUPPORTED', 'PERMISSION_DENIED'])];
     if (error instanceof TepuiError && absent.includes(error.code)) return [];
@@ -33,6 +40,5 @@ export function describeWaiting({ kind, id, waiting, explanation }: Workload): s
   const lines = explanation?.map(printable) ?? waitingLines(waiting, Date.now());
   if (lines.length === 0)
     return `${subject} waits for nothing; \`tepui ${kind}s show ${printable(id)}\` shows its state\n`;
-  return `${subject}:\n${lines.map((line) => `  ${line}\n`)
-    .join('')}`;
+  return `${subject}:\n${lines.map((line) => `  ${line}\n`).join('')}`;
 }

@@ -146,7 +146,9 @@ class Dev {
       ...credentials,
     });
     this.observer = new Observer(this.operator);
-    this.workloads = options.specs ? new Workloads(options.specs, this.operator, (text) => this.view.note(text)) : null;
+    this.workloads = options.specs
+      ? new Workloads(options.specs, this.operator, (text) => this.view.note(text))
+      : null;
   }
 
   async run(): Promise<number> {
@@ -197,7 +199,10 @@ class Dev {
     if (leader !== null) this.workloads?.refresh();
     // A script may rely on the specs once it has read the line.
     if (this.options.json && this.workloads?.isApplied === false) return leader;
-    this.view.show({ ...drawPicture(this.plan, seen, pids), workloads: this.workloads?.lines ?? [] }, withoutMs);
+    this.view.show(
+      { ...drawPicture(this.plan, seen, pids), workloads: this.workloads?.lines ?? [] },
+      withoutMs,
+    );
     return leader;
   }
 

@@ -37,7 +37,14 @@ export function renderTable(picture: Picture, context: TableContext): string[] {
 function footer(picture: Picture, { recent, rows, restart, addresses = [] }: TableContext): string[] {
   const shown = recent.slice(rows < ROWS_FOR_ALL ? -1 : -recent.length);
   const where = rows < ROWS_FOR_ALL ? [] : addresses;
-  return ['', ...(picture.workloads ?? []), ...shown, ...(shown.length === 0 ? [] : ['']), ...where, ...hints(picture, restart)];
+  return [
+    '',
+    ...(picture.workloads ?? []),
+    ...shown,
+    ...(shown.length === 0 ? [] : ['']),
+    ...where,
+    ...hints(picture, restart),
+  ];
 }
 
 function indented(lines: readonly string[]): string[] {

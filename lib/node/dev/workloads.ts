@@ -7,7 +7,9 @@ const MAX_ADDRESSES = 2;
 
 function serviceLine({ name, ready, desired, instances, spec }: Service): string {
   const scheme = (spec?.health ?? spec?.ready)?.type === 'http' ? 'http://' : '';
-  const addresses = instances.flatMap((one) => (one.ready && one.ports[0] ? [` ${scheme}${one.ip}:${one.ports[0].port}`] : []));
+  const addresses = instances.flatMap((one) =>
+    one.ready && one.ports[0] ? [` ${scheme}${one.ip}:${one.ports[0].port}`] : [],
+  );
   return `service ${name}: ${ready} of ${desired} ready${addresses.slice(0, MAX_ADDRESSES).join('')}`;
 }
 
@@ -58,6 +60,9 @@ export class Workloads {
     const { items } = await this.operator.services.list({ details: true });
     const { items: jobs } = await this.operator.jobs.list();
     const all = [...items.map(serviceLine), ...jobs.map(jobLine)];
-    this.lines = all.length <= MAX_LINES ? all : [...all.slice(0, MAX_LINES - 1), `… and ${all.length - MAX_LINES + 1} more services and jobs`];
+    this.lines =
+      all.length <= MAX_LINES
+        ? all
+        : [...all.slice(0, MAX_LINES - 1), `… and ${all.length - MAX_LINES + 1} more services and jobs`];
   }
 }

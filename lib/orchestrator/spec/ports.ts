@@ -41,7 +41,8 @@ export const port = withShortForm(
     name: z
       .string()
       .refine((name) => !/^[\d:]+(?:\/\w+)?$/.test(name), {
-        error: 'must be a name such as http. For numbers write {name: http, hostPort: 8080, containerPort: 80}',
+        error:
+          'must be a name such as http. For numbers write {name: http, hostPort: 8080, containerPort: 80}',
         abort: true,
       })
       .pipe(label)

@@ -1,7 +1,17 @@
 import assert from 'node:assert/strict';
 import { keyed } from '../../../lib/documents/index.js';
 import { canonicalJson, parseSpec, type ServiceSpec } from '../../../lib/orchestrator/spec/index.js';
-import { fromApp, fromGroup, fromPod, isPod, toApp, toPod, withChanges, withGroupsExpanded, type Translated } from '../../../lib/orchestrator/spec/marathon/index.js';
+import {
+  fromApp,
+  fromGroup,
+  fromPod,
+  isPod,
+  toApp,
+  toPod,
+  withChanges,
+  withGroupsExpanded,
+  type Translated,
+} from '../../../lib/orchestrator/spec/marathon/index.js';
 import { loadSpecs } from '../../../lib/orchestrator/spec/read/index.js';
 
 function specOf({ spec, problems }: Translated): ServiceSpec {
@@ -17,11 +27,19 @@ const DOCKER_APP = {
   secrets: { s0: { source: '/shop/db' } },
   container: {
     type: 'DOCKER',
-    docker: { image: 'nginx', network: 'BRIDGE', parameters: [], portMappings: [{ containerPort: 80, hostPort: 0, servicePort: 10_001 }] },
+    docker: {
+      image: 'nginx',
+      network: 'BRIDGE',
+      parameters: [],
+      portMappings: [{ containerPort: 80, hostPort: 0, servicePort: 10_001 }],
+    },
     volumes: [{ containerPath: '/etc/site', hostPath: '/srv/site', mode: 'RO' }],
   },
   uris: ['https://files.example.com/a.tgz'],
-  constraints: [['hostname', 'UNIQUE'], ['rack', 'GROUP_BY', '3']],
+  constraints: [
+    ['hostname', 'UNIQUE'],
+    ['rack', 'GROUP_BY', '3'],
+  ],
   healthChecks: [{ protocol: 'HTTP', path: 'up', port: 80 }],
   readinessChecks: [{ portName: 'port0', httpStatusCodesForReady: [204] }],
   unreachableStrategy: 'disabled',
@@ -32,7 +50,12 @@ const POD = {
   environment: { SHARED: '1' },
   volumes: [{ name: 'tmp' }, { name: 'data', persistent: { size: 10 } }, { name: 'etc', host: '/etc' }],
   containers: [
-    { name: 'a', resources: { cpus: 0.1, mem: 32 }, exec: { command: { shell: 'x' } }, volumeMounts: [{ name: 'tmp', mountPath: 't' }] },
+    {
+      name: 'a',
+      resources: { cpus: 0.1, mem: 32 },
+      exec: { command: { shell: 'x' } },
+      volumeMounts: [{ name: 'tmp', mountPath: 't' }],
+    },
     {
       name: 'b',
       resources: { cpus: 0.2, mem: 64 },
@@ -48,22 +71,43 @@ const POD = {
 describe("Marathon's JSON", () => {
   it("gives the smallest app Marathon's defaults", () => {
     const { cpus, ports, update, restart, stopGrace } = specOf(fromApp({ id: 'a', cmd: 'x' }));
-    assert.deepEqual([cpus, ports.map(({ name }) => name), update.maxSurge, update.autoRollback, restart.factor, stopGrace], [1, ['default'], 1, false, 1.15, 3]);
+    assert.deepEqual(
+      [cpus, ports.map(({ name }) => name), update.maxSurge, update.autoRollback, restart.factor, stopGrace],
+      [1, ['default'], 1, false, 1.15, 3],
+    );
   });
 
   it('describes an app with an image in the older form', () => {
     const spec = specOf(fromApp(DOCKER_APP));
-    assert.deepEqual([spec.name, spec.image, spec.args, spec.network], ['shop/web', 'nginx', ['--verbose'], 'bridge']);
+    assert.deepEqual(
+      [spec.name, spec.image, spec.args, spec.network],
+      ['shop/web', 'nginx', ['--verbose'], 'bridge'],
+    );
     assert.deepEqual([spec.env, spec.secrets], [{ MODE: 'live' }, { PASSWORD: 'shop/db' }]);
-    assert.deepEqual(spec.ports, [{ name: 'port0', containerPort: 80, protocol: 'tcp', labels: {}, lb: { mode: 'tcp', port: 10_001, hosts: [] } }]);
+    assert.deepEqual(spec.ports, [
+      {
+        name: 'port0',
+        containerPort: 80,
+        protocol: 'tcp',
+        labels: {},
+        lb: { mode: 'tcp', port: 10_001, hosts: [] },
+      },
+    ]);
     assert.deepEqual(spec.mounts, [{ source: '/srv/site', path: '/etc/site', readOnly: true }]);
     assert.deepEqual([spec.health?.path, spec.health?.port, spec.ready?.statuses], ['/up', 'port0', [204]]);
     assert.equal(spec.unreachable.replaceAfter, 'never');
   });
 
   it('describes a pod', () => {
-    const { containerName, stateful, sidecars: [second] } = specOf(fromPod(POD));
-    assert.deepEqual([containerName, stateful, second?.args, second?.env, second?.health?.port], ['a', true, ['--port', '1'], { SHARED: '1' }, 'db']);
+    const {
+      containerName,
+      stateful,
+      sidecars: [second],
+    } = specOf(fromPod(POD));
+    assert.deepEqual(
+      [containerName, stateful, second?.args, second?.env, second?.health?.port],
+      ['a', true, ['--port', '1'], { SHARED: '1' }, 'db'],
+    );
   });
 
   it('loses nothing of an app or a pod on the way out and back', () => {
@@ -81,33 +125,73 @@ describe("Marathon's JSON", () => {
   });
 
   it('changes only what differs, and keeps what it cannot express', () => {
-    const input = { name: 'a', image: 'i', command: ['run'], ports: [{ name: 'http', lb: { hosts: ['a.b'] } }], health: { path: '/', interval: 0.5 }, files: [{ path: 'f', content: 'x' }] };
+    const input = {
+      name: 'a',
+      image: 'i',
+      command: ['run'],
+      ports: [{ name: 'http', lb: { hosts: ['a.b'] } }],
+      health: { path: '/', interval: 0.5 },
+      files: [{ path: 'f', content: 'x' }],
+    };
     const current = parseSpec(input) as ServiceSpec;
     const shown = toApp(current, 1);
-    const sent = { ...shown, mem: 256, args: ['other'], portDefinitions: [{ name: 'admin' }, { name: 'http' }], healthChecks: [{ ...(shown['healthChecks'] as object[])[0], portIndex: 1 }] };
-    const expected = { ...input, mem: 256, command: undefined, args: ['other'], ports: ['admin', ...input.ports], health: { ...input.health, port: 'http' } };
-    assert.equal(canonicalJson(specOf(withChanges(current, fromApp(shown), fromApp(sent)))), canonicalJson(parseSpec(expected)));
+    const sent = {
+      ...shown,
+      mem: 256,
+      args: ['other'],
+      portDefinitions: [{ name: 'admin' }, { name: 'http' }],
+      healthChecks: [{ ...(shown['healthChecks'] as object[])[0], portIndex: 1 }],
+    };
+    const expected = {
+      ...input,
+      mem: 256,
+      command: undefined,
+      args: ['other'],
+      ports: ['admin', ...input.ports],
+      health: { ...input.health, port: 'http' },
+    };
+    assert.equal(
+      canonicalJson(specOf(withChanges(current, fromApp(shown), fromApp(sent)))),
+      canonicalJson(parseSpec(expected)),
+    );
   });
 
-  it("resolves the ids of a group, and passes its dependencies to its apps", () => {
+  it('resolves the ids of a group, and passes its dependencies to its apps', () => {
     const apps = (...ids: string[]): object[] => ids.map((id) => ({ id, cmd: 'x' }));
-    const json = { id: '/p', groups: [{ id: 'db', apps: apps('a', '/p/db/b') }, { id: 'front', dependencies: ['../db'], apps: apps('web') }] };
+    const json = {
+      id: '/p',
+      groups: [
+        { id: 'db', apps: apps('a', '/p/db/b') },
+        { id: 'front', dependencies: ['../db'], apps: apps('web') },
+      ],
+    };
     const specs = fromGroup(json, '').apps.map(({ spec }) => spec);
     const names = specs.map(({ name }) => name);
     assert.deepEqual(names, ['p/db/a', 'p/db/b', 'p/front/web']);
     assert.deepEqual(withGroupsExpanded(specs[2]!, names).dependsOn, ['p/db/a', 'p/db/b']);
-    assert.deepEqual(fromGroup({ id: '/p', apps: apps('/q') }, '').problems.map(keyed), ['apps.0.id: must be inside its group, /p']);
+    assert.deepEqual(fromGroup({ id: '/p', apps: apps('/q') }, '').problems.map(keyed), [
+      'apps.0.id: must be inside its group, /p',
+    ]);
   });
 
   const REFUSED: readonly (readonly [object, string])[] = [
     [{ executor: '/bin/x' }, 'executor: is not supported'],
-    [{ container: { docker: { image: 'i', parameters: [{ key: 'a', value: 'b' }] } } }, 'container.docker.parameters: is not supported'],
-    [{ container: { volumes: [{ containerPath: 'v', external: { name: 'v' } }] } }, 'container.volumes.0.external: is not supported'],
+    [
+      { container: { docker: { image: 'i', parameters: [{ key: 'a', value: 'b' }] } } },
+      'container.docker.parameters: is not supported',
+    ],
+    [
+      { container: { volumes: [{ containerPath: 'v', external: { name: 'v' } }] } },
+      'container.volumes.0.external: is not supported',
+    ],
     [{ healthChecks: [{}, {}] }, 'healthChecks: more than one health check is not supported'],
     [{ healthChecks: [{ portIndex: 3 }] }, "healthChecks.0.portIndex: must name one of the app's ports"],
     [{ acceptedResourceRoles: ['slave_public'] }, 'acceptedResourceRoles: is not supported'],
     [{ env: { A: { secret: 'constructor' } } }, 'env.A.secret: is not defined under secrets'],
-    [{ upgradeStrategy: { minimumHealthCapacity: 2 } }, 'upgradeStrategy.minimumHealthCapacity: must be at most 1'],
+    [
+      { upgradeStrategy: { minimumHealthCapacity: 2 } },
+      'upgradeStrategy.minimumHealthCapacity: must be at most 1',
+    ],
     [{ instance: 2 }, 'unknown key "instance"'],
   ];
   for (const [fields, fault] of REFUSED) {

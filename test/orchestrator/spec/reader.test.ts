@@ -4,7 +4,15 @@ import path from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { z } from 'zod';
 import { TepuiError } from '../../../lib/base/index.js';
-import { canonicalJson, instanceHash, parseSpec, renderSpec, withoutDefaults, type ServiceSpec, type Spec } from '../../../lib/orchestrator/spec/index.js';
+import {
+  canonicalJson,
+  instanceHash,
+  parseSpec,
+  renderSpec,
+  withoutDefaults,
+  type ServiceSpec,
+  type Spec,
+} from '../../../lib/orchestrator/spec/index.js';
 import { loadSpecs, withPlaces } from '../../../lib/orchestrator/spec/read/index.js';
 import { listFiles } from '../../../lib/orchestrator/spec/read/list-files.js';
 import { tempFolder } from '../../support/temp-folder.js';
@@ -68,7 +76,8 @@ x-note: ignored
     const text = `${WEB}files:\n  - path: a\n    content: |\n      é\n      b\n`;
     const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`;
     assert.equal(service(text).files[0]?.content, 'é\nb\n');
-    for (const other of [windows, Buffer.from(windows, 'utf16le')]) assert.deepEqual(service(other), service(text));
+    for (const other of [windows, Buffer.from(windows, 'utf16le')])
+      assert.deepEqual(service(other), service(text));
   });
 
   it('are found at any depth of a directory, except hidden files and templates', () => {
@@ -79,7 +88,10 @@ x-note: ignored
     write('README.md', 'nonsense');
     symlinkSync(dir.path, path.join(dir.path, 'loop'));
     const specs = load(dir.path);
-    assert.deepEqual(specs.map(({ name }) => name), ['db', 'web', 'j']);
+    assert.deepEqual(
+      specs.map(({ name }) => name),
+      ['db', 'web', 'j'],
+    );
     assert.equal(specs[1]?.files[0]?.content, 'port: {{ ordinal }}\n');
   });
 
@@ -87,30 +99,54 @@ x-note: ignored
     [`${WEB}instnces: 2`, 'line 3: unknown key "instnces": did you mean instances?'],
     [`${WEB}replicas: 2`, 'line 3: unknown key "replicas": write instances'],
     [`${WEB}schedule: 0 2 * * *`, 'line 3: unknown key "schedule": only jobs have it, so add `kind: job`'],
-    [`${WEB}update:\n  deadline: soon`, 'line 4: update.deadline: must be a number of seconds, or a duration such as 5m, not "soon"'],
+    [
+      `${WEB}update:\n  deadline: soon`,
+      'line 4: update.deadline: must be a number of seconds, or a duration such as 5m, not "soon"',
+    ],
     [`${WEB}health: /`, 'line 3: health: is a check of type http and needs a port'],
     [`${WEB}ports: [http]\nready:\n  port: admin`, 'line 5: ready.port: must be one of the ports: http'],
     [`${WEB}ports:\n  - http\n  - http`, 'line 5: ports.1.name: "http" appears twice'],
     [`${WEB}ports: ['8080:80']`, 'line 3: ports.0.name: must be a name such as http. For numbers'],
     [`${WEB}constraints:\n  - rack LIKE (`, 'line 4: constraints.0: '],
-    [`${WEB}files:\n  - { path: ../x, content: a }`, 'line 4: files.0.path: must be a path inside the sandbox'],
+    [
+      `${WEB}files:\n  - { path: ../x, content: a }`,
+      'line 4: files.0.path: must be a path inside the sandbox',
+    ],
     [`${WEB}files:\n  - { path: x, from: gone }`, 'line 4: files.0.from: gone cannot be read'],
-    [`${WEB}files:\n  - { path: x, content: '{{ ports.htp }}' }`, 'line 4: files.0: x cannot be rendered: undefined variable: ports.htp'],
-    [`${WEB}files:\n  - { path: x, content: '{% include "a.yaml" %}' }`, 'line 4: files.0.content: tag "include" not found'],
-    [`${WEB}files:\n  - { path: x, content: '{% for i in (1..99999999) %}{% endfor %}' }`, 'line 4: files.0: x cannot be rendered: memory'],
+    [
+      `${WEB}files:\n  - { path: x, content: '{{ ports.htp }}' }`,
+      'line 4: files.0: x cannot be rendered: undefined variable: ports.htp',
+    ],
+    [
+      `${WEB}files:\n  - { path: x, content: '{% include "a.yaml" %}' }`,
+      'line 4: files.0.content: tag "include" not found',
+    ],
+    [
+      `${WEB}files:\n  - { path: x, content: '{% for i in (1..99999999) %}{% endfor %}' }`,
+      'line 4: files.0: x cannot be rendered: memory',
+    ],
     [`${WEB}env: &e\n  A: *e`, 'line 4: env.A: must be text, not a section'],
     ['\n\nname: web', 'line 3: needs a command or an image'],
     ['name: My_App\ncommand: x', 'line 1: name: must be lower-case letters'],
     [`${WEB}---\n${WEB}`, 'line 4: the service web is already defined in a.yaml: line 1'],
-    [`${WEB}dependsOn: db\n---\nname: db\ncommand: x\ndependsOn: web`, 'line 3: dependsOn: there is a cycle: web → db → web'],
-    [`${JOB}parents: [k]\n---\nkind: job\nname: k\ncommand: x\nparents: [j]`, 'line 4: parents: there is a cycle: j → k → j'],
+    [
+      `${WEB}dependsOn: db\n---\nname: db\ncommand: x\ndependsOn: web`,
+      'line 3: dependsOn: there is a cycle: web → db → web',
+    ],
+    [
+      `${JOB}parents: [k]\n---\nkind: job\nname: k\ncommand: x\nparents: [j]`,
+      'line 4: parents: there is a cycle: j → k → j',
+    ],
     [`${JOB}schedule: 61 * * * *`, 'line 4: schedule: '],
     [`${JOB}schedule: */5 * * * *`, 'line 4: a value that begins with * must be in quotes'],
     [`${WEB}spread: [@zone]`, 'line 3: a value that begins with @ must be in quotes'],
     [`${JOB}timeZone: Mars/Base`, 'line 4: timeZone: '],
     ['services:\n  web:\n    image: nginx', "line 1: this is Compose's format"],
     ['{\n"id": "/a",\n"cmd": "x",\n"tty": true\n}', 'line 4: tty: is not supported'],
-    ['{"id": "/g", "apps": [{\n"id": "a", "cmd": "x",\n"backoffFactor": 0}]}', 'line 3: apps.0.backoffFactor: must be at least 1'],
+    [
+      '{"id": "/g", "apps": [{\n"id": "a", "cmd": "x",\n"backoffFactor": 0}]}',
+      'line 3: apps.0.backoffFactor: must be at least 1',
+    ],
     ['{"name": "c", "command": "x",\n"schedule": "R/never/P1D"}', 'line 2: schedule: '],
     ['# nothing\n', 'there is no service or job here'],
   ];
@@ -124,12 +160,18 @@ x-note: ignored
   it('are refused with the faults of all files, in the order of their lines', () => {
     write('a.yaml', `${WEB}mem: lots\ninstances: -1`);
     write('b.yaml', 'name: [');
-    assert.deepEqual(faults(dir.path).map((one) => /^\S+.*?line \d+/.exec(one)?.[0]), ['a.yaml: line 3', 'a.yaml: line 4', 'b.yaml is not YAML: line 1']);
+    assert.deepEqual(
+      faults(dir.path).map((one) => /^\S+.*?line \d+/.exec(one)?.[0]),
+      ['a.yaml: line 3', 'a.yaml: line 4', 'b.yaml is not YAML: line 1'],
+    );
   });
 
   it("give their lines to a master's refusal, also for Marathon's fields", () => {
     const file = write('a.json', '{"id": "/a", "cmd": "x",\n"dependencies": ["/b"]}');
-    const error = withPlaces(new TepuiError('INVALID_ARGUMENT', 'service a: dependsOn: there is no service b'), loadSpecs([file]));
+    const error = withPlaces(
+      new TepuiError('INVALID_ARGUMENT', 'service a: dependsOn: there is no service b'),
+      loadSpecs([file]),
+    );
     assert.equal((error as Error).message, `${file}: line 2: service a: dependsOn: there is no service b`);
   });
 });
@@ -146,15 +188,24 @@ describe('every example', () => {
   });
 
   it('is valid by the JSON Schema, which refuses an unknown key', () => {
-    const schema = z.fromJSONSchema(JSON.parse(readFileSync('docs/reference/spec.schema.json', 'utf8')) as z.core.JSONSchema.JSONSchema);
+    const schema = z.fromJSONSchema(
+      JSON.parse(readFileSync('docs/reference/spec.schema.json', 'utf8')) as z.core.JSONSchema.JSONSchema,
+    );
     for (const file of listFiles(['examples/demo', 'examples/services', 'examples/jobs'])) {
-      for (const document of parseAllDocuments(readFileSync(file, 'utf8'))) assert.ok(schema.safeParse(document.toJS()).success, file);
+      for (const document of parseAllDocuments(readFileSync(file, 'utf8')))
+        assert.ok(schema.safeParse(document.toJS()).success, file);
     }
     assert.ok(!schema.safeParse({ name: 'a', command: 'x', update: { deadlin: 1 } }).success);
   });
 
   it('of a stateful service renders its peers', () => {
-    const peers = [0, 1].map((ordinal) => ({ ordinal, name: '', host: '', ip: `10.0.0.${ordinal}`, ports: { peer: 31_000 } }));
+    const peers = [0, 1].map((ordinal) => ({
+      ordinal,
+      name: '',
+      host: '',
+      ip: `10.0.0.${ordinal}`,
+      ports: { peer: 31_000 },
+    }));
     const store = specs.find(({ name }) => name === 'store')!;
     const { files } = renderSpec(store, { ...peers[1]!, instance: 'store-1', peers });
     assert.equal(files[0]?.content, 'id=1\ncache.mb=64\nserver.0=10.0.0.0:31000\nserver.1=10.0.0.1:31000\n');
@@ -162,10 +213,14 @@ describe('every example', () => {
 });
 
 describe('the instances of a service', () => {
-  const hash = (more: object): string => instanceHash(parseSpec({ name: 'a', command: 'x', ports: ['http'], ...more }) as ServiceSpec);
+  const hash = (more: object): string =>
+    instanceHash(parseSpec({ name: 'a', command: 'x', ports: ['http'], ...more }) as ServiceSpec);
 
   it('outlast a change of their number, deployment rules or load balancing, but not of their environment', () => {
-    assert.equal(hash({ instances: 5, update: { deadline: 1 }, ports: [{ name: 'http', lb: { hosts: ['a.b'] } }] }), hash({}));
+    assert.equal(
+      hash({ instances: 5, update: { deadline: 1 }, ports: [{ name: 'http', lb: { hosts: ['a.b'] } }] }),
+      hash({}),
+    );
     assert.notEqual(hash({ env: { A: '1' } }), hash({}));
   });
 });

@@ -2,15 +2,7 @@
 import { isRecord, keyed, type Problem } from '../../../documents/index.js';
 import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
 import { isPod, withoutNulls } from '../../../orchestrator/spec/marathon/index.js';
-import {
-  orchestratorService,
-  type api,
-  
-  type Given,
-  
-  
-  type Unary,
-} from '../../../wire/index.js';
+import { orchestratorService, type api, type Given, type Unary } from '../../../wire/index.js';
 import type { LocalCall } from '../../local-calls.js';
 
 export interface Answer {

@@ -7,7 +7,8 @@ const PAGE = { match: 'exact', methods: READ, access: 'public', client: 'visitor
 const API = { match: 'prefix', access: 'guarded', client: 'visitor' } as const;
 
 /** The adapter and the schemas are loaded by the first request. */
-const serve: Route['serve'] = async (exchange, source) => (await import('./serve.js')).serveMarathon(exchange, source);
+const serve: Route['serve'] = async (exchange, source) =>
+  (await import('./serve.js')).serveMarathon(exchange, source);
 
 export const MARATHON_ROUTES: readonly Route[] = [
   { ...PAGE, path: '/ping', action: 'health.read', serve: servePing },

@@ -82,14 +82,13 @@ function refusalOf(error: unknown): Answer {
   return { status: httpStatusOf(error), body: { message } };
 }
 
-export async function serveMarathon(exchange: Exchange,
-  { services = [] }: HttpSource,
-): Promise<void> {
+export async function serveMarathon(exchange: Exchange, { services = [] }: HttpSource): Promise<void> {
   const method = exchange.method === 'HEAD' ? 'GET' : exchange.method;
   const bytes = await exchange.readBody();
   if (bytes === null) return;
   exchange.takeTime();
-  const request = new MarathonRequest(localCaller(services, exchange.caller),
+  const request = new MarathonRequest(
+    localCaller(services, exchange.caller),
     exchange.query,
     new TextDecoder().decode(bytes),
   );
