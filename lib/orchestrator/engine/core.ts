@@ -20,6 +20,8 @@ export interface Step {
   readonly kills?: readonly string[];
   /** They stand until the next step. */
   readonly wants?: readonly Want[];
+  /** It has left ended tasks for the next step, so their updates must not be acknowledged yet. */
+  readonly partial?: boolean;
   readonly wakeAtMs?: number | null;
   /** Also step when one of these changes. `agents` stands for any agent. */
   readonly watches?: readonly (Owner | 'agents')[];

@@ -114,9 +114,9 @@ export class Engine {
     for (const owner of this.agenda.take(BUSY_OWNERS)) {
       const step = this.step(owner);
       if (step === null) continue;
-      const { writes = [], kills = [], wants = [] } = step;
-      const plan = { writes: [...writes], kills, updates: this.updates.get(owner) ?? [] };
-      this.updates.delete(owner);
+      const { writes = [], kills = [], wants = [], partial = false } = step;
+      const plan = { writes: [...writes], kills, updates: partial ? [] : (this.updates.get(owner) ?? []) };
+      if (!partial) this.updates.delete(owner);
       if (wants.length === 0 && this.world.record(waitingKey(owner)) !== null)
         plan.writes.push({ key: waitingKey(owner), value: null });
       if (plan.writes.length + kills.length + plan.updates.length > 0) plans.set(owner, plan);

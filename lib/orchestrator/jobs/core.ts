@@ -4,7 +4,7 @@ import type { World } from '../engine/world.js';
 import { earliest } from './attempts.js';
 import { Draft } from './draft.js';
 import { desiredOf, stateKey } from './records.js';
-import { Progress } from './runs.js';
+import { Progress, RUNS_PER_STEP } from './runs.js';
 import { nextSlotMs, trigger } from './triggers.js';
 
 const DELETED_PER_STEP = 200;
@@ -19,17 +19,18 @@ export const stepJob: Core = (name, world, nowMs) => {
   const draft = new Draft(world, desired, nowMs);
   const isDeleted = desired.deleted === true;
   if (isDeleted && draft.openRuns().length === 0) return erase(name, world);
-  if (isDeleted) draft.stop(draft.openRuns(), 'the job was removed');
+  if (isDeleted) draft.stop(draft.openRuns().slice(0, RUNS_PER_STEP), 'the job was removed');
   const progress = new Progress(draft, world);
   // First, so that a run that has just ended does not overlap with the next.
   const tasksByRun = progress.settle();
-  if (!isDeleted) trigger(draft, world);
+  if (!isDeleted && !progress.partial) trigger(draft, world);
   progress.ask(tasksByRun);
   draft.prune();
   return {
     writes: [...draft.writes(), ...progress.writes],
     kills: progress.kills,
     wants: progress.wants,
+    partial: progress.partial,
     wakeAtMs: earliest([isDeleted ? null : nextSlotMs(draft), ...progress.alarmsMs]),
     watches: desired.spec.parents.map((parent) => ownerOf('job', parent)),
   };

@@ -44,6 +44,10 @@ export class Draft {
     return this.current.paused ?? this.spec.paused;
   }
 
+  get changedRuns(): number {
+    return this.changed.size;
+  }
+
   /** The oldest first. */
   openRuns(): Run[] {
     return [...this.runs.values()].filter(({ outcome }) => outcome === null);

@@ -10,6 +10,7 @@ import { tooLate } from './triggers.js';
 
 /** These keep a step's writes within one command of the record store. The rest follows in the next step. */
 const TASK_WRITES_PER_STEP = 200;
+export const RUNS_PER_STEP = 20;
 const WANTS_PER_STEP = 200;
 
 export class Progress {
@@ -17,6 +18,8 @@ export class Progress {
   readonly kills: string[] = [];
   readonly wants: Want[] = [];
   readonly alarmsMs: (number | null)[] = [];
+  /** Some tasks were not looked at. */
+  partial = false;
   private readonly draft: Draft;
   private readonly world: World;
 
@@ -30,13 +33,15 @@ export class Progress {
     const tasksByRun = new Map<number, TaskRecord[]>();
     for (let run of this.draft.openRuns()) {
       const tasks: TaskRecord[] = [];
+      this.partial ||= this.draft.changedRuns >= RUNS_PER_STEP;
       for (const before of tasksOf(this.world, this.draft.name, run.number)) {
         let after: TaskRecord | null = before;
-        if (this.writes.length < TASK_WRITES_PER_STEP) [run, after] = this.follow(run, before);
+        this.partial ||= this.writes.length >= TASK_WRITES_PER_STEP;
+        if (!this.partial) [run, after] = this.follow(run, before);
         if (after !== before) this.writes.push({ key: taskKey(this.draft.name, before), value: after });
         if (after !== null) tasks.push(after);
       }
-      if (tasks.length > 0 || !this.close(run)) tasksByRun.set(run.number, tasks);
+      if (tasks.length > 0 || this.partial || !this.close(run)) tasksByRun.set(run.number, tasks);
     }
     return tasksByRun;
   }

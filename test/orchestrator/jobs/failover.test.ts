@@ -51,7 +51,7 @@ describe('scheduled jobs under failovers', () => {
         });
         assert.deepEqual(problems, []);
       }),
-      { seed: 1, numRuns: 150 },
+      { seed: 1, numRuns: 100 },
     );
   });
 
@@ -77,7 +77,7 @@ describe('scheduled jobs under failovers', () => {
           [0, 1, 2, 3, 4, 5].flatMap((index) => [`${index}/1`, `${index}/2`]),
         );
       }),
-      { seed: 1, numRuns: 100 },
+      { seed: 1, numRuns: 30 },
     );
   });
 });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { startRun, stopRuns } from '../../../lib/orchestrator/jobs/commands.js';
+import { stepJob } from '../../../lib/orchestrator/jobs/core.js';
 import { JobRig } from './rig.js';
 
 describe('the runs of a job', () => {
@@ -54,6 +55,14 @@ describe('the runs of a job', () => {
     assert.deepEqual(indexes, [...Array.from({ length: 700 }).keys()]);
     assert.equal(last().message, '1 of 700 tasks failed; the last failure: exit code 9');
     assert.deepEqual([last().tasks.length, last().tasks[0]!.index], [50, 5]);
+  });
+
+  it('a step that leaves ended tasks for the next one says so', () => {
+    rig.apply({ name: 'j', count: 250 });
+    for (const task of rig.live()) rig.end(task, 0);
+    assert.equal(stepJob('j', rig.world, rig.nowMs).partial, true);
+    rig.step('everything');
+    assert.equal(stepJob('j', rig.world, rig.nowMs).partial, false);
   });
 
   it('a stopped run is killed and not retried', () => {
