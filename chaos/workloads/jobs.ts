@@ -1,7 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Operator, type JobRun } from '../../lib/client/index.js';
-import { orchestratorService } from '../../lib/wire/index.js';
 import { checkJob, type JobEvidence } from '../judges/jobs.js';
 
 const PERIOD_MS = 2_000;
@@ -44,9 +43,7 @@ export class ScheduledJobs {
       history: HISTORY,
       ...rules,
     }));
-    await this.operator.invoke(orchestratorService.methods.apply, {
-      specs: specs.map((spec) => ({ json: JSON.stringify(spec) })),
-    });
+    await this.operator.services.apply(specs);
   }
 
   stop(): void {

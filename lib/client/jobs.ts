@@ -1,13 +1,18 @@
 import type { JobSpec } from '../orchestrator/spec/index.js';
+import { TepuiError } from '../base/index.js';
 import { jobsService, orchestratorService, type api } from '../wire/index.js';
 import { camel, type Camel } from './camel.js';
 import type { Operator } from './operator.js';
+import { TaskFiles, type AskAgent } from './task-files.js';
 
 /** protos/tepui/v1/jobs.proto describes the fields. `spec` is null in a listing. */
 export type JobStatus = Camel<Omit<api.JobStatus, 'spec_json'>> & { readonly spec: JobSpec | null };
 export type JobRun = Camel<api.JobRun>;
 export type JobTask = Camel<api.JobTask>;
 
+type AskAgentOf = (frameworkId: string, taskId: string, endedOn: string, timeoutMs?: number) => AskAgent;
+
+const FRAMEWORK_ID = 'tepui-orchestrator';
 const { methods } = jobsService;
 const FIRST_POLL_MS = 50;
 const LONGEST_POLL_MS = 1_000;
@@ -20,8 +25,10 @@ function jobOf({ spec_json, ...status }: api.JobStatus): JobStatus {
 export class Jobs {
   private readonly operator: Pick<Operator, 'invoke'>;
   private readonly pause: (ms: number) => Promise<void>;
+  private readonly askAgentOf: AskAgentOf;
 
-  constructor(operator: Pick<Operator, 'invoke'>, pause: (ms: number) => Promise<void>) {
+  constructor(operator: Pick<Operator, 'invoke'>, pause: (ms: number) => Promise<void>, askAgentOf: AskAgentOf) {
+    this.askAgentOf = askAgentOf;
     this.operator = operator;
     this.pause = pause;
   }
@@ -45,6 +52,11 @@ export class Jobs {
     return camel(await this.operator.invoke(methods.getRun, { name, number }));
   }
 
+  /** The output and the sandbox of a run's task, for as long as its agent keeps them. */
+  taskFiles({ taskId, agentId, endedMs }: JobTask, timeoutMs?: number): TaskFiles {
+    return new TaskFiles(this.askAgentOf(FRAMEWORK_ID, taskId, endedMs > 0 ? agentId : '', timeoutMs));
+  }
+
   /** Starts a run, and resolves with its number. */
   async run(name: string): Promise<number> {
     return (await this.operator.invoke(methods.runJob, { name })).number;
@@ -55,11 +67,16 @@ export class Jobs {
     return (await this.operator.invoke(methods.runJob, { name, mark_succeeded: true })).number;
   }
 
-  /** Resolves with the run once it has ended, however it ended, or once `until` holds for it. */
+  /** Resolves with a run once it has ended, however it ended, or once `until` holds. With 0: the newest, or else the first. */
   async wait(name: string, number: number, until: (run: JobRun) => boolean = () => false): Promise<JobRun> {
+    let chosen = number;
     for (let ms = FIRST_POLL_MS; ; ms = Math.min(2 * ms, LONGEST_POLL_MS)) {
-      const run = await this.getRun(name, number);
-      if (run.endedMs > 0 || until(run)) return run;
+      const run = await this.getRun(name, chosen).catch((error: unknown) => {
+        if (chosen === 0 && error instanceof TepuiError && error.code === 'UNKNOWN_RUN') return null;
+        throw error;
+      });
+      if (run !== null && (run.endedMs > 0 || until(run))) return run;
+      chosen = run?.number ?? 0;
       await this.pause(ms);
     }
   }

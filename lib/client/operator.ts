@@ -68,7 +68,7 @@ export class Operator {
   readonly weights: Weights = new Weights((call) => this.call(call));
   readonly reservations: Reservations = new Reservations((call) => this.call(call));
   readonly volumes: Volumes = new Volumes((call) => this.call(call));
-  readonly jobs: Jobs = new Jobs(this, (ms) => this.pause(ms));
+  readonly jobs: Jobs = new Jobs(this, (ms) => this.pause(ms), (frameworkId, taskId, endedOn, timeoutMs = this.timeoutMs) => this.askAgentOf(frameworkId, taskId, timeoutMs, endedOn));
   readonly services: Services = new Services((method, request, waitMs = 0) =>
     this.invoke(method, request, this.timeoutMs + waitMs),
   );
@@ -352,14 +352,15 @@ export class Operator {
     }
   }
 
-  private askAgentOf(frameworkId: string, taskId: string, timeoutMs: number): AskAgent {
+  /** `endedOn` is the agent of a task that has ended, in case that the masters no longer know the task. */
+  private askAgentOf(frameworkId: string, taskId: string, timeoutMs: number, endedOn = ''): AskAgent {
     const { clock } = this.ports.world;
-    const task = { frameworkId, taskId, executorId: '', launchRevision: 0, terminal: false };
+    const task = { frameworkId, taskId, executorId: '', launchRevision: 0, terminal: endedOn !== '' };
     return async (request) => {
       const deadlineAt = clock.monotonicMs() + timeoutMs;
       for (;;) {
         try {
-          return await this.ask('callAgent', { agentId: '', task, request }, true, timeoutMs);
+          return await this.ask('callAgent', { agentId: endedOn, task, request }, true, timeoutMs);
         } catch (error) {
           if (asTepuiError(error).code !== 'AGENT_UNREACHABLE' || clock.monotonicMs() >= deadlineAt)
             throw error;

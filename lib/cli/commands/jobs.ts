@@ -110,9 +110,8 @@ const start: Verb = async (context, { jobs }, name) => {
 
 const logs: Verb = async (context, { jobs }, name, number) => {
   const { flags } = context;
-  let run = await jobs.getRun(name, number);
   const hasStarted = (one: JobRun): boolean => (taskOf(one, flags)?.state ?? 'starting') !== 'starting';
-  if (flags.follow === true) run = await jobs.wait(name, run.number, hasStarted);
+  const run = await (flags.follow === true ? jobs.wait(name, number, hasStarted) : jobs.getRun(name, number));
   const task = taskOf(run, flags);
   if (task === undefined)
     throw new TepuiError(
@@ -121,11 +120,7 @@ const logs: Verb = async (context, { jobs }, name, number) => {
     );
   if (run.tasks.length > 1 && !context.json)
     context.io.err(`tepui: run ${run.number}, index ${task.index}, attempt ${task.attempt}\n`);
-  return printLogs(context, task.taskId).catch((error: unknown) => {
-    if (!(error instanceof TepuiError && error.code === 'UNKNOWN_TASK') || task.endedMs === 0) throw error;
-    const why = `the masters no longer know task ${task.taskId}; its sandbox may still be on ${task.host}`;
-    throw new TepuiError('UNKNOWN_TASK', why);
-  });
+  return printLogs(context, (operator, timeoutMs) => Promise.resolve(operator.jobs.taskFiles(task, timeoutMs)));
 };
 
 function taskOf({ tasks, count }: JobRun, { index, attempt }: JobFlags): JobTask | undefined {

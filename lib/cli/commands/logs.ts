@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { TaskFiles } from '../../client/index.js';
+import type { Operator, TaskFiles } from '../../client/index.js';
 import { fileModeText, millisecondsOf } from '../../wire/index.js';
 import { wholeNumber, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -26,23 +26,32 @@ export function addLogFlags(command: Command): Command {
 export function addLogs(program: Command, run: Run): void {
   addLogFlags(
     addTaskArgument(program.command('logs').description('Print the output of a running or ended task')),
-  ).action((task: string, flags: LogsFlags) => run(flags, (context) => printLogs(context, task)));
+  ).action((task: string, flags: LogsFlags) => run(flags, (context) => printLogs(context, named(context, task))));
   const files = program.command('files').description("List and download the files in a task's sandbox");
   addTaskArgument(files.command('ls').description('List a directory of the sandbox'))
     .argument('[path]', 'relative to the sandbox', '.')
     .action((task: string, path: string, flags: TaskFlags) =>
-      run(flags, (context) => withFiles(context, task, (found) => list(context, found, path))),
+      run(flags, (context) => withFiles(context, named(context, task), (found) => list(context, found, path))),
     );
   addTaskArgument(files.command('cat').description('Write a file of the sandbox to stdout'))
     .argument('<path>', 'relative to the sandbox')
     .action((task: string, path: string, flags: TaskFlags) =>
       run(flags, (context) =>
-        withFiles(context, task, (found) => copy(context, found.download(path), 'base64')),
+        withFiles(context, named(context, task), (found) => copy(context, found.download(path), 'base64')),
       ),
     );
 }
 
-export function printLogs(context: Context<LogsFlags>, task: string): Promise<number> {
+type OpenFiles = (operator: Operator, timeoutMs: number) => Promise<TaskFiles>;
+
+function named({ flags }: Context<TaskFlags>, text: string): OpenFiles {
+  return async (operator, timeoutMs) => {
+    const { frameworkId, id } = await findTask(operator, text, flags);
+    return operator.taskFiles(frameworkId, id, timeoutMs);
+  };
+}
+
+export function printLogs(context: Context<LogsFlags>, open: OpenFiles): Promise<number> {
   const { stderr = false, follow = false, tail } = context.flags;
   const options = {
     stderr,
@@ -50,22 +59,22 @@ export function printLogs(context: Context<LogsFlags>, task: string): Promise<nu
     ...(tail === undefined ? {} : { tailLines: wholeNumber('--tail', tail, 0) }),
     onSkipped: () => context.io.err('tepui: some output was deleted by rotation before it was read\n'),
   };
-  return withFiles(context, task, (files) => copy(context, files.logs(options), 'text'));
+  return withFiles(context, open, (files) => copy(context, files.logs(options), 'text'));
 }
 
 function withFiles(
   context: Context<LogsFlags>,
-  text: string,
+  open: OpenFiles,
   action: (files: TaskFiles) => Promise<void>,
 ): Promise<number> {
   return withOperator(context, async (operator) => {
-    const { frameworkId, id } = await findTask(operator, text, context.flags);
     const timeoutMs = Math.max(context.timeoutMs, context.flags.follow === true ? FOLLOW_PATIENCE_MS : 0);
+    const files = await open(operator, timeoutMs);
     let forget = (): void => {};
     const interrupted = new Promise<number>(
       (resolve) => (forget = context.io.onInterrupt(() => resolve(EXIT.interrupted))),
     );
-    const done = action(operator.taskFiles(frameworkId, id, timeoutMs)).then(() => EXIT.done);
+    const done = action(files).then(() => EXIT.done);
     return Promise.race([done, interrupted]).finally(forget);
   });
 }
