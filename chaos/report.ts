@@ -16,8 +16,7 @@ export function describeRun(result: RunResult): string[] {
     `tasks: ${tasks.accepted} accepted, ${tasks.refused} refused, ${tasks.unknown} unknown`,
     ...Object.entries(result.jobSlots).map(([job, counts]) => describeSlots(job, counts)),
     `faults: ${kinds.join(', ') || 'none'}`,
-    `elections: ${result.elections}; longest time without an acknowledgement: ` +
-      `${Math.round(operations.longestGapMs)} ms (${operations.longestGapDuring.join(', ') || 'no fault'})`,
+    `elections: ${result.elections}${describeGap(operations)}`,
     ...Object.entries(result.resources).map(([id, usage]) => describeUsage(id, usage)),
     `machine stall: ${result.machineStallMs} ms; processes waited for a processor for ` +
       `${percent(result.starvedShare)} of ${Math.round(result.tookMs / 1000)} s, which limits do not count`,
@@ -28,6 +27,19 @@ export function describeRun(result: RunResult): string[] {
 function describePaces(paces: RunResult['paces']): string {
   const each = Object.entries(paces).map(([name, pace]) => `${name} ${pace.toFixed(1)}`);
   return each.join(', ') || 'nothing';
+}
+
+/** Scheduled jobs alone make no operations. */
+function describeGap({
+  ok,
+  refused,
+  unknown,
+  longestGapMs,
+  longestGapDuring,
+}: RunResult['operations']): string {
+  if (ok + refused + unknown === 0) return '';
+  const during = longestGapDuring.join(', ') || 'no fault';
+  return `; longest time without an acknowledgement: ${Math.round(longestGapMs)} ms (${during})`;
 }
 
 function describeSlots(job: string, counts: Readonly<Record<string, number>>): string {

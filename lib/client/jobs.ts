@@ -27,7 +27,11 @@ export class Jobs {
   private readonly pause: (ms: number) => Promise<void>;
   private readonly askAgentOf: AskAgentOf;
 
-  constructor(operator: Pick<Operator, 'invoke'>, pause: (ms: number) => Promise<void>, askAgentOf: AskAgentOf) {
+  constructor(
+    operator: Pick<Operator, 'invoke'>,
+    pause: (ms: number) => Promise<void>,
+    askAgentOf: AskAgentOf,
+  ) {
     this.askAgentOf = askAgentOf;
     this.operator = operator;
     this.pause = pause;

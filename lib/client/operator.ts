@@ -68,7 +68,12 @@ export class Operator {
   readonly weights: Weights = new Weights((call) => this.call(call));
   readonly reservations: Reservations = new Reservations((call) => this.call(call));
   readonly volumes: Volumes = new Volumes((call) => this.call(call));
-  readonly jobs: Jobs = new Jobs(this, (ms) => this.pause(ms), (frameworkId, taskId, endedOn, timeoutMs = this.timeoutMs) => this.askAgentOf(frameworkId, taskId, timeoutMs, endedOn));
+  readonly jobs: Jobs = new Jobs(
+    this,
+    (ms) => this.pause(ms),
+    (frameworkId, taskId, endedOn, timeoutMs = this.timeoutMs) =>
+      this.askAgentOf(frameworkId, taskId, timeoutMs, endedOn),
+  );
   readonly services: Services = new Services((method, request, waitMs = 0) =>
     this.invoke(method, request, this.timeoutMs + waitMs),
   );

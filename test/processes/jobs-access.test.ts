@@ -17,10 +17,15 @@ describe('the jobs of two teams on a secure cluster', () => {
   before(async () => {
     dev = await DevCluster.start({ masters: 1, secure: true });
     admin = new Operator({ ...dev.connection, timeoutMs: 60_000 });
-    await admin.services.apply(['a', 'b'].map((role) => ({ kind: 'job', name: `of-${role}`, role, command: 'true', manual: true })));
+    await admin.services.apply(
+      ['a', 'b'].map((role) => ({ kind: 'job', name: `of-${role}`, role, command: 'true', manual: true })),
+    );
     const policy = { name: 'start-a', rules: [{ actions: ['job.read', 'job.write'], roles: ['a'] }] };
     await admin.invoke(authService.methods.putPolicies, { policies: [policy] });
-    ({ token } = await admin.invoke(authService.methods.createToken, { principal: 'starter', policies: [policy.name] }));
+    ({ token } = await admin.invoke(authService.methods.createToken, {
+      principal: 'starter',
+      policies: [policy.name],
+    }));
     starter = new Operator({ ...dev.connection, token, timeoutMs: 60_000 });
   });
   after(async () => {
@@ -28,11 +33,17 @@ describe('the jobs of two teams on a secure cluster', () => {
     await dev.stop();
   });
 
-  function chronos(method: string, path: string, body = ''): Promise<{ status: number | undefined; body: string }> {
+  function chronos(
+    method: string,
+    path: string,
+    body = '',
+  ): Promise<{ status: number | undefined; body: string }> {
     const url = `https://${dev.announcement.masters[0]!.http}/v1/scheduler${path}`;
     const options = { method, ca: dev.connection.tls!.ca, auth: `starter:${token}` };
     return new Promise((resolve, reject) => {
-      request(url, options, (response) => resolve(text(response).then((all) => ({ status: response.statusCode, body: all }))))
+      request(url, options, (response) =>
+        resolve(text(response).then((all) => ({ status: response.statusCode, body: all }))),
+      )
         .on('error', reject)
         .end(body);
     });
@@ -40,7 +51,10 @@ describe('the jobs of two teams on a secure cluster', () => {
 
   it("a team sees and controls only its own role's jobs", async () => {
     const { jobs } = starter;
-    assert.deepEqual((await jobs.list()).items.map(({ name }) => name), ['of-a']);
+    assert.deepEqual(
+      (await jobs.list()).items.map(({ name }) => name),
+      ['of-a'],
+    );
     assert.equal(await jobs.run('of-a'), 1);
     for (const verb of ['get', 'history', 'getRun', 'run', 'markSucceeded', 'stop', 'remove'] as const)
       await assert.rejects(jobs[verb]('of-b'), DENIED, verb);
@@ -48,13 +62,21 @@ describe('the jobs of two teams on a secure cluster', () => {
   });
 
   it('arguments need the right to launch', async () => {
-    await assert.rejects(starter.invoke(jobsService.methods.runJob, { name: 'of-a', arguments: '--all' }), DENIED);
+    await assert.rejects(
+      starter.invoke(jobsService.methods.runJob, { name: 'of-a', arguments: '--all' }),
+      DENIED,
+    );
   });
 
   it("Chronos's API applies the same rights", async () => {
     assert.match((await chronos('GET', '/graph/csv')).body, /^node,of-a,[^\n]*\n$/);
     const job = JSON.stringify({ name: 'new', command: 'true', schedule: 'R//P1D' });
-    for (const [method, path, body] of [['GET', '/job/of-b'], ['PUT', '/job/of-b'], ['PUT', '/job/of-a?arguments=x'], ['POST', '/iso8601', job]] as const)
+    for (const [method, path, body] of [
+      ['GET', '/job/of-b'],
+      ['PUT', '/job/of-b'],
+      ['PUT', '/job/of-a?arguments=x'],
+      ['POST', '/iso8601', job],
+    ] as const)
       assert.equal((await chronos(method, path, body)).status, 403, path);
     assert.equal((await chronos('PUT', '/job/of-a')).status, 204);
   });

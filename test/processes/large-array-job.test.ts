@@ -25,14 +25,29 @@ describe('an array job with more tasks than the masters remember', function () {
     const file = path.join(dev.dir, 'indexes');
     await services.apply([
       { kind: 'job', name: 'first', command: 'echo early' },
-      { kind: 'job', name: 'many', parents: ['first'], command: 'echo $TEPUI_JOB_INDEX >> "$FILE"', env: { FILE: file }, count, parallelism: 250, cpus: 0.01, mem: 8 },
+      {
+        kind: 'job',
+        name: 'many',
+        parents: ['first'],
+        command: 'echo $TEPUI_JOB_INDEX >> "$FILE"',
+        env: { FILE: file },
+        count,
+        parallelism: 250,
+        cpus: 0.01,
+        mem: 8,
+      },
     ]);
     assert.equal((await jobs.wait('many', 0)).succeeded, count);
     const indexes = readFileSync(file, 'utf8').trim().split('\n').map(Number);
-    assert.deepEqual(indexes.toSorted((a, b) => a - b), [...Array.from({ length: count }).keys()]);
+    assert.deepEqual(
+      indexes.toSorted((a, b) => a - b),
+      [...Array.from({ length: count }).keys()],
+    );
 
     const [task] = (await jobs.getRun('first')).tasks;
-    await assert.rejects(text(operator.taskFiles('tepui-orchestrator', task!.taskId).logs()), { code: 'UNKNOWN_TASK' });
+    await assert.rejects(text(operator.taskFiles('tepui-orchestrator', task!.taskId).logs()), {
+      code: 'UNKNOWN_TASK',
+    });
     assert.equal(await text(jobs.taskFiles(task!).logs()), 'early\n');
   });
 });

@@ -120,7 +120,9 @@ const logs: Verb = async (context, { jobs }, name, number) => {
     );
   if (run.tasks.length > 1 && !context.json)
     context.io.err(`tepui: run ${run.number}, index ${task.index}, attempt ${task.attempt}\n`);
-  return printLogs(context, (operator, timeoutMs) => Promise.resolve(operator.jobs.taskFiles(task, timeoutMs)));
+  return printLogs(context, (operator, timeoutMs) =>
+    Promise.resolve(operator.jobs.taskFiles(task, timeoutMs)),
+  );
 };
 
 function taskOf({ tasks, count }: JobRun, { index, attempt }: JobFlags): JobTask | undefined {

@@ -109,7 +109,10 @@ export class AgentRelay {
     const task = this.context.replica.machine.tasks.get(frameworkId as FrameworkId, taskId as TaskId);
     // A sandbox may outlive the masters' record of its task. No running task has so late a revision.
     if (task === null && request.agentId !== '' && request.task.terminal)
-      return { ...request, task: { ...request.task, executorId: '', launchRevision: Number.MAX_SAFE_INTEGER } };
+      return {
+        ...request,
+        task: { ...request.task, executorId: '', launchRevision: Number.MAX_SAFE_INTEGER },
+      };
     if (task === null) throw new TepuiError('UNKNOWN_TASK', `framework ${frameworkId} has no task ${taskId}`);
     const facts = {
       executorId: task.executorId ?? '',
