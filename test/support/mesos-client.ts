@@ -28,6 +28,8 @@ export interface SubscribeOptions {
   readonly authorization?: string;
   /** The CA certificate (PEM) of a listener with TLS. */
   readonly ca?: string;
+  /** How many calls may be under way; others wait. */
+  readonly connections?: number;
 }
 
 type WithoutFramework<T> = T extends unknown ? Omit<T, 'framework_id'> : never;
@@ -50,8 +52,10 @@ export class Subscription {
     timeoutMs = 30_000,
     authorization,
     ca,
+    connections = Infinity,
   }: SubscribeOptions) {
-    this.agent = ca === undefined ? new Agent({ keepAlive: true }) : new TlsAgent({ keepAlive: true, ca });
+    const pool = { keepAlive: true, maxSockets: connections + 1 };
+    this.agent = ca === undefined ? new Agent(pool) : new TlsAgent({ ...pool, ca });
     this.credentials = authorization === undefined ? {} : { authorization };
     this.address = address;
     this.mediaType = mediaType;

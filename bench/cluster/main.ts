@@ -1,0 +1,70 @@
+// `npm run bench:cluster`: three masters, simulated agents and frameworks. See docs/reference/benchmarks.md.
+import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { TEPUI } from '../../test/support/dev-cluster.js';
+import { buildOldRelease } from '../../test/upgrade/release.js';
+import { report } from '../support/report.js';
+import { Run, type Figures, type RunOptions } from './run.js';
+
+/** The rows of docs/operations/sizing.md. */
+function timingFor(agents: number): { agentTimeoutMs: number; electionMs: number } {
+  if (agents <= 500) return { agentTimeoutMs: 15_000, electionMs: 400 };
+  return agents <= 2000 ? { agentTimeoutMs: 30_000, electionMs: 1000 } : { agentTimeoutMs: 75_000, electionMs: 2000 };
+}
+
+function whole(text: string): number {
+  if (!/^\d{1,7}$/.test(text)) throw new InvalidArgumentError('It must be a whole number.');
+  return Number(text);
+}
+
+interface Flags extends Pick<RunOptions, 'agents' | 'tasks' | 'frameworks' | 'protocol' | 'limitSeconds' | 'nodeFlags'> {
+  readonly busyLoops: number;
+  readonly readState?: boolean;
+  readonly compare?: boolean;
+  readonly json?: boolean;
+}
+
+const flags = new Command('bench:cluster')
+  .option('--agents <count>', 'simulated agents', whole, 1000)
+  .option('--tasks <count>', 'tasks to launch', whole, 10_000)
+  .option('--frameworks <count>', 'frameworks that share them', whole, 1)
+  .addOption(new Option('--protocol <name>', 'of the frameworks').choices(['grpc', 'http']).default('grpc'))
+  .option('--busy-loops <count>', 'processes that compete for the processors', whole, 0)
+  .option('--read-state', 'read /state from the leader during the launches')
+  .option('--compare', 'also run the masters of release 0.1.0')
+  .option('--limit-seconds <seconds>', 'the time that each phase may take', whole, 900)
+  .option('--node-flags <flags>', "NODE_OPTIONS for the masters, such as a profiler's", '')
+  .option('--json', 'print one line of JSON')
+  .parse()
+  .opts<Flags>();
+
+for (let i = 0; i < flags.busyLoops; i++) {
+  const loop = spawn('sh', ['-c', 'while :; do :; done'], { stdio: 'ignore' });
+  process.once('exit', () => loop.kill('SIGKILL'));
+}
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
+
+const common = {
+  ...flags,
+  timing: timingFor(flags.agents),
+  say: (line: string) => void process.stderr.write(`${line}\n`),
+};
+const results: Record<string, Figures> = {};
+const current = await Run.measure({ ...common, program: TEPUI, readState: flags.readState === true });
+results['current'] = current;
+if (flags.compare === true) {
+  const directory = mkdtempSync(path.join(tmpdir(), 'tepui-bench-'));
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+  results['0.1.0'] = await Run.measure({ ...common, protocol: 'grpc', program: buildOldRelease(directory), readState: false });
+}
+
+const cell = (value: number | string | undefined): string =>
+  (typeof value === 'number' ? String(Number(value.toPrecision(3))) : (value ?? '-')).padStart(10);
+const names = new Set(Object.values(results).flatMap((figures) => Object.keys(figures)));
+const row = (name: string, cells: readonly string[]): string => `${name.padEnd(30)}${cells.join('  ')}`;
+const rows = [...names].map((name) => row(name, Object.values(results).map((figures) => cell(figures[name]))));
+report([row('', Object.keys(results).map(cell)), ...rows], results, flags.json === true);
+process.exit(current['incomplete'] === undefined && current['agentsDeclaredUnreachable'] === 0 ? 0 : 1);

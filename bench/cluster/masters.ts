@@ -1,0 +1,81 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { Operator, type ClusterStatus } from '../../lib/client/index.js';
+import { freeOffset } from '../../test/support/dev-cluster.js';
+
+export interface Master {
+  readonly id: string;
+  readonly grpc: string;
+  readonly http: string;
+  readonly process: ChildProcess;
+}
+
+const TICKS_PER_SECOND = 100;
+
+/** Seconds of user and system time. Linux only. */
+export function cpuSeconds(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/^.*\) /s, '').split(' ');
+  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+}
+
+/** Three real masters on loopback. */
+export class Masters {
+  readonly all: readonly Master[];
+  readonly operator: Operator;
+  private readonly directory: string;
+
+  private constructor(all: readonly Master[], directory: string) {
+    this.all = all;
+    this.directory = directory;
+    this.operator = new Operator({ addresses: all.map(({ grpc }) => grpc), timeoutMs: 120_000 });
+  }
+
+  /** `nodeFlags` are for profiling. */
+  static async start(program: string, timing: object, nodeFlags: string): Promise<Masters> {
+    const directory = mkdtempSync(path.join(tmpdir(), 'tepui-bench-'));
+    const offset = await freeOffset(3);
+    const address = (base: number, i: number): string => `127.0.0.1:${base + 100 * i + offset}`;
+    const ids = ['m1', 'm2', 'm3'];
+    const members = Object.fromEntries(ids.map((id, i) => [id, address(5070, i)]));
+    const all = ids.map((id, i) => {
+      const listen = { grpc: address(5060, i), peer: address(5070, i), http: address(5050, i), zookeeper: 'off' };
+      const file = path.join(directory, `${id}.yaml`);
+      writeFileSync(file, JSON.stringify({ id, dataDir: path.join(directory, id), listen, members, timing }));
+      const env = { ...process.env, NODE_OPTIONS: nodeFlags };
+      const child = spawn('sh', [program, 'master', '--config', file], { env, stdio: 'ignore' });
+      process.once('exit', () => child.kill('SIGKILL'));
+      return { id, grpc: listen.grpc, http: listen.http, process: child };
+    });
+    const masters = new Masters(all, directory);
+    await masters.operator.statusOnceLed();
+    return masters;
+  }
+
+  get living(): Master[] {
+    return this.all.filter((master) => !master.process.killed);
+  }
+
+  status(): Promise<ClusterStatus> {
+    return this.operator.statusOnceLed();
+  }
+
+  cpuSeconds(): number {
+    return this.living.reduce((sum, master) => sum + cpuSeconds(master.process.pid!), 0);
+  }
+
+  /** Of the largest master. */
+  residentMb(): number {
+    const of = ({ process }: Master): number => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${process.pid}/status`, 'utf8'))?.[1]);
+    return Math.max(...this.living.map(of)) / 1024;
+  }
+
+  async stop(): Promise<void> {
+    this.operator.close();
+    const running = this.all.map((master) => master.process).filter((one) => one.exitCode === null && one.signalCode === null);
+    await Promise.all(running.map((one) => (one.kill('SIGKILL'), once(one, 'exit'))));
+    rmSync(this.directory, { recursive: true, force: true });
+  }
+}

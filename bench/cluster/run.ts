@@ -1,0 +1,174 @@
+import { fork } from 'node:child_process';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Launcher, TASK, type Tally } from './frameworks.js';
+import { Masters, cpuSeconds } from './masters.js';
+import type { AgentCounts } from './simulated-agent.js';
+
+export interface RunOptions {
+  readonly program: string;
+  readonly agents: number;
+  readonly tasks: number;
+  readonly frameworks: number;
+  readonly protocol: 'grpc' | 'http';
+  readonly timing: { readonly agentTimeoutMs: number };
+  /** For each phase. */
+  readonly limitSeconds: number;
+  readonly readState: boolean;
+  readonly nodeFlags: string;
+  readonly say: (line: string) => void;
+}
+
+/** Figures by name, and `incomplete`: the phase that did not end in time. */
+export type Figures = Record<string, number | string>;
+
+const IDLE_MS = 3000;
+const PROGRESS_MS = 5000;
+
+/** Registers the agents, launches the tasks, kills the leader, and reconciles. */
+export class Run {
+  private readonly options: RunOptions;
+  private readonly masters: Masters;
+  private readonly figures: Figures = {};
+  private readonly tally: Tally = { acknowledged: 0, disconnects: 0, unreachable: new Set() };
+  private readonly launchers: Launcher[] = [];
+  private counts: AgentCounts = { attached: 0, losses: {} };
+
+  private constructor(options: RunOptions, masters: Masters) {
+    this.options = options;
+    this.masters = masters;
+  }
+
+  static async measure(options: RunOptions): Promise<Figures> {
+    const masters = await Masters.start(options.program, options.timing, options.nodeFlags);
+    const run = new Run(options, masters);
+    const room = 2 * run.share + 1;
+    const args = [String(options.agents), `cpus:${(room * TASK.cpus).toFixed(1)};mem:${room * TASK.memMb}`];
+    const agents = fork(new URL('agents-main.js', import.meta.url), [...args, ...masters.all.map(({ grpc }) => grpc)]);
+    agents.on('message', (counts: AgentCounts) => (run.counts = counts));
+    const progress = setInterval(() => options.say(run.progress()), PROGRESS_MS);
+    try {
+      await run.phases();
+    } catch (error) {
+      run.figures['incomplete'] = `${(error as Error).message}: ${run.progress()}`;
+    } finally {
+      clearInterval(progress);
+      options.say(`simulated agents used ${cpuSeconds(agents.pid!)} s of processor, frameworks ${cpuSeconds(process.pid)} s`);
+      options.say(`agents' streams that ended: ${JSON.stringify(run.counts.losses)}`);
+      agents.kill('SIGKILL');
+      await masters.stop();
+      await Promise.all(run.launchers.map((one) => one.close()));
+    }
+    return { ...run.figures, agentsDeclaredUnreachable: run.tally.unreachable.size };
+  }
+
+  private get share(): number {
+    return Math.ceil(this.options.tasks / this.options.agents);
+  }
+
+  private progress(): string {
+    const { acknowledged, unreachable } = this.tally;
+    return `${this.counts.attached} agents attached, ${acknowledged} tasks acknowledged, ${this.reconciled()} reconciled, ${unreachable.size} agents unreachable`;
+  }
+
+  private reconciled(): number {
+    return this.launchers.reduce((sum, one) => sum + one.reconciled.size, 0);
+  }
+
+  private async phases(): Promise<void> {
+    const { masters, figures, options } = this;
+    const firstTerm = await this.term();
+    const emptyMb = masters.residentMb();
+    figures['registerSeconds'] = await this.until('registration', () => this.counts.attached === options.agents);
+    const agentsMb = masters.residentMb();
+    figures['kbPerAgent'] = (1024 * (agentsMb - emptyMb)) / options.agents;
+    await this.launch();
+    const before = masters.cpuSeconds();
+    await delay(IDLE_MS);
+    figures['idlePercentOfCorePerMaster'] = (100_000 * (masters.cpuSeconds() - before)) / IDLE_MS / 3;
+    figures['kbPerTask'] = (1024 * (masters.residentMb() - agentsMb)) / options.tasks;
+    figures['residentMb'] = masters.residentMb();
+    figures['frameworksSentAway'] = this.tally.disconnects;
+    figures['electionsBeforeKill'] = (await this.term()) - firstTerm;
+    await this.failOver();
+  }
+
+  private async launch(): Promise<void> {
+    const { masters, figures, options, tally } = this;
+    const launchers = await Promise.all(Array.from({ length: options.frameworks }, (_, i) => this.launcher(`f${i}`, i)));
+    await this.until('subscription', () => launchers.every((one) => one.subscribed));
+    await delay(1000);
+    const before = masters.cpuSeconds();
+    for (const [i, one] of launchers.entries()) one.launch(Math.floor((options.tasks + i) / options.frameworks));
+    const reading = options.readState ? this.readState() : null;
+    const seconds = await this.until('launches', () => tally.acknowledged >= options.tasks);
+    figures['launchesPerSecond'] = options.tasks / seconds;
+    figures['masterCpuMsPerLaunch'] = (1000 * (masters.cpuSeconds() - before)) / options.tasks;
+    await reading;
+  }
+
+  /** From the leader, when half of the tasks run. */
+  private async readState(): Promise<void> {
+    await this.until('launches', () => this.tally.acknowledged >= this.options.tasks / 2).catch(() => 0);
+    const { leader } = await this.masters.status();
+    const beganMs = performance.now();
+    const response = await fetch(`http://${this.masters.all.find(({ id }) => id === leader)!.http}/state`);
+    this.figures['stateMb'] = (await response.arrayBuffer()).byteLength / 1e6;
+    this.figures['stateSeconds'] = (performance.now() - beganMs) / 1000;
+  }
+
+  /** The probe is at the leader, which is the worst place to be when it is killed. */
+  private async failOver(): Promise<void> {
+    const { masters, figures, options } = this;
+    const probe = await this.launcher('probe', 0);
+    await this.until('subscription', () => probe.subscribed);
+    await delay(IDLE_MS);
+    const { leader } = await masters.status();
+    const term = await this.term();
+    masters.all.find(({ id }) => id === leader)!.process.kill('SIGKILL');
+    const killedAtMs = performance.now();
+    const since = async (what: string, done: () => boolean): Promise<number> => {
+      await this.until(what, done);
+      return (performance.now() - killedAtMs) / 1000;
+    };
+    probe.launch(1);
+    for (const one of this.launchers) if (one !== probe) one.reconcile();
+    const agentsBack = this.until('loss of agents', () => this.counts.attached < options.agents).then(() =>
+      since('return of agents', () => this.counts.attached === options.agents),
+    );
+    [figures['firstLaunchAfterKillSeconds'], figures['reconciledSeconds'], figures['agentsBackSeconds']] = await Promise.all([
+      since('launch after the kill', () => probe.acceptedAtMs > 0),
+      since('reconciliation', () => this.reconciled() >= options.tasks),
+      agentsBack,
+    ]);
+    // No agent can be declared unreachable sooner.
+    await delay(Math.max(0, killedAtMs + options.timing.agentTimeoutMs + IDLE_MS - performance.now()));
+    for (const { id, state } of (await masters.operator.agents()).items) if (state === 'unreachable') this.tally.unreachable.add(id);
+    figures['electionsAfterKill'] = (await this.term()) - term;
+  }
+
+  /** Number 0 subscribes at the leader, and the others at the masters in turn. */
+  private async launcher(name: string, number: number): Promise<Launcher> {
+    const { protocol } = this.options;
+    const { all } = this.masters;
+    const leader = number === 0 ? (await this.masters.status()).leader : null;
+    const first = leader === null ? number : all.findIndex(({ id }) => id === leader);
+    const addresses = all.map((_, i) => all[(first + i) % all.length]![protocol]);
+    const launcher = new Launcher({ name, protocol, addresses, perAccept: this.share, tally: this.tally });
+    this.launchers.push(launcher);
+    return launcher;
+  }
+
+  private async term(): Promise<number> {
+    return (await this.masters.status()).term;
+  }
+
+  /** Resolves with the seconds that it took. */
+  private async until(phase: string, done: () => boolean): Promise<number> {
+    const beganMs = performance.now();
+    while (!done()) {
+      if (performance.now() - beganMs > 1000 * this.options.limitSeconds) throw new Error(`${phase} took over ${this.options.limitSeconds} s`);
+      await delay(10);
+    }
+    return (performance.now() - beganMs) / 1000;
+  }
+}

@@ -1,0 +1,82 @@
+// The real agent's session and update outbox, with their real timing. In place of a process, each launch gets TASK_RUNNING at once.
+import { randomBytes } from 'node:crypto';
+import { agentMessage, masterMessage, registerMessage } from '../../lib/agent/grpc/messages.js';
+import type { MasterConnector, Order } from '../../lib/agent/link.js';
+import { AGENT_LIMITS, AGENT_TIMING } from '../../lib/agent/options.js';
+import { Session } from '../../lib/agent/session/session.js';
+import { taskKey, type Registration, type TaskReport } from '../../lib/agent/types.js';
+import { Outbox } from '../../lib/agent/updates/outbox.js';
+import { SYSTEM } from '../../lib/client/internal.js';
+import type { Resources } from '../../lib/resources/index.js';
+import { agentService } from '../../lib/wire/index.js';
+import { quiet } from '../../test/support/quiet.js';
+import { RawStream } from './raw-stream.js';
+
+export interface AgentCounts {
+  /** Agents that have a registered stream now. */
+  attached: number;
+  /** Streams that ended, by reason. */
+  readonly losses: Record<string, number>;
+}
+
+const { path, request, response } = agentService.methods.connect;
+
+const CONNECTOR: MasterConnector = {
+  connect(address, registration, events) {
+    const stream = new RawStream(address, path, {
+      message: (bytes) => events.onMessage(masterMessage(response.decode(bytes))),
+      closed: (reason) => events.onClosed(reason),
+    });
+    stream.send(request.encode(registerMessage(registration)));
+    return { send: (message) => stream.send(request.encode(agentMessage(message))), close: () => stream.close() };
+  },
+  close: () => {},
+};
+
+export function startAgent(index: number, addresses: readonly string[], resources: Resources, counts: AgentCounts): void {
+  const tasks = new Map<string, TaskReport>();
+  const outbox = new Outbox({ ...SYSTEM, window: AGENT_LIMITS.updateWindow, maxTasks: 200, retry: AGENT_TIMING.updateRetry });
+  const identity: { -readonly [K in 'agentId' | 'clusterId' | 'knownRevision']: Registration[K] } = { agentId: null, clusterId: null, knownRevision: 0 };
+  const fixed = {
+    description: { hostname: `sim-${index}`, resources, attributes: [] },
+    bootId: `boot-${index}`,
+    incarnation: randomBytes(8).toString('hex'),
+    executors: [],
+  };
+  const lost = (reason: string): void => {
+    const kind = reason.replaceAll(/\d+/g, 'N');
+    counts.losses[kind] = (counts.losses[kind] ?? 0) + 1;
+  };
+  const onOrder = (order: Order): void => {
+    if (order.kind === 'update-committed') outbox.committed(order, order.sequence);
+    if (order.kind !== 'launch' || tasks.has(taskKey(order.task))) return;
+    const { frameworkId, taskId } = order.task;
+    const launchRevision = (identity.knownRevision = order.revision);
+    tasks.set(taskKey(order.task), { frameworkId, taskId, lastSequence: 1, terminal: false, launchRevision });
+    const uuid = randomBytes(16).toString('hex');
+    const status = { state: 'RUNNING', source: 'EXECUTOR', message: 'Command started' } as const;
+    outbox.add({ frameworkId, taskId, sequence: 1, uuid, timestampMs: Date.now(), launchRevision, ...status });
+  };
+  new Session({
+    ...SYSTEM,
+    connector: CONNECTOR,
+    addresses,
+    registration: () => ({ ...fixed, ...identity, tasks: [...tasks.values()] }),
+    timing: AGENT_TIMING.session,
+    logger: { ...quiet, info: (fields) => void ('reason' in fields && lost(String(fields['reason']))) },
+    events: {
+      onRegistered: ({ agentId, clusterId }, send) => {
+        Object.assign(identity, { agentId, clusterId });
+        counts.attached++;
+        outbox.connected((update) => send({ kind: 'update', update }));
+      },
+      onDisconnected: () => {
+        counts.attached--;
+        outbox.disconnected();
+      },
+      onOrder,
+      onRemoved: lost,
+      onForeign: lost,
+    },
+  }).start();
+}
