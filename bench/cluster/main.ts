@@ -36,7 +36,7 @@ const flags = new Command('bench:cluster')
   .option('--read-state', 'read /state from the leader during the launches')
   .option('--compare', 'also run the masters of release 0.1.0')
   .option('--limit-seconds <seconds>', 'the time that each phase may take', whole, 900)
-  .option('--node-flags <flags>', "NODE_OPTIONS for the masters, such as a profiler's", '')
+  .option('--node-flags <flags>', "NODE_OPTIONS that load a profiler into the masters, which get SIGUSR2 before and after the launches", '')
   .option('--json', 'print one line of JSON')
   .parse()
   .opts<Flags>();

@@ -97,13 +97,19 @@ export class Run {
     const launchers = await Promise.all(Array.from({ length: options.frameworks }, (_, i) => this.launcher(`f${i}`, i)));
     await this.until('subscription', () => launchers.every((one) => one.subscribed));
     await delay(1000);
+    this.signalProfilers();
     const before = masters.cpuSeconds();
     for (const [i, one] of launchers.entries()) one.launch(Math.floor((options.tasks + i) / options.frameworks));
     const reading = options.readState ? this.readState() : null;
     const seconds = await this.until('launches', () => tally.acknowledged >= options.tasks);
     figures['launchesPerSecond'] = options.tasks / seconds;
     figures['masterCpuMsPerLaunch'] = (1000 * (masters.cpuSeconds() - before)) / options.tasks;
+    this.signalProfilers();
     await reading;
+  }
+
+  private signalProfilers(): void {
+    if (this.options.nodeFlags !== '') for (const master of this.masters.all) process.kill(master.process.pid!, 'SIGUSR2');
   }
 
   /** From the leader, when half of the tasks run. */

@@ -74,6 +74,8 @@ export interface Refused {
 export interface MasterHeartbeat {
   readonly kind: 'heartbeat';
   readonly revision: number;
+  /** Unless it is 0, it replaces the interval of `Registered`. */
+  readonly intervalMs?: number;
 }
 
 export type MasterMessage = Registered | Order | Refused | MasterHeartbeat;

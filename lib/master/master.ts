@@ -95,7 +95,7 @@ class MemberMaster implements Master {
     const { offerTimeoutMs } = limits.offers;
     this.scheduler = new MemberScheduler(
       this.context,
-      { ...limits.scheduler, offerTimeoutMs },
+      { ...limits.scheduler, offerTimeoutMs, reportMs: limits.liveness.reportMs },
       this.streams,
       this.liveness,
     );

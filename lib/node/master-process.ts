@@ -34,7 +34,7 @@ import { listenOf, type Listen } from './config/doors.js';
 import { flatConfig } from './config/flat.js';
 import { OFF, OPTIONAL_DOORS, type MasterConfig } from './config/schema.js';
 import { wordsOf } from './config/zookeeper.js';
-import { ticksOf } from './config/timing.js';
+import { leaderSilenceMs, ticksOf } from './config/timing.js';
 import { keepDescriptors } from './descriptors.js';
 import { DivergenceGuard } from './divergence.js';
 import { tuneEngine } from './engine.js';
@@ -174,6 +174,7 @@ class MasterProcess {
     const machineLimits = { ...DEFAULT_LIMITS, memoryBudgetBytes: this.budgetBytes() };
     const { agentTimeoutMs, electionMs } = config.timing;
     const liveness = { ...MASTER_LIMITS.liveness, agentTimeoutMs, pauseMs: electionMs / 2 };
+    const silenceMs = (limits: { leaderSilenceMs: number }): number => leaderSilenceMs(config.timing, limits.leaderSilenceMs);
     const { offerTimeoutMs, zkPath } = config.mesos;
     const allocator = {
       ...MASTER_LIMITS.allocator,
@@ -184,6 +185,7 @@ class MasterProcess {
     const limits = {
       ...MASTER_LIMITS,
       liveness,
+      scheduler: { ...MASTER_LIMITS.scheduler, leaderSilenceMs: silenceMs(MASTER_LIMITS.scheduler) },
       allocator,
       offers: { ...MASTER_LIMITS.offers, offerTimeoutMs },
       maxShareOut: config.hostHealth.maxShareOut,
@@ -208,7 +210,7 @@ class MasterProcess {
     this.protection = new Protection({ ...context, replica }, config, master.authority, this.keys.ring);
     const agents = new AgentService(
       { ...context, replica },
-      { ...AGENT_SERVICE_LIMITS, agentTimeoutMs },
+      { ...AGENT_SERVICE_LIMITS, agentTimeoutMs, leaderSilenceMs: silenceMs(AGENT_SERVICE_LIMITS) },
       master.streams,
       master.liveness,
       this.protection,

@@ -19,6 +19,7 @@ import {
 import { TepuiError } from '../base/index.js';
 import { checkSize } from './codec.js';
 import { gateHandshakes } from './handshake-gate.js';
+import { acceptCrowds, batchWrites } from './crowds.js';
 import { CLIENT_REPLY_LIMIT_BYTES, HARD_LIMIT_FACTOR } from './limits.js';
 import type { Method, Service, Shape } from './methods.js';
 import { ServerStream, callerOf, type Caller } from './server-stream.js';
@@ -57,6 +58,8 @@ export interface GrpcServerOptions {
    * everything, ends no connection, and the system takes what is written to it for a quarter of an hour.
    */
   readonly silenceMs?: number;
+  /** For a listener with thousands of streams of small messages. `accepted` is called for each new connection. */
+  readonly crowd?: { readonly accepted: () => void };
 }
 
 const identity = (bytes: Buffer): Buffer => bytes;
@@ -99,12 +102,12 @@ export class GrpcServer {
   readonly raw: Server;
   private readonly credentials: ServerCredentials;
 
-  constructor({ credentials, messageLimitBytes, windowBytes, silenceMs }: GrpcServerOptions) {
+  constructor({ credentials, messageLimitBytes, windowBytes, silenceMs, crowd }: GrpcServerOptions) {
     const options: ServerOptions = {
       'grpc.max_receive_message_length': messageLimitBytes * HARD_LIMIT_FACTOR,
       'grpc.max_send_message_length': -1,
       'grpc-node.max_session_memory': Number.MAX_SAFE_INTEGER,
-      interceptors: [refuseCompressed],
+      interceptors: crowd === undefined ? [refuseCompressed] : [refuseCompressed, batchWrites],
       ...(windowBytes === undefined ? {} : { 'grpc-node.flow_control_window': windowBytes }),
       ...(silenceMs === undefined
         ? {}
@@ -115,6 +118,7 @@ export class GrpcServer {
     this.raw = new Server(options);
     leaveCancelled(this.raw);
     gateListeners(this.raw);
+    if (crowd !== undefined) acceptCrowds(this.raw, crowd.accepted);
     this.credentials = credentials;
   }
 

@@ -42,14 +42,18 @@ export interface SessionOptions {
 type State =
   | { readonly kind: 'stopped' }
   | { readonly kind: 'waiting'; readonly timer: TimerHandle }
-  | { readonly kind: 'registering'; readonly link: MasterLink; readonly timer: TimerHandle }
-  | {
-      readonly kind: 'registered';
-      readonly link: MasterLink;
-      heardAtMs: number;
-      timer: TimerHandle;
-      reported?: Uint8Array | undefined;
-    };
+  | { readonly kind: 'registering'; readonly link: MasterLink; timer: TimerHandle }
+  | RegisteredState;
+
+interface RegisteredState {
+  readonly kind: 'registered';
+  readonly link: MasterLink;
+  readonly timeoutMs: number;
+  heartbeatMs: number;
+  heardAtMs: number;
+  timer: TimerHandle;
+  reported?: Uint8Array | undefined;
+}
 
 /** One silent master costs less than it takes for the group to give the agent up. */
 const MOST_PATIENCE = 4;
@@ -103,14 +107,10 @@ export class Session {
   }
 
   private dial(): void {
-    const { connector, timers, timing, registration } = this.options;
+    const { connector, registration } = this.options;
     const generation = ++this.generation;
     const current = (): boolean => generation === this.generation;
-    const limitMs = timing.registerTimeoutMs * this.patience;
-    const timer = timers.after(limitMs, () => {
-      this.patience = Math.min(MOST_PATIENCE, 2 * this.patience);
-      this.next(`no answer to the registration within ${limitMs} ms`);
-    });
+    const timer = this.awaitAnswer();
     const link = connector.connect(this.address, registration(), {
       onMessage: (message) => {
         if (current()) this.handle(message);
@@ -120,6 +120,14 @@ export class Session {
       },
     });
     this.state = { kind: 'registering', link, timer };
+  }
+
+  private awaitAnswer(): TimerHandle {
+    const limitMs = this.options.timing.registerTimeoutMs * this.patience;
+    return this.options.timers.after(limitMs, () => {
+      this.patience = Math.min(MOST_PATIENCE, 2 * this.patience);
+      this.next(`no answer to the registration within ${limitMs} ms`);
+    });
   }
 
   /** Leaves the present link for the next address, after a pause. */
@@ -141,12 +149,18 @@ export class Session {
     if (message.kind === 'refused') return this.refused(message.code, message.message);
     if (state.kind === 'registering') {
       if (message.kind === 'registered') this.registered(state.link, message);
-      else this.next(`${message.kind} before the answer to the registration`);
+      else if (message.kind === 'heartbeat') {
+        // The master is busy with others, and will come to this one.
+        this.patience = MOST_PATIENCE;
+        state.timer.cancel();
+        state.timer = this.awaitAnswer();
+      } else this.next(`${message.kind} before the answer to the registration`);
       return;
     }
     if (state.kind !== 'registered') return;
     state.heardAtMs = this.options.clock.monotonicMs();
-    if (message.kind !== 'registered' && message.kind !== 'heartbeat') this.options.events.onOrder(message);
+    if (message.kind === 'heartbeat') state.heartbeatMs = message.intervalMs || state.heartbeatMs;
+    else if (message.kind !== 'registered') this.options.events.onOrder(message);
   }
 
   private registered(link: MasterLink, message: Registered): void {
@@ -166,25 +180,31 @@ export class Session {
     this.state = {
       kind: 'registered',
       link,
+      timeoutMs: message.timeoutMs,
+      heartbeatMs: message.heartbeatMs,
       heardAtMs: clock.monotonicMs(),
-      timer: this.armHeartbeat(message),
+      timer: this.armHeartbeat(message.heartbeatMs),
     };
     logger.info({ address: this.address, agentId: message.agentId }, 'registered');
     events.onRegistered(message, (outgoing) => link.send(outgoing));
   }
 
-  private armHeartbeat(terms: Registered): TimerHandle {
-    return this.options.timers.after(terms.heartbeatMs, () => this.heartbeat(terms));
+  private armHeartbeat(afterMs: number): TimerHandle {
+    const dueAtMs = this.options.clock.monotonicMs() + afterMs;
+    return this.options.timers.after(afterMs, () => this.heartbeat(dueAtMs));
   }
 
-  private heartbeat(terms: Registered): void {
+  private heartbeat(dueAtMs: number): void {
     const { state } = this;
     if (state.kind !== 'registered') return;
-    const silentMs = this.options.clock.monotonicMs() - state.heardAtMs;
-    if (silentMs >= silenceLimitMs(terms.heartbeatMs, terms.timeoutMs)) {
+    const nowMs = this.options.clock.monotonicMs();
+    // For as long as this timer is late, this process did not read either.
+    state.heardAtMs = Math.min(nowMs, state.heardAtMs + Math.max(0, nowMs - dueAtMs));
+    const silentMs = nowMs - state.heardAtMs;
+    if (silentMs >= silenceLimitMs(state.heartbeatMs, state.timeoutMs)) {
       return this.next(`nothing received for ${Math.round(silentMs)} ms`);
     }
-    state.timer = this.armHeartbeat(terms);
+    state.timer = this.armHeartbeat(state.heartbeatMs);
     const report = this.options.report?.();
     const news = report === undefined || report === state.reported ? {} : { report };
     state.reported = report;

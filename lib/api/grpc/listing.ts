@@ -1,7 +1,7 @@
 import type { Access } from '../../auth/index.js';
 import type { AgentId, FrameworkId } from '../../base/index.js';
 import { seesFramework, seesTask } from '../../master/index.js';
-import type { Machine } from '../../state/index.js';
+import type { Machine, TaskView } from '../../state/index.js';
 import {
   EncodedMessage,
   operatorService,
@@ -83,12 +83,13 @@ export function encodeTasks(
   const { revision, tasks, frameworks } = machine();
   const ids =
     wanted.frameworkId === null ? frameworks.list().map((one) => one.frameworkId) : [wanted.frameworkId];
-  const keys = ids.flatMap((id) => [
-    ...tasks.keys(id, false),
-    ...(wanted.completed ? tasks.keys(id, true) : []),
-  ]);
-  const item = (key: Uint8Array): TaskSummary | null => {
-    const task = machine().tasks.byKey(key);
+  const history = wanted.completed && wanted.agentId !== null ? ids.flatMap((id) => tasks.keys(id, true)) : [];
+  const keys: (Uint8Array | TaskView)[] =
+    wanted.agentId === null
+      ? ids.flatMap((id) => [...tasks.keys(id, false), ...(wanted.completed ? tasks.keys(id, true) : [])])
+      : [...tasks.ofAgent(wanted.agentId).filter((task) => (wanted.frameworkId ?? task.frameworkId) === task.frameworkId), ...history];
+  const item = (key: Uint8Array | TaskView): TaskSummary | null => {
+    const task = key instanceof Uint8Array ? machine().tasks.byKey(key) : key;
     if (task === null || (wanted.agentId !== null && task.agentId !== wanted.agentId)) return null;
     return seesTask(access, machine(), task) ? summarizeTask(task) : null;
   };

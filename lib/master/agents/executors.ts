@@ -58,9 +58,10 @@ export class AgentExecutors {
 
   /** The agent repeats the exit until it is answered. */
   exited(stream: AgentStream, exit: ExecutorExit): void {
-    if (this.context.replica.machine.alarm !== null || !stream.beginUpdate()) return;
+    const key = JSON.stringify(exit.run);
+    if (this.context.replica.machine.alarm !== null || !stream.beginUpdate(key)) return;
     this.proposeExit(stream, exit, (outcome) => {
-      stream.finishUpdate();
+      stream.finishUpdate(key);
       if (outcome?.kind !== 'applied') return;
       const { result } = outcome;
       if (result.ok)

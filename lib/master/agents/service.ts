@@ -27,22 +27,25 @@ import { scheduledMachine, withDrainReason } from '../maintenance/index.js';
 import { frameworkInfoOf } from '../mesos/index.js';
 import { PUSH_TOPICS, type StreamNumbers } from '../numbers.js';
 import { impostureOf } from './certified-name.js';
+import { LeaderSilence } from '../time/leader-silence.js';
 import { firstAgentId, registerCommand, updateCommand } from './commands.js';
 import { compareReport } from './differences.js';
 import type { HostWatch } from '../health/index.js';
 import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
 import { ForgottenTasks } from './forgotten-tasks.js';
+import { HEARTBEAT_PARTS, Heartbeats, heartbeatIntervalMs } from './heartbeats.js';
 import { LostTasks } from './lost-tasks.js';
 import { NO_ANSWERS, answerOn, type AgentAnswers } from './questions.js';
+import { Registrations } from './registrations.js';
 import { AgentRelay } from './relay.js';
 import { findRival } from './rival.js';
 import { AgentStream } from './stream.js';
 import type { AgentConnection, AgentServiceLimits, AgentSink } from './types.js';
 import { VolumeDeletions, volumeUses } from './volumes.js';
 
-/** A heartbeat takes some 50 µs, so thousands at once would keep this member from all else: they go in so many parts. */
-const HEARTBEAT_PARTS = 20;
+/** Streams that are sent elsewhere at one beat: if the leader is heard again meanwhile, the rest stay. */
+const DISMISSALS_PER_BEAT = 100;
 const REGISTRATIONS_PER_BEAT = 25;
 
 /**
@@ -65,10 +68,12 @@ export class AgentService {
   /** Streams of newer agents that registered with their plain scalars alone, since some member knew no more. */
   private readonly reduced = new Set<AgentStream>();
   private timer: TimerHandle | null = null;
-  /** Parts of all heartbeats that went, or were due, since the clock began. */
-  private parts = 0;
-  /** Since when a sign of life waits to be acknowledged by a leader; null while none does. */
-  private unheardSinceMs: number | null = null;
+  /** Streams that are not attached yet. */
+  private readonly arriving = new Set<AgentStream>();
+  private readonly registrations: Registrations;
+  private readonly heartbeats: Heartbeats;
+  private readonly silence: LeaderSilence;
+  private reviewedAtMs = -Infinity;
   private stopListening: (() => void) | null = null;
   private readonly handlers: EventHandlers = {
     'task-launched': ({ agentId, frameworkId, taskId }) => {
@@ -103,6 +108,9 @@ export class AgentService {
     this.limits = limits;
     this.numbers = numbers;
     this.liveness = liveness;
+    this.registrations = new Registrations(limits.registrationsInFlight);
+    this.heartbeats = new Heartbeats(limits);
+    this.silence = new LeaderSilence(limits.heartbeatMs / HEARTBEAT_PARTS);
     this.deletions = new VolumeDeletions(context, this.attached);
     this.relay = new AgentRelay(context, this.attached);
     this.forgotten = new ForgottenTasks(context);
@@ -118,9 +126,7 @@ export class AgentService {
         if (topic === PUSH_TOPICS.toExecutor) this.executors.toExecutor(from, body);
         else this.relay.pushed(topic, body);
       },
-      livenessAcknowledged: (sentAtMs) => {
-        if (this.unheardSinceMs !== null && this.unheardSinceMs <= sentAtMs) this.unheardSinceMs = null;
-      },
+      livenessAcknowledged: (sentAtMs) => this.silence.acknowledged(sentAtMs),
     });
     this.beat();
   }
@@ -144,7 +150,7 @@ export class AgentService {
     if (this.all.size >= this.limits.streams) {
       sink.refuse('OVERLOADED', `${this.all.size} agents are connected to this master`);
       stream.become({ kind: 'closed' });
-    } else this.all.add(stream);
+    } else for (const set of [this.all, this.arriving]) set.add(stream);
     return {
       message: (message) => this.message(stream, message),
       closed: () => this.closed(stream),
@@ -192,7 +198,9 @@ export class AgentService {
   }
 
   private register(stream: AgentStream, request: RegisterAgent): void {
-    stream.become({ kind: 'registering' });
+    stream.become({ kind: 'registering', agentId: request.agentId, bootId: request.bootId });
+    stream.protocol = request.protocol;
+    this.keepAlive(stream);
     // What the agent acted upon must be applied here, or it would be told to begin what it has ended.
     this.context.replica.waitRevision(request.knownRevision, (reached) => {
       if (stream.state.kind !== 'registering') return;
@@ -221,9 +229,9 @@ export class AgentService {
       certifiedName === null ? null : impostureOf(certifiedName, request, agentId, this.machine);
     if (imposture !== null) return stream.refuse('UNAUTHENTICATED', imposture);
     // An agent behind a member that is cut off is silent for `leaderSilenceMs`, and then finds another one.
-    findRival(this.context.replica, agentId, request.bootId, 2 * this.limits.leaderSilenceMs, (refusal) => {
+    findRival(this.context.replica, agentId, request.bootId, 2 * this.leaderSilenceMs, (refusal) => {
       if (stream.state.kind !== 'registering') return;
-      if (refusal === null) this.attach(stream, agentId, request);
+      if (refusal === null) this.registrations.add(stream, () => this.attach(stream, agentId, request));
       else stream.refuse(refusal.code, refusal.message);
     });
   }
@@ -242,6 +250,7 @@ export class AgentService {
   }
 
   private registered(stream: AgentStream, request: RegisterAgent, outcome: Outcome): void {
+    this.registrations.ended(stream);
     if (outcome.kind !== 'applied') {
       stream.refuse(outcome.kind === 'refused' ? outcome.code : 'NO_LEADER', outcome.message);
       return;
@@ -256,6 +265,9 @@ export class AgentService {
     const former = this.attached.get(agentId);
     stream.become({ kind: 'attached', agentId, attachment });
     this.attached.set(agentId, stream);
+    this.arriving.delete(stream);
+    this.heartbeats.add(stream, this.context.clock.monotonicMs());
+    this.silence.clear();
     former?.refuse('STALE_CONNECTION', 'a newer connection of this agent replaced this one');
     // The entry may hold more than the registration, and what it left is what counts.
     if (!this.reviewAttachment(agentId)) return;
@@ -333,6 +345,7 @@ export class AgentService {
   }
 
   private update(stream: AgentStream, agentId: AgentId, attachment: number, update: StatusUpdate): void {
+    const key = `${update.sequence} ${update.launchRevision} ${update.frameworkId} ${update.taskId}`;
     const status = withDrainReason(this.machine, agentId, update.status);
     const command = updateCommand(
       this.closeGap({ ...update, status }),
@@ -342,11 +355,12 @@ export class AgentService {
     );
     // It stays with the agent, which sends it again: an entry of the log for each time would gain nothing.
     if (this.machine.alarm !== null) return;
-    if (!stream.beginUpdate()) return;
+    if (!stream.beginUpdate(key)) return;
     proposeCommand(this.context, command, (outcome) => {
-      stream.finishUpdate();
+      stream.finishUpdate(key);
       // Not appended, or unknown, or not now: the agent sends it again.
       if (outcome.kind !== 'applied') return;
+      this.silence.clear();
       const { result } = outcome;
       if (!result.ok && (result.code === 'OVERLOADED' || result.code === 'DIVERGED')) return;
       if (result.ok || result.code === 'UNKNOWN_TASK') {
@@ -374,32 +388,47 @@ export class AgentService {
     return { ...update, sequence: Math.min(update.sequence, task.sequence + 1) };
   }
 
+  private get intervalMs(): number {
+    return heartbeatIntervalMs(this.machine.agents.size, this.limits);
+  }
+
+  private get leaderSilenceMs(): number {
+    return Math.max(this.limits.leaderSilenceMs, 2 * this.intervalMs);
+  }
+
   private beat(): void {
-    const { heartbeatMs, leaderSilenceMs } = this.limits;
+    const { heartbeatMs } = this.limits;
     this.timer = this.context.timers.after(heartbeatMs / HEARTBEAT_PARTS, () => this.beat());
     const now = this.context.clock.monotonicMs();
     // What was not acknowledged of agents that have gone says nothing about those who come.
-    if (this.attached.size === 0) this.unheardSinceMs = null;
-    const silentMs = this.unheardSinceMs === null ? 0 : now - this.unheardSinceMs;
-    if (silentMs > leaderSilenceMs) {
-      if (this.all.size > 0)
-        this.dismissAll(
-          'NO_LEADER',
-          `this master has not heard from a leader for ${Math.round(silentMs)} ms`,
-        );
-      return;
+    if (this.attached.size === 0) this.silence.clear();
+    const silentMs = this.silence.look(now);
+    if (silentMs > this.leaderSilenceMs) {
+      const message = `this master has not heard from a leader for ${Math.round(silentMs)} ms`;
+      for (const stream of [...this.all].slice(0, DISMISSALS_PER_BEAT)) stream.refuse('NO_LEADER', message);
     }
     this.completeRegistrations();
-    const { revision } = this.machine;
-    // By the clock: a timer that is late, as under load, delays none of them further.
-    const parts = Math.floor((now * HEARTBEAT_PARTS) / heartbeatMs);
-    const due = parts - this.parts;
-    this.parts = parts;
-    for (const stream of this.attached.values()) {
-      const behind = (parts + HEARTBEAT_PARTS - (stream.number % HEARTBEAT_PARTS)) % HEARTBEAT_PARTS;
-      if (behind < due) stream.write({ kind: 'heartbeat', revision });
+    this.heartbeats.send(now, this.machine.revision, this.intervalMs);
+    if (now - this.reviewedAtMs >= heartbeatMs) this.reviewArriving(now);
+  }
+
+  /** An agent that waits for this master is alive, and is told to go on waiting while there is a leader to wait for. */
+  private reviewArriving(now: number): void {
+    this.reviewedAtMs = now;
+    const { replica } = this.context;
+    const moving = replica.leadership().kind !== 'none' && !replica.stale;
+    for (const stream of Array.from(this.arriving)) {
+      this.dismissMute(stream, now);
+      this.keepAlive(stream);
+      const waits = stream.state.kind === 'registering' && now - stream.openedMs >= this.limits.heartbeatMs / 2;
+      if (waits && moving && stream.protocol > 0) stream.write({ kind: 'heartbeat', revision: 0, intervalMs: 0 });
     }
-    for (const stream of Array.from(this.all)) this.dismissMute(stream, now);
+  }
+
+  /** Not for another host that claims the id: it waits for the silence of the first. */
+  private keepAlive({ state }: AgentStream): void {
+    if (state.kind !== 'registering' || state.agentId === null) return;
+    if (this.machine.agents.get(state.agentId)?.bootId === state.bootId) this.liveness.agentAlive(state.agentId);
   }
 
   /** Some at a time: in a large cluster they would all register at once. */
@@ -412,7 +441,7 @@ export class AgentService {
   }
 
   private alive(agentId: AgentId): void {
-    this.unheardSinceMs ??= this.context.clock.monotonicMs();
+    this.silence.reported(this.context.clock.monotonicMs());
     this.liveness.agentAlive(agentId);
   }
 
@@ -431,8 +460,8 @@ export class AgentService {
   private closed(stream: AgentStream): void {
     const { state } = stream;
     stream.become({ kind: 'closed' });
-    this.all.delete(stream);
-    this.reduced.delete(stream);
+    for (const set of [this.all, this.arriving, this.reduced, this.heartbeats]) set.delete(stream);
+    this.registrations.ended(stream);
     if (state.kind !== 'attached') return;
     if (this.attached.get(state.agentId) === stream) this.attached.delete(state.agentId);
     this.disconnect(state.agentId, state.attachment);

@@ -5,8 +5,8 @@ import type { AgentServiceLimits, AgentSink } from './types.js';
 
 export type AgentStreamState =
   | { readonly kind: 'new' }
-  /** Its registration is on its way through the log. */
-  | { readonly kind: 'registering' }
+  /** Its registration waits its turn, or is on its way through the log. */
+  | { readonly kind: 'registering'; readonly agentId: AgentId | null; readonly bootId: string }
   | { readonly kind: 'attached'; readonly agentId: AgentId; readonly attachment: number }
   | { readonly kind: 'closed' };
 
@@ -18,11 +18,13 @@ export class AgentStream {
   /** Estimates of revocable resources that are proposed and not yet committed. */
   estimatesInFlight = 0;
   readonly host = new HostWatch();
+  /** Of its agent, once that has asked to register. */
+  protocol = 0;
   readonly sink: AgentSink;
   private readonly limits: AgentServiceLimits;
   private current: AgentStreamState = { kind: 'new' };
-  /** Updates proposed and not yet committed. 0 ≤ updates ≤ limit. */
-  private updates = 0;
+  /** Updates that are proposed and not yet committed. */
+  private readonly updates: Set<string> = new Set();
 
   constructor(number: number, openedMs: number, sink: AgentSink, limits: AgentServiceLimits) {
     this.number = number;
@@ -44,18 +46,22 @@ export class AgentStream {
     if (this.current.kind !== 'closed') this.current = state;
   }
 
-  /** False when too many updates wait: the stream ends, and the agent resends them on its next one. */
-  beginUpdate(): boolean {
-    if (this.updates >= this.limits.updatesInFlight) {
-      this.refuse('OVERLOADED', `${this.updates} status updates wait to be committed`);
+  /**
+   * False for a copy of an update that is under way. Also when too many wait: the stream then ends, and the agent resends them on
+   * its next one.
+   */
+  beginUpdate(key: string): boolean {
+    if (this.updates.has(key)) return false;
+    if (this.updates.size >= this.limits.updatesInFlight) {
+      this.refuse('OVERLOADED', `${this.updates.size} status updates wait to be committed`);
       return false;
     }
-    this.updates++;
+    this.updates.add(key);
     return true;
   }
 
-  finishUpdate(): void {
-    this.updates--;
+  finishUpdate(key: string): void {
+    this.updates.delete(key);
   }
 
   write(message: MasterMessage): void {

@@ -28,11 +28,13 @@ export interface AgentServiceLimits {
   readonly updatesInFlight: number;
   /** Messages an agent may leave unread. The first ones of a stream are up to two for each of the agent's tasks. */
   readonly unread: number;
+  /** Registrations that are on their way through the log; others wait. */
+  readonly registrationsInFlight: number;
   /** A new stream has this long to register. */
   readonly registerMs: number;
   /** A task that an agent lost is reported again after this long, when the report came to nothing. */
   readonly retryMs: number;
-  /** How often an agent is to be heard, and hears from its master. */
+  /** How often an agent is to be heard, and hears from its master. In a large cluster it is a multiple of this. */
   readonly heartbeatMs: number;
   /** An agent that was not heard for this long is unreachable. */
   readonly agentTimeoutMs: number;
@@ -44,6 +46,7 @@ export const AGENT_SERVICE_LIMITS: AgentServiceLimits = {
   streams: 20_000,
   updatesInFlight: 1_000,
   unread: 3 * DEFAULT_LIMITS.tasksPerAgent,
+  registrationsInFlight: 200,
   registerMs: 10_000,
   retryMs: 1_000,
   heartbeatMs: 1_000,

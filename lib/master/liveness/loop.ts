@@ -7,6 +7,7 @@ import { disconnectCommand } from '../failover/disconnect-command.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { Deadlines } from '../time/deadlines.js';
 import { CoordinationDeadlines } from './coordination-deadlines.js';
+import { LossRate } from './loss-rate.js';
 import { decodeReport } from './report-codec.js';
 import { SessionDeadlines } from './session-deadlines.js';
 import type { LivenessLimits } from './types.js';
@@ -39,6 +40,7 @@ export class LivenessLoop implements LeaderLoop {
   };
   /** Subjects of expiries that are proposed and have not ended. */
   private inFlight: Set<string> = new Set();
+  private readonly lossRate = new LossRate();
   private term: number | null = null;
 
   constructor(context: MasterContext, limits: LivenessLimits, nowMs: () => number) {
@@ -141,6 +143,8 @@ export class LivenessLoop implements LeaderLoop {
   private expireAgent(agentId: AgentId, nowMs: number): void {
     const agent = this.context.replica.machine.agents.get(agentId);
     if (agent === null || (agent.status.kind !== 'connected' && agent.status.kind !== 'disconnected')) return;
+    if (!this.lossRate.take(nowMs, this.context.replica.machine.agents.size))
+      return this.agents.set(agentId, nowMs + this.limits.retryMs);
     const { attachment } = agent;
     const silentMs = this.limits.agentTimeoutMs;
     this.context.logger.warn(

@@ -9,6 +9,7 @@ import { dispatchEvents, type EventHandlers } from '../events.js';
 import { INVERSE_OFFER_NAMESPACE, nameOfKey } from '../maintenance/index.js';
 import { PUSH_TOPICS, bootOfStream, type StreamNumbers } from '../numbers.js';
 import { actsForAll } from './authorize.js';
+import { LeaderSilence } from '../time/leader-silence.js';
 import { SchedulerCalls } from './calls.js';
 import { Disconnects } from './disconnects.js';
 import { FrameworkStream, type StreamHost, type Subscribed } from './framework-stream.js';
@@ -52,8 +53,7 @@ export class MemberScheduler implements SchedulerService {
   private readonly touched: Set<FrameworkStream> = new Set();
   private nodeId: NodeId | null = null;
   private heartbeat: TimerHandle | null = null;
-  /** Since when a report of these streams waits to be acknowledged by a leader; null while none does. */
-  private unheardSinceMs: number | null = null;
+  private readonly silence: LeaderSilence;
   private forgetSource: (() => void) | null = null;
   private readonly handlers: EventHandlers = {
     'framework-subscribed': (event) =>
@@ -85,7 +85,7 @@ export class MemberScheduler implements SchedulerService {
 
   constructor(
     context: MasterContext,
-    limits: SchedulerLimits & { readonly offerTimeoutMs: number },
+    limits: SchedulerLimits & { readonly offerTimeoutMs: number; readonly reportMs: number },
     numbers: StreamNumbers,
     liveness: LivenessReporter,
   ) {
@@ -93,6 +93,7 @@ export class MemberScheduler implements SchedulerService {
     this.limits = limits;
     this.numbers = numbers;
     this.liveness = liveness;
+    this.silence = new LeaderSilence(limits.reportMs);
     const session = new OwnSession(context, (id) => liveness.sessionAlive(id));
     this.calls = new SchedulerCalls(context, limits, session, (id, notice) => this.notify(id, notice));
     this.notices = new NewsInbox(limits.waitingNews, context.replica);
@@ -282,16 +283,15 @@ export class MemberScheduler implements SchedulerService {
 
   /** The leader has acknowledged the report of `sentAtMs`. */
   heard(sentAtMs: number): void {
-    if (this.unheardSinceMs !== null && this.unheardSinceMs <= sentAtMs) this.unheardSinceMs = null;
+    this.silence.acknowledged(sentAtMs);
   }
 
   private report(sink: LivenessSink): void {
     const now = this.context.clock.monotonicMs();
-    const silentMs = this.unheardSinceMs === null ? 0 : now - this.unheardSinceMs;
-    if (silentMs > this.limits.leaderSilenceMs) this.sendAway();
+    if (this.silence.look(now) > this.limits.leaderSilenceMs) this.sendAway();
     const frameworks = [...this.streams.frameworks()];
-    if (frameworks.length === 0) this.unheardSinceMs = null;
-    else this.unheardSinceMs ??= now;
+    if (frameworks.length === 0) this.silence.clear();
+    else this.silence.reported(now);
     for (const frameworkId of frameworks) sink.frameworkAlive(frameworkId);
   }
 

@@ -24,3 +24,11 @@ export function ticksOf({ tickMs, heartbeatMs, electionMs }: Timing): {
     electionTicks: Math.ceil(electionMs / tickMs),
   };
 }
+
+/** Frameworks must have found another master within the 15 s after which the leader takes them for disconnected. */
+const LONGEST_LEADER_SILENCE_MS = 8000;
+
+/** How long a master hears no leader before it sends its clients elsewhere: longer than an election with a split vote. */
+export function leaderSilenceMs({ electionMs, agentTimeoutMs }: Timing, leastMs: number): number {
+  return Math.max(leastMs, Math.min(4 * electionMs, LONGEST_LEADER_SILENCE_MS, agentTimeoutMs / 3));
+}
