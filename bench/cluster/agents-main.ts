@@ -12,7 +12,8 @@ const declared = parseResources(resources);
 let started = 0;
 
 setInterval(() => {
-  for (const end = Math.min(Number(count), started + STARTS_PER_STEP); started < end; started++) startAgent(started, addresses, declared, counts);
+  for (const end = Math.min(Number(count), started + STARTS_PER_STEP); started < end; started++)
+    startAgent(started, addresses, declared, counts);
   process.send!(counts);
 }, STEP_MS);
 process.once('disconnect', () => process.exit());

@@ -1,6 +1,13 @@
 // Frameworks that launch a number of tasks as fast as they can, over gRPC with the SDK or over Mesos's HTTP API.
 import { setTimeout as delay } from 'node:timers/promises';
-import { Framework, taskInfos, timesFitting, type Offer, type TaskInfo, type TaskStatus } from '../../lib/client/index.js';
+import {
+  Framework,
+  taskInfos,
+  timesFitting,
+  type Offer,
+  type TaskInfo,
+  type TaskStatus,
+} from '../../lib/client/index.js';
 import type { mesos } from '../../lib/wire/index.js';
 import { Subscription } from '../../test/support/mesos-client.js';
 
@@ -72,7 +79,14 @@ export class Launcher {
   }
 
   private async persist(call: () => Promise<unknown>): Promise<void> {
-    while (!this.closed && (await call().then(() => false, () => true))) await delay(100);
+    while (
+      !this.closed &&
+      (await call().then(
+        () => false,
+        () => true,
+      ))
+    )
+      await delay(100);
   }
 
   private connected(): void {
@@ -91,7 +105,11 @@ export class Launcher {
       const count = Math.min(this.wanted, this.options.perAccept, timesFitting(offer, TASK));
       if (count === 0) return true;
       this.wanted -= count;
-      const specs = Array.from({ length: count }, () => ({ ...TASK, id: `${this.options.name}-${this.made++}`, command: 'sleep 600' }));
+      const specs = Array.from({ length: count }, () => ({
+        ...TASK,
+        id: `${this.options.name}-${this.made++}`,
+        command: 'sleep 600',
+      }));
       this.protocol.accept(offer, taskInfos(offer, specs)).then(
         () => (this.acceptedAtMs = performance.now()),
         () => this.replace(count),
@@ -115,7 +133,8 @@ export class Launcher {
     const id = status.task_id.value;
     if (status.state === 'TASK_UNREACHABLE') tally.unreachable.add(status.agent_id?.value ?? '');
     if (status.state === 'TASK_DROPPED') this.replace(1);
-    if (status.reason === 'REASON_RECONCILIATION' && status.state === 'TASK_RUNNING' && this.running.has(id)) this.reconciled.add(id);
+    if (status.reason === 'REASON_RECONCILIATION' && status.state === 'TASK_RUNNING' && this.running.has(id))
+      this.reconciled.add(id);
     if (status.uuid === undefined) return;
     void this.persist(() => this.protocol.acknowledge(status).catch(unlessAcknowledged)).then(() => {
       if (status.state !== 'TASK_RUNNING' || this.running.has(id) || this.closed) return;
@@ -147,7 +166,12 @@ export class Launcher {
       accept: (offer, tasks) => framework.accept(idsOf([offer]), tasks, { refuse_seconds: REFUSE_SECONDS }),
       decline: (offers, refuse_seconds) => framework.decline(idsOf(offers), { refuse_seconds }),
       acknowledge: (status) => framework.acknowledge(status),
-      simple: (type) => (type === 'SUPPRESS' ? framework.suppress() : type === 'REVIVE' ? framework.revive() : framework.reconcile()),
+      simple: (type) =>
+        type === 'SUPPRESS'
+          ? framework.suppress()
+          : type === 'REVIVE'
+            ? framework.revive()
+            : framework.reconcile(),
       close: () => framework.close(),
     };
   }
@@ -161,11 +185,25 @@ export class Launcher {
       if (event.type === 'UPDATE') this.updated(event.update.status);
     };
     const stay = async (): Promise<void> => {
-      const info = { name, user: '', failover_timeout: 3600, checkpoint: true, capabilities: [{ type: 'PARTITION_AWARE' }] } as const;
+      const info = {
+        name,
+        user: '',
+        failover_timeout: 3600,
+        checkpoint: true,
+        capabilities: [{ type: 'PARTITION_AWARE' }],
+      } as const;
       for (let turn = 0; !this.closed; turn++) {
         const id = current === null ? {} : { id: { value: current.frameworkId } };
-        const options = { address: addresses[turn % addresses.length]!, info: { ...info, ...id }, onEvent, timeoutMs: 120_000, connections: HTTP_CALLS };
-        const opened = await Subscription.open({ ...options, mediaType: 'application/x-protobuf' }).catch(() => delay(50, null));
+        const options = {
+          address: addresses[turn % addresses.length]!,
+          info: { ...info, ...id },
+          onEvent,
+          timeoutMs: 120_000,
+          connections: HTTP_CALLS,
+        };
+        const opened = await Subscription.open({ ...options, mediaType: 'application/x-protobuf' }).catch(
+          () => delay(50, null),
+        );
         if (opened === null) continue;
         current = opened;
         this.connected();
@@ -181,9 +219,21 @@ export class Launcher {
     };
     return {
       accept: ({ id }, task_infos) =>
-        call({ type: 'ACCEPT', accept: { offer_ids: [id], operations: [{ type: 'LAUNCH', launch: { task_infos } }], filters: { refuse_seconds: REFUSE_SECONDS } } }),
-      decline: (offers, refuse_seconds) => call({ type: 'DECLINE', decline: { offer_ids: offers.map(({ id }) => id), filters: { refuse_seconds } } }),
-      acknowledge: ({ agent_id, task_id, uuid }) => call({ type: 'ACKNOWLEDGE', acknowledge: { agent_id: agent_id!, task_id, uuid: uuid! } }),
+        call({
+          type: 'ACCEPT',
+          accept: {
+            offer_ids: [id],
+            operations: [{ type: 'LAUNCH', launch: { task_infos } }],
+            filters: { refuse_seconds: REFUSE_SECONDS },
+          },
+        }),
+      decline: (offers, refuse_seconds) =>
+        call({
+          type: 'DECLINE',
+          decline: { offer_ids: offers.map(({ id }) => id), filters: { refuse_seconds } },
+        }),
+      acknowledge: ({ agent_id, task_id, uuid }) =>
+        call({ type: 'ACKNOWLEDGE', acknowledge: { agent_id: agent_id!, task_id, uuid: uuid! } }),
       simple: (type) => call(type === 'RECONCILE' ? { type, reconcile: {} } : { type }),
       close: () => current?.close(),
     };

@@ -12,7 +12,9 @@ import { Run, type Figures, type RunOptions } from './run.js';
 /** The rows of docs/operations/sizing.md. */
 function timingFor(agents: number): { agentTimeoutMs: number; electionMs: number } {
   if (agents <= 500) return { agentTimeoutMs: 15_000, electionMs: 400 };
-  return agents <= 2000 ? { agentTimeoutMs: 30_000, electionMs: 1000 } : { agentTimeoutMs: 75_000, electionMs: 2000 };
+  return agents <= 2000
+    ? { agentTimeoutMs: 30_000, electionMs: 1000 }
+    : { agentTimeoutMs: 75_000, electionMs: 2000 };
 }
 
 function whole(text: string): number {
@@ -20,7 +22,10 @@ function whole(text: string): number {
   return Number(text);
 }
 
-interface Flags extends Pick<RunOptions, 'agents' | 'tasks' | 'frameworks' | 'protocol' | 'limitSeconds' | 'nodeFlags'> {
+interface Flags extends Pick<
+  RunOptions,
+  'agents' | 'tasks' | 'frameworks' | 'protocol' | 'limitSeconds' | 'nodeFlags'
+> {
   readonly busyLoops: number;
   readonly readState?: boolean;
   readonly compare?: boolean;
@@ -36,7 +41,11 @@ const flags = new Command('bench:cluster')
   .option('--read-state', 'read /state from the leader during the launches')
   .option('--compare', 'also run the masters of release 0.1.0')
   .option('--limit-seconds <seconds>', 'the time that each phase may take', whole, 900)
-  .option('--node-flags <flags>', "NODE_OPTIONS that load a profiler into the masters, which get SIGUSR2 before and after the launches", '')
+  .option(
+    '--node-flags <flags>',
+    'NODE_OPTIONS that load a profiler into the masters, which get SIGUSR2 before and after the launches',
+    '',
+  )
   .option('--json', 'print one line of JSON')
   .parse()
   .opts<Flags>();
@@ -58,13 +67,23 @@ results['current'] = current;
 if (flags.compare === true) {
   const directory = mkdtempSync(path.join(tmpdir(), 'tepui-bench-'));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-  results['0.1.0'] = await Run.measure({ ...common, protocol: 'grpc', program: buildOldRelease(directory), readState: false });
+  results['0.1.0'] = await Run.measure({
+    ...common,
+    protocol: 'grpc',
+    program: buildOldRelease(directory),
+    readState: false,
+  });
 }
 
 const cell = (value: number | string | undefined): string =>
   (typeof value === 'number' ? String(Number(value.toPrecision(3))) : (value ?? '-')).padStart(10);
 const names = new Set(Object.values(results).flatMap((figures) => Object.keys(figures)));
 const row = (name: string, cells: readonly string[]): string => `${name.padEnd(30)}${cells.join('  ')}`;
-const rows = [...names].map((name) => row(name, Object.values(results).map((figures) => cell(figures[name]))));
+const rows = [...names].map((name) =>
+  row(
+    name,
+    Object.values(results).map((figures) => cell(figures[name])),
+  ),
+);
 report([row('', Object.keys(results).map(cell)), ...rows], results, flags.json === true);
 process.exit(current['incomplete'] === undefined && current['agentsDeclaredUnreachable'] === 0 ? 0 : 1);

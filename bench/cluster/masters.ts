@@ -17,7 +17,9 @@ const TICKS_PER_SECOND = 100;
 
 /** Seconds of user and system time. Linux only. */
 export function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/^.*\) /s, '').split(' ');
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    .replace(/^.*\) /s, '')
+    .split(' ');
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
@@ -41,7 +43,12 @@ export class Masters {
     const ids = ['m1', 'm2', 'm3'];
     const members = Object.fromEntries(ids.map((id, i) => [id, address(5070, i)]));
     const all = ids.map((id, i) => {
-      const listen = { grpc: address(5060, i), peer: address(5070, i), http: address(5050, i), zookeeper: 'off' };
+      const listen = {
+        grpc: address(5060, i),
+        peer: address(5070, i),
+        http: address(5050, i),
+        zookeeper: 'off',
+      };
       const file = path.join(directory, `${id}.yaml`);
       writeFileSync(file, JSON.stringify({ id, dataDir: path.join(directory, id), listen, members, timing }));
       const env = { ...process.env, NODE_OPTIONS: nodeFlags };
@@ -68,13 +75,16 @@ export class Masters {
 
   /** Of the largest master. */
   residentMb(): number {
-    const of = ({ process }: Master): number => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${process.pid}/status`, 'utf8'))?.[1]);
+    const of = ({ process }: Master): number =>
+      Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${process.pid}/status`, 'utf8'))?.[1]);
     return Math.max(...this.living.map(of)) / 1024;
   }
 
   async stop(): Promise<void> {
     this.operator.close();
-    const running = this.all.map((master) => master.process).filter((one) => one.exitCode === null && one.signalCode === null);
+    const running = this.all
+      .map((master) => master.process)
+      .filter((one) => one.exitCode === null && one.signalCode === null);
     await Promise.all(running.map((one) => (one.kill('SIGKILL'), once(one, 'exit'))));
     rmSync(this.directory, { recursive: true, force: true });
   }

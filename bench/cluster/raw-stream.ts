@@ -32,7 +32,9 @@ function frame(type: number, flags: number, stream: number, body: Buffer): Buffe
 /** HPACK literals without indexing; every name and value is under 127 bytes. */
 function headerBlock(headers: Readonly<Record<string, string>>): Buffer {
   const literal = (text: string): number[] => [text.length, ...Buffer.from(text)];
-  return Buffer.from(Object.entries(headers).flatMap(([name, value]) => [0, ...literal(name), ...literal(value)]));
+  return Buffer.from(
+    Object.entries(headers).flatMap(([name, value]) => [0, ...literal(name), ...literal(value)]),
+  );
 }
 
 export class RawStream {
@@ -54,7 +56,10 @@ export class RawStream {
       .on('close', () => this.lost('closed'));
     const request = { ':method': 'POST', ':scheme': 'http', ':path': path, ':authority': address };
     const headers = headerBlock({ ...request, 'content-type': 'application/grpc', te: 'trailers' });
-    const opening = [frame(FRAME.settings, 0, 0, EMPTY), frame(FRAME.headers, FLAG.endHeaders, STREAM, headers)];
+    const opening = [
+      frame(FRAME.settings, 0, 0, EMPTY),
+      frame(FRAME.headers, FLAG.endHeaders, STREAM, headers),
+    ];
     this.socket.write(Buffer.concat([PREFACE, ...opening]));
   }
 
@@ -78,7 +83,11 @@ export class RawStream {
   private flush(): void {
     if (!this.open || this.unsent.length === 0) return;
     let bytes = Buffer.concat(this.unsent);
-    for (let size; (size = Math.min(bytes.length, FRAME_BYTES, ...this.windows)) > 0; bytes = bytes.subarray(size)) {
+    for (
+      let size;
+      (size = Math.min(bytes.length, FRAME_BYTES, ...this.windows)) > 0;
+      bytes = bytes.subarray(size)
+    ) {
       this.socket.write(frame(FRAME.data, 0, STREAM, bytes.subarray(0, size)));
       this.windows[0] -= size;
       this.windows[1] -= size;
@@ -112,7 +121,8 @@ export class RawStream {
 
   private settings(body: Buffer): void {
     for (let at = 0; at < body.length; at += 6) {
-      if (body.readUInt16BE(at) === INITIAL_WINDOW_SETTING) this.windows[1] += body.readUInt32BE(at + 2) - WINDOW_BYTES;
+      if (body.readUInt16BE(at) === INITIAL_WINDOW_SETTING)
+        this.windows[1] += body.readUInt32BE(at + 2) - WINDOW_BYTES;
     }
     this.socket.write(frame(FRAME.settings, FLAG.acknowledge, 0, EMPTY));
   }

@@ -43,7 +43,10 @@ export class Run {
     const run = new Run(options, masters);
     const room = 2 * run.share + 1;
     const args = [String(options.agents), `cpus:${(room * TASK.cpus).toFixed(1)};mem:${room * TASK.memMb}`];
-    const agents = fork(new URL('agents-main.js', import.meta.url), [...args, ...masters.all.map(({ grpc }) => grpc)]);
+    const agents = fork(new URL('agents-main.js', import.meta.url), [
+      ...args,
+      ...masters.all.map(({ grpc }) => grpc),
+    ]);
     agents.on('message', (counts: AgentCounts) => (run.counts = counts));
     const progress = setInterval(() => options.say(run.progress()), PROGRESS_MS);
     try {
@@ -52,7 +55,9 @@ export class Run {
       run.figures['incomplete'] = `${(error as Error).message}: ${run.progress()}`;
     } finally {
       clearInterval(progress);
-      options.say(`simulated agents used ${cpuSeconds(agents.pid!)} s of processor, frameworks ${cpuSeconds(process.pid)} s`);
+      options.say(
+        `simulated agents used ${cpuSeconds(agents.pid!)} s of processor, frameworks ${cpuSeconds(process.pid)} s`,
+      );
       options.say(`agents' streams that ended: ${JSON.stringify(run.counts.losses)}`);
       agents.kill('SIGKILL');
       await masters.stop();
@@ -78,7 +83,10 @@ export class Run {
     const { masters, figures, options } = this;
     const firstTerm = await this.term();
     const emptyMb = masters.residentMb();
-    figures['registerSeconds'] = await this.until('registration', () => this.counts.attached === options.agents);
+    figures['registerSeconds'] = await this.until(
+      'registration',
+      () => this.counts.attached === options.agents,
+    );
     const agentsMb = masters.residentMb();
     figures['kbPerAgent'] = (1024 * (agentsMb - emptyMb)) / options.agents;
     await this.launch();
@@ -94,12 +102,15 @@ export class Run {
 
   private async launch(): Promise<void> {
     const { masters, figures, options, tally } = this;
-    const launchers = await Promise.all(Array.from({ length: options.frameworks }, (_, i) => this.launcher(`f${i}`, i)));
+    const launchers = await Promise.all(
+      Array.from({ length: options.frameworks }, (_, i) => this.launcher(`f${i}`, i)),
+    );
     await this.until('subscription', () => launchers.every((one) => one.subscribed));
     await delay(1000);
     this.signalProfilers();
     const before = masters.cpuSeconds();
-    for (const [i, one] of launchers.entries()) one.launch(Math.floor((options.tasks + i) / options.frameworks));
+    for (const [i, one] of launchers.entries())
+      one.launch(Math.floor((options.tasks + i) / options.frameworks));
     const reading = options.readState ? this.readState() : null;
     const seconds = await this.until('launches', () => tally.acknowledged >= options.tasks);
     figures['launchesPerSecond'] = options.tasks / seconds;
@@ -109,7 +120,8 @@ export class Run {
   }
 
   private signalProfilers(): void {
-    if (this.options.nodeFlags !== '') for (const master of this.masters.all) process.kill(master.process.pid!, 'SIGUSR2');
+    if (this.options.nodeFlags !== '')
+      for (const master of this.masters.all) process.kill(master.process.pid!, 'SIGUSR2');
   }
 
   /** From the leader, when half of the tasks run. */
@@ -141,14 +153,16 @@ export class Run {
     const agentsBack = this.until('loss of agents', () => this.counts.attached < options.agents).then(() =>
       since('return of agents', () => this.counts.attached === options.agents),
     );
-    [figures['firstLaunchAfterKillSeconds'], figures['reconciledSeconds'], figures['agentsBackSeconds']] = await Promise.all([
-      since('launch after the kill', () => probe.acceptedAtMs > 0),
-      since('reconciliation', () => this.reconciled() >= options.tasks),
-      agentsBack,
-    ]);
+    [figures['firstLaunchAfterKillSeconds'], figures['reconciledSeconds'], figures['agentsBackSeconds']] =
+      await Promise.all([
+        since('launch after the kill', () => probe.acceptedAtMs > 0),
+        since('reconciliation', () => this.reconciled() >= options.tasks),
+        agentsBack,
+      ]);
     // No agent can be declared unreachable sooner.
     await delay(Math.max(0, killedAtMs + options.timing.agentTimeoutMs + IDLE_MS - performance.now()));
-    for (const { id, state } of (await masters.operator.agents()).items) if (state === 'unreachable') this.tally.unreachable.add(id);
+    for (const { id, state } of (await masters.operator.agents()).items)
+      if (state === 'unreachable') this.tally.unreachable.add(id);
     figures['electionsAfterKill'] = (await this.term()) - term;
   }
 
@@ -172,7 +186,8 @@ export class Run {
   private async until(phase: string, done: () => boolean): Promise<number> {
     const beganMs = performance.now();
     while (!done()) {
-      if (performance.now() - beganMs > 1000 * this.options.limitSeconds) throw new Error(`${phase} took over ${this.options.limitSeconds} s`);
+      if (performance.now() - beganMs > 1000 * this.options.limitSeconds)
+        throw new Error(`${phase} took over ${this.options.limitSeconds} s`);
       await delay(10);
     }
     return (performance.now() - beganMs) / 1000;

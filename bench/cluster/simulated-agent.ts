@@ -28,15 +28,32 @@ const CONNECTOR: MasterConnector = {
       closed: (reason) => events.onClosed(reason),
     });
     stream.send(request.encode(registerMessage(registration)));
-    return { send: (message) => stream.send(request.encode(agentMessage(message))), close: () => stream.close() };
+    return {
+      send: (message) => stream.send(request.encode(agentMessage(message))),
+      close: () => stream.close(),
+    };
   },
   close: () => {},
 };
 
-export function startAgent(index: number, addresses: readonly string[], resources: Resources, counts: AgentCounts): void {
+export function startAgent(
+  index: number,
+  addresses: readonly string[],
+  resources: Resources,
+  counts: AgentCounts,
+): void {
   const tasks = new Map<string, TaskReport>();
-  const outbox = new Outbox({ ...SYSTEM, window: AGENT_LIMITS.updateWindow, maxTasks: 200, retry: AGENT_TIMING.updateRetry });
-  const identity: { -readonly [K in 'agentId' | 'clusterId' | 'knownRevision']: Registration[K] } = { agentId: null, clusterId: null, knownRevision: 0 };
+  const outbox = new Outbox({
+    ...SYSTEM,
+    window: AGENT_LIMITS.updateWindow,
+    maxTasks: 200,
+    retry: AGENT_TIMING.updateRetry,
+  });
+  const identity: { -readonly [K in 'agentId' | 'clusterId' | 'knownRevision']: Registration[K] } = {
+    agentId: null,
+    clusterId: null,
+    knownRevision: 0,
+  };
   const fixed = {
     description: { hostname: `sim-${index}`, resources, attributes: [] },
     bootId: `boot-${index}`,
@@ -55,7 +72,15 @@ export function startAgent(index: number, addresses: readonly string[], resource
     tasks.set(taskKey(order.task), { frameworkId, taskId, lastSequence: 1, terminal: false, launchRevision });
     const uuid = randomBytes(16).toString('hex');
     const status = { state: 'RUNNING', source: 'EXECUTOR', message: 'Command started' } as const;
-    outbox.add({ frameworkId, taskId, sequence: 1, uuid, timestampMs: Date.now(), launchRevision, ...status });
+    outbox.add({
+      frameworkId,
+      taskId,
+      sequence: 1,
+      uuid,
+      timestampMs: Date.now(),
+      launchRevision,
+      ...status,
+    });
   };
   new Session({
     ...SYSTEM,

@@ -174,7 +174,8 @@ class MasterProcess {
     const machineLimits = { ...DEFAULT_LIMITS, memoryBudgetBytes: this.budgetBytes() };
     const { agentTimeoutMs, electionMs } = config.timing;
     const liveness = { ...MASTER_LIMITS.liveness, agentTimeoutMs, pauseMs: electionMs / 2 };
-    const silenceMs = (limits: { leaderSilenceMs: number }): number => leaderSilenceMs(config.timing, limits.leaderSilenceMs);
+    const silenceMs = (limits: { leaderSilenceMs: number }): number =>
+      leaderSilenceMs(config.timing, limits.leaderSilenceMs);
     const { offerTimeoutMs, zkPath } = config.mesos;
     const allocator = {
       ...MASTER_LIMITS.allocator,

@@ -2,11 +2,13 @@ import {
   status as Status,
   type ClientDuplexStream,
   type ClientReadableStream,
+  type Metadata,
   type ServiceError,
   type StatusObject,
 } from '@grpc/grpc-js';
 import { assert, must, type TepuiError } from '../base/index.js';
 import type { MessageCodec } from './codec.js';
+import { BATCH_HEADER, BatchWriter } from './request-batches.js';
 import { asTepuiError, errorFromStatus } from './status.js';
 
 type RawStream = ClientDuplexStream<Buffer, Buffer> | ClientReadableStream<Buffer>;
@@ -28,6 +30,7 @@ export class ClientStream<Request, Response> {
   private readonly responses: MessageCodec<Response>;
   private listener: ClientStreamListener<Response> | null = null;
   private ending: { readonly error: TepuiError | null } | null = null;
+  private batches: BatchWriter | null = null;
   private open = true;
 
   constructor(
@@ -62,7 +65,11 @@ export class ClientStream<Request, Response> {
   listen(listener: ClientStreamListener<Response>): void {
     assert(this.listener === null, 'a stream has one listener');
     this.listener = listener;
-    this.raw.on('metadata', () => {
+    this.raw.on('metadata', (headers: Metadata) => {
+      const { raw } = this;
+      if (headers.get(BATCH_HEADER).length > 0 && 'write' in raw) {
+        this.batches = new BatchWriter((message) => void (this.open && raw.write(message)));
+      }
       if (this.open) listener.started?.();
     });
     this.raw.on('data', (bytes: Buffer) => {
@@ -77,7 +84,9 @@ export class ClientStream<Request, Response> {
   write(message: Request): boolean {
     const requests = must(this.requests, 'this stream sends no requests');
     if (!this.open || !('write' in this.raw)) return false;
-    return this.raw.write(requests.encode(message));
+    if (this.batches === null) return this.raw.write(requests.encode(message));
+    this.batches.add(requests.encode(message));
+    return !this.raw.writableNeedDrain;
   }
 
   /** Calls once when a `write` that returned false has gone out. */
@@ -107,6 +116,7 @@ export class ClientStream<Request, Response> {
 
   /** Sends nothing more; answers still arrive. */
   end(): void {
+    this.batches?.flush();
     if (this.open && 'end' in this.raw) this.raw.end();
   }
 

@@ -15,7 +15,8 @@ export function acceptCrowds(server: Server, accepted: () => void): void {
   raw.createHttp2Server = (credentials) => {
     const listener = create(credentials).on('connection', accepted);
     const listen = listener.listen.bind(listener);
-    const withBacklog = (options: ListenOptions, done: () => void): NetServer => listen({ ...options, backlog: BACKLOG }, done);
+    const withBacklog = (options: ListenOptions, done: () => void): NetServer =>
+      listen({ ...options, backlog: BACKLOG }, done);
     return Object.assign(listener, { listen: withBacklog });
   };
 }

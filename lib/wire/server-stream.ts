@@ -9,6 +9,7 @@ import type { PeerCertificate } from 'node:tls';
 import { FULL_ACCESS, type Access } from '../auth/index.js';
 import { assert, type TepuiError } from '../base/index.js';
 import type { MessageCodec } from './codec.js';
+import { BATCH_HEADER, unbatch } from './request-batches.js';
 import { asTepuiError, statusOf } from './status.js';
 
 /** Who calls. */
@@ -66,6 +67,7 @@ export class ServerStream<Request, Response> {
   private readonly responses: MessageCodec<Response>;
   private listener: ServerStreamListener<Request> | null = null;
   private open = true;
+  private batches = false;
   private failure: TepuiError | null = null;
   private after: ((error: TepuiError | null) => void) | null = null;
 
@@ -94,6 +96,14 @@ export class ServerStream<Request, Response> {
   /** Sends the headers, so that the client knows it was let in before there is anything to say. */
   accept(): void {
     if (this.open) this.raw.sendMetadata(new Metadata());
+  }
+
+  /** As `accept`, and lets the client send several requests in one message. */
+  acceptBatches(): void {
+    const headers = new Metadata();
+    headers.set(BATCH_HEADER, '1');
+    this.batches = true;
+    if (this.open) this.raw.sendMetadata(headers);
   }
 
   /** Calls back once the stream is closed, after its listener was told. For the code that admitted it. */
@@ -173,8 +183,11 @@ export class ServerStream<Request, Response> {
 
   private receive(bytes: Buffer, requests: MessageCodec<Request>): void {
     try {
-      this.meter?.(bytes.length);
-      this.listener?.message(requests.decode(bytes));
+      for (const request of this.batches ? unbatch(bytes) : [bytes]) {
+        if (!this.open) return;
+        this.meter?.(request.length);
+        this.listener?.message(requests.decode(request));
+      }
     } catch (error) {
       this.fail(asTepuiError(error));
     }

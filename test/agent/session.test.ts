@@ -102,6 +102,29 @@ describe('session with the masters', () => {
     assert.deepEqual(events, []);
   });
 
+  it('waits for as long as a master says that its registration is in the queue', () => {
+    for (let seconds = 0; seconds < 60; seconds++) {
+      say({ kind: 'heartbeat', revision: 0 });
+      time.advance(1000);
+    }
+    say(registered);
+    assert.deepEqual([addresses(), events], ['m1', ['registered']]);
+  });
+
+  it('sends heartbeats at the interval that the master last named, and expects them as seldom', () => {
+    say({ ...registered, heartbeatMs: 1000, timeoutMs: 75_000 });
+    say({ kind: 'heartbeat', revision: 1, intervalMs: 9000 });
+    time.advance(20_000);
+    assert.deepEqual([addresses(), wire.last.sent.length], ['m1', 3]);
+  });
+
+  it('does not take its own pause for the silence of its master', () => {
+    say({ ...registered, heartbeatMs: 1000, timeoutMs: 15_000 });
+    time.freeze(10_000);
+    time.advance(100);
+    assert.deepEqual(events, ['registered']);
+  });
+
   it('leaves a master that does not answer the registration', () => {
     time.advance(SESSION_TIMING.registerTimeoutMs + 50);
     assert.equal(addresses(), 'm1 m2');

@@ -63,9 +63,9 @@ describe('custom executors between masters and agents', () => {
   it('are reported with FAILURE when they exit, once', () => {
     const { world, agent, scheduler, run, held, target } = running();
     for (let i = 0; i < 2; i++) {
- agent.send({ kind: 'executorExit', run, waitStatus: 256 });
-    world.settle();
-}
+      agent.send({ kind: 'executorExit', run, waitStatus: 256 });
+      world.settle();
+    }
     assert.deepEqual(
       scheduler.events('FAILURE').map(({ failure }) => failure),
       [{ ...target, status: 256 }],

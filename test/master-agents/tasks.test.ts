@@ -106,7 +106,7 @@ describe('an agent is told', () => {
     const agent = world.join();
     const { frameworkId } = world.launch(agent.id, 't1');
     agent.update(frameworkId, 't1', 1, RUNNING);
- world.settle();
+    world.settle();
     agent.update(frameworkId, 't1', 1, RUNNING);
     world.settle();
     assert.deepEqual(agent.committed(), ['t1 1', 't1 1']);
@@ -333,9 +333,9 @@ describe('after the group went back to an earlier state', () => {
     const { world, frameworkId, rejoined } = restored();
     const agent = rejoined([report(frameworkId, 't1', 1)]);
     for (let times = 0; times < 2; times++) {
-agent.update(frameworkId, 't1', 2, FINISHED);
-    world.settle();
-}
+      agent.update(frameworkId, 't1', 2, FINISHED);
+      world.settle();
+    }
     assert.deepEqual([agent.code, agent.committed()], ['open', ['t1 2', 't1 2']]);
     const { state, pendingUpdates } = world.task(frameworkId, 't1');
     assert.deepEqual([state, pendingUpdates], [FINISHED, 1]);

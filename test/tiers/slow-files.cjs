@@ -10,6 +10,7 @@ const SAMPLE = [
   'auth/routes',
   'auth/teams',
   'contracts/storage-state',
+  'sim/node/overload',
   'master/large-cluster',
   'node/recover',
   'orchestrator/failover',

@@ -74,6 +74,8 @@ export class Session {
   private patience = 1;
   /** Makes what an abandoned link still says recognisable. */
   private generation = 0;
+  /** The last heartbeat interval. It grows with the cluster, and so does the longest pause between two attempts. */
+  private crowdMs = 0;
 
   constructor(options: SessionOptions) {
     assert(options.addresses.length > 0, 'an agent needs the address of a master');
@@ -136,7 +138,11 @@ export class Session {
     const { address } = this;
     this.stop();
     this.addressIndex++;
-    const delayMs = backoffMs(timing.reconnect, this.attempt, random);
+    const delayMs = backoffMs(
+      { ...timing.reconnect, maxMs: Math.max(timing.reconnect.maxMs, this.crowdMs) },
+      this.attempt,
+      random,
+    );
     logger.info({ address, reason, delayMs: Math.round(delayMs) }, 'no stream to a master');
     this.attempt++;
     this.outage.failed(address, reason);
@@ -159,7 +165,8 @@ export class Session {
     }
     if (state.kind !== 'registered') return;
     state.heardAtMs = this.options.clock.monotonicMs();
-    if (message.kind === 'heartbeat') state.heartbeatMs = message.intervalMs || state.heartbeatMs;
+    if (message.kind === 'heartbeat')
+      this.crowdMs = state.heartbeatMs = message.intervalMs || state.heartbeatMs;
     else if (message.kind !== 'registered') this.options.events.onOrder(message);
   }
 

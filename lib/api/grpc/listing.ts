@@ -83,11 +83,17 @@ export function encodeTasks(
   const { revision, tasks, frameworks } = machine();
   const ids =
     wanted.frameworkId === null ? frameworks.list().map((one) => one.frameworkId) : [wanted.frameworkId];
-  const history = wanted.completed && wanted.agentId !== null ? ids.flatMap((id) => tasks.keys(id, true)) : [];
+  const history =
+    wanted.completed && wanted.agentId !== null ? ids.flatMap((id) => tasks.keys(id, true)) : [];
   const keys: (Uint8Array | TaskView)[] =
     wanted.agentId === null
       ? ids.flatMap((id) => [...tasks.keys(id, false), ...(wanted.completed ? tasks.keys(id, true) : [])])
-      : [...tasks.ofAgent(wanted.agentId).filter((task) => (wanted.frameworkId ?? task.frameworkId) === task.frameworkId), ...history];
+      : [
+          ...tasks
+            .ofAgent(wanted.agentId)
+            .filter((task) => (wanted.frameworkId ?? task.frameworkId) === task.frameworkId),
+          ...history,
+        ];
   const item = (key: Uint8Array | TaskView): TaskSummary | null => {
     const task = key instanceof Uint8Array ? machine().tasks.byKey(key) : key;
     if (task === null || (wanted.agentId !== null && task.agentId !== wanted.agentId)) return null;

@@ -23,6 +23,7 @@ function serveStream(service: SchedulerService, stream: Stream): void {
     sinkOf(stream, () => connection.drained()),
     stream.caller.access,
   );
+  stream.acceptBatches();
   stream.listen({
     message: (request) => connection.request(request),
     ended: () => connection.ended(),

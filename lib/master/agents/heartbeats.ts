@@ -10,7 +10,10 @@ const MS_PER_AGENT = 2;
 const BEATS_PER_TIMEOUT = 8;
 
 /** The interval for a cluster of this size: a whole multiple of the shortest, so that it seldom changes. */
-export function heartbeatIntervalMs(agents: number, { heartbeatMs, agentTimeoutMs }: AgentServiceLimits): number {
+export function heartbeatIntervalMs(
+  agents: number,
+  { heartbeatMs, agentTimeoutMs }: AgentServiceLimits,
+): number {
   const wantedMs = Math.min(agents * MS_PER_AGENT, agentTimeoutMs / BEATS_PER_TIMEOUT);
   return heartbeatMs * Math.max(1, Math.floor(wantedMs / heartbeatMs));
 }

@@ -420,15 +420,18 @@ export class AgentService {
     for (const stream of Array.from(this.arriving)) {
       this.dismissMute(stream, now);
       this.keepAlive(stream);
-      const waits = stream.state.kind === 'registering' && now - stream.openedMs >= this.limits.heartbeatMs / 2;
-      if (waits && moving && stream.protocol > 0) stream.write({ kind: 'heartbeat', revision: 0, intervalMs: 0 });
+      const waits =
+        stream.state.kind === 'registering' && now - stream.openedMs >= this.limits.heartbeatMs / 2;
+      if (waits && moving && stream.protocol > 0)
+        stream.write({ kind: 'heartbeat', revision: 0, intervalMs: 0 });
     }
   }
 
   /** Not for another host that claims the id: it waits for the silence of the first. */
   private keepAlive({ state }: AgentStream): void {
     if (state.kind !== 'registering' || state.agentId === null) return;
-    if (this.machine.agents.get(state.agentId)?.bootId === state.bootId) this.liveness.agentAlive(state.agentId);
+    if (this.machine.agents.get(state.agentId)?.bootId === state.bootId)
+      this.liveness.agentAlive(state.agentId);
   }
 
   /** Some at a time: in a large cluster they would all register at once. */

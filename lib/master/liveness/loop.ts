@@ -7,7 +7,7 @@ import { disconnectCommand } from '../failover/disconnect-command.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { Deadlines } from '../time/deadlines.js';
 import { CoordinationDeadlines } from './coordination-deadlines.js';
-import { LossRate } from './loss-rate.js';
+import { LossGuard } from './loss-guard.js';
 import { decodeReport } from './report-codec.js';
 import { SessionDeadlines } from './session-deadlines.js';
 import type { LivenessLimits } from './types.js';
@@ -27,8 +27,8 @@ export class LivenessLoop implements LeaderLoop {
   private readonly coordination: CoordinationDeadlines;
   private readonly handlers: EventHandlers = {
     'agent-registered': ({ agentId }) => this.watchAgent(agentId, this.nowMs()),
-    'agent-unreachable': ({ agentId }) => this.agents.delete(agentId),
-    'agent-removed': ({ agentId }) => this.agents.delete(agentId),
+    'agent-unreachable': ({ agentId }) => this.watchAgent(agentId, this.nowMs()),
+    'agent-removed': ({ agentId }) => this.watchAgent(agentId, this.nowMs()),
     'framework-subscribed': ({ frameworkId }) => this.watchFramework(frameworkId, this.nowMs()),
     'framework-disconnected': ({ frameworkId }) => this.frameworks.delete(frameworkId),
     'framework-tearing-down': ({ frameworkId }) => this.frameworks.delete(frameworkId),
@@ -40,13 +40,14 @@ export class LivenessLoop implements LeaderLoop {
   };
   /** Subjects of expiries that are proposed and have not ended. */
   private inFlight: Set<string> = new Set();
-  private readonly lossRate = new LossRate();
+  private guard: LossGuard;
   private term: number | null = null;
 
   constructor(context: MasterContext, limits: LivenessLimits, nowMs: () => number) {
     this.context = context;
     this.limits = limits;
     this.nowMs = nowMs;
+    this.guard = new LossGuard(limits.agentTimeoutMs);
     this.agents = new Deadlines(limits.sweepMs);
     this.frameworks = new Deadlines(limits.sweepMs);
     const machine = () => this.context.replica.machine;
@@ -57,6 +58,7 @@ export class LivenessLoop implements LeaderLoop {
   start(term: number): void {
     this.term = term;
     this.inFlight = new Set();
+    this.guard = new LossGuard(this.limits.agentTimeoutMs);
     const now = this.nowMs();
     const { machine } = this.context.replica;
     for (const agent of machine.agents.list()) this.watchAgent(agent.agentId, now);
@@ -82,7 +84,12 @@ export class LivenessLoop implements LeaderLoop {
     for (const id of report.sessions) if (this.inFlight.has(id) || !this.isOpen(id)) tooLate(id);
     if (this.term === null) return;
     const now = this.nowMs();
-    for (const id of report.agents) if (this.agents.has(id)) this.watchAgent(id, now);
+    for (const id of report.agents) {
+      const deadlineMs = this.agents.get(id);
+      if (deadlineMs === undefined) continue;
+      this.guard.heard(id, now + this.limits.agentTimeoutMs - deadlineMs, now);
+      this.agents.set(id, now + this.limits.agentTimeoutMs);
+    }
     for (const id of report.frameworks) {
       const status = this.context.replica.machine.frameworks.get(id)?.status;
       if (status?.kind === 'connected' && memberOf(status.connection.member) === from) {
@@ -128,6 +135,7 @@ export class LivenessLoop implements LeaderLoop {
 
   /** Arms the full length, if the agent is one that can be lost: an open stream alone proves nothing. */
   private watchAgent(agentId: AgentId, nowMs: number): void {
+    this.guard.forget(agentId);
     const kind = this.context.replica.machine.agents.get(agentId)?.status.kind;
     if (kind === 'connected' || kind === 'disconnected') {
       this.agents.set(agentId, nowMs + this.limits.agentTimeoutMs);
@@ -143,7 +151,7 @@ export class LivenessLoop implements LeaderLoop {
   private expireAgent(agentId: AgentId, nowMs: number): void {
     const agent = this.context.replica.machine.agents.get(agentId);
     if (agent === null || (agent.status.kind !== 'connected' && agent.status.kind !== 'disconnected')) return;
-    if (!this.lossRate.take(nowMs, this.context.replica.machine.agents.size))
+    if (!this.guard.allows(agentId, nowMs, this.context.replica.machine.agents.size))
       return this.agents.set(agentId, nowMs + this.limits.retryMs);
     const { attachment } = agent;
     const silentMs = this.limits.agentTimeoutMs;
