@@ -1,6 +1,7 @@
-import { EventEmitter, once } from 'node:events';
+import { EventEmitter, on, once } from 'node:events';
+import { userInfo } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Framework, hasEnded, taskInfo, type Offer, type TaskStatus } from '../../lib/client/index.js';
+import { Framework, hasEnded, taskInfo, taskInfos, type Offer, type TaskInfo, type TaskStatus } from '../../lib/client/index.js';
 import type { MesosMediaType } from '../../lib/wire/index.js';
 import { Subscription, type MesosReply } from '../../test/support/mesos-client.js';
 
@@ -14,11 +15,17 @@ const LIMIT_MS = 30_000;
 interface Protocol {
   revive(): Promise<unknown>;
   decline(offer: Offer): Promise<unknown>;
-  launch(offer: Offer, task: ReturnType<typeof taskInfo>): Promise<unknown>;
+  launch(offer: Offer, tasks: readonly TaskInfo[]): Promise<unknown>;
   close(): Promise<void>;
 }
 
-/** A framework that takes an offer only during `measure`. */
+export interface Security {
+  readonly token: string;
+  /** PEM. */
+  readonly ca: string;
+}
+
+/** A framework that takes an offer only during `measure` and `rate`. */
 export class Launcher {
   private readonly events: EventEmitter = new EventEmitter();
   private readonly protocol: Promise<Protocol>;
@@ -28,10 +35,11 @@ export class Launcher {
     this.protocol = connect(this);
   }
 
-  static overGrpc(address: string): Launcher {
+  static overGrpc(address: string, security?: Security): Launcher {
     return new Launcher(async (launcher) => {
       const framework = new Framework({
         addresses: [address],
+        ...(security && { token: security.token, tls: { ca: security.ca } }),
         name: 'bench-grpc',
         handlers: {
           offers: (offers) => launcher.offered(offers),
@@ -42,18 +50,19 @@ export class Launcher {
       return {
         revive: () => framework.revive(),
         decline: ({ id }) => framework.decline([id.value], FILTER),
-        launch: ({ id }, task) => framework.accept([id.value], [task], FILTER),
+        launch: ({ id }, tasks) => framework.accept([id.value], tasks, FILTER),
         close: () => framework.close(),
       };
     });
   }
 
-  static overHttp(address: string, mediaType: MesosMediaType): Launcher {
+  static overHttp(address: string, mediaType: MesosMediaType, security?: Security): Launcher {
     return new Launcher(async (launcher) => {
       const subscription = await Subscription.open({
         address,
         mediaType,
-        info: { user: '', name: 'bench-http', checkpoint: true },
+        ...(security && { authorization: `Bearer ${security.token}`, ca: security.ca }),
+        info: { user: userInfo().username, name: 'bench-http', checkpoint: true },
         onEvent: (event, from) => {
           if (event.type === 'OFFERS') void launcher.offered(event.offers.offers ?? []);
           if (event.type !== 'UPDATE') return;
@@ -65,8 +74,8 @@ export class Launcher {
       return {
         revive: () => call({ type: 'REVIVE' }),
         decline: ({ id }) => call({ type: 'DECLINE', decline: { offer_ids: [id], filters: FILTER } }),
-        launch: ({ id }, task) => {
-          const operations = [{ type: 'LAUNCH', launch: { task_infos: [task] } } as const];
+        launch: ({ id }, tasks) => {
+          const operations = [{ type: 'LAUNCH', launch: { task_infos: tasks } } as const];
           return call({ type: 'ACCEPT', accept: { offer_ids: [id], operations, filters: FILTER } });
         },
         close: async () => subscription.close(),
@@ -78,21 +87,38 @@ export class Launcher {
   async measure(): Promise<number> {
     const protocol = await this.protocol;
     const signal = AbortSignal.timeout(LIMIT_MS);
-    const [[offer]] = await Promise.all([
-      once(this.events, 'offer', { signal }) as Promise<[Offer]>,
-      protocol.revive(),
-    ]);
+    const offer = await this.offer(signal);
     const task = taskInfo(offer, { id: `task-${++this.launched}`, command: 'true', cpus: 0.1, memMb: 32 });
     await pause(QUIET_MS);
     const running = once(this.events, 'running', { signal }) as Promise<[number]>;
     const ended = once(this.events, 'ended', { signal });
     const sentMs = performance.now();
-    const [[runningMs]] = await Promise.all([running, ended, protocol.launch(offer, task)]);
+    const [[runningMs]] = await Promise.all([running, ended, protocol.launch(offer, [task])]);
     return runningMs - sentMs;
+  }
+
+  /** Launches so many tasks from one offer. Resolves with the tasks per second from sending ACCEPT to the end of the last. */
+  async rate(count: number): Promise<number> {
+    const signal = AbortSignal.timeout(4 * LIMIT_MS);
+    const offer = await this.offer(signal);
+    const specs = Array.from({ length: count }, () => ({ id: `task-${++this.launched}`, command: 'true', cpus: 0.001, memMb: 1 }));
+    await pause(QUIET_MS);
+    const ends = on(this.events, 'ended', { signal });
+    const sentMs = performance.now();
+    await (await this.protocol).launch(offer, taskInfos(offer, specs));
+    for (let left = count; left > 0; left--) await ends.next();
+    await ends.return?.();
+    return (count * 1000) / (performance.now() - sentMs);
   }
 
   async close(): Promise<void> {
     await (await this.protocol).close();
+  }
+
+  private async offer(signal: AbortSignal): Promise<Offer> {
+    const protocol = await this.protocol;
+    const [[offer]] = await Promise.all([once(this.events, 'offer', { signal }) as Promise<[Offer]>, protocol.revive()]);
+    return offer;
   }
 
   private async offered(offers: readonly Offer[]): Promise<void> {

@@ -4,6 +4,7 @@ import { DevCluster } from '../../test/support/dev-cluster.js';
 import { report } from '../support/report.js';
 import { percentile, round } from '../support/statistics.js';
 import { Launcher } from './launchers.js';
+import { compareSecure } from './secure.js';
 
 const WARM_UP_ROUNDS = 20;
 
@@ -25,7 +26,7 @@ async function measure(launchers: readonly Launcher[], rounds: number): Promise<
   return samples;
 }
 
-const { tasks, at, json } = new Command('bench:launch')
+const { tasks, at, secure, json } = new Command('bench:launch')
   .description('Measures one task from ACCEPT to TASK_RUNNING, over gRPC and over HTTP')
   .option('--tasks <n>', 'tasks per protocol', count, 200)
   .addOption(
@@ -33,10 +34,14 @@ const { tasks, at, json } = new Command('bench:launch')
       .choices(['leader', 'follower'])
       .default('leader'),
   )
+  .option('--secure', 'compare the launch rate with and without TLS and tokens instead', false)
   .option('--json', 'one JSON line', false)
   .parse()
-  .opts<{ tasks: number; at: 'leader' | 'follower'; json: boolean }>();
+  .opts<{ tasks: number; at: 'leader' | 'follower'; secure: boolean; json: boolean }>();
 
+await (secure ? compareSecure(tasks, at, json) : compareProtocols());
+
+async function compareProtocols(): Promise<void> {
 const cluster = await DevCluster.start({ masters: 3, agents: 1 });
 process.once('SIGINT', () => void cluster.stop().finally(() => process.exit(130)));
 const { masters, leader } = cluster.announcement;
@@ -63,4 +68,5 @@ try {
 } finally {
   await Promise.allSettled(Object.values(launchers).map((launcher) => launcher.close()));
   await cluster.stop();
+}
 }
