@@ -1,7 +1,15 @@
 import { EventEmitter, on, once } from 'node:events';
 import { userInfo } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Framework, hasEnded, taskInfo, taskInfos, type Offer, type TaskInfo, type TaskStatus } from '../../lib/client/index.js';
+import {
+  Framework,
+  hasEnded,
+  taskInfo,
+  taskInfos,
+  type Offer,
+  type TaskInfo,
+  type TaskStatus,
+} from '../../lib/client/index.js';
 import type { MesosMediaType } from '../../lib/wire/index.js';
 import { Subscription, type MesosReply } from '../../test/support/mesos-client.js';
 
@@ -101,7 +109,12 @@ export class Launcher {
   async rate(count: number): Promise<number> {
     const signal = AbortSignal.timeout(4 * LIMIT_MS);
     const offer = await this.offer(signal);
-    const specs = Array.from({ length: count }, () => ({ id: `task-${++this.launched}`, command: 'true', cpus: 0.001, memMb: 1 }));
+    const specs = Array.from({ length: count }, () => ({
+      id: `task-${++this.launched}`,
+      command: 'true',
+      cpus: 0.001,
+      memMb: 1,
+    }));
     await pause(QUIET_MS);
     const ends = on(this.events, 'ended', { signal });
     const sentMs = performance.now();
@@ -117,7 +130,10 @@ export class Launcher {
 
   private async offer(signal: AbortSignal): Promise<Offer> {
     const protocol = await this.protocol;
-    const [[offer]] = await Promise.all([once(this.events, 'offer', { signal }) as Promise<[Offer]>, protocol.revive()]);
+    const [[offer]] = await Promise.all([
+      once(this.events, 'offer', { signal }) as Promise<[Offer]>,
+      protocol.revive(),
+    ]);
     return offer;
   }
 

@@ -42,31 +42,35 @@ const { tasks, at, secure, json } = new Command('bench:launch')
 await (secure ? compareSecure(tasks, at, json) : compareProtocols());
 
 async function compareProtocols(): Promise<void> {
-const cluster = await DevCluster.start({ masters: 3, agents: 1 });
-process.once('SIGINT', () => void cluster.stop().finally(() => process.exit(130)));
-const { masters, leader } = cluster.announcement;
-const master = must(
-  masters.find(({ id }) => (id === leader) === (at === 'leader')),
-  'a master',
-);
-const http = must(master.http, 'an HTTP listener');
-const launchers = {
-  grpc: Launcher.overGrpc(master.grpc),
-  httpJson: Launcher.overHttp(http, 'application/json'),
-  httpProtobuf: Launcher.overHttp(http, 'application/x-protobuf'),
-};
-try {
-  const samples = await measure(Object.values(launchers), tasks);
-  const rows = Object.keys(launchers).map((name, i) => {
-    const [p50Ms, p90Ms, p99Ms] = [50, 90, 99].map((p) => round(percentile(samples[i]!, p)));
-    const timesGrpc = round(percentile(samples[i]!, 50) / percentile(samples[0]!, 50), 2);
-    const line = `${name}: median ${p50Ms} ms (${timesGrpc} × gRPC), p90 ${p90Ms} ms, p99 ${p99Ms} ms`;
-    return { name, line, figures: { p50Ms, p90Ms, p99Ms, timesGrpc } };
-  });
-  const lines = [`${tasks} tasks per protocol, at the ${at}`, ...rows.map(({ line }) => line)];
-  report(lines, { tasks, at, ...Object.fromEntries(rows.map(({ name, figures }) => [name, figures])) }, json);
-} finally {
-  await Promise.allSettled(Object.values(launchers).map((launcher) => launcher.close()));
-  await cluster.stop();
-}
+  const cluster = await DevCluster.start({ masters: 3, agents: 1 });
+  process.once('SIGINT', () => void cluster.stop().finally(() => process.exit(130)));
+  const { masters, leader } = cluster.announcement;
+  const master = must(
+    masters.find(({ id }) => (id === leader) === (at === 'leader')),
+    'a master',
+  );
+  const http = must(master.http, 'an HTTP listener');
+  const launchers = {
+    grpc: Launcher.overGrpc(master.grpc),
+    httpJson: Launcher.overHttp(http, 'application/json'),
+    httpProtobuf: Launcher.overHttp(http, 'application/x-protobuf'),
+  };
+  try {
+    const samples = await measure(Object.values(launchers), tasks);
+    const rows = Object.keys(launchers).map((name, i) => {
+      const [p50Ms, p90Ms, p99Ms] = [50, 90, 99].map((p) => round(percentile(samples[i]!, p)));
+      const timesGrpc = round(percentile(samples[i]!, 50) / percentile(samples[0]!, 50), 2);
+      const line = `${name}: median ${p50Ms} ms (${timesGrpc} × gRPC), p90 ${p90Ms} ms, p99 ${p99Ms} ms`;
+      return { name, line, figures: { p50Ms, p90Ms, p99Ms, timesGrpc } };
+    });
+    const lines = [`${tasks} tasks per protocol, at the ${at}`, ...rows.map(({ line }) => line)];
+    report(
+      lines,
+      { tasks, at, ...Object.fromEntries(rows.map(({ name, figures }) => [name, figures])) },
+      json,
+    );
+  } finally {
+    await Promise.allSettled(Object.values(launchers).map((launcher) => launcher.close()));
+    await cluster.stop();
+  }
 }

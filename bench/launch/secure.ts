@@ -17,7 +17,10 @@ async function teamSecurity({ connection }: DevCluster): Promise<Security> {
   try {
     const rules = [{ actions: ['framework'], roles: ['$default'], users: [userInfo().username] }];
     await admin.invoke(authService.methods.putPolicies, { policies: [{ name: 'bench', rules }] });
-    const { token } = await admin.invoke(authService.methods.createToken, { principal: 'bench', policies: ['bench'] });
+    const { token } = await admin.invoke(authService.methods.createToken, {
+      principal: 'bench',
+      policies: ['bench'],
+    });
     return { token, ca: must(connection.tls, 'TLS').ca };
   } finally {
     admin.close();
@@ -34,18 +37,39 @@ export async function compareSecure(tasks: number, at: 'leader' | 'follower', js
       const cluster = await DevCluster.start({ masters: 3, agents: 1, secure });
       clusters.push(cluster);
       const { masters, leader } = cluster.announcement;
-      const master = must(masters.find(({ id }) => (id === leader) === (at === 'leader')), 'a master');
+      const master = must(
+        masters.find(({ id }) => (id === leader) === (at === 'leader')),
+        'a master',
+      );
       const security = secure ? await teamSecurity(cluster) : undefined;
-      launchers.push(Launcher.overGrpc(master.grpc, security), Launcher.overHttp(must(master.http, 'an HTTP listener'), 'application/json', security));
+      launchers.push(
+        Launcher.overGrpc(master.grpc, security),
+        Launcher.overHttp(must(master.http, 'an HTTP listener'), 'application/json', security),
+      );
     }
     const rates = await measure(launchers, tasks);
     const rows = ['grpc', 'httpJson'].map((name, i) => {
       const [plain, secure] = [rates[i]!, rates[i + 2]!];
-      const figures = { plainPerSecond: round(plain), securePerSecond: round(secure), ratio: round(secure / plain, 2) };
-      return { name, figures, line: `${name}: ${figures.plainPerSecond} tasks/s plain, ${figures.securePerSecond} with TLS and tokens (${figures.ratio} ×)` };
+      const figures = {
+        plainPerSecond: round(plain),
+        securePerSecond: round(secure),
+        ratio: round(secure / plain, 2),
+      };
+      return {
+        name,
+        figures,
+        line: `${name}: ${figures.plainPerSecond} tasks/s plain, ${figures.securePerSecond} with TLS and tokens (${figures.ratio} ×)`,
+      };
     });
-    const lines = [`median of ${ROUNDS} rounds of ${tasks} tasks, at the ${at}`, ...rows.map(({ line }) => line)];
-    report(lines, { tasks, at, ...Object.fromEntries(rows.map(({ name, figures }) => [name, figures])) }, json);
+    const lines = [
+      `median of ${ROUNDS} rounds of ${tasks} tasks, at the ${at}`,
+      ...rows.map(({ line }) => line),
+    ];
+    report(
+      lines,
+      { tasks, at, ...Object.fromEntries(rows.map(({ name, figures }) => [name, figures])) },
+      json,
+    );
   } finally {
     await Promise.allSettled(launchers.map((launcher) => launcher.close()));
     await stop();

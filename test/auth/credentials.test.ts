@@ -222,12 +222,12 @@ describe('the credentials that a master takes', () => {
       (await cluster.cli(admin, 'tokens', 'revoke', token)).stdout,
       /^revoked token \w{16} of wendy\n$/,
     );
-    const [status, run] = await Promise.all([
-      cluster.cli(token, 'status'),
+    const [tasks, run] = await Promise.all([
+      cluster.cli(token, 'tasks'),
       cluster.cli(null, 'run', '--', 'true'),
     ]);
-    assert.deepEqual([status.code, run.code], [3, 3]);
-    assert.match(status.stderr, /is revoked \[UNAUTHENTICATED\]/);
+    assert.deepEqual([tasks.code, run.code], [3, 3]);
+    assert.match(tasks.stderr, /is revoked \[UNAUTHENTICATED\]/);
     assert.match(run.stderr, /needs credentials/);
     for (const secret of [token, admin])
       assert.deepEqual(cluster.filesContaining(secret.split('_')[2]!, 'm1'), []);

@@ -23,7 +23,11 @@ const { revokeToken, whoAmI } = authService.methods;
 
 function teamPolicy(role: string): Policy {
   const rules = [
-    { actions: ['framework', 'task.exec', 'role.update', 'service.*', 'job.*'], roles: [role], users: [TASK_USER] },
+    {
+      actions: ['framework', 'task.exec', 'role.update', 'service.*', 'job.*'],
+      roles: [role],
+      users: [TASK_USER],
+    },
     { actions: ['agent.read'] },
   ];
   return { name: `team-${role}`, rules };
@@ -333,8 +337,16 @@ describe('two teams on three masters', () => {
 
     it("cannot run code in B's role or as root through a service, a job, or the APIs of Marathon and Chronos", async () => {
       const spec = { command: 'sleep 600', user: TASK_USER };
-      const apply = (token: string, one: object) => cluster.operator(token).invoke(orchestratorService.methods.apply, { specs: [{ json: JSON.stringify({ ...spec, ...one }) }] });
-      for (const [token, role] of [[tokenA, 'a'], [tokenB, 'b']] as const) {
+      const apply = (token: string, one: object) =>
+        cluster
+          .operator(token)
+          .invoke(orchestratorService.methods.apply, {
+            specs: [{ json: JSON.stringify({ ...spec, ...one }) }],
+          });
+      for (const [token, role] of [
+        [tokenA, 'a'],
+        [tokenB, 'b'],
+      ] as const) {
         await apply(token, { name: `service-of-${role}`, role, cpus: 0.1, mem: 32 });
         await apply(token, { kind: 'job', name: `job-of-${role}`, role, manual: true });
       }
@@ -342,16 +354,44 @@ describe('two teams on three masters', () => {
       await assert.rejects(apply(tokenA, { name: 'x', role: 'a', user: 'root' }), DENIED);
       await assert.rejects(apply(tokenA, { name: 'service-of-b', role: 'a' }), DENIED);
       await assert.rejects(asA.invoke(jobsService.methods.runJob, { name: 'job-of-b' }), DENIED);
-      await assert.rejects(asA.invoke(orchestratorService.methods.scaleService, { name: 'service-of-b' }), DENIED);
-      const status = async (route: string, body: object): Promise<number> => (await cluster.request(route, { token: tokenA, body })).status;
+      await assert.rejects(
+        asA.invoke(orchestratorService.methods.scaleService, { name: 'service-of-b' }),
+        DENIED,
+      );
+      const status = async (route: string, body: object): Promise<number> =>
+        (await cluster.request(route, { token: tokenA, body })).status;
       assert.equal(await status('/v2/apps', { id: '/x', cmd: 'true', role: 'a', user: 'root' }), 403);
-      assert.equal(await status('/v1/scheduler/iso8601', { name: 'x', command: 'true', schedule: 'R/2099-01-01T00:00:00Z/P1D', runAsUser: 'root' }), 403);
-      await eventually(async () => (await cluster.admin.tasks()).items.filter(({ name, state }) => name.startsWith('service-') && state === 'TASK_RUNNING').length === 2, PATIENCE_MS);
+      assert.equal(
+        await status('/v1/scheduler/iso8601', {
+          name: 'x',
+          command: 'true',
+          schedule: 'R/2099-01-01T00:00:00Z/P1D',
+          runAsUser: 'root',
+        }),
+        403,
+      );
+      await eventually(
+        async () =>
+          (await cluster.admin.tasks()).items.filter(
+            ({ name, state }) => name.startsWith('service-') && state === 'TASK_RUNNING',
+          ).length === 2,
+        PATIENCE_MS,
+      );
     });
 
     it('finds nothing of B in the answer of any route or method that takes no arguments', async () => {
-      const pages = ROUTES.filter(({ methods }) => methods.includes('GET')).map(({ path }): [string] => [path]);
-      const below = ['/v2/apps', '/v2/tasks', '/v2/groups', '/v2/deployments', '/v2/queue', '/v1/scheduler/jobs', '/v1/scheduler/graph/csv'].map((path): [string] => [path]);
+      const pages = ROUTES.filter(({ methods }) => methods.includes('GET')).map(({ path }): [string] => [
+        path,
+      ]);
+      const below = [
+        '/v2/apps',
+        '/v2/tasks',
+        '/v2/groups',
+        '/v2/deployments',
+        '/v2/queue',
+        '/v1/scheduler/jobs',
+        '/v1/scheduler/graph/csv',
+      ].map((path): [string] => [path]);
       const methods = SERVICES.flatMap(({ service, actions }) =>
         Object.entries(service.methods)
           .filter(([key, { shape }]) => shape === 'unary' && actions[key]!.endsWith('.read'))

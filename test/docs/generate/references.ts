@@ -1,3 +1,4 @@
+import { accessReference } from './access.js';
 import { cliReference } from './cli.js';
 import { configurationReference } from './configuration.js';
 import { errorReference } from './errors.js';
@@ -5,6 +6,7 @@ import { metricReference } from './metrics.js';
 import { specReference } from './spec.js';
 
 export const GENERATED: Readonly<Record<string, () => string | Promise<string>>> = {
+  'docs/reference/access-control.md': accessReference,
   'docs/reference/cli.md': cliReference,
   'docs/reference/configuration.md': configurationReference,
   'docs/reference/errors.md': errorReference,
