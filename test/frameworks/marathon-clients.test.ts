@@ -9,6 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { debianPackages } from '../support/debian-packages.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { MarathonClient, webApp } from '../support/marathon-client.js';
+import { TepuiProcess } from '../support/tepui-process.js';
 import { condaPackage } from './install.js';
 import { Program } from './program.js';
 
@@ -33,18 +34,24 @@ async function answerOf(url: string, host: string): Promise<string> {
 describe("unmodified clients of Marathon's API", () => {
   let cluster: DevCluster;
   let marathon: MarathonClient;
+  let agent: TepuiProcess;
   let program: Program | undefined;
 
   before(async () => {
-    cluster = await DevCluster.start({ masters: 1, agents: 1 });
+    cluster = await DevCluster.start({ masters: 1, agents: 0 });
+    // Both clients connect to the agent's host name, and the app listens on loopback.
+    const place = ['--id', 'a1', '--data-dir', path.join(cluster.dir, 'a1'), '--hostname', '127.0.0.1', '--listen-http', 'off'];
+    agent = new TepuiProcess(['agent', ...place, '--masters', cluster.grpcAddresses.join(), '--resources', 'ports:[29000-29999]']);
     marathon = new MarathonClient(cluster.master('m1').http!);
-    // Both clients take the agent's host name for an address, unless the app says otherwise.
     await marathon.send(201, 'POST', '/apps', webApp('/web', 'one', { labels: { team: 'shop' } }));
     await marathon.settled();
   });
 
   afterEach(() => program?.kill());
-  after(() => cluster.stop());
+  after(async () => {
+ await agent.end();
+ await cluster.stop();
+ });
 
   it('Traefik 2.11 routes to an app, and follows its update by events', async () => {
     const address = await freeAddress();

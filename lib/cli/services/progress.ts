@@ -15,6 +15,8 @@ export interface Progress {
   readonly ready: number;
   readonly desired: number;
   readonly message: string;
+  /** The last task that failed, if the deployment did. */
+  readonly failedTaskId?: string;
 }
 
 export function instances(count: number): string {
@@ -29,6 +31,11 @@ function obstacles({ waiting, lastFailure, deployment, version }: Service): stri
   ];
 }
 
+function failedTask({ version }: Awaited, service: Service | undefined): Pick<Progress, 'failedTaskId'> {
+  const failure = service?.lastFailure;
+  return failure !== undefined && failure.version >= (version ?? 0) ? { failedTaskId: failure.taskId } : {};
+}
+
 export function progressOf(awaited: Awaited, service: Service | undefined): Progress {
   const { name } = awaited;
   const numbers = {
@@ -41,6 +48,7 @@ export function progressOf(awaited: Awaited, service: Service | undefined): Prog
     outcome,
     ...numbers,
     message,
+    ...(outcome === 'failed' || outcome === 'rolled-back' ? failedTask(awaited, service) : {}),
   });
   if (service === undefined)
     return awaited.version === null ? is('removed', 'removed') : is('failed', 'it was removed');

@@ -85,7 +85,9 @@ export class Bin implements AgentLoad {
   assign(request: PlacementRequest, amounts: Amounts): void {
     this.left.add(amounts, -1);
     for (const id of request.volumes ?? []) if (this.volumes.get(id) === false) this.volumes.delete(id);
-    this.assigned.push({ request, ports: this.ports.take(request.ports ?? [], request.id) });
+    // A request that is placed again gets other ports, in case a stranger's process holds the last ones.
+    const seed = `${request.id} ${this.offers.at(-1)?.id.value}`;
+    this.assigned.push({ request, ports: this.ports.take(request.ports ?? [], seed) });
   }
 
   free(name: string): number {

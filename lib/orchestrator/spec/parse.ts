@@ -1,19 +1,19 @@
 import { TepuiError } from '../../base/index.js';
 import { isRecord, keyed, problemsOf, shapeOf, type Problem, type Shape } from '../../documents/index.js';
-import { canonicalJson } from './canonical.js';
 import { jobSchema, type JobSpec } from './job.js';
 import { serviceSchema, type ServiceSpec } from './service.js';
 
 export type Spec = ServiceSpec | JobSpec;
 
-/** The most bytes of one spec as canonical JSON. */
+/** The most bytes of one spec as JSON. */
 const MAX_SPEC_BYTES = 256 * 1024;
 
+const MAX_ISSUES = 100;
+
 const SCHEMAS = { service: serviceSchema, job: jobSchema };
-const shapes: Partial<Record<Spec['kind'], Shape>> = {};
 
 export function shapeOfKind(kind: Spec['kind']): Shape {
-  return (shapes[kind] ??= shapeOf(SCHEMAS[kind]));
+  return shapeOf(SCHEMAS[kind]);
 }
 
 export type Checked =
@@ -26,17 +26,15 @@ export function checkSpec(value: unknown): Checked {
   if (kind !== 'service' && kind !== 'job')
     return { problems: [{ path: ['kind'], text: 'must be service or job' }] };
   const result = SCHEMAS[kind].safeParse(value, { reportInput: true });
-  if (!result.success) return { problems: problemsOf(result.error.issues, shapeOfKind(kind)) };
-  const bytes = Buffer.byteLength(canonicalJson(result.data));
-  if (bytes <= MAX_SPEC_BYTES) return { spec: result.data };
-  return {
-    problems: [
-      {
-        path: [],
-        text: `the spec has ${bytes} bytes; the limit is ${MAX_SPEC_BYTES}. Move large files to uris`,
-      },
-    ],
-  };
+  if (!result.success) return { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)) };
+  const tooLarge = sizeProblem(JSON.stringify(result.data));
+  return tooLarge === undefined ? { spec: result.data } : { problems: [tooLarge] };
+}
+
+export function sizeProblem(json: string): Problem | undefined {
+  const bytes = Buffer.byteLength(json);
+  if (bytes <= MAX_SPEC_BYTES) return undefined;
+  return { path: [], text: `the spec has ${bytes} bytes; the limit is ${MAX_SPEC_BYTES}. Move large files to uris` };
 }
 
 const MAX_PROBLEMS_SHOWN = 20;
@@ -55,6 +53,8 @@ export function parseSpec(input: unknown): Spec {
 }
 
 function fromJson(text: string): unknown {
+  const tooLarge = sizeProblem(text);
+  if (tooLarge !== undefined) throw new TepuiError('INVALID_ARGUMENT', tooLarge.text);
   try {
     return JSON.parse(text);
   } catch (cause) {

@@ -109,6 +109,12 @@ describe('the placer', () => {
     assert.deepEqual(ruled.waiting.map(describeWait), ['not yet (2 agents)']);
   });
 
+  it('gives the same request other ports out of a later offer', () => {
+    const portFrom = (id: string): number | undefined =>
+      place({ offers: [offer('a', { id, ports: [31_000, 32_000] })], requests: requests(1, { ports: [0] }) }).assignments[0]?.tasks[0]?.ports[0];
+    assert.notEqual(portFrom('1'), portFrom('2'));
+  });
+
   it('gives a fixed port to one task, and other tasks distinct free ports', () => {
     const { assignments, waiting } = place({
       offers: [offer('a', { ports: [80, 83] })],

@@ -3,9 +3,9 @@ import { keyed } from '../../../lib/documents/index.js';
 import { canonicalJson, parseSpec, type ServiceSpec } from '../../../lib/orchestrator/spec/index.js';
 import {
   fromApp,
-  fromGroup,
+  fromGroupApp,
   fromPod,
-  isPod,
+  isPod, readGroup,
   toApp,
   toPod,
   withChanges,
@@ -165,11 +165,11 @@ describe("Marathon's JSON", () => {
         { id: 'front', dependencies: ['../db'], apps: apps('web') },
       ],
     };
-    const specs = fromGroup(json, '').apps.map(({ spec }) => spec);
+    const specs = readGroup(json).apps.map((app) => specOf(fromGroupApp(app)));
     const names = specs.map(({ name }) => name);
     assert.deepEqual(names, ['p/db/a', 'p/db/b', 'p/front/web']);
     assert.deepEqual(withGroupsExpanded(specs[2]!, names).dependsOn, ['p/db/a', 'p/db/b']);
-    assert.deepEqual(fromGroup({ id: '/p', apps: apps('/q') }, '').problems.map(keyed), [
+    assert.deepEqual(fromGroupApp(readGroup({ id: '/p', apps: apps('/q') }).apps[0]!).problems?.map(keyed), [
       'apps.0.id: must be inside its group, /p',
     ]);
   });

@@ -2,7 +2,7 @@
 import { isRecord } from '../../../documents/index.js';
 import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
 import { fromApp, isInGroup, resolveId, toApp } from '../../../orchestrator/spec/marathon/index.js';
-import { checkUnlocked, commit, deployedFor, deploymentAnswer, updatedApp, valid } from './changes.js';
+import { checkUnlocked, commit, deployedFor, deploymentAnswer, inTurns, updatedApp, valid } from './changes.js';
 import { Refusal, invalid, type Answer, type Entry, type MarathonRequest, type Sort } from './request.js';
 import { labelSelector } from './selectors.js';
 import { appInfoOf, embedsOf, timestamp, versionOf, versionTimes } from './views.js';
@@ -105,14 +105,10 @@ export function updateApps(isPatch: boolean) {
     const updates = request.json();
     if (!Array.isArray(updates)) throw new Refusal(400, 'The body must be a JSON array of apps');
     const known = await request.all();
-    const specs: ServiceSpec[] = [];
-    for (const [i, update] of updates.entries()) {
-      if (!isRecord(update) || typeof update['id'] !== 'string')
-        throw invalid([{ path: [i, 'id'], text: 'is required' }]);
-      specs.push(await updated(request, known, resolveId(update['id'], ''), update, isPatch));
-      // Checking an app takes a millisecond, and a master must not stall.
-      await new Promise(setImmediate);
-    }
+    const specs = await inTurns(updates, (update: unknown, i) => {
+      if (!isRecord(update) || typeof update['id'] !== 'string') throw invalid([{ path: [i, 'id'], text: 'is required' }]);
+      return updated(request, known, resolveId(update['id'], ''), update, isPatch);
+    });
     return deploymentAnswer(await commit(request, known, specs));
   };
 }

@@ -1,5 +1,6 @@
 /** Changes that are made in one commit, with Marathon's locks and answers. */
 import { randomUUID } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { canonicalJson, type ServiceSpec } from '../../../orchestrator/spec/index.js';
 import {
   fromApp,
@@ -15,6 +16,19 @@ import { deploymentIdOf, isDeploying, timestamp, versionOf } from './views.js';
 export function valid({ spec, problems }: Translated): ServiceSpec {
   if (spec === undefined) throw invalid(problems);
   return spec;
+}
+
+const MAX_APPS = 1000;
+
+/** Translates one app in each turn of the event loop, since a master must not stall. */
+export async function inTurns<T>(apps: readonly T[], translate: (app: T, index: number) => ServiceSpec | Promise<ServiceSpec>): Promise<ServiceSpec[]> {
+  if (apps.length > MAX_APPS) throw new Refusal(413, `One request takes ${MAX_APPS} apps; split it`);
+  const specs: ServiceSpec[] = [];
+  for (const [i, app] of apps.entries()) {
+    specs.push(await translate(app, i));
+    await nextTurn();
+  }
+  return specs;
 }
 
 /** Fields that say the same in another way: whichever a request has replaces the others. */
@@ -93,7 +107,7 @@ export function applyRequestOf(
   const names = [...known.filter((one) => !removed.includes(one)), ...specs].map(({ name }) => name);
   const changed = specs
     .map((spec) => withGroupsExpanded(spec, names))
-    .filter((spec) => canonicalJson(spec) !== canonicalJson(before.get(spec.name)?.spec));
+    .filter((spec) => canonicalJson(spec) !== before.get(spec.name)?.spec_json);
   // A service that another tool maintains stays that tool's.
   const managers = new Set(changed.map(({ name }) => before.get(name)?.manager ?? 'marathon'));
   return {

@@ -10,6 +10,7 @@ const HEARTBEAT_MS = 10_000;
 /** A client that reads nothing for this long is disconnected. */
 const STUCK_MS = 30_000;
 const LEAST_PAUSE_MS = 50;
+const PAUSE_PER_ITEM_MS = 1;
 const RETRY_MS = 500;
 
 export async function serveEvents(request: MarathonRequest, exchange: Exchange): Promise<void> {
@@ -38,13 +39,12 @@ export async function serveEvents(request: MarathonRequest, exchange: Exchange):
   while (state.open) {
     try {
       const next = await request.list({ after_index: last.index, wait_ms: HEARTBEAT_MS });
-      const startedMs = performance.now();
       const events = eventsBetween(last.entries, next.entries);
-      const busyMs = performance.now() - startedMs;
       last = next;
       await send(events);
       // However many services there are, one subscriber takes a small share of the master's time.
-      await delay(LEAST_PAUSE_MS + busyMs * 20, undefined, { ref: false });
+      const size = next.entries.reduce((sum, { instances }) => sum + 1 + instances.length, 0);
+      await delay(LEAST_PAUSE_MS + size * PAUSE_PER_ITEM_MS, undefined, { ref: false });
     } catch (error) {
       if (!(error instanceof TepuiError)) throw error;
       // The stream outlasts an election: the next listing shows what changed meanwhile.

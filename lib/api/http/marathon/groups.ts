@@ -2,13 +2,11 @@
 import { isRecord } from '../../../documents/index.js';
 import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
 import {
-  fromApp,
-  fromGroup,
-  isInGroup,
+  fromGroupApp, isInGroup, readGroup,
   resolveId,
   type GroupContent,
 } from '../../../orchestrator/spec/marathon/index.js';
-import { applyRequestOf, commit, deploymentAnswer, updatedApp } from './changes.js';
+import { applyRequestOf, commit, deploymentAnswer, inTurns, updatedApp, valid } from './changes.js';
 import { podStatusOf } from './pod-views.js';
 import { Refusal, invalid, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';
 import { appInfoOf, embedsOf, timestamp, versionTimes } from './views.js';
@@ -71,19 +69,19 @@ function targetOf(
   return [name, { ...rest, id: `/${name}` }];
 }
 
-function contentOf(json: unknown, known: readonly Entry[]): GroupContent {
-  const content = fromGroup(json, '', (app, group) => {
-    if (!isRecord(app) || typeof app['id'] !== 'string') return fromApp(app, group);
-    const name = resolveId(app['id'], group);
-    return updatedApp(
-      known.find((one) => one.name === name),
-      app,
-      false,
-      group,
-    );
-  });
+function contentOf(json: unknown): GroupContent {
+  const content = readGroup(json);
   if (content.problems.length > 0) throw invalid(content.problems);
   return content;
+}
+
+function specsOf({ apps }: GroupContent, known: readonly Entry[]): Promise<ServiceSpec[]> {
+  return inTurns(apps, (app) => {
+    const { json, group } = app;
+    if (!isRecord(json) || typeof json['id'] !== 'string') return valid(fromGroupApp(app));
+    const name = resolveId(json['id'], group);
+    return valid(fromGroupApp(app, updatedApp(known.find((one) => one.name === name), json, false, group)));
+  });
 }
 
 export async function createGroup(request: MarathonRequest, path: string): Promise<Answer> {
@@ -91,13 +89,13 @@ export async function createGroup(request: MarathonRequest, path: string): Promi
   const known = await request.all();
   if (known.some((one) => isInGroup(one.name, name)))
     throw new Refusal(409, `Group /${name} is already created. Use PUT to change this group.`);
-  const specs = contentOf(json, known).apps.map(({ spec }) => spec);
+  const specs = await specsOf(contentOf(json), known);
   return deploymentAnswer(await commit(request, known, specs), 201);
 }
 
 /** A group's `apps` and `groups` replace those that it had. A list that is left out stays as it is, and so do pods. */
-function leftOut(known: readonly Entry[], { apps, groups }: GroupContent): Entry[] {
-  const kept = new Set(apps.map(({ spec }) => spec.name));
+function leftOut(known: readonly Entry[], { groups }: GroupContent, specs: readonly ServiceSpec[]): Entry[] {
+  const kept = new Set(specs.map(({ name }) => name));
   return known.filter((one) => {
     const nearest = groups.findLast(({ name }) => isInGroup(one.name, name));
     if (nearest === undefined || kept.has(one.name) || sortOf(one) === 'Pod') return false;
@@ -123,10 +121,10 @@ export async function updateGroup(request: MarathonRequest, path: string): Promi
     throw invalid([
       { path: ['version'], text: 'is not supported for groups: return each app to its version' },
     ]);
-  const content = contentOf(json, known);
+  const content = contentOf(json);
   const specs =
-    scaleBy === undefined ? content.apps.map(({ spec }) => spec) : scaled(membersOf(known, name), scaleBy);
-  const removed = leftOut(known, content);
+    scaleBy === undefined ? await specsOf(content, known) : scaled(membersOf(known, name), scaleBy);
+  const removed = leftOut(known, content, specs);
   if (request.flag('dryRun'))
     return { body: { steps: [{ actions: await plannedActions(request, known, specs, removed) }] } };
   return deploymentAnswer(await commit(request, known, specs, removed));

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { z } from 'zod';
 import { isRecord, problemsOf, shapeOf, type KeyPath, type Problem } from '../../../documents/index.js';
 import { canonicalJson } from '../canonical.js';
-import { checkSpec } from '../parse.js';
+import { checkSpec, sizeProblem } from '../parse.js';
 import type { ServiceSpec } from '../service.js';
 import type { Refuse } from '../workload.js';
 
@@ -176,6 +176,8 @@ export type Translated =
 /** Marathon's field for each key of a spec that has another name there. */
 export type FieldNames = Readonly<Record<string, KeyPath>>;
 
+const MAX_ISSUES = 100;
+
 export function parsed<T extends z.ZodType>(
   schema: T,
   json: unknown,
@@ -183,7 +185,7 @@ export function parsed<T extends z.ZodType>(
   const result = schema.safeParse(withoutNulls(json), { reportInput: true });
   return result.success
     ? { value: result.data, problems: [] }
-    : { problems: problemsOf(result.error.issues, shapeOf(schema)) };
+    : { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOf(schema)) };
 }
 
 export function marathonPath(path: KeyPath, names: FieldNames): KeyPath {
@@ -197,6 +199,8 @@ export function translate<T extends z.ZodType>(
   names: FieldNames,
   build: (value: z.output<T>, refuse: Refuse) => object,
 ): Translated {
+  const tooLarge = sizeProblem(JSON.stringify(json) ?? '');
+  if (tooLarge !== undefined) return { problems: [tooLarge] };
   const { value, problems } = parsed(schema, json);
   if (value === undefined) return { problems };
   const input = build(value, (path, text) => problems.push({ path, text }));

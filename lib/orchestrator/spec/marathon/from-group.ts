@@ -8,7 +8,7 @@ const groupSchema = z.strictObject({
   id: z.string().default('.'),
   apps: z.array(z.unknown()).optional(),
   groups: z.array(z.unknown()).optional(),
-  dependencies: z.array(z.string()).default([]),
+  dependencies: z.array(z.string()).max(256).default([]),
   enforceRole: unsupported(false),
   pods: reported,
   version: reported,
@@ -18,58 +18,57 @@ export function isInGroup(name: string, group: string): boolean {
   return group === '' || name.startsWith(`${group}/`);
 }
 
+/** An app of a group, before it is translated. */
+export interface GroupApp {
+  readonly json: unknown;
+  readonly group: string;
+  /** Its place in the outermost group's JSON. */
+  readonly at: KeyPath;
+  /** Those of its groups. */
+  readonly dependencies: readonly string[];
+}
+
 export interface GroupContent {
-  /** `at` is the app's place in the group's JSON. */
-  readonly apps: { readonly spec: ServiceSpec; readonly at: KeyPath }[];
+  readonly apps: GroupApp[];
   /** Outer groups come first. */
   readonly groups: { readonly name: string; readonly listsApps: boolean; readonly listsGroups: boolean }[];
   readonly problems: Problem[];
 }
 
-/** The apps of a group and of the groups in it. Each app inherits the dependencies of its groups. */
-export function fromGroup(
-  json: unknown,
-  parent: string,
-  translateApp: (app: unknown, group: string) => Translated = fromApp,
-): GroupContent {
+function below(at: KeyPath, problems: readonly Problem[]): Problem[] {
+  return problems.map((one) => ({ text: one.text, path: [...at, ...one.path], at: [...at, ...(one.at ?? one.path)] }));
+}
+
+function outside(at: KeyPath, group: string): Problem {
+  return { path: [...at, 'id'], text: `must be inside its group, /${group}` };
+}
+
+const MAX_GROUPS = 1000;
+
+/** The apps of a group and of the groups in it. */
+export function readGroup(json: unknown): GroupContent {
   const content: GroupContent = { apps: [], groups: [], problems: [] };
-  const report = (at: KeyPath, problems: readonly Problem[]): void => {
-    for (const one of problems)
-      content.problems.push({
-        text: one.text,
-        path: [...at, ...one.path],
-        at: [...at, ...(one.at ?? one.path)],
-      });
-  };
-  const walk = (node: unknown, above: string, at: KeyPath, inherited: readonly string[]): void => {
+  let count = 0;
+  const walk = (node: unknown, above: string, at: KeyPath, inherited: readonly string[]): unknown => {
+    if (++count > MAX_GROUPS) return count === MAX_GROUPS + 1 && content.problems.push({ path: at, text: `is beyond the limit of ${MAX_GROUPS} groups` });
     const { value: group, problems } = parsed(groupSchema, node);
-    if (group === undefined) return report(at, problems);
+    if (group === undefined) return content.problems.push(...below(at, problems));
     const name = resolveId(group.id, above);
-    if (name !== above && !isInGroup(name, above))
-      return report(at, [{ path: ['id'], text: `must be inside its group, /${above}` }]);
-    content.groups.push({
-      name,
-      listsApps: group.apps !== undefined,
-      listsGroups: group.groups !== undefined,
-    });
+    if (name !== above && !isInGroup(name, above)) return content.problems.push(outside(at, above));
+    content.groups.push({ name, listsApps: group.apps !== undefined, listsGroups: group.groups !== undefined });
     const dependencies = [...inherited, ...group.dependencies.map((id) => resolveId(id, name))];
-    for (const [i, app] of (group.apps ?? []).entries()) {
-      const place = [...at, 'apps', i];
-      const { spec, problems } = translateApp(app, name);
-      if (spec === undefined) report(place, problems);
-      else if (!isInGroup(spec.name, name))
-        report(place, [{ path: ['id'], text: `must be inside its group, /${name}` }]);
-      else
-        content.apps.push({
-          spec: { ...spec, dependsOn: [...new Set([...spec.dependsOn, ...dependencies])] },
-          at: place,
-        });
-    }
-    for (const [i, inner] of (group.groups ?? []).entries())
-      walk(inner, name, [...at, 'groups', i], dependencies);
+    group.apps?.forEach((app, i) => content.apps.push({ json: app, group: name, at: [...at, 'apps', i], dependencies }));
+    return group.groups?.forEach((inner, i) => walk(inner, name, [...at, 'groups', i], dependencies));
   };
-  walk(json, parent, [], []);
+  walk(json, '', [], []);
   return content;
+}
+
+/** The app's service with the dependencies of its groups, or its problems at their places in the group. */
+export function fromGroupApp(app: GroupApp, { spec, problems }: Translated = fromApp(app.json, app.group)): Translated {
+  if (spec === undefined) return { problems: below(app.at, problems) };
+  if (!isInGroup(spec.name, app.group)) return { problems: [outside(app.at, app.group)] };
+  return { spec: { ...spec, dependsOn: [...new Set([...spec.dependsOn, ...app.dependencies])] } };
 }
 
 /** Replaces each dependency on a group by dependencies on the group's services, out of `names`. */

@@ -1,7 +1,7 @@
 /** Marathon's JSON, to and from services. */
 export { marathonPath, resolveId, withoutNulls, type Translated } from './common.js';
 export { APP_FIELDS, fromApp } from './from-app.js';
-export { fromGroup, isInGroup, withGroupsExpanded, type GroupContent } from './from-group.js';
+export { fromGroupApp, readGroup, isInGroup, withGroupsExpanded, type GroupContent } from './from-group.js';
 export { POD_FIELDS, fromPod, isPod } from './from-pod.js';
 export { withChanges } from './merge.js';
 export { endpointsOf, toApp, toPod } from './to-marathon.js';

@@ -2,7 +2,7 @@
 import { TepuiError } from '../../../base/index.js';
 import { Unquoted, isRecord, keyPathOf, type KeyPath, type Problem } from '../../../documents/index.js';
 import { fromChronos, isChronosJob } from '../../jobs/chronos/convert.js';
-import { APP_FIELDS, POD_FIELDS, fromApp, fromGroup, fromPod, marathonPath } from '../marathon/index.js';
+import { APP_FIELDS, POD_FIELDS, fromApp, fromGroupApp, fromPod, marathonPath, readGroup } from '../marathon/index.js';
 import { checkSpec, type Checked, type Spec } from '../parse.js';
 import { readNative, type ReadIncluded } from './native.js';
 
@@ -27,6 +27,10 @@ function single(checked: Checked, marathon: boolean, placeOf: Found['placeOf']):
   return checked.spec === undefined
     ? { found: [], problems: checked.problems }
     : { found: [{ spec: checked.spec, marathon, placeOf }], problems: [] };
+}
+
+function joined(parts: readonly Contents[]): Contents {
+  return { found: parts.flatMap(({ found }) => found), problems: parts.flatMap(({ problems }) => problems) };
 }
 
 function under(step: string | number, { found, problems }: Contents): Contents {
@@ -56,13 +60,9 @@ function readMarathon(content: Record<string, unknown>): Contents {
   if ('containers' in content) return single(fromPod(json), true, (path) => marathonPath(path, POD_FIELDS));
   if (!('apps' in content || 'groups' in content))
     return single(fromApp(json), true, (path) => marathonPath(path, APP_FIELDS));
-  const { apps, problems } = fromGroup(json, '');
-  const found = apps.map(({ spec, at }): Found => ({
-    spec,
-    marathon: true,
-    placeOf: (path) => [...at, ...marathonPath(path, APP_FIELDS)],
-  }));
-  return { found, problems };
+  const { apps, problems } = readGroup(json);
+  const each = apps.map((app) => single(fromGroupApp(app), true, (path) => [...app.at, ...marathonPath(path, APP_FIELDS)]));
+  return joined([{ found: [], problems }, ...each]);
 }
 
 /** A job in Tepui's format that lacks its `kind` has a cron expression, or keys that Chronos does not know. */
@@ -109,6 +109,5 @@ function readOne(content: unknown, read: ReadIncluded): Contents {
 /** A document is one service, job, app, pod or group, or a list of them. */
 export function readContents(content: unknown, read: ReadIncluded): Contents {
   if (!Array.isArray(content)) return readOne(content, read);
-  const each = content.map((one, i) => under(i, readOne(one, read)));
-  return { found: each.flatMap(({ found }) => found), problems: each.flatMap(({ problems }) => problems) };
+  return joined(content.map((one, i) => under(i, readOne(one, read))));
 }
