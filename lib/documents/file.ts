@@ -49,6 +49,9 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
   if (error !== undefined) {
     if (/^```/m.test(text))
       throw new TepuiError(code, `${name} has Markdown fences: remove the lines with \`\`\``);
+    const comment = /^[ \t]*\/\//m.exec(withPlainSpacing(text));
+    if (comment !== null && /\.json$/i.test(name))
+      throw refusal(comment.index, 'JSON has no // comments: remove it');
     // Cron expressions and `@zone` begin with characters that YAML reserves.
     const line = text.split(/\r\n?|\n/)[lineAt(error.pos[0]) - 1] ?? '';
     const [, reserved] = /(?:^ *-|:)[ []+(@|\*(?=[\s/]))/.exec(line) ?? [];

@@ -40,8 +40,24 @@ describe("unmodified clients of Marathon's API", () => {
   before(async () => {
     cluster = await DevCluster.start({ masters: 1, agents: 0 });
     // Both clients connect to the agent's host name, and the app listens on loopback.
-    const place = ['--id', 'a1', '--data-dir', path.join(cluster.dir, 'a1'), '--hostname', '127.0.0.1', '--listen-http', 'off'];
-    agent = new TepuiProcess(['agent', ...place, '--masters', cluster.grpcAddresses.join(), '--resources', 'ports:[29000-29999]']);
+    const place = [
+      '--id',
+      'a1',
+      '--data-dir',
+      path.join(cluster.dir, 'a1'),
+      '--hostname',
+      '127.0.0.1',
+      '--listen-http',
+      'off',
+    ];
+    agent = new TepuiProcess([
+      'agent',
+      ...place,
+      '--masters',
+      cluster.grpcAddresses.join(),
+      '--resources',
+      'ports:[29000-29999]',
+    ]);
     marathon = new MarathonClient(cluster.master('m1').http!);
     await marathon.send(201, 'POST', '/apps', webApp('/web', 'one', { labels: { team: 'shop' } }));
     await marathon.settled();
@@ -49,9 +65,9 @@ describe("unmodified clients of Marathon's API", () => {
 
   afterEach(() => program?.kill());
   after(async () => {
- await agent.end();
- await cluster.stop();
- });
+    await agent.end();
+    await cluster.stop();
+  });
 
   it('Traefik 2.11 routes to an app, and follows its update by events', async () => {
     const address = await freeAddress();

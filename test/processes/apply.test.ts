@@ -99,7 +99,7 @@ describe('tepui apply, services and rollout on a cluster', () => {
   it('a version that fails is reported with its rollback, and exits with 1', async () => {
     const broken = 'name: web\ncommand: exit 7\nports: [http]\nhealth: /\nupdate: { maxFailures: 1 }';
     const { out, err, exitCode } = await tepui('apply', '-f', file('web.yaml', broken));
- assert.match(err, /`tepui logs web\.\w+ --stderr`/);
+    assert.match(err, /`tepui logs web\.\w+ --stderr`/);
     assert.match(
       out,
       /web: version 3 failed: .*status 7.*; rolled back as version 4, 1 of 1 instance ready\n$/,

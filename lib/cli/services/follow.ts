@@ -109,7 +109,8 @@ export async function follow(
     return EXIT.interrupted;
   }
   for (const { failedTaskId } of context.json ? [] : all)
-    if (failedTaskId !== undefined) io.err(`tepui: see why with \`tepui logs ${printable(failedTaskId)} --stderr\`\n`);
+    if (failedTaskId !== undefined)
+      io.err(`tepui: see why with \`tepui logs ${printable(failedTaskId)} --stderr\`\n`);
   return all.some(({ outcome }) => outcome === 'failed' || outcome === 'rolled-back')
     ? EXIT.endedBadly
     : EXIT.done;

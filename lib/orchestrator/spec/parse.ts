@@ -26,7 +26,8 @@ export function checkSpec(value: unknown): Checked {
   if (kind !== 'service' && kind !== 'job')
     return { problems: [{ path: ['kind'], text: 'must be service or job' }] };
   const result = SCHEMAS[kind].safeParse(value, { reportInput: true });
-  if (!result.success) return { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)) };
+  if (!result.success)
+    return { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)) };
   const tooLarge = sizeProblem(JSON.stringify(result.data));
   return tooLarge === undefined ? { spec: result.data } : { problems: [tooLarge] };
 }
@@ -34,7 +35,10 @@ export function checkSpec(value: unknown): Checked {
 export function sizeProblem(json: string): Problem | undefined {
   const bytes = Buffer.byteLength(json);
   if (bytes <= MAX_SPEC_BYTES) return undefined;
-  return { path: [], text: `the spec has ${bytes} bytes; the limit is ${MAX_SPEC_BYTES}. Move large files to uris` };
+  return {
+    path: [],
+    text: `the spec has ${bytes} bytes; the limit is ${MAX_SPEC_BYTES}. Move large files to uris`,
+  };
 }
 
 const MAX_PROBLEMS_SHOWN = 20;

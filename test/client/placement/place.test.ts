@@ -111,7 +111,8 @@ describe('the placer', () => {
 
   it('gives the same request other ports out of a later offer', () => {
     const portFrom = (id: string): number | undefined =>
-      place({ offers: [offer('a', { id, ports: [31_000, 32_000] })], requests: requests(1, { ports: [0] }) }).assignments[0]?.tasks[0]?.ports[0];
+      place({ offers: [offer('a', { id, ports: [31_000, 32_000] })], requests: requests(1, { ports: [0] }) })
+        .assignments[0]?.tasks[0]?.ports[0];
     assert.notEqual(portFrom('1'), portFrom('2'));
   });
 

@@ -5,7 +5,8 @@ import {
   fromApp,
   fromGroupApp,
   fromPod,
-  isPod, readGroup,
+  isPod,
+  readGroup,
   toApp,
   toPod,
   withChanges,
@@ -96,6 +97,15 @@ describe("Marathon's JSON", () => {
     assert.deepEqual(spec.mounts, [{ source: '/srv/site', path: '/etc/site', readOnly: true }]);
     assert.deepEqual([spec.health?.path, spec.health?.port, spec.ready?.statuses], ['/up', 'port0', [204]]);
     assert.equal(spec.unreachable.replaceAfter, 'never');
+  });
+
+  it('names a CNI network in the older form', () => {
+    const app = {
+      id: 'a',
+      container: { docker: { image: 'i', network: 'USER' } },
+      ipAddress: { networkName: 'overlay' },
+    };
+    assert.equal(specOf(fromApp(app)).network, 'overlay');
   });
 
   it('describes a pod', () => {

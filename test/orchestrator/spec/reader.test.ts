@@ -46,6 +46,9 @@ describe('files of services and jobs', () => {
   it('take units, short forms and numbers as text', () => {
     const spec = service(`name: /shop/web
 command: [sleep, 007]
+instances: '2'
+limits: { mem: 2G, cpus: Unlimited }
+unreachable: { replaceAfter: 5m }
 cpus: 500m
 mem: 1.5G
 ports: http, admin
@@ -60,6 +63,9 @@ x-note: ignored
     assert.deepEqual(withoutDefaults(spec), {
       name: 'shop/web',
       command: ['sleep', '007'],
+      instances: 2,
+      limits: { mem: 2048, cpus: 'unlimited' },
+      unreachable: { replaceAfter: 300 },
       cpus: 0.5,
       mem: 1536,
       ports: [{ name: 'http' }, { name: 'admin' }],
@@ -70,6 +76,13 @@ x-note: ignored
       constraints: [{ field: 'rack', operator: 'LIKE', value: 'a{1,2}' }],
       update: { minHealthy: 0.75, strategy: 'canary' },
     });
+  });
+
+  it("in Marathon's format take numbers as text, and words in any case", () => {
+    const spec = service(
+      '{"id": "a", "cmd": "x", "cpus": "0.5", "user": null, "env": {"A": 1}, "healthChecks": [{"protocol": "tcp"}]}',
+    );
+    assert.deepEqual([spec.cpus, spec.env, spec.health?.type], [0.5, { A: '1' }, 'tcp']);
   });
 
   it('mean the same with a byte order mark, CRLF or UTF-16', () => {
@@ -148,6 +161,10 @@ x-note: ignored
       'line 3: apps.0.backoffFactor: must be at least 1',
     ],
     ['{"name": "c", "command": "x",\n"schedule": "R/never/P1D"}', 'line 2: schedule: '],
+    [
+      '{"id": "a", "cmd": "x", "portDefinitions": [{},\n{"name": "A b"}]}',
+      'line 2: portDefinitions.1.name: must be lower-case',
+    ],
     ['# nothing\n', 'there is no service or job here'],
   ];
   for (const [text, fault] of FAULTS) {

@@ -2,7 +2,15 @@
 import { isRecord } from '../../../documents/index.js';
 import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
 import { fromApp, isInGroup, resolveId, toApp } from '../../../orchestrator/spec/marathon/index.js';
-import { checkUnlocked, commit, deployedFor, deploymentAnswer, inTurns, updatedApp, valid } from './changes.js';
+import {
+  checkUnlocked,
+  commit,
+  deployedFor,
+  deploymentAnswer,
+  inTurns,
+  updatedApp,
+  valid,
+} from './changes.js';
 import { Refusal, invalid, type Answer, type Entry, type MarathonRequest, type Sort } from './request.js';
 import { labelSelector } from './selectors.js';
 import { appInfoOf, embedsOf, timestamp, versionOf, versionTimes } from './views.js';
@@ -106,7 +114,8 @@ export function updateApps(isPatch: boolean) {
     if (!Array.isArray(updates)) throw new Refusal(400, 'The body must be a JSON array of apps');
     const known = await request.all();
     const specs = await inTurns(updates, (update: unknown, i) => {
-      if (!isRecord(update) || typeof update['id'] !== 'string') throw invalid([{ path: [i, 'id'], text: 'is required' }]);
+      if (!isRecord(update) || typeof update['id'] !== 'string')
+        throw invalid([{ path: [i, 'id'], text: 'is required' }]);
       return updated(request, known, resolveId(update['id'], ''), update, isPatch);
     });
     return deploymentAnswer(await commit(request, known, specs));

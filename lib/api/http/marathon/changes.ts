@@ -21,7 +21,10 @@ export function valid({ spec, problems }: Translated): ServiceSpec {
 const MAX_APPS = 1000;
 
 /** Translates one app in each turn of the event loop, since a master must not stall. */
-export async function inTurns<T>(apps: readonly T[], translate: (app: T, index: number) => ServiceSpec | Promise<ServiceSpec>): Promise<ServiceSpec[]> {
+export async function inTurns<T>(
+  apps: readonly T[],
+  translate: (app: T, index: number) => ServiceSpec | Promise<ServiceSpec>,
+): Promise<ServiceSpec[]> {
   if (apps.length > MAX_APPS) throw new Refusal(413, `One request takes ${MAX_APPS} apps; split it`);
   const specs: ServiceSpec[] = [];
   for (const [i, app] of apps.entries()) {
@@ -44,7 +47,7 @@ function overlaid(shown: Record<string, unknown>, update: Record<string, unknown
   const hasMappings = [container, docker].some(
     (one) => isRecord(one) && Array.isArray(one['portMappings']) && one['portMappings'].length > 0,
   );
-  if (isRecord(docker) && 'network' in docker) dropped.push('networks');
+  if ('ipAddress' in update || (isRecord(docker) && 'network' in docker)) dropped.push('networks');
   if ('ports' in update || hasMappings) dropped.push('portDefinitions');
   return {
     ...Object.fromEntries(Object.entries(shown).filter(([key]) => !dropped.includes(key))),

@@ -2,7 +2,9 @@
 import { isRecord } from '../../../documents/index.js';
 import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
 import {
-  fromGroupApp, isInGroup, readGroup,
+  fromGroupApp,
+  isInGroup,
+  readGroup,
   resolveId,
   type GroupContent,
 } from '../../../orchestrator/spec/marathon/index.js';
@@ -80,7 +82,17 @@ function specsOf({ apps }: GroupContent, known: readonly Entry[]): Promise<Servi
     const { json, group } = app;
     if (!isRecord(json) || typeof json['id'] !== 'string') return valid(fromGroupApp(app));
     const name = resolveId(json['id'], group);
-    return valid(fromGroupApp(app, updatedApp(known.find((one) => one.name === name), json, false, group)));
+    return valid(
+      fromGroupApp(
+        app,
+        updatedApp(
+          known.find((one) => one.name === name),
+          json,
+          false,
+          group,
+        ),
+      ),
+    );
   });
 }
 

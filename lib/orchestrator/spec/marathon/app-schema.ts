@@ -26,7 +26,7 @@ const container = z.strictObject({
       image: z.string(),
       forcePullImage: z.boolean().default(false),
       privileged: z.boolean().default(false),
-      network: z.enum(['BRIDGE', 'HOST', 'NONE']).optional(),
+      network: z.enum(['BRIDGE', 'HOST', 'NONE', 'USER']).optional(),
       portMappings,
       parameters: unsupported(),
       credential: unsupported(),
@@ -126,7 +126,14 @@ export const appSchema = z.strictObject({
   executor: unsupported('', '//cmd'),
   executorResources: common.executorResources,
   check: unsupported(),
-  ipAddress: unsupported(),
+  ipAddress: z
+    .strictObject({
+      networkName: z.string().optional(),
+      groups: unsupported(),
+      labels: unsupported(),
+      discovery: unsupported({ ports: [] }),
+    })
+    .optional(),
   storeUrls: unsupported(),
   tty: unsupported(false),
   version: reported,

@@ -173,7 +173,7 @@ export type Translated =
   | { readonly spec: ServiceSpec; readonly problems?: never }
   | { readonly spec?: never; readonly problems: readonly Problem[] };
 
-/** Marathon's field for each key of a spec that has another name there. */
+/** Marathon's field for each key of a spec that has another name there. `key[]` is for a list with the same items. */
 export type FieldNames = Readonly<Record<string, KeyPath>>;
 
 const MAX_ISSUES = 100;
@@ -189,7 +189,10 @@ export function parsed<T extends z.ZodType>(
 }
 
 export function marathonPath(path: KeyPath, names: FieldNames): KeyPath {
-  return names[path.slice(0, 2).join('.')] ?? names[String(path[0])] ?? path;
+  const [key, index] = path;
+  const named = names[path.slice(0, 2).join('.')] ?? names[String(key)];
+  const items = typeof index === 'number' ? names[`${key}[]`] : undefined;
+  return items === undefined ? (named ?? path) : [...items, ...path.slice(1)];
 }
 
 /** Checks the spec that `build` makes of Marathon's JSON. */
@@ -199,7 +202,8 @@ export function translate<T extends z.ZodType>(
   names: FieldNames,
   build: (value: z.output<T>, refuse: Refuse) => object,
 ): Translated {
-  const tooLarge = sizeProblem(JSON.stringify(json) ?? '');
+  const definition = isRecord(json) ? { ...json, tasks: undefined, readinessCheckResults: undefined } : {};
+  const tooLarge = sizeProblem(JSON.stringify(definition));
   if (tooLarge !== undefined) return { problems: [tooLarge] };
   const { value, problems } = parsed(schema, json);
   if (value === undefined) return { problems };

@@ -1,3 +1,4 @@
+import { isRecord } from '../../../documents/index.js';
 import type { Refuse } from '../workload.js';
 import { appSchema, type App } from './app-schema.js';
 import {
@@ -11,15 +12,15 @@ import {
 } from './common.js';
 import { MARATHON_ANNOTATION } from './environment.js';
 
-export const APP_FIELDS: FieldNames = {
+const APP_FIELDS: FieldNames = {
   name: ['id'],
   command: ['cmd'],
   image: ['container', 'docker', 'image'],
   limits: ['resourceLimits'],
   uris: ['fetch'],
+  'dependsOn[]': ['dependencies'],
   mounts: ['container', 'volumes'],
   volumes: ['container', 'volumes'],
-  ports: ['portDefinitions'],
   network: ['networks'],
   health: ['healthChecks', 0],
   ready: ['readinessChecks', 0],
@@ -34,6 +35,17 @@ export const APP_FIELDS: FieldNames = {
   unreachable: ['unreachableStrategy'],
 };
 
+export function appFields(json: unknown): FieldNames {
+  const places = [
+    ['container', 'portMappings'],
+    ['container', 'docker', 'portMappings'],
+  ];
+  const has = (place: string[]): boolean =>
+    place.reduce((node, key) => (isRecord(node) ? node[key] : undefined), json) !== undefined;
+  const ports = places.find(has) ?? ['portDefinitions'];
+  return { ...APP_FIELDS, ports, 'ports[]': ports };
+}
+
 interface Port {
   readonly name: string;
   readonly protocol: string;
@@ -46,6 +58,15 @@ interface Port {
 /** A service port is where marathon-lb listened, and so is where `tepui lb` listens. */
 function balancer(servicePort: number, protocol: string): object | undefined {
   return servicePort === 0 || protocol !== 'tcp' ? undefined : { mode: 'tcp', port: servicePort };
+}
+
+/** Before Marathon 1.5, the network was in `docker.network` and `ipAddress`. */
+function networkOf({ networks, ipAddress, container }: App, refuse: Refuse): string {
+  const older = container?.docker?.network;
+  const named = networks[0] ?? ipAddress?.networkName;
+  if (named === undefined && (older === 'USER' || ipAddress !== undefined))
+    refuse(['ipAddress', 'networkName'], 'is required, since there is no default CNI network');
+  return named ?? older?.toLowerCase() ?? 'host';
 }
 
 function portsOf(app: App, network: string, refuse: Refuse): Port[] {
@@ -126,8 +147,8 @@ function processOf(app: App, refuse: Refuse): object {
 
 /** The service for one of Marathon's apps, whose id and dependencies may be relative to `group`. */
 export function fromApp(json: unknown, group = ''): Translated {
-  return translate(appSchema, json, APP_FIELDS, (app, refuse) => {
-    const network = app.networks[0] ?? app.container?.docker?.network?.toLowerCase() ?? 'host';
+  return translate(appSchema, json, appFields(json), (app, refuse) => {
+    const network = networkOf(app, refuse);
     const ports = portsOf(app, network, refuse);
     const volumes = app.container?.volumes ?? [];
     checkAcceptedRoles(app.acceptedResourceRoles, app.role, ['acceptedResourceRoles'], refuse);

@@ -36,7 +36,11 @@ export interface GroupContent {
 }
 
 function below(at: KeyPath, problems: readonly Problem[]): Problem[] {
-  return problems.map((one) => ({ text: one.text, path: [...at, ...one.path], at: [...at, ...(one.at ?? one.path)] }));
+  return problems.map((one) => ({
+    text: one.text,
+    path: [...at, ...one.path],
+    at: [...at, ...(one.at ?? one.path)],
+  }));
 }
 
 function outside(at: KeyPath, group: string): Problem {
@@ -50,14 +54,24 @@ export function readGroup(json: unknown): GroupContent {
   const content: GroupContent = { apps: [], groups: [], problems: [] };
   let count = 0;
   const walk = (node: unknown, above: string, at: KeyPath, inherited: readonly string[]): unknown => {
-    if (++count > MAX_GROUPS) return count === MAX_GROUPS + 1 && content.problems.push({ path: at, text: `is beyond the limit of ${MAX_GROUPS} groups` });
+    if (++count > MAX_GROUPS)
+      return (
+        count === MAX_GROUPS + 1 &&
+        content.problems.push({ path: at, text: `is beyond the limit of ${MAX_GROUPS} groups` })
+      );
     const { value: group, problems } = parsed(groupSchema, node);
     if (group === undefined) return content.problems.push(...below(at, problems));
     const name = resolveId(group.id, above);
     if (name !== above && !isInGroup(name, above)) return content.problems.push(outside(at, above));
-    content.groups.push({ name, listsApps: group.apps !== undefined, listsGroups: group.groups !== undefined });
+    content.groups.push({
+      name,
+      listsApps: group.apps !== undefined,
+      listsGroups: group.groups !== undefined,
+    });
     const dependencies = [...inherited, ...group.dependencies.map((id) => resolveId(id, name))];
-    group.apps?.forEach((app, i) => content.apps.push({ json: app, group: name, at: [...at, 'apps', i], dependencies }));
+    group.apps?.forEach((app, i) =>
+      content.apps.push({ json: app, group: name, at: [...at, 'apps', i], dependencies }),
+    );
     return group.groups?.forEach((inner, i) => walk(inner, name, [...at, 'groups', i], dependencies));
   };
   walk(json, '', [], []);
@@ -65,7 +79,10 @@ export function readGroup(json: unknown): GroupContent {
 }
 
 /** The app's service with the dependencies of its groups, or its problems at their places in the group. */
-export function fromGroupApp(app: GroupApp, { spec, problems }: Translated = fromApp(app.json, app.group)): Translated {
+export function fromGroupApp(
+  app: GroupApp,
+  { spec, problems }: Translated = fromApp(app.json, app.group),
+): Translated {
   if (spec === undefined) return { problems: below(app.at, problems) };
   if (!isInGroup(spec.name, app.group)) return { problems: [outside(app.at, app.group)] };
   return { spec: { ...spec, dependsOn: [...new Set([...spec.dependsOn, ...app.dependencies])] } };

@@ -124,7 +124,7 @@ export function fromPod(json: unknown): Translated {
           labels,
           containerPort,
           hostPort: hostPort || undefined,
-          protocol: protocol[0],
+          protocol: protocol[0] === 'udp' ? 'udp' : 'tcp',
         })),
       volumes: pod.volumes.flatMap(({ name, persistent }) =>
         persistent ? [{ path: name, size: persistent.size }] : [],

@@ -41,7 +41,7 @@ const container = z.strictObject({
         containerPort: z.int().optional(),
         hostPort: z.int().default(0),
         protocol: z
-          .array(z.enum(['tcp', 'udp']))
+          .array(z.enum(['tcp', 'udp', 'http', 'https']))
           .max(1, 'more than one protocol is not supported')
           .default([]),
         labels,

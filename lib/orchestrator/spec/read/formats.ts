@@ -1,8 +1,26 @@
 /** Tells Tepui's, Marathon's and Chronos's documents apart, and reads each. */
 import { TepuiError } from '../../../base/index.js';
-import { Unquoted, isRecord, keyPathOf, type KeyPath, type Problem } from '../../../documents/index.js';
+import {
+  Unquoted,
+  coerce,
+  isRecord,
+  keyPathOf,
+  shapeOf,
+  type KeyPath,
+  type Problem,
+} from '../../../documents/index.js';
 import { fromChronos, isChronosJob } from '../../jobs/chronos/convert.js';
-import { APP_FIELDS, POD_FIELDS, fromApp, fromGroupApp, fromPod, marathonPath, readGroup } from '../marathon/index.js';
+import {
+  POD_FIELDS,
+  appFields,
+  appSchema,
+  fromApp,
+  fromGroupApp,
+  fromPod,
+  marathonPath,
+  podSchema,
+  readGroup,
+} from '../marathon/index.js';
 import { checkSpec, type Checked, type Spec } from '../parse.js';
 import { readNative, type ReadIncluded } from './native.js';
 
@@ -55,13 +73,25 @@ function plain(content: unknown): unknown {
   }
 }
 
+function readApp(content: unknown, translate: (json: unknown) => Checked): Contents {
+  const json = plain(coerce(content, shapeOf(appSchema)).value);
+  return single(translate(json), true, (path) => marathonPath(path, appFields(json)));
+}
+
 function readMarathon(content: Record<string, unknown>): Contents {
-  const json = plain(content);
-  if ('containers' in content) return single(fromPod(json), true, (path) => marathonPath(path, POD_FIELDS));
-  if (!('apps' in content || 'groups' in content))
-    return single(fromApp(json), true, (path) => marathonPath(path, APP_FIELDS));
-  const { apps, problems } = readGroup(json);
-  const each = apps.map((app) => single(fromGroupApp(app), true, (path) => [...app.at, ...marathonPath(path, APP_FIELDS)]));
+  if ('containers' in content)
+    return single(fromPod(plain(coerce(content, shapeOf(podSchema)).value)), true, (path) =>
+      marathonPath(path, POD_FIELDS),
+    );
+  if (!('apps' in content || 'groups' in content)) return readApp(content, fromApp);
+  const { apps, problems } = readGroup(plain(content));
+  const each = apps.map((app): Contents => {
+    const { found, problems } = readApp(app.json, (json) => fromGroupApp(app, fromApp(json, app.group)));
+    return {
+      problems,
+      found: found.map((one) => ({ ...one, placeOf: (path) => [...app.at, ...one.placeOf(path)] })),
+    };
+  });
   return joined([{ found: [], problems }, ...each]);
 }
 
