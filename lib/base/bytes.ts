@@ -416,6 +416,20 @@ export class ByteReader {
   }
 
   /** A view of the next `size` bytes, not a copy. */
+  /** Skips these bytes if they come next. */
+  takes(expected: Uint8Array): boolean {
+    const { source, at } = this;
+    if (expected.length > this.end - at) return false;
+    for (let i = 0; i < expected.length; i++) if (source[at + i] !== expected[i]) return false;
+    this.at += expected.length;
+    return true;
+  }
+
+  /** A copy of what was read since `offset`. */
+  copySince(offset: number): Uint8Array {
+    return new Uint8Array(this.source.subarray(offset, this.at));
+  }
+
   raw(size: number): Uint8Array {
     this.need(size);
     const view = this.source.subarray(this.at, this.at + size);

@@ -7,6 +7,10 @@ const SCALAR = 0;
 const RANGES = 1;
 const SET = 2;
 
+/** Tasks that are launched together have equal resources, and each is read several times on its way. */
+const recent: { readonly bytes: Uint8Array; readonly resources: Resources }[] = [];
+const RECENT = 4;
+
 export function writeResources(w: ByteWriter, resources: Resources): void {
   writeList(w, resources, ({ name, amount, traits }) => {
     writeAmount(w.text(name), amount);
@@ -16,7 +20,13 @@ export function writeResources(w: ByteWriter, resources: Resources): void {
 
 /** Returns the normal form whatever was written. Throws MalformedError. */
 export function readResources(r: ByteReader): Resources {
-  return normalize(readList(r, () => makeResource(r.text(), readAmount(r), r.bool() ? readTraits(r) : null)));
+  for (const { bytes, resources } of recent) if (r.takes(bytes)) return resources;
+  const { offset } = r;
+  const resources = normalize(
+    readList(r, () => makeResource(r.text(), readAmount(r), r.bool() ? readTraits(r) : null)),
+  );
+  if (recent.unshift({ bytes: r.copySince(offset), resources }) > RECENT) recent.pop();
+  return resources;
 }
 
 function writeAmount(w: ByteWriter, amount: Amount): void {

@@ -20,10 +20,12 @@ export function recordEstimate(
   const recorded = replica.machine.agents.get(agentId)?.resources.filter(isRevocable) ?? [];
   // An estimate that is still in the log may replace the recorded one.
   if (stream.estimatesInFlight === 0 && equal(recorded, resources)) return;
-  if (!replica.allKnow(LEVEL_OF_ACCEPT) || !stream.beginUpdate()) return;
+  // An estimate is no copy of an equal one under way: another may lie between them.
+  const key = {};
+  if (!replica.allKnow(LEVEL_OF_ACCEPT) || !stream.beginUpdate(key)) return;
   stream.estimatesInFlight++;
   proposeCommand(context, { kind: 'agent-revocable', agentId, attachment, resources }, () => {
     stream.estimatesInFlight--;
-    stream.finishUpdate();
+    stream.finishUpdate(key);
   });
 }

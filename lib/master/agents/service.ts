@@ -383,6 +383,7 @@ export class AgentService {
    */
   private closeGap(update: StatusUpdate): StatusUpdate {
     const { machine } = this;
+    if (!isOfFormerHistory(0, machine.revision)) return update;
     const task = machine.tasks.get(update.frameworkId, update.taskId);
     if (task === null || !isOfFormerHistory(task.launchedRevision, machine.revision)) return update;
     return { ...update, sequence: Math.min(update.sequence, task.sequence + 1) };

@@ -24,7 +24,7 @@ export class AgentStream {
   private readonly limits: AgentServiceLimits;
   private current: AgentStreamState = { kind: 'new' };
   /** Updates that are proposed and not yet committed. */
-  private readonly updates: Set<string> = new Set();
+  private readonly updates: Set<string | object> = new Set();
 
   constructor(number: number, openedMs: number, sink: AgentSink, limits: AgentServiceLimits) {
     this.number = number;
@@ -50,7 +50,7 @@ export class AgentStream {
    * False for a copy of an update that is under way. Also when too many wait: the stream then ends, and the agent resends them on
    * its next one.
    */
-  beginUpdate(key: string): boolean {
+  beginUpdate(key: string | object): boolean {
     if (this.updates.has(key)) return false;
     if (this.updates.size >= this.limits.updatesInFlight) {
       this.refuse('OVERLOADED', `${this.updates.size} status updates wait to be committed`);
@@ -60,7 +60,7 @@ export class AgentStream {
     return true;
   }
 
-  finishUpdate(key: string): void {
+  finishUpdate(key: string | object): void {
     this.updates.delete(key);
   }
 

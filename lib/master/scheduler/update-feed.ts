@@ -83,7 +83,7 @@ export class UpdateFeed {
     for (let next = this.due.shift(); next !== undefined; next = this.due.shift()) {
       const [taskId] = next;
       const head = tasks.updates(this.frameworkId, taskId)[0];
-      const task = tasks.get(this.frameworkId, taskId);
+      const task = head === undefined ? null : tasks.get(this.frameworkId, taskId);
       if (head === undefined || task === null) {
         this.sent.delete(taskId);
         continue;
