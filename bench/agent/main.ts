@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -8,10 +7,10 @@ import { lockOwner } from '../../lib/agent/lock.js';
 import { agentFolder } from '../../lib/agent/names.js';
 import { thisPlatform } from '../../lib/agent/platform/index.js';
 import type { AgentJson, TaskJson } from '../../lib/cli/shapes.js';
-import { condaPackage } from '../../test/frameworks/install.js';
 import { DevCluster } from '../../test/support/dev-cluster.js';
 import { eventually } from '../../test/support/eventually.js';
 import { TepuiProcess, tepui } from '../../test/support/tepui-process.js';
+import { runBesideNomad } from '../support/nomad.js';
 import { report } from '../support/report.js';
 import { round } from '../support/statistics.js';
 
@@ -92,12 +91,8 @@ async function memoryOf(
 }
 
 function nomadMs(tasks: number): number {
-  const nomad = path.join(condaPackage('nomad=1.6.3'), 'nomad');
   const main = fileURLToPath(new URL('./nomad-main.js', import.meta.url));
-  // The pid namespace takes Nomad's helper processes with it.
-  const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
-  const args = [...namespaces, process.execPath, main, nomad, String(tasks)];
-  return Number(execFileSync('unshare', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }));
+  return Number(runBesideNomad(main, [String(tasks)]));
 }
 
 const { tasks, nomad, json } = new Command('bench:agent')

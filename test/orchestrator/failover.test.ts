@@ -73,10 +73,11 @@ describe('services while masters and agents are killed', function () {
         await killLeader();
       }
     };
-    const [{ instances }] = await Promise.all([keepsMinimum(({ state }) => state === 'healthy'), kills()]);
+    const [{ instances, last_failure }] = await Promise.all([keepsMinimum(({ state }) => state === 'healthy'), kills()]);
     assert.deepEqual(await Promise.all(instances.map(bodyOf)), Array(INSTANCES).fill('two'));
     const starts = fs.readFileSync(path.join(dev.dir, 'starts'), 'utf8').trim().split('\n');
-    assert.deepEqual([starts.length, new Set(starts).size], [2 * INSTANCES, 2 * INSTANCES]);
+    assert.equal(new Set(starts).size, starts.length);
+    assert.equal(starts.length, 2 * INSTANCES, JSON.stringify(last_failure));
   });
 
   it('a version that fails its health check is rolled back by itself', async () => {

@@ -6,7 +6,8 @@ import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js
 import type { AgentFacts, World } from '../engine/world.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
-import { canonicalJson, instanceHash, type ServiceSpec, type Spec } from '../spec/index.js';
+import { canonicalJson, type Spec } from '../spec/index.js';
+import { hashOf, jsonOf, launchFaultsOf } from './digest.js';
 import { faultsOf, graphFaults } from './faults.js';
 import { checkRun, checkWrite } from './rights.js';
 
@@ -50,8 +51,9 @@ export function planApply(situation: Situation, application: Application): Plann
         'BAD_VERSION',
         `${spec.kind} ${spec.name} has version ${before?.version ?? 0}, not ${expectedVersion}`,
       );
-    if (canonicalJson(spec) !== canonicalJson(before?.spec ?? null))
-      faults.push(...faultsOf(spec, stored?.spec ?? null, agents));
+    if (jsonOf(spec) === (before && jsonOf(before.spec))) continue;
+    const own = [...faultsOf(spec, stored?.spec ?? null, agents), ...launchFaultsOf(spec)];
+    faults.push(...own.map((fault) => `${spec.kind} ${spec.name}: ${fault}`));
   }
   const removed = removals(situation, application, given);
   faults.push(...KINDS.flatMap((kind) => dependencyFaults(world, kind, given, removed)));
@@ -60,11 +62,6 @@ export function planApply(situation: Situation, application: Application): Plann
     ...[...given.values()].map((spec) => planSpec(situation, spec, application.manager)),
     ...removed.map((owner) => planRemoval(situation, owner)),
   ];
-}
-
-/** The hash of a service's instances. A restart changes it, although the spec stays. */
-export function hashOf(spec: ServiceSpec, restart: number): string {
-  return restart === 0 ? instanceHash(spec) : `${instanceHash(spec)}.${restart}`;
 }
 
 function standing(world: World, owner: Owner): Desired<Spec> | null {
@@ -120,7 +117,7 @@ function planSpec({ world, nowMs }: Situation, spec: Spec, manager: string): Pla
   const key = ownerOf(kind, name);
   const stored = world.record<Desired<Spec>>(key)?.value;
   const before = standing(world, key);
-  const [before_json, after_json] = [before === null ? '' : canonicalJson(before.spec), canonicalJson(spec)];
+  const [before_json, after_json] = [before === null ? '' : jsonOf(before.spec), jsonOf(spec)];
   const planned = (action: string, version: number, writes: readonly Write[], restarts = false): Planned => ({
     change: { kind, name, action, version, before_json, after_json, restarts },
     writes,
@@ -155,8 +152,9 @@ function planSpec({ world, nowMs }: Situation, spec: Spec, manager: string): Pla
 
 function isScaling(before: Spec, after: Spec): boolean {
   if (before.kind === 'job' || after.kind === 'job') return false;
+  if (before.instances === after.instances) return false;
   if (typeof before.instances !== 'number' || typeof after.instances !== 'number') return false;
-  return canonicalJson({ ...before, instances: after.instances }) === canonicalJson(after);
+  return canonicalJson({ ...before, instances: after.instances }) === jsonOf(after);
 }
 
 function planRemoval({ world, nowMs }: Situation, owner: Owner): Planned {
@@ -167,7 +165,7 @@ function planRemoval({ world, nowMs }: Situation, owner: Owner): Planned {
       ...splitOwner(owner),
       action: 'delete',
       version,
-      before_json: canonicalJson(spec),
+      before_json: jsonOf(spec),
       after_json: '',
       restarts: false,
     },

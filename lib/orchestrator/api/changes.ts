@@ -12,7 +12,8 @@ import {
 } from '../services/records.js';
 import { rescaled, revertedTo, versionWrites } from '../services/versions.js';
 import { canonicalJson, parseSpec, type ServiceSpec } from '../spec/index.js';
-import { hashOf, planApply, type Situation } from './apply.js';
+import { planApply, type Situation } from './apply.js';
+import { hashOf } from './digest.js';
 import { checkRun, findService, unknownService } from './rights.js';
 
 function invalid(message: string): never {

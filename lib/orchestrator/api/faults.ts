@@ -1,4 +1,4 @@
-// What is wrong with specs that are valid by themselves, in this cluster. Each fault reads `KIND NAME: KEY: cause`.
+// What is wrong with specs that are valid by themselves, in this cluster. Each fault names its key.
 import { TepuiError } from '../../base/index.js';
 import { acceptTaskOf } from '../../master/scheduler/task-specs.js';
 import { groupTasksOf } from '../../master/scheduler/task-groups.js';
@@ -20,11 +20,10 @@ const SAMPLE_AGENT: AgentFacts = {
   mode: 'active',
 };
 
+/** Each reads `KEY: cause`, as those of `launchFaults` do. */
 export function faultsOf(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): string[] {
   const changes = spec.kind === 'service' && before?.kind === 'service' ? changeFaults(spec, before) : [];
-  return [...changes, ...sizeFaults(spec, before, agents), ...launchFaults(spec)].map(
-    (fault) => `${spec.kind} ${spec.name}: ${fault}`,
-  );
+  return [...changes, ...sizeFaults(spec, before, agents)];
 }
 
 /** `all` are the specs of one kind as they would be. Only what `touched` names, or depends on, is at fault. */
@@ -82,7 +81,7 @@ function sizeFaults(spec: Spec, before: Spec | null, agents: readonly AgentFacts
 }
 
 /** Puts a launch of the spec through the masters' own validation. */
-function launchFaults(spec: Spec): string[] {
+export function launchFaults(spec: Spec): string[] {
   const containers = containersOf(spec);
   if (containers.some(({ ready }) => ready?.type === 'https'))
     return ['ready: a readiness check cannot use https; use http, tcp or a command'];

@@ -10,7 +10,7 @@ import { agentFacts } from '../host/facts.js';
 import type { OrchestratorView } from '../host/view.js';
 import { ServiceRecords } from '../services/records.js';
 import { serviceNames, serviceView, waitingOf } from '../services/view.js';
-import { canonicalJson, parseSpec, type Spec } from '../spec/index.js';
+import { parseSpec, type Spec } from '../spec/index.js';
 import { planApply, type Application, type Planned, type Situation } from './apply.js';
 import {
   deleteWrites,
@@ -20,13 +20,14 @@ import {
   scaleWrites,
   undoWrites,
 } from './changes.js';
+import { digest, jsonOf } from './digest.js';
 import { findService } from './rights.js';
 
 const DEFAULT_WAIT_MS = 5_000;
 const LONGEST_WAIT_MS = 60_000;
-/** A new service takes two records, and one commit takes 2,000. */
+/** An update takes two records, and one commit takes 2,000. */
 const SPECS_PER_APPLY = 1_000;
-const SPECS_PER_TURN = 20;
+const SPECS_PER_TURN = 10;
 const LONGEST_MANAGER = 200;
 
 export interface ApiParts {
@@ -70,7 +71,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         .filter(({ spec: { role, name } }) => access.allows('service.read', { role, name }))
         .map(({ spec, status }) =>
           request.details
-            ? { ...status, spec_json: canonicalJson(spec) }
+            ? { ...status, spec_json: jsonOf(spec) }
             : { ...status, spec_json: '', instances: [] },
         );
       return { services, index: replica.machine.revision };
@@ -82,7 +83,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         world,
         findService(world, access, 'service.read', request.name).records.name,
       )!;
-      return { service: { ...status, spec_json: canonicalJson(spec) }, index: replica.machine.revision };
+      return { service: { ...status, spec_json: jsonOf(spec) }, index: replica.machine.revision };
     },
 
     async listVersions({ name }, { access }) {
@@ -91,10 +92,10 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
       const versions = records
         .versions()
         .filter(({ spec }) => access.allows('service.read', { role: spec.role, name: spec.name }))
-        .map(({ version, spec, updatedMs, cause }) => ({
+        .map(({ version, spec, versionMs, cause }) => ({
           version,
-          spec_json: canonicalJson(spec),
-          created_ms: updatedMs,
+          spec_json: jsonOf(spec),
+          created_ms: versionMs,
           cause,
           stable: records.status()?.stable?.version === version,
         }));
@@ -159,7 +160,9 @@ async function apply(parts: ApiParts, access: Access, request: api.ApplyRequest)
     );
   const specs: Application['specs'][number][] = [];
   for (const { json, expected_version: expectedVersion } of request.specs) {
-    if (specs.push({ spec: parseSpec(json), expectedVersion }) % SPECS_PER_TURN === 0)
+    const spec = parseSpec(json);
+    digest(spec, parts.view.world().record<Desired<Spec>>(ownerOf(spec.kind, spec.name))?.value.spec);
+    if (specs.push({ spec, expectedVersion }) % SPECS_PER_TURN === 0)
       await new Promise<void>((resolve) => parts.timers.soon(resolve));
   }
   let planned: Planned[] = [];

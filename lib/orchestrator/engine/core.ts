@@ -29,8 +29,6 @@ export interface Step {
   readonly measures?: readonly string[];
   /** Keys of the owner's records that constraints and spreads do not count. */
   readonly uncounted?: ReadonlySet<string>;
-  /** How many of its tasks may be preempted now. Default: any number. */
-  readonly disruptionBudget?: number;
 }
 
 export interface Write {

@@ -27,7 +27,6 @@ export class Engine {
   private readonly sampler: UsageSampler;
   /** The last step of each owner that has wants. */
   private readonly wanting: Map<Owner, Step> = new Map();
-  private readonly budgets: Map<Owner, number> = new Map();
   /** Terminal updates are acknowledged only once their owner has recorded them: the history of tasks is bounded. */
   private readonly updates: Map<Owner, mesos.TaskStatus[]> = new Map();
   private readonly orphans: Set<string> = new Set();
@@ -138,8 +137,6 @@ export class Engine {
       this.sampler.measure(owner, step.measures ?? []);
       if ((step.wants ?? []).length > 0 && !this.penalized.has(owner)) this.wanting.set(owner, step);
       else this.wanting.delete(owner);
-      if (step.disruptionBudget === undefined) this.budgets.delete(owner);
-      else this.budgets.set(owner, step.disruptionBudget);
       return step;
     } catch (error) {
       // One service or job must not stop the others.
@@ -163,7 +160,7 @@ export class Engine {
       .map(([owner, step]): Demand => ({ owner, step, alone: this.suspects.has(owner) }));
     return demands.length === 0
       ? { matches: [], unmet: [] }
-      : match(this.world, demands, offers, this.budgets);
+      : match(this.world, demands, offers, this.ports.random.uint32());
   }
 
   private perform(plans: Map<Owner, Plan>, matches: readonly Match[]): void {

@@ -59,11 +59,12 @@ interface Request extends PlacementRequest {
 
 type Running = PlacedTask & { readonly taskIds: readonly string[] };
 
+/** `seed` varies the ports, so that a task that found its port in use gets another the next time. */
 export function match(
   world: Mirror,
   demands: readonly Demand[],
   offers: readonly mesos.Offer[],
-  disruptionBudgets: ReadonlyMap<string, number>,
+  seed: number,
 ): { readonly matches: Match[]; readonly unmet: Unmet[] } {
   const running = runningTasks(world, new Set(demands.flatMap(({ step }) => [...(step.uncounted ?? [])])));
   const matches: Match[] = [];
@@ -72,7 +73,7 @@ export function match(
   const admits = (owner: Owner): boolean =>
     granted.set(owner, (granted.get(owner) ?? 0) + 1).get(owner)! <= GRANTS_PER_ROUND;
   let left = offers.filter(({ agent_id }) => world.agent(agent_id.value) !== null);
-  for (const requests of passesOf(demands)) {
+  for (const requests of passesOf(demands, seed)) {
     const reserving = requests[0]?.want.reserved !== undefined;
     const { assignments, waiting } = place({
       offers: left.map((offer) => usablePart(offer, reserving)),
@@ -80,7 +81,6 @@ export function match(
       running,
       rules: reserving ? [holdsReservation(left)] : [],
       preempt: true,
-      disruptionBudgets,
     });
     for (const { agent, offer, offerIds, tasks } of assignments) {
       const facts = { agent: world.agent(agent.id)!, take: taker(fromMesos(offer.resources)) };
@@ -119,7 +119,7 @@ export function taker(pool: Resources): Grant['take'] {
 }
 
 /** Requests that may share an offer. */
-function passesOf(demands: readonly Demand[]): Request[][] {
+function passesOf(demands: readonly Demand[], seed: number): Request[][] {
   const passes = new Map<string, Request[]>();
   for (const { owner, step, alone } of demands) {
     for (const [i, want] of (step.wants ?? []).entries()) {
@@ -128,7 +128,7 @@ function passesOf(demands: readonly Demand[]): Request[][] {
       passes.set(key, pass);
       // Wants for particular agents are not cut short: those that cannot be met would block the rest.
       if (i < GRANTS_PER_ROUND || want.request.agentId !== undefined)
-        pass.push({ ...want.request, id: `${owner} ${i}`, group: owner, owner, want });
+        pass.push({ ...want.request, id: `${owner} ${i} ${seed}`, group: owner, owner, want });
     }
   }
   return [...passes.values()];

@@ -4,7 +4,7 @@ import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { ServiceSpec } from '../spec/index.js';
 
-/** `#version/N`: a spec as it was deployed. */
+/** A spec as it was deployed. The current one is in the main record, and earlier ones are `#version/N`. */
 export interface Version {
   readonly spec: ServiceSpec;
   readonly version: number;
@@ -13,7 +13,7 @@ export interface Version {
   /** The version at which the service was last restarted; 0 if never. */
   readonly restart: number;
   readonly cause: 'apply' | 'restart' | 'undo' | 'rollback';
-  readonly updatedMs: number;
+  readonly versionMs: number;
 }
 
 export interface DesiredService extends Desired<ServiceSpec>, Version {
@@ -144,12 +144,14 @@ export class ServiceRecords {
   }
 
   version(version: number): Version | null {
+    const current = this.desired();
+    if (current?.version === version) return current;
     return this.world.record<Version>(this.keyOf('version', version))?.value ?? null;
   }
 
   /** Newest first. */
   versions(): Version[] {
-    return this.values<Version>('version/').sort((a, b) => b.version - a.version);
+    return [this.desired() ?? [], this.values<Version>('version/')].flat().sort((a, b) => b.version - a.version);
   }
 
   /** Oldest first. */

@@ -10,16 +10,14 @@ export type NewVersion = Pick<Version, 'spec' | 'hash' | 'restart' | 'cause'> &
 export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: number): Write[] {
   const before = records.desired();
   const { spec, hash, restart, cause, rollback } = next;
-  const version: Version = {
+  const desired: DesiredService = {
     spec,
     hash,
     restart,
     cause,
     version: (before?.version ?? 0) + 1,
+    versionMs: nowMs,
     updatedMs: nowMs,
-  };
-  const desired: DesiredService = {
-    ...version,
     manager: next.manager ?? before?.manager ?? '',
     createdMs: before?.createdMs ?? nowMs,
     ...(before?.promoted === true && before.hash === hash && { promoted: true }),
@@ -35,9 +33,13 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     .filter((one) => !needed.has(one.version));
   return [
     { key: records.key, value: desired },
-    { key: records.keyOf('version', version.version), value: version },
+    ...(before === null ? [] : [{ key: records.keyOf('version', before.version), value: archived(before) }]),
     ...expired.map((one) => ({ key: records.keyOf('version', one.version), value: null })),
   ];
+}
+
+function archived({ spec, hash, restart, cause, version, versionMs }: Version): Version {
+  return { spec, hash, restart, cause, version, versionMs };
 }
 
 /** An earlier version as the next one. It keeps the present number of instances, unless that is of another kind. */

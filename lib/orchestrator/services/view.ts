@@ -67,7 +67,7 @@ export function serviceView(world: World, name: string): ServiceView | null {
       backoff_until_ms: status?.backoff?.untilMs ?? 0,
       created_ms: desired.createdMs,
       updated_ms: desired.updatedMs,
-      version_ms: records.version(desired.version)?.updatedMs ?? desired.updatedMs,
+      version_ms: desired.versionMs,
       change_id: desired.changeId ?? `${name.replaceAll('/', '_')}.${desired.version}`,
     },
   };
