@@ -206,4 +206,4 @@ export type {
 } from './restores/types.js';
 export type { Refusal } from './turn.js';
 export { membersBelow, proposalFault } from './versions.js';
-export { ORCHESTRATOR_ID, SERVICE_LABEL } from './frameworks/orchestrator.js';
+export { ORCHESTRATOR_ID } from './frameworks/orchestrator.js';

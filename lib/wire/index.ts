@@ -220,3 +220,5 @@ export { methodJson, ownCodec, type Given, type MethodJson } from './generated-s
 export { Undecoded, requestFor, takingUndecoded } from './undecoded.js';
 export { hostReport } from './host-report.js';
 export { FINDING_CODES } from './finding-codes.js';
+export { isServiceTask } from './service-label.js';
+export { checkPassed } from './check-status.js';

@@ -146,6 +146,19 @@ describe('services on a real cluster', () => {
     await client.remove('tight');
   });
 
+  it('an instance is ready soon after it can be, however long its checks\' interval', async () => {
+    const slowly = { interval: 3600, timeout: 60 };
+    await client.apply({
+      name: 'slow-start',
+      ...SMALL,
+      command: 'exec sleep 600',
+      health: { ...slowly, command: 'test -e healthy || ! touch healthy' },
+      ready: { ...slowly, command: 'test -e ready || ! touch ready' },
+    });
+    await client.healthy('slow-start');
+    await client.remove('slow-start');
+  });
+
   it('a service that uses more memory than its target scales up', async () => {
     const autoscale = { max: 2, mem: 0.1, interval: 1 };
     await client.apply(web('hungry', { autoscale }));

@@ -9,6 +9,7 @@ interface Periods {
 
 /** An interval of 0 must not keep the agent busy. */
 const SHORTEST_INTERVAL_MS = 100;
+const SLOWDOWN = 1.5;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** Runs one probe again and again, each an interval after the end of the one before. */
@@ -17,20 +18,28 @@ export class Checker<Result> {
   private readonly periods: Periods;
   private readonly probe: (signal: AbortSignal) => Promise<Result>;
   private readonly onResult: (result: Result) => void;
+  private readonly isAwaited: (result: Result) => boolean;
+  /** The wait before the next probe while the first success is awaited. */
+  private hurryMs = SHORTEST_INTERVAL_MS;
   private timer: TimerHandle | null = null;
   private running: AbortController | null = null;
 
-  /** `probe` must settle soon after its signal is aborted, and never reject. */
+  /**
+   * `probe` must settle soon after its signal is aborted, and never reject. From the start, and for as long as `isAwaited`
+   * holds of each result, probes follow each other more quickly than the interval.
+   */
   constructor(
     timers: Timers,
     periods: Periods,
     probe: Checker<Result>['probe'],
     onResult: Checker<Result>['onResult'],
+    isAwaited: Checker<Result>['isAwaited'],
   ) {
     this.timers = timers;
     this.periods = periods;
     this.probe = probe;
     this.onResult = onResult;
+    this.isAwaited = isAwaited;
   }
 
   /** The defaults are Mesos's. */
@@ -50,7 +59,9 @@ export class Checker<Result> {
     if (timeout > 0) this.after(timeout * 1000, () => running.abort());
     const result = await this.probe(running.signal);
     if (this.running !== running) return;
-    this.after(Math.max(interval * 1000, SHORTEST_INTERVAL_MS), () => void this.run());
+    if (!this.isAwaited(result)) this.hurryMs = Infinity;
+    this.after(Math.max(Math.min(interval * 1000, this.hurryMs), SHORTEST_INTERVAL_MS), () => void this.run());
+    this.hurryMs *= SLOWDOWN;
     this.onResult(result);
   }
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timers } from '../../base/index.js';
-import { mesosCodecs, type mesos } from '../../wire/index.js';
+import { checkPassed, isServiceTask, mesosCodecs, type mesos } from '../../wire/index.js';
 import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
 import type { Status, TaskToRun } from '../types.js';
 import { Checker } from './checker.js';
@@ -19,6 +19,8 @@ const BACKLOG = 8;
 
 interface Checked {
   readonly checkers: { start(): void; stop(): void }[];
+  /** A deployment waits for its first success. */
+  readonly hurried: boolean;
   /** As last reported. */
   results: NonNullable<Status['results']>;
   /** Set when the task is killed for it. */
@@ -42,9 +44,11 @@ export class Checks {
   start(task: AgentTask): void {
     const { info, checked: wanted } = task.record.task;
     if (wanted !== true || info === undefined || task.record.killGraceMs !== null) return;
-    const { check, health_check: health } = mesosCodecs.taskInfo.decode(Buffer.from(info, 'base64'));
+    const decoded = mesosCodecs.taskInfo.decode(Buffer.from(info, 'base64'));
+    const { check, health_check: health } = decoded;
     const checked: Checked = {
       checkers: [],
+      hurried: isServiceTask(decoded),
       results: check ? { check_status: emptyStatus(check) } : {},
       fatal: null,
     };
@@ -80,7 +84,7 @@ export class Checks {
   private checker(task: AgentTask, checked: Checked, check: mesos.CheckInfo): Checker<mesos.CheckStatusInfo> {
     const probe = (signal: AbortSignal): Promise<mesos.CheckStatusInfo> =>
       this.probe(task, (target) => checkStatus(check, target, signal)).catch(() => emptyStatus(check));
-    return new Checker(this.options.timers, check, probe, (status) => {
+    const onResult = (status: mesos.CheckStatusInfo): void => {
       if (isDeepStrictEqual(status, checked.results.check_status)) return;
       this.report(
         task,
@@ -89,7 +93,9 @@ export class Checks {
         'TASK_CHECK_STATUS_UPDATED',
         'The result of the check changed',
       );
-    });
+    };
+    const isAwaited = (status: mesos.CheckStatusInfo): boolean => checked.hurried && checkPassed(status) !== true;
+    return new Checker(this.options.timers, check, probe, onResult, isAwaited);
   }
 
   private healthChecker(task: AgentTask, checked: Checked, check: mesos.HealthCheck): Checker<string | null> {
@@ -98,7 +104,7 @@ export class Checks {
     let failures = 0;
     const probe = (signal: AbortSignal): Promise<string | null> =>
       this.probe(task, (target) => healthFault(check, target, signal)).catch(String);
-    return new Checker(timers, check, probe, (fault) => {
+    const onResult = (fault: string | null): void => {
       if (fault !== null && clock.monotonicMs() < graceEndMs) return;
       // The grace period ends with the first success.
       graceEndMs = -Infinity;
@@ -112,7 +118,10 @@ export class Checks {
       if (fault === null || failures < (check.consecutive_failures ?? 3)) return;
       checked.fatal = message;
       this.kill(task);
-    });
+    };
+    // Failures that count keep their interval.
+    const isAwaited = (fault: string | null): boolean => checked.hurried && fault !== null && clock.monotonicMs() < graceEndMs;
+    return new Checker(timers, check, probe, onResult, isAwaited);
   }
 
   private async probe<T>(task: AgentTask, run: (target: ProbeTarget) => Promise<T>): Promise<T> {

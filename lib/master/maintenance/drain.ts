@@ -2,7 +2,6 @@
 import { TepuiError, type AgentId } from '../../base/index.js';
 import {
   ORCHESTRATOR_ID,
-  SERVICE_LABEL,
   isTerminal,
   type AgentMode,
   type AgentView,
@@ -10,7 +9,7 @@ import {
   type PlainCommand,
   type TaskView,
 } from '../../state/index.js';
-import { mesosCodecs, type master, type mesos } from '../../wire/index.js';
+import { isServiceTask, mesosCodecs, type master, type mesos } from '../../wire/index.js';
 
 type Drain = Extract<AgentMode, { readonly kind: 'draining' }>;
 
@@ -85,7 +84,7 @@ export function drainSteps(machine: Machine, { agentId, mode }: AgentView, nowMs
 /** The orchestrator moves a service's instances within its disruption budget. Only a deadline overrules that. */
 function isLeftToService({ frameworkId, kill, spec }: TaskView, { deadlineMs }: Drain): boolean {
   if (frameworkId !== ORCHESTRATOR_ID || kill !== null || deadlineMs > 0) return false;
-  return mesosCodecs.taskInfo.decode(spec).labels?.labels?.some(({ key }) => key === SERVICE_LABEL) === true;
+  return isServiceTask(mesosCodecs.taskInfo.decode(spec));
 }
 
 function waitsForService(machine: Machine, agentId: AgentId, mode: Drain): boolean {

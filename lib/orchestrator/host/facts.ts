@@ -2,7 +2,7 @@ import { TepuiError, type AgentId, type TaskId } from '../../base/index.js';
 import { agentAddressOf } from '../../master/agents/index.js';
 import { agentInfoOf, reasonName, taskStateName } from '../../master/mesos/index.js';
 import { ORCHESTRATOR_ID, isTerminal, type Machine } from '../../state/index.js';
-import { mesosCodecs, type mesos } from '../../wire/index.js';
+import { checkPassed, mesosCodecs, type mesos } from '../../wire/index.js';
 import type { AgentFacts, TaskFacts } from '../engine/world.js';
 
 export function taskFacts(machine: Machine, id: string): TaskFacts | null {
@@ -22,7 +22,7 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
     stateMs,
     killRequested: task.kill !== null,
     healthy,
-    checkPassed: check === undefined ? null : hasPassed(check),
+    checkPassed: check === undefined ? null : checkPassed(check),
     checkStatus: check?.http?.status_code ?? null,
     address: network?.ip_addresses?.[0]?.ip_address ?? null,
     exit,
@@ -55,10 +55,4 @@ function statusOf(bytes: Uint8Array): Partial<mesos.TaskStatus> {
     if (error instanceof TepuiError) return {};
     throw error;
   }
-}
-
-function hasPassed({ command, http, tcp }: mesos.CheckStatusInfo): boolean | null {
-  if (command?.exit_code !== undefined) return command.exit_code === 0;
-  if (http?.status_code !== undefined) return http.status_code >= 200 && http.status_code < 400;
-  return tcp?.succeeded ?? null;
 }

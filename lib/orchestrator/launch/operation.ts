@@ -1,7 +1,7 @@
 import { add, toMesos, type Resources } from '../../resources/index.js';
-import { SERVICE_LABEL } from '../../state/frameworks/orchestrator.js';
 import type { mesos } from '../../wire/index.js';
 import { nanosecondsOf } from '../../wire/mesos-time.js';
+import { SERVICE_LABEL } from '../../wire/service-label.js';
 import type { Grant } from '../engine/core.js';
 import type { ContainerSpec, Spec } from '../spec/index.js';
 import { renderSpec } from '../spec/templates.js';

@@ -28,7 +28,7 @@ export function instanceWant(records: ServiceRecords, version: Version, agentId?
 
 export function launchInstance(
   records: ServiceRecords,
-  { spec, version, hash, updatedMs }: Version,
+  { spec, version, hash, versionMs }: Version,
   grant: Grant,
   identity: Identity,
   more: Partial<Instance>,
@@ -54,7 +54,7 @@ export function launchInstance(
     TEPUI_SERVICE: spec.name,
     TEPUI_VERSION: String(version),
     TEPUI_INSTANCE_ID: id,
-    ...marathonVariables(spec, updatedMs, ports),
+    ...marathonVariables(spec, versionMs, ports),
     ...identity.env,
   };
   return {

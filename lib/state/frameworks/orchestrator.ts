@@ -5,9 +5,6 @@ import type { Refusal, Turn } from '../turn.js';
 /** The framework that runs services and jobs. Only the leader subscribes it, and it is never torn down. */
 export const ORCHESTRATOR_ID: FrameworkId = 'tepui-orchestrator' as FrameworkId;
 
-/** The label that names the service of one of its tasks. */
-export const SERVICE_LABEL = 'tepui.service';
-
 /** Members below this command level know no such framework. */
 const LEVEL_OF_ORCHESTRATOR = 12;
 
