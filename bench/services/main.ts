@@ -27,7 +27,14 @@ function subjectOf(cluster: DevCluster, client: ServiceClient): Subject {
       const file = path.join(cluster.dir, 'service.json');
       const health = { path: '/', interval: CHECK_SECONDS };
       fs.writeFileSync(file, JSON.stringify({ name, command, ports: ['http'], health }));
-      const { code, stderr } = await tepui(['apply', '--masters', cluster.grpcAddresses.join(), '--detach', '-f', file]);
+      const { code, stderr } = await tepui([
+        'apply',
+        '--masters',
+        cluster.grpcAddresses.join(),
+        '--detach',
+        '-f',
+        file,
+      ]);
       if (code !== 0) throw new Error(`tepui apply exited with ${code}: ${stderr}`);
     },
     isHealthy: async (name) => (await client.call('getService', { name })).service?.ready === 1,
@@ -52,12 +59,20 @@ function nomadRounds(rounds: number): Round[] {
 }
 
 function medians(rounds: readonly Round[]): Round {
-  const of = (figure: keyof Round): number => Math.round(percentile(rounds.map((one) => one[figure]), 50));
+  const of = (figure: keyof Round): number =>
+    Math.round(
+      percentile(
+        rounds.map((one) => one[figure]),
+        50,
+      ),
+    );
   return { listeningMs: of('listeningMs'), healthyMs: of('healthyMs'), replacedMs: of('replacedMs') };
 }
 
 const { rounds, nomad, json } = new Command('bench:services')
-  .description('Starts a service and kills its instance, on one master with two agents and on Nomad, which needs root')
+  .description(
+    'Starts a service and kills its instance, on one master with two agents and on Nomad, which needs root',
+  )
   .option('--rounds <n>', 'services per product', count, 9)
   .option('--no-nomad', 'measure Tepui only')
   .option('--json', 'one JSON line', false)
@@ -67,6 +82,11 @@ const { rounds, nomad, json } = new Command('bench:services')
 const own = medians(await tepuiRounds(rounds));
 const peer = nomad ? medians(nomadRounds(rounds)) : null;
 const lines = (Object.keys(FIGURES) as (keyof Round)[]).map(
-  (figure) => `${FIGURES[figure]}: ${own[figure]} ms${peer === null ? '' : `; Nomad 1.6.3: ${peer[figure]} ms`}`,
+  (figure) =>
+    `${FIGURES[figure]}: ${own[figure]} ms${peer === null ? '' : `; Nomad 1.6.3: ${peer[figure]} ms`}`,
 );
-report([`medians of ${rounds} services, checked every ${CHECK_SECONDS} s`, ...lines], { rounds, tepui: own, nomad: peer }, json);
+report(
+  [`medians of ${rounds} services, checked every ${CHECK_SECONDS} s`, ...lines],
+  { rounds, tepui: own, nomad: peer },
+  json,
+);

@@ -59,7 +59,9 @@ const subject: Subject = {
   },
   async isHealthy(name) {
     const [allocation] = await call<{ ID: string }[]>(`job/${name}/allocations`);
-    const checks = await call<Record<string, { Status: string }>>(`client/allocation/${allocation!.ID}/checks`);
+    const checks = await call<Record<string, { Status: string }>>(
+      `client/allocation/${allocation!.ID}/checks`,
+    );
     return Object.values(checks).some(({ Status }) => Status === 'success');
   },
   remove: async (name) => void (await cli('job', 'stop', '-detach', name)),

@@ -36,7 +36,9 @@ export async function measure(subject: Subject, rounds: number): Promise<Round[]
   const reports = createServer().listen(0, '127.0.0.1');
   await once(reports, 'listening');
   const nextInstance = async (): Promise<{ pid: number; atMs: number }> => {
-    const [socket] = (await once(reports, 'connection', { signal: AbortSignal.timeout(LIMIT_MS) })) as [Socket];
+    const [socket] = (await once(reports, 'connection', { signal: AbortSignal.timeout(LIMIT_MS) })) as [
+      Socket,
+    ];
     const atMs = performance.now();
     return { pid: Number(await once(socket, 'data')), atMs };
   };

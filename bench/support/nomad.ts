@@ -76,32 +76,37 @@ export function runBesideNomad(main: string, args: readonly string[]): string {
 
 /** For the program that `runBesideNomad` starts. */
 export async function withNomad<T>(nomad: string, measure: () => Promise<T>): Promise<T> {
-if (Object.keys(networkInterfaces()).length > 0) throw new Error('this needs a network namespace of its own');
-execFileSync('ip', ['link', 'set', 'lo', 'up']);
-const folder = tempFolder();
-const agents = [
-  start(nomad, folder.path, 'server', PORT, 'server { enabled = true, bootstrap_expect = 1 }'),
-  start(nomad, folder.path, 'client1', PORT + 10, CLIENT),
-  start(nomad, folder.path, 'client2', PORT + 20, CLIENT),
-];
-const exits = agents.map((agent) => once(agent, 'exit'));
-try {
-  const hasExited = (): boolean => agents.some(({ exitCode }) => exitCode !== null);
-  await eventually(async () => hasExited() || (await readyClients()) === 2, 120_000, 'two clients are ready');
-  if (hasExited()) throw new Error('Nomad has exited');
-  return await measure();
-} catch (error) {
-  console.error(fs.readFileSync(path.join(folder.path, 'log'), 'utf8').slice(-4000));
-  throw error;
-} finally {
-  for (const agent of agents) agent.kill('SIGKILL');
-  await Promise.all(exits);
-  // Nomad mounts a tmpfs for each task, in the mount namespace of this process.
-  const mounts = fs.readFileSync('/proc/self/mounts', 'utf8').split(/\s/);
-  for (const mount of mounts.filter((one) => one.startsWith(folder.path)))
-    execFileSync('umount', ['-l', mount]);
-  for (const hierarchy of ['.', 'cpuset'])
-    removeCgroup(path.join('/sys/fs/cgroup', hierarchy, CGROUP_PARENT));
-  folder.remove();
-}
+  if (Object.keys(networkInterfaces()).length > 0)
+    throw new Error('this needs a network namespace of its own');
+  execFileSync('ip', ['link', 'set', 'lo', 'up']);
+  const folder = tempFolder();
+  const agents = [
+    start(nomad, folder.path, 'server', PORT, 'server { enabled = true, bootstrap_expect = 1 }'),
+    start(nomad, folder.path, 'client1', PORT + 10, CLIENT),
+    start(nomad, folder.path, 'client2', PORT + 20, CLIENT),
+  ];
+  const exits = agents.map((agent) => once(agent, 'exit'));
+  try {
+    const hasExited = (): boolean => agents.some(({ exitCode }) => exitCode !== null);
+    await eventually(
+      async () => hasExited() || (await readyClients()) === 2,
+      120_000,
+      'two clients are ready',
+    );
+    if (hasExited()) throw new Error('Nomad has exited');
+    return await measure();
+  } catch (error) {
+    console.error(fs.readFileSync(path.join(folder.path, 'log'), 'utf8').slice(-4000));
+    throw error;
+  } finally {
+    for (const agent of agents) agent.kill('SIGKILL');
+    await Promise.all(exits);
+    // Nomad mounts a tmpfs for each task, in the mount namespace of this process.
+    const mounts = fs.readFileSync('/proc/self/mounts', 'utf8').split(/\s/);
+    for (const mount of mounts.filter((one) => one.startsWith(folder.path)))
+      execFileSync('umount', ['-l', mount]);
+    for (const hierarchy of ['.', 'cpuset'])
+      removeCgroup(path.join('/sys/fs/cgroup', hierarchy, CGROUP_PARENT));
+    folder.remove();
+  }
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { FULL_ACCESS, type Access } from '../../lib/auth/index.js';
+import { FULL_ACCESS, Permissions, type Access } from '../../lib/auth/index.js';
 import { TepuiError } from '../../lib/base/index.js';
 import { planApply, type Application } from '../../lib/orchestrator/api/apply.js';
 import { parseSpec } from '../../lib/orchestrator/spec/index.js';
@@ -74,6 +74,22 @@ describe('applying specs', () => {
     const remove = ['db', 'web'].map((name) => ({ kind: 'service', name }));
     assert.throws(() => apply([], { remove: remove.slice(0, 1) }), /it needs db, which would be deleted/);
     assert.deepEqual(apply([], { remove }), ['delete db 1', 'delete web 1']);
+  });
+
+  it('an operator of one role cannot preempt, and an operator of all can', () => {
+    const accessOf = (roles: readonly string[]): Access => {
+      const permissions = new Permissions([{ actions: ['operator'], roles }], 'someone');
+      const check: Access['check'] = (action, target) => {
+        if (!permissions.allows(action, target)) throw new TepuiError('PERMISSION_DENIED', action);
+      };
+      return { ...FULL_ACCESS, check };
+    };
+    const urgent = { name: 'urgent', role: 'mine', user: 'me', priority: 100 };
+    apply([urgent], {}, accessOf(['mine']));
+    assert.throws(() => apply([{ ...urgent, preempt: true }], {}, accessOf(['mine'])), {
+      message: 'task.preempt',
+    });
+    assert.deepEqual(apply([{ ...urgent, preempt: true }], {}, accessOf([])), ['update urgent 2']);
   });
 
   it('a caller needs the old role, the new role, and the user, secrets and privileges of every container', () => {

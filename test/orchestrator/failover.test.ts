@@ -73,7 +73,10 @@ describe('services while masters and agents are killed', function () {
         await killLeader();
       }
     };
-    const [{ instances, last_failure }] = await Promise.all([keepsMinimum(({ state }) => state === 'healthy'), kills()]);
+    const [{ instances, last_failure }] = await Promise.all([
+      keepsMinimum(({ state }) => state === 'healthy'),
+      kills(),
+    ]);
     assert.deepEqual(await Promise.all(instances.map(bodyOf)), Array(INSTANCES).fill('two'));
     const starts = fs.readFileSync(path.join(dev.dir, 'starts'), 'utf8').trim().split('\n');
     assert.equal(new Set(starts).size, starts.length);

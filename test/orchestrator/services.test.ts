@@ -146,7 +146,7 @@ describe('services on a real cluster', () => {
     await client.remove('tight');
   });
 
-  it('an instance is ready soon after it can be, however long its checks\' interval', async () => {
+  it("an instance is ready soon after it can be, however long its checks' interval", async () => {
     const slowly = { interval: 3600, timeout: 60 };
     await client.apply({
       name: 'slow-start',

@@ -60,7 +60,10 @@ export class Checker<Result> {
     const result = await this.probe(running.signal);
     if (this.running !== running) return;
     if (!this.isAwaited(result)) this.hurryMs = Infinity;
-    this.after(Math.max(Math.min(interval * 1000, this.hurryMs), SHORTEST_INTERVAL_MS), () => void this.run());
+    this.after(
+      Math.max(Math.min(interval * 1000, this.hurryMs), SHORTEST_INTERVAL_MS),
+      () => void this.run(),
+    );
     this.hurryMs *= SLOWDOWN;
     this.onResult(result);
   }

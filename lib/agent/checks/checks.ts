@@ -94,7 +94,8 @@ export class Checks {
         'The result of the check changed',
       );
     };
-    const isAwaited = (status: mesos.CheckStatusInfo): boolean => checked.hurried && checkPassed(status) !== true;
+    const isAwaited = (status: mesos.CheckStatusInfo): boolean =>
+      checked.hurried && checkPassed(status) !== true;
     return new Checker(this.options.timers, check, probe, onResult, isAwaited);
   }
 
@@ -120,7 +121,8 @@ export class Checks {
       this.kill(task);
     };
     // Failures that count keep their interval.
-    const isAwaited = (fault: string | null): boolean => checked.hurried && fault !== null && clock.monotonicMs() < graceEndMs;
+    const isAwaited = (fault: string | null): boolean =>
+      checked.hurried && fault !== null && clock.monotonicMs() < graceEndMs;
     return new Checker(timers, check, probe, onResult, isAwaited);
   }
 

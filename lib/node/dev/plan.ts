@@ -69,6 +69,7 @@ const ZOOKEEPER = 2181;
 const LOCAL = { maxConnectionsPerAddress: 0, words: ['*'] };
 export const MESOS_ZK_PATH = '/mesos';
 const STEP = 100;
+const FIRST_UNPRIVILEGED_PORT = 1_024;
 const LAST_PORT = 65_535;
 const TASK_PORTS = { first: 31_000, count: 1000 };
 
@@ -107,10 +108,9 @@ export function makePlan({ dir, masters, agents, portOffset, limits = false }: D
   };
 }
 
-/** With an offset too large for the usual place, the ports of tasks lie below those of the masters. */
+/** Where the usual place, moved by the offset, would be among the ports of outgoing connections, tasks get ports below the masters'. */
 function firstTaskPort(portOffset: number): number {
-  const { first, count } = TASK_PORTS;
-  return first + portOffset + count - 1 <= LAST_PORT ? first + portOffset : portOffset;
+  return portOffset < FIRST_UNPRIVILEGED_PORT ? TASK_PORTS.first + portOffset : portOffset;
 }
 
 /** The agents run on one host, so each offers a share of its own. */

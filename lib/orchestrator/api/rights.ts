@@ -12,6 +12,7 @@ export function checkWrite(access: Access, { kind, role, name }: Spec): void {
 /** Whoever writes a spec runs its code. */
 export function checkRun(access: Access, spec: Spec): void {
   checkWrite(access, spec);
+  if (spec.preempt) access.check('task.preempt');
   for (const { user = '', privileged, capabilities, mounts, secrets } of containersOf(spec)) {
     checkLaunch(access, {
       role: spec.role,

@@ -151,7 +151,9 @@ export class ServiceRecords {
 
   /** Newest first. */
   versions(): Version[] {
-    return [this.desired() ?? [], this.values<Version>('version/')].flat().sort((a, b) => b.version - a.version);
+    return [this.desired() ?? [], this.values<Version>('version/')]
+      .flat()
+      .sort((a, b) => b.version - a.version);
   }
 
   /** Oldest first. */
