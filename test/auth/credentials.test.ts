@@ -232,4 +232,17 @@ describe('the credentials that a master takes', () => {
     for (const secret of [token, admin])
       assert.deepEqual(cluster.filesContaining(secret.split('_')[2]!, 'm1'), []);
   });
+
+  it('are those of the snapshot after a restore, which succeeds with a token that the snapshot lacks', async () => {
+    const earlier = await cluster.token('earlier', ['read-only']);
+    const file = `${cluster.write('snapshot', '')}.tepui`;
+    assert.equal((await cluster.cli(cluster.bootstrap.token, 'snapshot', 'save', file)).code, 0);
+    const later = await cluster.token('later', ['admin']);
+    const { code, stderr } = await cluster.cli(later, 'snapshot', 'restore', file, '--online', '--yes');
+    assert.equal(code, 0, stderr);
+    assert.deepEqual(
+      [await who({ token: earlier }), await who({ token: later })],
+      ['earlier [read-only]', 401],
+    );
+  });
 });

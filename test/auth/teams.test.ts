@@ -130,6 +130,21 @@ describe('two teams on three masters', () => {
       await assert.rejects(a.run('x', { secrets: { DB: 'b/db' } }), { ...DENIED, message: /secret.use/ });
     });
 
+    it('makes `tepui run` give up at a launch as root, and say why', async () => {
+      const { code, stderr } = await cluster.cli(
+        tokenA,
+        'run',
+        '--role',
+        'a',
+        '--user',
+        'root',
+        '--',
+        'true',
+      );
+      assert.equal(code, 3);
+      assert.match(stderr, /task.launch for role "a", user "root"/);
+    });
+
     it("cannot launch as root through the framework's user, nor change that user to root", async () => {
       const root = framework(tokenA, 'as-root', { roles: ['a'], user: 'root' });
       await root.framework.start();
@@ -338,11 +353,9 @@ describe('two teams on three masters', () => {
     it("cannot run code in B's role or as root through a service, a job, or the APIs of Marathon and Chronos", async () => {
       const spec = { command: 'sleep 600', user: TASK_USER };
       const apply = (token: string, one: object) =>
-        cluster
-          .operator(token)
-          .invoke(orchestratorService.methods.apply, {
-            specs: [{ json: JSON.stringify({ ...spec, ...one }) }],
-          });
+        cluster.operator(token).invoke(orchestratorService.methods.apply, {
+          specs: [{ json: JSON.stringify({ ...spec, ...one }) }],
+        });
       for (const [token, role] of [
         [tokenA, 'a'],
         [tokenB, 'b'],

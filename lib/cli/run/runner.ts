@@ -60,6 +60,7 @@ const HOPELESS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'MALFORMED',
   'TOO_LARGE',
   'UNSUPPORTED',
+  'PERMISSION_DENIED',
   'GROWTH_REFUSED',
   'FRAMEWORK_REMOVED',
   'UNKNOWN_FRAMEWORK',
