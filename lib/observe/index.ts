@@ -1,4 +1,4 @@
-export type { BackupFacts } from './doctor/report.js';
+export type { BackupFacts } from './source.js';
 export { MasterTimings } from './metrics/timings.js';
 export { Observer, type ObserverOptions } from './observer.js';
 export type { AnswerProcess, ProcessQuestion } from './questions.js';

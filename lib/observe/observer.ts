@@ -3,16 +3,17 @@ import type { MasterProbes } from '../master/index.js';
 import { expose, type Family } from '../metrics/index.js';
 import { agentReply, type DiagnosticsMethods, type Handlers, type api } from '../wire/index.js';
 import { examine } from './doctor/doctor.js';
-import { ownReport, type ReportSource } from './doctor/report.js';
+import { ownReport } from './doctor/report.js';
 import { MasterMetrics } from './metrics/master-metrics.js';
 import { Peers } from './peers.js';
 import type { AnswerProcess, PeerQuestion, ProcessQuestion } from './questions.js';
+import type { ObservedMaster } from './source.js';
 import { Recorder } from './timeline/recorder.js';
 import { Timeline } from './timeline/timeline.js';
 import { startProvider, type TraceSettings } from './traces/provider.js';
 import { Traces } from './traces/traces.js';
 
-export interface ObserverOptions extends ReportSource {
+export interface ObserverOptions extends ObservedMaster {
   readonly probes: MasterProbes;
   readonly traces: TraceSettings | undefined;
   readonly answerProcess: AnswerProcess;

@@ -3,7 +3,7 @@ import { ACTIONS, ACTION_NAMES, RULE_KEYS, importMesosAcls, targetKindsOf } from
 import { TepuiError } from '../../base/index.js';
 import { authService } from '../../wire/index.js';
 import { withOperator } from '../commands/with-operator.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable, table } from '../table.js';
 
@@ -15,7 +15,7 @@ interface ApplyFlags extends ClientFlags {
 
 export function addPolicies(program: Command, run: Run): void {
   const command = program.command('policies').description('List the policies, which say who may do what');
-  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, list));
   const show = command
     .command('show')
     .description('Print a policy in the form that `apply` reads')

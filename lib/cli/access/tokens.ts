@@ -4,7 +4,7 @@ import { TepuiError } from '../../base/index.js';
 import { parseQuantity, unitOf } from '../../documents/units.js';
 import { authService, type api } from '../../wire/index.js';
 import { withOperator } from '../commands/with-operator.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { age, printable, table, type Column } from '../table.js';
 
@@ -22,7 +22,7 @@ interface RevokeFlags extends ClientFlags {
 
 export function addTokens(program: Command, run: Run): void {
   const command = program.command('tokens').description('List the tokens of people and programs');
-  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, list));
   const create = command
     .command('create')
     .description('Create a token and print it; it cannot be shown again')

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import { secretName, secretsService, type api } from '../../wire/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
@@ -15,7 +15,7 @@ const { methods } = secretsService;
 
 export function addSecrets(program: Command, run: Run): void {
   const command = program.command('secrets').description('List secrets; no command shows their values');
-  addClientFlags(command).action((flags: ClientFlags) => run(flags, list));
+  addListingFlags(command).action((flags: ClientFlags) => run(flags, list));
   const set = command
     .command('set')
     .description(

@@ -48,7 +48,7 @@ export function authFindings(masters: readonly Surveyed[]): Finding[] {
   });
   if (evidence.length === 0) return [];
   const remedy =
-    'Turn authentication on. `tepui init` sets up a new cluster with it, and `tepui dev --secure` a local one.';
+    'Set `auth`; see docs/guides/secure-a-cluster.md. `tepui init` and `tepui dev --secure` do it for a new cluster.';
   return [
     {
       code: 'no-auth',
@@ -62,7 +62,7 @@ export function authFindings(masters: readonly Surveyed[]): Finding[] {
   ];
 }
 
-/** The smallest that a master was configured with. One whose disk is full announces a budget of a byte. */
+/** Where growth ends. A master whose disk is full announces a budget of one byte, which `low-disk` reports. */
 export function budgetOf(machine: Machine): {
   readonly share: number;
   readonly bytes: number;
@@ -71,11 +71,8 @@ export function budgetOf(machine: Machine): {
   const budgets = machine.cluster.members().filter(({ memoryBudgetBytes }) => memoryBudgetBytes > 1);
   const [least] = budgets.sort((a, b) => a.memoryBudgetBytes - b.memoryBudgetBytes);
   if (least === undefined) return { share: 0, bytes: 0, member: '' };
-  return {
-    share: machine.usage().bytes / least.memoryBudgetBytes,
-    bytes: least.memoryBudgetBytes,
-    member: memberOf(least.node),
-  };
+  const bytes = (least.memoryBudgetBytes * machine.limits.growthShareMilli) / 1000;
+  return { share: machine.usage().bytes / bytes, bytes, member: memberOf(least.node) };
 }
 
 export function stateFindings(machine: Machine): Finding[] {
@@ -88,7 +85,7 @@ export function stateFindings(machine: Machine): Finding[] {
       ...CLUSTER,
       summary: `The state takes ${Math.floor(share * 100)}% of its memory budget`,
       evidence: [
-        `${size(share * bytes)} of the ${size(bytes)} that ${member} allows`,
+        `${size(share * bytes)} of the ${size(bytes)} that the memoryBudgetMb of ${member} allows`,
         `znodes hold ${size(machine.tree.contentBytes)}, and there are ${machine.tasks.size} tasks`,
       ],
       remedy:

@@ -3,9 +3,8 @@ import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import type { Peers } from '../peers.js';
 import type { PeerQuestion } from '../questions.js';
-import type { Event } from '../timeline/event.js';
 import type { Timeline } from '../timeline/timeline.js';
-import { seesEvent } from '../timeline/visibility.js';
+import { visibleTo } from '../timeline/visibility.js';
 import { agentFindings } from './agents.js';
 import { authFindings, backupAgeMs, backupFindings, budgetOf, stateFindings } from './cluster.js';
 import { crashLoopFindings } from './crash-loops.js';
@@ -18,7 +17,7 @@ import {
   skewFindings,
   versionFindings,
 } from './masters.js';
-import type { ReportSource } from './report.js';
+import type { ObservedMaster } from '../source.js';
 import { survey, type Surveyed } from './survey.js';
 
 /** The newest events in which loops and flapping are looked for. */
@@ -26,14 +25,14 @@ const EVENTS = 2000;
 
 /** Surveys the masters, and lists what is wrong as far as the caller may see it. */
 export async function examine(
-  source: ReportSource,
+  source: ObservedMaster,
   peers: Peers<PeerQuestion>,
   timeline: Timeline,
   access: Access,
 ): Promise<api.DoctorReply> {
   const { replica, clock, timing } = source;
   const masters = await survey(source, peers);
-  const visible = (event: Event): boolean => seesEvent(access, replica.machine, event);
+  const visible = visibleTo(access, replica.machine);
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
   const { events } = await timeline.gather({ of: 'cluster', notable: true }, EVENTS, visible, answering);
   const { machine } = replica;
@@ -51,7 +50,7 @@ export async function examine(
     ...masters.flatMap(({ report }) => report?.findings ?? []),
   ];
   const sees = ({ subject_kind: kind, subject: id }: Finding): boolean =>
-    (kind !== 'agent' && kind !== 'framework') || seesEvent(access, machine, { kind, id });
+    (kind !== 'agent' && kind !== 'framework') || visible({ kind, id });
   const measurements = [
     measurement('masters_up', masters.filter((one) => isUp(one, status)).length),
     measurement('quorum_margin', quorumMargin(masters, status)),

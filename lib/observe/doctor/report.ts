@@ -1,30 +1,12 @@
 // What one master knows about itself and about the agents that are connected to it.
-import type { AuthMode, Master, MasterContext } from '../../master/index.js';
-import type { AgentService } from '../../master/agents/index.js';
-import { hostFacts, type HostSource } from '../../metrics/index.js';
-import type { MasterTimings } from '../metrics/timings.js';
+import type { AuthMode } from '../../master/index.js';
+import { hostFacts } from '../../metrics/index.js';
 import { agentName, frameworkName } from '../names.js';
-import { argument, counted, duration, shellWord } from '../words.js';
+import type { BackupFacts, ObservedMaster } from '../source.js';
+import { argument, duration } from '../words.js';
 import { ranked, type Finding } from './finding.js';
 import { certificateFindings, clockFindings, diskFindings, type Host } from './hosts.js';
-
-export interface BackupFacts {
-  /** Of the newest backup that this master took or served; null if there is none. */
-  readonly newestMs: number | null;
-  /** Null without a schedule. */
-  readonly everyMs: number | null;
-  readonly failures: readonly string[];
-}
-
-export interface ReportSource extends MasterContext {
-  readonly master: Master;
-  readonly agents: AgentService;
-  readonly timings: MasterTimings;
-  readonly host: HostSource;
-  readonly timing: { readonly heartbeatMs: number; readonly electionMs: number };
-  readonly diskIsFull: () => boolean;
-  readonly backups: () => Promise<BackupFacts>;
-}
+import { quantile, slowDiskFindings } from './slow-disk.js';
 
 /** Releases may differ, so fields are only ever added. */
 export interface MasterReport {
@@ -40,20 +22,18 @@ export interface MasterReport {
   readonly agentReleases: readonly (readonly [release: string, agents: number])[];
 }
 
-const SLOW_SYNC_MS = 50;
-const LEAST_WRITES = { median: 5, tail: 20 } as const;
 /** A heartbeat's time on its way counts as skew. */
 const HEARTBEAT_ERROR_MS = 1000;
 /** Agents of that release send no report. */
 const BEFORE_REPORTS = '0.1.0 or older';
 
-export async function ownReport(source: ReportSource): Promise<MasterReport> {
+export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
   const { replica, clock, master, agents, timings, host } = source;
   const [facts, backups] = await Promise.all([hostFacts(host), source.backups()]);
   const self: Host = { kind: 'master', id: replica.memberId, name: replica.memberId };
   const syncs = timings.sync.recentMs();
   const findings = [
-    ...slowDisk(source, syncs),
+    ...(await slowDiskFindings(source, syncs)),
     ...diskFindings(self, facts, host.dataDir, source.diskIsFull()),
     ...certificateFindings(self, facts, clock.wallMs()),
     ...hoarding(source),
@@ -84,34 +64,7 @@ export async function ownReport(source: ReportSource): Promise<MasterReport> {
   };
 }
 
-function quantile(sorted: readonly number[], share: number): number {
-  return sorted[Math.floor((sorted.length - 1) * share)] ?? 0;
-}
-
-function slowDisk({ replica, timing, host }: ReportSource, syncs: readonly number[]): Finding[] {
-  const [median, tail] = [quantile(syncs, 0.5), quantile(syncs, 0.9)];
-  const usually = syncs.length >= LEAST_WRITES.median && median > SLOW_SYNC_MS;
-  const often = syncs.length >= LEAST_WRITES.tail && tail > timing.electionMs;
-  if (!usually && !often) return [];
-  const { diskHandOvers } = replica.status().interruptions;
-  return [
-    {
-      code: 'slow-disk',
-      severity: median > timing.electionMs ? 'critical' : 'warning',
-      subject_kind: 'master',
-      subject: replica.memberId,
-      summary: `The disk of master ${replica.memberId} is slow`,
-      evidence: [
-        `of its last ${counted(syncs.length, 'synced write')}, half took ${duration(median)} or more, and the slowest ${duration(syncs.at(-1)!)}`,
-        ...(diskHandOvers === 0 ? [] : [`it gave up leadership ${counted(diskHandOvers, 'time')} for that`]),
-      ],
-      remedy: 'Give the data directory an SSD that no task uses; see docs/operations/slow-leader.md.',
-      command: `dd if=/dev/zero of=${shellWord(`${host.dataDir}/sync-test`)} bs=4k count=100 oflag=dsync`,
-    },
-  ];
-}
-
-function hoarding({ master, replica }: ReportSource): Finding[] {
+function hoarding({ master, replica }: ObservedMaster): Finding[] {
   return master.hoarders().map(({ frameworkId, offers, forMs }) => ({
     code: 'offer-hoarding',
     severity: 'warning',

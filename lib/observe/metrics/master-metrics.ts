@@ -19,7 +19,7 @@ import {
   type TaskState,
   type TaskView,
 } from '../../state/index.js';
-import type { ReportSource } from '../doctor/report.js';
+import type { ObservedMaster } from '../source.js';
 import type { Recorder } from '../timeline/recorder.js';
 import { stateWord } from '../timeline/task-events.js';
 import { CallMetrics } from './calls.js';
@@ -31,14 +31,14 @@ const STATES: readonly TaskState[] = Object.values(TASK_STATE).filter(
 
 /** Counts what happens on a master, and reads the rest off its state when it is scraped. */
 export class MasterMetrics {
-  private readonly source: ReportSource;
+  private readonly source: ObservedMaster;
   private readonly recorder: Recorder;
   private readonly calls: CallMetrics;
   private readonly loopDelay = sampleLoopDelay();
   private readonly ended = new Map(STATES.filter(isTerminal).map((state) => [state, 0]));
   private launched = 0;
 
-  constructor(source: ReportSource, recorder: Recorder) {
+  constructor(source: ObservedMaster, recorder: Recorder) {
     this.source = source;
     this.recorder = recorder;
     this.calls = new CallMetrics(source.clock);

@@ -12,7 +12,7 @@ import { matches, type Query } from './query.js';
 import type { Recorder } from './recorder.js';
 import { SUBJECT_KINDS, lookUp, storedEventsOfTasksNamed, type SubjectKind } from './subjects.js';
 import { stateWord } from './task-events.js';
-import { seesEvent } from './visibility.js';
+import { visibleTo } from './visibility.js';
 
 export interface Recollection {
   readonly events: readonly Event[];
@@ -52,7 +52,7 @@ export class Timeline {
       throw new TepuiError('INVALID_ARGUMENT', `a limit of ${limit} events; the most is ${MAX_LIMIT}`);
     await this.catchUp();
     const { machine } = this.context.replica;
-    const visible = (event: Event): boolean => seesEvent(access, machine, event);
+    const visible = visibleTo(access, machine);
     const find = async (query: Query, stored: readonly Event[]): Promise<Recollection> => {
       const { events, completeSinceMs } = await this.gather(query, limit + 1, visible);
       const older = stored.filter((event) => event.timeMs < completeSinceMs && visible(event));

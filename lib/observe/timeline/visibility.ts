@@ -4,23 +4,40 @@ import { seesFramework, seesTask } from '../../master/index.js';
 import type { Machine } from '../../state/index.js';
 import type { Event } from './event.js';
 
-/** Whether the caller may read the subject of an event. */
-export function seesEvent(
-  access: Access,
-  machine: Machine,
-  event: Pick<Event, 'kind' | 'id' | 'role' | 'frameworkId' | 'launchedMs'>,
-): boolean {
-  const { kind, id, role = '' } = event;
-  if (kind === 'cluster') return true;
-  if (access.allowsAll(`${kind}.read`)) return true;
-  if (kind === 'agent') return access.allows('agent.read', {});
-  if (kind === 'service' || kind === 'job') return access.allows(`${kind}.read`, { role, name: id });
-  const frameworkId = (event.frameworkId ?? id) as FrameworkId;
-  const framework = machine.frameworks.get(frameworkId);
-  if (kind === 'framework') return framework !== null && seesFramework(access, machine, framework);
-  const task = machine.tasks.get(frameworkId, id as TaskId);
-  if (task !== null && task.launchedMs === event.launchedMs) return seesTask(access, machine, task);
-  // The user of a forgotten task is unknown, so a rule that restricts users does not match.
-  const ofFramework = framework && { framework: framework.name, owner: framework.principal };
-  return access.allows('task.read', { role, frameworkId, ...ofFramework });
+type Subject = Pick<Event, 'kind' | 'id' | 'role' | 'frameworkId' | 'launchedMs'>;
+
+/** A task's user is in its spec, which is slow to decode. After so many refusals in one role of a framework, the rest is hidden. */
+const MOST_REFUSALS = 200;
+
+/** Whether the caller may read the subject of an event. It is for one request, since it remembers verdicts. */
+export function visibleTo(access: Access, machine: Machine): (event: Subject) => boolean {
+  const roles = new Map<string, { readonly anyUser: boolean; refusals: number }>();
+  const seesTaskEvent = ({ id, role = '', launchedMs, ...event }: Subject): boolean => {
+    const frameworkId = event.frameworkId as FrameworkId;
+    const key = `${role} ${frameworkId}`;
+    let known = roles.get(key);
+    if (known === undefined) {
+      const framework = machine.frameworks.get(frameworkId);
+      const target = {
+        role,
+        frameworkId,
+        ...(framework && { framework: framework.name, owner: framework.principal }),
+      };
+      roles.set(key, (known = { anyUser: access.allows('task.read', target), refusals: 0 }));
+    }
+    if (known.anyUser || known.refusals >= MOST_REFUSALS) return known.anyUser;
+    const task = machine.tasks.get(frameworkId, id as TaskId);
+    const sees = task !== null && task.launchedMs === launchedMs && seesTask(access, machine, task);
+    if (!sees) known.refusals++;
+    return sees;
+  };
+  return (event) => {
+    const { kind, id, role = '' } = event;
+    if (kind === 'cluster' || access.allowsAll(`${kind}.read`)) return true;
+    if (kind === 'task') return seesTaskEvent(event);
+    if (kind === 'agent') return access.allows('agent.read', {});
+    if (kind !== 'framework') return access.allows(`${kind}.read`, { role, name: id });
+    const framework = machine.frameworks.get(id as FrameworkId);
+    return framework !== null && seesFramework(access, machine, framework);
+  };
 }

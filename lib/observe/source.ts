@@ -1,0 +1,23 @@
+import type { AgentService } from '../master/agents/index.js';
+import type { Master, MasterContext } from '../master/index.js';
+import type { HostSource } from '../metrics/index.js';
+import type { MasterTimings } from './metrics/timings.js';
+
+export interface BackupFacts {
+  /** Of the newest backup that this master took or served; null if there is none. */
+  readonly newestMs: number | null;
+  /** Null without a schedule. */
+  readonly everyMs: number | null;
+  readonly failures: readonly string[];
+}
+
+/** The parts of a master that are observed. */
+export interface ObservedMaster extends MasterContext {
+  readonly master: Master;
+  readonly agents: AgentService;
+  readonly timings: MasterTimings;
+  readonly host: HostSource;
+  readonly timing: { readonly heartbeatMs: number; readonly electionMs: number };
+  readonly diskIsFull: () => boolean;
+  readonly backups: () => Promise<BackupFacts>;
+}
