@@ -105,6 +105,7 @@ describe('applying specs', () => {
       { name: 'theirs' },
       { role: 'other' },
       { secrets: { KEY: 'key' } },
+      { secretFiles: { 'key.pem': 'key' } },
       { image: 'x', mounts: ['/etc:/host'] },
       { sidecars: [{ name: 'root', command: 'id' }] },
     ])

@@ -100,6 +100,18 @@ describe('secrets', function () {
     assert.ok(fs.existsSync(proof));
   });
 
+  it('reach a job through its spec', async () => {
+    const file = path.join(scratch.path, 'job.json');
+    const proof = path.join(scratch.path, 'job-had-it');
+    const command = `${HAS_VARIABLE} && ${HAS_FILE} && touch ${proof}`;
+    const secrets = { secrets: { PASSWORD: 'team/db' }, secretFiles: { 'conf/password': 'team/db' } };
+    fs.writeFileSync(file, JSON.stringify({ kind: 'job', name: 'uses', command, cpus: 0.1, mem: 32, ...secrets }));
+    const { code, stderr } = await cli('apply', '-f', file, '--detach');
+    assert.equal(code, 0, stderr);
+    // The test's own framework must let go of its offers.
+    await cluster.offer(() => fs.existsSync(proof));
+  });
+
   it('fail the launch with the cause if one is missing, lacks the key, or is no text', async () => {
     await set('binary', Buffer.of(1, 0, 255), '--file', '-');
     const causes = [

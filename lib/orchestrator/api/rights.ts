@@ -1,5 +1,6 @@
 import { checkLaunch, type Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
+import { secretName } from '../../wire/index.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
 import type { Spec } from '../spec/index.js';
@@ -13,13 +14,13 @@ export function checkWrite(access: Access, { kind, role, name }: Spec): void {
 export function checkRun(access: Access, spec: Spec): void {
   checkWrite(access, spec);
   if (spec.preempt) access.check('task.preempt');
-  for (const { user = '', privileged, capabilities, mounts, secrets } of containersOf(spec)) {
+  for (const { user = '', privileged, capabilities, mounts, secrets, secretFiles = {} } of containersOf(spec)) {
     checkLaunch(access, {
       role: spec.role,
       user,
       privileged:
         privileged || capabilities !== undefined || mounts.some(({ source }) => source.startsWith('/')),
-      secrets: Object.values(secrets),
+      secrets: [...Object.values(secrets), ...Object.values(secretFiles)].map((name) => secretName(name)),
     });
   }
 }

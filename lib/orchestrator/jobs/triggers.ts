@@ -27,6 +27,7 @@ const WORK: readonly (keyof JobSpec)[] = [
   'user',
   'env',
   'secrets',
+  'secretFiles',
   'uris',
   'files',
   'mounts',

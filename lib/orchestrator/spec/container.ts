@@ -99,6 +99,10 @@ export const processFields = {
     .record(variableName, line)
     .default({})
     .describe('Environment variables whose values are secrets: the variable, then the name of the secret.'),
+  secretFiles: z
+    .record(line, line)
+    .optional()
+    .describe('Files whose content is a secret: the path, then the name of the secret. An absolute path needs an image.'),
   uris: listOf(uri, 256).default([]).describe('Files that are fetched into the sandbox before the start.'),
   files: listOf(file, 64).default([]).describe('Files that are rendered into the sandbox before the start.'),
   mounts: listOf(mount, 64)

@@ -1,5 +1,6 @@
 /** What services and jobs have in common. */
 import { z } from 'zod';
+import { containerPathFault } from '../../resources/index.js';
 import { roleFault } from '../../resources/index.js';
 import { processFields, type ContainerSpec } from './container.js';
 import { labels, line, text } from './fields.js';
@@ -67,6 +68,10 @@ export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse:
   }
   for (const name of Object.keys(one.secrets)) {
     if (Object.hasOwn(one.env, name)) refuse([...at, 'secrets', name], 'is also set in env: remove one');
+  }
+  for (const path of Object.keys(one.secretFiles ?? {})) {
+    if (containerPathFault(one.image === undefined ? path : path.replace(/^\/+/, '')) !== null)
+      refuse([...at, 'secretFiles', path], 'must be a path in the sandbox, or with an image an absolute one');
   }
   for (const [i, file] of one.files.entries()) {
     const fault = file.template ? templateFault(file.content) : null;

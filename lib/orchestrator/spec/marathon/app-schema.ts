@@ -42,10 +42,10 @@ const container = z.strictObject({
           mode: z.enum(['RO', 'RW']).default('RW'),
           persistent: common.persistent.optional(),
           external: unsupported(),
-          secret: unsupported(),
+          secret: z.string().optional(),
         })
-        .refine(({ hostPath, persistent }) => (hostPath === undefined) !== (persistent === undefined), {
-          error: 'needs either hostPath or persistent',
+        .refine(({ hostPath, persistent, secret }) => [hostPath, persistent, secret].filter((one) => one !== undefined).length === 1, {
+          error: 'needs one of hostPath, persistent and secret',
           when: ({ issues }) => issues.length === 0,
         }),
     )

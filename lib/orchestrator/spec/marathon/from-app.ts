@@ -152,6 +152,8 @@ export function fromApp(json: unknown, group = ''): Translated {
     const ports = portsOf(app, network, refuse);
     const volumes = app.container?.volumes ?? [];
     checkAcceptedRoles(app.acceptedResourceRoles, app.role, ['acceptedResourceRoles'], refuse);
+    const files = volumes.flatMap(({ containerPath, secret }) => (secret === undefined ? [] : [[containerPath, { secret }] as const]));
+    const { secrets: secretFiles } = environmentOf(Object.fromEntries(files), app.secrets, ['container', 'volumes'], refuse);
     const { role, instances, cpus, mem, disk, gpus, labels } = app;
     return {
       name: resolveId(app.id, group),
@@ -169,6 +171,7 @@ export function fromApp(json: unknown, group = ''): Translated {
       ...environmentOf(app.env, app.secrets, ['env'], refuse),
       limits: app.resourceLimits,
       uris: app.fetch.length > 0 ? app.fetch : app.uris,
+      ...(files.length > 0 && { secretFiles }),
       mounts: volumes
         .filter(({ hostPath }) => hostPath !== undefined)
         .map(({ hostPath, containerPath, mode }) => ({

@@ -17,7 +17,7 @@ function variablesOf({ env, secrets }: ContainerSpec): Json {
 }
 
 function secretsOf(spec: ServiceSpec): Json {
-  const names = containersOf(spec).flatMap(({ secrets }) => Object.values(secrets));
+  const names = containersOf(spec).flatMap(({ secrets, secretFiles = {} }) => [...Object.values(secrets), ...Object.values(secretFiles)]);
   return Object.fromEntries(names.map((source) => [source, { source }]));
 }
 
@@ -101,6 +101,7 @@ function appContainerOf(spec: ServiceSpec): Json | undefined {
       hostPath: source,
       mode: readOnly ? 'RO' : 'RW',
     })),
+    ...Object.entries(spec.secretFiles ?? {}).map(([containerPath, secret]) => ({ containerPath, secret })),
   ];
   if (image === undefined && network === 'host' && volumes.length === 0) return undefined;
   const docker = {
