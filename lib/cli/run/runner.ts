@@ -65,6 +65,7 @@ const HOPELESS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'FRAMEWORK_REMOVED',
   'UNKNOWN_FRAMEWORK',
   'UNAUTHENTICATED',
+  'PERMISSION_DENIED',
 ]);
 
 /** Runs a number of instances of one command to their ends, as a framework of its own. */

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { TepuiError, pathFault } from '../../base/index.js';
 import { ZooKeeper, type Credentials, type ZooKeeperListener } from '../../client/zookeeper/index.js';
-import { DEV_SERVERS, addSharedFlags, read, type ClientFlags, type Context } from '../context.js';
+import { DEV_SERVERS, addSharedFlags, addTokenFlag, read, type ClientFlags, type Context } from '../context.js';
 import type { CliIo } from '../io.js';
 
 /** A server that says nothing is left after two thirds of this, in time for another one to be asked. */
@@ -15,7 +15,7 @@ export interface ZkFlags extends ClientFlags {
 }
 
 export function addZkFlags(command: Command): Command {
-  return addSharedFlags(command)
+  return addSharedFlags(addTokenFlag(command))
     .option('--servers <host:port,…>', `ZooKeeper addresses [TEPUI_ZK_SERVERS] (default: ${DEV_SERVERS})`)
     .option(
       '--auth <scheme:secret>',
@@ -48,7 +48,7 @@ export function zooKeeperOf(context: Context<ZkFlags>, holding: Holding = {}): Z
   const { io, flags, tls, timeoutMs } = context;
   const servers = context.addresses('servers');
   const { sessionTimeoutMs = SHORT_SESSION_MS, listener } = holding;
-  const options = { servers, timeoutMs, sessionTimeoutMs, credentials: credentialsOf(flags, io) };
+  const options = { servers, timeoutMs, sessionTimeoutMs, credentials: [...tokenLogin(context), ...credentialsOf(flags, io)] };
   return new ZooKeeper(options, io.zooKeeper(tls), listener);
 }
 
@@ -75,6 +75,12 @@ export function interruption({ io }: Context): {
     forget = io.onInterrupt(() => resolve('interrupted'));
   });
   return { whenInterrupted, forget };
+}
+
+/** These commands work on any ZooKeeper server, so without TLS only a token that is given by its flag is sent. */
+function tokenLogin({ token: { token }, tls, flags }: Context<ZkFlags>): Credentials[] {
+  if (token === undefined || (tls === null && flags.token === undefined)) return [];
+  return [{ scheme: 'token', secret: (typeof token === 'string' ? token : token()).trim() }];
 }
 
 function credentialsOf({ auth, authFile }: ZkFlags, { env }: CliIo): Credentials[] {
