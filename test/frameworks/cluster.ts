@@ -10,7 +10,7 @@ export class FrameworkCluster {
 
   private constructor(dev: DevCluster) {
     this.dev = dev;
-    this.operator = new Operator({ addresses: dev.grpcAddresses, timeoutMs: PATIENCE_MS });
+    this.operator = new Operator({ ...dev.connection, timeoutMs: PATIENCE_MS });
   }
 
   static async start(agents: number, options: DevClusterOptions = {}): Promise<FrameworkCluster> {

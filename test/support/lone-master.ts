@@ -6,6 +6,13 @@ import { freeOffset } from './dev-cluster.js';
 import { eventually } from './eventually.js';
 import { TepuiProcess, logTail, type Ending } from './tepui-process.js';
 
+interface LoneOptions {
+  /** The address of its HTTP listener, which is off otherwise. */
+  readonly http?: string;
+  /** For a master with `auth`. */
+  readonly token?: string;
+}
+
 const LIMIT_MS = 60_000;
 
 /** A group of one member in a folder of the test's choice, and a client that remembers what it was promised. */
@@ -18,24 +25,26 @@ export class LoneMaster {
   readonly promised: Map<string, Buffer> = new Map();
   process: TepuiProcess | null = null;
   private readonly config: string;
+  private readonly token: string | undefined;
   private tree: Tree | null = null;
   private created = 0;
 
-  private constructor(folder: string, offset: number, more: object) {
+  private constructor(folder: string, offset: number, more: object, { http = 'off', token }: LoneOptions) {
+    this.token = token;
     this.dataDir = path.join(folder, 'm1');
     this.address = `127.0.0.1:${5060 + offset}`;
     this.config = path.join(folder, 'm1.yaml');
     const peer = `127.0.0.1:${5070 + offset}`;
     mkdirSync(folder, { recursive: true });
     this.door = `127.0.0.1:${2181 + offset}`;
-    const listen = { grpc: this.address, peer, zookeeper: this.door, http: 'off' };
+    const listen = { grpc: this.address, peer, zookeeper: this.door, http };
     const { dataDir } = this;
     writeFileSync(this.config, stringify({ id: 'm1', dataDir, listen, members: { m1: peer }, ...more }));
   }
 
   /** `more`: further keys of its configuration. */
-  static async in(folder: string, more: object = {}): Promise<LoneMaster> {
-    return new LoneMaster(folder, await freeOffset(1), more);
+  static async in(folder: string, more: object = {}, options: LoneOptions = {}): Promise<LoneMaster> {
+    return new LoneMaster(folder, await freeOffset(1), more, options);
   }
 
   /** Starts it and waits until it leads; `before`: commands of bash that run first, limits mostly. */
@@ -47,7 +56,7 @@ export class LoneMaster {
     // Calls without an answer then end at once.
     void process.whenEnded.then(() => this.closeTree());
     this.tree = new Tree({ addresses: [this.address], callTimeoutMs: 3_000 });
-    const operator = new Operator({ addresses: [this.address] });
+    const operator = new Operator({ addresses: [this.address], token: this.token });
     try {
       await eventually(
         async () => {

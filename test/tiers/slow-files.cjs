@@ -43,6 +43,9 @@ const SAMPLE = [
   'processes/two-hundred-tasks',
   'processes/volumes-and-drain',
   'processes/zk',
+  'protection/agent-listener',
+  'protection/limits',
+  'protection/tree',
   'replica/membership-changes',
   'storage/blobs',
   'storage/damage/batches',
@@ -51,6 +54,7 @@ const SAMPLE = [
 ];
 
 const NIGHTLY_ONLY = [
+  'protection/audit',
   'auth/turning-on',
   'api/zookeeper/memory',
   'api/zookeeper/read-only',

@@ -1,4 +1,4 @@
-import { hasHash, parseAuthorization, tokenIdOf, type Action } from '../../auth/index.js';
+import { ANONYMOUS, hasHash, parseAuthorization, tokenIdOf, type Action } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import { hostOf, storedToken, type AccessHooks, type Call, type CallRequest } from '../access/index.js';
 import type { MasterContext } from '../context.js';
@@ -43,16 +43,18 @@ export class Throttle implements AccessHooks {
   }
 
   /** Verifying may cost a signature or a round to the leader. The cluster's own tokens cost one hash, and always pass. */
-  arriving({ credentials: { authorization, peer }, action }: CallRequest): void {
+  arriving({ credentials: { authorization, peer }, action, route, stream }: CallRequest): void {
     if (authorization === null || EXEMPT.has(action)) return;
     const { badCredentialsPerSecond } = this.settings;
     if (!this.failures.isEmpty(hostOf(peer), badCredentialsPerSecond, this.context.clock.monotonicMs()))
       return;
     if (this.isStoredToken(authorization)) return;
-    throw new TepuiError(
+    const error = new TepuiError(
       'RATE_LIMITED',
       `${hostOf(peer)} has sent more bad credentials than limits.badCredentialsPerSecond (${badCredentialsPerSecond}) allows`,
     );
+    this.refused({ principal: ANONYMOUS, peer, action, route, stream }, error);
+    throw error;
   }
 
   unauthenticated({ credentials }: CallRequest): void {

@@ -44,7 +44,7 @@ export const limitsSchema: z.ZodType<ThrottleSettings, object> = z.strictObject(
   requestBytes: OF_PRINCIPAL.requestBytes.default(16 << 20),
   bytesPerSecond: OF_PRINCIPAL.bytesPerSecond.default(64 << 20),
   badCredentialsPerSecond: limit
-    .default(10)
+    .default(100)
     .describe(
       "Failed authentications a second from one address. Beyond it, only the cluster's own tokens are looked at.",
     ),

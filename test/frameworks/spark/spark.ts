@@ -47,7 +47,7 @@ export class Spark {
   }
 
   /** Submits job.py, with one executor of one core on each of two agents. */
-  submit(flags: readonly string[], more: Readonly<Record<string, string>> = {}): Program {
+  submit(flags: readonly string[], more: Readonly<Record<string, string>> = {}, env: NodeJS.ProcessEnv = {}): Program {
     const conf: Record<string, string> = {
       'spark.ui.enabled': 'false',
       'spark.cores.max': '2',
@@ -70,7 +70,7 @@ export class Spark {
       ...settings,
       JOB,
       this.directory,
-    ]);
+    ], env);
   }
 
   /** Where both partitions of a stage are waiting, once they are. */
