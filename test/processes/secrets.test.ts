@@ -105,7 +105,10 @@ describe('secrets', function () {
     const proof = path.join(scratch.path, 'job-had-it');
     const command = `${HAS_VARIABLE} && ${HAS_FILE} && touch ${proof}`;
     const secrets = { secrets: { PASSWORD: 'team/db' }, secretFiles: { 'conf/password': 'team/db' } };
-    fs.writeFileSync(file, JSON.stringify({ kind: 'job', name: 'uses', command, cpus: 0.1, mem: 32, ...secrets }));
+    fs.writeFileSync(
+      file,
+      JSON.stringify({ kind: 'job', name: 'uses', command, cpus: 0.1, mem: 32, ...secrets }),
+    );
     const { code, stderr } = await cli('apply', '-f', file, '--detach');
     assert.equal(code, 0, stderr);
     // The test's own framework must let go of its offers.

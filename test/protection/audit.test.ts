@@ -15,9 +15,18 @@ describe('the audit log and the limits of a cluster with auth', function () {
   this.timeout(300_000);
   let cluster: GuardedCluster;
 
-  const setSecret = (name: string, value = 'x') => cluster.admin.invoke(secretsService.methods.setSecret, { name, value: Buffer.from(value) });
-  const leader = async () => cluster.dev.master(await eventually(async () => (await cluster.admin.status()).leader ?? undefined, PATIENCE_MS));
-  const recorded = (line: string) => eventually(async () => (await cluster.audit()).find((entry) => summary(entry) === line), PATIENCE_MS, line);
+  const setSecret = (name: string, value = 'x') =>
+    cluster.admin.invoke(secretsService.methods.setSecret, { name, value: Buffer.from(value) });
+  const leader = async () =>
+    cluster.dev.master(
+      await eventually(async () => (await cluster.admin.status()).leader ?? undefined, PATIENCE_MS),
+    );
+  const recorded = (line: string) =>
+    eventually(
+      async () => (await cluster.audit()).find((entry) => summary(entry) === line),
+      PATIENCE_MS,
+      line,
+    );
 
   before(async () => (cluster = await GuardedCluster.start({ respawn: true })));
   after(() => cluster.stop());
@@ -36,24 +45,36 @@ describe('the audit log and the limits of a cluster with auth', function () {
     const viewer = await cluster.token('viewer', 'read-only');
     const body = { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: [{ role: 'web', weight: 2 }] } };
     await cluster.request(`${base}/state`, { token: viewer });
-    for (const token of [cluster.adminToken, viewer, undefined]) await cluster.request(`${base}/api/v1`, { token, body });
+    for (const token of [cluster.adminToken, viewer, undefined])
+      await cluster.request(`${base}/api/v1`, { token, body });
     await assert.rejects(cluster.admin.invoke(secretsService.methods.deleteSecret, { name: 'absent' }));
     await recorded('admin role.update role "web" done');
     await recorded('- operator.call refused UNAUTHENTICATED');
     await recorded('admin secret.write secret "absent" failed UNKNOWN_SECRET');
     const ofViewer = await cluster.audit({ principal: 'viewer' });
-    assert.deepEqual(ofViewer.map(({ action, result, code }) => [action, result, code]), [['role.update', 'refused', 'PERMISSION_DENIED']]);
+    assert.deepEqual(
+      ofViewer.map(({ action, result, code }) => [action, result, code]),
+      [['role.update', 'refused', 'PERMISSION_DENIED']],
+    );
   });
 
   it('is the same on every master after a failover, through which tepui audit -f misses and repeats nothing', async () => {
-    const follower = new TepuiProcess(['audit', '-f', '--json', '--action', 'secret.*'], { env: cluster.dev.env });
+    const follower = new TepuiProcess(['audit', '-f', '--json', '--action', 'secret.*'], {
+      env: cluster.dev.env,
+    });
     const targets = (): string[] => [...follower.stdout.matchAll(/before|after/g)].map(([word]) => word);
     await eventually(() => follower.stdout !== '', PATIENCE_MS);
     await setSecret('before');
     for (const { id } of cluster.dev.announcement.masters) {
       cluster.dev.signal(id, 'SIGKILL');
       const { pid } = cluster.dev.master(id);
-      await eventually(async () => (await cluster.admin.status()).members.some((one) => one.id === id && one.pid !== pid && one.healthy), PATIENCE_MS);
+      await eventually(
+        async () =>
+          (await cluster.admin.status()).members.some(
+            (one) => one.id === id && one.pid !== pid && one.healthy,
+          ),
+        PATIENCE_MS,
+      );
     }
     await setSecret('after');
     await eventually(() => targets().includes('after'), PATIENCE_MS);
@@ -72,7 +93,8 @@ describe('the audit log and the limits of a cluster with auth', function () {
     const url = `https://${http}/api/tepui/v1/Operator/ListAgents`;
     const before = await cluster.audit();
     const agent = new https.Agent({ keepAlive: true, maxSockets: 8 });
-    const send = async (token: string): Promise<number> => (await cluster.request(url, { token, body: {}, agent })).status;
+    const send = async (token: string): Promise<number> =>
+      (await cluster.request(url, { token, body: {}, agent })).status;
     const statuses: number[] = [];
     await eventually(async () => {
       const flood = Array.from({ length: 500 }, () => send(newToken().token));
@@ -83,7 +105,11 @@ describe('the audit log and the limits of a cluster with auth', function () {
     agent.destroy();
     assert.deepEqual(new Set(statuses), new Set([401, 429]));
     const added = async () => (await cluster.audit()).slice(before.length);
-    await eventually(async () => (await added()).reduce((sum, { count }) => sum + count, 0) === statuses.length, PATIENCE_MS, 'all are counted');
+    await eventually(
+      async () => (await added()).reduce((sum, { count }) => sum + count, 0) === statuses.length,
+      PATIENCE_MS,
+      'all are counted',
+    );
     assert.ok((await added()).length < 200);
   });
 });

@@ -44,7 +44,8 @@ export class GuardedCluster {
   /** With rules, for a policy of the principal's own name. */
   async token(principal: string, policy: string | Policy['rules'], ttlMs = 0): Promise<string> {
     const { createToken, putPolicies } = authService.methods;
-    if (typeof policy !== 'string') await this.admin.invoke(putPolicies, { policies: [{ name: principal, rules: policy }] });
+    if (typeof policy !== 'string')
+      await this.admin.invoke(putPolicies, { policies: [{ name: principal, rules: policy }] });
     const policies = [typeof policy === 'string' ? policy : principal];
     return (await this.admin.invoke(createToken, { principal, policies, ttl_ms: ttlMs })).token;
   }

@@ -4,7 +4,15 @@ import { text } from 'node:stream/consumers';
 import { newToken } from '../../lib/auth/index.js';
 import { Operator, Tree } from '../../lib/client/index.js';
 import { authService } from '../../lib/wire/index.js';
-import { ADD_WATCH, CREATE_FLAGS, JuteReader, OP, ZK_ERROR, readReplyHeader, type Request } from '../../lib/wire/zookeeper/index.js';
+import {
+  ADD_WATCH,
+  CREATE_FLAGS,
+  JuteReader,
+  OP,
+  ZK_ERROR,
+  readReplyHeader,
+  type Request,
+} from '../../lib/wire/zookeeper/index.js';
 import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { LoneMaster } from '../support/lone-master.js';
@@ -17,9 +25,14 @@ const PATIENCE_MS = 60_000;
 const OPEN = [{ permissions: 31, scheme: 'world', id: 'anyone' }];
 const { ok, noAuth, authFailed } = ZK_ERROR;
 
-const create = (path: string, flags: number = CREATE_FLAGS.persistent) => ({ op: OP.create, path, data: null, acl: OPEN, flags, ttlMs: 0 }) as const;
+const create = (path: string, flags: number = CREATE_FLAGS.persistent) =>
+  ({ op: OP.create, path, data: null, acl: OPEN, flags, ttlMs: 0 }) as const;
 const get = (path: string) => ({ op: OP.getData, path, watch: false }) as const;
-const login = (scheme: string, secret: string): Request => ({ op: OP.auth, scheme, credentials: Buffer.from(secret) });
+const login = (scheme: string, secret: string): Request => ({
+  op: OP.auth,
+  scheme,
+  credentials: Buffer.from(secret),
+});
 
 describe('the tree of a cluster with auth', function () {
   this.timeout(180_000);
@@ -44,13 +57,20 @@ describe('the tree of a cluster with auth', function () {
 
   before(async () => {
     const offset = await freeOffset(1);
-    master = await LoneMaster.in(folder.path, { auth: { bootstrapToken: bootstrap.digest }, mesos: { zkPath: '/mesos' } }, { http: `127.0.0.1:${5050 + offset}`, token: bootstrap.token });
+    master = await LoneMaster.in(
+      folder.path,
+      { auth: { bootstrapToken: bootstrap.digest }, mesos: { zkPath: '/mesos' } },
+      { http: `127.0.0.1:${5050 + offset}`, token: bootstrap.token },
+    );
     await master.start();
     admin = new Operator({ addresses: [master.address], token: bootstrap.token, timeoutMs: PATIENCE_MS });
     const rules = [{ actions: ['tree.*'], paths: ['/apps/kafka'] }];
     await admin.invoke(authService.methods.putPolicies, { policies: [{ name: 'kafka', rules }] });
     kafka = await token('kafka');
-    assert.deepEqual(await errors(await fresh(), login('token', bootstrap.token), create('/apps'), create('/other')), [ok, ok, ok]);
+    assert.deepEqual(
+      await errors(await fresh(), login('token', bootstrap.token), create('/apps'), create('/other')),
+      [ok, ok, ok],
+    );
     await eventually(async () => (await errors(await fresh(), get('/mesos')))[0] === ok, PATIENCE_MS);
   });
 
@@ -79,7 +99,10 @@ describe('the tree of a cluster with auth', function () {
       { op: OP.delete, path: '/other', version: -1 },
       { op: OP.reconfig, joining: null, leaving: '1', newMembers: null, configId: -1 },
     ];
-    assert.deepEqual(await errors(session, login('digest', 'some:one'), ...refused), [ok, ...refused.map(() => noAuth)]);
+    assert.deepEqual(await errors(session, login('digest', 'some:one'), ...refused), [
+      ok,
+      ...refused.map(() => noAuth),
+    ]);
   });
 
   it('restores no watch that a client may not set', async () => {
@@ -92,7 +115,11 @@ describe('the tree of a cluster with auth', function () {
   });
 
   it('lets not even an admin write under mesos.zkPath', async () => {
-    const requests = [login('token', bootstrap.token), create('/mesos/json.info_0'), { op: OP.multi, requests: [create('/mesos/x')] }] as const;
+    const requests = [
+      login('token', bootstrap.token),
+      create('/mesos/json.info_0'),
+      { op: OP.multi, requests: [create('/mesos/x')] },
+    ] as const;
     assert.deepEqual(await errors(await fresh(), ...requests), [ok, noAuth, noAuth]);
     const tree = new Tree({ addresses: [master.address], token: bootstrap.token });
     await assert.rejects(tree.create('/mesos/x', Buffer.alloc(0)), /only masters write under \/mesos/);
@@ -112,7 +139,10 @@ describe('the tree of a cluster with auth', function () {
       [get('/apps/kafka/b'), ZK_ERROR.noNode],
       [get('/other'), noAuth],
     ];
-    assert.deepEqual(await errors(await fresh(), ...expected.map(([request]) => request)), expected.map(([, error]) => error));
+    assert.deepEqual(
+      await errors(await fresh(), ...expected.map(([request]) => request)),
+      expected.map(([, error]) => error),
+    );
     const tree = new Tree({ addresses: [master.address], token: kafka });
     await assert.rejects(tree.create('/other/c', Buffer.alloc(0)), { code: 'PERMISSION_DENIED' });
     await assert.rejects(tree.get('/other'), { code: 'PERMISSION_DENIED' });
@@ -126,12 +156,15 @@ describe('the tree of a cluster with auth', function () {
   it("names a token's principal in ACLs, so that its next token passes them too", async () => {
     const acl = [{ permissions: 31, scheme: 'auth', id: '' }];
     await errors(await fresh(), login('token', kafka), { ...create('/apps/kafka/private'), acl });
-    const read = async (secret: string) => (await errors(await fresh(), login('token', secret), get('/apps/kafka/private')))[1];
+    const read = async (secret: string) =>
+      (await errors(await fresh(), login('token', secret), get('/apps/kafka/private')))[1];
     assert.deepEqual([await read(await token('kafka')), await read(await token('neighbour'))], [ok, noAuth]);
   });
 
   it("refuses a wrong token and another principal's, and closes the connection of a revoked one", async () => {
-    assert.deepEqual(await errors(await fresh(), login('token', newToken().token), get('/mesos')), [authFailed]);
+    assert.deepEqual(await errors(await fresh(), login('token', newToken().token), get('/mesos')), [
+      authFailed,
+    ]);
     assert.deepEqual(await errors(await fresh(), login('digest', `admin:${kafka}`)), [authFailed]);
     const session = await fresh();
     await errors(session, login('token', await token('short-lived')));
@@ -143,11 +176,20 @@ describe('the tree of a cluster with auth', function () {
     const [host, port] = master.door.split(':');
     const ask = (word: string): Promise<string> => text(connect(Number(port), host).end(word));
     assert.deepEqual([await ask('ruok'), await ask('isro')], ['imok', 'rw']);
-    for (const word of ['mntr', 'srvr', 'conf', 'envi']) assert.match(await ask(word), /not executed because it needs credentials/);
+    for (const word of ['mntr', 'srvr', 'conf', 'envi'])
+      assert.match(await ask(word), /not executed because it needs credentials/);
   });
 
   it('takes --token in tepui zk', async () => {
-    const { stdout, stderr } = await tepui(['zk', 'ls', '/apps/kafka', '--servers', master.door, '--token', kafka]);
+    const { stdout, stderr } = await tepui([
+      'zk',
+      'ls',
+      '/apps/kafka',
+      '--servers',
+      master.door,
+      '--token',
+      kafka,
+    ]);
     assert.match(stdout, /^private$/m, stderr);
   });
 });

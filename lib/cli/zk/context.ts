@@ -1,7 +1,14 @@
 import type { Command } from 'commander';
 import { TepuiError, pathFault } from '../../base/index.js';
 import { ZooKeeper, type Credentials, type ZooKeeperListener } from '../../client/zookeeper/index.js';
-import { DEV_SERVERS, addSharedFlags, addTokenFlag, read, type ClientFlags, type Context } from '../context.js';
+import {
+  DEV_SERVERS,
+  addSharedFlags,
+  addTokenFlag,
+  read,
+  type ClientFlags,
+  type Context,
+} from '../context.js';
 import type { CliIo } from '../io.js';
 
 /** A server that says nothing is left after two thirds of this, in time for another one to be asked. */
@@ -48,7 +55,12 @@ export function zooKeeperOf(context: Context<ZkFlags>, holding: Holding = {}): Z
   const { io, flags, tls, timeoutMs } = context;
   const servers = context.addresses('servers');
   const { sessionTimeoutMs = SHORT_SESSION_MS, listener } = holding;
-  const options = { servers, timeoutMs, sessionTimeoutMs, credentials: [...tokenLogin(context), ...credentialsOf(flags, io)] };
+  const options = {
+    servers,
+    timeoutMs,
+    sessionTimeoutMs,
+    credentials: [...tokenLogin(context), ...credentialsOf(flags, io)],
+  };
   return new ZooKeeper(options, io.zooKeeper(tls), listener);
 }
 

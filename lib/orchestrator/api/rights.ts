@@ -14,7 +14,9 @@ export function checkWrite(access: Access, { kind, role, name }: Spec): void {
 export function checkRun(access: Access, spec: Spec): void {
   checkWrite(access, spec);
   if (spec.preempt) access.check('task.preempt');
-  for (const { user = '', privileged, capabilities, mounts, secrets, secretFiles = {} } of containersOf(spec)) {
+  for (const { user = '', privileged, capabilities, mounts, secrets, secretFiles = {} } of containersOf(
+    spec,
+  )) {
     checkLaunch(access, {
       role: spec.role,
       user,

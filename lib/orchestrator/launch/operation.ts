@@ -62,7 +62,10 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const taskIds = taskIdsOf(spec, id);
   const tasks = containers.map((one, i): mesos.TaskInfo => {
     const own = add(containerDemand(one), i === 0 ? portResources([...new Set(Object.values(ports))]) : []);
-    const container = withSecretFiles(one, isPod ? podContainer(one, paths) : taskContainer(spec, one, ports));
+    const container = withSecretFiles(
+      one,
+      isPod ? podContainer(one, paths) : taskContainer(spec, one, ports),
+    );
     return {
       name: i === 0 ? spec.name : `${spec.name}.${one.name}`,
       task_id: { value: taskIds[i]! },
@@ -88,14 +91,15 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   return { type: 'LAUNCH_GROUP', launch_group: { executor, task_group: { tasks } } };
 }
 
-function withSecretFiles({ secretFiles = {} }: ContainerSpec, container: mesos.ContainerInfo | null): mesos.ContainerInfo | null {
-  const volumes = Object.entries(secretFiles).map(
-    ([container_path, name]): mesos.Volume => ({
-      container_path,
-      mode: 'RO',
-      source: { type: 'SECRET', secret: { type: 'REFERENCE', reference: { name } } },
-    }),
-  );
+function withSecretFiles(
+  { secretFiles = {} }: ContainerSpec,
+  container: mesos.ContainerInfo | null,
+): mesos.ContainerInfo | null {
+  const volumes = Object.entries(secretFiles).map(([container_path, name]): mesos.Volume => ({
+    container_path,
+    mode: 'RO',
+    source: { type: 'SECRET', secret: { type: 'REFERENCE', reference: { name } } },
+  }));
   if (volumes.length === 0) return container;
   return { type: 'MESOS', ...container, volumes: [...(container?.volumes ?? []), ...volumes] };
 }

@@ -102,7 +102,9 @@ export const processFields = {
   secretFiles: z
     .record(line, line)
     .optional()
-    .describe('Files whose content is a secret: the path, then the name of the secret. An absolute path needs an image.'),
+    .describe(
+      'Files whose content is a secret: the path, then the name of the secret. An absolute path needs an image.',
+    ),
   uris: listOf(uri, 256).default([]).describe('Files that are fetched into the sandbox before the start.'),
   files: listOf(file, 64).default([]).describe('Files that are rendered into the sandbox before the start.'),
   mounts: listOf(mount, 64)

@@ -17,7 +17,10 @@ describe("ZooKeeper's Java client, as Kafka configures it", () => {
   let master: LoneMaster;
 
   before(async () => {
-    const config = { auth: { bootstrapToken: bootstrap.digest }, zookeeper: { saslUsers: { solr: 'sesame' } } };
+    const config = {
+      auth: { bootstrapToken: bootstrap.digest },
+      zookeeper: { saslUsers: { solr: 'sesame' } },
+    };
     master = await LoneMaster.in(folder.path, config, { token: bootstrap.token });
     await master.start();
   });
@@ -32,21 +35,40 @@ describe("ZooKeeper's Java client, as Kafka configures it", () => {
     const module = 'org.apache.zookeeper.server.auth.DigestLoginModule';
     writeFileSync(jaas, `Client { ${module} required username="${user}" password="${password}"; };`);
     const main = ['org.apache.zookeeper.ZooKeeperMain', '-server', master.door, 'create', znode];
-    const options = [...QUICK_JVM, `-Djava.security.auth.login.config=${jaas}`, '-cp', path.join(sparkHome(), 'jars/*')];
+    const options = [
+      ...QUICK_JVM,
+      `-Djava.security.auth.login.config=${jaas}`,
+      '-cp',
+      path.join(sparkHome(), 'jars/*'),
+    ];
     const client = new Program(path.join(javaHome(), 'bin/java'), [...options, ...main], {});
     await client.exited;
     return client;
   }
 
   it("logs in through SASL with a token or a configured password, and has its principal's policies", async () => {
-    const admin = new Operator({ addresses: [master.address], token: bootstrap.token, timeoutMs: PATIENCE_MS });
-    const policy = { name: 'apps', principals: ['solr'], rules: [{ actions: ['tree.*'], paths: ['/kafka', '/solr'] }] };
+    const admin = new Operator({
+      addresses: [master.address],
+      token: bootstrap.token,
+      timeoutMs: PATIENCE_MS,
+    });
+    const policy = {
+      name: 'apps',
+      principals: ['solr'],
+      rules: [{ actions: ['tree.*'], paths: ['/kafka', '/solr'] }],
+    };
     await admin.invoke(authService.methods.putPolicies, { policies: [policy] });
-    const { token } = await admin.invoke(authService.methods.createToken, { principal: 'kafka', policies: ['apps'] });
+    const { token } = await admin.invoke(authService.methods.createToken, {
+      principal: 'kafka',
+      policies: ['apps'],
+    });
     admin.close();
     assert.match((await create(token, token, '/kafka')).log, /Created \/kafka/);
     assert.match((await create('solr', 'sesame', '/solr')).log, /Created \/solr/);
-    assert.match((await create(token, token, '/other')).log, /Authentication is not valid : \/other|Insufficient permission/);
+    assert.match(
+      (await create(token, token, '/other')).log,
+      /Authentication is not valid : \/other|Insufficient permission/,
+    );
     assert.deepEqual(filesContaining(master.dataDir, token), []);
   });
 });

@@ -20,10 +20,16 @@ describe('Apache Spark 3.5 on dev --secure', () => {
     spark = new Spark(folder.path);
     cluster = await FrameworkCluster.start(2, { masters: 1, secure: true });
     // The test may run as root, which the policy `framework` alone does not allow.
-    const rules = [{ actions: ['task.launch'], users: [userInfo().username] }, { actions: ['secret.use'], secrets: ['spark/*'] }];
+    const rules = [
+      { actions: ['task.launch'], users: [userInfo().username] },
+      { actions: ['secret.use'], secrets: ['spark/*'] },
+    ];
     const { putPolicies, createToken } = authService.methods;
     await cluster.operator.invoke(putPolicies, { policies: [{ name: 'spark', rules }] });
-    const { token } = await cluster.operator.invoke(createToken, { principal: 'spark', policies: ['framework', 'spark'] });
+    const { token } = await cluster.operator.invoke(createToken, {
+      principal: 'spark',
+      policies: ['framework', 'spark'],
+    });
     env = { TEPUI_TLS_CA: cluster.dev.announcement.ca!, TEPUI_TOKEN: token };
     spark.proceed('map');
     spark.proceed('reduce');
@@ -39,7 +45,9 @@ describe('Apache Spark 3.5 on dev --secure', () => {
     const file = path.join(folder.path, 'spark.token');
     writeFileSync(file, `${env.TEPUI_TOKEN}\n`);
     const conf = { 'spark.mesos.principal': 'spark', 'spark.mesos.secret.file': file };
-    const driver = spark.submit(['--master', `mesos://${cluster.zkUrl}`], conf, { TEPUI_TLS_CA: env.TEPUI_TLS_CA });
+    const driver = spark.submit(['--master', `mesos://${cluster.zkUrl}`], conf, {
+      TEPUI_TLS_CA: env.TEPUI_TLS_CA,
+    });
     assert.deepEqual(await driver.until(() => spark.result(), 'the result'), SUMS);
     assert.equal(await driver.exited, 0);
   });
@@ -47,13 +55,32 @@ describe('Apache Spark 3.5 on dev --secure', () => {
   it('finishes a job in cluster mode, whose driver gets its token as a secret', async () => {
     const [, workaround] = /```sh\n(# conf\/spark-env\.sh\n[^`]+)```/.exec(readFileSync(GUIDE, 'utf8'))!;
     writeFileSync(path.join(spark.confDir, 'spark-env.sh'), workaround!);
-    await cluster.operator.invoke(secretsService.methods.setSecret, { name: 'spark/token', value: Buffer.from(env.TEPUI_TOKEN) });
-    const args = ['--master', `mesos://${cluster.zkUrl}`, '--host', '127.0.0.1', '--port', '0', '--webui-port', '0'];
-    const dispatcher = spark.start('spark-class', ['org.apache.spark.deploy.mesos.MesosClusterDispatcher', ...args], {
-      ...env,
-      SPARK_DAEMON_CLASSPATH: spark.jar,
+    await cluster.operator.invoke(secretsService.methods.setSecret, {
+      name: 'spark/token',
+      value: Buffer.from(env.TEPUI_TOKEN),
     });
-    const port = await dispatcher.until(() => /Started REST server .* port (\d+)/.exec(dispatcher.log)?.[1], 'its port');
+    const args = [
+      '--master',
+      `mesos://${cluster.zkUrl}`,
+      '--host',
+      '127.0.0.1',
+      '--port',
+      '0',
+      '--webui-port',
+      '0',
+    ];
+    const dispatcher = spark.start(
+      'spark-class',
+      ['org.apache.spark.deploy.mesos.MesosClusterDispatcher', ...args],
+      {
+        ...env,
+        SPARK_DAEMON_CLASSPATH: spark.jar,
+      },
+    );
+    const port = await dispatcher.until(
+      () => /Started REST server .* port (\d+)/.exec(dispatcher.log)?.[1],
+      'its port',
+    );
     await dispatcher.until(() => dispatcher.log.includes('Registered as framework'), 'its subscription');
     const submit = spark.submit(['--master', `mesos://127.0.0.1:${port}`, '--deploy-mode', 'cluster'], {
       'spark.master.rest.enabled': 'true',

@@ -47,7 +47,11 @@ export class Spark {
   }
 
   /** Submits job.py, with one executor of one core on each of two agents. */
-  submit(flags: readonly string[], more: Readonly<Record<string, string>> = {}, env: NodeJS.ProcessEnv = {}): Program {
+  submit(
+    flags: readonly string[],
+    more: Readonly<Record<string, string>> = {},
+    env: NodeJS.ProcessEnv = {},
+  ): Program {
     const conf: Record<string, string> = {
       'spark.ui.enabled': 'false',
       'spark.cores.max': '2',
@@ -63,14 +67,11 @@ export class Spark {
       conf[`spark.mesos.driverEnv.${name}`] = value;
     }
     const settings = Object.entries(conf).flatMap(([name, value]) => ['--conf', `${name}=${value}`]);
-    return this.start('spark-submit', [
-      ...flags,
-      '--driver-class-path',
-      this.jar,
-      ...settings,
-      JOB,
-      this.directory,
-    ], env);
+    return this.start(
+      'spark-submit',
+      [...flags, '--driver-class-path', this.jar, ...settings, JOB, this.directory],
+      env,
+    );
   }
 
   /** Where both partitions of a stage are waiting, once they are. */

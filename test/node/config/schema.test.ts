@@ -30,7 +30,15 @@ describe("a master's configuration", () => {
       dns: { domains: ['tepui', 'mesos', 'consul'], ttlSeconds: 1 },
       insecure: false,
       audit: { maxChanges: 10_000, maxRefusals: 1_000 },
-      limits: { callsPerSecond: 1_000, frameworkCallsPerSecond: 20_000, openCalls: 2_000, requestBytes: 16 << 20, bytesPerSecond: 64 << 20, badCredentialsPerSecond: 100, principals: {} },
+      limits: {
+        callsPerSecond: 1_000,
+        frameworkCallsPerSecond: 20_000,
+        openCalls: 2_000,
+        requestBytes: 16 << 20,
+        bytesPerSecond: 64 << 20,
+        badCredentialsPerSecond: 100,
+        principals: {},
+      },
       membersOnly: false,
       timing: { tickMs: 20, heartbeatMs: 100, electionMs: 400, agentTimeoutMs: 15_000 },
       zookeeper: {

@@ -80,7 +80,9 @@ describe("Marathon's JSON", () => {
 
   it("describes an app's secret volume, and gives it back", () => {
     const container = { type: 'MESOS', volumes: [{ containerPath: 'key.pem', secret: 's0' }] };
-    const spec = specOf(fromApp({ id: 'a', cmd: 'true', container, secrets: { s0: { source: '/shop/key' } } }));
+    const spec = specOf(
+      fromApp({ id: 'a', cmd: 'true', container, secrets: { s0: { source: '/shop/key' } } }),
+    );
     assert.deepEqual(spec.secretFiles, { 'key.pem': 'shop/key' });
     assert.deepEqual(specOf(fromApp(toApp(spec, 1))).secretFiles, spec.secretFiles);
   });

@@ -44,10 +44,14 @@ const container = z.strictObject({
           external: unsupported(),
           secret: z.string().optional(),
         })
-        .refine(({ hostPath, persistent, secret }) => [hostPath, persistent, secret].filter((one) => one !== undefined).length === 1, {
-          error: 'needs one of hostPath, persistent and secret',
-          when: ({ issues }) => issues.length === 0,
-        }),
+        .refine(
+          ({ hostPath, persistent, secret }) =>
+            [hostPath, persistent, secret].filter((one) => one !== undefined).length === 1,
+          {
+            error: 'needs one of hostPath, persistent and secret',
+            when: ({ issues }) => issues.length === 0,
+          },
+        ),
     )
     .default([]),
   portMappings,

@@ -152,8 +152,15 @@ export function fromApp(json: unknown, group = ''): Translated {
     const ports = portsOf(app, network, refuse);
     const volumes = app.container?.volumes ?? [];
     checkAcceptedRoles(app.acceptedResourceRoles, app.role, ['acceptedResourceRoles'], refuse);
-    const files = volumes.flatMap(({ containerPath, secret }) => (secret === undefined ? [] : [[containerPath, { secret }] as const]));
-    const { secrets: secretFiles } = environmentOf(Object.fromEntries(files), app.secrets, ['container', 'volumes'], refuse);
+    const files = volumes.flatMap(({ containerPath, secret }) =>
+      secret === undefined ? [] : [[containerPath, { secret }] as const],
+    );
+    const { secrets: secretFiles } = environmentOf(
+      Object.fromEntries(files),
+      app.secrets,
+      ['container', 'volumes'],
+      refuse,
+    );
     const { role, instances, cpus, mem, disk, gpus, labels } = app;
     return {
       name: resolveId(app.id, group),

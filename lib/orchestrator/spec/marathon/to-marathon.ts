@@ -17,7 +17,10 @@ function variablesOf({ env, secrets }: ContainerSpec): Json {
 }
 
 function secretsOf(spec: ServiceSpec): Json {
-  const names = containersOf(spec).flatMap(({ secrets, secretFiles = {} }) => [...Object.values(secrets), ...Object.values(secretFiles)]);
+  const names = containersOf(spec).flatMap(({ secrets, secretFiles = {} }) => [
+    ...Object.values(secrets),
+    ...Object.values(secretFiles),
+  ]);
   return Object.fromEntries(names.map((source) => [source, { source }]));
 }
 
