@@ -13,7 +13,7 @@ const PUBLIC_ROUTES = ['/livez', '/readyz', '/health', '/version', '/redirect', 
 /** They verify a join token or a signature themselves. */
 const PUBLIC_METHODS = ['/tepui.v1.Keys/Join', '/tepui.v1.Keys/RenewAgent'];
 const READS = /\.read$|^(operator|agent)\.call$/;
-const SENSITIVE_READS = /^(file|sandbox|token|policy|audit|key|join-token)\./;
+const SENSITIVE_READS = /^(file|support|sandbox|token|policy|audit|key|join-token)\./;
 
 const AGENT = { agent_id: { value: 'a' } };
 const DISK = { name: 'disk', type: 'SCALAR', scalar: { value: 1 } };
