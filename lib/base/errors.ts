@@ -75,6 +75,7 @@ export type ErrorCode =
   | 'UNKNOWN_MEMBER'
   | 'TOKEN_REFUSED'
   | 'KEY_MISSING'
+  | 'MASTER_ABSENT'
   | 'CHANGE_PENDING'
   | 'RESTORING'
   | 'RESTORE_LOST'
@@ -395,6 +396,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'The join token is used, revoked, expired or from another cluster.',
     remedy: 'Get a new token with `tepui join-tokens create`, or without `tepui init`, `tepui members add`.',
+  },
+  MASTER_ABSENT: {
+    certainty: 'not-done',
+    meaning: 'A key can be retired only while every master answers.',
+    remedy: 'Start the missing master, or remove it with `tepui members remove`.',
   },
   KEY_MISSING: {
     certainty: 'not-done',

@@ -6,7 +6,7 @@ import { eventually } from '../support/eventually.js';
 import { InitCluster, PATIENCE_MS } from '../support/init-cluster.js';
 
 /** Five times the default, so that a busy test host causes no election. Each flood is several times that much work. */
-const SETTINGS = ['--set', 'timing.electionMs=2s'];
+const SETTINGS = ['--set', 'timing.electionMs=2s', '--set', 'zookeeper.minSessionTimeoutMs=8s'];
 const PORTS = [5060, 5070, 5050, 2181];
 
 describe('a flood of TLS handshakes at every port of the leader', function () {

@@ -123,7 +123,12 @@ describe('a cluster of `tepui init`', function () {
       await cluster.stop('a1', 'SIGINT');
       const refusedWith = async (pattern: RegExp, ...flags: string[]): Promise<void> => {
         const agent = new TepuiProcess(['agent', '--config', cluster.configOf('agent', 'a2'), ...flags]);
-        await eventually(() => pattern.test(agent.stderr), PATIENCE_MS).catch(() => assert.fail(agent.stderr)).finally(() => agent.end('SIGINT'));
+        try {
+          await eventually(() => agent.hasEnded || pattern.test(agent.stderr), PATIENCE_MS);
+          assert.match(agent.stderr, pattern);
+        } finally {
+          await agent.end('SIGINT');
+        }
       };
       await refusedWith(/the certificate is for agent a2: its `id` must be a2/, '--id', 'a1', '--data-dir', at('a1/agent'));
       await refusedWith(/the certificate is for agent a2, but the agent id \w+ belongs to another/, '--data-dir', at('a1/agent'));

@@ -12,7 +12,7 @@ import { InitCluster, PATIENCE_MS } from '../support/init-cluster.js';
 
 const MASTERS = ['m1', 'm2', 'm3'];
 /** The long election timeout keeps a busy test host from causing elections. */
-const SETTINGS = ['--set', 'tls.lifetimeMs=12s', '--set', 'timing.electionMs=2s'];
+const SETTINGS = ['--set', 'tls.lifetimeMs=12s', '--set', 'timing.electionMs=2s', '--set', 'zookeeper.minSessionTimeoutMs=8s'];
 const SECRET = 'correct horse battery staple';
 
 interface Keys {
@@ -97,7 +97,7 @@ describe('the keys of a cluster of three masters', function () {
     await cluster.stop('m3');
     const old = former(await cluster.json<Keys>('keys', 'rotate', 'secrets'), 'secrets');
     assert.equal(old.inUse, false);
-    assert.match((await cluster.cli('keys', 'retire', old.id, '--timeout', '3')).stderr, /must reach every master \(m3/);
+    assert.match((await cluster.cli('keys', 'retire', old.id)).stderr, /must reach every master \(m3/);
     cluster.start('master', 'm3');
     await cluster.voters(3);
     await eventually(() => keysOf('m3').length === 3, PATIENCE_MS);

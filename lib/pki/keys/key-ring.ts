@@ -94,7 +94,7 @@ export class KeyRing {
     this.add(await this.peers.exchange(member, this.add([])));
   }
 
-  /** Exchanges keys with every other master. Throws UNREACHABLE unless those of `reach` answered. */
+  /** Exchanges keys with every other master. Throws UNREACHABLE or MASTER_ABSENT unless those of `reach` answered. */
   async synchronize(reach: Reach): Promise<void> {
     const { others, voters } = this.peers.members();
     const failures = new Map<string, string>();
@@ -105,7 +105,7 @@ export class KeyRing {
     if (reach === 'any' || (reach === 'all' ? failures.size === 0 : storing * 2 > voters.length)) return;
     const whom = reach === 'all' ? 'every master' : 'a majority of the masters';
     const why = [...failures].map(([id, message]) => `${id}: ${message}`).join('; ');
-    throw new TepuiError('UNREACHABLE', `the cluster's keys must reach ${whom} (${why || 'no cluster yet'})`);
+    throw new TepuiError(reach === 'all' ? 'MASTER_ABSENT' : 'UNREACHABLE', `the cluster's keys must reach ${whom} (${why || 'no cluster yet'})`);
   }
 
   /** A key is used only once a majority has it. Otherwise the loss of one disk would lose committed secrets. */

@@ -3,8 +3,8 @@ import { currentState, type Replica } from '../../replica/index.js';
 import type { api } from '../../wire/index.js';
 import { newAuthority } from '../certificates/authority.js';
 import { agentsOf } from '../joining/agent-keys.js';
-import type { KeyRing } from './key-ring.js';
-import { currentKey, liveKeys, newSecretsKey, retired, type KeyKind } from './key-set.js';
+import type { KeyRing, Reach } from './key-ring.js';
+import { currentKey, liveKeys, newSecretsKey, retired, type ClusterKey, type KeyKind } from './key-set.js';
 
 /** The stored values that are encrypted with secrets keys. */
 interface SealedValues {
@@ -55,8 +55,7 @@ export class Rotation {
         `the last rotation is not finished: run \`tepui keys retire ${oldest!.id}\` first`,
       );
     }
-    ring.add([kind === 'ca' ? await newAuthority(ring.keys, nowMs) : newSecretsKey(ring.keys, nowMs)]);
-    await ring.synchronize('majority');
+    await this.spread(kind === 'ca' ? await newAuthority(ring.keys, nowMs) : newSecretsKey(ring.keys, nowMs), 'majority');
     if (kind === 'secrets') await sealed.reseal();
   }
 
@@ -94,7 +93,14 @@ export class Rotation {
         `these agents still have certificates of CA ${id}: ${names}. ${remedy}`,
       );
     }
-    ring.add([retired(key)]);
-    await ring.synchronize('all');
+    await this.spread(retired(key), 'all');
+  }
+
+  private async spread(key: ClusterKey, reach: Reach): Promise<void> {
+    const { ring } = this.options;
+    ring.add([key]);
+    await ring.synchronize(reach).catch((cause: Error) => {
+      throw new TepuiError('OUTCOME_UNKNOWN', `${cause.message}; this master has the change, and keeps offering it`, { cause });
+    });
   }
 }
