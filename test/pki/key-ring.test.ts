@@ -11,6 +11,7 @@ const VALUE = Buffer.from('hunter2');
 describe('the key ring', () => {
   let dir: string;
   const down = new Set<string>();
+  const frozen = new Set<string>();
   const rings = new Map<string, KeyRing>();
   const ring = (id: string): KeyRing => rings.get(id)!;
   const file = (id: string): KeyFile => new KeyFile(path.join(dir, id));
@@ -20,6 +21,7 @@ describe('the key ring', () => {
       members: () => ({ voters: IDS, others: IDS.filter((id) => id !== own) }),
       exchange: async (id: string, keys: KeyRing['keys']) => {
         if (down.has(id)) throw new Error('not connected');
+        if (frozen.has(id)) await new Promise(() => undefined);
         return ring(id).add(keys);
       },
     };
@@ -29,6 +31,7 @@ describe('the key ring', () => {
   beforeEach(() => {
     dir = mkdtempSync(path.join(tmpdir(), 'tepui-keys-'));
     down.clear();
+    frozen.clear();
     IDS.forEach(start);
   });
   afterEach(() => rmSync(dir, { recursive: true }));
@@ -44,6 +47,12 @@ describe('the key ring', () => {
   it('seals nothing before a majority has the key', async () => {
     down.add('m2').add('m3');
     await assert.rejects(ring('m1').seal(VALUE, 'a'), { code: 'UNREACHABLE', message: /m2: not connected/ });
+  });
+
+  it('does not wait for a frozen master once a majority has the key', async () => {
+    frozen.add('m2');
+    const sealed = await ring('m1').seal(VALUE, 'a');
+    assert.deepEqual(ring('m3').open(sealed, 'a'), VALUE);
   });
 
   it('fetches a key that was created while this master was down', async () => {

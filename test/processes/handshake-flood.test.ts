@@ -27,17 +27,26 @@ describe('a flood of TLS handshakes at every port of the leader', function () {
 
   /** Opens `count` connections to each port, and closes them all once the leader has dealt with `until` of them. */
   async function flood(leader: string, chain: number, count: number, until: number): Promise<void> {
-    const secureContext = createSecureContext({ ca: cluster.material('master', 'm1').ca, ...(chain === 0 ? {} : slowChain(chain)) });
+    const secureContext = createSecureContext({
+      ca: cluster.material('master', 'm1').ca,
+      ...(chain === 0 ? {} : slowChain(chain)),
+    });
     const dealtWith = new Set<TLSSocket>();
     const sockets = PORTS.flatMap((port) =>
       Array.from({ length: count }, () => {
-        const socket = connect({ ...parseAddress(cluster.address(leader, port)), secureContext, ALPNProtocols: ['h2', 'http/1.1'] });
+        const socket = connect({
+          ...parseAddress(cluster.address(leader, port)),
+          secureContext,
+          ALPNProtocols: ['h2', 'http/1.1'],
+        });
         const note = (): void => void dealtWith.add(socket.destroy());
         // The server's last step is over only when it answers or closes.
         return socket.on('error', note).on('close', note).on('data', note).end('ruok');
       }),
     );
-    await eventually(() => dealtWith.size >= until, PATIENCE_MS).finally(() => sockets.forEach((socket) => socket.destroy()));
+    await eventually(() => dealtWith.size >= until, PATIENCE_MS).finally(() =>
+      sockets.forEach((socket) => socket.destroy()),
+    );
   }
 
   for (const [what, chain, count, until] of [

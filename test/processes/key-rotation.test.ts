@@ -5,14 +5,27 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { connect } from 'node:tls';
 import { KeyFile } from '../../lib/pki/index.js';
-import { GrpcChannel, channelCredentials, operatorService, parseAddress, secretsService } from '../../lib/wire/index.js';
+import {
+  GrpcChannel,
+  channelCredentials,
+  operatorService,
+  parseAddress,
+  secretsService,
+} from '../../lib/wire/index.js';
 import { eventually } from '../support/eventually.js';
 import { filesContaining } from '../support/file-search.js';
 import { InitCluster, PATIENCE_MS } from '../support/init-cluster.js';
 
 const MASTERS = ['m1', 'm2', 'm3'];
 /** The long election timeout keeps a busy test host from causing elections. */
-const SETTINGS = ['--set', 'tls.lifetimeMs=12s', '--set', 'timing.electionMs=2s', '--set', 'zookeeper.minSessionTimeoutMs=8s'];
+const SETTINGS = [
+  '--set',
+  'tls.lifetimeMs=12s',
+  '--set',
+  'timing.electionMs=2s',
+  '--set',
+  'zookeeper.minSessionTimeoutMs=8s',
+];
 const SECRET = 'correct horse battery staple';
 
 interface Keys {
@@ -24,37 +37,65 @@ describe('the keys of a cluster of three masters', function () {
   let cluster: InitCluster;
   const at = (...parts: string[]): string => path.join(cluster.dir, ...parts);
   const former = ({ items }: Keys, kind: string) => items.find((key) => key.kind === kind && !key.current)!;
-  const keysOf = (id: string) => new KeyFile(at(id, 'master-keys')).read().filter(({ secret }) => secret !== undefined);
+  const keysOf = (id: string) =>
+    new KeyFile(at(id, 'master-keys')).read().filter(({ secret }) => secret !== undefined);
 
   before(async () => {
     cluster = new InitCluster();
     await cluster.init(...SETTINGS);
     cluster.start('master', 'm1');
-    for (const [role, id] of [['master', 'm2'], ['master', 'm3'], ['agent', 'a1']] as const) {
+    for (const [role, id] of [
+      ['master', 'm2'],
+      ['master', 'm3'],
+      ['agent', 'a1'],
+    ] as const) {
       await cluster.join(role, id, ...(role === 'master' ? SETTINGS : []));
       cluster.start(role, id);
     }
     await cluster.voters(3);
     await cluster.agentState('a1', 'registered');
-    await cluster.asAdmin((operator) => operator.invoke(secretsService.methods.setSecret, { name: 'db', value: Buffer.from(SECRET) }));
+    await cluster.asAdmin((operator) =>
+      operator.invoke(secretsService.methods.setSecret, { name: 'db', value: Buffer.from(SECRET) }),
+    );
   });
   after(() => cluster.remove());
 
   async function assertSecretReachesTask(target: InitCluster = cluster): Promise<void> {
-    const { stdout, stderr } = await target.cli('run', '--timeout', '60', '--secret', 'DB=db', '--', 'sh', '-c', 'echo "$DB" | tr a-z A-Z');
+    const { stdout, stderr } = await target.cli(
+      'run',
+      '--timeout',
+      '60',
+      '--secret',
+      'DB=db',
+      '--',
+      'sh',
+      '-c',
+      'echo "$DB" | tr a-z A-Z',
+    );
     assert.ok(stdout.includes(SECRET.toUpperCase()), stdout + stderr);
   }
 
   /** Runs `action` while writes, and new connections to every port of every master, follow each other. Nothing is retried. */
-  async function underLoad(action: (serials: ReadonlyMap<string, Set<string>>) => Promise<void>): Promise<void> {
+  async function underLoad(
+    action: (serials: ReadonlyMap<string, Set<string>>) => Promise<void>,
+  ): Promise<void> {
     const trust = cluster.material('master', 'm1');
     const metadata = { authorization: `Bearer ${cluster.initialized.token}` };
     const serials = new Map<string, Set<string>>();
-    const open = (id: string) => new GrpcChannel(cluster.address(id), { credentials: channelCredentials(trust, false) });
+    const open = (id: string) =>
+      new GrpcChannel(cluster.address(id), { credentials: channelCredentials(trust, false) });
     const handshake = async (id: string, port: number): Promise<void> => {
-      const socket = connect({ ...parseAddress(cluster.address(id, port)), ...cluster.material('agent', 'a1'), ca: trust.ca, ALPNProtocols: ['h2', 'http/1.1'] });
+      const socket = connect({
+        ...parseAddress(cluster.address(id, port)),
+        ...cluster.material('agent', 'a1'),
+        ca: trust.ca,
+        ALPNProtocols: ['h2', 'http/1.1'],
+      });
       await once(socket, 'secureConnect');
-      serials.set(`${id}:${port}`, (serials.get(`${id}:${port}`) ?? new Set<string>()).add(socket.getPeerCertificate().serialNumber));
+      serials.set(
+        `${id}:${port}`,
+        (serials.get(`${id}:${port}`) ?? new Set<string>()).add(socket.getPeerCertificate().serialNumber),
+      );
       socket.on('error', () => undefined).destroy();
     };
     const state = { loading: true };
@@ -63,7 +104,11 @@ describe('the keys of a cluster of three masters', function () {
       while (state.loading) {
         const fresh = open(id);
         await fresh.call(operatorService.methods.status, {}, { metadata }).finally(() => fresh.close());
-        await lasting.call(secretsService.methods.setSecret, { name: `load-${id}`, value: Buffer.from('x') }, { metadata });
+        await lasting.call(
+          secretsService.methods.setSecret,
+          { name: `load-${id}`, value: Buffer.from('x') },
+          { metadata },
+        );
         for (const port of [5060, 5070, 5050, 2181]) await handshake(id, port);
       }
       lasting.close();
@@ -72,10 +117,12 @@ describe('the keys of a cluster of three masters', function () {
   }
 
   it('roll certificates over on every port under load, past their expiry, with no failed call', async () => {
-    const expiry = (role: 'master' | 'agent', id: string): number => Date.parse(new X509Certificate(cluster.material(role, id).cert).validTo);
+    const expiry = (role: 'master' | 'agent', id: string): number =>
+      Date.parse(new X509Certificate(cluster.material(role, id).cert).validTo);
     const allExpiredMs = Math.max(expiry('agent', 'a1'), ...MASTERS.map((id) => expiry('master', id)));
     await underLoad(async (serials) => {
-      const rolled = (): boolean => serials.size === 12 && [...serials.values()].every(({ size }) => size >= 3);
+      const rolled = (): boolean =>
+        serials.size === 12 && [...serials.values()].every(({ size }) => size >= 3);
       await eventually(() => Date.now() > allExpiredMs + 1000 && rolled(), PATIENCE_MS);
       await assertSecretReachesTask();
     });
@@ -112,14 +159,30 @@ describe('the keys of a cluster of three masters', function () {
     let old = '';
     await underLoad(async () => {
       old = former(await cluster.json<Keys>('keys', 'rotate', 'ca'), 'ca').id;
-      await eventually(() => !new X509Certificate(cluster.material('agent', 'a1').cert).issuer.includes(old), PATIENCE_MS);
+      await eventually(
+        () => !new X509Certificate(cluster.material('agent', 'a1').cert).issuer.includes(old),
+        PATIENCE_MS,
+      );
       await cluster.join('agent', 'a2');
     });
     assert.match((await cluster.cli('keys', 'rotate', 'ca')).stderr, /the last rotation is not finished/);
     await cluster.json('context', 'refresh', 'default');
     await cluster.json('keys', 'retire', old);
-    const withOldCa = ['agents', '--masters', cluster.address('m1'), '--ca', oldCa, '--token', cluster.initialized.token, '--timeout', '1'];
-    await eventually(async () => (await cluster.cli(...withOldCa)).stderr.includes('certificate'), PATIENCE_MS);
+    const withOldCa = [
+      'agents',
+      '--masters',
+      cluster.address('m1'),
+      '--ca',
+      oldCa,
+      '--token',
+      cluster.initialized.token,
+      '--timeout',
+      '1',
+    ];
+    await eventually(
+      async () => (await cluster.cli(...withOldCa)).stderr.includes('certificate'),
+      PATIENCE_MS,
+    );
     await cluster.stop('a1');
     cluster.start('agent', 'a1');
     await assertSecretReachesTask();
@@ -142,8 +205,14 @@ describe('the keys of a cluster of three masters', function () {
     for (const id of ['a1', ...MASTERS]) await cluster.stop(id, 'SIGINT');
     for (const { secret } of keysOf('m1')) {
       const text = secret!.split('\n')[1] ?? secret!;
-      assert.deepEqual(MASTERS.flatMap((id) => filesContaining(at(id, 'master'), text)), []);
-      assert.ok(!readFileSync(snapshot).includes(text) && !readFileSync(snapshot).includes(Buffer.from(text, 'base64')));
+      assert.deepEqual(
+        MASTERS.flatMap((id) => filesContaining(at(id, 'master'), text)),
+        [],
+      );
+      assert.ok(
+        !readFileSync(snapshot).includes(text) &&
+          !readFileSync(snapshot).includes(Buffer.from(text, 'base64')),
+      );
     }
 
     const restored = new InitCluster();
@@ -157,7 +226,13 @@ describe('the keys of a cluster of three masters', function () {
       await restored.voters(2);
       // The old agent needs nothing but the new address, and only the master that joined serves it.
       const config = cluster.configOf('agent', 'a1');
-      writeFileSync(config, readFileSync(config, 'utf8').replace(/^masters:\n(?: .*\n)+/m, `masters: [${restored.address('m2')}]\n`));
+      writeFileSync(
+        config,
+        readFileSync(config, 'utf8').replace(
+          /^masters:\n(?: .*\n)+/m,
+          `masters: [${restored.address('m2')}]\n`,
+        ),
+      );
       cluster.start('agent', 'a1');
       await assertSecretReachesTask(restored);
       assert.match((await restored.cli('agents', '--token', cluster.initialized.token)).stdout, /a1/);
@@ -171,13 +246,27 @@ describe('the keys of a cluster of three masters', function () {
     const restored = new InitCluster();
     try {
       await restored.init();
-      await restored.json('snapshot', 'restore', at('monday.snapshot'), '--members', 'm1', '--dir', 'restored');
+      await restored.json(
+        'snapshot',
+        'restore',
+        at('monday.snapshot'),
+        '--members',
+        'm1',
+        '--dir',
+        'restored',
+      );
       renameSync(path.join(restored.dir, 'restored/m1'), path.join(restored.dir, 'm1/master'));
       restored.start('master', 'm1');
       await restored.join('agent', 'a9');
       restored.start('agent', 'a9');
       assert.match((await restored.cli('keys', 'rotate', 'secrets')).stderr, /KEY_MISSING/);
-      const { stderr } = await restored.cli('keys', 'import', at('keys.json'), '--config', restored.configOf('master', 'm1'));
+      const { stderr } = await restored.cli(
+        'keys',
+        'import',
+        at('keys.json'),
+        '--config',
+        restored.configOf('master', 'm1'),
+      );
       assert.match(stderr, /ca key \w+ was not imported/);
       await assertSecretReachesTask(restored);
     } finally {

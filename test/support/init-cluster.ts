@@ -28,6 +28,7 @@ export class InitCluster {
   private readonly folder = tempFolder();
   readonly dir: string = this.folder.path;
   readonly env: Record<string, string> = {
+    TEPUI_TIMEOUT: '30',
     HOME: this.dir,
     XDG_CONFIG_HOME: path.join(this.dir, 'config'),
     XDG_STATE_HOME: path.join(this.dir, 'state'),

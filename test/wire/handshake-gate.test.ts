@@ -13,7 +13,11 @@ describe('a TLS server behind the handshake gate', () => {
   let port: number;
 
   before(async () => {
-    const options = { ...serverContext({ ...own, ca: ca.cert }), requestCert: true, rejectUnauthorized: false };
+    const options = {
+      ...serverContext({ ...own, ca: ca.cert }),
+      requestCert: true,
+      rejectUnauthorized: false,
+    };
     server = gateHandshakes(
       createServer(options, (socket) => {
         socket.on('error', () => undefined).write(`${socket.authorized} `);
@@ -39,7 +43,9 @@ describe('a TLS server behind the handshake gate', () => {
   for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
     it(`verifies a client over ${maxVersion}, and loses nothing that follows the handshake at once`, async () => {
       const text = `${'x'.repeat(200_000)}.`;
-      assert.ok((await echo(text, { ...certificate('client', [], ca, 'ca'), maxVersion })) === `true ${text}`);
+      assert.ok(
+        (await echo(text, { ...certificate('client', [], ca, 'ca'), maxVersion })) === `true ${text}`,
+      );
     });
 
     it(`takes a chain of 8 KB over ${maxVersion}, and closes the connection of one above 12 KiB`, async () => {
@@ -85,10 +91,28 @@ describe('the queue of handshakes', () => {
   }
 
   it('lets sources take turns, and the event loop between slow steps', async () => {
-    assert.equal(await run([['a', 5], ['a', 5], ['a', 5], ['b', 5]]), 'a-b-a-a-');
+    assert.equal(
+      await run([
+        ['a', 5],
+        ['a', 5],
+        ['a', 5],
+        ['b', 5],
+      ]),
+      'a-b-a-a-',
+    );
   });
 
   it('serves others first after a costly step', async () => {
-    assert.equal((await run([['a', 60], ['a', 0], ['b', 0], ['b', 0]])).replaceAll('-', ''), 'abba');
+    assert.equal(
+      (
+        await run([
+          ['a', 60],
+          ['a', 0],
+          ['b', 0],
+          ['b', 0],
+        ])
+      ).replaceAll('-', ''),
+      'abba',
+    );
   });
 });

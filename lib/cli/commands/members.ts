@@ -105,7 +105,9 @@ function invite(context: Context, id: string | undefined, replaces: string | und
         'This token lets one new master join within an hour:\n\n' +
         `  tepui master --join ${token} --id ${id ?? 'ID'} --data-dir DIR --masters ${where}\n\n` +
         'Add the --listen-… and --advertise-… flags that its host needs.\n' +
- (context.tls === null ? '' : 'It needs a certificate too. In a cluster of `tepui init`, use `tepui join-tokens create master` instead.\n')
+        (context.tls === null
+          ? ''
+          : 'It needs a certificate too. In a cluster of `tepui init`, use `tepui join-tokens create master` instead.\n')
       );
     });
     return EXIT.done;

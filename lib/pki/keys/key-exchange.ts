@@ -11,7 +11,7 @@ import {
 import type { KeyPeers, KeyRing } from './key-ring.js';
 import { formatKeySet, parseKeySet, type KeySet } from './key-set.js';
 
-const EXCHANGE_MS = 2_000;
+const EXCHANGE_MS = 10_000;
 
 export interface KeyExchangeOptions {
   readonly replica: () => Replica;

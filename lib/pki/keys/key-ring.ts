@@ -98,14 +98,29 @@ export class KeyRing {
   async synchronize(reach: Reach): Promise<void> {
     const { others, voters } = this.peers.members();
     const failures = new Map<string, string>();
-    await Promise.all(
-      others.map((id) => this.exchangeWith(id).catch((error: Error) => failures.set(id, error.message))),
-    );
-    const storing = voters.filter((id) => !failures.has(id)).length;
-    if (reach === 'any' || (reach === 'all' ? failures.size === 0 : storing * 2 > voters.length)) return;
+    const waiting = new Set(others);
+    const hasMajority = (): boolean =>
+      voters.filter((id) => !waiting.has(id) && !failures.has(id)).length * 2 > voters.length;
+    await new Promise<void>((resolve) => {
+      // A majority does not wait for a master that hangs.
+      const settle = (id = ''): void => {
+        waiting.delete(id);
+        if (waiting.size === 0 || (reach === 'majority' && hasMajority())) resolve();
+      };
+      for (const id of others) {
+        void this.exchangeWith(id)
+          .catch((error: Error) => failures.set(id, error.message))
+          .then(() => settle(id));
+      }
+      settle();
+    });
+    if (reach === 'any' || (reach === 'all' ? failures.size === 0 : hasMajority())) return;
     const whom = reach === 'all' ? 'every master' : 'a majority of the masters';
     const why = [...failures].map(([id, message]) => `${id}: ${message}`).join('; ');
-    throw new TepuiError(reach === 'all' ? 'MASTER_ABSENT' : 'UNREACHABLE', `the cluster's keys must reach ${whom} (${why || 'no cluster yet'})`);
+    throw new TepuiError(
+      reach === 'all' ? 'MASTER_ABSENT' : 'UNREACHABLE',
+      `the cluster's keys must reach ${whom} (${why || 'no cluster yet'})`,
+    );
   }
 
   /** A key is used only once a majority has it. Otherwise the loss of one disk would lose committed secrets. */

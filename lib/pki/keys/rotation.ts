@@ -55,7 +55,10 @@ export class Rotation {
         `the last rotation is not finished: run \`tepui keys retire ${oldest!.id}\` first`,
       );
     }
-    await this.spread(kind === 'ca' ? await newAuthority(ring.keys, nowMs) : newSecretsKey(ring.keys, nowMs), 'majority');
+    await this.spread(
+      kind === 'ca' ? await newAuthority(ring.keys, nowMs) : newSecretsKey(ring.keys, nowMs),
+      'majority',
+    );
     if (kind === 'secrets') await sealed.reseal();
   }
 
@@ -100,7 +103,11 @@ export class Rotation {
     const { ring } = this.options;
     ring.add([key]);
     await ring.synchronize(reach).catch((cause: Error) => {
-      throw new TepuiError('OUTCOME_UNKNOWN', `${cause.message}; this master has the change, and keeps offering it`, { cause });
+      throw new TepuiError(
+        'OUTCOME_UNKNOWN',
+        `${cause.message}; this master has the change, and keeps offering it`,
+        { cause },
+      );
     });
   }
 }
