@@ -128,7 +128,8 @@ function health(machine: Machine, agentId: AgentId): Happening {
 
 function agentStatus(agent: AgentView | null): Happening | null {
   const status = agent?.status;
-  if (status?.kind === 'disconnected') return ['disconnected', 'its connection to a master ended', 'warning'];
+  if (status?.kind === 'disconnected')
+    return ['disconnected', 'its connection to a master closed', 'warning'];
   if (status?.kind === 'unreachable')
     return ['unreachable', 'the leader heard nothing from it within timing.agentTimeoutMs', 'error'];
   if (status?.kind !== 'removed') return null;

@@ -151,8 +151,10 @@ describe('monitoring a secure cluster', () => {
       ([name, argument]) =>
         `define service {\nuse tepui-doctor\nhost_name cluster\nservice_description ${name}\ncheck_command check_tepui!${argument}\ncheck_interval 5\nretry_interval 5\n}\n`,
     );
-        const contact = 'define contact {\ncontact_name nobody\nhost_notification_commands check_tepui\nservice_notification_commands check_tepui\n}\n';
-    writeFileSync(path.join(dir, 'objects.cfg'),
+    const contact =
+      'define contact {\ncontact_name nobody\nhost_notification_commands check_tepui\nservice_notification_commands check_tepui\n}\n';
+    writeFileSync(
+      path.join(dir, 'objects.cfg'),
       `define host {\nhost_name cluster\naddress 127.0.0.1\nmax_check_attempts 1\n}\n${contact}${services.join('')}`,
     );
     writeFileSync(
