@@ -42,6 +42,8 @@ export type Invoke = <Request, Reply>(
 ) => Promise<Reply>;
 
 const WAIT_MS = 2000;
+/** What a busy master may take to check one spec. */
+const MS_PER_SPEC = 50;
 const { methods } = orchestratorService;
 
 function serviceOf({ spec_json, ...status }: api.ServiceStatus): Service {
@@ -67,7 +69,7 @@ export class Services {
       prune,
       manager,
     };
-    const { index, changes } = await this.invoke(methods.apply, request);
+    const { index, changes } = await this.invoke(methods.apply, request, specs.length * MS_PER_SPEC);
     return {
       index,
       changes: changes.map(({ before_json, after_json, ...rest }) => ({

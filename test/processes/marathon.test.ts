@@ -259,3 +259,30 @@ describe("Marathon's API", () => {
     assert.deepEqual(await ids(), before);
   });
 });
+
+describe("Marathon's API on three masters", () => {
+  it('moves the leadership on request, and keeps an event stream open across that', async () => {
+    const cluster = await DevCluster.start({ masters: 3 });
+    const marathon = new MarathonClient(cluster.master('m1').http!);
+    let received = '';
+    const subscription = get(`${marathon.url}/v2/events?event_type=api_post_event`, (response) => {
+      response.on('error', () => undefined).on('data', (data: Buffer) => (received += data.toString()));
+    });
+    try {
+      await eventually(() => received !== '', PATIENCE_MS);
+      const leader = async (): Promise<string> => (await marathon.get<{ leader: string }>('/leader')).leader;
+      const first = await eventually(leader, PATIENCE_MS);
+      const follower = new MarathonClient(
+        cluster.announcement.masters.find(({ http }) => http !== first)!.http!,
+      );
+      await eventually(() => follower.send(200, 'DELETE', '/leader'), PATIENCE_MS);
+      await eventually(async () => (await leader()) !== first, PATIENCE_MS);
+      await new MarathonClient(first).send(201, 'POST', '/apps', sleeper('/later', { instances: 0 }));
+      await eventually(() => received.includes('"uri":"/v2/apps/later"'), PATIENCE_MS);
+      assert.deepEqual(received.match(/^event: .*/gm), ['event: api_post_event']);
+    } finally {
+      subscription.destroy();
+      await cluster.stop();
+    }
+  });
+});

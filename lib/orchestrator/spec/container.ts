@@ -147,4 +147,3 @@ export const container = z.strictObject({
 });
 
 export type ContainerSpec = z.output<typeof container>;
-export type FileSpec = z.output<typeof file>;

@@ -79,6 +79,3 @@ export const placement = {
     .default(false)
     .describe('Whether work of a lower priority is stopped if this does not fit.'),
 };
-
-export type Constraint = z.output<typeof constraint>;
-export type Affinity = z.output<typeof affinity>;

@@ -1,7 +1,7 @@
 // /v2/apps
 import { isRecord } from '../../../documents/index.js';
 import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
-import { fromApp, isInGroup, resolveId, toApp } from '../../../orchestrator/spec/marathon/index.js';
+import { fromApp, isInGroup, isPod, resolveId, toApp } from '../../../orchestrator/spec/marathon/index.js';
 import {
   checkUnlocked,
   commit,
@@ -11,17 +11,23 @@ import {
   updatedApp,
   valid,
 } from './changes.js';
+import { LazyList } from './long-json.js';
 import { Refusal, invalid, type Answer, type Entry, type MarathonRequest, type Sort } from './request.js';
 import { labelSelector } from './selectors.js';
 import { appInfoOf, embedsOf, timestamp, versionOf, versionTimes } from './views.js';
 
-async function infosOf(
+async function infoMaker(
   request: MarathonRequest,
   entries: readonly Entry[],
   ...embeds: string[]
-): Promise<object[]> {
+): Promise<(entry: Entry) => object> {
   const [wanted, times] = [embedsOf(request, ...embeds), await versionTimes(request, entries)];
-  return entries.map((one) => appInfoOf(one, wanted, times));
+  return (entry) => appInfoOf(entry, wanted, times);
+}
+
+async function infoOf(request: MarathonRequest, name: string): Promise<object> {
+  const entry = await request.get(name, 'App');
+  return (await infoMaker(request, [entry], 'tasks', 'lastTaskFailure'))(entry);
 }
 
 export async function listApps(request: MarathonRequest): Promise<Answer> {
@@ -30,20 +36,20 @@ export async function listApps(request: MarathonRequest): Promise<Answer> {
     !query.has(parameter) ||
     (typeof text === 'string' && text.toLowerCase().includes(query.get(parameter)!.toLowerCase()));
   const hasLabels = labelSelector(query.get('label') ?? '');
-  const apps = (await request.all('App')).filter(
-    ({ name, spec }) => contains(`/${name}`, 'id') && contains(spec.command, 'cmd') && hasLabels(spec.labels),
-  );
-  return { body: { apps: await infosOf(request, apps) } };
+  const matches = ({ name, spec }: Entry): boolean =>
+    !isPod(spec) && contains(`/${name}`, 'id') && contains(spec.command, 'cmd') && hasLabels(spec.labels);
+  const all = await request.all();
+  const info = await infoMaker(request, all);
+  return { body: { apps: new LazyList(all, (one) => (matches(one) ? info(one) : undefined)) } };
 }
 
 export async function listAppsOfGroup(request: MarathonRequest, group: string): Promise<Answer> {
   const apps = (await request.all('App')).filter(({ name }) => isInGroup(name, group));
-  return { body: { '*': await infosOf(request, apps, 'tasks', 'lastTaskFailure') } };
+  return { body: { '*': new LazyList(apps, await infoMaker(request, apps, 'tasks', 'lastTaskFailure')) } };
 }
 
 export async function showApp(request: MarathonRequest, name: string): Promise<Answer> {
-  const [app] = await infosOf(request, [await request.get(name, 'App')], 'tasks', 'lastTaskFailure');
-  return { body: { app } };
+  return { body: { app: await infoOf(request, name) } };
 }
 
 export async function createApp(request: MarathonRequest): Promise<Answer> {
@@ -52,7 +58,7 @@ export async function createApp(request: MarathonRequest): Promise<Answer> {
   if (known.some(({ name }) => name === spec.name))
     throw new Refusal(409, `An app with id [/${spec.name}] already exists.`);
   const deployed = await commit(request, known, [spec]);
-  const [app] = await infosOf(request, [await request.get(spec.name, 'App')], 'tasks');
+  const app = await infoOf(request, spec.name);
   const answer = deploymentAnswer(deployed, 201, { ...app, deployments: [{ id: deployed.deploymentId }] });
   return { ...answer, headers: { ...answer.headers, location: `/v2/apps/${spec.name}` } };
 }
@@ -129,7 +135,7 @@ export async function deleteApp(request: MarathonRequest, name: string): Promise
 export async function restartApp(request: MarathonRequest, name: string): Promise<Answer> {
   checkUnlocked(request, [await request.get(name, 'App')]);
   await request.call('restartService', { name });
-  return deploymentAnswer(await deployedFor(request, name));
+  return deploymentAnswer(await deployedFor(request, [name]));
 }
 
 export async function listAppVersions(request: MarathonRequest, name: string): Promise<Answer> {

@@ -86,12 +86,11 @@ export interface Deployed {
   readonly version: string;
 }
 
-/** The deployment that a change of `name` has just begun. Without one, the id is that of a deployment that is over. */
-export async function deployedFor(request: MarathonRequest, name: string | undefined): Promise<Deployed> {
-  const found =
-    name === undefined
-      ? undefined
-      : (await request.list({ prefix: name })).entries.find((one) => one.name === name);
+/** The deployment that a change of these services has just begun. If they are gone already, the id is of one that is over. */
+export async function deployedFor(request: MarathonRequest, names: readonly string[]): Promise<Deployed> {
+  const { entries } = await request.list({ prefix: names.length === 1 ? names[0] : '' });
+  const wanted = new Set(names);
+  const found = entries.find(({ name }) => wanted.has(name));
   if (found === undefined) return { deploymentId: randomUUID(), version: timestamp(Date.now()) };
   return { deploymentId: deploymentIdOf(found), version: versionOf(found) };
 }
@@ -134,5 +133,9 @@ export async function commit(
   const written = new Set(change.specs.map(({ name }) => name));
   checkUnlocked(request, [...known.filter(({ name }) => written.has(name)), ...removed]);
   await request.call('apply', change);
-  return deployedFor(request, (change.specs[0] ?? removed[0] ?? specs[0])?.name);
+  const changed = [...change.specs, ...removed];
+  return deployedFor(
+    request,
+    (changed.length > 0 ? changed : specs).map(({ name }) => name),
+  );
 }

@@ -9,6 +9,7 @@ import {
   type GroupContent,
 } from '../../../orchestrator/spec/marathon/index.js';
 import { applyRequestOf, commit, deploymentAnswer, inTurns, updatedApp, valid } from './changes.js';
+import { LazyList } from './long-json.js';
 import { podStatusOf } from './pod-views.js';
 import { Refusal, invalid, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';
 import { appInfoOf, embedsOf, timestamp, versionTimes } from './views.js';
@@ -46,10 +47,14 @@ export async function showGroup(request: MarathonRequest, name: string): Promise
       version: versionOfAll(members),
       dependencies: [],
       apps: shows('apps')
-        ? own.filter((one) => sortOf(one) === 'App').map((one) => appInfoOf(one, embeds, times))
+        ? new LazyList(own, (one) => (sortOf(one) === 'App' ? appInfoOf(one, embeds, times) : undefined))
         : undefined,
-      pods: shows('pods') ? own.filter((one) => sortOf(one) === 'Pod').map(podStatusOf) : undefined,
-      groups: shows('groups') ? [...inner].map((one) => groupOf(one, membersOf(members, one))) : undefined,
+      pods: shows('pods')
+        ? new LazyList(own, (one) => (sortOf(one) === 'Pod' ? podStatusOf(one) : undefined))
+        : undefined,
+      groups: shows('groups')
+        ? new LazyList([...inner], (one) => groupOf(one, membersOf(members, one)))
+        : undefined,
     };
   };
   return { body: groupOf(name, all) };

@@ -37,6 +37,17 @@ export interface Entry extends api.ServiceStatus {
   readonly spec: ServiceSpec;
 }
 
+/** Most requests look at few of the specs, so each is parsed when it is first needed. */
+function entryOf(status: api.ServiceStatus): Entry {
+  let spec: ServiceSpec | undefined;
+  return {
+    ...status,
+    get spec() {
+      return (spec ??= JSON.parse(status.spec_json) as ServiceSpec);
+    },
+  };
+}
+
 export type Sort = 'App' | 'Pod';
 
 export function sortOf({ spec }: { readonly spec: ServiceSpec }): Sort {
@@ -92,7 +103,7 @@ export class MarathonRequest {
     const { index, services } = await this.call('listServices', { ...options, details: true });
     return {
       index,
-      entries: services.map((one) => ({ ...one, spec: JSON.parse(one.spec_json) as ServiceSpec })),
+      entries: services.map(entryOf),
     };
   }
 

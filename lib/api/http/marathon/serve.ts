@@ -2,12 +2,13 @@ import { TepuiError } from '../../../base/index.js';
 import { resolveId } from '../../../orchestrator/spec/marathon/index.js';
 import { localCaller } from '../../local-calls.js';
 import type { Exchange } from '../exchange.js';
-import { httpStatusOf, sendJsonText } from '../json-answers.js';
+import { httpStatusOf } from '../json-answers.js';
 import type { HttpSource } from '../route.js';
 import * as apps from './apps.js';
 import * as deployments from './deployments.js';
 import { serveEvents } from './events.js';
 import * as groups from './groups.js';
+import { piecesOf } from './long-json.js';
 import * as pods from './pods.js';
 import { MarathonRequest, Refusal, type Answer } from './request.js';
 import * as tasks from './tasks.js';
@@ -102,5 +103,5 @@ export async function serveMarathon(exchange: Exchange, { services = [] }: HttpS
   }
   const { status = 200, headers = {}, body } = result;
   if (body === undefined) exchange.send(status, headers);
-  else sendJsonText(exchange, status, JSON.stringify(body), headers);
+  else exchange.send(status, { 'content-type': 'application/json', ...headers }, piecesOf(body));
 }

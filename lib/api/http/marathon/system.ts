@@ -28,10 +28,14 @@ export function serveLeader(exchange: Exchange, source: HttpSource): void {
   else sendJsonText(exchange, 200, JSON.stringify({ leader }));
 }
 
-export function serveAbdication(exchange: Exchange, { replica }: HttpSource): void {
+export function serveAbdication(exchange: Exchange, source: HttpSource): void {
+  const { replica } = source;
   const other = ['backup', 'restore'].find((name) => exchange.query.has(name));
   if (other !== undefined)
     return sendMessage(exchange, 400, `${other} is not supported: use \`tepui snapshot\``);
+  const leader = leaderOf(source);
+  if (leader === undefined) return sendMessage(exchange, 404, 'There is no leader');
+  if (replica.status().role !== 'leader') return exchange.send(307, { location: `//${leader}/v2/leader` });
   replica.transferLeadership(null, (error) => {
     if (error === null) sendMessage(exchange, 200, 'Leadership abdicated');
     else sendMessage(exchange, httpStatusOf(new TepuiError(error.code, error.message)), error.message);

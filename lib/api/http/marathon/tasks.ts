@@ -2,8 +2,9 @@
 import { isInGroup } from '../../../orchestrator/spec/marathon/index.js';
 import type { api } from '../../../wire/index.js';
 import { checkUnlocked, deployedFor, deploymentAnswer } from './changes.js';
+import { LazyList } from './long-json.js';
 import { Refusal, invalid, type Answer, type Entry, type MarathonRequest } from './request.js';
-import { taskOf, versionTimes } from './views.js';
+import { taskOf, taskStateOf, versionTimes } from './views.js';
 
 export type Member = readonly [Entry, api.InstanceStatus];
 
@@ -13,14 +14,16 @@ export function membersOf(entries: readonly Entry[]): Member[] {
 
 async function tasksOf(request: MarathonRequest, members: readonly Member[]) {
   const times = await versionTimes(request, [...new Set(members.map(([entry]) => entry))]);
-  return members.map(([entry, instance]) => taskOf(entry, instance, times));
+  return new LazyList(members, ([entry, instance]) => taskOf(entry, instance, times));
 }
 
 export async function listTasks(request: MarathonRequest): Promise<Answer> {
   const statuses = [...request.query.getAll('status'), ...request.query.getAll('status[]')];
-  const tasks = await tasksOf(request, membersOf(await request.all('App')));
   const wanted = statuses.map((status) => `TASK_${status.toUpperCase()}`);
-  return { body: { tasks: tasks.filter(({ state }) => wanted.length === 0 || wanted.includes(state)) } };
+  const members = membersOf(await request.all('App')).filter(
+    ([, one]) => wanted.length === 0 || wanted.includes(taskStateOf(one)),
+  );
+  return { body: { tasks: await tasksOf(request, members) } };
 }
 
 export async function listAppTasks(request: MarathonRequest, name: string): Promise<Answer> {
@@ -45,7 +48,14 @@ export async function killMembers(
     );
   for (const [{ name, spec }, { id }] of members)
     await request.call('killInstance', { name, instance: id, scale, replace: wipe && spec.stateful });
-  return scale ? deploymentAnswer(await deployedFor(request, members[0]?.[0].name)) : undefined;
+  return scale
+    ? deploymentAnswer(
+        await deployedFor(
+          request,
+          members.map(([{ name }]) => name),
+        ),
+      )
+    : undefined;
 }
 
 async function kill(request: MarathonRequest, members: readonly Member[]): Promise<Answer> {
@@ -65,7 +75,7 @@ export async function killAppTasks(request: MarathonRequest, name: string): Prom
 export async function killAppTask(request: MarathonRequest, name: string, id: string): Promise<Answer> {
   const members = membersOf([await request.get(name, 'App')]).filter(([, instance]) => instance.id === id);
   if (members.length === 0) throw new Refusal(404, `Task '${id}' does not exist`);
-  const [task] = await tasksOf(request, members);
+  const task = (await tasksOf(request, members)).make(members[0]!);
   return (await killMembers(request, members)) ?? { body: { task } };
 }
 
