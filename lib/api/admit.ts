@@ -64,8 +64,9 @@ function unary(admit: Admit, handler: (request: unknown, caller: Caller) => Prom
   return async (request: unknown, caller: Caller): Promise<unknown> => {
     const { received, finish } = await admit(caller);
     try {
-      const reply = await handler(decoded(request, received), caller);
-      await finish({ error: null, reply });
+      const message = decoded(request, received);
+      const reply = await handler(message, caller);
+      await finish({ error: null, reply, dryRun: (message as { dry_run?: boolean }).dry_run === true });
       return reply;
     } catch (error) {
       await finish({ error: asTepuiError(error) });

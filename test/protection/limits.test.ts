@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { newToken } from '../../lib/auth/index.js';
 import { Operator } from '../../lib/client/index.js';
-import { auditService, authService, secretsService } from '../../lib/wire/index.js';
+import { auditService, authService, orchestratorService, secretsService } from '../../lib/wire/index.js';
 import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { LoneMaster } from '../support/lone-master.js';
@@ -103,6 +103,17 @@ describe('a master with low limits', function () {
       body: '{broken',
     });
     assert.equal(response.status, 401);
+  });
+
+  it('audits an apply, but not its dry run', async () => {
+    const apply = (name: string, dry_run: boolean) => {
+      const json = JSON.stringify({ name, command: 'true', instances: 0 });
+      return admin.invoke(orchestratorService.methods.apply, { specs: [{ json }], dry_run });
+    };
+    await apply('tried', true);
+    await apply('made', false);
+    const { entries } = await list({ action: 'service.write' });
+    assert.deepEqual(entries.map(({ target }) => target.split(',')[0]), ['name "made"']);
   });
 
   it('keeps the newest changes, whatever number of refusals follows, and lists them in pages', async () => {

@@ -74,6 +74,8 @@ export interface CallOutcome {
   readonly status?: number;
   /** The reply of a unary gRPC method. */
   readonly reply?: unknown;
+  /** The request has `dry_run`, so it changed nothing. */
+  readonly dryRun?: boolean;
 }
 
 /** They run in every mode, on the launch path too, so they must be quick. */

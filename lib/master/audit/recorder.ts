@@ -53,7 +53,7 @@ export class AuditRecorder implements AccessHooks {
 
   private ended(call: Call, outcome: CallOutcome): Promise<void> | undefined {
     const actions = this.allowed.get(call);
-    if (actions === undefined) return undefined;
+    if (actions === undefined || outcome.dryRun === true) return undefined;
     const result = resultOf(outcome);
     const entries = [...actions].flatMap(([action, targets]) =>
       (targets.size === 0 ? [''] : [...targets]).map((target) => this.factsOf(call, action, target, result)),
