@@ -22,6 +22,7 @@ import { gateHandshakes } from './handshake-gate.js';
 import { acceptCrowds, batchWrites } from './crowds.js';
 import { CLIENT_REPLY_LIMIT_BYTES, HARD_LIMIT_FACTOR } from './limits.js';
 import type { Method, Service, Shape } from './methods.js';
+import { paceCalls } from './paced-calls.js';
 import { ServerStream, callerOf, type Caller } from './server-stream.js';
 import { asTepuiError, statusOf } from './status.js';
 import { requestFor } from './undecoded.js';
@@ -60,6 +61,8 @@ export interface GrpcServerOptions {
   readonly silenceMs?: number;
   /** For a listener with thousands of streams of small messages. `accepted` is called for each new connection. */
   readonly crowd?: { readonly accepted: () => void };
+  /** Starts a few calls in each turn of the event loop, and closes the connections of a flood. */
+  readonly paced?: boolean;
 }
 
 const identity = (bytes: Buffer): Buffer => bytes;
@@ -102,7 +105,7 @@ export class GrpcServer {
   readonly raw: Server;
   private readonly credentials: ServerCredentials;
 
-  constructor({ credentials, messageLimitBytes, windowBytes, silenceMs, crowd }: GrpcServerOptions) {
+  constructor({ credentials, messageLimitBytes, windowBytes, silenceMs, crowd, paced }: GrpcServerOptions) {
     const options: ServerOptions = {
       'grpc.max_receive_message_length': messageLimitBytes * HARD_LIMIT_FACTOR,
       'grpc.max_send_message_length': -1,
@@ -119,6 +122,7 @@ export class GrpcServer {
     leaveCancelled(this.raw);
     gateListeners(this.raw);
     if (crowd !== undefined) acceptCrowds(this.raw, crowd.accepted);
+    if (paced === true) paceCalls(this.raw);
     this.credentials = credentials;
   }
 

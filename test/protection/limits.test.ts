@@ -113,7 +113,10 @@ describe('a master with low limits', function () {
     await apply('tried', true);
     await apply('made', false);
     const { entries } = await list({ action: 'service.write' });
-    assert.deepEqual(entries.map(({ target }) => target.split(',')[0]), ['name "made"']);
+    assert.deepEqual(
+      entries.map(({ target }) => target.split(',')[0]),
+      ['name "made"'],
+    );
   });
 
   it('keeps the newest changes, whatever number of refusals follows, and lists them in pages', async () => {

@@ -56,6 +56,7 @@ const SAMPLE = [
 
 const NIGHTLY_ONLY = [
   'protection/audit',
+  'protection/flood',
   'auth/turning-on',
   'api/zookeeper/memory',
   'api/zookeeper/read-only',

@@ -79,6 +79,7 @@ export class GrpcDoor {
       credentials: this.credentials,
       messageLimitBytes: CLIENT_MESSAGE_LIMIT_BYTES,
       silenceMs: SILENCE_MS,
+      paced: options.authority?.mode === 'enforce',
       crowd: { accepted: () => replica.giveWay() },
     });
     const operator = operatorHandlers({ replica, changes: this.changes, backups, warnings, every });
