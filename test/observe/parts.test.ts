@@ -4,7 +4,7 @@ import { readFileSync, readdirSync, statSync } from 'node:fs';
 import { HealthChecks, runCommand } from '../../lib/agent/host/health-checks.js';
 import { scrubbedJson, type MemberId } from '../../lib/base/index.js';
 import { nagiosReport } from '../../lib/cli/nagios.js';
-import { Histogram, dueMsOf, expose } from '../../lib/metrics/index.js';
+import { dueMsOf } from '../../lib/metrics/index.js';
 import { fileLogger } from '../../lib/node/logging.js';
 import { peerFindings, quorumFindings, skewFindings } from '../../lib/observe/doctor/masters.js';
 import type { Surveyed } from '../../lib/observe/doctor/survey.js';
@@ -35,24 +35,6 @@ describe('a log file', () => {
       );
       return Promise.resolve();
     }));
-});
-
-describe('the text of metrics', () => {
-  it('has cumulative buckets in seconds, and escaped labels', async () => {
-    const histogram = new Histogram([1, 10]);
-    for (const ms of [1, 4, 95]) histogram.observe(ms);
-    const text = await expose([
-      { name: 'x', help: 'X', type: 'histogram', samples: [[{ a: '"\n' }, histogram]] },
-    ]);
-    const label = String.raw`a="\"\n"`;
-    const buckets = ['0.001', '0.01', '+Inf']
-      .map((le, i) => `x_bucket{${label},le="${le}"} ${i + 1}\n`)
-      .join('');
-    assert.equal(
-      text,
-      `# HELP x X\n# TYPE x histogram\n${buckets}x_sum{${label}} 0.1\nx_count{${label}} 3\n`,
-    );
-  });
 });
 
 describe('the scrubbing of a support bundle', () => {

@@ -47,7 +47,7 @@ export function addLb(program: Command, run: Run): void {
     .option('--label <key=value>', 'only services with this label; may be repeated', collect)
     .option(
       '--include <file>',
-      'a file of further HAProxy sections, such as one that ends TLS; may be repeated',
+      'a file of further HAProxy sections, such as one that terminates TLS; may be repeated',
       collect,
     )
     .option(
