@@ -9,10 +9,7 @@ describe('a value with a unit', () => {
     assert.deepEqual(coerce({ waitMs: '1.5s', sizeMb: '2G' }, SHAPE).value, { waitMs: 1500, sizeMb: 2048 });
   });
 
-  it('is refused by its key if the unit is of another kind', () => {
-    assert.deepEqual(
-      coerce({ waitMs: '2G' }, SHAPE).problems.map(({ path }) => path),
-      [['waitMs']],
-    );
+  it('is left for the schema to refuse if the unit is of another kind', () => {
+    assert.deepEqual(coerce({ waitMs: '2G' }, SHAPE).value, { waitMs: '2G' });
   });
 });
