@@ -33,6 +33,14 @@ describe('A framework', () => {
     assert.deepEqual(driver.kinds(), ['framework-subscribed']);
   });
 
+  it('whose subscription names a term is refused in any other', () => {
+    const driver = new Driver();
+    const subscribe = { ...framework(), commandVersion: 2, streamId: '', term: 1 } as const;
+    driver.done(subscribe);
+    driver.term = 2;
+    assert.equal(driver.refused(subscribe), 'NOT_LEADER');
+  });
+
   it('that subscribes again wins over its older stream, which is named to be told', () => {
     const driver = running();
     driver.done(framework(F1, 2));

@@ -85,12 +85,13 @@ function retire(rollout: Rollout, old: readonly Member[], current: readonly Memb
   stopAbove(rollout, surplus(rollout, holding, places), serving - minHealthy);
 }
 
-/** How many more instances may start while old ones are still there. */
+/** How many more instances may start while a deployment is under way. */
 function headroom(rollout: Rollout): number {
   const { pass, count, minHealthy, spec } = rollout;
   const present = pass.members.filter((one) => one.phase !== 'unreachable' && !rollout.isEvicted(one));
-  if (spec.update.strategy === 'blue-green' || present.every((one) => rollout.isCurrent(one)))
-    return Infinity;
+  const settled =
+    present.every((one) => rollout.isCurrent(one)) && rollout.status.deployment.state === 'complete';
+  if (spec.update.strategy === 'blue-green' || settled) return Infinity;
   // With no surge and no instance to spare, nothing could ever be replaced.
   const surge = Math.max(shareOf(spec.update.maxSurge, count), minHealthy >= count ? 1 : 0);
   return count + surge - present.length;

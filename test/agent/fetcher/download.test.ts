@@ -18,9 +18,10 @@ describe('the fetcher', () => {
       { value: `file:${h.file('d', 'D')}` },
       { value: ` ${h.serve('/x/e?v=1', 'E')}` },
       { value: h.serve('/', 'F'), output_file: 'conf/deep/f' },
+      { value: 'data:text/plain;base64,Rw==', output_file: 'g' },
     ]);
-    const names = ['a', 'b', 'c', 'd', 'e?v=1', 'conf/deep/f'];
-    assert.equal(names.map((name) => read(sandbox, name)).join(''), 'ABCDEF');
+    const names = ['a', 'b', 'c', 'd', 'e?v=1', 'conf/deep/f', 'g'];
+    assert.equal(names.map((name) => read(sandbox, name)).join(''), 'ABCDEFG');
   });
 
   it('makes a file executable on request and keeps a private file private', async () => {
@@ -39,6 +40,8 @@ describe('the fetcher', () => {
     [{ value: 'app.jar' }, /"app.jar": a local file needs an absolute path/],
     [{ value: 'file://elsewhere/a' }, /needs an absolute path/],
     [{ value: 'hdfs://localhost/a' }, /the scheme hdfs is not supported/],
+    [{ value: 'data:;base64,QQ==' }, /"data:… for no file": it needs an output_file/],
+    [{ value: 'data:,text', output_file: 'a' }, /must have the form data:;base64,CONTENT/],
     [{ value: 'http://' }, /not a valid URL/],
     [{ value: '/tmp/' }, /does not end in a file name/],
     [{ value: '/a\0b' }, /NUL/],

@@ -53,9 +53,9 @@ export class ModelLeader {
       soon: (callback) => time.soon(guarded(callback)),
     };
     this.engine = new Engine(this.ports(), {
-      service: (...input) => {
+      service: (name, world, nowMs) => {
         this.steps++;
-        return stepService(...input);
+        return stepService(name, world, nowMs);
       },
     });
     cluster.later(

@@ -13,6 +13,7 @@ import {
   type TaskStatus,
 } from '../../../lib/client/index.js';
 import { secretsService } from '../../../lib/wire/index.js';
+import { ServiceClient } from '../../orchestrator/support/service-client.js';
 import { eventually } from '../../support/eventually.js';
 import { filesContaining } from '../../support/file-search.js';
 import { LoneMaster } from '../../support/lone-master.js';
@@ -83,6 +84,27 @@ describe('a cluster with an image in a local registry', () => {
     );
     assert.equal(code, 0, stdout + stderr);
     assert.match(stdout, /^hello$/m);
+  });
+
+  it('runs a service in the image, with a mapped port, a check, a rendered file and a volume', async () => {
+    const client = new ServiceClient([master.address]);
+    await client.apply({
+      name: 'site',
+      image: web,
+      cpus: 0.5,
+      command: 'cp $MESOS_SANDBOX/page /site/index.html && exec httpd -f -p 80 -h /site',
+      files: [{ path: 'page', content: 'instance {{ ordinal }}' }],
+      volumes: [{ path: 'data', size: 1 }],
+      mounts: ['data:/site'],
+      ports: [{ name: 'http', containerPort: 80 }],
+      health: '/',
+      stopGrace: 0,
+    });
+    const [instance] = (await client.healthy('site')).instances;
+    assert.equal(await page(instance!.address), 'instance 0');
+    assert.equal(await page(`127.0.0.1:${instance!.ports[0]!.port}`), 'instance 0');
+    await client.remove('site');
+    client.operator.close();
   });
 
   it('pulls with a stored config.json, and gives a container its secrets without writing them to disk', async () => {
