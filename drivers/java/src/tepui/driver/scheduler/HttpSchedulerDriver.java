@@ -71,7 +71,9 @@ public abstract class HttpSchedulerDriver implements SchedulerDriver {
       String token = System.getenv().getOrDefault("TEPUI_TOKEN", "").trim();
       return token.isEmpty() ? null : "Bearer " + token;
     }
-    String pair = credential.getPrincipal() + ":" + credential.getSecret();
+    // Spark passes on the line break that ends a file with the secret.
+    String secret = credential.getSecret().replaceFirst("\\R\\z", "");
+    String pair = credential.getPrincipal() + ":" + secret;
     return "Basic " + Base64.getEncoder().encodeToString(pair.getBytes(StandardCharsets.UTF_8));
   }
 
