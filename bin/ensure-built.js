@@ -30,13 +30,13 @@ function removeStaleTests() {
   }
 }
 
-/** Generates the types of the schemas, compiles what has changed, and bundles it; returns the compiler's exit status. */
+/** Generates the types of the schemas, compiles what has changed, bundles it, and builds the web UI; returns an exit status. */
 function build() {
   const status =
     run(path.join(__dirname, 'generate-types.js')) || run(compiler(), '-b', path.join(root, 'tsconfig.json'));
   if (status === 0) removeStaleTests();
   if (status === 0 && !isCurrent()) run(path.join(__dirname, 'bundle', 'make.js'));
-  return status;
+  return status || run(path.join(__dirname, 'build-ui.js'));
 }
 
 /** Exits with code 2 when development dependencies are not installed. */

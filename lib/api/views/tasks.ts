@@ -1,7 +1,7 @@
 import type { Access, Target } from '../../auth/index.js';
 import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../base/index.js';
 import { seesTask, taskMessage, taskTarget } from '../../master/index.js';
-import { formatAmount, quantityOf } from '../../resources/index.js';
+import { formatAmount, isSubrole, quantityOf } from '../../resources/index.js';
 import type { FrameworkView, Machine, TaskView } from '../../state/index.js';
 import { mesosCodecs, type api, type mesos } from '../../wire/index.js';
 import { Tally, naturalKey, wantedPage, type Orders } from './paging.js';
@@ -50,7 +50,11 @@ export class TaskViews {
     const { page, rows } = await this.list.page(wanted, (task) => {
       const { framework, agent } = task;
       if (frameworkId !== '' && framework.frameworkId !== frameworkId) return false;
-      if ((agentId !== '' && agent.id !== agentId) || (role !== '' && task.role !== role)) return false;
+      if (
+        (agentId !== '' && agent.id !== agentId) ||
+        (role !== '' && task.role !== role && !isSubrole(task.role, role))
+      )
+        return false;
       if (!wanted.matches(task.name, task.id, framework.name, agent.name) || !sees(task)) return false;
       phases.add(task.phase);
       return wantedPhases.size === 0 || wantedPhases.has(task.phase);

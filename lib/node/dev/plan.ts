@@ -120,7 +120,7 @@ function taskPorts({ agents, firstTaskPort = TASK_PORTS.first }: DevPlan, agent:
   return `${first}-${first + share - 1}`;
 }
 
-/** The two ways to name this cluster to a Mesos framework, and its credentials, as lines to show. */
+/** The web UI, the two ways to name this cluster to a Mesos framework, and its credentials, as lines to show. */
 export function mesosAddresses({ masters, security }: DevPlan): string[] {
   const http = masters[0]?.http;
   if (http === undefined) return [];
@@ -128,7 +128,12 @@ export function mesosAddresses({ masters, security }: DevPlan): string[] {
   const scheme = security === undefined ? 'http' : 'https';
   const secured =
     security === undefined ? [] : [`CA:           ${security.ca}`, `Admin token:  in ${security.tokenFile}`];
-  return [`Mesos API:    ${scheme}://${http}`, `Mesos master: zk://${ensemble}${MESOS_ZK_PATH}`, ...secured];
+  return [
+    `Web UI:       ${scheme}://${http}/`,
+    `Mesos API:    ${scheme}://${http}`,
+    `Mesos master: zk://${ensemble}${MESOS_ZK_PATH}`,
+    ...secured,
+  ];
 }
 
 /** Where the configuration of a process of the plan is. */

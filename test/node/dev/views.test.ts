@@ -40,7 +40,7 @@ describe('dev for scripts', () => {
 });
 
 describe('dev without a terminal', () => {
-  it('prints the Mesos addresses once, before everything else', () => {
+  it('prints the addresses of the web UI and for Mesos once, before everything else', () => {
     const harness = new Harness();
     const options = { dir: '/dev', agents: 0, sample: false, respawn: false, json: false, fresh: false };
     const view = new LinesView(
@@ -49,7 +49,8 @@ describe('dev without a terminal', () => {
     );
     view.show(picture(), null);
     view.show(picture(), null);
-    assert.deepEqual(harness.out.split('\n').slice(0, 3), [
+    assert.deepEqual(harness.out.split('\n').slice(0, 4), [
+      'Web UI:       http://127.0.0.1:5060/',
       'Mesos API:    http://127.0.0.1:5060',
       'Mesos master: zk://127.0.0.1:2191,127.0.0.1:2192/mesos',
       'leader m1, term 4',

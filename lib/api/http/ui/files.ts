@@ -44,13 +44,14 @@ export const UI_ROUTES: readonly Route[] = [
 async function servePage(exchange: Exchange, { replica }: HttpSource): Promise<void> {
   const page = await read('index.html');
   if (page === null) return exchange.sendText(503, NOT_BUILT);
-  const masters = new Set(memberAddresses(replica).filter((address) => POLICY_ADDRESS.test(address)));
+  const addresses = new Set(memberAddresses(replica).filter((address) => POLICY_ADDRESS.test(address)));
+  const masters = [...addresses].join(' ');
   const headers = {
     'content-type': 'text/html; charset=utf-8',
-    'content-security-policy': `${POLICY}; connect-src ${["'self'", ...masters].join(' ')}`,
+    'content-security-policy': `${POLICY}; connect-src 'self' ${masters}`,
     'referrer-policy': 'no-referrer',
   };
-  exchange.sendParts(headers, [page]);
+  exchange.sendParts(headers, [Buffer.from(page.toString().replace('content=""', `content="${masters}"`))]);
 }
 
 async function serveAsset(exchange: Exchange): Promise<void> {

@@ -1,0 +1,130 @@
+import type { ComponentChildren } from 'preact';
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { changed } from '../data/connection.js';
+import { message } from '../data/format.js';
+import { asApiError, type ApiError } from '../data/http.js';
+import { Store } from '../data/store.js';
+import { Prose } from './basics.js';
+import { Notice } from './page.js';
+
+/** The outcome of the last action. */
+export const toast = new Store<{ readonly text: string } | null>(null);
+
+interface ActionProps {
+  readonly label: string;
+  readonly question: string;
+  readonly done: string;
+  readonly danger?: boolean;
+  readonly small?: boolean;
+  /** Gets the values of the inputs among the children. */
+  readonly run: (form: FormData) => Promise<unknown>;
+  /** What will happen, and any inputs. */
+  readonly children: ComponentChildren;
+}
+
+/** A button that changes the cluster after a confirmation. */
+export function Action(props: ActionProps) {
+  const [asking, setAsking] = useState(false);
+  return (
+    <>
+      <button
+        class={`button ${props.danger === true ? 'danger' : ''} ${props.small === true ? 'small' : ''}`}
+        onClick={() => setAsking(true)}
+      >
+        {props.label}
+      </button>
+      {asking && <Confirm {...props} onClose={() => setAsking(false)} />}
+    </>
+  );
+}
+
+function Confirm({
+  label,
+  question,
+  done,
+  danger,
+  run,
+  children,
+  onClose,
+}: ActionProps & { onClose: () => void }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const title = useId();
+  const [busy, setBusy] = useState(false);
+  const [error, setError] = useState<ApiError | null>(null);
+  useLayoutEffect(() => dialog.current!.showModal(), []);
+  const submit = async (form: HTMLFormElement): Promise<void> => {
+    setBusy(true);
+    try {
+      await run(new FormData(form));
+      toast.set({ text: done });
+      dialog.current?.close();
+    } catch (thrown) {
+      setError(asApiError(thrown));
+    }
+    setBusy(false);
+    changed();
+  };
+  return (
+    <dialog ref={dialog} class="confirm" aria-labelledby={title} onClose={onClose}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!busy) void submit(event.currentTarget);
+        }}
+      >
+        <h2 id={title}>{question}</h2>
+        {children}
+        {error && (
+          <div role="alert">
+            <Notice tone="bad">
+              <p>
+                <Prose text={message(error.message)} />
+              </p>
+              <p>
+                {error.outcomeUnknown
+                  ? 'The change may have been made. Look before you try again.'
+                  : 'Nothing was changed.'}
+              </p>
+            </Notice>
+          </div>
+        )}
+        <div class="actions">
+          <button type="button" class="button" onClick={() => dialog.current!.close()}>
+            Cancel
+          </button>
+          <button class={`button primary ${danger === true ? 'danger' : ''}`} aria-disabled={busy}>
+            {label}
+          </button>
+        </div>
+      </form>
+    </dialog>
+  );
+}
+
+export function NumberField({
+  label,
+  name,
+  value,
+  max,
+}: {
+  label: string;
+  name: string;
+  value?: number;
+  max: number;
+}) {
+  // The first value only: a refresh of the page must not overwrite what is being typed.
+  const [initial] = useState(value);
+  return (
+    <label class="field">
+      {label}
+      <input
+        type="number"
+        name={name}
+        min={0}
+        max={max}
+        required={value !== undefined}
+        defaultValue={initial ?? ''}
+      />
+    </label>
+  );
+}

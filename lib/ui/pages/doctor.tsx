@@ -1,0 +1,90 @@
+import { Copyable, Prose, State } from '../components/basics.js';
+import { Card, Empty, Loaded, Page } from '../components/page.js';
+import { subjectLink } from '../components/timeline.js';
+import { call, status } from '../data/connection.js';
+import { plural } from '../data/format.js';
+import type { api } from '../data/http.js';
+import { useLoad, type Query } from '../data/query.js';
+import { useStore } from '../data/store.js';
+
+const ON_OVERVIEW = 4;
+
+/** An examination asks every master, so events do not cause one. A change among the masters does. */
+function useDoctor(): Query<api.DoctorReply> {
+  const roles = useStore(status)?.members.map(({ role }) => role) ?? [];
+  return useLoad(roles.join(), (signal) => call('Diagnostics/Doctor', {}, signal), {
+    live: false,
+    everyMs: 10_000,
+  });
+}
+
+const HEALTHY = (
+  <Empty
+    title="The doctor finds nothing wrong"
+    hint="It checks the quorum, clocks, disks, certificates, backups, agents, tasks and offers."
+  />
+);
+
+export function DoctorPage() {
+  return (
+    <Page title="Doctor" about="What is wrong, the evidence, and what to do next.">
+      <Loaded query={useDoctor()}>
+        {({ findings }) =>
+          findings.length === 0 ? (
+            <Card>{HEALTHY}</Card>
+          ) : (
+            findings.map((finding) => <Finding finding={finding} />)
+          )
+        }
+      </Loaded>
+    </Page>
+  );
+}
+
+function Finding({ finding }: { finding: api.DoctorFinding }) {
+  const { subject, subject_kind: kind, evidence, command } = finding;
+  return (
+    <Card title={finding.summary} aside={<State of={finding.severity} />}>
+      <ul class="evidence" aria-label="Evidence" hidden={evidence.length === 0}>
+        {evidence.map((line) => (
+          <li>
+            <Prose text={line} />
+          </li>
+        ))}
+      </ul>
+      <p>
+        <Prose text={finding.remedy} />{' '}
+        {subject !== '' && kind !== 'cluster' && <a href={subjectLink(kind, subject)}>Show the {kind}</a>}
+      </p>
+      {command !== '' && (
+        <div class="code">
+          <Copyable text={command} />
+        </div>
+      )}
+    </Card>
+  );
+}
+
+export function FindingsCard() {
+  const query = useDoctor();
+  const count = query.data?.findings.length ?? 0;
+  return (
+    <Card title="Doctor" aside={count > 0 && <a href="#/doctor">{plural(count, 'finding')}</a>}>
+      <Loaded query={query}>
+        {({ findings }) =>
+          count === 0 ? (
+            <p class="pulse good">Nothing needs attention.</p>
+          ) : (
+            <ul class="findings">
+              {findings.slice(0, ON_OVERVIEW).map(({ severity, summary }) => (
+                <li>
+                  <State of={severity} /> <span>{summary}</span>
+                </li>
+              ))}
+            </ul>
+          )
+        }
+      </Loaded>
+    </Card>
+  );
+}

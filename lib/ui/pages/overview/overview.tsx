@@ -1,0 +1,127 @@
+import { toneOf } from '../../components/basics.js';
+import { Figure } from '../../components/figure.js';
+import { Card, Loaded, Page } from '../../components/page.js';
+import { Timeline } from '../../components/timeline.js';
+import { megabytes, number, percent } from '../../data/format.js';
+import type { api } from '../../data/http.js';
+import { useCan } from '../../data/identity.js';
+import { useQuorum } from '../../data/masters.js';
+import { useQuery } from '../../data/query.js';
+import { withQuery } from '../../shell/router.js';
+import { FindingsCard } from '../doctor.js';
+import { QuorumCard } from './quorum.js';
+
+const RECENT_EVENTS = 9;
+
+export function OverviewPage() {
+  const can = useCan();
+  const quorum = useQuorum();
+  const totals = useQuery('Views/GetTotals', {}, { everyMs: 2500 });
+  return (
+    <Page title="Overview">
+      {quorum && <QuorumCard quorum={quorum} />}
+      <Loaded query={totals}>
+        {(data) => data.capacity && data.history.length > 0 && <Figures totals={data} />}
+      </Loaded>
+      <div class="columns">
+        <div class="content">
+          {can('doctor.read') && <FindingsCard />}
+          {totals.data && <Counts totals={totals.data} />}
+        </div>
+        <Timeline
+          title="Recent events"
+          of={{ limit: RECENT_EVENTS, notable: true }}
+          aside={<a href="#/events">All events</a>}
+        />
+      </div>
+    </Page>
+  );
+}
+
+function Figures({ totals: { capacity, allocated, history } }: { totals: api.Totals }) {
+  const series = (name: 'cpus' | 'mem_mb' | 'tasks') =>
+    history.map((sample) => [sample.time_ms, sample[name]] as const);
+  // The last sample is of this moment, and too close to the one before it for a rate.
+  const writes = history.slice(1, -1).map(({ time_ms: ms, revision }, i) => {
+    const before = history[i]!;
+    return [ms, (Math.max(0, revision - before.revision) * 1000) / Math.max(1, ms - before.time_ms)] as const;
+  });
+  const resource = (title: string, name: 'cpus' | 'mem_mb', format: (value: number) => string) => {
+    const [used, total] = [allocated![name], capacity![name]];
+    const detail = total === 0 ? 'no capacity' : `of ${format(total)} · ${percent(used / total)}`;
+    return <Figure label={title} detail={detail} points={series(name)} format={format} top={total} />;
+  };
+  const whole = (value: number): string => number(Math.round(value));
+  return (
+    <div class="figures">
+      {resource('CPUs allocated', 'cpus', number)}
+      {resource('Memory allocated', 'mem_mb', megabytes)}
+      <Figure label="Active tasks" points={series('tasks')} format={whole} />
+      <Figure label="Writes" detail="per second" points={writes} format={whole} />
+    </div>
+  );
+}
+
+function Counts({ totals: { agents, tasks, capacity } }: { totals: api.Totals }) {
+  return (
+    <>
+      {capacity && (
+        <Card title="Agents">
+          <Breakdown
+            counts={agents}
+            order={[
+              'ready',
+              'draining',
+              'drained',
+              'deactivated',
+              'unhealthy',
+              'disconnected',
+              'unreachable',
+            ]}
+            to={(q) => withQuery('#/agents', { q })}
+          />
+        </Card>
+      )}
+      <Card title="Tasks">
+        <Breakdown
+          counts={tasks}
+          order={['running', 'starting', 'unreachable', 'failed', 'killed', 'finished']}
+          to={(show) => withQuery('#/tasks', { show })}
+        />
+      </Card>
+    </>
+  );
+}
+
+/** The first state is listed even if nothing is in it. */
+function Breakdown({
+  counts,
+  order,
+  to,
+}: {
+  counts: readonly api.StateCount[];
+  order: readonly string[];
+  to: (state: string) => string;
+}) {
+  const parts = order
+    .map((state) => ({ state, count: counts.find((one) => one.state === state)?.count ?? 0 }))
+    .filter(({ count }, i) => count > 0 || i === 0);
+  return (
+    <>
+      <div class="strata" aria-hidden="true">
+        {parts.map(
+          ({ state, count }) => count > 0 && <span class={toneOf(state)} style={{ flexGrow: count }} />,
+        )}
+      </div>
+      <ul class="legend">
+        {parts.map(({ state, count }) => (
+          <li class={toneOf(state)}>
+            <a href={to(state)}>
+              <strong>{number(count)}</strong> {state}
+            </a>
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}

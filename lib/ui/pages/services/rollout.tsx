@@ -1,0 +1,99 @@
+import { Ago, Facts, State, type Tone } from '../../components/basics.js';
+import { Card, Notice } from '../../components/page.js';
+import { RoleLink } from '../../components/role-link.js';
+import { message, number, plural, words } from '../../data/format.js';
+import type { api } from '../../data/http.js';
+import { ORCHESTRATOR, links } from '../../shell/links.js';
+
+/** Beyond this, the parts are bars rather than one cell for each instance. */
+const MOST_CELLS = 60;
+
+function partsOf({ instances, desired, version }: api.ServiceStatus): [Tone | 'vacant', number, string][] {
+  const count = (test: (instance: api.InstanceStatus) => boolean): number => instances.filter(test).length;
+  const failing = ({ healthy, state }: api.InstanceStatus): boolean =>
+    healthy === false || state === 'unreachable';
+  const leaving = ({ state }: api.InstanceStatus): boolean => state === 'draining' || state === 'stopping';
+  const staying = (one: api.InstanceStatus): boolean => !failing(one) && !leaving(one);
+  const old = count((one) => staying(one) && !one.current);
+  return [
+    [
+      'good',
+      count((one) => staying(one) && one.current && one.ready),
+      old > 0 ? `ready on version ${version}` : 'ready',
+    ],
+    ['busy', count((one) => staying(one) && one.current && !one.ready), 'not ready yet'],
+    ['quiet', old, 'on an older version'],
+    ['bad', count((one) => failing(one) && !leaving(one)), 'failing'],
+    ['warn', count(leaving), 'stopping'],
+    ['vacant', Math.max(0, desired - count((one) => !leaving(one))), 'to be started'],
+  ];
+}
+
+export function Rollout({ service }: { service: api.ServiceStatus }) {
+  const { deployment, waiting, last_failure: failure } = service;
+  const parts = partsOf(service).filter(([, count], i) => count > 0 || i === 0);
+  const cells = parts.reduce((sum, [, count]) => sum + count, 0) <= MOST_CELLS;
+  return (
+    <>
+      {deployment !== undefined && deployment.rollback_of > 0 && (
+        <Notice tone="warn">
+          <strong>Version {deployment.rollback_of} was rolled back.</strong>{' '}
+          {message(deployment.rollback_reason)}
+        </Notice>
+      )}
+      {waiting.map(({ count, reason }) => (
+        <Notice tone="warn">
+          <strong>{plural(count, 'instance')} waiting.</strong> {message(reason)}
+        </Notice>
+      ))}
+      {failure !== undefined && service.state !== 'healthy' && (
+        <Notice tone="bad">
+          <strong>
+            An instance of version {failure.version} failed <Ago ms={failure.time_ms} />.
+          </strong>{' '}
+          {message(failure.message)}{' '}
+          <a href={`${links.task(ORCHESTRATOR, failure.task_id, 'logs')}?stream=stderr`}>Show stderr</a>
+        </Notice>
+      )}
+      <Card
+        title={`Rollout of version ${service.version}`}
+        aside={
+          deployment && (
+            <State of={deployment.state} {...(deployment.state === 'running' && { tone: 'busy' })} />
+          )
+        }
+      >
+        <div class={cells ? 'strata tall cells' : 'strata tall'} aria-hidden="true">
+          {parts.flatMap(([tone, count]) =>
+            Array.from({ length: cells ? count : Math.min(1, count) }, () => (
+              <span class={tone} style={{ flexGrow: cells ? 1 : count }} />
+            )),
+          )}
+        </div>
+        <ul class="legend">
+          {parts.map(([tone, count, text]) => (
+            <li class={tone}>
+              <span class="muted">
+                <strong>{number(count)}</strong> {text}
+              </span>
+            </li>
+          ))}
+        </ul>
+        {deployment !== undefined && deployment.message !== '' && <p>{message(deployment.message)}</p>}
+        <Facts
+          of={[
+            ['Strategy', deployment && words(deployment.strategy)],
+            ['Started', deployment && <Ago ms={deployment.started_ms} />],
+            [
+              'Finished',
+              deployment !== undefined && deployment.finished_ms > 0 && <Ago ms={deployment.finished_ms} />,
+            ],
+            ['Next restart', service.backoff_until_ms > Date.now() && <Ago ms={service.backoff_until_ms} />],
+            ['Role', <RoleLink role={service.role} />],
+            ['Managed by', service.manager],
+          ]}
+        />
+      </Card>
+    </>
+  );
+}

@@ -1,0 +1,84 @@
+import { Ago, Bar, Named, State, toneOf } from '../../components/basics.js';
+import { Filter, matches, useFilter } from '../../components/controls.js';
+import { Card, Empty, Loaded, Page } from '../../components/page.js';
+import { NoMatch } from '../../components/paged-table.js';
+import { RoleLink } from '../../components/role-link.js';
+import { Table, type Column } from '../../components/table.js';
+import { number, words } from '../../data/format.js';
+import type { api } from '../../data/http.js';
+import { useQuery } from '../../data/query.js';
+import { links } from '../../shell/links.js';
+
+function Ready({ service: { ready, desired, state } }: { service: api.ServiceStatus }) {
+  return (
+    <span class="meter">
+      <span class="meter-text">
+        <span>
+          {number(ready)} <span class="muted">of {number(desired)}</span>
+        </span>
+      </span>
+      <Bar share={ready / desired} tone={toneOf(state)} />
+    </span>
+  );
+}
+
+/** The one thing to know about a service that is not simply healthy. */
+function noteOf({ state, deployment, waiting, last_failure: failure }: api.ServiceStatus): string {
+  if (waiting.length > 0) return waiting[0]!.reason;
+  if (deployment !== undefined && deployment.state !== 'complete')
+    return deployment.message || words(deployment.state);
+  if (state === 'degraded') return failure?.message ?? '';
+  return deployment?.rollback_of ? `version ${deployment.rollback_of} was rolled back` : '';
+}
+
+const COLUMNS: readonly Column<api.ServiceStatus>[] = [
+  {
+    title: 'Service',
+    cell: (service) => (
+      <Named to={links.service(service.name)} name={service.name} detail={noteOf(service)} />
+    ),
+  },
+  { title: 'State', width: 124, cell: ({ state }) => <State of={state} /> },
+  { title: 'Ready', from: 'medium', width: 200, cell: (service) => <Ready service={service} /> },
+  { title: 'Role', from: 'wide', width: 140, cell: ({ role }) => <RoleLink role={role} /> },
+  { title: 'Version', from: 'wide', right: true, width: 90, cell: ({ version }) => version },
+  {
+    title: 'Changed',
+    from: 'medium',
+    right: true,
+    width: 124,
+    cell: (service) => <Ago ms={service.updated_ms} />,
+  },
+];
+
+export function ServicesPage() {
+  const query = useQuery('Orchestrator/ListServices', {}, { everyMs: 2000 });
+  const filter = useFilter();
+  const empty = (
+    <Empty
+      title="No services yet"
+      hint="Describe one in a YAML file, and Tepui keeps it running."
+      command="tepui apply -f web.yaml"
+    />
+  );
+  return (
+    <Page title="Services">
+      <Card flush>
+        <div class="toolbar">
+          <Filter label="Filter services" />
+        </div>
+        <Loaded query={query}>
+          {({ services }) => (
+            <Table
+              label="Services"
+              columns={COLUMNS}
+              rows={services.filter(({ name, state, role }) => matches(filter, name, state, role))}
+              keyOf={({ name }) => name}
+              empty={services.length === 0 ? empty : <NoMatch />}
+            />
+          )}
+        </Loaded>
+      </Card>
+    </Page>
+  );
+}

@@ -1,0 +1,68 @@
+import { Action } from '../../components/action.js';
+import { Ago, State } from '../../components/basics.js';
+import { Card, Loaded } from '../../components/page.js';
+import { flatten } from '../../components/spec.js';
+import { call } from '../../data/connection.js';
+import { useQuery } from '../../data/query.js';
+
+const CAUSES: Readonly<Record<string, string>> = {
+  apply: 'Applied',
+  restart: 'Restarted',
+  undo: 'Rolled back',
+  rollback: 'Rolled back automatically',
+};
+
+export function Versions({ name, mayWrite }: { name: string; mayWrite: boolean }) {
+  return (
+    <Loaded query={useQuery('Orchestrator/ListVersions', { name })}>
+      {({ versions }) =>
+        versions.map(({ version, spec_json: json, created_ms: createdMs, cause, stable }, i) => (
+          <Card
+            key={version}
+            title={`Version ${version}`}
+            aside={
+              <div class="actions">
+                {stable && <State of="stable" tone="good" />}
+                {i === 0 && <State of="current" tone="busy" />}
+                {i > 0 && mayWrite && (
+                  <Action
+                    small
+                    label="Roll back to this"
+                    question={`Roll ${name} back to version ${version}?`}
+                    done={`${name} is rolling back.`}
+                    run={() => call('Orchestrator/UndoService', { name, version })}
+                  >
+                    <p>Its spec is deployed as a new version. The number of instances stays.</p>
+                    <Changes from={versions[0]!.spec_json} to={json} />
+                  </Action>
+                )}
+              </div>
+            }
+          >
+            <p class="muted">
+              {CAUSES[cause] ?? cause} <Ago ms={createdMs} />
+            </p>
+            {i + 1 < versions.length && <Changes from={versions[i + 1]!.spec_json} to={json} />}
+          </Card>
+        ))
+      }
+    </Loaded>
+  );
+}
+
+function Changes({ from, to }: { from: string; to: string }) {
+  const [before, after] = [new Map(flatten(JSON.parse(from))), new Map(flatten(JSON.parse(to)))];
+  const keys = [...new Set([...before.keys(), ...after.keys()])].filter(
+    (key) => before.get(key) !== after.get(key),
+  );
+  return (
+    <div class="code changes" hidden={keys.length === 0}>
+      {keys.map((key) => (
+        <>
+          {before.has(key) && <del class="bad">{`- ${key}: ${before.get(key)}`}</del>}
+          {after.has(key) && <ins class="good">{`+ ${key}: ${after.get(key)}`}</ins>}
+        </>
+      ))}
+    </div>
+  );
+}
