@@ -43,13 +43,16 @@ async function tryCluster(how, tepui, cwd) {
   });
   const exited = once(dev, 'exit');
   try {
-    await Promise.race([
+    const [line] = await Promise.race([
       once(createInterface({ input: dev.stdout }), 'line'),
       exited.then(([code]) => assert.fail(`tepui dev exited with ${code}`)),
     ]);
     const output = run(tepui, ['run', '--name', 'hello', '--instances', '2', '--', 'echo', 'hello'], cwd);
     for (const task of ['hello-0', 'hello-1']) assert.match(output, new RegExp(`${task}.*finished`, 'i'));
-    console.log(`${how}: tepui dev and tepui run work`);
+    const home = `http://${JSON.parse(line).masters[0].http}/`;
+    const script = /src="([^"]+)"/.exec(await (await fetch(home)).text())?.[1];
+    assert.equal((await fetch(home + script)).status, 200, "the package lacks the web UI's files");
+    console.log(`${how}: tepui dev, tepui run and the web UI work`);
   } finally {
     dev.kill('SIGINT');
     await exited;

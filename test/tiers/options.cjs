@@ -4,7 +4,13 @@ const built = (file) => `dist/test/${file}.test.js`;
 const under = (directory) => built(`${directory}/**/*`);
 
 /** Tests that need root, third-party software or the git history. Each has a tier of its own. */
-const SEPARATE = [under('foreign/clients'), under('frameworks'), under('root'), built('upgrade/rolling')];
+const SEPARATE = [
+  under('browser'),
+  under('foreign/clients'),
+  under('frameworks'),
+  under('root'),
+  built('upgrade/rolling'),
+];
 
 const common = {
   extension: ['js'],
