@@ -1,7 +1,7 @@
 // What a gRPC listener needs to serve thousands of streams. grpc-js has no options for it, so this file knows its insides.
 import type { ServerHttp2Stream } from 'node:http2';
-import type { ListenOptions, Server as NetServer } from 'node:net';
-import type { Server, ServerCredentials, ServerInterceptingCall, ServerInterceptor } from '@grpc/grpc-js';
+import type { ListenOptions, Server } from 'node:net';
+import type { ServerInterceptingCall, ServerInterceptor } from '@grpc/grpc-js';
 
 /** Connections that wait in the kernel. When a master dies, all of its agents connect to the others at once. */
 const BACKLOG = 8192;
@@ -9,16 +9,11 @@ const BACKLOG = 8192;
 const BATCH_BYTES = 64 << 10;
 
 /** `accepted` is called for each new connection. */
-export function acceptCrowds(server: Server, accepted: () => void): void {
-  const raw = server as unknown as { createHttp2Server(credentials: ServerCredentials): NetServer };
-  const create = raw.createHttp2Server.bind(server);
-  raw.createHttp2Server = (credentials) => {
-    const listener = create(credentials).on('connection', accepted);
-    const listen = listener.listen.bind(listener);
-    const withBacklog = (options: ListenOptions, done: () => void): NetServer =>
-      listen({ ...options, backlog: BACKLOG }, done);
-    return Object.assign(listener, { listen: withBacklog });
-  };
+export function acceptCrowds(listener: Server, accepted: () => void): void {
+  const listen = listener.listen.bind(listener);
+  const withBacklog = (options: ListenOptions, done: () => void): Server =>
+    listen({ ...options, backlog: BACKLOG }, done);
+  Object.assign(listener.on('connection', accepted), { listen: withBacklog });
 }
 
 /**

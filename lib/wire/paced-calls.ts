@@ -2,7 +2,6 @@
 // refused. Some thousands would keep a leader from its heartbeats.
 import type { EventEmitter } from 'node:events';
 import type { Http2Session, ServerHttp2Stream } from 'node:http2';
-import type { Server, ServerCredentials } from '@grpc/grpc-js';
 
 const LIMITS = {
   startedPerTurn: 64,
@@ -57,18 +56,12 @@ export class CallPacer {
   }
 }
 
-export function paceCalls(server: Server): void {
+export function paceCalls(listener: EventEmitter): void {
   const pacer = new CallPacer();
-  const raw = server as unknown as { createHttp2Server(credentials: ServerCredentials): EventEmitter };
-  const create = raw.createHttp2Server.bind(server);
-  raw.createHttp2Server = (credentials) => {
-    const listener = create(credentials);
-    const emit = listener.emit.bind(listener);
-    listener.emit = (event: string, ...rest: unknown[]): boolean => {
-      if (event !== 'stream') return emit(event, ...rest);
-      pacer.arrived(rest[0] as ServerHttp2Stream, () => emit(event, ...rest));
-      return true;
-    };
-    return listener;
+  const emit = listener.emit.bind(listener);
+  listener.emit = (event: string, ...rest: unknown[]): boolean => {
+    if (event !== 'stream') return emit(event, ...rest);
+    pacer.arrived(rest[0] as ServerHttp2Stream, () => emit(event, ...rest));
+    return true;
   };
 }

@@ -1,5 +1,5 @@
 import type { ServerHttp2Stream } from 'node:http2';
-import type { Socket } from 'node:net';
+import type { Server as NetServer, Socket } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
 import {
   Server,
@@ -90,12 +90,13 @@ function leaveCancelled(server: Server): void {
 }
 
 /** grpc-js makes its listeners itself, and shows them to nobody. */
-function gateListeners(server: Server): void {
-  const raw = server as unknown as { createHttp2Server(credentials: ServerCredentials): object };
+function onListener(server: Server, adapt: (listener: NetServer) => void): void {
+  const raw = server as unknown as { createHttp2Server(credentials: ServerCredentials): NetServer };
   const create = raw.createHttp2Server.bind(server);
   raw.createHttp2Server = (credentials) => {
     const listener = create(credentials);
-    return listener instanceof TlsServer ? gateHandshakes(listener) : listener;
+    adapt(listener);
+    return listener;
   };
 }
 
@@ -120,9 +121,11 @@ export class GrpcServer {
     if (process.env['GRPC_VERBOSITY'] === undefined) setLogVerbosity(logVerbosity.NONE);
     this.raw = new Server(options);
     leaveCancelled(this.raw);
-    gateListeners(this.raw);
-    if (crowd !== undefined) acceptCrowds(this.raw, crowd.accepted);
-    if (paced === true) paceCalls(this.raw);
+    onListener(this.raw, (listener) => {
+      if (listener instanceof TlsServer) gateHandshakes(listener);
+      if (crowd !== undefined) acceptCrowds(listener, crowd.accepted);
+      if (paced === true) paceCalls(listener);
+    });
     this.credentials = credentials;
   }
 

@@ -37,8 +37,8 @@ export class Connections {
     if (this.countWaiting(socket, 1) > limit) return void socket.destroy();
     response.once('socket', () => {
       this.countWaiting(socket, -1);
-      // Node.js is still finishing the previous response.
-      process.nextTick(serve);
+      // Node.js is still finishing the previous response. Also, requests that are refused at once must not all run in one turn.
+      setImmediate(serve);
     });
   }
 
