@@ -56,7 +56,8 @@ export function storedWorkloadEvents(machine: Machine, owner: string): Event[] |
   if (subject === null) return null;
   const versions = machine.store
     .list(NAMESPACE, `${owner}#version/`)
-    .map(({ value }) => versionStatement(decodeRecord(value) as Version));
+    .map(({ value }) => decodeRecord(value) as Version)
+    .map((one) => versionStatement({ ...one, updatedMs: one.versionMs }));
   const others = [owner, `${owner}#status`, `${owner}#waiting`].flatMap((key) => {
     const value = TELLING_KEY.test(key) ? read(machine, key) : null;
     return value === null ? [] : statementsOf(key, value, 0);
