@@ -6,6 +6,7 @@ import { addWhoAmI } from './access/whoami.js';
 import { addAgents } from './commands/agents.js';
 import { addAudit } from './commands/audit.js';
 import { addApply } from './commands/apply.js';
+import { addCatalog } from './commands/catalog.js';
 import { addCertificates } from './commands/certificates.js';
 import { COMPLETION_COMMANDS, addCompletion } from './commands/completion.js';
 import { addContext } from './commands/context.js';
@@ -99,6 +100,7 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addApply,
     addServices,
     addRollout,
+    addCatalog,
     addRun,
     addLogs,
     addExec,

@@ -16,6 +16,7 @@ const SAMPLE = [
   'orchestrator/failover',
   'orchestrator/failovers.property',
   'orchestrator/services',
+  'packages/commands',
   'processes/agent-limits',
   'processes/agent-tasks',
   'processes/apply',

@@ -3,10 +3,13 @@ import type { mesos } from '../../wire/index.js';
 
 export type Uri = NonNullable<mesos.CommandInfo['uris']>[number];
 
-export type Source =
+type Location =
   | { readonly kind: 'file'; readonly path: string }
   | { readonly kind: 'http'; readonly url: string }
   | { readonly kind: 'data'; readonly base64: string };
+
+/** `sha256` is what the content must hash to, in hexadecimal. */
+export type Source = Location & { readonly sha256?: string };
 
 /** `tar` may be compressed; a `gzip` file holds a single file. */
 export type Archive =
@@ -39,10 +42,13 @@ export function messageOf(error: unknown): string {
 
 /** Reads a URI as Mesos does. Throws an error that names the URI if it cannot be fetched whatever it holds. */
 export function itemOf(uri: Uri): Item {
-  const value = uri.value.trimStart();
+  const sha256 = /#sha256=([0-9a-f]{64})$/i.exec(uri.value)?.[1]?.toLowerCase();
+  const value = uri.value
+    .trimStart()
+    .slice(0, sha256 === undefined ? undefined : -`#sha256=${sha256}`.length);
   const label = labelOf(/^data:/i.test(value) ? `data:… for ${uri.output_file ?? 'no file'}` : value);
   try {
-    const source = sourceOf(value);
+    const source = { ...sourceOf(value), ...(sha256 !== undefined && { sha256 }) };
     if (source.kind === 'data' && uri.output_file === undefined) throw new Error('it needs an output_file');
     const basename = value.slice(value.lastIndexOf('/') + 1);
     const output = uri.output_file === undefined ? defaultOutput(value, basename) : outputOf(uri.output_file);

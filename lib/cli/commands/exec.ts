@@ -1,10 +1,10 @@
 import { constants } from 'node:os';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import type { ExecOptions, ExecSession } from '../../client/index.js';
+import type { ExecOptions, ExecSession, Operator } from '../../client/index.js';
 import type { Context, Run } from '../context.js';
 import { addTaskArgument, findTask, type TaskFlags } from '../find-task.js';
-import type { Input } from '../io.js';
+import type { CliIo, Input } from '../io.js';
 import { withOperator } from './with-operator.js';
 
 interface ExecFlags extends TaskFlags {
@@ -29,33 +29,43 @@ export function addExec(program: Command, run: Run): void {
 function exec(context: Context<ExecFlags>, text: string, command: ExecOptions['command']): Promise<number> {
   const { io, flags } = context;
   if (context.json) throw new TepuiError('USAGE', "exec has no --json: it prints the command's own output");
-  return withOperator(context, async (operator) => {
-    const { frameworkId, id } = await findTask(operator, text, flags);
-    const terminal =
-      flags.tty === true ? { terminal: io.windowSize(), env: { TERM: io.env['TERM'] ?? 'xterm' } } : {};
-    const session = await operator.exec(frameworkId, id, { command, ...terminal });
-    // The loop below reports a session that is lost.
-    const quietly = (call: Promise<void>): void => void call.catch(() => {});
-    const input = flags.stdin
-      ? io.openInput({ raw: flags.tty === true, onResize: () => quietly(session.resize(io.windowSize())) })
-      : null;
-    let interrupts = 0;
-    const forget = io.onInterrupt(() =>
-      quietly(session.kill(interrupts++ === 0 ? constants.signals.SIGINT : constants.signals.SIGKILL)),
-    );
-    try {
-      quietly(forward(input, session));
-      for await (const { stream, data } of session.output()) {
-        if (stream === 'stdout') io.outBytes(data);
-        else io.errBytes(data);
-        await io.outDrained();
-      }
-      return session.exitCode!;
-    } finally {
-      forget();
-      input?.close();
+  return withOperator(context, async (operator) =>
+    execInTask(io, operator, await findTask(operator, text, flags), command, flags),
+  );
+}
+
+/** Resolves with the command's exit code. */
+export async function execInTask(
+  io: CliIo,
+  operator: Operator,
+  { frameworkId, id }: { readonly frameworkId: string; readonly id: string },
+  command: ExecOptions['command'],
+  flags: Pick<ExecFlags, 'tty' | 'stdin'>,
+): Promise<number> {
+  const terminal =
+    flags.tty === true ? { terminal: io.windowSize(), env: { TERM: io.env['TERM'] ?? 'xterm' } } : {};
+  const session = await operator.exec(frameworkId, id, { command, ...terminal });
+  // The loop below reports a session that is lost.
+  const quietly = (call: Promise<void>): void => void call.catch(() => {});
+  const input = flags.stdin
+    ? io.openInput({ raw: flags.tty === true, onResize: () => quietly(session.resize(io.windowSize())) })
+    : null;
+  let interrupts = 0;
+  const forget = io.onInterrupt(() =>
+    quietly(session.kill(interrupts++ === 0 ? constants.signals.SIGINT : constants.signals.SIGKILL)),
+  );
+  try {
+    quietly(forward(input, session));
+    for await (const { stream, data } of session.output()) {
+      if (stream === 'stdout') io.outBytes(data);
+      else io.errBytes(data);
+      await io.outDrained();
     }
-  });
+    return session.exitCode!;
+  } finally {
+    forget();
+    input?.close();
+  }
 }
 
 async function forward(input: Input | null, session: ExecSession): Promise<void> {

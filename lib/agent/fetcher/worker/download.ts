@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
@@ -28,10 +29,14 @@ export async function download(source: Source, limits: FetcherLimits): Promise<C
   };
   async function* counted(): AsyncGenerator<Buffer> {
     let total = 0;
+    const hash = source.sha256 === undefined ? undefined : createHash('sha256');
     for await (const chunk of chunks) {
       check((total += chunk.length));
+      hash?.update(chunk);
       yield chunk;
     }
+    const actual = hash?.digest('hex');
+    if (actual !== source.sha256) throw new Error(`its SHA-256 checksum is ${actual}, not ${source.sha256}`);
   }
   check(bytes);
   return { mode, chunks: counted() };

@@ -1,0 +1,31 @@
+import { TepuiError } from '../../base/index.js';
+import type { Operator, Service } from '../../client/index.js';
+import {
+  endpointsIn,
+  installationsIn,
+  operationsOf,
+  type Installation,
+  type Operations,
+} from '../../packages/index.js';
+import type { Context } from '../context.js';
+import { printable } from '../table.js';
+
+export async function allServices(operator: Operator): Promise<Service[]> {
+  return (await operator.services.list({ details: true })).items;
+}
+
+export function installed(services: readonly Service[], name: string): Installation {
+  const all = installationsIn(services);
+  const found = all.find((one) => one.name === name);
+  if (found !== undefined) return found;
+  const others = all.length === 0 ? 'no package is' : `these are: ${all.map((one) => one.name).join(', ')}`;
+  throw new TepuiError('UNKNOWN_SERVICE', `${JSON.stringify(name)} is not installed; ${others}`);
+}
+
+export function operationsIn(services: readonly Service[], installation: Installation): Operations {
+  return operationsOf(installation, endpointsIn(services, installation.name, false));
+}
+
+export function report(context: Context, message: string): void {
+  context.print({ message }, () => `${printable(message)}\n`);
+}

@@ -1,0 +1,200 @@
+/** `tepui install` and `tepui upgrade`. */
+import { createHash } from 'node:crypto';
+import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { TepuiError } from '../../base/index.js';
+import type { Operator, Service } from '../../client/index.js';
+import type { Spec } from '../../orchestrator/spec/index.js';
+import * as packages from '../../packages/index.js';
+import type { Archive, Installation, Needs, Package } from '../../packages/index.js';
+import { withOperator } from '../commands/with-operator.js';
+import type { ClientFlags, Context } from '../context.js';
+import { EXIT } from '../exit.js';
+import { follow } from '../services/follow.js';
+import { checkAgents } from './check-agents.js';
+import { allServices, installed, operationsIn, report } from './cluster.js';
+import { runSteps } from './steps.js';
+import { printInstallation } from './views.js';
+import { grantZooKeeper, zooKeeperOf } from './zookeeper.js';
+
+export interface DeployFlags extends ClientFlags {
+  readonly name?: string;
+  readonly from?: string;
+  readonly set?: readonly string[];
+  readonly archive?: readonly string[];
+  readonly softwareDir?: string;
+  readonly softwareUrl?: string;
+  readonly dryRun?: boolean;
+}
+
+interface Deployment {
+  readonly context: Context<DeployFlags>;
+  readonly operator: Operator;
+  readonly found: Package;
+  readonly name: string;
+  readonly before: Installation | undefined;
+}
+
+function choicesOf({ flags }: Context<DeployFlags>, found: Package, before?: Installation) {
+  const given = packages.pairsOf('--set', flags.set ?? [], Object.keys(packages.parametersOf(found)));
+  const settings = { ...before?.settings, ...given };
+  const params = packages.valuesOf(found, settings, before?.params);
+  return { settings, params, needs: packages.needsOf(found, params) };
+}
+
+async function softwareOf(context: Context<DeployFlags>, needs: Needs, before?: Installation) {
+  const { flags, io } = context;
+  if (flags.softwareUrl !== undefined && !/^(https?:\/\/|\/)/.test(flags.softwareUrl))
+    throw new TepuiError('USAGE', '--software-url must be an http or https URL, or an absolute path');
+  const softwareDir = flags.softwareDir === undefined ? before?.softwareDir : path.resolve(flags.softwareDir);
+  const softwareUrl = flags.softwareUrl ?? before?.softwareUrl;
+  const moved = softwareDir !== before?.softwareDir || softwareUrl !== before?.softwareUrl;
+  const given = packages.pairsOf('--archive', flags.archive ?? [], Object.keys(needs.software));
+  const options = {
+    directory: softwareDir,
+    url: softwareUrl,
+    env: io.env,
+    report: report.bind(null, context),
+  };
+  const archives: Record<string, Archive> = {};
+  for (const [key, software] of Object.entries(needs.software)) {
+    const [named, kept] = [given[key], before?.archives[key]];
+    if (named !== undefined) archives[key] = await packages.givenArchive(software, named);
+    else if (!moved && kept?.id === packages.softwareId(software)) archives[key] = kept;
+    else archives[key] = await packages.resolveArchive(key, software, options);
+  }
+  return { archives, softwareDir, softwareUrl };
+}
+
+export async function fetchSoftware(context: Context<DeployFlags>, given: string): Promise<number> {
+  const { archives } = await softwareOf(context, choicesOf(context, packages.loadPackage(given)).needs);
+  const items = Object.entries(archives).map(([key, { uri }]) => ({ key, uri }));
+  context.print({ items }, () => items.map(({ key, uri }) => `${key}=${uri}\n`).join(''));
+  return EXIT.done;
+}
+
+export function install(context: Context<DeployFlags>, given: string): Promise<number> {
+  const found = packages.loadPackage(given);
+  const { name = found.name } = context.flags;
+  if (!packages.NAME.test(name))
+    throw new TepuiError('USAGE', '--name must be lower-case letters, digits and dashes, at most 40');
+  const { params } = choicesOf(context, found);
+  return withOperator(context, async (operator) => {
+    const before = packages.installationsIn(await allServices(operator)).find((one) => one.name === name);
+    // The same command again completes an installation that was interrupted.
+    const same = before?.package === found.name && before.version === found.version;
+    if (before !== undefined && !(same && isDeepStrictEqual(before.params, params)))
+      throw new TepuiError(
+        'USAGE',
+        `${name} is already installed. Change it with \`tepui upgrade ${name}\`, or install another with --name`,
+      );
+    return deploy({ context, operator, found, name, before }, false);
+  });
+}
+
+export function upgrade(context: Context<DeployFlags>, name: string): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const before = installed(await allServices(operator), name);
+    const found = packages.loadPackage(context.flags.from ?? before.origin);
+    if (found.name !== before.package)
+      throw new TepuiError('USAGE', `${name} is an installation of ${before.package}, not of ${found.name}`);
+    return deploy({ context, operator, found, name, before }, true);
+  });
+}
+
+async function prepare({ context, operator, found, name, before }: Deployment) {
+  const { settings, params, needs } = choicesOf(context, found, before);
+  const status = await operator.statusOnceLed();
+  const installation: Installation = {
+    name,
+    package: found.name,
+    version: found.version,
+    origin: found.origin,
+    id: before?.id ?? createHash('sha256').update(`${status.clusterId}/${name}`).digest('hex').slice(0, 32),
+    settings,
+    params,
+    zookeeper: needs.zookeeper ? await zooKeeperOf(context, operator, status, name) : undefined,
+    operations: packages.operationsSection(found),
+    ...(await softwareOf(context, needs, before)),
+  };
+  return { installation, needs };
+}
+
+async function checkOwnership(
+  operator: Operator,
+  services: readonly Service[],
+  specs: readonly Spec[],
+  name: string,
+) {
+  const jobs = (await operator.jobs.list(`${name}/`)).items;
+  for (const spec of specs) {
+    const other = (spec.kind === 'job' ? jobs : services).find((one) => one.name === spec.name);
+    if (other !== undefined && other.manager !== packages.managerOf(name))
+      throw new TepuiError(
+        'USAGE',
+        `the ${spec.kind} ${spec.name} exists and is not of this package; choose another --name`,
+      );
+  }
+}
+
+async function deploy(deployment: Deployment, upgrading: boolean): Promise<number> {
+  const { context, operator, found, name } = deployment;
+  const { installation, needs } = await prepare(deployment);
+  const services = await allServices(operator);
+  const preview = packages.previewOf(found, installation, packages.endpointsIn(services, name, true));
+  await checkOwnership(operator, services, preview, name);
+  const options = { manager: packages.managerOf(name), prune: true, dryRun: true };
+  const { changes } = await operator.services.apply(preview, options);
+  if (context.flags.dryRun === true) {
+    const items = changes.map(({ kind, name, action }) => ({ kind, name, removed: action === 'delete' }));
+    const lines = items.map((one) => `would ${one.removed ? 'remove' : 'apply'} ${one.kind} ${one.name}\n`);
+    context.print({ items, specs: preview }, () => `${lines.join('')}Dry run: nothing was changed.\n`);
+    return EXIT.done;
+  }
+  const hook = async (which: 'afterInstall' | 'beforeUpgrade' | 'afterUpgrade'): Promise<number> => {
+    const of = which === 'beforeUpgrade' ? deployment.before! : installation;
+    return runSteps(context, operator, name, operationsIn(await allServices(operator), of).hooks[which], []);
+  };
+  const stages = [
+    () => checkAgents(context, operator, installation, needs),
+    ...(upgrading ? [() => hook('beforeUpgrade')] : []),
+    () => applyInOrder(deployment, installation),
+    () => hook(upgrading ? 'afterUpgrade' : 'afterInstall'),
+  ];
+  for (const stage of stages) {
+    const code = await stage();
+    if (code === EXIT.done) continue;
+    context.io.err(`tepui: ${name} is not complete; the same command continues where this one stopped\n`);
+    return code;
+  }
+  printInstallation(context, await allServices(operator), installation);
+  return EXIT.done;
+}
+
+async function applyInOrder(
+  { context, operator, found, name }: Deployment,
+  installation: Installation,
+): Promise<number> {
+  if (installation.zookeeper !== undefined)
+    await grantZooKeeper(context, operator, name, installation.zookeeper);
+  const manager = packages.managerOf(name);
+  const specs: Spec[] = [];
+  for (const entry of packages.entriesOf(found)) {
+    const find = packages.endpointsIn(await allServices(operator), name, true);
+    const plain = packages.specOf(found, installation, entry, find);
+    if (plain === null) continue;
+    const spec = specs.length === 0 ? packages.withRecord(plain, installation) : plain;
+    specs.push(spec);
+    if (spec.kind === 'job') continue;
+    const { changes } = await operator.services.apply([spec], { manager });
+    const code = await follow(context, operator, changes);
+    if (code !== EXIT.done) return code;
+  }
+  const { changes } = await operator.services.apply(specs, { manager, prune: true });
+  const removed = changes.filter(({ kind, action }) => kind === 'service' && action === 'delete');
+  return follow(
+    context,
+    operator,
+    removed.map((one) => ({ name: one.name, version: null })),
+  );
+}

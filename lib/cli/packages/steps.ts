@@ -1,0 +1,121 @@
+/** Runs the steps of a package's hooks and commands. */
+import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import { fullName, type Step } from '../../packages/index.js';
+import { execInTask } from '../commands/exec.js';
+import { withOperator } from '../commands/with-operator.js';
+import type { Context } from '../context.js';
+import { EXIT } from '../exit.js';
+import { outcomeLine } from '../jobs/output.js';
+import { follow } from '../services/follow.js';
+import { allServices, installed, operationsIn, report } from './cluster.js';
+
+const FRAMEWORK_ID = 'tepui-orchestrator';
+
+async function exec(
+  context: Context,
+  operator: Operator,
+  name: string,
+  step: Step,
+  args: readonly string[],
+): Promise<number> {
+  const { instances, desired } = await operator.services.get(name);
+  const ready = instances.filter((one) => one.ready).sort((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
+  if (ready.length < (step.on === 'each' ? desired : 1))
+    throw new TepuiError(
+      'UNKNOWN_TASK',
+      `${name} has ${ready.length} of ${desired} instances ready; see \`tepui services show ${name}\``,
+    );
+  // With --json, standard output has nothing but JSON.
+  const io = context.json
+    ? { ...context.io, outBytes: (bytes: Uint8Array) => context.io.errBytes(bytes) }
+    : context.io;
+  for (const { taskIds } of step.on === 'each' ? ready : ready.slice(0, 1)) {
+    const task = { frameworkId: FRAMEWORK_ID, id: taskIds[0]! };
+    const code = await execInTask(io, operator, task, ['/bin/sh', '-c', step.command!, 'sh', ...args], step);
+    if (code !== EXIT.done) return code;
+  }
+  return EXIT.done;
+}
+
+async function runJob(context: Context, operator: Operator, name: string): Promise<number> {
+  const number = await operator.jobs.run(name);
+  report(context, `run ${number} of ${name}: started; \`tepui jobs logs ${name}\` shows its output`);
+  const run = await operator.jobs.wait(name, number);
+  report(context, outcomeLine(run));
+  return run.state === 'succeeded' ? EXIT.done : EXIT.endedBadly;
+}
+
+/** Waits for the new instance, since a replacement is not a deployment. */
+async function replace(
+  context: Context,
+  operator: Operator,
+  name: string,
+  [ordinal = '']: readonly string[],
+): Promise<number> {
+  if (!/^\d+$/.test(ordinal))
+    throw new TepuiError('USAGE', 'give the ordinal of the instance to replace, such as 2');
+  const old = new Set((await operator.services.get(name)).instances.map(({ id }) => id));
+  let { index: afterIndex } = await operator.services.replace(name, ordinal);
+  report(context, `${name}: replacing instance ${ordinal}`);
+  for (;;) {
+    const { index, items } = await operator.services.list({ prefix: name, details: true, afterIndex });
+    afterIndex = index;
+    const service = items.find((one) => one.name === name);
+    if (service === undefined) return EXIT.endedBadly;
+    if (service.instances.some((one) => one.ordinal === Number(ordinal) && one.ready && !old.has(one.id)))
+      break;
+  }
+  report(
+    context,
+    `${name}: instance ${ordinal} is ready. If other services or jobs have its address, \`tepui upgrade\` gives them the new one.`,
+  );
+  return EXIT.done;
+}
+
+async function restart(context: Context, operator: Operator, name: string): Promise<number> {
+  const { version } = await operator.services.restart(name);
+  return follow(context, operator, [{ name, version }]);
+}
+
+/** Stops at the first step that fails, and returns its exit code. */
+export async function runSteps(
+  context: Context,
+  operator: Operator,
+  installation: string,
+  steps: readonly Step[],
+  args: readonly string[],
+): Promise<number> {
+  const runStep = (step: Step): Promise<number> => {
+    const name = fullName(installation, (step.exec ?? step.run ?? step.restart ?? step.replace)!);
+    if (step.exec !== undefined) return exec(context, operator, name, step, args);
+    if (step.replace !== undefined) return replace(context, operator, name, args);
+    return (step.run === undefined ? restart : runJob)(context, operator, name);
+  };
+  for (const step of steps) {
+    const code = await runStep(step);
+    if (code !== EXIT.done) return code;
+  }
+  return EXIT.done;
+}
+
+export function runCommand(
+  context: Context,
+  name: string,
+  command: string,
+  args: readonly string[],
+): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const services = await allServices(operator);
+    const { commands } = operationsIn(services, installed(services, name));
+    if (!Object.hasOwn(commands, command))
+      throw new TepuiError(
+        'USAGE',
+        `${name} has no command ${JSON.stringify(command)}; it has ${Object.keys(commands).join(', ') || 'none'}`,
+      );
+    const { steps } = commands[command]!;
+    if (args.length > 0 && steps.every((step) => (step.exec ?? step.replace) === undefined))
+      throw new TepuiError('USAGE', `${command} takes no arguments`);
+    return runSteps(context, operator, name, steps, args);
+  });
+}

@@ -1,0 +1,55 @@
+import { TepuiError } from '../../base/index.js';
+import { managerOf } from '../../packages/index.js';
+import { withOperator } from '../commands/with-operator.js';
+import type { ClientFlags, Context } from '../context.js';
+import { EXIT } from '../exit.js';
+import { follow } from '../services/follow.js';
+import { allServices, installed, operationsIn, report } from './cluster.js';
+import { runSteps } from './steps.js';
+import { deleteZnodes, revokeZooKeeper } from './zookeeper.js';
+
+export interface UninstallFlags extends ClientFlags {
+  readonly volumes?: boolean;
+  readonly hooks: boolean;
+}
+
+export function uninstall(context: Context<UninstallFlags>, name: string): Promise<number> {
+  const { volumes = false, hooks } = context.flags;
+  return withOperator(context, async (operator) => {
+    const services = await allServices(operator);
+    const installation = installed(services, name);
+    const steps = hooks ? operationsIn(services, installation).hooks.beforeUninstall : [];
+    const hooked = await runSteps(context, operator, name, steps, []);
+    if (hooked !== EXIT.done) {
+      context.io.err(
+        'tepui: a beforeUninstall step failed, so nothing was removed; --no-hooks skips the steps\n',
+      );
+      return hooked;
+    }
+    const manager = managerOf(name);
+    const own = services.filter((one) => one.manager === manager);
+    const withVolumes = own.filter(({ spec }) => spec!.volumes.length > 0).map((one) => one.name);
+    await operator.services.apply([], { manager, prune: true });
+    for (const service of volumes ? withVolumes : [])
+      await operator.services.remove(service, { deleteVolumes: true }).catch((error: unknown) => {
+        // It never got a volume.
+        if (!(error instanceof TepuiError && error.code === 'UNKNOWN_SERVICE')) throw error;
+      });
+    const code = await follow(
+      context,
+      operator,
+      own.map((one) => ({ name: one.name, version: null })),
+    );
+    if (code !== EXIT.done) return code;
+    const { zookeeper } = installation;
+    if (zookeeper !== undefined) await revokeZooKeeper(operator, name, zookeeper);
+    if (zookeeper !== undefined && volumes) await deleteZnodes(context, zookeeper.path);
+    report(context, `${name} is uninstalled`);
+    for (const service of volumes ? [] : withVolumes)
+      report(
+        context,
+        `The volumes of ${service} stay for its next installation. \`tepui services remove ${service} --volumes\` deletes them.`,
+      );
+    return EXIT.done;
+  });
+}

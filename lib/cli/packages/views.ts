@@ -1,0 +1,99 @@
+/** Packages and installations as text. */
+import type { Service } from '../../client/index.js';
+import {
+  catalogNames,
+  installationsIn,
+  loadPackage,
+  managerOf,
+  parametersOf,
+  type Installation,
+} from '../../packages/index.js';
+import { withOperator } from '../commands/with-operator.js';
+import type { Context } from '../context.js';
+import { EXIT } from '../exit.js';
+import { printable, table } from '../table.js';
+import { allServices, installed, operationsIn } from './cluster.js';
+
+const columns = (...titles: string[]) => titles.map((title) => ({ title }));
+
+export function listCatalog(context: Context): number {
+  const items = catalogNames()
+    .map(loadPackage)
+    .map(({ name, version, description }) => ({ name, version, description }));
+  const rows = items.map(({ name, version, description }) => [name, version, description]);
+  context.print({ items }, () => table(columns('NAME', 'VERSION', 'DESCRIPTION'), rows));
+  return EXIT.done;
+}
+
+export function showPackage(context: Context, given: string): number {
+  const found = loadPackage(given);
+  const { name, version, description } = found;
+  const parameters = parametersOf(found);
+  const rows = Object.entries(parameters).map(([key, one]) => [
+    key,
+    one.values?.join('|') ?? one.type,
+    one.default?.includes('${') === true ? '(computed)' : (one.default ?? '(required)'),
+    one.description + { any: '', grow: ' It can only grow.', never: ' It cannot change later.' }[one.change],
+  ]);
+  context.print(
+    { name, version, description, parameters },
+    () =>
+      `${printable(`${name} ${version}: ${description}`)}\n\n${table(columns('PARAMETER', 'TYPE', 'DEFAULT', 'MEANING'), rows)}`,
+  );
+  return EXIT.done;
+}
+
+function summaryOf(services: readonly Service[], installation: Installation) {
+  const { name, version, params } = installation;
+  const own = services
+    .filter(({ manager }) => manager === managerOf(name))
+    .map(({ name, state, ready, desired }) => ({ name, state, ready, desired }));
+  const state = own.find((one) => one.state !== 'healthy' && one.state !== 'stopped')?.state ?? 'healthy';
+  return { name, package: installation.package, version, state, params, services: own };
+}
+
+export function printInstallation(
+  context: Context,
+  services: readonly Service[],
+  installation: Installation,
+): void {
+  const summary = summaryOf(services, installation);
+  const { endpoints, client, commands } = operationsIn(services, installation);
+  const described = Object.entries(commands).map(([name, { description }]) => ({ name, description }));
+  const section = (titles: string[], rows: string[][]): string[] =>
+    rows.length === 0 ? [] : [table(columns(...titles), rows)];
+  const parts = [
+    `${printable(`${summary.name} (package ${summary.package} ${summary.version}) is ${summary.state}`)}\n`,
+    ...section(
+      ['SERVICE', 'STATE', 'READY'],
+      summary.services.map((one) => [one.name, one.state, `${one.ready} of ${one.desired}`]),
+    ),
+    ...section(['ENDPOINT', 'ADDRESSES'], Object.entries(endpoints)),
+    ...section(
+      ['COMMAND', 'DOES'],
+      described.map((one) => [`tepui catalog run ${summary.name} ${one.name}`, one.description]),
+    ),
+    ...(client === ''
+      ? []
+      : [`Try it:\n${client.trimEnd().replace(/^.*$/gm, (line) => `  ${printable(line)}`)}\n`]),
+  ];
+  context.print({ ...summary, endpoints, commands: described, client }, () => parts.join('\n'));
+}
+
+export function showInstalled(context: Context, name: string | undefined): Promise<number> {
+  return withOperator(context, async (operator) => {
+    const services = await allServices(operator);
+    if (name !== undefined) {
+      printInstallation(context, services, installed(services, name));
+      return EXIT.done;
+    }
+    const items = installationsIn(services).map((one) => summaryOf(services, one));
+    const rows = items.map((one) => [one.name, one.package, one.version, one.state]);
+    context.print({ items }, () =>
+      items.length === 0
+        ? 'no package is installed; `tepui catalog` lists those that can be\n'
+        : table(columns('NAME', 'PACKAGE', 'VERSION', 'STATE'), rows),
+    );
+    return EXIT.done;
+  });
+}

@@ -1,0 +1,94 @@
+/** Makes the archives that agents fetch. */
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { chmod, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import path from 'node:path';
+import { create } from 'tar';
+import { TepuiError } from '../base/index.js';
+import type { Archive } from './installation.js';
+import { coordinatesOf, download, type Environment } from './registries.js';
+import type { Software } from './schema.js';
+
+export interface ArchiveOptions {
+  /** Where archives are kept. Default: in the user's cache. */
+  readonly directory: string | undefined;
+  /** Where agents find that directory. Default: at the same path. */
+  readonly url: string | undefined;
+  readonly env: Environment;
+  readonly report: (text: string) => void;
+}
+
+export function softwareId(software: Software): string {
+  return createHash('sha256')
+    .update(JSON.stringify([coordinatesOf(software), software.exclude]))
+    .digest('hex')
+    .slice(0, 12);
+}
+
+async function checksumOf(file: string): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(file)) hash.update(chunk as Buffer);
+  return hash.digest('hex');
+}
+
+function asUsage(what: string): (cause: unknown) => never {
+  return (cause) => {
+    throw cause instanceof TepuiError
+      ? cause
+      : new TepuiError('USAGE', `${what}: ${(cause as Error).message}`, { cause });
+  };
+}
+
+/** An archive that the user names: a file, or a URL with its checksum. Throws USAGE. */
+export async function givenArchive(software: Software, given: string): Promise<Archive> {
+  const id = softwareId(software);
+  if (!/\.(tar(\.(gz|bz2|xz))?|tgz|zip)(#sha256=[0-9a-f]{64})?$/.test(given))
+    throw new TepuiError(
+      'USAGE',
+      '--archive takes a tar or zip file, with nothing but #sha256=CHECKSUM after its name',
+    );
+  if (/^(https?:\/\/|\/).*#sha256=/.test(given)) return { id, uri: given };
+  if (given.includes('://')) throw new TepuiError('USAGE', '--archive: end the URL with #sha256=CHECKSUM');
+  return { id, uri: `${path.resolve(given)}#sha256=${await checksumOf(given).catch(asUsage('--archive'))}` };
+}
+
+/** The file's name has its checksum, so that an archive which agents rely on is never overwritten. */
+async function pack(key: string, software: Software, directory: string, env: Environment): Promise<string> {
+  const scratch = await mkdtemp(path.join(directory, '.download-'));
+  try {
+    await download(key, software, scratch, env);
+    const file = path.join(scratch, 'software.tar');
+    await create({ file, cwd: scratch, portable: true, mtime: new Date('2020-01-01T00:00:00Z') }, [key]);
+    await chmod(file, 0o644);
+    const name = `${key}-${softwareId(software)}-${await checksumOf(file)}.tar`;
+    await rename(file, path.join(directory, name));
+    return name;
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+/** Downloads the software unless the directory has it. Throws USAGE. */
+export async function resolveArchive(
+  key: string,
+  software: Software,
+  options: ArchiveOptions,
+): Promise<Archive> {
+  const { env, url, report } = options;
+  const cache = env['XDG_CACHE_HOME'] || path.join(homedir(), '.cache');
+  const directory = options.directory ?? path.join(cache, 'tepui/software');
+  const id = softwareId(software);
+  const find = async (): Promise<string> => {
+    await mkdir(directory, { recursive: true });
+    const kept = (await readdir(directory))
+      .sort()
+      .find((name) => name.startsWith(`${key}-${id}-`) && name.endsWith('.tar'));
+    if (kept !== undefined) return kept;
+    report(`downloading ${coordinatesOf(software).join(', ')}`);
+    return pack(key, software, directory, env);
+  };
+  const name = await find().catch(asUsage(`cannot keep software in ${directory}`));
+  const checksum = name.slice(`${key}-${id}-`.length, -'.tar'.length);
+  return { id, uri: `${(url ?? directory).replace(/\/$/, '')}/${name}#sha256=${checksum}` };
+}

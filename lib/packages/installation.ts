@@ -1,0 +1,93 @@
+/** What the cluster remembers of an installed package: an annotation of its first service. */
+import type { Service } from '../client/index.js';
+import { TepuiError } from '../base/index.js';
+import { Unquoted } from '../documents/index.js';
+import type { FindEndpoints } from './expressions.js';
+import type { Section } from './package.js';
+import type { Settings, Values } from './parameters.js';
+
+export const ANNOTATION = 'tepui.package';
+
+export interface Archive {
+  /** Identifies the coordinates that it stands for. */
+  readonly id: string;
+  /** Where agents fetch it, with its checksum. */
+  readonly uri: string;
+}
+
+export interface Installation {
+  readonly name: string;
+  readonly package: string;
+  readonly version: string;
+  readonly origin: string;
+  /** The same for each installation of this name on this cluster. */
+  readonly id: string;
+  readonly settings: Settings;
+  readonly params: Values;
+  readonly archives: Readonly<Record<string, Archive>>;
+  readonly softwareDir?: string | undefined;
+  readonly softwareUrl?: string | undefined;
+  readonly zookeeper?:
+    | { readonly servers: string; readonly path: string; readonly secure: boolean; readonly tls: boolean }
+    | undefined;
+  /** Hooks, commands and endpoints, not yet rendered, so that they work without the package's directory. */
+  readonly operations: Section;
+}
+
+export function managerOf(name: string): string {
+  return `package:${name}`;
+}
+
+export function zooKeeperSecrets(name: string): Readonly<Record<'token' | 'jaas' | 'ca', string>> {
+  const prefix = `packages/${name}/zookeeper`;
+  return { token: `${prefix}-token`, jaas: `${prefix}-jaas`, ca: `${prefix}-ca` };
+}
+
+export function annotationOf(installation: Installation): string {
+  return JSON.stringify(installation, (_, one: unknown) => (one instanceof Unquoted ? one.value : one));
+}
+
+/** `services` must have their details. */
+export function installationsIn(services: readonly Service[]): Installation[] {
+  const byName = new Map<string, Installation>();
+  for (const { spec, manager, state } of services.toSorted((a, b) => a.versionMs - b.versionMs)) {
+    const text = spec?.annotations[ANNOTATION];
+    if (text === undefined || state === 'deleting' || !manager.startsWith(managerOf(''))) continue;
+    const installation = JSON.parse(text) as Installation;
+    if (manager === managerOf(installation.name)) byName.set(installation.name, installation);
+  }
+  return [...byName.values()].sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/** A package's own services and jobs go by their short names, and others by `/NAME`. */
+export function fullName(installation: string, name: string): string {
+  return name.startsWith('/') ? name.slice(1) : `${installation}/${name}`;
+}
+
+/** With `complete`, a service that lacks an instance is an error: a shorter list would end up in a spec. */
+export function endpointsIn(
+  services: readonly Service[],
+  installation: string,
+  complete: boolean,
+): FindEndpoints {
+  return (given, port) => {
+    const name = fullName(installation, given);
+    const service = services.find((one) => one.name === name);
+    if (service === undefined && !complete) return [];
+    if (service === undefined) throw new TepuiError('USAGE', `there is no service ${name}; install it first`);
+    if (!service.spec!.ports.some((one) => one.name === port))
+      throw new TepuiError('USAGE', `the service ${name} has no port ${port}`);
+    if (complete && service.instances.length < service.desired)
+      throw new TepuiError(
+        'USAGE',
+        `the service ${name} lacks an instance; see \`tepui services show ${name}\``,
+      );
+    return service.instances
+      .toSorted((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0))
+      .flatMap(({ ip, ports }) =>
+        ports
+          .filter((one) => one.name === port)
+          .map((one) => `${ip.includes(':') ? `[${ip}]` : ip}:${one.port}`),
+      );
+  };
+}

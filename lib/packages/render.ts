@@ -1,0 +1,153 @@
+/** Makes specs and operations of a package and its parameters. */
+import { TepuiError } from '../base/index.js';
+import { isRecord } from '../documents/index.js';
+import type { Spec } from '../orchestrator/spec/index.js';
+import { readNative } from '../orchestrator/spec/read/native.js';
+import { Expressions, located, type FindEndpoints } from './expressions.js';
+import { ANNOTATION, annotationOf, fullName, zooKeeperSecrets, type Installation } from './installation.js';
+import { keysOf, parsed, refusal, type Package, type Section, type Source } from './package.js';
+import type { Values } from './parameters.js';
+import { needsSchema, operationsSchema, type Needs, type Operations } from './schema.js';
+
+/** The place of a spec in package.yaml. */
+export type Entry = readonly ['services' | 'jobs', number];
+
+function expressionsOf({ name, id, params, zookeeper }: Installation, find: FindEndpoints): Expressions {
+  return new Expressions({ name, id, params, zookeeper }, find);
+}
+
+function listOf(value: unknown): unknown[] {
+  return value === undefined ? [] : [value].flat();
+}
+
+function sectionOf(value: unknown): Section {
+  return isRecord(value) ? value : {};
+}
+
+/** Throws USAGE with the text of the first assertion that fails. */
+export function needsOf(found: Package, params: Values): Needs {
+  const expressions = new Expressions({ params });
+  const needs = parsed(found, needsSchema, expressions.expand(found, keysOf(found, needsSchema)));
+  for (const [i, one] of needs.assert.entries())
+    if (!located(found, ['assert', i], () => expressions.holds(one.that)))
+      throw new TepuiError('USAGE', one.else);
+  return needs;
+}
+
+export function operationsSection(found: Package): Section {
+  return keysOf(found, operationsSchema);
+}
+
+export function operationsOf(installation: Installation, find: FindEndpoints, found?: Package): Operations {
+  const source: Source = found ?? { content: {}, locate: () => `the installation ${installation.name}` };
+  const content = expressionsOf(installation, find).expand(source, installation.operations);
+  return parsed(source, operationsSchema, content);
+}
+
+export function entriesOf({ content }: Package): Entry[] {
+  return (['services', 'jobs'] as const).flatMap((key) =>
+    listOf(content[key]).map((_, i): Entry => [key, i]),
+  );
+}
+
+/** The keys that the parameters of every package stand for. */
+export function commonKeys({ role, user, constraints, javaHome }: Values) {
+  const home = javaHome as string;
+  return {
+    role: role as string,
+    ...(user === '' ? {} : { user: user as string }),
+    constraints: constraints as string[],
+    env: home === '' ? { JAVA: 'java' } : { JAVA: `${home}/bin/java`, JAVA_HOME: home },
+  };
+}
+
+function completed(installation: Installation, { software, ...own }: Section): Section {
+  const { name, archives, zookeeper, params } = installation;
+  const common = commonKeys(params);
+  const named = (one: unknown): unknown => (typeof one === 'string' ? fullName(name, one) : one);
+  const uris = listOf(software ?? Object.keys(archives)).map((key) => {
+    const archive = Object.entries(archives).find(([known]) => known === key)?.[1];
+    if (archive === undefined)
+      throw new TepuiError('BAD_SPEC', `the package has no software ${JSON.stringify(key)}`);
+    return { uri: archive.uri, cache: true };
+  });
+  const { token, jaas, ca } = zooKeeperSecrets(name);
+  const { secure = false, tls = false } = zookeeper ?? {};
+  const credentials = {
+    secrets: { ...(secure && { ZOOKEEPER_TOKEN: token }), ...sectionOf(own['secrets']) },
+    secretFiles: {
+      ...(secure && { 'zookeeper.jaas': jaas }),
+      ...(tls && { 'zookeeper-ca.pem': ca }),
+      ...sectionOf(own['secretFiles']),
+    },
+  };
+  if (Array.isArray(own['env'])) throw new TepuiError('BAD_SPEC', 'in a package, env must be a map');
+  return {
+    ...common,
+    ...own,
+    name: named(own['name']),
+    ...(own['dependsOn'] !== undefined && { dependsOn: listOf(own['dependsOn']).map(named) }),
+    ...(own['parents'] !== undefined && { parents: listOf(own['parents']).map(named) }),
+    constraints: [...listOf(own['constraints']), ...common.constraints],
+    env: { ...common.env, ...sectionOf(own['env']) },
+    uris: [...uris, ...listOf(own['uris'])],
+    ...((secure || tls) && credentials),
+  };
+}
+
+/** Null if the entry's `when` is false. Throws BAD_SPEC. */
+export function specOf(
+  found: Package,
+  installation: Installation,
+  entry: Entry,
+  find: FindEndpoints,
+): Spec | null {
+  const [key, index] = entry;
+  const expressions = expressionsOf(installation, find);
+  const own = expressions.expand(found, listOf(found.content[key])[index], entry);
+  if (own === undefined) return null;
+  const content = located(found, entry, () => completed(installation, sectionOf(own)));
+  const { spec, problems } = readNative({ ...content, kind: key === 'jobs' ? 'job' : 'service' }, (file) =>
+    expressions.text(found.read(file)),
+  );
+  if (spec !== undefined) return spec;
+  throw refusal(
+    found,
+    problems.map(({ text, path, at = path }) => ({ text, path: [...entry, ...path], at: [...entry, ...at] })),
+  );
+}
+
+export function withRecord(spec: Spec, installation: Installation): Spec {
+  return { ...spec, annotations: { ...spec.annotations, [ANNOTATION]: annotationOf(installation) } };
+}
+
+/**
+ * All specs, with invented addresses for the package's own services, so that faults show before anything starts.
+ * `others` finds the services of other packages.
+ */
+export function previewOf(found: Package, installation: Installation, others: FindEndpoints): Spec[] {
+  const specs: Spec[] = [];
+  const find: FindEndpoints = (service, port) => {
+    if (service.startsWith('/')) return others(service, port);
+    const earlier = specs.find(({ name }) => name === fullName(installation.name, service));
+    if (earlier?.ports.some(({ name }) => name === port) === true) return ['192.0.2.1:31000'];
+    throw new TepuiError('BAD_SPEC', `no service above this one is named ${service} and has a port ${port}`);
+  };
+  for (const entry of entriesOf(found)) {
+    const spec = specOf(found, installation, entry, find);
+    if (spec !== null) specs.push(spec);
+  }
+  if (specs[0]?.kind !== 'service')
+    throw refusal(found, [{ path: ['services'], text: 'needs at least one service' }]);
+  const { hooks, commands } = operationsOf(installation, find, found);
+  for (const step of [...Object.values(hooks), ...Object.values(commands).map(({ steps }) => steps)].flat()) {
+    const [kind, name] = step.run
+      ? ['job', step.run]
+      : ['service', (step.exec ?? step.restart ?? step.replace)!];
+    if (!specs.some((one) => one.kind === kind && one.name === fullName(installation.name, name)))
+      throw refusal(found, [
+        { path: [], text: `a step names the ${kind} ${name}, which the package does not have` },
+      ]);
+  }
+  return specs;
+}

@@ -1,0 +1,83 @@
+/** The sections of package.yaml, other than its specs. docs/reference/packages.md describes them. */
+import { z } from 'zod';
+
+export const NAME = /^[a-z][a-z0-9-]{0,39}$/;
+const name = z.string().regex(NAME, 'must be lower-case letters, digits and dashes, at most 40');
+
+const parameter = z.strictObject({
+  type: z.enum(['string', 'integer', 'number', 'boolean', 'size', 'list']).default('string'),
+  description: z.string(),
+  default: z.string().optional(),
+  values: z.array(z.string()).optional(),
+  pattern: z.string().optional(),
+  min: z.number().optional(),
+  max: z.number().optional(),
+  change: z.enum(['any', 'grow', 'never']).default('any'),
+});
+
+/** What is read without rendering. */
+export const headSchema = z.strictObject({
+  name,
+  version: z.string(),
+  description: z.string(),
+  parameters: z.record(z.string().regex(/^[a-z]\w*$/i, 'must be letters and digits'), parameter).default({}),
+});
+
+const pinned = (pattern: RegExp, example: string) =>
+  z.array(z.string().regex(pattern, `must name one version, such as ${example}`)).optional();
+
+const software = z
+  .strictObject({
+    maven: pinned(/^\w[\w.-]*:[\w.-]+:\d[\w.-]*(:[\w-]+)?$/, 'org.apache.kafka:kafka_2.13:3.9.1'),
+    exclude: z.array(z.string().regex(/^[\w.*-]+:[\w.*-]+$/, 'must be GROUP:ARTIFACT')).default([]),
+    pip: pinned(/^\w[\w.-]*==\d[\w.+]*$/, 'pyspark==3.5.10'),
+    conda: pinned(/^\w[\w.-]*=\d[\w.]*$/, 'opensearch=2.19.1'),
+  })
+  .refine(
+    ({ maven, pip, conda }) => [maven, pip, conda].filter(Boolean).length === 1,
+    'needs exactly one of maven, pip and conda',
+  );
+
+/** What must be in place before a service starts. */
+export const needsSchema = z.strictObject({
+  assert: z.array(z.strictObject({ that: z.string(), else: z.string() })).default([]),
+  software: z.record(name, software).default({}),
+  java: z.strictObject({ min: z.int(), max: z.int().optional() }).optional(),
+  allowRoot: z.boolean().default(true),
+  zookeeper: z.boolean().default(false),
+});
+
+const step = z
+  .strictObject({
+    exec: z.string().optional(),
+    command: z.string().optional(),
+    on: z.enum(['one', 'each']).default('one'),
+    stdin: z.boolean().default(false),
+    run: z.string().optional(),
+    restart: z.string().optional(),
+    replace: z.string().optional(),
+  })
+  .refine(
+    ({ exec, run, restart, replace }) => [exec, run, restart, replace].filter(Boolean).length === 1,
+    'needs exactly one of exec, run, restart and replace',
+  )
+  .refine(({ exec, command }) => (exec === undefined) === (command === undefined), 'exec goes with command');
+
+const steps = z.array(step).default([]);
+
+/** What is used once the services run. */
+export const operationsSchema = z.strictObject({
+  hooks: z
+    .strictObject({ afterInstall: steps, beforeUpgrade: steps, afterUpgrade: steps, beforeUninstall: steps })
+    .prefault({}),
+  commands: z.record(name, z.strictObject({ description: z.string(), steps })).default({}),
+  endpoints: z.record(z.string(), z.string()).default({}),
+  client: z.string().default(''),
+});
+
+export type Head = z.infer<typeof headSchema>;
+export type Parameter = z.infer<typeof parameter>;
+export type Needs = z.infer<typeof needsSchema>;
+export type Software = z.infer<typeof software>;
+export type Operations = z.infer<typeof operationsSchema>;
+export type Step = z.infer<typeof step>;

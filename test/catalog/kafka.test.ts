@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { Program } from '../frameworks/program.js';
+import { PackageCluster, SOFTWARE_DIR } from './cluster.js';
+
+// Consumer groups of the default size would triple the time that each broker takes to start.
+const FEW_PARTITIONS = 'properties=offsets.topic.num.partitions=3,num.partitions=3';
+
+/** Kafka's VerifiableProducer, which sends 0, 1, 2, … with acks=all, and prints what became of each. */
+async function startProducer(cluster: PackageCluster): Promise<Program> {
+  const { dir } = cluster.cluster.dev;
+  const fetched = await cluster.tepui('catalog', 'fetch', 'kafka', '--software-dir', SOFTWARE_DIR);
+  execFileSync('tar', ['-xf', /^kafka=(.*)#/m.exec(fetched)![1]!, '-C', dir]);
+  const config = path.join(dir, 'producer.properties');
+  writeFileSync(config, 'retries=1000\nenable.idempotence=true\n');
+  const { bootstrap } = await cluster.endpoints('kafka');
+  const jvm = ['-Xmx128m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', `${dir}/kafka/*`];
+  const flags = `--bootstrap-server ${bootstrap} --topic numbers --acks -1 --throughput 10 --producer.config`;
+  return new Program('java', [
+    ...jvm,
+    'org.apache.kafka.tools.VerifiableProducer',
+    ...flags.split(' '),
+    config,
+  ]);
+}
+
+function acknowledged({ lines }: Program): string[] {
+  return lines
+    .filter((line) => line.includes('"producer_send_success"'))
+    .map((line) => (JSON.parse(line) as { value: string }).value);
+}
+
+describe('kafka with three KRaft brokers', function () {
+  let cluster: PackageCluster;
+  let producer: Program | undefined;
+  this.bail(true);
+  before(async () => (cluster = await PackageCluster.start(1)));
+  after(async () => {
+    await producer?.kill();
+    await cluster.stop();
+  });
+
+  async function moreAreAcknowledged(): Promise<void> {
+    const count = acknowledged(producer!).length;
+    await producer!.until(() => acknowledged(producer!).length >= count + 20, 'acknowledgements');
+  }
+
+  it('installs, prints its endpoints, and takes messages', async () => {
+    const output = await cluster.install('kafka', 'version=3.9.0', FEW_PARTITIONS);
+    assert.match(output, /^bootstrap +(127\.0\.0\.1:\d+,?){3}$/m);
+    producer = await startProducer(cluster);
+    await moreAreAcknowledged();
+  });
+
+  it('brings a killed broker back with its id and ports after the leader is killed', async () => {
+    const { before, after } = await cluster.killLeaderAndInstance('kafka/broker', 1);
+    assert.deepEqual([after.ordinal, after.agentId, after.ports], [1, before.agentId, before.ports]);
+    const log = await cluster.tepui('logs', after.id, '--stderr');
+    assert.match(log, /already formatted/);
+    await moreAreAcknowledged();
+  });
+
+  it('upgrades one broker at a time under the producer', async () => {
+    const output = await cluster.tepui('upgrade', 'kafka', '--set', 'version=3.9.1');
+    assert.doesNotMatch(output, /[01] running/);
+    for (const { id } of await cluster.instances('kafka/broker'))
+      assert.match(await cluster.tepui('logs', id, '--stderr'), /Kafka version: 3\.9\.1/);
+    await moreAreAcknowledged();
+  });
+
+  it('has every acknowledged message, and refused none', async () => {
+    await producer!.kill();
+    const sent = acknowledged(producer!);
+    const tool = ['exec', (await cluster.instances('kafka/broker'))[0]!.id, '--', 'sh', 'tool.sh'];
+    const ends = await cluster.tepui(...tool, 'GetOffsetShell', '--topic', 'numbers');
+    const stored = [...ends.matchAll(/:(\d+)$/gm)].reduce((sum, [, end]) => sum + Number(end), 0);
+    const flags = `--topic numbers --from-beginning --max-messages ${stored}`;
+    const read = new Set((await cluster.run('kafka', 'consume', ...flags.split(' '))).split('\n'));
+    assert.deepEqual(
+      sent.filter((value) => !read.has(value)),
+      [],
+    );
+    assert.deepEqual(
+      producer!.lines.filter((line) => line.includes('producer_send_error')),
+      [],
+    );
+  });
+
+  it('leaves no process or reservation when it is uninstalled', () => cluster.uninstallAll('kafka'));
+});
+
+describe('kafka on the ZooKeeper port of a secure cluster', function () {
+  let cluster: PackageCluster;
+  this.bail(true);
+  before(async () => (cluster = await PackageCluster.start(1, { masters: 1, secure: true })));
+  after(() => cluster.stop());
+
+  const zk = (...args: string[]) => cluster.tepui('zk', ...args, '--servers', cluster.cluster.zooKeeper);
+
+  it('logs in with a token of its own', async () => {
+    await cluster.install('kafka', 'metadata=zookeeper', 'brokers=1');
+    assert.match(await zk('ls', '/package-kafka/brokers/ids'), /0/);
+    assert.match(await cluster.tepui('tokens'), /package-kafka +package-kafka +valid/);
+  });
+
+  it('adds a broker without restarting the other', async () => {
+    const [first] = await cluster.instances('kafka/broker');
+    await cluster.tepui('upgrade', 'kafka', '--set', 'brokers=2');
+    assert.equal((await cluster.instances('kafka/broker'))[0]!.id, first!.id);
+    await cluster.run('kafka', 'topics', ...'--create --topic both --replication-factor 2'.split(' '));
+  });
+
+  it('loses its token, secrets and znodes when it is uninstalled', async () => {
+    await cluster.uninstallAll('kafka');
+    assert.match(await cluster.tepui('tokens'), /package-kafka +package-kafka +revoked/);
+    assert.doesNotMatch(await cluster.tepui('secrets'), /packages/);
+    assert.doesNotMatch(await zk('ls', '/'), /package-kafka/);
+  });
+});

@@ -1,0 +1,59 @@
+// `npm run test:catalog -- [NAME…] [MOCHA FLAGS]`: downloads each package's software, then runs its test in network and
+// PID namespaces of its own, because some servers listen on every address.
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { TEPUI } from '../support/dev-cluster.js';
+import { SOFTWARE_DIR } from './cluster.js';
+
+/** Arguments of `tepui catalog fetch` for tests that need more than their own package with its defaults. */
+const DOWNLOADS: Readonly<Record<string, readonly string[]>> = {
+  kafka: ['kafka', 'kafka --set version=3.9.0'],
+};
+
+function succeeds(command: string, args: readonly string[]): boolean {
+  const { status, error } = spawnSync(command, args, { stdio: 'inherit' });
+  if (error !== undefined) throw error;
+  return status === 0;
+}
+
+function passes(name: string, flags: readonly string[]): boolean {
+  const fetched = (DOWNLOADS[name] ?? [name]).every((one) =>
+    succeeds(process.execPath, [
+      TEPUI,
+      'catalog',
+      'fetch',
+      ...one.split(' '),
+      '--software-dir',
+      SOFTWARE_DIR,
+    ]),
+  );
+  const user = process.getuid!() === 0 ? [] : ['--map-root-user'];
+  const namespaces = [...user, '--net', '--pid', '--mount-proc', '--kill-child'];
+  const options = [
+    '--no-config',
+    '--exit',
+    '--timeout',
+    '900000',
+    '--reporter',
+    'dist/test/skips/reporter.js',
+  ];
+  const mocha = [process.execPath, 'node_modules/mocha/bin/mocha.js', ...options, ...flags];
+  // The shell stays as process 1, which collects the orphans.
+  const shell = ['sh', '-c', 'ip link set lo up && "$@"; exit $?', 'sh'];
+  return (
+    fetched && succeeds('unshare', [...namespaces, ...shell, ...mocha, `dist/test/catalog/${name}.test.js`])
+  );
+}
+
+const known = readdirSync(new URL('.', import.meta.url)).flatMap(
+  (file) => /^(.*)\.test\.js$/.exec(file)?.[1] ?? [],
+);
+const args = process.argv.slice(2);
+const firstFlag = args.findIndex((one) => one.startsWith('-'));
+const [names, flags] = firstFlag < 0 ? [args, []] : [args.slice(0, firstFlag), args.slice(firstFlag)];
+const unknown = names.find((name) => !known.includes(name));
+if (unknown !== undefined) {
+  console.error(`There is no test of ${unknown}; there are tests of ${known.join(', ')}.`);
+  process.exit(2);
+}
+for (const name of names.length > 0 ? names : known) if (!passes(name, flags)) process.exitCode = 1;

@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { create } from 'tar';
+import { Operator } from '../../lib/client/index.js';
+import { DevCluster } from '../support/dev-cluster.js';
+import { eventually } from '../support/eventually.js';
+import { tempFolder } from '../support/temp-folder.js';
+import { tepui } from '../support/tepui-process.js';
+import { writePackage } from './support.js';
+
+const DEMO = `
+parameters:
+  word: {default: hello, description: What it says.}
+software:
+  app: {pip: [app==1.0]}
+services:
+  - name: store
+    command: exec sleep 1000
+    ports: [db]
+    volumes: [{path: data, size: 1M}]
+    ready: {command: 'true'}
+  - name: web
+    command: exec sleep 1000
+    env: {WORD: '\${{ params.word }}', STORE: "\${{ 'store' | endpoints: 'db' }}"}
+    ready: {command: 'true'}
+jobs:
+  - {name: seed, manual: true, command: 'true'}
+hooks:
+  afterInstall: [{run: seed}, {exec: store, command: 'echo installed >> data/log'}]
+commands:
+  say: {description: Speaks, steps: [{exec: web, command: 'echo "$WORD $(cat app/file) $STORE $1"'}]}
+  log: {description: Reads, steps: [{exec: store, command: cat data/log}]}
+  replace: {description: Replaces, steps: [{replace: store}]}
+endpoints:
+  db: "\${{ 'store' | endpoints: 'db' }}"
+`;
+
+describe('the package commands', () => {
+  let folder: ReturnType<typeof tempFolder>;
+  let cluster: DevCluster;
+  let operator: Operator;
+  let archive: string;
+
+  before(async () => {
+    folder = tempFolder();
+    mkdirSync(path.join(folder.path, 'app'));
+    writeFileSync(path.join(folder.path, 'app/file'), 'fetched');
+    archive = path.join(folder.path, 'app.tar');
+    await create({ file: archive, cwd: folder.path }, ['app']);
+    cluster = await DevCluster.start({ masters: 1, agents: 1 });
+    operator = new Operator({ ...cluster.connection, timeoutMs: 60_000 });
+  });
+  after(async () => {
+    operator.close();
+    await cluster.stop();
+    folder.remove();
+  });
+
+  const run = (...args: string[]) => tepui(args, { env: { ...cluster.env, TEPUI_TIMEOUT: '60' } });
+  const install = (yaml: string, ...flags: string[]) =>
+    run('install', writePackage(folder.path, yaml), '--archive', `app=${archive}`, ...flags);
+  async function output(running: ReturnType<typeof run>): Promise<string> {
+    const { code, stdout, stderr } = await running;
+    assert.equal(code, 0, stdout + stderr);
+    return stdout;
+  }
+
+  it('name the agent that has no JDK, and start nothing', async () => {
+    const { code, stderr } = await install(`${DEMO}java: {min: 17}\n`, '--set', 'javaHome=/nowhere');
+    assert.equal(code, 2, stderr);
+    assert.match(stderr, /the agent a1 on .* has no JDK\. Install JDK 17 or later/);
+    await eventually(async () => (await operator.services.list()).items.length === 0, 60_000);
+  });
+
+  it('install services in order, with their software and the addresses of earlier ones', async () => {
+    const [, address] = /^db +(127\.0\.0\.1:\d+)$/m.exec(await output(install(DEMO))) ?? [];
+    const said = await output(run('catalog', 'run', 'demo', 'say', '--', '$(id)'));
+    assert.equal(said, `hello fetched ${address} $(id)\n`);
+  });
+
+  it('upgrade only the services that change', async () => {
+    const ids = async () => (await operator.services.get('demo/store')).instances.map(({ id }) => id);
+    const before = await ids();
+    assert.match((await install(DEMO, '--set', 'word=bye')).stderr, /already installed/);
+    await output(run('upgrade', 'demo', '--set', 'word=bye'));
+    assert.match(await output(run('catalog', 'run', 'demo', 'say')), /^bye fetched/);
+    assert.deepEqual(await ids(), before);
+  });
+
+  it('keep the volumes for the next installation', async () => {
+    await output(run('uninstall', 'demo'));
+    assert.match(await output(run('catalog', 'status')), /no package is installed/);
+    await output(install(DEMO));
+    assert.equal(await output(run('catalog', 'run', 'demo', 'log')), 'installed\ninstalled\n');
+  });
+
+  it('replace an instance with an empty one', async () => {
+    await output(run('catalog', 'run', 'demo', 'replace', '0'));
+    assert.match((await run('catalog', 'run', 'demo', 'log')).stderr, /No such file/);
+  });
+
+  it('start no task whose archive has another checksum', async () => {
+    const checksum = `#sha256=${'0'.repeat(64)}`;
+    await operator.services.apply([
+      { kind: 'job', name: 'fetch', command: 'true', uris: [{ uri: archive + checksum }] },
+    ]);
+    const { state, tasks } = await operator.jobs.wait('fetch', 0);
+    assert.equal(state, 'failed');
+    assert.match(tasks[0]!.message, /app\.tar.*its SHA-256 checksum is [0-9a-f]{64}, not 0{64}/);
+  });
+
+  it('delete the volumes when asked', async () => {
+    await output(run('uninstall', 'demo', '--volumes'));
+    await eventually(async () => (await operator.reservations.list()).length === 0, 60_000);
+  });
+});

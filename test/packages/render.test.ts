@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict';
+import * as packages from '../../lib/packages/index.js';
+import { tempFolder } from '../support/temp-folder.js';
+import { writePackage } from './support.js';
+
+function render(given: string, settings: Record<string, string> = {}) {
+  const found = packages.loadPackage(given);
+  const params = packages.valuesOf(found, settings);
+  const needs = packages.needsOf(found, params);
+  const archives = Object.keys(needs.software).map((key) => [key, { id: key, uri: `/${key}.tar` }] as const);
+  const installation = {
+    name: 'one',
+    package: found.name,
+    version: found.version,
+    origin: given,
+    id: '0'.repeat(32),
+    settings,
+    params,
+    archives: Object.fromEntries(archives),
+    zookeeper: needs.zookeeper
+      ? { servers: 'm1:2181', path: '/package-one', secure: true, tls: true }
+      : undefined,
+    operations: packages.operationsSection(found),
+  };
+  return packages.previewOf(found, installation, () => ['192.0.2.2:9092']);
+}
+
+describe('a package', () => {
+  let folder: ReturnType<typeof tempFolder>;
+  before(() => (folder = tempFolder()));
+  after(() => folder.remove());
+
+  const demo = (yaml: string, files = {}): string => writePackage(folder.path, yaml, files);
+  const SERVICE = 'services:\n  - name: web\n    command: serve\n';
+
+  it('of the catalogue makes valid specs with its defaults', () => {
+    for (const name of packages.catalogNames()) assert.match(render(name)[0]!.name, /^one\//, name);
+  });
+
+  it('renders its own expressions, and leaves those of the launch', () => {
+    const yaml = `parameters:\n  heap: {type: size, default: 1G, description: x}\n${SERVICE}    mem: \${{ params.heap }}\n    files: [{path: conf, from: conf}]\n`;
+    const [spec] = render(demo(yaml, { conf: '\u{feff}${{ params.heap }} {{ ip }}\r\n' }), { user: 'web' });
+    assert.deepEqual([spec!.mem, spec!.user, spec!.files[0]!.content], [1024, 'web', '1024 {{ ip }}\n']);
+  });
+
+  it('leaves out what has a false condition or an empty value', () => {
+    const yaml = `parameters:\n  extra: {type: boolean, default: false, description: x}\n${SERVICE}    env: {A: '\${{ params.user }}'}\n  - {name: extra, when: params.extra, command: x, dependsOn: web}\n`;
+    assert.deepEqual(
+      render(demo(yaml)).map(({ env }) => env),
+      [{ JAVA: 'java' }],
+    );
+    assert.deepEqual((render(demo(yaml), { extra: 'yes' })[1] as { dependsOn: unknown }).dependsOn, [
+      'one/web',
+    ]);
+  });
+
+  for (const [settings, message] of [
+    [{ brokers: 'many' }, /brokers must be a whole number, not "many"/],
+    [{ brokers: '0' }, /brokers must be at least 1/],
+    [{ heap: '4 cats' }, /heap must be a size/],
+    [{ metadata: 'etcd' }, /must be one of kraft, zookeeper/],
+    [{ user: 'a; reboot' }, /user must match/],
+    [{ version: '3.9.1</version>' }, /version must match/],
+    [{ brokers: '2', replicas: '3' }, /cannot exceed brokers/],
+  ] as const)
+    it(`refuses ${JSON.stringify(settings)}`, () => assert.throws(() => render('kafka', settings), message));
+
+  it('keeps parameters that may not change or shrink', () => {
+    const kafka = packages.loadPackage('kafka');
+    const before = packages.valuesOf(kafka, { brokers: '2' });
+    assert.equal(packages.valuesOf(kafka, { brokers: '5' }, before)['controllers'], 1);
+    assert.throws(() => packages.valuesOf(kafka, { brokers: '1' }, before), /can only grow/);
+    assert.throws(() => packages.valuesOf(kafka, { disk: '2G' }, before), /cannot change/);
+  });
+
+  for (const [what, yaml, message] of [
+    ['an unknown key', `servces: []\n`, /line 4: servces: is not a key/],
+    [
+      'an unknown variable',
+      `${SERVICE}    cpus: \${{ params.cpu }}\n`,
+      /line 7: .*undefined variable: params.cpu/,
+    ],
+    ['a fault in a spec', `${SERVICE}    mem: lots\n`, /line 7: services.0.mem/],
+    ['software without a version', `software: {a: {pip: [pyspark]}}\n${SERVICE}`, /must name one version/],
+    [
+      'the address of a later service',
+      `${SERVICE}    env: {A: "\${{ 'db' | endpoints: 'x' }}"}\n`,
+      /no service above/,
+    ],
+    ['a step without its job', `${SERVICE}hooks: {afterInstall: [{run: seed}]}\n`, /names the job seed/],
+    ['no service', 'jobs: [{name: a, command: b}]\n', /needs at least one service/],
+  ] as const)
+    it(`with ${what} is refused`, () => assert.throws(() => render(demo(yaml)), message));
+});
