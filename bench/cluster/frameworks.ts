@@ -18,8 +18,8 @@ const HTTP_CALLS = 64;
 
 export interface Tally {
   acknowledged: number;
-  /** Subscriptions that ended. */
-  disconnects: number;
+  /** Why subscriptions ended. */
+  readonly disconnects: string[];
   readonly unreachable: Set<string>;
 }
 
@@ -95,9 +95,9 @@ export class Launcher {
     if (this.reconciling && this.reconciled.size < this.running.size) this.reconcile();
   }
 
-  private disconnected(): void {
+  private disconnected(why: string): void {
     this.subscribed = false;
-    if (!this.closed) this.options.tally.disconnects++;
+    if (!this.closed) this.options.tally.disconnects.push(why);
   }
 
   private offered(offers: readonly Offer[]): void {
@@ -154,7 +154,7 @@ export class Launcher {
       callTimeoutMs: 3_600_000,
       handlers: {
         subscribed: () => this.connected(),
-        disconnected: () => this.disconnected(),
+        disconnected: ({ message }) => this.disconnected(message),
         offers: (offers) => this.offered(offers),
         update: (status) => this.updated(status),
         error: () => {},
@@ -209,7 +209,7 @@ export class Launcher {
         this.connected();
         await opened.closed;
         opened.close();
-        this.disconnected();
+        this.disconnected('the stream ended');
       }
     };
     void stay();

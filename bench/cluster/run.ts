@@ -29,7 +29,7 @@ export class Run {
   private readonly options: RunOptions;
   private readonly masters: Masters;
   private readonly figures: Figures = {};
-  private readonly tally: Tally = { acknowledged: 0, disconnects: 0, unreachable: new Set() };
+  private readonly tally: Tally = { acknowledged: 0, disconnects: [], unreachable: new Set() };
   private readonly launchers: Launcher[] = [];
   private counts: AgentCounts = { attached: 0, losses: {} };
 
@@ -59,6 +59,7 @@ export class Run {
         `simulated agents used ${cpuSeconds(agents.pid!)} s of processor, frameworks ${cpuSeconds(process.pid)} s`,
       );
       options.say(`agents' streams that ended: ${JSON.stringify(run.counts.losses)}`);
+      options.say(`frameworks' first streams that ended: ${run.tally.disconnects.slice(0, 3).join('; ')}`);
       agents.kill('SIGKILL');
       await masters.stop();
       await Promise.all(run.launchers.map((one) => one.close()));
@@ -95,7 +96,7 @@ export class Run {
     figures['idlePercentOfCorePerMaster'] = (100_000 * (masters.cpuSeconds() - before)) / IDLE_MS / 3;
     figures['kbPerTask'] = (1024 * (masters.residentMb() - agentsMb)) / options.tasks;
     figures['residentMb'] = masters.residentMb();
-    figures['frameworksSentAway'] = this.tally.disconnects;
+    figures['frameworksSentAway'] = this.tally.disconnects.length;
     figures['electionsBeforeKill'] = (await this.term()) - firstTerm;
     await this.failOver();
   }
