@@ -53,6 +53,8 @@ export class Launcher {
   private readonly protocol: Protocol;
   private wanted = 0;
   private made = 0;
+  /** No ACCEPT has failed since the last one that succeeded. */
+  private succeeding = true;
   private suppressed = false;
   private reconciling = false;
   private closed = false;
@@ -111,12 +113,15 @@ export class Launcher {
         command: 'sleep 600',
       }));
       this.protocol.accept(offer, taskInfos(offer, specs)).then(
-        () => (this.acceptedAtMs = performance.now()),
+        () => {
+          this.acceptedAtMs = performance.now();
+          this.succeeding = true;
+        },
         () => this.replace(count),
       );
       return false;
     });
-    if (this.wanted === 0 && !this.suppressed) {
+    if (this.wanted === 0 && this.succeeding && !this.suppressed) {
       this.suppressed = true;
       this.protocol.simple('SUPPRESS').catch(() => {});
     }
@@ -124,6 +129,7 @@ export class Launcher {
   }
 
   private replace(count: number): void {
+    this.succeeding = false;
     if (this.suppressed) this.launch(count);
     else this.wanted += count;
   }

@@ -131,8 +131,9 @@ export class CallTable<Body, Value> {
       this.remove(sequence);
       overdue.push(call);
     }
+    // They wait in the order of their deadlines.
     for (const call of this.waiting) {
-      if (call.deadlineAt > now) continue;
+      if (call.deadlineAt > now) break;
       this.waiting.delete(call);
       overdue.push(call);
     }

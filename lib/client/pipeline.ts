@@ -26,6 +26,8 @@ export interface PipelineOptions {
    * be cut off from the group. Doubles while that goes on. One that gives no sign of life goes much sooner.
    */
   readonly answerTimeoutMs: number;
+  /** For each call on the way beyond the first, a member may be silent this much longer: it has that work to do. */
+  readonly graceMsPerCall?: number;
   /** A call that was carried out without our knowing changed nothing: reads. */
   readonly harmless: boolean;
   /** Refusals, beside the usual ones, after which a call is sent again. */
@@ -275,10 +277,11 @@ export class Pipeline<Body, Value> {
     if (attached === null || this.calls.onTheWay === 0) return;
     const now = this.now();
     const lifelessMs = now - attached.aliveAt;
-    if (lifelessMs >= DEAD_AFTER_MS * this.patience) {
+    const graceMs = (this.calls.onTheWay - 1) * (this.options.graceMsPerCall ?? 0);
+    if (lifelessMs >= DEAD_AFTER_MS * this.patience + graceMs) {
       this.patience = Math.min(MAX_FACTOR, this.patience * 2);
       this.leave(attached.door, `gave no sign of life for ${duration(lifelessMs)}`);
-    } else if (now - this.heardAt >= this.options.answerTimeoutMs * this.impatience) {
+    } else if (now - this.heardAt >= this.options.answerTimeoutMs * this.impatience + graceMs) {
       this.impatience = Math.min(MAX_FACTOR, this.impatience * 2);
       this.leave(attached.door, `gave no answer for ${duration(now - this.heardAt)}`);
     } else if (lifelessMs >= PING_AFTER_MS) {

@@ -73,7 +73,9 @@ export class Subscription {
     this.session = new Session<Call, number>({
       world,
       window: 256,
-      queueLimit: 10_000,
+      // An ACCEPT for each agent of a large cluster, and an acknowledgement for each of their tasks.
+      queueLimit: 250_000,
+      graceMsPerCall: 10,
       callTimeoutMs: options.callTimeoutMs,
       answerTimeoutMs: ANSWER_TIMEOUT_MS,
       alsoRepeatable: 'FRAMEWORK_DISCONNECTED',

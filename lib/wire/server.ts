@@ -19,7 +19,7 @@ import {
 import { TepuiError } from '../base/index.js';
 import { checkSize } from './codec.js';
 import { gateHandshakes } from './handshake-gate.js';
-import { acceptCrowds, batchWrites } from './crowds.js';
+import { batchWrites } from './batched-writes.js';
 import { CLIENT_REPLY_LIMIT_BYTES, HARD_LIMIT_FACTOR } from './limits.js';
 import type { Method, Service, Shape } from './methods.js';
 import { paceCalls } from './paced-calls.js';
@@ -123,7 +123,7 @@ export class GrpcServer {
     leaveCancelled(this.raw);
     onListener(this.raw, (listener) => {
       if (listener instanceof TlsServer) gateHandshakes(listener);
-      if (crowd !== undefined) acceptCrowds(listener, crowd.accepted);
+      if (crowd !== undefined) listener.on('connection', crowd.accepted);
       if (paced === true) paceCalls(listener);
     });
     this.credentials = credentials;

@@ -74,7 +74,7 @@ export class Session {
   private patience = 1;
   /** Makes what an abandoned link still says recognisable. */
   private generation = 0;
-  /** The last heartbeat interval. It grows with the cluster, and so does the longest pause between two attempts. */
+  /** The last heartbeat interval. It grows with the cluster, and so do the wait for an answer and the pause between attempts. */
   private crowdMs = 0;
 
   constructor(options: SessionOptions) {
@@ -125,7 +125,7 @@ export class Session {
   }
 
   private awaitAnswer(): TimerHandle {
-    const limitMs = this.options.timing.registerTimeoutMs * this.patience;
+    const limitMs = Math.max(this.options.timing.registerTimeoutMs * this.patience, this.crowdMs);
     return this.options.timers.after(limitMs, () => {
       this.patience = Math.min(MOST_PATIENCE, 2 * this.patience);
       this.next(`no answer to the registration within ${limitMs} ms`);

@@ -10,12 +10,18 @@ import {
 import { Deadlines } from '../time/deadlines.js';
 import type { Offer } from './types.js';
 
+/** A timeout is put off by this much at a time, for five minutes at most. */
+export const EXTENSION_MS = 3000;
+const MOST_EXTENSIONS = 100;
+
 /** Outstanding offers, found by what may end them. An offer leaves the book when it is used, declined or withdrawn. */
 export class OfferBook {
   private readonly byId: Map<OfferId, Offer> = new Map();
   private readonly byAgent: Map<AgentId, Set<Offer>> = new Map();
   private readonly byFramework: Map<FrameworkId, Set<Offer>> = new Map();
   private readonly timeouts: Deadlines<OfferId>;
+  /** How often the timeout of an offer was put off. */
+  private readonly extensions: WeakMap<Offer, number> = new WeakMap();
 
   constructor(slotMs: number) {
     this.timeouts = new Deadlines(slotMs);
@@ -84,12 +90,17 @@ export class OfferBook {
       .map((offer) => this.remove(offer));
   }
 
-  takeTimedOut(nowMs: number): Offer[] {
-    return this.timeouts
-      .expired(nowMs)
-      .map((offerId) => this.byId.get(offerId))
-      .filter((offer) => offer !== undefined)
-      .map((offer) => this.remove(offer));
+  /** Those of a framework that is `behind` stay a little longer. */
+  takeTimedOut(nowMs: number, behind: (frameworkId: FrameworkId) => boolean): Offer[] {
+    return this.timeouts.expired(nowMs).flatMap((offerId) => {
+      const offer = this.byId.get(offerId);
+      if (offer === undefined) return [];
+      const extensions = this.extensions.get(offer) ?? 0;
+      if (extensions >= MOST_EXTENSIONS || !behind(offer.frameworkId)) return this.remove(offer);
+      this.extensions.set(offer, extensions + 1);
+      this.timeouts.set(offerId, nowMs + EXTENSION_MS);
+      return [];
+    });
   }
 
   private remove(offer: Offer): Offer {

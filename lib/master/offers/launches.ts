@@ -122,7 +122,7 @@ export class Launches implements LeaderLoop {
 
   private first(key: string, call: AcceptCall, reply: Reply): void {
     const { frameworkId } = call.launch.command;
-    this.desk.filters.answered(frameworkId);
+    this.desk.used(frameworkId, call.offerIds);
     const offers = this.desk.take(frameworkId, call.offerIds);
     const held = offers.reduce((sum, offer) => add(sum, offer.resources), NO_RESOURCES);
     const refuse = (fault: Refusal): void => {

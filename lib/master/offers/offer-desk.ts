@@ -10,7 +10,7 @@ import type { MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { PUSH_TOPICS } from '../numbers.js';
 import { Deadlines } from '../time/deadlines.js';
-import { OfferBook } from './book.js';
+import { EXTENSION_MS, OfferBook } from './book.js';
 import { offerIdOf } from './offer-id.js';
 import { encodeOfferNews, encodeRescindNews, encodeVoidNews } from './push-codec.js';
 import type { Hoarder, Offer, OfferLimits } from './types.js';
@@ -30,6 +30,11 @@ export class OfferDesk implements LeaderLoop {
   private readonly book: OfferBook;
   /** Offers of launches whose outcome is unknown. */
   private readonly undecided: Deadlines<Offer>;
+  /**
+   * Frameworks that have just launched on an offer that was half-way to its timeout. Their answers to other offers are probably in the same
+   * queue: withdrawing those would make all of it fail, and the next offers would meet the same queue.
+   */
+  private readonly behind: Deadlines<FrameworkId>;
   /** Made in the allocator's current slice. */
   private unsent: Map<MemberId, Offer[]> = new Map();
   private term: number | null = null;
@@ -50,6 +55,7 @@ export class OfferDesk implements LeaderLoop {
     this.book = new OfferBook(slotMs);
     this.filters = new Filters(slotMs);
     this.undecided = new Deadlines(slotMs);
+    this.behind = new Deadlines(slotMs);
     this.inventory = this.newInventory();
     this.allocator = new Allocator(context, limits, this.filters, {
       inventory: () => this.inventory,
@@ -74,6 +80,7 @@ export class OfferDesk implements LeaderLoop {
     this.book.clear();
     this.filters.clear();
     this.undecided.clear();
+    this.behind.clear();
     this.inventory = this.newInventory();
   }
 
@@ -107,7 +114,8 @@ export class OfferDesk implements LeaderLoop {
 
   tick(nowMs: number): void {
     if (this.term === null) return;
-    const late = this.book.takeTimedOut(nowMs);
+    this.behind.expired(nowMs);
+    const late = this.book.takeTimedOut(nowMs, (frameworkId) => this.behind.has(frameworkId));
     this.withdraw(late);
     const untilMs = nowMs + this.limits.timeoutRefuseMs;
     for (const offer of late) {
@@ -149,6 +157,16 @@ export class OfferDesk implements LeaderLoop {
     const heldMs = nowMs + this.limits.offerTimeoutMs - timeoutAtMs;
     if (heldMs < this.limits.lateAnswerMs) this.filters.answered(frameworkId);
     else this.filters.unanswered(frameworkId, heldMs, nowMs);
+  }
+
+  /** The framework launches on these offers. */
+  used(frameworkId: FrameworkId, offerIds: readonly Offer['offerId'][]): void {
+    this.filters.answered(frameworkId);
+    const nowMs = this.nowMs();
+    const leftMs = this.book.firstTimeoutMs(offerIds) - nowMs;
+    if (leftMs <= this.limits.offerTimeoutMs / 2) {
+      this.behind.set(frameworkId, nowMs + EXTENSION_MS);
+    }
   }
 
   /** Takes offers out of the book for use: their resources stay reserved until `release` or `decline`. */

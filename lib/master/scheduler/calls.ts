@@ -15,6 +15,7 @@ import { answerWrite } from '../maintenance/index.js';
 import { PUSH_TOPICS } from '../numbers.js';
 import { Accepts } from './accepts.js';
 import { actsForAll, checkOwnFramework } from './authorize.js';
+import { Intake } from './intake.js';
 import { checkCallSize, checkedStamp, type CallOf, type Job } from './job.js';
 import { LaunchesUnderWay } from './launches-under-way.js';
 import { LeaderCalls } from './leader-calls.js';
@@ -41,10 +42,12 @@ export class SchedulerCalls {
   private readonly leader: LeaderCalls;
   private readonly launches = new LaunchesUnderWay();
   private readonly accepts: Accepts;
+  private readonly intake: Intake;
 
   constructor(context: MasterContext, limits: SchedulerLimits, session: OwnSession, notify: Notify) {
     this.context = context;
     this.notify = notify;
+    this.intake = new Intake(limits, context.timers, (job) => this.begin(job));
     this.leader = new LeaderCalls(context, limits);
     this.accepts = new Accepts({ context, leader: this.leader, launches: this.launches, session, notify });
   }
@@ -54,6 +57,10 @@ export class SchedulerCalls {
   }
 
   run(job: Job): void {
+    this.intake.add(job);
+  }
+
+  private begin(job: Job): void {
     const { replica } = this.context;
     if (actsForAll(job.access) || replica.machine.frameworks.get(job.frameworkId) !== null)
       return this.enqueue(job);

@@ -43,6 +43,9 @@ export interface SchedulerLimits {
   readonly streams: number;
   /** Requests of one stream that are not answered yet. */
   readonly requestsPerStream: number;
+  /** Calls of all frameworks that are under way; an ACCEPT counts once for each task. Others wait their turn. */
+  readonly workInFlight: number;
+  readonly waitingCalls: number;
   /** Answers and events that wait for one slow stream; updates do not wait here but in the machine. */
   readonly messagesPerStream: number;
   /** Tasks of one stream whose reconciled state is not sent yet. */
@@ -63,6 +66,8 @@ export const SCHEDULER_LIMITS: SchedulerLimits = {
   disconnectRetryMs: 500,
   streams: 10_000,
   requestsPerStream: 4_096,
+  workInFlight: 2_500,
+  waitingCalls: 200_000,
   messagesPerStream: 16_384,
   reconciliationsPerStream: 500_000,
   stalledMs: 30_000,

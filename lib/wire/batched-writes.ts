@@ -1,20 +1,9 @@
-// What a gRPC listener needs to serve thousands of streams. grpc-js has no options for it, so this file knows its insides.
+// grpc-js has no option for this, so this file knows its insides.
 import type { ServerHttp2Stream } from 'node:http2';
-import type { ListenOptions, Server } from 'node:net';
 import type { ServerInterceptingCall, ServerInterceptor } from '@grpc/grpc-js';
 
-/** Connections that wait in the kernel. When a master dies, all of its agents connect to the others at once. */
-const BACKLOG = 8192;
 /** Bytes that may wait on one stream before its writer has to. */
 const BATCH_BYTES = 64 << 10;
-
-/** `accepted` is called for each new connection. */
-export function acceptCrowds(listener: Server, accepted: () => void): void {
-  const listen = listener.listen.bind(listener);
-  const withBacklog = (options: ListenOptions, done: () => void): Server =>
-    listen({ ...options, backlog: BACKLOG }, done);
-  Object.assign(listener.on('connection', accepted), { listen: withBacklog });
-}
 
 /**
  * Sends the messages of one turn as one write. grpc-js waits for each message to leave before it takes the next, which is one
