@@ -4,6 +4,8 @@ import type { Job } from './job.js';
 import { refused } from './replies.js';
 import type { SchedulerLimits } from './types.js';
 
+type IntakeLimits = Pick<SchedulerLimits, 'workInFlight' | 'waitingCalls'>;
+
 /** A call counts once, and an ACCEPT once for each of its tasks. */
 function weightOf(call: mesos.Call): number {
   if (call.type !== 'ACCEPT') return 1;
@@ -21,7 +23,7 @@ function weightOf(call: mesos.Call): number {
  * members can apply, and those fall behind until they send their clients away. Frameworks take turns, and each keeps its order.
  */
 export class Intake {
-  private readonly limits: Pick<SchedulerLimits, 'workInFlight' | 'waitingCalls'>;
+  private readonly limits: IntakeLimits;
   private readonly timers: Timers;
   private readonly run: (job: Job) => void;
   private readonly queues: Map<FrameworkId, KeyedQueue<Job, null>> = new Map();
@@ -29,7 +31,7 @@ export class Intake {
   private inFlight = 0;
   private scheduled = false;
 
-  constructor(limits: Intake['limits'], timers: Timers, run: (job: Job) => void) {
+  constructor(limits: IntakeLimits, timers: Timers, run: (job: Job) => void) {
     this.limits = limits;
     this.timers = timers;
     this.run = run;

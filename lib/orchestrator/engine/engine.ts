@@ -37,7 +37,7 @@ export class Engine {
   private scheduled = false;
   private offersAreNew = false;
 
-  constructor(ports: EnginePorts, cores: Engine['cores']) {
+  constructor(ports: EnginePorts, cores: Readonly<Partial<Record<Kind, Core>>>) {
     this.ports = ports;
     this.cores = cores;
     this.agenda = new Agenda(ports, () => this.schedule());
