@@ -5,6 +5,7 @@ import type { Checkpoints } from './checkpoints/checkpoints.js';
 import { ServerList } from './cluster/server-list.js';
 import { SoftQuotas } from './cluster/soft-quotas.js';
 import type { MasterContext } from './context.js';
+import { AgreedLimits } from './collector/agreed-limits.js';
 import { Collector } from './collector/collector.js';
 import { FailoverTimers } from './failover/failover-timers.js';
 import { HealthLoop } from './health/index.js';
@@ -67,7 +68,9 @@ export class LeaderOffice {
       this.desk.withdrawAgent(agentId);
     });
     this.health = new HealthLoop(context, limits.maxShareOut);
+    const agreedLimits = new AgreedLimits(context, limits.tree);
     this.resting = [
+      agreedLimits,
       this.health,
       this.liveness,
       this.failover,
@@ -83,6 +86,7 @@ export class LeaderOffice {
       this.sweeps,
       this.collector,
       this.serverList,
+      agreedLimits,
       new SoftQuotas(context, limits.softQuotas),
       this.desk,
       this.launches,

@@ -2,6 +2,7 @@ import { assert } from '../base/index.js';
 import { SERVER_LIST_LIMITS, type ServerListLimits } from './cluster/server-list.js';
 import { SOFT_QUOTA_LIMITS, type SoftQuotaLimits } from './cluster/soft-quotas.js';
 import { ALLOCATOR_LIMITS, type AllocatorLimits } from './allocator/allocator.js';
+import type { TreeLimits } from '../state/index.js';
 import { COLLECTOR_LIMITS, type CollectorLimits } from './collector/collector.js';
 import { FAILOVER_LIMITS, type FailoverLimits } from './failover/failover-timers.js';
 import { DEFAULT_MAX_SHARE_OUT } from './health/index.js';
@@ -16,6 +17,8 @@ export interface MasterLimits {
   readonly failover: FailoverLimits;
   readonly sweeps: SweepLimits;
   readonly collector: CollectorLimits;
+  /** What this master commits for the whole group while it leads; null: nothing. */
+  readonly tree: TreeLimits | null;
   readonly serverList: ServerListLimits;
   readonly softQuotas: SoftQuotaLimits;
   readonly allocator: AllocatorLimits;
@@ -35,6 +38,7 @@ export const MASTER_LIMITS: MasterLimits = {
   failover: FAILOVER_LIMITS,
   sweeps: SWEEP_LIMITS,
   collector: COLLECTOR_LIMITS,
+  tree: null,
   serverList: SERVER_LIST_LIMITS,
   softQuotas: SOFT_QUOTA_LIMITS,
   allocator: ALLOCATOR_LIMITS,

@@ -20,7 +20,7 @@ import {
 import { AgentGate } from '../pki/index.js';
 import { MasterTimings, type Observer } from '../observe/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
-import { DEFAULT_LIMITS } from '../state/index.js';
+import { DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
 import { FolderSource, openDataFolder, type DataFolder } from '../storage/index.js';
 import { NetworkTransport } from '../transport/index.js';
 import { NO_AUTH_WARNING, authSettingsOf, authWarnings } from './auth-settings.js';
@@ -33,7 +33,7 @@ import { domainInfoOf } from './config/domain.js';
 import { listenOf, type Listen } from './config/doors.js';
 import { flatConfig } from './config/flat.js';
 import { OFF, OPTIONAL_DOORS, type MasterConfig } from './config/schema.js';
-import { wordsOf } from './config/zookeeper.js';
+import { treeLimitsOf, wordsOf } from './config/zookeeper.js';
 import { leaderSilenceMs, ticksOf } from './config/timing.js';
 import { keepDescriptors } from './descriptors.js';
 import { DivergenceGuard } from './divergence.js';
@@ -171,7 +171,7 @@ class MasterProcess {
     this.stops.push(every(SPACE_INTERVAL_MS, () => this.checkSpace(space)));
     const replica = this.makeMember(disk);
     this.stops.push(this.keys.start(replica));
-    const machineLimits = { ...DEFAULT_LIMITS, memoryBudgetBytes: this.budgetBytes() };
+    const machineLimits = { ...DEFAULT_LIMITS, pathBytes: LONGEST_PATH_BYTES, memoryBudgetBytes: this.budgetBytes() };
     const { agentTimeoutMs, electionMs } = config.timing;
     const liveness = { ...MASTER_LIMITS.liveness, agentTimeoutMs, pauseMs: electionMs / 2 };
     const silenceMs = (limits: { leaderSilenceMs: number }): number =>
@@ -190,6 +190,8 @@ class MasterProcess {
       allocator,
       offers: { ...MASTER_LIMITS.offers, offerTimeoutMs },
       maxShareOut: config.hostHealth.maxShareOut,
+      collector: { ...MASTER_LIMITS.collector, intervalMs: config.zookeeper.containerCheckIntervalMs },
+      tree: treeLimitsOf(config.zookeeper),
     };
     const guard = this.makeGuard(disk, replica);
     const verdict: VerdictListener = (one, measured) => guard.judged(one, measured);
@@ -411,6 +413,7 @@ class MasterProcess {
       readOnly: zookeeper.readOnly,
       requireCertificate: zookeeper.requireCertificate,
       words: wordsOf(zookeeper),
+      ensembleNames: zookeeper.ensembleNames,
       superDigest: zookeeper.superDigest ?? null,
       saslUsers: this.secrets.saslUsers,
       gate: this.protection.zooKeeperGate(),

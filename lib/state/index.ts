@@ -207,3 +207,11 @@ export type {
 export type { Refusal } from './turn.js';
 export { membersBelow, proposalFault } from './versions.js';
 export { ORCHESTRATOR_ID } from './frameworks/orchestrator.js';
+export {
+  DEFAULT_REQUEST_BYTES,
+  LARGEST_REQUEST_BYTES,
+  LONGEST_OWN_TIMEOUT_MS,
+  LONGEST_PATH_BYTES,
+  setTreeLimits,
+  type TreeLimits,
+} from './zookeeper/tree-limits.js';

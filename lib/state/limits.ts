@@ -1,6 +1,7 @@
 /**
  * Everything that bounds the machine. They decide results, so they are part of the replicated state: the
- * `cluster-init` command fixes them for the group, whatever the members' configuration says.
+ * `cluster-init` command fixes them for the group, whatever the members' configuration says. A record can raise those on
+ * paths and sizes later (`zookeeper/tree-limits.ts`).
  */
 export interface MachineLimits {
   /** Budget of a member that has told none, in bytes of records (keys, values and a fixed cost each). */

@@ -13,6 +13,7 @@ import { AgentStateView } from './agents/view.js';
 import type { ClusterView } from './cluster/types.js';
 import type { Command } from './command.js';
 import type { CoordinationView } from './zookeeper/types.js';
+import type { TreeLimits } from './zookeeper/tree-limits.js';
 import { prefetchNodes } from './zookeeper/prefetch.js';
 import { CoordinationTableView } from './zookeeper/view.js';
 import type { Cut, LoadMeta, StateRecord } from './cut.js';
@@ -102,7 +103,11 @@ export class Machine implements StateMachine {
   }
 
   get limits(): MachineLimits {
-    return this.state.core.limits;
+    return this.state.limits.machine;
+  }
+
+  get treeLimits(): TreeLimits {
+    return this.state.limits.tree;
   }
 
   get sweeps(): readonly SweepView[] {
@@ -274,7 +279,8 @@ export class Machine implements StateMachine {
     const sizeBytes = r.remaining;
     const { core } = this.state;
     core.revision = nextRevision(core.revision);
-    const { revision, clockMs: nowMs, limits } = core;
+    const { revision, clockMs: nowMs } = core;
+    const { limits } = this;
     const turn: Turn = { revision, nowMs, index: this.index, term: this.term, limits, events };
     // It came together with the command that began this history: it was meant for the former one.
     if (this.restoredAt === this.index) {

@@ -26,6 +26,7 @@ import { AclTable } from './tree/acl.js';
 import { NodeTable } from './tree/nodes.js';
 import type { Tree } from './tree/op-turn.js';
 import { Quotas } from './tree/quotas.js';
+import { limitsInForce, type LimitsInForce } from './zookeeper/tree-limits.js';
 
 const LEVEL_OF_ACCESS = 9;
 
@@ -132,6 +133,7 @@ export class State {
   private readonly loaders: ReadonlyMap<number, Loader>;
   /** What was found out for the record before: they come table by table. */
   private loading: { readonly table: number; readonly version: number; readonly load: Loader } | null = null;
+  private derived: { readonly from: MachineLimits; readonly changes: number; readonly limits: LimitsInForce } | null = null;
 
   constructor(limits: MachineLimits) {
     this.core = new CoreTable(TABLE.core, this.digest, limits);
@@ -171,6 +173,14 @@ export class State {
       [TABLE.tasks, (record) => this.tasks.load(record)],
       [TABLE.updates, (record) => this.tasks.updates.load(record)],
     ]);
+  }
+
+  /** Every command asks for them. */
+  get limits(): LimitsInForce {
+    const { core, store } = this;
+    if (this.derived?.from !== core.limits || this.derived.changes !== store.changes)
+      this.derived = { from: core.limits, changes: store.changes, limits: limitsInForce(core.limits, store) };
+    return this.derived.limits;
   }
 
   /** What counts against the budget. */

@@ -5,6 +5,15 @@ const NOTHING: Buffer = Buffer.alloc(0);
 /** Pieces below it are put together: each costs some hundred bytes, however little is in it. */
 const SMALL_BYTES = 4096;
 
+export class FrameLengthError extends MalformedError {
+  readonly lengthBytes: number;
+
+  constructor(lengthBytes: number, limitBytes: number) {
+    super(`a frame of ${lengthBytes} bytes; the limit is ${limitBytes}`);
+    this.lengthBytes = lengthBytes;
+  }
+}
+
 /** Is shown a frame: `bytes[from, to)`, behind its length. Nothing changes those bytes, so they may be kept. */
 export type FrameVisitor = (bytes: Buffer, from: number, to: number) => void;
 
@@ -14,7 +23,8 @@ export type FrameVisitor = (bytes: Buffer, from: number, to: number) => void;
  * or above the limit; nothing after it can be made sense of.
  */
 export class FrameSplitter {
-  private readonly limitBytes: number;
+  /** May change between two chunks. */
+  limitBytes: number;
   /** Pieces of a frame that is not complete. */
   private pieces: Buffer[] = [];
   private held = 0;
@@ -83,6 +93,6 @@ export class FrameSplitter {
 
   private checked(length: number): number {
     if (length >= 0 && length <= this.limitBytes) return length;
-    throw new MalformedError(`a frame of ${length} bytes; the limit is ${this.limitBytes}`);
+    throw new FrameLengthError(length, this.limitBytes);
   }
 }

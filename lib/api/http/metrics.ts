@@ -29,6 +29,12 @@ function ofClients(source: WordSource): Family[] {
   }
   const help = 'Always 1; its labels are the text values of the four-letter word mntr';
   samples.push({ name: 'tepui_zookeeper_info', help, type: 'gauge', samples: [[labels, 1]] });
+  samples.push({
+    name: 'tepui_zookeeper_refused_connections_total',
+    help: 'Connections that the ZooKeeper port refused or closed, by `cause`',
+    type: 'counter',
+    samples: Array.from(source.refusals.byCause, ([cause, count]) => [{ cause }, count]),
+  });
   return samples;
 }
 

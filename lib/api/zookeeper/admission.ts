@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { addressIdentity } from '../../coordination/index.js';
+import { remoteOf, type Refusals } from './refusals.js';
 
 export interface AdmissionLimits {
   /** Connections in all; 0: no limit. */
@@ -13,15 +14,11 @@ export class Admission {
   private readonly limits: AdmissionLimits;
   private readonly sockets: Set<Socket> = new Set();
   private readonly byAddress: Map<string, number> = new Map();
-  private refused = 0;
+  private readonly refusals: Refusals;
 
-  constructor(limits: AdmissionLimits) {
+  constructor(limits: AdmissionLimits, refusals: Refusals) {
+    this.refusals = refusals;
     this.limits = limits;
-  }
-
-  /** Those that were closed because there were too many. */
-  get rejected(): number {
-    return this.refused;
   }
 
   /** False when it is one too many; it is closed without a word then, as ZooKeeper does it. */
@@ -31,7 +28,7 @@ export class Admission {
     const { connections, perAddress } = this.limits;
     const full = connections > 0 && this.sockets.size >= connections;
     if (full || (perAddress > 0 && here >= perAddress)) {
-      this.refused++;
+      this.refusals.add(full ? 'too_many_connections' : 'too_many_from_address', remoteOf(socket));
       socket.destroy();
       return false;
     }

@@ -7,6 +7,7 @@ import type { LaneQueue } from './lane-queue.js';
 import type { ConnectionLimits } from './limits.js';
 import type { Backlog } from './outbox.js';
 import type { Standing } from './read-only.js';
+import type { Refusals } from './refusals.js';
 import type { Credentials, Reconfigure } from './request-handler.js';
 import type { Counters } from './traffic.js';
 import type { Word } from './words/index.js';
@@ -23,6 +24,7 @@ export interface ConnectionHost<Connection> {
   readonly reconfigure: Reconfigure;
   /** Of the whole door. */
   readonly counters: Counters;
+  readonly refusals: Refusals;
   readonly backlog: Backlog;
   readonly lane: LaneQueue;
   /** Towards clients that say that reads would do. */

@@ -11,6 +11,7 @@ import {
 } from '../../coordination/index.js';
 import { onData } from '../../wire/index.js';
 import {
+  FrameLengthError,
   FrameSplitter,
   JuteReader,
   readConnectRequest,
@@ -27,8 +28,10 @@ import { frameOf } from './event-frames.js';
 import { keyOf, receptionOf, responseTo } from './greeting.js';
 import { HeldRequests } from './held-requests.js';
 import type { Waiter } from './lane-queue.js';
+import { longestTimeoutMs } from './limits.js';
 import { Outbox } from './outbox.js';
 import { isCutOff } from './read-only.js';
+import { remoteOf, type RefusalCause, type RefusalFacts } from './refusals.js';
 import { RequestHandler, type Answering } from './request-handler.js';
 import { Traffic } from './traffic.js';
 import { endWith } from '../long-text.js';
@@ -89,7 +92,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     this.host = host;
     this.outbox = new Outbox(socket, host.limits, host.backlog, () => host.dirty(this));
     this.traffic = new Traffic(host.counters);
-    this.remote = `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`;
+    this.remote = remoteOf(socket);
     this.openedAtMs = host.clock.wallMs();
     this.phase = { kind: 'fresh', sinceMs: host.clock.monotonicMs(), head: NOTHING };
     onData(socket, (chunk) => this.receive(chunk));
@@ -167,6 +170,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   }
 
   private split(chunk: Buffer): void {
+    this.splitter.limitBytes = this.host.machine().treeLimits.requestBytes;
     try {
       this.splitter.pushInPlace(chunk, (bytes, from, to) => {
         // An answer would have its events written out of turn, and thousands ping together.
@@ -176,9 +180,26 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
       this.traffic.arrived(this.host.clock.monotonicMs());
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
-      return this.drop();
+      return this.refuseFrame(error);
     }
     this.throttle();
+  }
+
+  private refuseFrame(error: MalformedError): void {
+    // The first bytes of another protocol, such as HTTP or TLS, read as a huge length too.
+    if (error instanceof FrameLengthError && error.lengthBytes > 0 && this.phase.kind === 'attached')
+      this.refuse('request_too_large', { bytes: error.lengthBytes, limitBytes: this.splitter.limitBytes });
+    else this.refuse('malformed', { error: error.message });
+  }
+
+  /** Closes it without an answer. */
+  refuse(cause: RefusalCause, facts?: RefusalFacts): void {
+    if (this.phase.kind !== 'closed') this.refused(cause, facts);
+    this.drop();
+  }
+
+  refused(cause: RefusalCause, facts?: RefusalFacts): void {
+    this.host.refusals.add(cause, this.remote, facts);
   }
 
   // What its session tells it.
@@ -236,6 +257,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
 
   authFailed(): void {
     this.host.counters.authFailed++;
+    this.refused('auth_failed');
   }
 
   finish(): void {
@@ -260,7 +282,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     const { phase } = this;
     if (phase.kind === 'closed' || phase.kind === 'leaving') return;
     // Also while nothing may be said: events come unasked.
-    if (this.owesTooMuch()) return this.drop();
+    if (this.owesTooMuch()) return this.refuse('too_slow');
     if (phase.kind === 'attached' && !this.finishing && !this.host.hub.mayAnswer(phase.session)) {
       this.host.waits(this);
     } else this.flushOut();
@@ -281,9 +303,10 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   /** Called a few times a second: what waits for too long, and what may be sent at last. */
   tick(nowMs: number): void {
     const { phase } = this;
-    if ('sinceMs' in phase && nowMs - phase.sinceMs > this.host.limits.greetingMs) return this.drop();
+    if ('sinceMs' in phase && nowMs - phase.sinceMs > this.host.limits.greetingMs)
+ return phase.kind === 'leaving' ? this.drop() : this.refuse('handshake_timeout');
     // It came when there seemed to be a leader. It comes again, or finds another member.
-    if (phase.kind === 'arriving' && isCutOff(this.host.standing())) return this.drop();
+    if (phase.kind === 'arriving' && isCutOff(this.host.standing())) return this.refuse('not_serving');
     this.reconsider();
     if (this.outbox.out.length > 0) this.flush();
     this.outbox.tick();
@@ -346,8 +369,10 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
 
   /** Whoever has seen more than we have would see the past here: it finds a member that is further. */
   private greet(request: ConnectRequest, sinceMs: number): void {
-    if (request.lastZxidSeen > this.host.machine().revision) return this.drop();
-    if (!this.enterGate()) return this.drop();
+    const zxid = this.host.machine().revision;
+    if (request.lastZxidSeen > zxid)
+ return this.refuse('zxid_ahead', { clientZxid: `0x${request.lastZxidSeen.toString(16)}`, zxid: `0x${zxid.toString(16)}` });
+    if (!this.enterGate()) return this.refuse('abandoned_sessions');
     this.traffic.request(GREETING);
     this.decide(request, sinceMs);
   }
@@ -373,7 +398,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
       case 'reads-only':
         return this.arriveAlone(request, sinceMs);
       case 'turn-away':
-        return this.drop();
+        return this.refuse('not_serving');
       case 'wait':
         this.phase = { kind: 'undecided', sinceMs, request };
     }
@@ -390,7 +415,8 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
 
   private arrival(request: ConnectRequest): Arrival {
     const { limits, identities } = this.host;
-    const timeoutMs = Math.min(limits.maxTimeoutMs, Math.max(limits.minTimeoutMs, request.timeoutMs));
+    const longestMs = longestTimeoutMs(limits, this.host.machine().treeLimits);
+    const timeoutMs = Math.min(longestMs, Math.max(limits.minTimeoutMs, request.timeoutMs));
     const address = addressIdentity(this.socket.remoteAddress ?? '');
     return { timeoutMs, identities: [address, ...identities], link: this };
   }
@@ -415,9 +441,12 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
       if (how.kind === 'attached') host.hub.detach(how.session);
       return;
     }
-    if (how.kind === 'refused') return this.drop();
+    if (how.kind === 'refused') return this.refuse('session_refused');
     writeConnectResponse(this.out, responseTo(phase.request, how));
-    if (how.kind === 'no-session') return this.finish();
+    if (how.kind === 'no-session') {
+ this.refused('session_expired', { session: phase.request.session });
+ return this.finish();
+}
     const { session } = how;
     const handler = new RequestHandler(session, this, host.credentials, host.reconfigure, this.access);
     this.phase = { kind: 'attached', session, handler };
@@ -478,7 +507,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
       );
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
-      this.drop();
+      this.refuseFrame(error);
     }
     this.taking = false;
     // Its pings may wait behind: what it asked for is heard of when it is looked at.

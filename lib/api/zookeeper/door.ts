@@ -12,11 +12,12 @@ import { certificateIdentities } from './certificates.js';
 import type { ConnectionHost } from './connection-host.js';
 import { Connection } from './connection.js';
 import { LaneQueue } from './lane-queue.js';
-import { CONNECTION_LIMITS, type ConnectionLimits } from './limits.js';
+import { CONNECTION_LIMITS, longestTimeoutMs, type ConnectionLimits } from './limits.js';
 import type { Backlog } from './outbox.js';
 import { standing, type Standing } from './read-only.js';
 import { Reconfiguration } from './reconfig/reconfiguration.js';
 import { CutNotes } from './cut-notes.js';
+import { Refusals, remoteOf } from './refusals.js';
 import { toShed } from './shedding.js';
 import { Counters } from './traffic.js';
 import { answerWord, DEFAULT_WORDS, type Word, type WordSource } from './words/index.js';
@@ -60,6 +61,8 @@ export interface ZooKeeperDoorOptions {
   readonly dataBytes?: () => number;
   readonly superDigest?: string | null;
   readonly saslUsers?: SaslUsers;
+  /** What `addauth ensemble` accepts. Default: every name. */
+  readonly ensembleNames?: readonly string[];
   /** Without it, only the ACLs of znodes apply. */
   readonly gate?: ZooKeeperGate | null;
   /** Sends the leader the sessions that were heard of; returns when it left (monotonic). */
@@ -74,6 +77,7 @@ export class ZooKeeperDoor {
   private readonly counters: Counters = new Counters();
   private readonly backlog: Backlog = { bytes: 0 };
   private readonly lane: LaneQueue = new LaneQueue(() => this.options.replica.laneLoad);
+  private readonly refusals: Refusals;
   private readonly admission: Admission;
   private readonly reconfiguration: Reconfiguration;
   private readonly cuts: CutNotes = new CutNotes();
@@ -102,7 +106,8 @@ export class ZooKeeperDoor {
     this.hub = new SessionHub({ replica, node, clock, random, reportSoon: () => this.reportSoon() });
     this.limits = { ...CONNECTION_LIMITS, ...options.limits };
     const { maxConnections = 0, maxConnectionsPerAddress = 0 } = options;
-    this.admission = new Admission({ connections: maxConnections, perAddress: maxConnectionsPerAddress });
+    this.refusals = new Refusals(clock, options.logger);
+    this.admission = new Admission({ connections: maxConnections, perAddress: maxConnectionsPerAddress }, this.refusals);
     this.reconfiguration = new Reconfiguration({ replica, every: options.every });
     this.port = options.port;
     this.source = this.makeSource();
@@ -176,13 +181,19 @@ export class ZooKeeperDoor {
       { ...serverContext(tls), ...secured, noDelay: true },
       (socket: TLSSocket) => {
         const identities = certificateIdentities(socket);
-        if (identities === null || (identities.length === 0 && this.options.requireCertificate === true))
-          socket.destroy();
-        else this.accept(socket, identities);
+        if (identities === null || (identities.length === 0 && this.options.requireCertificate === true)) {
+ this.refusals.add('certificate', remoteOf(socket));
+ socket.destroy();
+} else this.accept(socket, identities);
       },
     );
     server.on('connection', (socket: Socket) => this.admission.admit(socket));
-    server.on('tlsClientError', (_, socket) => socket.destroy());
+    server.on('tlsClientError', (error, socket) => {
+ // Without an address it was closed before: by its client, or by the limit on connections.
+ if (socket.remoteAddress !== undefined || error.message !== 'socket hang up')
+ this.refusals.add('tls_handshake', remoteOf(socket), { error: error.message });
+ socket.destroy();
+});
     return gateHandshakes(server);
   }
 
@@ -196,12 +207,14 @@ export class ZooKeeperDoor {
       clock,
       counters,
       connections: () => Array.from(this.connections),
-      rejected: () => this.admission.rejected,
+      refusals: this.refusals,
       readOnly: () => this.standing() === 'read-only',
       settings: {
         secure: (tls ?? null) !== null,
         minTimeoutMs: limits.minTimeoutMs,
-        maxTimeoutMs: limits.maxTimeoutMs,
+        get maxTimeoutMs() {
+ return longestTimeoutMs(limits, replica.machine.treeLimits);
+},
         connections: maxConnections ?? 0,
         perAddress: maxConnectionsPerAddress ?? 0,
       },
@@ -231,7 +244,10 @@ export class ZooKeeperDoor {
   }
 
   private accept(socket: Socket, identities: readonly Identity[]): void {
-    if (this.halted) return void socket.destroy();
+    if (this.halted) {
+ this.refusals.add('not_serving', remoteOf(socket));
+ return void socket.destroy();
+}
     const { replica, clock, superDigest, saslUsers, gate = null } = this.options;
     const host: ConnectionHost<Connection> = {
       hub: this.hub,
@@ -241,6 +257,7 @@ export class ZooKeeperDoor {
       credentials: {
         superDigest: superDigest ?? null,
         saslUsers: saslUsers ?? new Map(),
+        ensembleNames: this.options.ensembleNames ?? [],
         nonce: () => randomBytes(NONCE_BYTES).toString('base64'),
       },
       reconfigure: (...request) => this.reconfiguration.run(...request),
@@ -249,6 +266,7 @@ export class ZooKeeperDoor {
       lane: this.lane,
       standing: () => this.standing(),
       counters: this.counters,
+      refusals: this.refusals,
       backlog: this.backlog,
       word: (word) => answerWord(word, this.source),
       later: (callback) => this.later(callback),
@@ -320,7 +338,7 @@ export class ZooKeeperDoor {
       // However few it has, it takes a write to its socket.
       left -= Math.max(connection.writeEvents(), EVENTS_AT_ONCE / FLUSHED_AT_ONCE);
       // Now: what it holds would count against the others.
-      if (connection.owesTooMuch()) connection.drop();
+      if (connection.owesTooMuch()) connection.refuse('too_slow');
     }
     this.behind = this.withEvents.size > 0;
   }
@@ -334,6 +352,7 @@ export class ZooKeeperDoor {
         { remote, session, watchBytes, limitBytes },
         'watches use a quarter of the heap: disconnecting the client with the most watches. Set fewer watches, or raise --max-old-space-size on the masters',
       );
+      this.refusals.count('too_many_watches');
       connection.drop();
     }
   }
@@ -379,6 +398,6 @@ export class ZooKeeperDoor {
     }
     this.lane.serve();
     for (const one of toShed(this.restless, ({ unsentBytes }) => unsentBytes, this.limits.unsentBytesTotal))
-      one.drop();
+      one.refuse('too_slow');
   }
 }

@@ -1,8 +1,8 @@
 import type { Notice, WatchEvent } from '../../coordination/index.js';
 import { EVENT, JuteWriter, writeEvent, type WatchEventType } from '../../wire/zookeeper/index.js';
 
-/** Up to ZooKeeper 3.8 an event carries no zxid. */
-export const EVENT_ZXID = -1;
+/** Of an event that `setWatches` makes up for, as in ZooKeeper 3.9: which write caused it is not known. */
+export const NO_ZXID = -1;
 
 const EVENT_TYPES: Readonly<Record<WatchEvent, WatchEventType>> = {
   created: EVENT.created,
@@ -14,13 +14,13 @@ const EVENT_TYPES: Readonly<Record<WatchEvent, WatchEventType>> = {
 /** Empty between calls. */
 const SCRATCH = new JuteWriter();
 
-export function writeWatchEvent(w: JuteWriter, event: WatchEvent, path: string): void {
-  writeEvent(w, EVENT_ZXID, EVENT_TYPES[event], path);
+export function writeWatchEvent(w: JuteWriter, zxid: number, event: WatchEvent, path: string): void {
+  writeEvent(w, zxid, EVENT_TYPES[event], path);
 }
 
 /** The same bytes for all who hear of it: nobody may write to them. */
 export function frameOf(notice: Notice): Uint8Array {
   if (notice.encoded !== null) return notice.encoded;
-  writeWatchEvent(SCRATCH, notice.event, notice.path);
+  writeWatchEvent(SCRATCH, notice.zxid, notice.event, notice.path);
   return (notice.encoded = SCRATCH.take());
 }

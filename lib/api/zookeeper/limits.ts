@@ -1,4 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
+import { LONGEST_OWN_TIMEOUT_MS, type TreeLimits } from '../../state/index.js';
 
 export interface ConnectionLimits {
   /** Session timeouts that are granted. */
@@ -40,3 +41,8 @@ export const CONNECTION_LIMITS: ConnectionLimits = {
   watchBytesTotal: Math.min(WATCH_BYTES_MAX, getHeapStatistics().heap_size_limit / 4),
   greetingMs: 10_000,
 };
+
+/** The longest session timeout that this master grants now. */
+export function longestTimeoutMs({ maxTimeoutMs }: ConnectionLimits, agreed: TreeLimits): number {
+  return agreed.sessionTimeoutMs > 0 ? agreed.sessionTimeoutMs : Math.min(maxTimeoutMs, LONGEST_OWN_TIMEOUT_MS);
+}

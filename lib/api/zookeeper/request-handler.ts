@@ -27,7 +27,7 @@ import {
 } from '../../wire/zookeeper/index.js';
 import { authorizationOf, type ClientAccess } from './access/client-access.js';
 import { errorNumber } from './error-numbers.js';
-import { EVENT_ZXID, writeWatchEvent } from './event-frames.js';
+import { NO_ZXID, writeWatchEvent } from './event-frames.js';
 import { needsGroup } from './read-only.js';
 import {
   aclRead,
@@ -38,6 +38,7 @@ import {
   type ReadAnswer,
 } from './reads.js';
 import type { Reconfiguration } from './reconfig/reconfiguration.js';
+import type { RefusalCause } from './refusals.js';
 import { errorOf, multiResults, replyToRead, replyToWrite, type Applied } from './replies.js';
 import { multiOps, treeOp } from './tree-ops.js';
 import { addWatch, checkWatch, removeWatch, restoreWatches } from './watches.js';
@@ -46,6 +47,8 @@ export interface Credentials {
   /** Id in the scheme `digest` of whoever may do everything; null: nobody. */
   readonly superDigest: string | null;
   readonly saslUsers: SaslUsers;
+  /** None: `addauth ensemble` accepts every name. */
+  readonly ensembleNames: readonly string[];
   readonly nonce: () => string;
 }
 
@@ -66,6 +69,10 @@ export interface Answering {
   readonly wasted: (bytes: number) => void;
   /** Its client could not prove who it says it is. */
   readonly authFailed: () => void;
+  /** Counts and logs why the connection is about to be closed. */
+  readonly refused: (cause: RefusalCause) => void;
+  /** The same, and closes it at once. */
+  readonly refuse: (cause: RefusalCause) => void;
   /** What was written leaves, then the connection is closed. */
   readonly finish: () => void;
   /** The connection is closed at once: what is unanswered is not known to be done or not. */
@@ -158,7 +165,8 @@ export class RequestHandler {
       case OP.reconfig:
         return this.reconfig(xid, request);
       case 'unknown':
-        return this.refuse(() => writeBareReply(this.to.out, xid, EVENT_ZXID, ZK_ERROR.unimplemented));
+        this.to.refused('unknown_request');
+        return this.refuse(() => writeBareReply(this.to.out, xid, NO_ZXID, ZK_ERROR.unimplemented));
     }
   }
 
@@ -170,7 +178,7 @@ export class RequestHandler {
   private read(xid: number, answer: (machine: Machine) => ReadAnswer): void {
     this.session.read((machine) => {
       // Reads that writes were proposed behind cannot wait: a thousand of them could ask for more than there is memory.
-      if (this.to.owesTooMuch()) return this.to.drop();
+      if (this.to.owesTooMuch()) return this.to.refuse('too_slow');
       replyToRead(this.to.out, xid, machine, answer(machine));
       this.to.answered();
     });
@@ -260,13 +268,14 @@ export class RequestHandler {
   private setWatches(xid: number, request: SetWatchesRequest): void {
     this.read(xid, (machine) => {
       restoreWatches(machine, this.session, request, (event, path) =>
-        writeWatchEvent(this.to.out, event, path),
+        writeWatchEvent(this.to.out, NO_ZXID, event, path),
       );
       return NO_BODY;
     });
   }
 
   private authenticate(xid: number, request: AuthRequest): void {
+    if (request.scheme === 'ensemble') return this.checkEnsemble(xid, Buffer.from(request.credentials).toString());
     const { access } = this;
     const identities = this.proven(request.scheme, request.credentials);
     if (identities.some(({ scheme }) => scheme === 'super') && request.scheme === 'digest')
@@ -277,6 +286,19 @@ export class RequestHandler {
       if (principal === null) this.refuseCredentials(xid);
       else this.addIdentities(xid, [...identities, this.identityOf(principal)]);
     });
+  }
+
+  /** A wrong name gets no answer: AuthFailed would end the client, which should try its next address. */
+  private checkEnsemble(xid: number, name: string): void {
+    const { ensembleNames } = this.credentials;
+    if (name === '' || ensembleNames.length === 0 || ensembleNames.includes(name)) {
+      return this.session.read(() => {
+        writeBareReply(this.to.out, xid, 0, ZK_ERROR.ok);
+        this.to.answered();
+      });
+    }
+    this.to.refused('wrong_ensemble');
+    this.refuse(() => undefined);
   }
 
   /** ACLs name a principal in the scheme `sasl`, so that they outlast its token. */

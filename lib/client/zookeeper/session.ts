@@ -38,6 +38,8 @@ export interface SessionOptions {
   /** How long the session outlives its connection, as wanted; servers grant 4 to 40 s. */
   readonly sessionTimeoutMs: number;
   readonly credentials: readonly Credentials[];
+  /** The servers' `jute.maxbuffer`, if it is not the default. */
+  readonly maxRequestBytes?: number | undefined;
 }
 
 export interface SessionPorts {
@@ -140,11 +142,12 @@ export class Session {
       return new TepuiError('OVERLOADED', `${OUTSTANDING_LIMIT} requests are already waiting for replies`);
     }
     const sizeBytes = sizeOf(request);
-    if (sizeBytes <= FRAME_LIMIT_BYTES) return null;
+    const limitBytes = this.options.maxRequestBytes ?? FRAME_LIMIT_BYTES;
+    if (sizeBytes <= limitBytes) return null;
     // A server would close the connection without a word.
     return new TepuiError(
       'TOO_LARGE',
-      `${what}: ${sizeBytes} bytes; the limit for a request is ${FRAME_LIMIT_BYTES}`,
+      `${what}: ${sizeBytes} bytes; the limit for a request is ${limitBytes}`,
     );
   }
 

@@ -5,6 +5,8 @@ import type { WatchEvent } from './kinds.js';
 export interface Notice {
   /** Later ones have higher numbers. */
   readonly number: number;
+  /** Of the write that caused it. */
+  readonly zxid: number;
   readonly event: WatchEvent;
   readonly path: string;
   /** Of the node at `path`, as it was then. */

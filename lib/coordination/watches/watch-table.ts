@@ -7,7 +7,7 @@ import { Unread } from './unread.js';
 
 type Change = Pick<
   Extract<StateEvent, { readonly kind: 'tree-changed' }>,
-  'change' | 'path' | 'acl' | 'parentAcl'
+  'revision' | 'change' | 'path' | 'acl' | 'parentAcl'
 >;
 
 const EVENT_OF = { created: 'created', set: 'data-changed', deleted: 'deleted' } as const;
@@ -85,14 +85,14 @@ export class WatchTable {
     this.entries.removeWatcher(watcher);
   }
 
-  changed({ change, path, acl, parentAcl }: Change): void {
+  changed({ revision, change, path, acl, parentAcl }: Change): void {
     if (this.entries.paths === 0) return;
-    const notice = this.notice(EVENT_OF[change], path, acl);
+    const notice = this.notice(revision, EVENT_OF[change], path, acl);
     this.tellAt(notice, change === 'deleted' ? MODE.data | MODE.children : MODE.data);
     for (const above of this.entries.covering(path)) this.recursive.tell(above, notice);
     const parent = change === 'set' ? null : parentOf(path);
     if (parent !== null)
-      this.tellAt(this.notice('children-changed', parent, parentAcl ?? acl), MODE.children);
+      this.tellAt(this.notice(revision, 'children-changed', parent, parentAcl ?? acl), MODE.children);
   }
 
   /** What it was told since it last asked, in order. */
@@ -114,8 +114,8 @@ export class WatchTable {
     return this.entries.watchersByPath();
   }
 
-  private notice(event: WatchEvent, path: string, acl: readonly AclEntry[]): Notice {
-    return { number: this.notices++, event, path, acl, encoded: null };
+  private notice(zxid: number, event: WatchEvent, path: string, acl: readonly AclEntry[]): Notice {
+    return { number: this.notices++, zxid, event, path, acl, encoded: null };
   }
 
   /** Tells the persistent watches at its path, and the standard ones of these `modes`, which are gone afterwards. */

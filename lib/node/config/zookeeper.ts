@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { DEFAULT_WORDS, WORDS, type Word } from '../../api/index.js';
 import { TepuiError } from '../../base/index.js';
+import { DEFAULT_REQUEST_BYTES, LARGEST_REQUEST_BYTES, LONGEST_OWN_TIMEOUT_MS, LONGEST_PATH_BYTES, DEFAULT_LIMITS, type TreeLimits } from '../../state/index.js';
 import { localPath, secret } from './fields.js';
 import type { Timing } from './timing.js';
 
@@ -10,6 +11,10 @@ export interface ZooKeeperConfig {
   /** Session timeouts are brought into this range. */
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
+  readonly maxRequestBytes: number;
+  readonly containerCheckIntervalMs: number;
+  /** What `addauth ensemble` accepts; none: every name. */
+  readonly ensembleNames: readonly string[];
   /** Connections in all, and from one address; 0: no limit. */
   readonly maxConnections: number;
   readonly maxConnectionsPerAddress: number;
@@ -30,19 +35,24 @@ export interface ZooKeeperConfig {
 /** As ZooKeeper's maxClientCnxns. */
 const PER_ADDRESS = 60;
 const LEAST_TIMEOUT_MS = 1_000;
-const MOST_TIMEOUT_MS = 3_600_000;
 const MOST_CONNECTIONS = 1_000_000;
 
-const timeout = z.number().int().min(LEAST_TIMEOUT_MS).max(MOST_TIMEOUT_MS);
+const timeout = z.number().int().min(LEAST_TIMEOUT_MS);
 const connections = z.number().int().min(0).max(MOST_CONNECTIONS);
 
 const keys = z.strictObject({
-  minSessionTimeoutMs: timeout
+  minSessionTimeoutMs: timeout.max(LONGEST_OWN_TIMEOUT_MS)
     .default(4_000)
     .describe('The shortest session timeout that a client is granted. At least 4 times `timing.electionMs`.'),
-  maxSessionTimeoutMs: timeout
+  maxSessionTimeoutMs: timeout.max(DEFAULT_LIMITS.sessionTimeoutMaxMs)
     .default(40_000)
-    .describe('The longest session timeout that a client is granted.'),
+    .describe("The longest session timeout that a client is granted. Above one hour, the leader's value applies on all masters."),
+  maxRequestBytes: z.number().int().min(1024).max(LARGEST_REQUEST_BYTES).default(DEFAULT_REQUEST_BYTES)
+    .describe("The size of a request, and so of a znode's data, like `jute.maxbuffer`. The leader's value applies on all masters."),
+  containerCheckIntervalMs: z.number().int().min(50).max(2 ** 31 - 1).default(5_000)
+    .describe("How often empty containers and expired TTL nodes are deleted. The leader's value applies."),
+  ensembleNames: z.array(z.string().min(1)).default([])
+    .describe('A client that sends `addauth ensemble NAME` with another name is disconnected. Default: every name is accepted.'),
   maxConnections: connections
     .default(0)
     .describe('The limit on client connections to this master; 0 means no limit.'),
@@ -103,6 +113,11 @@ export function timeoutProblem(
   const lower = Math.floor(least / ELECTIONS_PER_SESSION);
   const sum = `${ELECTIONS_PER_SESSION} times timing.electionMs (${electionMs})`;
   return `${least} is below ${wanted}, ${sum}: raise it, or lower timing.electionMs to ${lower}`;
+}
+
+export function treeLimitsOf({ maxRequestBytes, maxSessionTimeoutMs }: ZooKeeperConfig): TreeLimits {
+  const sessionTimeoutMs = maxSessionTimeoutMs > LONGEST_OWN_TIMEOUT_MS ? maxSessionTimeoutMs : 0;
+  return { pathBytes: LONGEST_PATH_BYTES, requestBytes: maxRequestBytes, sessionTimeoutMs };
 }
 
 export function wordsOf({ words }: ZooKeeperConfig): readonly Word[] {

@@ -51,6 +51,8 @@ const RECORD: RecordCodec<RecordView> = {
 export class RecordTable implements RecordsView {
   readonly table: ObjectTable<RecordView>;
   private readonly keys: Map<string, Set<string>> = new Map();
+  /** Grows with every change, so that what is derived from a record can be kept. */
+  changes = 0;
 
   constructor(number: number, digest: Digest) {
     this.table = new ObjectTable({
@@ -73,6 +75,7 @@ export class RecordTable implements RecordsView {
   }
 
   write({ namespace, key, value }: RecordWrite, version: number): void {
+    this.changes++;
     if (value === null) {
       this.table.delete(`${namespace}/${key}`);
       unindex(this.keys, namespace, key);
@@ -84,6 +87,7 @@ export class RecordTable implements RecordsView {
   }
 
   finishLoad(): void {
+    this.changes++;
     for (const { namespace, key } of this.table.list()) index(this.keys, namespace, key);
   }
 }

@@ -49,6 +49,10 @@ export class JuteReader {
     return high + low;
   }
 
+  byte(): number {
+    return this.bytes[this.skip(1)]!;
+  }
+
   boolean(): boolean {
     return this.bytes[this.skip(1)] !== 0;
   }

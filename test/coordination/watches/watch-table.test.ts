@@ -18,7 +18,7 @@ class Table extends WatchTable {
   }
 
   change(change: Change, path: string): void {
-    this.changed({ change, path, acl: [], parentAcl: null });
+    this.changed({ revision: 1, change, path, acl: [], parentAcl: null });
   }
 
   /** Nothing, unless it was woken. */

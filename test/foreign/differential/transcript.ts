@@ -22,7 +22,8 @@ export class Transcript {
     const r = new JuteReader(frame);
     const { xid, zxid, err } = readReplyHeader(r);
     if (request === null) {
-      return `event ${zxid} ${r.int()} ${r.int()} ${r.text()}${this.rest(r)}`;
+      // Without its zxid, which ZooKeeper sends only from 3.9 on.
+      return `event ${r.int()} ${r.int()} ${r.text()}${this.rest(r)}`;
     }
     const wrote = isWrite(request) && err === 0 ? ` z${this.number(this.zxids, zxid)}` : '';
     const body = err === 0 ? this.body(r, request) : '';

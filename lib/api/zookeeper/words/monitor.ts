@@ -34,7 +34,7 @@ export function metrics(source: WordSource): readonly Metric[] {
     ['open_file_descriptor_count', openFiles()],
     ['approximate_data_size', machine.tree.contentBytes],
     ['uptime', Math.round(clock.monotonicMs() - startedAtMs)],
-    ['connection_rejected', source.rejected()],
+    ['connection_rejected', source.refusals.total],
     ...ofEnsemble(source),
     ...ofLeader(source),
   ];

@@ -2,6 +2,7 @@ import type { Clock, NodeId, SessionId } from '../../../base/index.js';
 import type { SessionHub } from '../../../coordination/index.js';
 import type { Replica } from '../../../replica/index.js';
 import type { CutNotes } from '../cut-notes.js';
+import type { Refusals } from '../refusals.js';
 import type { Counters, Traffic } from '../traffic.js';
 import type { Word } from './names.js';
 
@@ -35,7 +36,7 @@ export interface WordSource {
   readonly clock: Clock;
   readonly counters: Counters;
   readonly connections: () => readonly ConnectionView[];
-  readonly rejected: () => number;
+  readonly refusals: Pick<Refusals, 'total' | 'byCause'>;
   /** Reads are served to those who say that they would do: there is no leader. */
   readonly readOnly: () => boolean;
   readonly cuts: CutNotes;
