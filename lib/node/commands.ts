@@ -15,6 +15,7 @@ import type { ProcessKind } from './config/inspect.js';
 import { loadConfig, surroundingsOf, type Overrides } from './config/load.js';
 import { attributesFlag, resourcesFlag } from './config/resources.js';
 import { agentSchema, masterSchema } from './config/schema.js';
+import type { ImportConfigFlags } from './import/import-config.js';
 
 interface ProcessFlags {
   readonly config?: string;
@@ -218,7 +219,28 @@ async function specsIn(name: string): Promise<Spec[]> {
 function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => void): void {
   const config = program
     .command('config')
-    .description('Check or print the configuration of a master or agent');
+    .description('Check, print or import the configuration of a master or agent');
+  config
+    .command('import')
+    .description(
+      "Translate ZooKeeper's zoo.cfg into a master's configuration, and list the keys that are dropped",
+    )
+    .argument('<file>', 'the zoo.cfg')
+    .option('--out <file>', 'write the YAML to this new file (default: standard output)')
+    .option(
+      '--server-id <n>',
+      'which server.N to translate for (default: myid in the dataDir)',
+      wholeNumber('--server-id', 0, 999_999_999),
+    )
+    .option('--data-dir <dir>', "the master's data directory", '/var/lib/tepui')
+    .option('--json', 'print JSON')
+    .action((file: string, flags: ImportConfigFlags) => {
+      const translate = async (): Promise<number> => {
+        (await import('./import/import-config.js')).importConfig(file, flags, io);
+        return EXIT.done;
+      };
+      return guarded(io, finish, translate, flags.json === true);
+    });
   const verbs = [
     [
       'check',

@@ -171,7 +171,11 @@ class MasterProcess {
     this.stops.push(every(SPACE_INTERVAL_MS, () => this.checkSpace(space)));
     const replica = this.makeMember(disk);
     this.stops.push(this.keys.start(replica));
-    const machineLimits = { ...DEFAULT_LIMITS, pathBytes: LONGEST_PATH_BYTES, memoryBudgetBytes: this.budgetBytes() };
+    const machineLimits = {
+      ...DEFAULT_LIMITS,
+      pathBytes: LONGEST_PATH_BYTES,
+      memoryBudgetBytes: this.budgetBytes(),
+    };
     const { agentTimeoutMs, electionMs } = config.timing;
     const liveness = { ...MASTER_LIMITS.liveness, agentTimeoutMs, pauseMs: electionMs / 2 };
     const silenceMs = (limits: { leaderSilenceMs: number }): number =>

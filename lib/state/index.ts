@@ -215,3 +215,4 @@ export {
   setTreeLimits,
   type TreeLimits,
 } from './zookeeper/tree-limits.js';
+export { ImportedTree, type StoredNode, type TreeSurvey } from './zookeeper/imported-tree.js';

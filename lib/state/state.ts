@@ -133,7 +133,11 @@ export class State {
   private readonly loaders: ReadonlyMap<number, Loader>;
   /** What was found out for the record before: they come table by table. */
   private loading: { readonly table: number; readonly version: number; readonly load: Loader } | null = null;
-  private derived: { readonly from: MachineLimits; readonly changes: number; readonly limits: LimitsInForce } | null = null;
+  private derived: {
+    readonly from: MachineLimits;
+    readonly changes: number;
+    readonly limits: LimitsInForce;
+  } | null = null;
 
   constructor(limits: MachineLimits) {
     this.core = new CoreTable(TABLE.core, this.digest, limits);

@@ -2,7 +2,11 @@ import assert from 'node:assert/strict';
 import { DEFAULT_REQUEST_BYTES, LONGEST_PATH_BYTES, type TreeLimits } from '../../lib/state/index.js';
 import { World } from './world.js';
 
-const RAISED: TreeLimits = { pathBytes: LONGEST_PATH_BYTES, requestBytes: 4 << 20, sessionTimeoutMs: 7_200_000 };
+const RAISED: TreeLimits = {
+  pathBytes: LONGEST_PATH_BYTES,
+  requestBytes: 4 << 20,
+  sessionTimeoutMs: 7_200_000,
+};
 
 /** Whether a long name, and a value of 3 MB, are created. */
 function creates(world: World, name: string): boolean[] {

@@ -88,6 +88,7 @@ const NIGHTLY_ONLY = [
   'processes/recover-tls',
   'processes/restore-online',
   'processes/storage',
+  'processes/zookeeper-import',
   'processes/zookeeper-partitions',
   'processes/zookeeper-sessions',
   'processes/zookeeper-tls',

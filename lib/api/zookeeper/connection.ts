@@ -304,7 +304,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   tick(nowMs: number): void {
     const { phase } = this;
     if ('sinceMs' in phase && nowMs - phase.sinceMs > this.host.limits.greetingMs)
- return phase.kind === 'leaving' ? this.drop() : this.refuse('handshake_timeout');
+      return phase.kind === 'leaving' ? this.drop() : this.refuse('handshake_timeout');
     // It came when there seemed to be a leader. It comes again, or finds another member.
     if (phase.kind === 'arriving' && isCutOff(this.host.standing())) return this.refuse('not_serving');
     this.reconsider();
@@ -371,7 +371,10 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   private greet(request: ConnectRequest, sinceMs: number): void {
     const zxid = this.host.machine().revision;
     if (request.lastZxidSeen > zxid)
- return this.refuse('zxid_ahead', { clientZxid: `0x${request.lastZxidSeen.toString(16)}`, zxid: `0x${zxid.toString(16)}` });
+      return this.refuse('zxid_ahead', {
+        clientZxid: `0x${request.lastZxidSeen.toString(16)}`,
+        zxid: `0x${zxid.toString(16)}`,
+      });
     if (!this.enterGate()) return this.refuse('abandoned_sessions');
     this.traffic.request(GREETING);
     this.decide(request, sinceMs);
@@ -444,9 +447,9 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     if (how.kind === 'refused') return this.refuse('session_refused');
     writeConnectResponse(this.out, responseTo(phase.request, how));
     if (how.kind === 'no-session') {
- this.refused('session_expired', { session: phase.request.session });
- return this.finish();
-}
+      this.refused('session_expired', { session: phase.request.session });
+      return this.finish();
+    }
     const { session } = how;
     const handler = new RequestHandler(session, this, host.credentials, host.reconfigure, this.access);
     this.phase = { kind: 'attached', session, handler };

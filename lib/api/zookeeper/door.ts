@@ -107,7 +107,10 @@ export class ZooKeeperDoor {
     this.limits = { ...CONNECTION_LIMITS, ...options.limits };
     const { maxConnections = 0, maxConnectionsPerAddress = 0 } = options;
     this.refusals = new Refusals(clock, options.logger);
-    this.admission = new Admission({ connections: maxConnections, perAddress: maxConnectionsPerAddress }, this.refusals);
+    this.admission = new Admission(
+      { connections: maxConnections, perAddress: maxConnectionsPerAddress },
+      this.refusals,
+    );
     this.reconfiguration = new Reconfiguration({ replica, every: options.every });
     this.port = options.port;
     this.source = this.makeSource();
@@ -182,18 +185,18 @@ export class ZooKeeperDoor {
       (socket: TLSSocket) => {
         const identities = certificateIdentities(socket);
         if (identities === null || (identities.length === 0 && this.options.requireCertificate === true)) {
- this.refusals.add('certificate', remoteOf(socket));
- socket.destroy();
-} else this.accept(socket, identities);
+          this.refusals.add('certificate', remoteOf(socket));
+          socket.destroy();
+        } else this.accept(socket, identities);
       },
     );
     server.on('connection', (socket: Socket) => this.admission.admit(socket));
     server.on('tlsClientError', (error, socket) => {
- // Without an address it was closed before: by its client, or by the limit on connections.
- if (socket.remoteAddress !== undefined || error.message !== 'socket hang up')
- this.refusals.add('tls_handshake', remoteOf(socket), { error: error.message });
- socket.destroy();
-});
+      // Without an address it was closed before: by its client, or by the limit on connections.
+      if (socket.remoteAddress !== undefined || error.message !== 'socket hang up')
+        this.refusals.add('tls_handshake', remoteOf(socket), { error: error.message });
+      socket.destroy();
+    });
     return gateHandshakes(server);
   }
 
@@ -213,8 +216,8 @@ export class ZooKeeperDoor {
         secure: (tls ?? null) !== null,
         minTimeoutMs: limits.minTimeoutMs,
         get maxTimeoutMs() {
- return longestTimeoutMs(limits, replica.machine.treeLimits);
-},
+          return longestTimeoutMs(limits, replica.machine.treeLimits);
+        },
         connections: maxConnections ?? 0,
         perAddress: maxConnectionsPerAddress ?? 0,
       },
@@ -245,9 +248,9 @@ export class ZooKeeperDoor {
 
   private accept(socket: Socket, identities: readonly Identity[]): void {
     if (this.halted) {
- this.refusals.add('not_serving', remoteOf(socket));
- return void socket.destroy();
-}
+      this.refusals.add('not_serving', remoteOf(socket));
+      return void socket.destroy();
+    }
     const { replica, clock, superDigest, saslUsers, gate = null } = this.options;
     const host: ConnectionHost<Connection> = {
       hub: this.hub,

@@ -44,5 +44,7 @@ export const CONNECTION_LIMITS: ConnectionLimits = {
 
 /** The longest session timeout that this master grants now. */
 export function longestTimeoutMs({ maxTimeoutMs }: ConnectionLimits, agreed: TreeLimits): number {
-  return agreed.sessionTimeoutMs > 0 ? agreed.sessionTimeoutMs : Math.min(maxTimeoutMs, LONGEST_OWN_TIMEOUT_MS);
+  return agreed.sessionTimeoutMs > 0
+    ? agreed.sessionTimeoutMs
+    : Math.min(maxTimeoutMs, LONGEST_OWN_TIMEOUT_MS);
 }

@@ -6,8 +6,7 @@ const REASONS = {
   tls_handshake: 'the TLS handshake failed',
   certificate: 'its certificate is missing or not signed by zookeeper.clientCa',
   handshake_timeout: 'it did not get a session in time',
-  zxid_ahead:
-    'it has seen a higher zxid than this master. If no master has that zxid, restart the client',
+  zxid_ahead: 'it has seen a higher zxid than this master. If no master has that zxid, restart the client',
   abandoned_sessions: 'its address left too many sessions without a login',
   not_serving: 'this master has no leader, or does not serve',
   session_refused: 'no session could be opened: the cluster has too many, or did not answer',
@@ -64,6 +63,9 @@ export class Refusals {
   }
 }
 
-export function remoteOf(socket: { readonly remoteAddress?: string | undefined; readonly remotePort?: number | undefined }): string {
+export function remoteOf(socket: {
+  readonly remoteAddress?: string | undefined;
+  readonly remotePort?: number | undefined;
+}): string {
   return `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`;
 }

@@ -275,7 +275,8 @@ export class RequestHandler {
   }
 
   private authenticate(xid: number, request: AuthRequest): void {
-    if (request.scheme === 'ensemble') return this.checkEnsemble(xid, Buffer.from(request.credentials).toString());
+    if (request.scheme === 'ensemble')
+      return this.checkEnsemble(xid, Buffer.from(request.credentials).toString());
     const { access } = this;
     const identities = this.proven(request.scheme, request.credentials);
     if (identities.some(({ scheme }) => scheme === 'super') && request.scheme === 'digest')

@@ -1,13 +1,15 @@
 import type { Command } from 'commander';
-import type { Run } from '../context.js';
+import { addSharedFlags, addTokenFlag, type Run } from '../context.js';
 import { getAcl, setAcl } from '../zk/acl.js';
-import { addZkFlags, nodePath, type ZkFlags } from '../zk/context.js';
+import { addLoginFlags, addZkFlags, nodePath, type ZkFlags } from '../zk/context.js';
+import { diff, type DiffFlags } from '../zk/diff.js';
 import { get, ls, stat, sync, whoAmI, type LsFlags } from '../zk/read.js';
 import { rm, type RmFlags } from '../zk/remove.js';
 import { watch, type WatchFlags } from '../zk/watch.js';
 import { create, set, type CreateFlags, type SetFlags } from '../zk/write.js';
 
 const FILE = 'read the data from a file; - means standard input';
+const REQUEST_BYTES = "the servers' limit on a request, if it was raised (default: 1048575)";
 const VERSION = 'only if the znode has this version';
 
 /** `tepui zk`: nodes of the coordination tree, by ZooKeeper's protocol. */
@@ -21,6 +23,33 @@ export function addZk(program: Command, runCommand: Run): void {
   addReads(zk, run);
   addWrites(zk, run);
   addAcl(zk, run);
+  addDiff(zk, runCommand);
+}
+
+function addDiff(zk: Command, run: Run): void {
+  const command = zk
+    .command('diff')
+    .description(
+      'Compare the data, ACLs, Stat and sequence counters of two live trees; exit with 1 if they differ',
+    )
+    .argument('<a>', 'host:port,…[/path]; with the prefix plain:// the TLS flags do not apply to it')
+    .argument('<b>', 'the same; only this side is sent the token')
+    .option(
+      '--exclude <path>',
+      'skip this subtree; may be repeated',
+      (one: string, before: readonly string[] | undefined): readonly string[] | undefined => [
+        ...(before ?? []),
+        one,
+      ],
+    )
+    .option('--ignore-stat', 'compare only data and ACLs')
+    .option(
+      '--strict',
+      'also compare ephemeral znodes, what their deletion changes in a parent, and /zookeeper/config',
+    );
+  addLoginFlags(addSharedFlags(addTokenFlag(command))).action((a: string, b: string, flags: DiffFlags) =>
+    run(flags, (context) => diff(context, a, b)),
+  );
 }
 
 function addReads(zk: Command, run: Run): void {
@@ -61,6 +90,7 @@ function addWrites(zk: Command, run: Run): void {
       .argument('<path>', 'the path of the znode')
       .argument('[data]', 'its data (default: null, which differs from empty)')
       .option('--file <file>', FILE)
+      .option('--max-request-bytes <n>', REQUEST_BYTES)
       .option('-e, --ephemeral', 'keep the session, and so the znode, until Ctrl-C')
       .option('-s, --sequential', 'append a sequence number to the name')
       .option('-c, --container', 'have it deleted some time after its last child is')
@@ -76,6 +106,7 @@ function addWrites(zk: Command, run: Run): void {
       .argument('<path>', 'the path of the znode')
       .argument('[data]', 'the new data')
       .option('--file <file>', FILE)
+      .option('--max-request-bytes <n>', REQUEST_BYTES)
       .option('--null', 'set the data to null')
       .option('-v, --version <version>', VERSION),
   ).action((path: string, data: string | undefined, flags: SetFlags) =>

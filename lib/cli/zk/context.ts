@@ -6,6 +6,7 @@ import {
   addSharedFlags,
   addTokenFlag,
   read,
+  wholeNumber,
   type ClientFlags,
   type Context,
 } from '../context.js';
@@ -19,11 +20,20 @@ export const LONG_SESSION_MS = 10_000;
 export interface ZkFlags extends ClientFlags {
   readonly auth?: readonly string[];
   readonly authFile?: string;
+  readonly maxRequestBytes?: string;
 }
 
 export function addZkFlags(command: Command): Command {
-  return addSharedFlags(addTokenFlag(command))
-    .option('--servers <host:port,…>', `ZooKeeper addresses [TEPUI_ZK_SERVERS] (default: ${DEV_SERVERS})`)
+  return addLoginFlags(
+    addSharedFlags(addTokenFlag(command)).option(
+      '--servers <host:port,…>',
+      `ZooKeeper addresses [TEPUI_ZK_SERVERS] (default: ${DEV_SERVERS})`,
+    ),
+  );
+}
+
+export function addLoginFlags(command: Command): Command {
+  return command
     .option(
       '--auth <scheme:secret>',
       'credentials, such as digest:user:password; other users can see them in the process list [TEPUI_ZK_AUTH]',
@@ -50,16 +60,31 @@ export interface Holding {
   readonly listener?: ZooKeeperListener;
 }
 
+/** Servers that a command names itself. */
+interface Target {
+  readonly servers: readonly string[];
+  readonly tls: Context['tls'];
+  readonly sendsToken: boolean;
+}
+
 /** A client as the flags and the environment say. Throws USAGE. */
-export function zooKeeperOf(context: Context<ZkFlags>, holding: Holding = {}): ZooKeeper {
-  const { io, flags, tls, timeoutMs } = context;
-  const servers = context.addresses('servers');
+export function zooKeeperOf(context: Context<ZkFlags>, holding: Holding = {}, target?: Target): ZooKeeper {
+  const { io, flags, timeoutMs } = context;
+  const { servers, tls, sendsToken } = target ?? {
+    servers: context.addresses('servers'),
+    tls: context.tls,
+    sendsToken: true,
+  };
   const { sessionTimeoutMs = SHORT_SESSION_MS, listener } = holding;
   const options = {
     servers,
     timeoutMs,
     sessionTimeoutMs,
-    credentials: [...tokenLogin(context), ...credentialsOf(flags, io)],
+    credentials: [...(sendsToken ? tokenLogin(context, tls) : []), ...credentialsOf(flags, io)],
+    maxRequestBytes:
+      flags.maxRequestBytes === undefined
+        ? undefined
+        : wholeNumber('--max-request-bytes', flags.maxRequestBytes, 1),
   };
   return new ZooKeeper(options, io.zooKeeper(tls), listener);
 }
@@ -90,7 +115,7 @@ export function interruption({ io }: Context): {
 }
 
 /** These commands work on any ZooKeeper server, so without TLS only a token that is given by its flag is sent. */
-function tokenLogin({ token: { token }, tls, flags }: Context<ZkFlags>): Credentials[] {
+function tokenLogin({ token: { token }, flags }: Context<ZkFlags>, tls: Context['tls']): Credentials[] {
   if (token === undefined || (tls === null && flags.token === undefined)) return [];
   return [{ scheme: 'token', secret: (typeof token === 'string' ? token : token()).trim() }];
 }

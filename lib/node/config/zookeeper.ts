@@ -2,7 +2,14 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { DEFAULT_WORDS, WORDS, type Word } from '../../api/index.js';
 import { TepuiError } from '../../base/index.js';
-import { DEFAULT_REQUEST_BYTES, LARGEST_REQUEST_BYTES, LONGEST_OWN_TIMEOUT_MS, LONGEST_PATH_BYTES, DEFAULT_LIMITS, type TreeLimits } from '../../state/index.js';
+import {
+  DEFAULT_REQUEST_BYTES,
+  LARGEST_REQUEST_BYTES,
+  LONGEST_OWN_TIMEOUT_MS,
+  LONGEST_PATH_BYTES,
+  DEFAULT_LIMITS,
+  type TreeLimits,
+} from '../../state/index.js';
 import { localPath, secret } from './fields.js';
 import type { Timing } from './timing.js';
 
@@ -41,18 +48,38 @@ const timeout = z.number().int().min(LEAST_TIMEOUT_MS);
 const connections = z.number().int().min(0).max(MOST_CONNECTIONS);
 
 const keys = z.strictObject({
-  minSessionTimeoutMs: timeout.max(LONGEST_OWN_TIMEOUT_MS)
+  minSessionTimeoutMs: timeout
+    .max(LONGEST_OWN_TIMEOUT_MS)
     .default(4_000)
     .describe('The shortest session timeout that a client is granted. At least 4 times `timing.electionMs`.'),
-  maxSessionTimeoutMs: timeout.max(DEFAULT_LIMITS.sessionTimeoutMaxMs)
+  maxSessionTimeoutMs: timeout
+    .max(DEFAULT_LIMITS.sessionTimeoutMaxMs)
     .default(40_000)
-    .describe("The longest session timeout that a client is granted. Above one hour, the leader's value applies on all masters."),
-  maxRequestBytes: z.number().int().min(1024).max(LARGEST_REQUEST_BYTES).default(DEFAULT_REQUEST_BYTES)
-    .describe("The size of a request, and so of a znode's data, like `jute.maxbuffer`. The leader's value applies on all masters."),
-  containerCheckIntervalMs: z.number().int().min(50).max(2 ** 31 - 1).default(5_000)
+    .describe(
+      "The longest session timeout that a client is granted. Above one hour, the leader's value applies on all masters.",
+    ),
+  maxRequestBytes: z
+    .number()
+    .int()
+    .min(1024)
+    .max(LARGEST_REQUEST_BYTES)
+    .default(DEFAULT_REQUEST_BYTES)
+    .describe(
+      "The size of a request, and so of a znode's data, like `jute.maxbuffer`. The leader's value applies on all masters.",
+    ),
+  containerCheckIntervalMs: z
+    .number()
+    .int()
+    .min(50)
+    .max(2 ** 31 - 1)
+    .default(5_000)
     .describe("How often empty containers and expired TTL nodes are deleted. The leader's value applies."),
-  ensembleNames: z.array(z.string().min(1)).default([])
-    .describe('A client that sends `addauth ensemble NAME` with another name is disconnected. Default: every name is accepted.'),
+  ensembleNames: z
+    .array(z.string().min(1))
+    .default([])
+    .describe(
+      'A client that sends `addauth ensemble NAME` with another name is disconnected. Default: every name is accepted.',
+    ),
   maxConnections: connections
     .default(0)
     .describe('The limit on client connections to this master; 0 means no limit.'),

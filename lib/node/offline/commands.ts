@@ -4,6 +4,7 @@ import { Context, addClientFlags, consistencyOf, type ListFlags } from '../../cl
 import { EXIT } from '../../cli/exit.js';
 import type { CliIo, CommandModule } from '../../cli/index.js';
 import { ProgressBar } from '../../cli/progress.js';
+import { addImport } from '../import/command.js';
 import { archiveJson, archiveText } from './describe.js';
 import { loadArchive } from './load-archive.js';
 import { addLog } from './log-command.js';
@@ -19,6 +20,7 @@ export const offlineCommands: CommandModule = {
   add(program, io, finish) {
     const run = runner(io, finish);
     addSnapshot(program, io, run);
+    addImport(program, io, run);
     addRecover(program, io, run);
     addState(program, io, run);
     addLog(program, io, run);

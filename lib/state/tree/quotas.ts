@@ -100,6 +100,15 @@ export class Quotas implements QuotaView {
     if (row >= 0) this.nodes.forEachBelow(row, (below) => this.restored(this.nodes.path(below)));
   }
 
+  get size(): number {
+    return this.limited.size;
+  }
+
+  /** Counts the use of every quota anew. */
+  countAll(): void {
+    for (const quota of this.limited) this.count(quota);
+  }
+
   /** The deepest one: as in ZooKeeper, a quota above it counts nothing of what it covers. */
   private covering(path: string): string | null {
     return this.counting.covering(path).at(-1) ?? null;

@@ -28,8 +28,16 @@ export interface LimitsInForce {
 }
 
 export function setTreeLimits(term: number, limits: TreeLimits): RecordsWrite {
-  const value = new ByteWriter().uint(limits.pathBytes).uint(limits.requestBytes).uint(limits.sessionTimeoutMs).give();
-  return { kind: 'records-write', term, writes: [{ namespace: NAMESPACE, key: KEY, expectedVersion: ANY_VERSION, value }] };
+  const value = new ByteWriter()
+    .uint(limits.pathBytes)
+    .uint(limits.requestBytes)
+    .uint(limits.sessionTimeoutMs)
+    .give();
+  return {
+    kind: 'records-write',
+    term,
+    writes: [{ namespace: NAMESPACE, key: KEY, expectedVersion: ANY_VERSION, value }],
+  };
 }
 
 /** The record raises the limits of `cluster-init`. Without it, commands apply as in every earlier release. */
@@ -37,7 +45,10 @@ export function limitsInForce(initial: MachineLimits, records: RecordsView): Lim
   const tree = decode(records.get(NAMESPACE, KEY)?.value);
   if (tree === null) {
     const { pathBytes } = initial;
-    return { machine: initial, tree: { pathBytes, requestBytes: DEFAULT_REQUEST_BYTES, sessionTimeoutMs: 0 } };
+    return {
+      machine: initial,
+      tree: { pathBytes, requestBytes: DEFAULT_REQUEST_BYTES, sessionTimeoutMs: 0 },
+    };
   }
   const machine = {
     ...initial,

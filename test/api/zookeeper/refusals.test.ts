@@ -18,7 +18,8 @@ describe('the ZooKeeper port', () => {
   }
 
   it('counts every client that has seen a higher zxid, and logs the first', async () => {
-    for (let i = 0; i < 3; i++) await assert.rejects(world.client().greet(10_000, { lastZxidSeen: 0xabcdef }), /closed/);
+    for (let i = 0; i < 3; i++)
+      await assert.rejects(world.client().greet(10_000, { lastZxidSeen: 0xabcdef }), /closed/);
     assert.deepEqual(refusals(), [['zxid_ahead', 3]]);
     assert.equal(logger.lines.length, 1);
     assert.match(JSON.stringify(logger.lines[0]), /"clientZxid":"0xabcdef".*higher zxid/);
@@ -30,13 +31,17 @@ describe('the ZooKeeper port', () => {
     client.socket.write(Buffer.from([0, 0x20, 0, 0]));
     await client.end();
     await world.word('GET / HTTP/1.1\r\n');
-    assert.deepEqual(refusals(), [['request_too_large', 1], ['malformed', 1]]);
+    assert.deepEqual(refusals(), [
+      ['request_too_large', 1],
+      ['malformed', 1],
+    ]);
     assert.match(JSON.stringify(logger.lines[0]), /"bytes":2097152,"limitBytes":1048575.*maxRequestBytes/);
   });
 
   it('answers addauth ensemble with its name, and disconnects a client of another', async () => {
     const client = await world.session();
-    const login = (name: string) => client.ask({ op: OP.auth, scheme: 'ensemble', credentials: Buffer.from(name) });
+    const login = (name: string) =>
+      client.ask({ op: OP.auth, scheme: 'ensemble', credentials: Buffer.from(name) });
     assert.ok((await login('east')) instanceof JuteReader);
     await assert.rejects(login('west'), /closed/);
     assert.deepEqual(refusals(), [['wrong_ensemble', 1]]);

@@ -1,0 +1,84 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import path from 'node:path';
+import { freePorts } from '../../bench/support/ports.js';
+import { JavaServer, SMALL_JVM } from './java-server.js';
+
+export const DEBIAN_ZOOKEEPER = '/usr/share/java/zookeeper.jar';
+
+export interface RealZooKeeperOptions {
+  readonly classPath?: string;
+  readonly jvm?: readonly string[];
+  /** Further keys of zoo.cfg. */
+  readonly settings?: Readonly<Record<string, string | number | boolean>>;
+}
+
+/** A standalone server of Apache ZooKeeper on loopback, which can be killed and started again on its data. */
+export class RealZooKeeper {
+  readonly config: string;
+  readonly dataDir: string;
+  readonly logDir: string;
+  address = '';
+  private readonly directory: string;
+  private readonly options: RealZooKeeperOptions;
+  private server: JavaServer | null = null;
+
+  constructor(directory: string, options: RealZooKeeperOptions = {}) {
+    this.directory = directory;
+    this.options = options;
+    this.config = path.join(directory, 'zoo.cfg');
+    this.dataDir = path.join(directory, 'data');
+    this.logDir = path.join(directory, 'logs');
+  }
+
+  async start(): Promise<void> {
+    const { classPath = DEBIAN_ZOOKEEPER, jvm = SMALL_JVM, settings } = this.options;
+    const [port] = await freePorts(1);
+    this.address = `127.0.0.1:${port!}`;
+    const all = {
+      tickTime: 2000,
+      dataDir: this.dataDir,
+      dataLogDir: this.logDir,
+      clientPort: port!,
+      clientPortAddress: '127.0.0.1',
+      'admin.enableServer': false,
+      // A kill loses nothing that the kernel has.
+      forceSync: 'no',
+      ...settings,
+    };
+    mkdirSync(this.directory, { recursive: true });
+    writeFileSync(
+      this.config,
+      Object.entries(all)
+        .map(([key, value]) => `${key}=${value}\n`)
+        .join(''),
+    );
+    const properties = [
+      '-Dzookeeper.jmx.log4j.disable=true',
+      `-Dznode.container.checkIntervalMs=${2 ** 31 - 1}`,
+    ];
+    const main = 'org.apache.zookeeper.server.ZooKeeperServerMain';
+    this.server = new JavaServer(
+      [...jvm, ...properties, '-cp', classPath, main, this.config],
+      path.join(this.directory, 'output'),
+    );
+    await this.server.until(() => serves(port!));
+  }
+
+  async kill(): Promise<void> {
+    await this.server?.kill();
+  }
+}
+
+/** A server that is still loading may accept the connection and never answer. */
+function serves(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host: '127.0.0.1', port, timeout: 500 });
+    let text = '';
+    socket.on('data', (chunk) => (text += chunk.toString()));
+    socket.on('timeout', () => socket.destroy());
+    socket.on('error', () => undefined);
+    socket.on('close', () => resolve(text.includes('Mode:')));
+    socket.write('srvr');
+  });
+}
