@@ -51,6 +51,7 @@ describe("an agent's HTTP listener", () => {
     assert.deepEqual(open, [
       '/health',
       '/version',
+      '/metrics',
       '/metrics/snapshot',
       'GET_HEALTH',
       'GET_VERSION',

@@ -130,7 +130,8 @@ describe('the built-in policies', () => {
       allowed(operator).filter((action) =>
         /^(token|policy|snapshot|member|key|join-token|certificate|principal)\./.test(action),
       ),
-      [],
+      // Public: the request proves itself by its signature.
+      ['certificate.renew'],
     );
   });
 });

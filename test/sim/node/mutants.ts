@@ -387,7 +387,7 @@ const REVIEWED: readonly Mutant[] = [
   ]),
   mutant('kept-by-the-cut-off', 'a master that hears no leader keeps its frameworks by heartbeats', [
     'master/scheduler/service',
-    'if (silentMs > this.limits.leaderSilenceMs)',
+    'if (this.silence.look(now) > this.limits.leaderSilenceMs)',
     'if (false)',
   ]),
   mutant('calls-overtake-launches', 'a KILL or RECONCILE right behind an ACCEPT is judged before it', [
