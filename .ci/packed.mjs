@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -73,6 +73,13 @@ function tryDriver(installed) {
   assert.match(stderr, /needs a JDK/);
 }
 
+function tryChaos(tepui, cwd) {
+  execFileSync(tepui, ['chaos', 'run', 'smoke', '--report', 'out'], { cwd, env, stdio: 'inherit' });
+  assert.match(readFileSync(path.join(cwd, 'out/report.html'), 'utf8'), /<h1 class="passed">/);
+  assert.equal(JSON.parse(run(tepui, ['chaos', 'check', 'out', '--json'], cwd)).verdict, 'passed');
+  console.log('tepui chaos run smoke passes and writes its report');
+}
+
 try {
   const project = directory('project');
   writeFileSync(path.join(project, 'package.json'), JSON.stringify({ name: 'user', private: true }));
@@ -81,6 +88,7 @@ try {
   assert.equal(run(process.execPath, ['--input-type=module', '--eval', sdk], project), 'function\n');
   tryDriver(path.join(project, 'node_modules/tepui'));
   await tryCluster('from npm pack, as a dependency', path.join(project, 'node_modules/.bin/tepui'), project);
+  tryChaos(path.join(project, 'node_modules/.bin/tepui'), project);
 
   // `npm install -g GIT_URL` cannot build a package: npm passes -g on to the install of its build tools.
   const prefix = directory('global');

@@ -2,7 +2,9 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { SeededRandom } from '../lib/base/index.js';
 import type { Cluster } from './cluster/cluster.js';
+import type { Evidence } from './history/evidence.js';
 import type { History } from './history/history.js';
+import { launchesOf } from './history/operations.js';
 import type { Register } from './judges/register.js';
 import type { Traces } from './judges/tasks.js';
 import { HttpLauncher } from './workloads/http/launcher.js';
@@ -50,9 +52,15 @@ export class Load {
     this.jobs = names.includes('jobs') ? new ScheduledJobs(addresses, this.traces) : null;
   }
 
-  /** What registers held before the first operation, by door. */
-  get doors(): readonly ReadonlyMap<string, Register>[] {
-    return [this.registers?.initial ?? new Map(), this.initial];
+  /** What the checkers need besides the operations, once everything has settled. */
+  evidence(): Evidence[] {
+    const launched = launchesOf(this.history.events).flatMap(({ tasks }) => tasks);
+    return [
+      { kind: 'registers', initial: Object.fromEntries(this.registers?.initial ?? []) },
+      { kind: 'registers', initial: Object.fromEntries(this.initial) },
+      { kind: 'traces', tasks: Object.fromEntries(launched.map(({ id }) => [id, this.tracesOf(id)])) },
+      ...(this.jobs?.evidence() ?? []).map((job) => ({ kind: 'job' as const, ...job })),
+    ];
   }
 
   async start(): Promise<void> {
@@ -94,7 +102,7 @@ export class Load {
     ]);
   }
 
-  tracesOf(task: string): Traces {
+  private tracesOf(task: string): Traces {
     const file = path.join(this.traces, task);
     const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
     const count = (word: string): number => lines.filter((line) => line.startsWith(word)).length;

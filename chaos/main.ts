@@ -112,7 +112,7 @@ async function main(options: Options): Promise<number> {
   const plan = drawPlan(seed, seconds, kinds, masters);
   let good = false;
   try {
-    const result = await run({
+    const outcome = await run({
       plan,
       workloads: workloads ?? WORKLOADS,
       dir,
@@ -120,7 +120,8 @@ async function main(options: Options): Promise<number> {
       signal: interrupt.signal,
       progress,
     });
-    if (result === null) return EXIT.interrupted;
+    if (outcome === null) return EXIT.interrupted;
+    const { result } = outcome;
     writeFileSync(path.join(dir, 'result.json'), `${JSON.stringify(result, null, 2)}\n`);
     good = passed(result);
     const lines = json ? [JSON.stringify({ ok: good, ...result })] : describeRun(result);

@@ -1,16 +1,18 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import path from 'node:path';
 import { SeededRandom } from '../lib/base/index.js';
+import { checkHistory, type CheckerName } from './checkers/check.js';
 import { Cluster } from './cluster/cluster.js';
 import { electionsIn } from './elections.js';
 import { makeFault } from './faults/faults.js';
 import { Nemesis, type FaultWindow, type MakeFault } from './faults/nemesis.js';
 import type { Plan } from './faults/plan.js';
-import { History } from './history/history.js';
+import { History, type HistoryEvent } from './history/history.js';
 import { launchesOf, type Launch } from './history/operations.js';
-import { judge } from './judges/judge.js';
+import type { Judgement } from './judges/judge.js';
 import { LEAST_PACES, pacesOf } from './judges/paces.js';
 import { ratesOf, type Rates } from './judges/rates.js';
+import { watchLeaders } from './leaders.js';
 import { Load } from './load.js';
 import { Resources, grossUsages, type Usage } from './resources.js';
 import { settle } from './settle.js';
@@ -43,7 +45,17 @@ export interface RunResult {
   readonly folder: string;
 }
 
+export interface Outcome {
+  readonly result: RunResult;
+  readonly events: readonly HistoryEvent[];
+  readonly judgement: Judgement;
+}
+
 export interface RunOptions {
+  /** Default: two. */
+  readonly agents?: number;
+  /** Default: all. */
+  readonly checkers?: readonly CheckerName[];
   readonly plan: Plan;
   readonly workloads: readonly WorkloadName[];
   /** An empty folder for everything the run leaves. */
@@ -56,15 +68,13 @@ export interface RunOptions {
 }
 
 /** Runs a cluster through a plan under load, and judges what its clients saw. Null when aborted. */
-export async function run(options: RunOptions): Promise<RunResult | null> {
+export async function run(options: RunOptions): Promise<Outcome | null> {
   const { plan, dir, smallDisks, progress } = options;
   // Ports are not of the plan: another run may have those of this seed.
   const cluster = await Cluster.create(
     dir,
     new SeededRandom(process.pid ^ Date.now()),
-    plan.masters,
-    smallDisks,
-  );
+{ masters: plan.masters, agents: options.agents ?? 2, smallDisks },  );
   const abandon = () => cluster.abandon();
   process.once('exit', abandon);
   const history = new History(path.join(dir, 'history.jsonl'));
@@ -91,7 +101,7 @@ interface Parts {
   readonly load: Load;
 }
 
-async function underLoad(options: RunOptions, parts: Parts): Promise<RunResult | null> {
+async function underLoad(options: RunOptions, parts: Parts): Promise<Outcome | null> {
   const { plan, dir, signal, progress, workloads } = options;
   const { cluster, history, load } = parts;
   const make: MakeFault = (planned, taken) => makeFault(planned, cluster, taken);
@@ -103,31 +113,30 @@ async function underLoad(options: RunOptions, parts: Parts): Promise<RunResult |
   const delay = monitorEventLoopDelay({ resolution: 10 });
   delay.enable();
   resources.start();
+  const stopWatching = watchLeaders(() => cluster.status(), history);
   await nemesis.run(signal);
   resources.stop();
   delay.disable();
   const toNs = history.now();
   const tookMs = Math.round((toNs - fromNs) / 1e6);
   const starvedShare = (cluster.clock.starvedMs - starvedBeforeMs) / tookMs;
+  await stopWatching();
   if (signal.aborted) return null;
   progress('the last fault is over: settling');
   await load.stop();
   const unsettled = await settle(cluster, load, history, { failed: nemesis.failures.length > 0, signal });
   if (signal.aborted) return null;
-  history.flush();
-  progress('judging');
+  for (const data of load.evidence()) history.add({ type: 'evidence', data });
+  progress('checking');
   const rates = ratesOf(history.events, nemesis.windows, fromNs, toNs);
   const paces = pacesOf(history.events, workloads, nemesis.windows, fromNs, toNs);
-  const { violations, undecided } = judge(
-    history.events,
-    load.doors,
-    (task) => load.tracesOf(task),
-    nemesis.windows,
-  );
-  const failures = [...nemesis.failures, ...cluster.unexpectedExits, ...unsettled, ...undecided];
+  const failures = [...nemesis.failures, ...cluster.unexpectedExits, ...unsettled];
   const usages = resources.usages();
   failures.push(...grossUsages(usages), ...slowPaces(paces, starvedShare));
-  return {
+  history.add({ type: 'evidence', data: { kind: 'end', fromNs, toNs, failures } });
+  history.flush();
+  const judgement = checkHistory(history.events, options.checkers);
+  const result = {
     seed: plan.seed,
     seconds: plan.seconds,
     masters: plan.masters,
@@ -141,10 +150,11 @@ async function underLoad(options: RunOptions, parts: Parts): Promise<RunResult |
     resources: usages,
     tasks: countLaunched(launchesOf(history.events)),
     jobSlots: load.jobs?.counts() ?? {},
-    violations: [...violations, ...(load.jobs?.violations() ?? [])],
-    failures,
+    violations: judgement.violations,
+    failures: [...failures, ...judgement.undecided],
     folder: options.dir,
   };
+  return { result, events: history.events, judgement };
 }
 
 /** Of the time in which the machine ran us. Slower than that, the faults met clients at rest. */

@@ -1,5 +1,5 @@
 import { Operator, Tree } from '../lib/client/index.js';
-import { publishedMasters } from '../test/support/published-masters.js';
+import { publishedMasters } from './mesos/published-masters.js';
 import type { Cluster } from './cluster/cluster.js';
 import type { History } from './history/history.js';
 import type { Load } from './load.js';

@@ -21,11 +21,17 @@ import { FairClock } from './fair-clock.js';
 import { brokenInvariant } from './utterances.js';
 import { waitFor } from './wait.js';
 
-const AGENTS = ['a1', 'a2'];
 const START_LIMIT_MS = 40_000;
 const STATUS_MS = 1000;
 /** A master that ends itself more often does not repair what it found. */
 const MOST_ENDS = 4;
+
+export interface Shape {
+  readonly masters: number;
+  readonly agents: number;
+  /** The data directory of each master is a file system of its own. */
+  readonly smallDisks: boolean;
+}
 
 interface Supervision {
   /** Null: in any way. */
@@ -39,7 +45,7 @@ interface Supervision {
 export class Cluster {
   readonly dir: string;
   readonly masters: readonly string[];
-  readonly agents: readonly string[] = AGENTS;
+  readonly agents: readonly string[];
   /** A master that runs only while a fault has it join; clients are not told of it. */
   readonly spare: string;
   readonly network: Network;
@@ -75,6 +81,7 @@ export class Cluster {
   ) {
     this.dir = dir;
     this.masters = plan.masters.map(({ id }) => id);
+    this.agents = plan.agents.map(({ id }) => id);
     this.spare = spare.id;
     this.sparePlace = spare;
     this.disks = disks;
@@ -95,8 +102,7 @@ export class Cluster {
     ]);
   }
 
-  /** With `smallDisks`, the folder of each of the `size` masters is a file system of its own. */
-  static async create(dir: string, random: Random, size: number, smallDisks: boolean): Promise<Cluster> {
+  static async create(dir: string, random: Random, { masters: size, agents, smallDisks }: Shape): Promise<Cluster> {
     const ids = Array.from({ length: size + 1 }, (_, i) => `m${i + 1}`);
     const founders = ids.slice(0, size);
     const links = linksAmong(founders);
@@ -123,7 +129,7 @@ export class Cluster {
     const spare = masters.pop()!;
     const plan: DevPlan = {
       masters,
-      agents: AGENTS.map((id) => ({ id, folder: folder(id) })),
+      agents: Array.from({ length: agents }, (_, i) => ({ id: `a${i + 1}`, folder: folder(`a${i + 1}`) })),
       sampleFolder: folder('sample'),
     };
     const disks = smallDisks ? new SmallDisks(plan.masters.map((master) => master.folder)) : null;
@@ -143,7 +149,7 @@ export class Cluster {
     await this.awaitServing(START_LIMIT_MS);
     await this.waitFor('every agent is registered', START_LIMIT_MS, async () => {
       const { items } = await this.operator.agents();
-      return items.length >= AGENTS.length ? items : null;
+      return items.length >= this.agents.length ? items : null;
     });
   }
 

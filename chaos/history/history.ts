@@ -1,4 +1,5 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
+import type { Evidence } from './evidence.js';
 import type { WireRecord } from './wire.js';
 
 /** What a client did to a register: a tree node whose version counts its writes. */
@@ -44,6 +45,7 @@ export type HistoryEvent = { readonly ns: number } & (
       readonly creates: readonly string[];
       readonly deletes: readonly string[];
     }
+  | { readonly type: 'evidence'; readonly data: Evidence }
   | { readonly type: 'wire'; readonly record: WireRecord }
   /** What one member had at rest: every node below, as it told it. */
   | { readonly type: 'rest'; readonly member: string; readonly nodes: Readonly<Record<string, string>> }

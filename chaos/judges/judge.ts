@@ -4,7 +4,6 @@ import { operationsOf, type Operation } from '../history/operations.js';
 import { checkRealTime, replayByIndex } from './index-order.js';
 import { checkRegister } from './linearizability.js';
 import type { Register } from './register.js';
-import { judgeTasks, type Traces } from './tasks.js';
 import { judgeLock } from './zookeeper/locks.js';
 import { judgeNodes } from './zookeeper/nodes.js';
 import { judgeOrder } from './zookeeper/order.js';
@@ -22,13 +21,8 @@ export interface Judgement {
 /** Nodes that were used through one door; indexes of one are no zxids of the other. */
 export type Initial = ReadonlyMap<string, Register>;
 
-/** Judges a whole history. Each of `doors` says what its registers held before it began. */
-export function judge(
-  events: readonly HistoryEvent[],
-  doors: readonly Initial[],
-  tracesOf: (task: string) => Traces,
-  windows: readonly FaultWindow[],
-): Judgement {
+/** Each of `doors` says what its registers held before the history began. */
+export function judgeRegisters(events: readonly HistoryEvent[], doors: readonly Initial[]): Judgement {
   const violations: string[] = [];
   const undecided: string[] = [];
   const operations = operationsOf(events);
@@ -45,7 +39,6 @@ export function judge(
     }
     violations.push(...checkRealTime(own).map((problem) => `real time: ${problem}`));
   }
-  violations.push(...judgeTasks(events, tracesOf), ...judgeWire(events, windows));
   return { violations, undecided };
 }
 
@@ -64,7 +57,7 @@ function judgeKey(key: string, operations: readonly Operation[], register: Regis
 }
 
 /** What came over the connections of ZooKeeper clients. */
-function judgeWire(events: readonly HistoryEvent[], windows: readonly FaultWindow[]): string[] {
+export function judgeWire(events: readonly HistoryEvent[], windows: readonly FaultWindow[]): string[] {
   const records = wireRecords(events);
   const named = (name: string, problems: readonly string[]) => problems.map((one) => `${name}: ${one}`);
   return [

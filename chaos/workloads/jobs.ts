@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Operator, type JobRun } from '../../lib/client/index.js';
-import { checkJob, type JobEvidence } from '../judges/jobs.js';
+import type { JobEvidence } from '../judges/jobs.js';
 
 const PERIOD_MS = 2_000;
 const CALL_TIMEOUT_MS = 30_000;
@@ -61,10 +61,6 @@ export class ScheduledJobs {
     return this.runs.size === JOBS.length;
   }
 
-  violations(): string[] {
-    return this.evidence().flatMap(checkJob);
-  }
-
   counts(): SlotCounts {
     const countsOf = (runs: readonly JobRun[]): Record<string, number> => {
       const counts: Record<string, number> = {};
@@ -78,7 +74,7 @@ export class ScheduledJobs {
     this.operator.close();
   }
 
-  private evidence(): JobEvidence[] {
+  evidence(): JobEvidence[] {
     return JOBS.flatMap(({ name, excuses }) => {
       const runs = this.runs.get(name);
       if (runs === undefined) return [];

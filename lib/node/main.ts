@@ -6,6 +6,7 @@ export const LOADERS: readonly ModuleLoader[] = [
   async () => (await import('./commands.js')).processCommands,
   async () => (await import('./offline/commands.js')).offlineCommands,
   async () => (await import('./setup/commands.js')).setupCommands,
+  async () => (await import('./chaos-commands.js')).chaosCommands,
 ];
 
 /** They end in order when their lifeline does; every other command just ends. */

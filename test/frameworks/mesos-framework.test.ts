@@ -8,7 +8,7 @@ import { must } from '../../lib/base/index.js';
 import { Operator, Tree, type Offer, type TaskStatus } from '../../lib/client/index.js';
 import { DevCluster, type MasterProcess } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
-import { publishedMasters } from '../support/published-masters.js';
+import { publishedMasters } from '../../chaos/mesos/published-masters.js';
 import { npmPackage } from './install.js';
 
 const LIMIT_MS = 90_000;

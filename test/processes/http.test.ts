@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { must } from '../../lib/base/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
-import { publishedMasters } from '../support/published-masters.js';
+import { publishedMasters } from '../../chaos/mesos/published-masters.js';
 
 const LIMIT_MS = 20_000;
 

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { Operator, Tree } from '../../lib/client/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
-import { publishedMasters } from '../support/published-masters.js';
+import { publishedMasters } from '../../chaos/mesos/published-masters.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { tepui } from '../support/tepui-process.js';
 

@@ -62,6 +62,7 @@ const NIGHTLY_ONLY = [
   'api/zookeeper/memory',
   'api/zookeeper/read-only',
   'chaos/linearizability-long',
+  'chaos/test-kit',
   'node/lookups',
   'processes/agent-authority',
   'processes/agent-lifeline',

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { pick, type Random } from '../../../lib/base/index.js';
 import type { mesos } from '../../../lib/wire/index.js';
-import { Subscription, type SubscribeOptions } from '../../../test/support/mesos-client.js';
+import { Subscription, type SubscribeOptions } from '../../mesos/subscription.js';
 import type { History } from '../../history/history.js';
 
 const RETRY_MS = 100;

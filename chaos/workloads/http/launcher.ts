@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { below, between, chance, pick, type Random } from '../../../lib/base/index.js';
 import { scalar, timesFitting } from '../../../lib/client/index.js';
 import type { mesos } from '../../../lib/wire/index.js';
-import type { Subscription } from '../../../test/support/mesos-client.js';
+import type { Subscription } from '../../mesos/subscription.js';
 import type { History } from '../../history/history.js';
 import { isEnd } from '../../judges/tasks.js';
 import { HTTP_PROCESS, HttpFramework } from './framework.js';

@@ -1,0 +1,51 @@
+import { evidenceOf } from '../history/evidence.js';
+import type { HistoryEvent } from '../history/history.js';
+import { faultsOf } from '../history/windows.js';
+import { checkJob } from '../judges/jobs.js';
+import { judgeRegisters, judgeWire, type Judgement } from '../judges/judge.js';
+import { judgeTasks } from '../judges/tasks.js';
+import { checkService, checkUsage, checkVolume } from './ledgers.js';
+
+type Checker = (events: readonly HistoryEvent[]) => Judgement | string[];
+
+/** Each finds nothing in a history without its workload. */
+const BY_NAME = {
+  linearizability: (events) =>
+    judgeRegisters(
+      events,
+      evidenceOf(events, 'registers').map(({ initial }) => new Map(Object.entries(initial))),
+    ),
+  tasks: (events) =>
+    evidenceOf(events, 'traces').flatMap(({ tasks }) =>
+      judgeTasks(events, (task) => tasks[task] ?? { starts: 0, ends: 0 }),
+    ),
+  zookeeper: (events) =>
+    judgeWire(
+      events,
+      faultsOf(events).filter(({ over }) => over),
+    ),
+  jobs: (events) => evidenceOf(events, 'job').flatMap(checkJob),
+  capacity: (events) => named('over-committed agent', evidenceOf(events, 'capacity').flatMap(checkUsage)),
+  quota: (events) => named('exceeded quota of', evidenceOf(events, 'quota').flatMap(checkUsage)),
+  volumes: (events) => named('volume of', evidenceOf(events, 'volume').flatMap(checkVolume)),
+  services: (events) => named('service', evidenceOf(events, 'service').flatMap(checkService)),
+} satisfies Record<string, Checker>;
+
+export type CheckerName = keyof typeof BY_NAME;
+
+export const CHECKERS = Object.keys(BY_NAME) as readonly CheckerName[];
+
+export function checkHistory(events: readonly HistoryEvent[], names: readonly CheckerName[] = CHECKERS): Judgement {
+  const results = names.map((name): Judgement => {
+    const found = BY_NAME[name](events);
+    return Array.isArray(found) ? { violations: found, undecided: [] } : found;
+  });
+  return {
+    violations: results.flatMap(({ violations }) => violations),
+    undecided: results.flatMap(({ undecided }) => undecided),
+  };
+}
+
+function named(prefix: string, problems: readonly string[]): string[] {
+  return problems.map((problem) => `${prefix} ${problem}`);
+}

@@ -1,0 +1,46 @@
+import { writeFileSync } from 'node:fs';
+import { EXIT, type CliIo } from '../lib/cli/index.js';
+import type { ChaosCommand, ChaosFlags } from '../lib/node/chaos-commands.js';
+import { runner } from '../lib/node/offline/runner.js';
+import { CHECKERS, checkHistory } from './checkers/check.js';
+import { forPorcupine, registersOf } from './checkers/porcupine.js';
+import { FAULT_KINDS } from './faults/plan.js';
+import { readHistory } from './history/read.js';
+import { prepareReport, publish, shellLine } from './report/publish.js';
+import { reportOf } from './report/report.js';
+import { runScenario } from './run-scenario.js';
+import { readScenario, shippedScenarios } from './scenario.js';
+import { WORKLOADS } from './workloads/names.js';
+
+/** The entry of `tepui chaos`; its flags are in `lib/node/chaos-commands.ts`. */
+export const chaosCommand: ChaosCommand = async (verb, argument, flags, io) => {
+  let exitCode: number = EXIT.done;
+  const guarded = runner(io, (code) => (exitCode = code));
+  await guarded(flags, async () => {
+    if (verb === 'list') return list(flags, io);
+    return verb === 'run' ? runScenario(readScenario(argument), flags, io) : check(argument, flags, io);
+  });
+  return exitCode;
+};
+
+function list({ json }: ChaosFlags, io: CliIo): number {
+  const scenarios = shippedScenarios().map(readScenario);
+  const names = { faults: FAULT_KINDS, workloads: WORKLOADS, checkers: CHECKERS };
+  if (json === true) {
+    io.out(`${JSON.stringify({ scenarios, ...names })}\n`);
+    return EXIT.done;
+  }
+  for (const { name, seconds, description } of [{ name: 'SCENARIO', seconds: 'SECONDS', description: 'DESCRIPTION' }, ...scenarios])
+    io.out(`${name.padEnd(14)}${String(seconds).padStart(7)}  ${description}\n`);
+  for (const [title, each] of Object.entries(names))
+    io.out(`\n${title.toUpperCase()}\n${each.join(', ').replaceAll(/(.{1,99})(?: |$)/g, '$1\n')}`);
+  return EXIT.done;
+}
+
+async function check(given: string, flags: ChaosFlags, io: CliIo): Promise<number> {
+  const { file, events } = await readHistory(given);
+  prepareReport(flags);
+  if (flags.export !== undefined) writeFileSync(flags.export, forPorcupine(registersOf(events)));
+  const about = { title: `History ${file}`, repeat: shellLine(['tepui', 'chaos', 'check', given]), notes: [] };
+  return publish(reportOf(events, checkHistory(events), about), file, flags, io);
+}

@@ -1,0 +1,106 @@
+import type { CounterExample } from './counter-example.js';
+import { markup, type Markup } from './markup.js';
+import type { Interval, Report } from './report.js';
+
+const [WIDTH, LEFT, RIGHT] = [960, 56, 940];
+const [TOP, BOTTOM] = [22, 162];
+const CHARACTER_WIDTH = 6.5;
+
+type Scale = (value: number) => number;
+
+function scale(from: number, to: number, start: number, end: number): Scale {
+  return (value) => start + Math.min(1, Math.max(0, (value - from) / (to - from || 1))) * (end - start);
+}
+
+/** Round values from 0 up to the first that reaches `max`. */
+function ticks(max: number, count: number): number[] {
+  const power = 10 ** Math.floor(Math.log10(Math.max(max, 1) / count));
+  const step = [1, 2, 5, 10].map((factor) => factor * power).find((one) => one * count >= max) ?? 10 * power;
+  return Array.from({ length: Math.ceil(Math.max(max, 1) / step) + 1 }, (_, i) => i * step);
+}
+
+function svg(label: string, height: number, content: readonly (Markup | readonly Markup[])[]): Markup {
+  return markup`<svg viewBox="0 0 ${WIDTH} ${height}" role="img" aria-label="${label}">${content}</svg>`;
+}
+
+function timeAxis({ toMs, fromMs }: Report, x: Scale, y: number): Markup[] {
+  return ticks(toMs / 1000, 10)
+    .filter((seconds) => seconds * 1000 >= fromMs && seconds * 1000 <= toMs)
+    .map((seconds) => markup`<text x="${x(seconds * 1000)}" y="${y}" text-anchor="middle">${seconds} s</text>`);
+}
+
+function shades({ faults }: Report, x: Scale): Markup[] {
+  return faults.map(({ number, kind, victims, beginMs, healedMs, endMs }, i) => {
+    const space = x(faults[i + 1]?.beginMs ?? Infinity) - x(beginMs);
+    const label = [`${number} ${kind}`, String(number)].find((text) => text.length * CHARACTER_WIDTH < space) ?? '';
+    const band = (style: string, from: number, to: number) =>
+      markup`<rect class="${style}" x="${x(from)}" y="${TOP}" width="${Math.max(1, x(to) - x(from))}" height="${BOTTOM - TOP}"/>`;
+    return markup`<g><title>${number} ${kind}: ${victims.join(', ')}</title>${band('fault', beginMs, healedMs)}${band('recovery', healedMs, endMs)}<text x="${x(beginMs)}" y="${TOP - 6}">${label}</text></g>`;
+  });
+}
+
+type Line = readonly [style: string, value: (interval: Interval) => number | null];
+
+function chart(label: string, report: Report, marks: readonly number[], y: Scale, lines: readonly Line[]): Markup {
+  const x = scale(report.fromMs, report.toMs, LEFT, RIGHT);
+  const grid = marks.map(
+    (mark) =>
+      markup`<path class="grid" d="M${LEFT} ${y(mark)}H${RIGHT}"/><text x="${LEFT - 6}" y="${y(mark) + 4}" text-anchor="end">${mark}</text>`,
+  );
+  const paths = lines.map(([style, valueOf]) => {
+    const points = report.series.map((interval, i) => {
+      const value = valueOf(interval);
+      const continues = i > 0 && valueOf(report.series[i - 1]!) !== null;
+      return value === null ? '' : markup`${continues ? 'L' : 'M'}${x(interval.atMs)} ${y(value)}h0`;
+    });
+    return markup`<path class="line ${style}" d="${points}"/>`;
+  });
+  return svg(label, BOTTOM + 24, [shades(report, x), grid, paths, timeAxis(report, x, BOTTOM + 18)]);
+}
+
+export function throughputChart(report: Report): Markup {
+  const marks = ticks(Math.max(...report.series.map(({ perSecond }) => perSecond)), 4);
+  const y = scale(0, marks.at(-1)!, BOTTOM, TOP);
+  return chart('Operations per second', report, marks, y, [['first', ({ perSecond }) => perSecond]]);
+}
+
+export function latencyChart(report: Report): Markup {
+  const decades = Math.ceil(Math.log10(Math.max(10, ...report.series.map(({ p99Ms }) => p99Ms ?? 0))));
+  const marks = Array.from({ length: decades + 1 }, (_, i) => 10 ** i);
+  const y = scale(0, decades, BOTTOM, TOP);
+  return chart('Latency in ms', report, marks, (value) => y(Math.log10(value)), [
+    ['second', ({ p99Ms }) => p99Ms],
+    ['first', ({ p50Ms }) => p50Ms],
+  ]);
+}
+
+/** One row per master, with a bar for each term that it led. */
+export function leadersChart(report: Report): Markup {
+  const x = scale(report.fromMs, report.toMs, LEFT, RIGHT);
+  const masters = [...new Set(report.leaders.flatMap(({ leader }) => leader ?? []))].sort();
+  const names = masters.map((id, row) => markup`<text x="${LEFT - 6}" y="${row * 26 + 19}" text-anchor="end">${id}</text>`);
+  const bars = report.leaders.flatMap(({ atMs, leader, term }, i) => {
+    if (leader === null) return [];
+    const [y, width] = [masters.indexOf(leader) * 26 + 4, x(report.leaders[i + 1]?.atMs ?? Infinity) - x(atMs)];
+    const label = [`term ${term}`, String(term)].find((text) => text.length * CHARACTER_WIDTH + 6 < width) ?? '';
+    return markup`<g><title>${leader}, term ${term}</title><rect class="bar" x="${x(atMs)}" y="${y}" width="${Math.max(1, width)}" height="20" rx="3"/><text class="inside" x="${x(atMs) + 4}" y="${y + 14}">${label}</text></g>`;
+  });
+  const bottom = masters.length * 26 + 20;
+  return svg('Leaders and terms', bottom + 6, [names, bars, timeAxis(report, x, bottom)]);
+}
+
+/** One row per operation, from its call to its answer. */
+export function timelineChart({ title, steps }: CounterExample): Markup {
+  const fromMs = Math.min(...steps.map((step) => step.fromMs));
+  const toMs = Math.max(...steps.map((step) => step.toMs ?? step.fromMs));
+  const x = scale(fromMs, toMs, 130, RIGHT);
+  const rows = steps.map((step, row) => {
+    const [start, end, y] = [x(step.fromMs), x(step.toMs ?? Infinity), row * 38 + 14];
+    const anchor = start > WIDTH / 2 ? markup`x="${end}" text-anchor="end"` : markup`x="${start}"`;
+    return markup`<text x="0" y="${y + 14}">${step.process}</text><text class="label" ${anchor} y="${y}">${step.label}</text><rect class="${step.impossible ? 'impossible' : 'bar'}" x="${start}" y="${y + 5}" width="${Math.max(4, end - start)}" height="10" rx="3"/>`;
+  });
+  const y = steps.length * 38 + 14;
+  const seconds = (ms: number) => `${(ms / 1000).toFixed(3)} s`;
+  const axis = markup`<text x="130" y="${y}">${seconds(fromMs)}</text><text x="${RIGHT}" y="${y}" text-anchor="end">${seconds(toMs)}</text>`;
+  return svg(title, y + 6, [rows, axis]);
+}

@@ -1,0 +1,82 @@
+import { latencyChart, leadersChart, throughputChart, timelineChart } from './charts.js';
+import { Markup, markup } from './markup.js';
+import type { Report } from './report.js';
+
+const MAX_LISTED = 50;
+
+export const VERDICTS: Readonly<Record<Report['verdict'], string>> = {
+  passed: 'Passed: no checker found a violation',
+  violated: 'Failed: a guarantee was violated',
+  inconclusive: 'Inconclusive: no violation was found, but the run did not go as planned',
+};
+
+const STYLE = new Markup(`
+:root { color-scheme: light dark; --text: #1c2128; --dim: #57606a; --page: #fff; --rule: #d0d7de; --first: #0b62c4; --second: #8a3fb8;
+  --passed: #17753a; --violated: #c4222d; --inconclusive: #8a5c00 }
+@media (prefers-color-scheme: dark) { :root { --text: #e6edf3; --dim: #9da7b3; --page: #0d1117; --rule: #30363d; --first: #6cb2ff;
+  --second: #d2a8ff; --passed: #56d364; --violated: #ff7b72; --inconclusive: #e3b341 } }
+body { font: 15px/1.5 system-ui, sans-serif; color: var(--text); background: var(--page); max-width: 960px; margin: 2rem auto; padding: 0 1rem }
+h1 { font-size: 1.6rem; margin: 0 } h2 { font-size: 1.1rem; margin: 1.8rem 0 .2rem } p { margin: .2rem 0 .5rem; color: var(--dim) }
+.passed { color: var(--passed) } .violated { color: var(--violated) } .inconclusive { color: var(--inconclusive) }
+li, td, pre { overflow-wrap: anywhere } pre { white-space: pre-wrap; border: 1px solid var(--rule); border-radius: 6px; padding: .6rem }
+table { border-collapse: collapse; width: 100% } th, td { text-align: left; padding: .25rem .8rem .25rem 0; border-bottom: 1px solid var(--rule) }
+td:not(:last-child) { white-space: nowrap; vertical-align: top }
+svg { width: 100% } text { font-size: 12px; fill: var(--dim) } .inside { fill: var(--page) } .label { fill: var(--text) }
+.grid { stroke: var(--rule) } .line { fill: none; stroke-width: 1.6; stroke-linecap: round; stroke-linejoin: round }
+.first { stroke: var(--first); color: var(--first) } .second { stroke: var(--second); color: var(--second) }
+.fault { fill: #e8830c; opacity: .3 } .recovery { fill: #e8830c; opacity: .1 } .bar { fill: var(--first) } .impossible { fill: var(--violated) }
+`);
+
+/** The report as one page that loads nothing and runs no script. */
+export function pageOf(report: Report): string {
+  const { verdict, title, operations, faults, counterExample } = report;
+  return markup`<!doctype html>
+<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<title>${title}: ${verdict}</title><style>${STYLE}</style>
+<h1 class="${verdict}">${VERDICTS[verdict]}</h1>
+<p>${title}. ${faults.length} faults in ${Math.round((report.toMs - report.fromMs) / 1000)} s. Operations: ${operations.acknowledged} acknowledged,
+${operations.refused} refused, ${operations.unknown} of unknown outcome.</p>
+${list('Violations', report.violations)}${list('Failures of the run', report.failures)}
+${counterExample === null ? '' : markup`<h2>Smallest counter-example</h2><p>${counterExample.title}</p>${timelineChart(counterExample)}`}
+<h2>Repeat it</h2><pre>${report.repeat}</pre>
+<h2>Throughput</h2><p>Acknowledged operations per second. A dark band is a fault; a light one lasts until all masters serve again.</p>
+${throughputChart(report)}
+<h2>Latency</h2><p>In ms: <b class="first">median</b> and <b class="second">99th percentile</b>.</p>${latencyChart(report)}
+<h2>Leaders and terms</h2>${leadersChart(report)}
+${unavailability(report)}
+<h2>Faults</h2>${table(
+    ['#', 'Fault', 'Victims', 'At', 'Confirmed by'],
+    faults.map(({ number, kind, victims, beginMs, confirmed }) => {
+      return [String(number), kind, victims.join(', '), seconds(beginMs), confirmed ?? 'nothing'];
+    }),
+  )}
+${list('Notes', report.notes)}
+</html>
+`.text;
+}
+
+function unavailability(report: Report): Markup | '' {
+  const rows = report.unavailability.map(({ kind, count, medianMs, maxMs }) => {
+    return [kind, String(count), seconds(medianMs), seconds(maxMs)];
+  });
+  if (rows.length === 0) return '';
+  return markup`<h2>Unavailability</h2><p>The longest time without an acknowledged write, during each fault and its recovery.</p>
+${table(['Fault', 'Count', 'Median', 'Worst'], rows)}`;
+}
+
+function list(heading: string, items: readonly string[]): Markup | '' {
+  if (items.length === 0) return '';
+  const more = items.length > MAX_LISTED ? [`and ${items.length - MAX_LISTED} more in report.json`] : [];
+  const shown = [...items.slice(0, MAX_LISTED), ...more];
+  return markup`<h2>${heading}</h2><ul>${shown.map((item) => markup`<li>${item}</li>`)}</ul>`;
+}
+
+function table(headings: readonly string[], rows: readonly (readonly string[])[]): Markup {
+  const body = rows.map((cells) => markup`<tr>${cells.map((cell) => markup`<td>${cell}</td>`)}</tr>`);
+  return markup`<table><tr>${headings.map((heading) => markup`<th>${heading}</th>`)}</tr>${body}</table>`;
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(2)} s`;
+}

@@ -1,0 +1,55 @@
+import { accessSync, constants, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { TepuiError } from '../../lib/base/index.js';
+import { EXIT, type CliIo } from '../../lib/cli/index.js';
+import type { ChaosFlags } from '../../lib/node/chaos-commands.js';
+import { VERDICTS, pageOf } from './page.js';
+import type { Report } from './report.js';
+
+const MAX_LISTED = 20;
+
+/** Creates the directory of `--report`, so that a bad path is refused before a long run. */
+export function prepareReport({ report: directory }: ChaosFlags): void {
+  if (directory === undefined) return;
+  try {
+    mkdirSync(directory, { recursive: true });
+    accessSync(directory, constants.W_OK);
+  } catch (cause) {
+    throw new TepuiError('USAGE', `--report needs a writable directory: ${(cause as Error).message}`, { cause });
+  }
+}
+
+/** Prints the report, writes its files, and returns the exit code. */
+export function publish(report: Report, history: string, flags: ChaosFlags, io: CliIo): number {
+  const lines = summaryOf(report);
+  if (flags.report !== undefined) {
+    const file = (name: string) => path.resolve(flags.report!, name);
+    writeFileSync(file('report.json'), `${JSON.stringify(report, null, 2)}\n`);
+    writeFileSync(file('report.html'), pageOf(report));
+    copyFileSync(history, file('history.jsonl'));
+    lines.push(`Report: ${file('report.html')}`);
+  }
+  io.out(`${flags.json === true ? JSON.stringify(report) : lines.join('\n')}\n`);
+  return report.verdict === 'passed' ? EXIT.done : EXIT.endedBadly;
+}
+
+function summaryOf({ verdict, violations, failures, operations, faults, unavailability, repeat }: Report): string[] {
+  const listed = (label: string, items: readonly string[]) => [
+    ...items.slice(0, MAX_LISTED).map((item) => `  ${label}: ${item}`),
+    ...(items.length > MAX_LISTED ? [`  and ${items.length - MAX_LISTED} more`] : []),
+  ];
+  const gaps = unavailability.map(({ kind, maxMs }) => `${kind} ${Math.round(maxMs)} ms`);
+  return [
+    VERDICTS[verdict],
+    ...listed('violation', violations),
+    ...listed('failure', failures),
+    `Faults: ${faults.length}. Operations: ${operations.acknowledged} acknowledged, ${operations.refused} refused, ${operations.unknown} unknown.`,
+    ...(gaps.length === 0 ? [] : [`Longest unavailability: ${gaps.join(', ')}`]),
+    `Repeat: ${repeat}`,
+  ];
+}
+
+/** A command line that a POSIX shell reads back as these words. */
+export function shellLine(words: readonly string[]): string {
+  return words.map((word) => (/^[\w./:=@,-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)).join(' ');
+}

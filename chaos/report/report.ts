@@ -1,0 +1,131 @@
+import { evidenceOf } from '../history/evidence.js';
+import type { HistoryEvent } from '../history/history.js';
+import { faultsOf, type RecordedFault } from '../history/windows.js';
+import type { Judgement } from '../judges/judge.js';
+import { counterExampleOf, type CounterExample } from './counter-example.js';
+
+/** Times count from the start of the history. */
+export interface Report {
+  /** `inconclusive`: nothing unsafe was seen, but the run did not go as planned. */
+  readonly verdict: 'passed' | 'violated' | 'inconclusive';
+  readonly title: string;
+  readonly violations: readonly string[];
+  readonly failures: readonly string[];
+  readonly repeat: string;
+  readonly notes: readonly string[];
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly operations: { readonly acknowledged: number; readonly refused: number; readonly unknown: number };
+  readonly series: readonly Interval[];
+  readonly faults: readonly ReportedFault[];
+  readonly leaders: readonly { readonly atMs: number; readonly leader: string | null; readonly term: number }[];
+  readonly unavailability: readonly Unavailability[];
+  readonly counterExample: CounterExample | null;
+}
+
+export interface Interval {
+  readonly atMs: number;
+  readonly perSecond: number;
+  /** Null without an acknowledged operation. */
+  readonly p50Ms: number | null;
+  readonly p99Ms: number | null;
+}
+
+export interface ReportedFault extends Pick<RecordedFault, 'number' | 'kind' | 'victims' | 'confirmed'> {
+  readonly beginMs: number;
+  readonly healedMs: number;
+  readonly endMs: number;
+  /** The longest time without an acknowledged write; null if no workload writes all the time. */
+  readonly unavailableMs: number | null;
+}
+
+export interface Unavailability {
+  readonly kind: string;
+  readonly count: number;
+  readonly medianMs: number;
+  readonly maxMs: number;
+}
+
+interface Acknowledgement {
+  readonly ns: number;
+  readonly latencyNs: number;
+  readonly isWrite: boolean;
+}
+
+const MAX_INTERVALS = 300;
+const MIN_INTERVAL_NS = 250e6;
+
+/** The report on a whole history. */
+export function reportOf(
+  events: readonly HistoryEvent[],
+  { violations, undecided }: Judgement,
+  about: Pick<Report, 'title' | 'repeat' | 'notes'>,
+): Report {
+  const { fromNs, toNs, failures: ofRun } = evidenceOf(events, 'end').at(-1)!;
+  const failures = [...ofRun, ...undecided];
+  const acknowledged = acknowledgementsOf(events);
+  const writes = acknowledged.filter(({ isWrite }) => isWrite).map(({ ns }) => ns);
+  const faults = faultsOf(events).map((fault) => reportFault(fault, writes, toNs));
+  const count = (type: HistoryEvent['type']) => events.filter((event) => event.type === type).length;
+  return {
+    verdict: violations.length > 0 ? 'violated' : failures.length > 0 ? 'inconclusive' : 'passed',
+    violations,
+    failures,
+    ...about,
+    fromMs: ms(fromNs),
+    toMs: ms(toNs),
+    operations: { acknowledged: count('ok'), refused: count('fail'), unknown: count('info') },
+    series: seriesOf(acknowledged, fromNs, toNs),
+    faults,
+    leaders: evidenceOf(events, 'leader').map(({ ns, leader, term }) => ({ atMs: ms(ns), leader, term })),
+    unavailability: byKind(faults),
+    counterExample: counterExampleOf(events, violations),
+  };
+}
+
+function acknowledgementsOf(events: readonly HistoryEvent[]): Acknowledgement[] {
+  const calls = new Map<number, Extract<HistoryEvent, { type: 'invoke' }>>();
+  return events.flatMap((event) => {
+    if (event.type === 'invoke') calls.set(event.id, event);
+    const call = event.type === 'ok' ? calls.get(event.id) : undefined;
+    if (call === undefined) return [];
+    return [{ ns: event.ns, latencyNs: event.ns - call.ns, isWrite: call.f !== 'read' && call.f !== 'launch' }];
+  });
+}
+
+function seriesOf(acknowledged: readonly Acknowledgement[], fromNs: number, toNs: number): Interval[] {
+  const stepNs = Math.max(MIN_INTERVAL_NS, (toNs - fromNs) / MAX_INTERVALS);
+  const intervals = Array.from({ length: Math.floor((toNs - fromNs) / stepNs) }, (): number[] => []);
+  for (const { ns, latencyNs } of acknowledged) intervals[Math.floor((ns - fromNs) / stepNs)]?.push(ms(latencyNs));
+  return intervals.map((latencies, i) => ({
+    atMs: ms(fromNs + (i + 0.5) * stepNs),
+    perSecond: Math.round(latencies.length / (stepNs / 1e9)),
+    p50Ms: quantile(latencies, 0.5),
+    p99Ms: quantile(latencies, 0.99),
+  }));
+}
+
+function reportFault(fault: RecordedFault, writes: readonly number[], toNs: number): ReportedFault {
+  const { number, kind, victims, confirmed, beginNs, healedNs, endNs } = fault;
+  const next = writes.find((ns) => ns > endNs) ?? Math.max(toNs, endNs);
+  const moments = [beginNs, ...writes.filter((ns) => ns > beginNs && ns <= endNs), next];
+  const longestNs = moments.reduce((most, ns, i) => Math.max(most, ns - (moments[i - 1] ?? ns)), 0);
+  const times = { beginMs: ms(beginNs), healedMs: ms(healedNs), endMs: ms(endNs) };
+  return { number, kind, victims, confirmed, ...times, unavailableMs: writes.length === 0 ? null : ms(longestNs) };
+}
+
+function byKind(faults: readonly ReportedFault[]): Unavailability[] {
+  return [...new Set(faults.map(({ kind }) => kind))].sort().flatMap((kind) => {
+    const gaps = faults.flatMap((fault) => (fault.kind === kind ? (fault.unavailableMs ?? []) : []));
+    const medianMs = quantile(gaps, 0.5);
+    return medianMs === null ? [] : [{ kind, count: gaps.length, medianMs, maxMs: Math.max(...gaps) }];
+  });
+}
+
+function quantile(values: readonly number[], share: number): number | null {
+  return values.toSorted((a, b) => a - b)[Math.ceil(values.length * share) - 1] ?? null;
+}
+
+function ms(ns: number): number {
+  return Math.round(ns / 1e5) / 10;
+}

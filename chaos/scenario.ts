@@ -1,0 +1,60 @@
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { z } from 'zod';
+import { TepuiError } from '../lib/base/index.js';
+import { CHECKERS } from './checkers/check.js';
+import { FAULT_KINDS, SIZES } from './faults/plan.js';
+import { readSettings } from './settings-file.js';
+import { WORKLOADS } from './workloads/names.js';
+
+const SHIPPED = fileURLToPath(new URL('../../chaos/scenarios', import.meta.url));
+
+/** The history stays in memory. */
+export const MAX_SECONDS = 3600;
+
+/** A list without repeats, whose errors stay short however many names there are. */
+export function listOf<const T extends string>(noun: string, known: readonly T[]) {
+  const name = z.string().refine((text) => known.includes(text as T), {
+    error: ({ input }) => `there is no ${noun} ${JSON.stringify(input)}; \`tepui chaos list\` shows them`,
+  });
+  return z.array(name).transform((names) => [...new Set(names)] as T[]);
+}
+
+const schema = z
+  .strictObject({
+    description: z.string().default(''),
+    masters: z
+      .int()
+      .refine((size) => SIZES.includes(size), `must be ${SIZES.join(' or ')}`)
+      .default(3),
+    agents: z.int().min(1).max(8).default(2),
+    seconds: z.int().min(1).max(MAX_SECONDS).default(60),
+    workloads: listOf('workload', WORKLOADS).refine((names) => names.length > 0, 'must not be empty'),
+    faults: listOf('fault', FAULT_KINDS).refine((names) => names.length > 0, 'must not be empty'),
+    optionalFaults: listOf('fault', FAULT_KINDS).default([]),
+    checkers: listOf('checker', CHECKERS)
+      .refine((names) => names.length > 0, 'must not be empty')
+      .default([...CHECKERS]),
+  });
+
+export type Scenario = z.output<typeof schema> & { readonly name: string };
+
+export function shippedScenarios(): string[] {
+  return readdirSync(SHIPPED)
+    .map((file) => path.basename(file, '.yaml'))
+    .sort();
+}
+
+/** A shipped scenario by its name, or a file. Throws USAGE. */
+export function readScenario(name: string): Scenario {
+  const shipped = shippedScenarios();
+  const file = shipped.includes(name) ? path.join(SHIPPED, `${name}.yaml`) : name;
+  if (!existsSync(file) || statSync(file).isDirectory()) {
+    throw new TepuiError(
+      'USAGE',
+      `${JSON.stringify(name)} is neither a file nor a shipped scenario (${shipped.join(', ')})`,
+    );
+  }
+  return { ...readSettings(file, 'scenario', schema), name };
+}

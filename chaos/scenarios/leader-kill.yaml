@@ -1,0 +1,3 @@
+description: The leader is killed again and again
+workloads: [registers, tasks]
+faults: [kill-leader]

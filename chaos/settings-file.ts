@@ -1,0 +1,25 @@
+import type { z } from 'zod';
+import { TepuiError } from '../lib/base/index.js';
+import { coerce, keyed, problemsOf, readDocuments, shapeOf, type Problem } from '../lib/documents/index.js';
+
+const MAX_PROBLEMS = 20;
+
+/** Reads a YAML file of one document. Throws USAGE, which names each bad key with its line. */
+export function readSettings<Schema extends z.ZodType>(
+  file: string,
+  noun: string,
+  schema: Schema,
+): z.output<Schema> {
+  const [document, ...more] = readDocuments(file, { code: 'USAGE', noun });
+  if (document === undefined) throw new TepuiError('USAGE', `${file} is empty`);
+  if (more.length > 0) throw new TepuiError('USAGE', `${file} has several documents: keep one ${noun}`);
+  const shape = shapeOf(schema);
+  const coerced = coerce(document.content, shape);
+  const result = schema.safeParse(coerced.value, { reportInput: true });
+  if (result.success && coerced.problems.length === 0) return result.data;
+  const problems: Problem[] = [...coerced.problems, ...problemsOf(result.error?.issues ?? [], shape)];
+  const lines = problems.slice(0, MAX_PROBLEMS).map((problem) => {
+    return `${file}: line ${document.lineOf(problem.at ?? problem.path) ?? document.firstLine}: ${keyed(problem)}`;
+  });
+  throw new TepuiError('USAGE', lines.join('\n'));
+}
