@@ -84,7 +84,8 @@ export function chooseFaults(
       return text === null ? [] : [`${kind} ${text}`];
     });
   const refused = obstacles(faults);
-  if (refused.length > 0) throw new TepuiError('USAGE', refused.map((text) => `the fault ${text}`).join('\n'));
+  if (refused.length > 0)
+    throw new TepuiError('USAGE', refused.map((text) => `the fault ${text}`).join('\n'));
   return {
     kinds: [...new Set([...faults, ...optionalFaults.filter((kind) => obstacle(kind) === null)])],
     notes: obstacles(optionalFaults).map((text) => `Left out: ${text}`),
@@ -93,7 +94,8 @@ export function chooseFaults(
 
 function numberFlag(flag: string, text: string | undefined, min: number, max: number): number | undefined {
   const value = text === undefined ? undefined : wholeNumber(flag, text, min);
-  if (value !== undefined && value > max) throw new TepuiError('USAGE', `${flag} can be at most ${max}, not ${value}`);
+  if (value !== undefined && value > max)
+    throw new TepuiError('USAGE', `${flag} can be at most ${max}, not ${value}`);
   return value;
 }
 

@@ -71,10 +71,11 @@ export interface RunOptions {
 export async function run(options: RunOptions): Promise<Outcome | null> {
   const { plan, dir, smallDisks, progress } = options;
   // Ports are not of the plan: another run may have those of this seed.
-  const cluster = await Cluster.create(
-    dir,
-    new SeededRandom(process.pid ^ Date.now()),
-{ masters: plan.masters, agents: options.agents ?? 2, smallDisks },  );
+  const cluster = await Cluster.create(dir, new SeededRandom(process.pid ^ Date.now()), {
+    masters: plan.masters,
+    agents: options.agents ?? 2,
+    smallDisks,
+  });
   const abandon = () => cluster.abandon();
   process.once('exit', abandon);
   const history = new History(path.join(dir, 'history.jsonl'));

@@ -21,22 +21,21 @@ export function listOf<const T extends string>(noun: string, known: readonly T[]
   return z.array(name).transform((names) => [...new Set(names)] as T[]);
 }
 
-const schema = z
-  .strictObject({
-    description: z.string().default(''),
-    masters: z
-      .int()
-      .refine((size) => SIZES.includes(size), `must be ${SIZES.join(' or ')}`)
-      .default(3),
-    agents: z.int().min(1).max(8).default(2),
-    seconds: z.int().min(1).max(MAX_SECONDS).default(60),
-    workloads: listOf('workload', WORKLOADS).refine((names) => names.length > 0, 'must not be empty'),
-    faults: listOf('fault', FAULT_KINDS).refine((names) => names.length > 0, 'must not be empty'),
-    optionalFaults: listOf('fault', FAULT_KINDS).default([]),
-    checkers: listOf('checker', CHECKERS)
-      .refine((names) => names.length > 0, 'must not be empty')
-      .default([...CHECKERS]),
-  });
+const schema = z.strictObject({
+  description: z.string().default(''),
+  masters: z
+    .int()
+    .refine((size) => SIZES.includes(size), `must be ${SIZES.join(' or ')}`)
+    .default(3),
+  agents: z.int().min(1).max(8).default(2),
+  seconds: z.int().min(1).max(MAX_SECONDS).default(60),
+  workloads: listOf('workload', WORKLOADS).refine((names) => names.length > 0, 'must not be empty'),
+  faults: listOf('fault', FAULT_KINDS).refine((names) => names.length > 0, 'must not be empty'),
+  optionalFaults: listOf('fault', FAULT_KINDS).default([]),
+  checkers: listOf('checker', CHECKERS)
+    .refine((names) => names.length > 0, 'must not be empty')
+    .default([...CHECKERS]),
+});
 
 export type Scenario = z.output<typeof schema> & { readonly name: string };
 

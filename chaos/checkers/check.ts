@@ -35,7 +35,10 @@ export type CheckerName = keyof typeof BY_NAME;
 
 export const CHECKERS = Object.keys(BY_NAME) as readonly CheckerName[];
 
-export function checkHistory(events: readonly HistoryEvent[], names: readonly CheckerName[] = CHECKERS): Judgement {
+export function checkHistory(
+  events: readonly HistoryEvent[],
+  names: readonly CheckerName[] = CHECKERS,
+): Judgement {
   const results = names.map((name): Judgement => {
     const found = BY_NAME[name](events);
     return Array.isArray(found) ? { violations: found, undecided: [] } : found;

@@ -102,7 +102,11 @@ export class Cluster {
     ]);
   }
 
-  static async create(dir: string, random: Random, { masters: size, agents, smallDisks }: Shape): Promise<Cluster> {
+  static async create(
+    dir: string,
+    random: Random,
+    { masters: size, agents, smallDisks }: Shape,
+  ): Promise<Cluster> {
     const ids = Array.from({ length: size + 1 }, (_, i) => `m${i + 1}`);
     const founders = ids.slice(0, size);
     const links = linksAmong(founders);

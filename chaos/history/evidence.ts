@@ -37,7 +37,12 @@ export type Evidence =
   | { readonly kind: 'volume'; readonly name: string; readonly starts: readonly (readonly string[])[] }
   | { readonly kind: 'leader'; readonly leader: string | null; readonly term: number }
   /** The last event of a run that was not interrupted. */
-  | { readonly kind: 'end'; readonly fromNs: number; readonly toNs: number; readonly failures: readonly string[] };
+  | {
+      readonly kind: 'end';
+      readonly fromNs: number;
+      readonly toNs: number;
+      readonly failures: readonly string[];
+    };
 
 export function evidenceOf<Kind extends Evidence['kind']>(
   events: readonly HistoryEvent[],

@@ -11,9 +11,13 @@ function ledger(text: string): LedgerLine[] {
 }
 
 describe('the checkers of a history', () => {
-  for (const [kind, prefix] of [['capacity', 'over-committed agent'], ['quota', 'exceeded quota of']] as const) {
+  for (const [kind, prefix] of [
+    ['capacity', 'over-committed agent'],
+    ['quota', 'exceeded quota of'],
+  ] as const) {
     it(`find tasks that held more than the ${kind} at once`, () => {
-      const usage = (text: string) => found({ kind, name: 'x', resource: 'mem', limit: 64, perTask: 32, lines: ledger(text) });
+      const usage = (text: string) =>
+        found({ kind, name: 'x', resource: 'mem', limit: 64, perTask: 32, lines: ledger(text) });
       assert.deepEqual(usage('+a +b -a +c -b -c'), []);
       assert.deepEqual(usage('+killed +b +c -b -c'), []);
       assert.deepEqual(usage('+a +b +c -a -b -c'), [`${prefix} x: a, b, c held 96 of 64 mem at once`]);
@@ -21,7 +25,8 @@ describe('the checkers of a history', () => {
   }
 
   it('find a deployment that stopped an instance before its replacement ran', () => {
-    const service = (text: string) => found({ kind: 'service', name: 'web', minimum: 2, lines: ledger(text) });
+    const service = (text: string) =>
+      found({ kind: 'service', name: 'web', minimum: 2, lines: ledger(text) });
     assert.deepEqual(service('+a +b +c -a +d -b'), []);
     assert.deepEqual(service('+a +b -a +c'), ['service web: 1 of 2 instances ran after a stopped']);
     assert.deepEqual(service('+a'), ['service web: it never had 2 instances']);

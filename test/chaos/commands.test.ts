@@ -20,11 +20,17 @@ describe('tepui chaos', () => {
     return path.join(folder.path, name);
   }
 
-  const history = (events: readonly HistoryEvent[]) => write('history.jsonl', events.map((event) => JSON.stringify(event)).join('\n'));
+  const history = (events: readonly HistoryEvent[]) =>
+    write('history.jsonl', events.map((event) => JSON.stringify(event)).join('\n'));
 
   async function chaos(...args: string[]): Promise<{ code: number; out: string; err: string }> {
     let [out, err] = ['', ''];
-    const own = { ...io, env: {}, out: (text: string) => void (out += text), err: (text: string) => void (err += text) };
+    const own = {
+      ...io,
+      env: {},
+      out: (text: string) => void (out += text),
+      err: (text: string) => void (err += text),
+    };
     const code = await main(['chaos', ...args], own, [() => Promise.resolve(chaosCommands)]);
     return { code, out, err };
   }
@@ -41,7 +47,9 @@ describe('tepui chaos', () => {
   });
 
   it('reads a scenario with a byte order mark, CRLF and a list in one line', () => {
-    const { faults, seconds } = readScenario(write('s.yaml', '\ufeffworkloads: registers\r\nfaults: kill-one, grow\r\nseconds: 9\r\n'));
+    const { faults, seconds } = readScenario(
+      write('s.yaml', '\ufeffworkloads: registers\r\nfaults: kill-one, grow\r\nseconds: 9\r\n'),
+    );
     assert.deepEqual([faults, seconds], [['kill-one', 'grow'], 9]);
   });
 
@@ -60,16 +68,27 @@ describe('tepui chaos', () => {
     const report = JSON.parse(out) as Report;
     assert.deepEqual([code, report.verdict, report.counterExample], [0, 'passed', null]);
     assert.deepEqual(report.unavailability, [{ kind: 'kill-leader', count: 1, medianMs: 610, maxMs: 610 }]);
-    assert.deepEqual(report.leaders.map(({ leader }) => leader), ['m1', 'm2']);
+    assert.deepEqual(
+      report.leaders.map(({ leader }) => leader),
+      ['m1', 'm2'],
+    );
   });
 
   it("reduces a stale read to two operations, and keeps the history's text out of the page's markup", async () => {
-    const { code } = await chaos('check', history(registerHistory(1200, '<script>')), '--report', folder.path);
+    const { code } = await chaos(
+      'check',
+      history(registerHistory(1200, '<script>')),
+      '--report',
+      folder.path,
+    );
     assert.equal(code, 1);
     assert.deepEqual(readdirSync(folder.path).sort(), ['history.jsonl', 'report.html', 'report.json']);
     const read = (name: string) => readFileSync(path.join(folder.path, name), 'utf8');
     const { steps } = (JSON.parse(read('report.json')) as Report).counterExample!;
-    assert.deepEqual(steps.map(({ label }) => label), ['write "v6" → version 6', 'read → "v5", version 5']);
+    assert.deepEqual(
+      steps.map(({ label }) => label),
+      ['write "v6" → version 6', 'read → "v5", version 5'],
+    );
     assert.match(read('report.html'), /<h1 class="violated">[^]*&#60;script&#62;/);
     assert.doesNotMatch(read('report.html'), /<script|NaN/);
     assert.equal((await chaos('check', folder.path)).code, 1);
