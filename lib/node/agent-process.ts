@@ -23,6 +23,7 @@ import { loadEstimator } from './modules.js';
 import { agentMonitor } from './monitoring.js';
 import { keepDirectoriesSearchable, openProcessFolder, writePid } from './process-folder.js';
 import { release } from './release.js';
+import { readinessNotifier } from './service-manager.js';
 
 const MEGABYTE = 2 ** 20;
 /** Left to the machine itself when an agent offers all there is. */
@@ -43,6 +44,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   const file = fileLogger(config.dataDir, config.logLevel, { agent: config.id }, config.logRotation);
   const logger = echoWarnings(file);
   dieOnUncaught(logger);
+  const notifyReady = readinessNotifier(logger);
   const fd = lifelineFd(process.env);
   const renewal = new AgentRenewal(config, logger);
   const monitor = agentMonitor(config, file, logger);
@@ -86,6 +88,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   monitor.start();
   writePid(config.dataDir);
   renewal.start();
+  notifyReady();
 }
 
 function estimatorOf({ oversubscription }: AgentConfig): AgentOptions['estimator'] {

@@ -51,6 +51,7 @@ import { completeExchange } from './offline/place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
 import { Protection } from './protection.js';
 import { release } from './release.js';
+import { readinessNotifier } from './service-manager.js';
 import { generatedServices } from './services.js';
 import { readSecrets, type Secrets } from './secrets.js';
 import { NO_ROOM_BYTES, SpaceWatch, absentWithoutRoom } from './space-watch.js';
@@ -100,6 +101,7 @@ export async function runMaster(config: MasterConfig): Promise<void> {
   openProcessFolder(config.dataDir, PRIVATE);
   const logger = fileLogger(config.dataDir, config.logLevel, { member: config.id }, config.logRotation);
   dieOnUncaught(logger);
+  const notifyReady = readinessNotifier(logger);
   if (config.auth === undefined) warnings.push(NO_AUTH_WARNING);
   for (const warning of warnings) {
     process.stderr.write(`tepui: warning: ${warning}\n`);
@@ -115,6 +117,7 @@ export async function runMaster(config: MasterConfig): Promise<void> {
   process.once('SIGINT', stop);
   const fd = lifelineFd(process.env);
   if (fd !== undefined) watchLifeline(fd, stop);
+  notifyReady();
 }
 
 /** The composition of one master: what is built first is stopped last. */
