@@ -35,6 +35,7 @@ import { addStatus } from './commands/status.js';
 import { addTasks } from './commands/tasks.js';
 import { addTimeline } from './commands/timeline.js';
 import { addTop } from './commands/top.js';
+import { addUpgradeCheck } from './commands/upgrade-check.js';
 import { addVolumes } from './commands/volumes.js';
 import { addWeights } from './commands/weights.js';
 import { addZk } from './commands/zk.js';
@@ -115,6 +116,7 @@ export function buildProgram(io: CliIo, modules: readonly CommandModule[]): Prog
     addEvents,
     addTimeline,
     addDoctor,
+    addUpgradeCheck,
     addDebug,
     addLogLevel,
     addSecrets,

@@ -1,0 +1,85 @@
+import type { ClusterStatus, MemberStatus } from '../client/index.js';
+
+/** The lag at which `tepui doctor` reports a slow peer. */
+const MAX_LAG_ENTRIES = 1000;
+
+export interface Expectations {
+  /** The release to be installed. */
+  readonly to?: string;
+  readonly voters?: number;
+  /** The name or id of an agent that must be registered. */
+  readonly agent?: string;
+}
+
+export interface AgentState {
+  readonly id: string;
+  readonly name: string;
+  readonly state: string;
+}
+
+export interface UpgradePlan {
+  readonly ready: boolean;
+  readonly leader: string | null;
+  /** In the order in which to upgrade them: the leader is last. */
+  readonly masters: readonly Pick<MemberStatus, 'id' | 'role' | 'voter' | 'release'>[];
+  readonly blockers: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** Whether one master or agent may be restarted now. `agents` is null if no quorum answered for them. */
+export function upgradePlan(
+  status: ClusterStatus,
+  agents: readonly AgentState[] | null,
+  expected: Expectations,
+): UpgradePlan {
+  const { members, leader } = status;
+  const voters = members.filter(({ voter }) => voter);
+  const learners = members.filter(({ voter }) => !voter);
+  const committed = Math.max(0, ...members.map(({ commitIndex }) => commitIndex));
+  const blockers = [
+    ...(agents === null ? ['no leader with a quorum answers; see `tepui status`'] : []),
+    ...status.alarms.map(({ kind }) => `the alarm "${kind}" is raised; see \`tepui doctor\``),
+    ...voters.flatMap((member) => troubleOf(member, committed)),
+    ...(voters.length < (expected.voters ?? 0)
+      ? [`only ${voters.length} of ${expected.voters} masters are voters; see \`tepui members\``]
+      : []),
+    ...rollback(members, expected.to),
+    ...(agents === null ? [] : absence(agents, expected.agent)),
+  ];
+  const away = (agents ?? []).filter(({ state }) => state !== 'registered').length;
+  const warnings = [
+    ...(voters.length < 3 ? ['with fewer than three voters, the cluster pauses while one restarts'] : []),
+    ...learners.flatMap((member) => troubleOf(member, committed)),
+    ...(away > 0 ? [`agents that are not connected: ${away}; see \`tepui agents\``] : []),
+  ];
+  const masters = members
+    .toSorted((a, b) => Number(a.id === leader) - Number(b.id === leader))
+    .map(({ id, role, voter, release }) => ({ id, role, voter, release }));
+  return { ready: blockers.length === 0, leader, masters, blockers, warnings };
+}
+
+function troubleOf({ id, role, healthy, appliedIndex }: MemberStatus, committed: number): string[] {
+  if (role === 'unreachable') return [`master ${id} does not answer; start it, or remove it`];
+  if (!healthy) return [`master ${id} is not serving yet; see \`tepui status\``];
+  const lag = committed - appliedIndex;
+  return lag > MAX_LAG_ENTRIES ? [`master ${id} is ${lag} entries behind; let it catch up`] : [];
+}
+
+/** Once every master runs a newer release, the log may hold commands that `to` does not know. */
+function rollback(members: readonly MemberStatus[], to: string | undefined): string[] {
+  if (to === undefined || !members.every(({ release }) => isNewer(release, to))) return [];
+  return [`every master runs a release newer than ${to}; to go back, restore a backup`];
+}
+
+/** Compares major, minor and patch. A release that is unknown is not newer. */
+function isNewer(release: string, other: string): boolean {
+  const [ours, theirs] = [release, other].map((text) => text.split('.', 3).map((part) => parseInt(part, 10)));
+  return (ours!.map((part, i) => part - theirs![i]!).find((difference) => difference !== 0) ?? 0) > 0;
+}
+
+function absence(agents: readonly AgentState[], wanted: string | undefined): string[] {
+  if (wanted === undefined) return [];
+  const found = agents.filter(({ id, name }) => id === wanted || name === wanted);
+  if (found.some(({ state }) => state === 'registered')) return [];
+  return [`agent ${wanted} is ${found[0]?.state ?? 'unknown'}; see \`tepui agents\` and the agent's log`];
+}
