@@ -1,0 +1,41 @@
+# build.sh stages the files and defines the tepui_* macros.
+# Stripping Node or changing a modification time would invalidate the bundle.
+%global __os_install_post %{nil}
+%global debug_package %{nil}
+%global _build_id_links none
+%global clamp_mtime_to_source_date_epoch 0
+
+Name: tepui
+Version: %{tepui_version}
+Release: 1
+Summary: %{tepui_summary}
+License: Apache-2.0
+AutoReqProv: no
+Requires: glibc >= 2.28, libstdc++
+Requires(post): shadow-utils
+
+%description
+The master, the agent and the command line, with a Node.js of their own.
+
+%install
+mkdir -p %{buildroot}
+cp -al %{tepui_root}/. %{buildroot}
+
+%post -f %{tepui_scripts}/after-install.sh
+
+%posttrans -f %{tepui_scripts}/restart.sh
+
+%preun -f %{tepui_scripts}/before-remove.sh
+
+%files
+%defattr(-,root,root,-)
+%dir /etc/tepui
+%dir /var/lib/tepui
+/opt/tepui
+/usr/bin/tepui
+/usr/lib/systemd/system/tepui-*.service
+/usr/share/bash-completion/completions/tepui
+/usr/share/doc/tepui
+/usr/share/fish/vendor_completions.d/tepui.fish
+/usr/share/man/man1/tepui*
+/usr/share/zsh/site-functions/_tepui
