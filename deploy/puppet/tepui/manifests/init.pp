@@ -1,0 +1,38 @@
+# @summary Installs Tepui, and sets up a master, an agent or both.
+#
+# @param package A .deb or .rpm on the node. Without it, the package comes from the node's repositories.
+# @param init Whether this node creates the cluster. Remove it once the cluster exists.
+# @param masters The gRPC addresses (host:port) of masters to join.
+# @param master_token A join token, which makes this node a master.
+# @param agent_token A join token, which makes this node an agent.
+# @param master_flags More arguments for `tepui init` or `tepui join master`.
+# @param agent_flags More arguments for `tepui join agent`.
+class tepui (
+  Optional[String[1]]            $package      = undef,
+  Boolean                        $init         = false,
+  Array[String[1]]               $masters      = [],
+  Optional[Sensitive[String[1]]] $master_token = undef,
+  Optional[Sensitive[String[1]]] $agent_token  = undef,
+  Array[String[1]]               $master_flags = [],
+  Array[String[1]]               $agent_flags  = [],
+) {
+  if $init and $master_token {
+    fail('tepui: set either init or master_token, not both')
+  }
+  if ($master_token or $agent_token) and empty($masters) {
+    fail('tepui: a join token needs masters')
+  }
+
+  package { 'tepui':
+    ensure   => installed,
+    source   => $package,
+    provider => $package ? { undef => undef, /\.deb$/ => 'dpkg', default => 'rpm' },
+  }
+
+  if $init or $master_token {
+    tepui::process { 'master': token => $master_token, flags => $master_flags }
+  }
+  if $agent_token {
+    tepui::process { 'agent': token => $agent_token, flags => $agent_flags }
+  }
+}

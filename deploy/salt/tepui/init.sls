@@ -1,0 +1,55 @@
+{#- Installs Tepui, and sets up a master, an agent or both. pillar.example.yml describes the pillar. #}
+{%- set tepui = pillar.get('tepui', {}) %}
+
+tepui-package:
+  pkg.installed:
+{%- if tepui.get('package') %}
+    - sources:
+        - tepui: {{ tepui.package | json }}
+    - refresh: false
+    # upgrade-check and the rolling procedure upgrade a cluster; a state would restart all masters at once.
+    - creates: /usr/bin/tepui
+{%- else %}
+    - name: tepui
+{%- endif %}
+
+{%- for role in ['master', 'agent'] if role in tepui %}
+{%- set process = tepui[role] or {} %}
+{%- set token_file = '/etc/tepui/' ~ role ~ '-join-token' %}
+{%- if role == 'master' and process.get('init') %}
+{%- set arguments = ['init'] %}
+{%- else %}
+{%- if not process.get('token') or not tepui.get('masters') %}
+{{ raise('Set the pillar keys tepui:masters and tepui:' ~ role ~ ':token') }}
+{%- endif %}
+{%- set arguments = ['join', role, '--masters', tepui.masters | join(','), '--token', '@' ~ token_file] %}
+
+tepui-{{ role }}-token:
+  file.managed:
+    - name: {{ token_file }}
+    - contents_pillar: tepui:{{ role }}:token
+    - mode: '0600'
+    - show_changes: false
+    - require:
+        - pkg: tepui-package
+    - require_in:
+        - cmd: tepui-{{ role }}-setup
+{%- endif %}
+{%- set words = ['tepui'] + arguments + ['--no-start'] + process.get('flags', []) %}
+
+tepui-{{ role }}-setup:
+  cmd.run:
+    # `tepui init` prints the admin token, which must stay out of the job cache.
+    - name: {{ (words | map('string') | map('quote') | join(' ') ~ ' >/dev/null') | json }}
+    - creates: /etc/tepui/{{ role }}.yaml
+    - env:
+        - HOME: /root
+    - require:
+        - pkg: tepui-package
+
+tepui-{{ role }}:
+  service.running:
+    - enable: true
+    - require:
+        - cmd: tepui-{{ role }}-setup
+{%- endfor %}
