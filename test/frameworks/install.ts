@@ -24,7 +24,7 @@ export function runTool(command: string, args: readonly string[], env = process.
 }
 
 /** The cache directory `name`, filled by `install` unless an earlier call completed. */
-function cached(name: string, install: (directory: string) => void): string {
+export function cached(name: string, install: (directory: string) => void): string {
   const directory = path.join(CACHE, name.replaceAll(/[^\w.-]+/g, '-'));
   const marker = `${directory}.installed`;
   if (existsSync(marker) && existsSync(directory)) return directory;

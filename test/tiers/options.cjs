@@ -7,6 +7,7 @@ const under = (directory) => built(`${directory}/**/*`);
 const SEPARATE = [
   under('browser'),
   under('catalog'),
+  under('deploy'),
   under('foreign/clients'),
   under('frameworks'),
   under('root'),

@@ -31,9 +31,17 @@ function filesOf(tier: string): string[] {
 
 describe('the test tiers', () => {
   it('run every test file exactly once between them', () => {
-    const run = ['default', 'slow', 'root', 'clients', 'frameworks', 'catalog', 'upgrade', 'ui'].flatMap(
-      filesOf,
-    );
+    const run = [
+      'default',
+      'slow',
+      'root',
+      'clients',
+      'frameworks',
+      'catalog',
+      'deploy',
+      'upgrade',
+      'ui',
+    ].flatMap(filesOf);
     assert.deepEqual(run.toSorted(), TEST_FILES.toSorted());
   });
 
