@@ -32,10 +32,9 @@ function acknowledged({ lines }: Program): string[] {
     .map((line) => (JSON.parse(line) as { value: string }).value);
 }
 
-describe('kafka with three KRaft brokers', function () {
+describe('kafka with three KRaft brokers', () => {
   let cluster: PackageCluster;
   let producer: Program | undefined;
-  this.bail(true);
   before(async () => (cluster = await PackageCluster.start(1)));
   after(async () => {
     await producer?.kill();
@@ -58,7 +57,7 @@ describe('kafka with three KRaft brokers', function () {
     const { before, after } = await cluster.killLeaderAndInstance('kafka/broker', 1);
     assert.deepEqual([after.ordinal, after.agentId, after.ports], [1, before.agentId, before.ports]);
     const log = await cluster.tepui('logs', after.id, '--stderr');
-    assert.match(log, /already formatted/);
+    assert.match(log, /Loaded 3 logs/);
     await moreAreAcknowledged();
   });
 
@@ -91,9 +90,8 @@ describe('kafka with three KRaft brokers', function () {
   it('leaves no process or reservation when it is uninstalled', () => cluster.uninstallAll('kafka'));
 });
 
-describe('kafka on the ZooKeeper port of a secure cluster', function () {
+describe('kafka on the ZooKeeper port of a secure cluster', () => {
   let cluster: PackageCluster;
-  this.bail(true);
   before(async () => (cluster = await PackageCluster.start(1, { masters: 1, secure: true })));
   after(() => cluster.stop());
 

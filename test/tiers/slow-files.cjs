@@ -16,7 +16,6 @@ const SAMPLE = [
   'orchestrator/failover',
   'orchestrator/failovers.property',
   'orchestrator/services',
-  'packages/commands',
   'processes/agent-limits',
   'processes/agent-tasks',
   'processes/apply',
@@ -56,6 +55,7 @@ const SAMPLE = [
 ];
 
 const NIGHTLY_ONLY = [
+  'packages/commands',
   'protection/audit',
   'protection/flood',
   'auth/turning-on',
