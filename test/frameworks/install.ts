@@ -114,6 +114,6 @@ function maven(args: readonly string[]): void {
 }
 
 /** SPARK_HOME of Apache Spark, as PyPI ships it. */
-export function sparkHome(): string {
-  return path.join(pipPackage('pyspark==3.5.10'), 'pyspark');
+export function sparkHome(version: '3.5.10' | '4.0.5' = '3.5.10'): string {
+  return path.join(pipPackage(`pyspark==${version}`), 'pyspark');
 }

@@ -15,9 +15,13 @@ function hasClass(jar: Buffer, name: string): boolean {
   return jar.includes(`org/apache/mesos/${name}.class`);
 }
 
+/** Throws USAGE. */
+export async function jarsIn(directory: string): Promise<string[]> {
+  return (await readable(directory, readdir(directory))).filter((name) => name.endsWith('.jar')).sort();
+}
+
 /** Finds the jar in `directory` that holds the Mesos classes, whatever its name. Throws USAGE. */
-export async function findMesosJar(directory: string): Promise<MesosJar> {
-  const jars = (await readable(directory, readdir(directory))).filter((name) => name.endsWith('.jar')).sort();
+export async function findMesosJar(directory: string, jars: readonly string[]): Promise<MesosJar> {
   const likely = jars.filter((name) => name.includes('mesos'));
   for (const name of new Set([...likely, ...jars])) {
     const file = path.join(directory, name);
@@ -32,7 +36,7 @@ export async function findMesosJar(directory: string): Promise<MesosJar> {
   throw new TepuiError(
     'USAGE',
     `No jar in ${directory} holds org.apache.mesos.SchedulerDriver. ` +
-      "Pass --for with the directory of the framework's jars, such as $SPARK_HOME/jars (Spark 4 has no Mesos support)",
+      "Pass --for with the directory of the framework's jars, such as $SPARK_HOME/jars",
   );
 }
 

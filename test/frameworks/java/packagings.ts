@@ -22,6 +22,12 @@ export const SPARK: Packaging = {
   jars: /^mesos-/,
 };
 
+export const SPARK_4: Packaging = {
+  name: 'Spark 4',
+  directory: () => path.join(sparkHome('4.0.5'), 'jars'),
+  jars: /\.jar$/,
+};
+
 export const FLINK: Packaging = {
   name: "Flink's Mesos 1.7",
   directory: () => path.join(pipPackage('apache-flink-libraries==1.13.6'), 'pyflink', 'lib'),

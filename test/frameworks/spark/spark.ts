@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { javaHome, python, sparkHome } from '../install.js';
+import { javaHome, python } from '../install.js';
 import { QUICK_JVM, SPARK, driverJar } from '../java/packagings.js';
 import { Program } from '../program.js';
 
@@ -18,13 +18,16 @@ export interface Place {
 
 /** Apache Spark, unmodified, with all its ports on loopback and its files in one directory. */
 export class Spark {
-  readonly jar: string = driverJar(SPARK);
+  readonly jar: string;
+  private readonly home: string;
   readonly confDir: string;
   private readonly directory: string;
   private readonly env: Readonly<Record<string, string>>;
   private readonly programs: Program[] = [];
 
-  constructor(directory: string) {
+  constructor(directory: string, packaging = SPARK) {
+    this.jar = driverJar(packaging);
+    this.home = path.dirname(packaging.directory());
     this.directory = directory;
     this.confDir = path.join(directory, 'conf');
     mkdirSync(this.confDir);
@@ -33,7 +36,7 @@ export class Spark {
       JAVA_TOOL_OPTIONS: QUICK_JVM.join(' '),
       PYSPARK_PYTHON: python(),
       SPARK_CONF_DIR: this.confDir,
-      SPARK_HOME: sparkHome(),
+      SPARK_HOME: this.home,
       SPARK_LOCAL_IP: '127.0.0.1',
       SPARK_LOCAL_HOSTNAME: '127.0.0.1',
     };
@@ -41,7 +44,7 @@ export class Spark {
 
   /** Starts a program of Spark's bin directory. */
   start(name: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Program {
-    const program = new Program(path.join(sparkHome(), 'bin', name), args, { ...this.env, ...env });
+    const program = new Program(path.join(this.home, 'bin', name), args, { ...this.env, ...env });
     this.programs.push(program);
     return program;
   }
