@@ -15,7 +15,10 @@ export function addDriver(program: Command, run: Run): void {
     .description('Build the Java driver that replaces libmesos for Spark and other JVM frameworks')
     .command('jar')
     .description('Print the path of a driver jar that fits a framework, and build it first if needed')
-    .option('--for <dir>', "directory that holds the framework's Mesos jar, or Spark 4's jars (default: $SPARK_HOME/jars)")
+    .option(
+      '--for <dir>',
+      "directory that holds the framework's Mesos jar, or Spark 4's jars (default: $SPARK_HOME/jars)",
+    )
     .option('--json', 'print JSON')
     .action((flags: JarFlags) =>
       run(flags, async (context) => {
