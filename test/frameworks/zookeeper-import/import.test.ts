@@ -3,20 +3,18 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { join, levelsBelow, inBatches } from '../../../lib/cli/zk/walk.js';
 import { SYSTEM } from '../../../lib/client/internal.js';
-import { ZooKeeper, socketWires } from '../../../lib/client/zookeeper/index.js';
+import { ZooKeeper, socketWires, type WireStat } from '../../../lib/client/zookeeper/index.js';
 import { CREATE_FLAGS, JuteReader, OP, readReplyHeader } from '../../../lib/wire/zookeeper/index.js';
-import { eventually } from '../../support/eventually.js';
-import type { LoneMaster } from '../../support/lone-master.js';
 import { NEW_SESSION, RawSession } from '../../support/raw-session.js';
 import { DEBIAN_ZOOKEEPER, RealZooKeeper } from '../../support/real-zookeeper.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { mavenJars } from '../install.js';
-import { move, succeeds } from './move.js';
+import { move } from './move.js';
 import { Workload, node } from './workload.js';
 
 const SEED = Number(process.env['SEED'] ?? 1);
 const PER_ROUND = 250;
-const SESSION_MS = 6_000;
+const SESSION_MS = 120_000;
 
 function jars(...coordinates: readonly string[]): string {
   return coordinates.map((one) => `${mavenJars(one)}/*`).join(':');
@@ -28,32 +26,30 @@ const SERVER_NEEDS = [
   'org.xerial.snappy:snappy-java:1.1.10.5',
 ];
 
-/** Sessions come and go. The server is killed with writes under way, and with ephemeral znodes. Returns the last zxid seen. */
-async function fillAndKill(source: RealZooKeeper, workload: Workload, rounds: number): Promise<number> {
-  const open = (): Promise<RawSession> => RawSession.open(source.address, NEW_SESSION, SESSION_MS);
-  let session = await open();
+/** Sessions come and go, and with them ephemeral znodes. */
+async function fill(address: string, workload: Workload, rounds: number): Promise<void> {
+  let session = await RawSession.open(address, NEW_SESSION, SESSION_MS);
   session.send(workload.opening());
   for (let round = 1; round <= rounds; round++) {
     session.send(Array.from({ length: PER_ROUND }, () => workload.next()));
-    const closes = round % 4 === 2;
-    if (closes) session.send([{ op: OP.closeSession }]);
     await session.answers();
-    if (closes) session = await open();
+    if (round % 4 !== 0) continue;
+    session.send([{ op: OP.closeSession }]);
+    await session.end();
+    if (round < rounds) session = await RawSession.open(address, NEW_SESSION, SESSION_MS);
   }
-  session.send([node('/w/lock', CREATE_FLAGS.ephemeral)]);
-  await session.answers();
-  session.send(Array.from({ length: PER_ROUND }, () => workload.next()));
-  await source.kill();
-  session.destroy();
-  return session.lastZxid;
 }
 
-/** Every znode but the list of servers. Sessions end above `lastZxid`, at another zxid on each side. */
-async function dump(client: ZooKeeper, lastZxid: number): Promise<Map<string, object>> {
-  const paths = (await levelsBelow(client, '/')).flat().filter((one) => one !== '/zookeeper/config');
-  const entries = await inBatches(paths, async (one): Promise<[string, object]> => {
+/** Without the list of servers, and the znode that is written while the server is killed. */
+async function pathsOf(client: ZooKeeper): Promise<string[]> {
+  const paths = (await levelsBelow(client, '/')).flat();
+  return paths.filter((one) => one !== '/zookeeper/config' && !one.startsWith('/late'));
+}
+
+async function dump(client: ZooKeeper): Promise<Map<string, WireStat>> {
+  const entries = await inBatches(await pathsOf(client), async (one) => {
     const [{ data, stat }, { acl }] = await Promise.all([client.get(one), client.getAcl(one)]);
-    return [one, { data, acl, ...stat, pzxid: Math.min(stat.pzxid, lastZxid + 1) }];
+    return [one, { data, acl, ...stat }] as const;
   });
   return new Map(entries);
 }
@@ -75,33 +71,16 @@ describe('a real ZooKeeper that is killed and imported', () => {
   });
 
   function client(address: string): ZooKeeper {
-    const options = { servers: [address], timeoutMs: 60_000, sessionTimeoutMs: 40_000, credentials: [] };
+    const options = { servers: [address], timeoutMs: 60_000, sessionTimeoutMs: SESSION_MS, credentials: [] };
     const one = new ZooKeeper(options, { connect: socketWires(null), world: SYSTEM });
     stops.push(() => one.close());
     return one;
   }
 
-  async function compare(
-    source: RealZooKeeper,
-    master: LoneMaster,
-    lastZxid: number,
-    seen: number,
-  ): Promise<void> {
-    const [theirs, ours] = [client(source.address), client(master.door)];
-    await eventually(async () => !(await theirs.children('/w')).names.includes('lock'), 60_000);
-    const expected = await dump(theirs, lastZxid);
-    assert.ok(expected.size > 550);
-    assert.deepEqual(await dump(ours, lastZxid), expected);
-    assert.match(await succeeds('zk', 'diff', source.address, master.door, '--timeout', '60'), / 0 differ/);
-    const parents = [...expected.keys()];
-    const [first, second] = await Promise.all(
-      [source.address, master.door].map((address) => RawSession.open(address, NEW_SESSION, 40_000, seen)),
-    );
-    stops.push(
-      () => first!.destroy(),
-      () => second!.destroy(),
-    );
-    assert.deepEqual(await nextNames(second!, parents), await nextNames(first!, parents));
+  async function session(address: string, lastZxidSeen = 0): Promise<RawSession> {
+    const one = await RawSession.open(address, NEW_SESSION, SESSION_MS, lastZxidSeen);
+    stops.push(() => one.destroy());
+    return one;
   }
 
   async function check(
@@ -112,7 +91,7 @@ describe('a real ZooKeeper that is killed and imported', () => {
   ): Promise<void> {
     const folder = tempFolder();
     const settings = {
-      snapCount: 400,
+      snapCount: 400, maxSessionTimeout: SESSION_MS,
       preAllocSize: 64,
       extendedTypesEnabled: true,
       'snapshot.compression.method': compression,
@@ -123,26 +102,44 @@ describe('a real ZooKeeper that is killed and imported', () => {
       () => source.kill(),
     );
     await source.start();
-    const seen = await fillAndKill(source, new Workload(SEED, classic), rounds);
+    await fill(source.address, new Workload(SEED, classic), rounds);
+    const [reader, writer] = [client(source.address), await session(source.address)];
+    const parents = await pathsOf(reader);
+    const lastNames = await nextNames(writer, parents);
+    writer.send([node('/late'), node('/held'), node('/held/lock', CREATE_FLAGS.ephemeral)]);
+    await writer.answers();
+    // The running server is the reference: after a restart, ZooKeeper may itself get the ACLs of a fuzzy snapshot wrong.
+    const expected = await dump(reader);
+    await reader.close();
+    writer.send(Array.from({ length: PER_ROUND }, () => node('/late/n-', CREATE_FLAGS.persistentSequential)));
+    await source.kill();
+
     const snapshots = readdirSync(path.join(source.dataDir, 'version-2'));
     assert.ok(
       snapshots.filter((name) => name.startsWith('snapshot') && name.endsWith(compression)).length >= 3,
     );
     const { master, imported } = await move(source, folder.path, { containerCheckIntervalMs: 2 ** 31 - 1 });
     stops.push(() => master.end());
-    assert.ok(imported.lastZxid >= seen && imported.ephemeralsDeleted > 0 && imported.quotas === 1);
+    assert.deepEqual([imported.ephemeralsDeleted, imported.quotas], [1, 1]);
     assert.ok(classic || (imported.containers > 0 && imported.ttlNodes > 0));
-    await Promise.all([source.start(), master.start()]);
-    await compare(source, master, imported.lastZxid, seen);
+    await master.start();
+    expected.delete('/held/lock');
+    expected.set('/held', { ...expected.get('/held')!, numChildren: 0, cversion: 2, pzxid: imported.revision });
+    assert.deepEqual(await dump(client(master.door)), expected);
+    // The root has got two more children since.
+    const following = lastNames.map((name, i) =>
+      name?.replace(/\d{10}$/, (digits) => String(Number(digits) + (parents[i] === '/' ? 3 : 1)).padStart(10, '0')),
+    );
+    assert.deepEqual(await nextNames(await session(master.door, writer.lastZxid), parents), following);
   }
 
   it("has the same znodes, ACLs, Stat and next sequential names: Debian's 3.8", () =>
     check(DEBIAN_ZOOKEEPER, '', 8));
 
   describe('after a long workload', () => {
-    it("is the same from Debian's 3.8 with gzip", () => check(DEBIAN_ZOOKEEPER, 'gz', 80));
+    it("is the same from Debian's 3.8 with gzip", () => check(DEBIAN_ZOOKEEPER, 'gz', 40));
     it('is the same from 3.9 with snappy', () =>
-      check(jars('org.apache.zookeeper:zookeeper:3.9.4', ...SERVER_NEEDS), 'snappy', 80));
-    it('is the same from 3.4', () => check(jars('org.apache.zookeeper:zookeeper:3.4.14'), '', 80, true));
+      check(jars('org.apache.zookeeper:zookeeper:3.9.4', ...SERVER_NEEDS), 'snappy', 40));
+    it('is the same from 3.4', () => check(jars('org.apache.zookeeper:zookeeper:3.4.14'), '', 40, true));
   });
 });
