@@ -91,7 +91,8 @@ describe('a real ZooKeeper that is killed and imported', () => {
   ): Promise<void> {
     const folder = tempFolder();
     const settings = {
-      snapCount: 400, maxSessionTimeout: SESSION_MS,
+      snapCount: 400,
+      maxSessionTimeout: SESSION_MS,
       preAllocSize: 64,
       extendedTypesEnabled: true,
       'snapshot.compression.method': compression,
@@ -124,11 +125,18 @@ describe('a real ZooKeeper that is killed and imported', () => {
     assert.ok(classic || (imported.containers > 0 && imported.ttlNodes > 0));
     await master.start();
     expected.delete('/held/lock');
-    expected.set('/held', { ...expected.get('/held')!, numChildren: 0, cversion: 2, pzxid: imported.revision });
+    expected.set('/held', {
+      ...expected.get('/held')!,
+      numChildren: 0,
+      cversion: 2,
+      pzxid: imported.revision,
+    });
     assert.deepEqual(await dump(client(master.door)), expected);
     // The root has got two more children since.
     const following = lastNames.map((name, i) =>
-      name?.replace(/\d{10}$/, (digits) => String(Number(digits) + (parents[i] === '/' ? 3 : 1)).padStart(10, '0')),
+      name?.replace(/\d{10}$/, (digits) =>
+        String(Number(digits) + (parents[i] === '/' ? 3 : 1)).padStart(10, '0'),
+      ),
     );
     assert.deepEqual(await nextNames(await session(master.door, writer.lastZxid), parents), following);
   }

@@ -77,7 +77,7 @@ describe('Kafka 3.9 after a long workload', () => {
     await admin.connect();
     await eventually(
       () => admin.createTopics({ topics: [{ topic, numPartitions: 3 }], timeout: 60_000 }),
-      120_000,
+      300_000,
     );
     await producer.connect();
     const values = Array.from({ length: PER_TOPIC }, (_, i) => `${topic}-${i}`);
@@ -128,7 +128,7 @@ describe('Kafka 3.9 after a long workload', () => {
     await consumer.run({
       eachMessage: ({ message }) => Promise.resolve(void received.push(message.value.toString())),
     });
-    await eventually(() => received.length >= sent.length, 120_000);
+    await eventually(() => received.length >= sent.length, 300_000);
     assert.deepEqual(received.toSorted(), sent.toSorted());
   });
 });

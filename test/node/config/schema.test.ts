@@ -44,6 +44,9 @@ describe("a master's configuration", () => {
       zookeeper: {
         minSessionTimeoutMs: 4_000,
         maxSessionTimeoutMs: 40_000,
+        maxRequestBytes: 1_048_575,
+        containerCheckIntervalMs: 5_000,
+        ensembleNames: [],
         maxConnections: 0,
         maxConnectionsPerAddress: 60,
         readOnly: false,
