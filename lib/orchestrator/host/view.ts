@@ -1,6 +1,6 @@
 import type { Timers } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
-import type { StateEvent } from '../../state/index.js';
+import type { Machine, StateEvent } from '../../state/index.js';
 import type { Owner } from '../engine/records.js';
 import { Mirror, type World } from '../engine/world.js';
 import { Feed, SLICE, concernsOrchestrator, isInUse } from './feed.js';
@@ -12,6 +12,8 @@ export class OrchestratorView {
   private readonly listeners: Set<(owners: ReadonlySet<Owner>) => void> = new Set();
   private mirror: Mirror = new Mirror();
   private feed: Feed | null = null;
+  /** What the mirror was read from. A starting master replaces it with the stored state, and reports no reset for that. */
+  private machine: Machine | null = null;
   /** The revision at which each owner, and any owner, was last seen to change. */
   private readonly revisions: Map<Owner, number> = new Map();
   private latest = 0;
@@ -48,7 +50,7 @@ export class OrchestratorView {
   }
 
   private applied(events: readonly StateEvent[]): void {
-    if (events[0]?.kind === 'restored') return this.reset();
+    if (events[0]?.kind === 'restored' || this.machine !== this.replica.machine) return this.reset();
     if (this.feed === null && concernsOrchestrator(events)) this.feed = new Feed(this.replica.machine);
     this.feed?.note(events);
     if (this.feed?.isEmpty === false) this.schedule();
@@ -56,6 +58,7 @@ export class OrchestratorView {
 
   private reset(): void {
     const { machine } = this.replica;
+    this.machine = machine;
     for (const owner of this.mirror.owners()) this.unreported.add(owner);
     this.mirror = new Mirror();
     this.revisions.clear();
@@ -65,6 +68,7 @@ export class OrchestratorView {
   }
 
   private catchUp(limit: number): void {
+    if (this.machine !== this.replica.machine) this.reset();
     if (this.feed === null || this.feed.isEmpty) return;
     const { machine } = this.replica;
     for (const owner of this.mirror.apply(this.feed.take(machine, limit)).owners) {
