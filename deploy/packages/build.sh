@@ -46,7 +46,8 @@ summary='Highly available cluster manager for Mesos frameworks and ZooKeeper cli
 
 stage_application() {
   mkdir -p "$app"
-  node -p 'require("./package.json").files.join("\n")' | xargs cp -r --parents -t "$app" package.json package-lock.json LICENSE README.md
+  node -p 'require("./package.json").files.filter((name) => name[0] !== "!").join("\n")' |
+    xargs cp -r --parents -t "$app" package.json package-lock.json LICENSE README.md
   # Terraform keeps state, variables and providers beside a module.
   find "$app/deploy" \( -name .terraform -o -name '*.tfstate*' -o -name '*.tfvars' -o -name .env \) -prune -exec rm -rf {} +
   (cd "$app" && npm ci --omit=dev --ignore-scripts --prefer-offline --no-audit --no-fund --loglevel=error >&2)
