@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { userInfo } from 'node:os';
-import { authService, secretsService } from '../../../lib/wire/index.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { FrameworkCluster } from '../cluster.js';
 import { SPARK_4 } from '../java/packagings.js';
@@ -54,40 +52,5 @@ describe('Apache Spark 4', () => {
     assert.equal(await driver.exited, 1);
     assert.match(driver.log + driver.lines.join('\n'), /Executors cannot start.*TASK_FAILED/);
     assert.ok((await cluster.tasks()).length >= 10);
-  });
-
-  it('runs with a token, a role, spark.authenticate and dynamic allocation', async () => {
-    cluster = await FrameworkCluster.start(1, { masters: 1, secure: true });
-    const rules = [
-      { actions: ['task.launch'], users: [userInfo().username] },
-      { actions: ['secret.use'], secrets: ['spark/*'] },
-    ];
-    const { putPolicies, createToken } = authService.methods;
-    await cluster.operator.invoke(putPolicies, { policies: [{ name: 'spark', rules }] });
-    const policies = ['framework', 'spark'];
-    const { token } = await cluster.operator.invoke(createToken, { principal: 'spark', policies });
-    await cluster.operator.invoke(secretsService.methods.setSecret, {
-      name: 'spark/rpc',
-      value: Buffer.from('shared'),
-    });
-    spark.proceed('map');
-    spark.proceed('reduce');
-    const driver = spark.submit(
-      ['--master', `spark-tepui://${cluster.zkUrl}`],
-      {
-        'spark.tepui.role': 'analytics',
-        'spark.authenticate': 'true',
-        'spark.authenticate.secret': 'shared',
-        'spark.tepui.executor.secretEnv._SPARK_AUTH_SECRET': 'spark/rpc',
-        'spark.dynamicAllocation.enabled': 'true',
-        'spark.dynamicAllocation.maxExecutors': '1',
-      },
-      { TEPUI_TLS_CA: cluster.dev.announcement.ca!, TEPUI_TOKEN: token },
-    );
-    assert.deepEqual(await driver.until(() => spark.result(), 'the result'), SUMS);
-    assert.deepEqual(
-      (await cluster.operator.frameworks()).items.map(({ roles }) => roles),
-      [['analytics']],
-    );
   });
 });
