@@ -124,6 +124,8 @@ describe('a real ZooKeeper that is killed and imported', () => {
     assert.deepEqual([imported.ephemeralsDeleted, imported.quotas], [1, 1]);
     assert.ok(classic || (imported.containers > 0 && imported.ttlNodes > 0));
     await master.start();
+    // It gains `config`, as at an upgrade to ZooKeeper 3.5.
+    if (classic) expected.set('/zookeeper', { ...expected.get('/zookeeper')!, numChildren: 3, cversion: -1 });
     expected.delete('/held/lock');
     expected.set('/held', {
       ...expected.get('/held')!,
