@@ -136,12 +136,15 @@ function agentStatus(agent: AgentView | null): Happening | null {
   return ['removed', status.cause === 'left' ? 'it shut down' : 'an operator marked it as gone'];
 }
 
+/** A longer failover timeout means "never". */
+const YEAR_MS = 365 * 86_400_000;
+
 function frameworkStatus(framework: FrameworkView | null): Happening | null {
   const status = framework?.status;
   if (status?.kind === 'disconnected')
     return [
       'disconnected',
-      `it is removed unless it returns within ${duration(status.remainingMs)}`,
+      status.remainingMs > YEAR_MS ? 'its tasks keep running' : `it is removed unless it returns within ${duration(status.remainingMs)}`,
       'warning',
     ];
   return status?.kind === 'completed' ? ['removed', ''] : null;
