@@ -4,7 +4,7 @@ import { agentAddressOf } from '../../master/agents/index.js';
 import { httpAddressOf } from '../../master/index.js';
 import { agentInfoOf } from '../../master/mesos/index.js';
 import type { Replica } from '../../replica/index.js';
-import type { StateEvent } from '../../state/index.js';
+import type { Machine, StateEvent } from '../../state/index.js';
 import { parseAddress, type api } from '../../wire/index.js';
 import type { ServiceDirectory } from '../directory.js';
 import { frameworkLabels, marathonLabel, serviceLabels } from './names.js';
@@ -35,6 +35,8 @@ export class ClusterNames {
   private spellings: Spellings | null = null;
   private frameworks: Map<string, FrameworkId[]> | null = null;
   private agents: Endpoint[] | null = null;
+  /** What those were read from. It is replaced at the start, and by a snapshot. */
+  private machine: Machine | null = null;
 
   constructor(replica: Replica, directory: ServiceDirectory) {
     this.replica = replica;
@@ -47,10 +49,6 @@ export class ClusterNames {
     const unwatch = this.directory.watch(() => (this.spellings = null));
     const unlisten = this.replica.listen({
       applied: (events) => events.forEach((event) => this.applied(event)),
-      reset: () => {
-        this.tasks.clear();
-        this.frameworks = this.agents = null;
-      },
     });
     return () => {
       unwatch();
@@ -59,6 +57,11 @@ export class ClusterNames {
   }
 
   async lookup(name: string): Promise<readonly Endpoint[] | null> {
+    if (this.machine !== this.replica.machine) {
+      this.machine = this.replica.machine;
+      this.tasks.clear();
+      this.frameworks = this.agents = null;
+    }
     const [, srv, plain] = /^(?:_([a-z]+)\._(?:tcp|udp)|([a-z]+))$/.exec(name) ?? [];
     const role = srv ?? plain;
     if (role === 'leader' || role === 'master') return this.masters(role === 'leader');

@@ -9,6 +9,7 @@ import {
   type Target,
 } from '../../auth/index.js';
 import { TepuiError, repeat } from '../../base/index.js';
+import type { Machine } from '../../state/index.js';
 import type { MasterContext } from '../context.js';
 import { Authenticators } from './authenticate.js';
 import { CallerAccess, type AccessSource, type Strictness } from './caller-access.js';
@@ -44,6 +45,8 @@ export class Authority implements AccessSource {
   private readonly reviews: Set<() => void> = new Set();
   private readonly permissions: Map<string, Permissions> = new Map();
   private stops: (() => void)[] = [];
+  /** What `permissions` were read from. A starting master replaces it with the stored state, and reports no reset for that. */
+  private machine: Machine | null = null;
 
   constructor(context: MasterContext, settings: AuthSettings) {
     this.mode = settings.mode;
@@ -90,6 +93,7 @@ export class Authority implements AccessSource {
 
   /** Verifies the credentials and checks the route's own action. Rejects with a TepuiError. */
   async admit(request: CallRequest): Promise<Admission> {
+    this.followMachine();
     for (const hooks of this.hooks) hooks.arriving?.(request);
     const { anonymous } = this.authenticators;
     if (this.mode === 'off' || ACTIONS[request.action].grant === 'public')
@@ -199,8 +203,16 @@ export class Authority implements AccessSource {
     this.context.timers.soon(() => this.review());
   }
 
+  private followMachine(): void {
+    if (this.machine === this.context.replica.machine) return;
+    this.machine = this.context.replica.machine;
+    this.epoch++;
+    this.permissions.clear();
+  }
+
   private review(): void {
     if (this.stops.length === 0) return;
+    this.followMachine();
     this.tokens.seed();
     for (const review of this.reviews) review();
   }

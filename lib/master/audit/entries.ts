@@ -29,6 +29,9 @@ export class AuditEntries {
   /** Records by key, oldest first. Made when first needed. */
   private readonly rings: Map<string, Map<string, RecordView>> = new Map();
 
+  /** What `rings` were read from. A starting master replaces it with the stored state, and reports no reset for that. */
+  private machine: Replica['machine'] | null = null;
+
   constructor(replica: Replica) {
     this.replica = replica;
   }
@@ -43,6 +46,7 @@ export class AuditEntries {
 
   reset(): void {
     this.rings.clear();
+    this.machine = this.replica.machine;
   }
 
   /** Adds those of the entries that an earlier attempt has not added, and deletes the oldest beyond each limit. */
@@ -85,6 +89,7 @@ export class AuditEntries {
   }
 
   private recordsOf(ring: Ring): Map<string, RecordView> {
+    if (this.machine !== this.replica.machine) this.reset();
     let records = this.rings.get(ring);
     if (records === undefined) {
       const all = this.replica.machine.store.list(ring).sort(oldestFirst);

@@ -144,7 +144,9 @@ function frameworkStatus(framework: FrameworkView | null): Happening | null {
   if (status?.kind === 'disconnected')
     return [
       'disconnected',
-      status.remainingMs > YEAR_MS ? 'its tasks keep running' : `it is removed unless it returns within ${duration(status.remainingMs)}`,
+      status.remainingMs > YEAR_MS
+        ? 'its tasks keep running'
+        : `it is removed unless it returns within ${duration(status.remainingMs)}`,
       'warning',
     ];
   return status?.kind === 'completed' ? ['removed', ''] : null;
