@@ -131,7 +131,7 @@ export class FakeGroup implements Behind {
     const answer = this.answers.get(method);
     if (answer !== undefined) {
       return new Promise((resolve) => {
-        resolve(answer(address, request) as UnaryTypes[M]['reply']);
+        resolve(answer(address, request) as never);
       });
     }
     if (method === 'callAgent')

@@ -182,6 +182,7 @@ export class SimAgent {
       case 'updateCommitted':
         this.committed(message);
         return this.knows(message.revision);
+      case 'answer':
       case 'heartbeat':
       case 'refused':
         return;
