@@ -130,9 +130,9 @@ export class FakeGroup implements Behind {
     }
     const answer = this.answers.get(method);
     if (answer !== undefined) {
-      return new Promise<unknown>((resolve) => {
+      return new Promise((resolve) => {
         resolve(answer(address, request));
-      }) as Promise<never>;
+      });
     }
     if (method === 'callAgent')
       return Promise.reject(new TepuiError('NO_FILE', 'these tasks have no sandboxes'));
