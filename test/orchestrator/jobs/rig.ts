@@ -151,18 +151,16 @@ export class JobRig {
   }
 
   private carryOut({ writes = [], kills = [], wants = [] }: Step, reach: Reach): void {
-    const granted = wants
-      .slice(0, Math.max(0, this.capacity - this.live().length))
-      .map((want, i) =>
-        want.grant({
-          agent: AGENT,
-          role: '*',
-          ports: [],
-          unique: `${this.revision}-${i}`,
-          nowMs: this.nowMs,
-          take: (all) => all,
-        }),
-      );
+    const granted = wants.slice(0, Math.max(0, this.capacity - this.live().length)).map((want, i) =>
+      want.grant({
+        agent: AGENT,
+        role: '*',
+        ports: [],
+        unique: `${this.revision}-${i}`,
+        nowMs: this.nowMs,
+        take: (all) => all,
+      }),
+    );
     this.commit([...writes, ...granted.flatMap((one) => one.writes)]);
     if (reach === 'records') return;
     for (const id of kills) this.report(id, { killRequested: true });
