@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { AgentId, FrameworkId, SessionId, TaskId } from '../../lib/base/index.js';
 import { encodeAgents } from '../../lib/api/grpc/listing.js';
 import { operatorHandlers, type OperatorDoor } from '../../lib/api/grpc/operator.js';
+import { FULL_ACCESS } from '../../lib/auth/index.js';
 import { Filters } from '../../lib/master/allocator/filters.js';
 import { MASTER_LIMITS } from '../../lib/master/index.js';
 import { UpdateFeed } from '../../lib/master/scheduler/update-feed.js';
@@ -298,7 +299,7 @@ describe('In a large and old cluster', () => {
       [listFrameworks, methods.listFrameworks],
     ] as const) {
       let turns = 0;
-      const reply = list({ consistency: 'LOCAL' }, undefined as never);
+      const reply = list({ consistency: 'LOCAL' }, { access: FULL_ACCESS } as never);
       setImmediate(() => void turns++);
       const encoded = await reply;
       assert.equal(turns, 1, 'all of it was made in one turn');
