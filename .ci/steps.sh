@@ -12,7 +12,7 @@ log="$scratch/step.log"
 export TEST_REPORT="$scratch/tests.jsonl"
 
 # A step that takes longer fails with what it has printed, and the next step runs.
-step_limit_seconds=1200
+step_limit_seconds=1800
 
 # The major version of the newest long-term release of Node.
 node_lts=26

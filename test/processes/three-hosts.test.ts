@@ -111,6 +111,8 @@ describe(PAGE, function () {
   it('survives the loss of the host that the others joined at', async () => {
     await services.get('host1 master')!.end('SIGKILL');
     await services.get('host1 agent')!.end('SIGINT');
+    // A task that is sent to the stopped agent before the leader has noticed is lost.
+    await eventually(async () => (await count('client', 'tepui agents', /\bregistered/g)) === 2, PATIENCE_MS);
     const run = 'tepui run --timeout 60 --instances 2 -- true | tail -n 1';
     assert.equal(await shell('client', run), '2 finished, 0 failed, 0 lost\n');
   });

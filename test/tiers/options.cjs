@@ -18,6 +18,8 @@ const common = {
   extension: ['js'],
   'forbid-only': true,
   'check-leaks': true,
+  // The X.509 library loads tslib 1, which sets globals such as __extends.
+  global: ['__*'],
   timeout: 120_000,
   slow: 2000,
   exit: true,

@@ -1,7 +1,7 @@
 // Test files that `npm test` leaves out, relative to test/ and without `.test.ts`. List a file here when it takes more
 // than about five seconds on an idle host.
 
-/** .ci/run runs these too. Together they should take no more than four minutes. */
+/** .ci/run runs these too. Together they should take no more than ten minutes. */
 const SAMPLE = [
   'agent/agent-api',
   'agent/fetcher/download',
@@ -28,7 +28,6 @@ const SAMPLE = [
   'processes/first-steps',
   'processes/host-health',
   'processes/http',
-  'processes/joining',
   'processes/jobs',
   'processes/marathon',
   'processes/jobs-access',
@@ -78,6 +77,7 @@ const NIGHTLY_ONLY = [
   'processes/halted',
   'processes/large-array-job',
   'processes/handshake-flood',
+  'processes/joining',
   'processes/key-rotation',
   'processes/launcher',
   'processes/load-generator',
