@@ -28,21 +28,23 @@ describe('metrics for Prometheus', () => {
     return new Map(samples.map((found) => [found![1]!, Number(found![2])]));
   }
 
-  it('are in its text form: help, type and one value for each name', async () => {
+  it('are in its text form: help and type for each name, one value for each set of labels', async () => {
     assert.equal(
       (await http.get('/metrics')).headers['content-type'],
       'text/plain; version=0.0.4; charset=utf-8',
     );
-    const all = await lines();
-    assert.equal(all.length % 3, 0);
+    const families = (await lines()).join('\n').split(/\n(?=# HELP )/);
     const names = new Set<string>();
-    for (let i = 0; i < all.length; i += 3) {
-      const [, name] = SAMPLE.exec(all[i + 2]!) ?? [];
-      assert.ok(name !== undefined && all[i]!.startsWith(`# HELP ${name} `), all[i + 2]);
-      assert.match(all[i + 1]!, new RegExp(`^# TYPE ${name} (gauge|counter|untyped)$`));
+    for (const family of families) {
+      const [help, type, ...samples] = family.split('\n');
+      const [, name] = /^# HELP (\S+) ./.exec(help!) ?? [];
+      assert.ok(name !== undefined && samples.length > 0, family);
+      assert.match(type!, new RegExp(`^# TYPE ${name} (gauge|counter|untyped)$`));
+      for (const sample of samples) assert.equal(SAMPLE.exec(sample)?.[1], name);
+      assert.equal(new Set(samples.map((sample) => sample.replace(/ \S+$/, ''))).size, samples.length);
       names.add(name);
     }
-    assert.equal(names.size * 3, all.length);
+    assert.equal(names.size, families.length);
   });
 
   it('hold the numbers of mntr under their names in ZooKeeper’s provider', async () => {
