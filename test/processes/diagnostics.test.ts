@@ -153,7 +153,7 @@ describe('the diagnostics of a secure cluster', function () {
       assert.equal(await told(restarted, { kind: 'service', name: 'bad' }, /deleted/), before);
       assert.match(
         (await cli('timeline', 'agent', 'a1')).stdout,
-        /^TIME +SUBJECT +EVENT +DETAIL\n\S+Z +agent a1 +registered +at master m\d\n/,
+        /^TIME +SUBJECT +EVENT +DETAIL\n(?:.* elected in term 1\n)?\S+Z +agent a1 +registered +at master m\d\n/,
       );
     } finally {
       restarted.close();

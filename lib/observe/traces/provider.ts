@@ -30,9 +30,8 @@ export function startProvider(
   const require = createRequire(import.meta.url);
   const sdk = require('@opentelemetry/sdk-trace-base') as typeof Sdk;
   const { resourceFromAttributes } = require('@opentelemetry/resources') as typeof Resources;
-  const otlp = new (require('@opentelemetry/exporter-trace-otlp-http') as typeof Exporter).OTLPTraceExporter({
-    url: endpoint,
-  });
+  const { OTLPTraceExporter } = require('@opentelemetry/exporter-trace-otlp-http') as typeof Exporter;
+  const otlp = new OTLPTraceExporter({ url: endpoint });
   let failing = false;
   const exporter: Sdk.SpanExporter = {
     shutdown: () => otlp.shutdown(),
