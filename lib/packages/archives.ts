@@ -1,7 +1,7 @@
 /** Makes the archives that agents fetch. */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { chmod, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { create } from 'tar';
@@ -16,12 +16,15 @@ export interface ArchiveOptions {
   /** Where agents find that directory. Default: at the same path. */
   readonly url: string | undefined;
   readonly env: Environment;
+  /** Builds the Java driver for a directory of jars, and returns its path. */
+  readonly buildDriver: (jars: string) => Promise<string>;
   readonly report: (text: string) => void;
 }
 
 export function softwareId(software: Software): string {
+  const additions = [software.javaDriver, software.files].flatMap((one) => JSON.stringify(one) ?? []);
   return createHash('sha256')
-    .update(JSON.stringify([coordinatesOf(software), software.exclude]))
+    .update(JSON.stringify([coordinatesOf(software), software.exclude].concat(additions)))
     .digest('hex')
     .slice(0, 12);
 }
@@ -54,10 +57,22 @@ export async function givenArchive(software: Software, given: string): Promise<A
 }
 
 /** The file's name has its checksum, so that an archive which agents rely on is never overwritten. */
-async function pack(key: string, software: Software, directory: string, env: Environment): Promise<string> {
+async function pack(
+  key: string,
+  software: Software,
+  directory: string,
+  { env, buildDriver }: ArchiveOptions,
+): Promise<string> {
   const scratch = await mkdtemp(path.join(directory, '.download-'));
   try {
     await download(key, software, scratch, env);
+    const inside = (name: string): string => path.join(scratch, key, name);
+    if (software.javaDriver !== undefined)
+      await copyFile(await buildDriver(inside(software.javaDriver)), inside('tepui-driver.jar'));
+    for (const [name, text] of Object.entries(software.files ?? {})) {
+      await mkdir(path.dirname(inside(name)), { recursive: true });
+      await writeFile(inside(name), text);
+    }
     const file = path.join(scratch, 'software.tar');
     await create({ file, cwd: scratch, portable: true, mtime: new Date('2020-01-01T00:00:00Z') }, [key]);
     await chmod(file, 0o644);
@@ -86,7 +101,7 @@ export async function resolveArchive(
       .find((name) => name.startsWith(`${key}-${id}-`) && name.endsWith('.tar'));
     if (kept !== undefined) return kept;
     report(`downloading ${coordinatesOf(software).join(', ')}`);
-    return pack(key, software, directory, env);
+    return pack(key, software, directory, options);
   };
   const name = await find().catch(asUsage(`cannot keep software in ${directory}`));
   const checksum = name.slice(`${key}-${id}-`.length, -'.tar'.length);

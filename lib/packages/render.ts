@@ -12,8 +12,11 @@ import { needsSchema, operationsSchema, type Needs, type Operations } from './sc
 /** The place of a spec in package.yaml. */
 export type Entry = readonly ['services' | 'jobs', number];
 
-function expressionsOf({ name, id, params, zookeeper }: Installation, find: FindEndpoints): Expressions {
-  return new Expressions({ name, id, params, zookeeper }, find);
+function expressionsOf(
+  { name, id, params, zookeeper, archives }: Installation,
+  find: FindEndpoints,
+): Expressions {
+  return new Expressions({ name, id, params, zookeeper, archives }, find);
 }
 
 function listOf(value: unknown): unknown[] {

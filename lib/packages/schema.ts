@@ -26,11 +26,17 @@ export const headSchema = z.strictObject({
 const pinned = (pattern: RegExp, example: string) =>
   z.array(z.string().regex(pattern, `must name one version, such as ${example}`)).optional();
 
+const inside = z
+  .string()
+  .regex(/^\w[\w.-]*(\/\w[\w.-]*)*$/, 'must be a path inside the software, such as conf/env.sh');
+
 const software = z
   .strictObject({
     maven: pinned(/^\w[\w.-]*:[\w.-]+:\d[\w.-]*(:[\w-]+)?$/, 'org.apache.kafka:kafka_2.13:3.9.1'),
     exclude: z.array(z.string().regex(/^[\w.*-]+:[\w.*-]+$/, 'must be GROUP:ARTIFACT')).default([]),
     pip: pinned(/^\w[\w.-]*==\d[\w.+]*$/, 'pyspark==3.5.10'),
+    javaDriver: inside.optional(),
+    files: z.record(inside, z.string()).optional(),
     conda: pinned(/^\w[\w.-]*=\d[\w.]*$/, 'opensearch=2.19.1'),
   })
   .refine(
@@ -44,6 +50,7 @@ export const needsSchema = z.strictObject({
   software: z.record(name, software).default({}),
   java: z.strictObject({ min: z.int(), max: z.int().optional() }).optional(),
   allowRoot: z.boolean().default(true),
+  allowSecure: z.boolean().default(true),
   zookeeper: z.boolean().default(false),
 });
 
@@ -71,6 +78,7 @@ export const operationsSchema = z.strictObject({
     .strictObject({ afterInstall: steps, beforeUpgrade: steps, afterUpgrade: steps, beforeUninstall: steps })
     .prefault({}),
   commands: z.record(name, z.strictObject({ description: z.string(), steps })).default({}),
+  frameworks: z.array(z.string()).default([]),
   endpoints: z.record(z.string(), z.string()).default({}),
   client: z.string().default(''),
 });

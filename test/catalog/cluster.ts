@@ -37,8 +37,17 @@ export class PackageCluster {
   }
 
   /** Returns the standard output. If the command fails, the error has the end of every task's output. */
-  async tepui(...args: readonly string[]): Promise<string> {
-    const { code, stdout, stderr } = await tepui(args, { env: this.cluster.dev.env });
+  tepui(...args: readonly string[]): Promise<string> {
+    return this.succeed(args);
+  }
+
+  /** Like `run`, with a file as the standard input. */
+  runWithInput(file: string, name: string, command: string, ...args: readonly string[]): Promise<string> {
+    return this.succeed(['catalog', 'run', name, command, '--', ...args], { before: `exec <'${file}'` });
+  }
+
+  private async succeed(args: readonly string[], options: { before?: string } = {}): Promise<string> {
+    const { code, stdout, stderr } = await tepui(args, { env: this.cluster.dev.env, ...options });
     if (code !== 0)
       assert.fail(
         `tepui ${args.join(' ')} exited with ${code}:\n${stdout.slice(-4000)}${stderr}${this.taskOutput()}`,

@@ -11,6 +11,7 @@ export async function eventually<T>(
   condition: () => T | false | undefined | Promise<T | false | undefined>,
   deadlineMs: number,
   what = condition.toString(),
+  pollMs = POLL_MS,
 ): Promise<T> {
   const startedMs = performance.now();
   for (;;) {
@@ -24,6 +25,6 @@ export async function eventually<T>(
     if (performance.now() - startedMs > deadlineMs) {
       throw new Error(`not within ${deadlineMs} ms: ${what}`, { cause: failure });
     }
-    await pause(POLL_MS);
+    await pause(pollMs);
   }
 }

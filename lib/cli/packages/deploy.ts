@@ -9,6 +9,7 @@ import * as packages from '../../packages/index.js';
 import type { Archive, Installation, Needs, Package } from '../../packages/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { ClientFlags, Context } from '../context.js';
+import { driverJar } from '../driver/jar.js';
 import { EXIT } from '../exit.js';
 import { follow } from '../services/follow.js';
 import { checkAgents } from './check-agents.js';
@@ -54,6 +55,7 @@ async function softwareOf(context: Context<DeployFlags>, needs: Needs, before?: 
     directory: softwareDir,
     url: softwareUrl,
     env: io.env,
+    buildDriver: async (jars: string) => (await driverJar(jars, io.env)).jar,
     report: report.bind(null, context),
   };
   const archives: Record<string, Archive> = {};
@@ -105,6 +107,9 @@ export function upgrade(context: Context<DeployFlags>, name: string): Promise<nu
 async function prepare({ context, operator, found, name, before }: Deployment) {
   const { settings, params, needs } = choicesOf(context, found, before);
   const status = await operator.statusOnceLed();
+  const zookeeper = needs.zookeeper ? await zooKeeperOf(context, operator, status, name) : undefined;
+  if (!needs.allowSecure && (zookeeper?.secure === true || context.tls !== null))
+    throw new TepuiError('USAGE', `the package ${found.name} does not support a cluster with auth or tls`);
   const installation: Installation = {
     name,
     package: found.name,
@@ -113,7 +118,7 @@ async function prepare({ context, operator, found, name, before }: Deployment) {
     id: before?.id ?? createHash('sha256').update(`${status.clusterId}/${name}`).digest('hex').slice(0, 32),
     settings,
     params,
-    zookeeper: needs.zookeeper ? await zooKeeperOf(context, operator, status, name) : undefined,
+    zookeeper,
     operations: packages.operationsSection(found),
     ...(await softwareOf(context, needs, before)),
   };

@@ -18,7 +18,8 @@ export function uninstall(context: Context<UninstallFlags>, name: string): Promi
   return withOperator(context, async (operator) => {
     const services = await allServices(operator);
     const installation = installed(services, name);
-    const steps = hooks ? operationsIn(services, installation).hooks.beforeUninstall : [];
+    const operations = operationsIn(services, installation);
+    const steps = hooks ? operations.hooks.beforeUninstall : [];
     const hooked = await runSteps(context, operator, name, steps, []);
     if (hooked !== EXIT.done) {
       context.io.err(
@@ -41,9 +42,14 @@ export function uninstall(context: Context<UninstallFlags>, name: string): Promi
       own.map((one) => ({ name: one.name, version: null })),
     );
     if (code !== EXIT.done) return code;
+    const { frameworks } = operations;
+    for (const one of frameworks.length > 0 ? (await operator.frameworks()).items : [])
+      if (frameworks.includes(one.name) && one.state !== 'removed') await operator.teardownFramework(one.id);
     const { zookeeper } = installation;
     if (zookeeper !== undefined) await revokeZooKeeper(operator, name, zookeeper);
-    if (zookeeper !== undefined && volumes) await deleteZnodes(context, zookeeper.path);
+    // A framework keeps its id there, and cannot subscribe with it again.
+    if (zookeeper !== undefined && (volumes || frameworks.length > 0))
+      await deleteZnodes(context, zookeeper.path);
     report(context, `${name} is uninstalled`);
     for (const service of volumes ? [] : withVolumes)
       report(

@@ -5,7 +5,9 @@ import { javaHome, python } from '../install.js';
 import { QUICK_JVM, SPARK, driverJar } from '../java/packagings.js';
 import { Program } from '../program.js';
 
-const JOB = fileURLToPath(new URL('../../../../test/frameworks/spark/job.py', import.meta.url));
+export const JOB: string = fileURLToPath(
+  new URL('../../../../test/frameworks/spark/job.py', import.meta.url),
+);
 
 /** What job.py computes: for each last digit, the sum of the 10,000 numbers below 100,000 that end in it. */
 export const SUMS: readonly number[] = Array.from({ length: 10 }, (_, digit) => 499_950_000 + 10_000 * digit);
