@@ -137,7 +137,9 @@ function agentRows(plan: DevPlan, agents: readonly AgentSummary[], pids: Pids): 
     ...plan.agents.map(({ id, folder }) => {
       const agent = current(agents, id);
       const byHand = (): number | null => (agent?.state === 'registered' ? pids.folder(folder) : null);
-      return agentRow(id, agent, pids.child(id) ?? byHand());
+      const row = agentRow(id, agent, pids.child(id) ?? byHand());
+      // An agent that comes before the masters have agreed on their command level registers again, and only then with its ports.
+      return agent?.state === 'registered' && agent.totalNonScalar.length === 0 ? { ...row, state: 'registering' } : row;
     }),
     ...joined.map((agent) => agentRow(agent.name, agent, null)),
   ];

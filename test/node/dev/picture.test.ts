@@ -82,6 +82,10 @@ describe('the picture of masters', () => {
 });
 
 describe('the picture of agents', () => {
+  it('shows an agent as registering until the masters have its ports', () => {
+    assert.equal(agents([agent('a1', { totalNonScalar: [] })], ALL_LIVE)[0]!.state, 'registering');
+  });
+
   it('shows what each uses of what it has', () => {
     assert.deepEqual(agents([agent('a1')], ALL_LIVE)[0], {
       id: 'a1',

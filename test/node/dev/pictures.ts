@@ -79,7 +79,7 @@ export function agent(name: string, change: Partial<AgentSummary> = {}): AgentSu
     name,
     hostname: 'here',
     state: 'registered',
-    totalNonScalar: [],
+    totalNonScalar: [{ name: 'ports', text: '[31000-31499]', count: 500 }],
     usedNonScalar: [],
     mode: 'active',
     notEnforced: [],
