@@ -193,6 +193,7 @@ export class Agent {
     return new Session({
       connector,
       addresses: masters,
+      onMasters: this.options.onMasters,
       registration: () => this.registration(parts),
       report: () => this.options.monitor?.report,
       timing: this.timing.session,

@@ -76,6 +76,8 @@ export interface MasterHeartbeat {
   readonly revision: number;
   /** Unless it is 0, it replaces the interval of `Registered`. */
   readonly intervalMs?: number;
+  /** The addresses of all masters. Empty if they have not changed. */
+  readonly masters?: readonly string[];
 }
 
 export type MasterMessage = Registered | Order | Refused | MasterHeartbeat;

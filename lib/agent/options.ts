@@ -64,6 +64,8 @@ export interface AgentOptions {
   readonly domain?: mesos.DomainInfo | undefined;
   /** host:port of the agent doors of masters, tried in turn. */
   readonly masters: readonly string[];
+  /** A master has named all masters of the cluster. */
+  readonly onMasters?: (addresses: readonly string[]) => void;
   readonly connector: MasterConnector;
   readonly logger: Logger;
   readonly clock: Clock;

@@ -1,9 +1,6 @@
-import { readFileSync } from 'node:fs';
-import path from 'node:path';
 import type { Logger } from '../base/index.js';
 import { Operator } from '../client/index.js';
-import { checkAddresses } from '../client/internal.js';
-import { renewalProof, replaceFile, writeCertificate } from '../pki/index.js';
+import { renewalProof, writeCertificate } from '../pki/index.js';
 import { keysService, loadTls, type TlsFiles, type api } from '../wire/index.js';
 import type { AgentConfig } from './config/schema.js';
 
@@ -27,19 +24,18 @@ export async function renewAgentCertificate(
   }
 }
 
-/** Keeps an agent's certificate fresh. Each renewal also names the masters, so the agent learns of those that joined after it. */
+/** Keeps an agent's certificate fresh. */
 export class AgentRenewal {
-  /** The configured addresses, then the learned ones. The array is updated in place. */
-  readonly masters: string[] = [];
+  private readonly masters: readonly string[];
   private readonly config: AgentConfig;
   private readonly logger: Logger;
   private retryMs = RETRY.firstMs;
   private complaint = '';
 
-  constructor(config: AgentConfig, logger: Logger) {
+  constructor(config: AgentConfig, masters: readonly string[], logger: Logger) {
     this.config = config;
     this.logger = logger;
-    this.learn(config.tls?.managed === true ? this.remembered() : []);
+    this.masters = masters;
   }
 
   start(): void {
@@ -49,9 +45,7 @@ export class AgentRenewal {
   private async renew(files: TlsFiles): Promise<void> {
     let waitMs = this.retryMs;
     try {
-      const { trust, renew_after_ms } = await renewAgentCertificate(files, [...this.masters], CALL_MS);
-      replaceFile(this.mastersFile, JSON.stringify(trust!.masters));
-      this.learn(trust!.masters);
+      const { renew_after_ms } = await renewAgentCertificate(files, [...this.masters], CALL_MS);
       [waitMs, this.retryMs, this.complaint] = [renew_after_ms, RETRY.firstMs, ''];
     } catch (error) {
       this.retryMs = Math.min(2 * waitMs, RETRY.lastMs);
@@ -68,23 +62,5 @@ export class AgentRenewal {
     if (code !== this.complaint)
       this.logger.warn({ code }, `cannot renew the certificate, still trying: ${message}`);
     this.complaint = code;
-  }
-
-  private learn(addresses: readonly string[]): void {
-    this.masters.splice(0, Infinity, ...new Set([...this.config.masters, ...addresses]));
-  }
-
-  private get mastersFile(): string {
-    return path.join(path.dirname(this.config.tls!.cert), 'masters.json');
-  }
-
-  private remembered(): string[] {
-    try {
-      const addresses = JSON.parse(readFileSync(this.mastersFile, 'utf8')) as string[];
-      checkAddresses(addresses);
-      return addresses;
-    } catch {
-      return [];
-    }
   }
 }

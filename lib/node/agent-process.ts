@@ -17,6 +17,7 @@ import { isLoopback } from './addresses.js';
 import { attributesOf, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
 import { AgentRenewal } from './agent-certificate.js';
+import { KnownMasters } from './known-masters.js';
 import { dieOnUncaught } from './fatal.js';
 import { echoWarnings, fileLogger } from './logging.js';
 import { loadEstimator } from './modules.js';
@@ -46,7 +47,8 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   dieOnUncaught(logger);
   const notifyReady = readinessNotifier(logger);
   const fd = lifelineFd(process.env);
-  const renewal = new AgentRenewal(config, logger);
+  const masters = new KnownMasters(config, logger);
+  const renewal = new AgentRenewal(config, masters.addresses, logger);
   const monitor = agentMonitor(config, file, logger);
   await runAgentProcess({
     monitor,
@@ -61,7 +63,8 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     // The name that its operator gave it: lists show it beside the id that the group gave it.
     attributes: attributesOf({ name: config.id, ...config.attributes }),
     domain: domainInfoOf(config.domain),
-    masters: renewal.masters,
+    masters: masters.addresses,
+    onMasters: (addresses) => masters.learn(addresses),
     fetcher: config.fetcher,
     executors: config.executors,
     logs: config.logs,

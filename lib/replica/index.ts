@@ -26,3 +26,4 @@ export type {
 export { GroupClock } from './leadership/group-clock.js';
 export { inThisTerm } from './proposals/wanted.js';
 export { commit, currentState, updateRecords } from './promises.js';
+export { listenersOf } from './listeners.js';

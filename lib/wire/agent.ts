@@ -176,7 +176,12 @@ export type MasterMessage =
     } & TaskRef)
   | ({ readonly kind: 'deleteVolume' } & VolumeName)
   | ({ readonly kind: 'refused' } & Refusal)
-  | { readonly kind: 'heartbeat'; readonly revision: number; readonly intervalMs: number }
+  | {
+      readonly kind: 'heartbeat';
+      readonly revision: number;
+      readonly intervalMs: number;
+      readonly masters: readonly string[];
+    }
   | ({ readonly kind: 'shutdownExecutor' } & ExecutorRun)
   | { readonly kind: 'executorExitCommitted'; readonly run: ExecutorRun; readonly revision: number }
   | ({ readonly kind: 'executorMessage' } & ExecutorMessage);
@@ -326,7 +331,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
   refused: nested(refusal),
   relayedCall: nested(relayed),
   answer: nested(agentAnswer),
-  heartbeat: nested(struct({ revision: uint64, intervalMs: uint64 })),
+  heartbeat: nested(struct({ revision: uint64, intervalMs: uint64, masters: texts() })),
   shutdownExecutor: nested(executorRun),
   executorExitCommitted: nested(struct({ run: nested(executorRun), revision: uint64 })),
   executorMessage: nested(executorMessage),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { TEPUI, freeOffset } from '../support/dev-cluster.js';
@@ -92,6 +92,12 @@ describe(PAGE, function () {
   const count = async (host: string, command: string, pattern: RegExp): Promise<number> =>
     (await shell(host, command)).match(pattern)?.length ?? 0;
 
+  function mastersKnownOn(host: string): number {
+    const files = ['agent.yaml', 'agent-keys/masters.json'].map((name) => path.join(folder.path, host, name));
+    const text = files.filter((file) => existsSync(file)).map((file) => readFileSync(file, 'utf8'));
+    return [...offsets.values()].filter((offset) => text.join().includes(`:${5060 + offset}`)).length;
+  }
+
   it('has at most ten commands, which work as they are written', async () => {
     assert.ok(commands.length <= 10, `${commands.length} commands`);
     for (const command of commands) await perform(command);
@@ -109,10 +115,15 @@ describe(PAGE, function () {
   });
 
   it('survives the loss of the host that the others joined at', async () => {
+    for (const host of ['host2', 'host3']) await eventually(() => mastersKnownOn(host) > 1, PATIENCE_MS);
     await services.get('host1 master')!.end('SIGKILL');
     await services.get('host1 agent')!.end('SIGINT');
     // A task that is sent to the stopped agent before the leader has noticed is lost.
-    await eventually(async () => (await count('client', 'tepui agents', /\bregistered/g)) === 2, PATIENCE_MS);
+    await eventually(async () => {
+      const states = (await shell('client', 'tepui agents')).match(/\ba\d .*/g)?.join('\n') ?? '';
+      assert.deepEqual(states.match(/^a\d(?= .* registered)/gm)?.sort(), ['a2', 'a3'], states);
+      return true;
+    }, PATIENCE_MS);
     const run = 'tepui run --timeout 60 --instances 2 -- true | tail -n 1';
     assert.equal(await shell('client', run), '2 finished, 0 failed, 0 lost\n');
   });

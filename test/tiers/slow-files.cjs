@@ -78,6 +78,7 @@ const NIGHTLY_ONLY = [
   'processes/large-array-job',
   'processes/handshake-flood',
   'processes/joining',
+  'processes/later-masters',
   'processes/key-rotation',
   'processes/launcher',
   'processes/load-generator',

@@ -28,6 +28,7 @@ export interface SessionOptions {
   readonly connector: MasterConnector;
   /** host:port of as many masters as are known; any one suffices. */
   readonly addresses: readonly string[];
+  readonly onMasters?: ((addresses: readonly string[]) => void) | undefined;
   readonly registration: () => Registration;
   /** About the host. A heartbeat carries it when it is another object than the last one on that stream. */
   readonly report?: () => Uint8Array | undefined;
@@ -165,9 +166,10 @@ export class Session {
     }
     if (state.kind !== 'registered') return;
     state.heardAtMs = this.options.clock.monotonicMs();
-    if (message.kind === 'heartbeat')
+    if (message.kind === 'heartbeat') {
       this.crowdMs = state.heartbeatMs = message.intervalMs || state.heartbeatMs;
-    else if (message.kind !== 'registered') this.options.events.onOrder(message);
+      if (message.masters?.length) this.options.onMasters?.(message.masters);
+    } else if (message.kind !== 'registered') this.options.events.onOrder(message);
   }
 
   private registered(link: MasterLink, message: Registered): void {

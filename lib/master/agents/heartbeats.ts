@@ -22,6 +22,8 @@ export function heartbeatIntervalMs(
 export class Heartbeats {
   private readonly limits: AgentServiceLimits;
   private readonly due: Deadlines<AgentStream>;
+  private masters: readonly string[] = [];
+  private informed: WeakSet<AgentStream> = new WeakSet();
 
   constructor(limits: AgentServiceLimits) {
     this.limits = limits;
@@ -36,12 +38,21 @@ export class Heartbeats {
     this.due.delete(stream);
   }
 
+  /** Each stream gets these addresses once. */
+  nameMasters(addresses: readonly string[]): void {
+    if (addresses.join() === this.masters.join()) return;
+    this.masters = addresses;
+    this.informed = new WeakSet();
+  }
+
   /** Each heartbeat names the time until the next. An agent of release 0.1.0 does not read that, and keeps the shortest. */
   send(nowMs: number, revision: number, intervalMs: number): void {
     for (const stream of this.due.expired(nowMs)) {
       const own = stream.protocol > 0 ? intervalMs : this.limits.heartbeatMs;
       this.schedule(stream, nowMs, own);
-      stream.write({ kind: 'heartbeat', revision, intervalMs: own });
+      const masters = this.informed.has(stream) ? [] : this.masters;
+      this.informed.add(stream);
+      stream.write({ kind: 'heartbeat', revision, intervalMs: own, masters });
     }
   }
 

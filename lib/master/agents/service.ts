@@ -33,6 +33,7 @@ import { compareReport } from './differences.js';
 import type { HostWatch } from '../health/index.js';
 import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
+import { listenersOf } from '../../replica/index.js';
 import { ForgottenTasks } from './forgotten-tasks.js';
 import { HEARTBEAT_PARTS, Heartbeats, heartbeatIntervalMs } from './heartbeats.js';
 import { LostTasks } from './lost-tasks.js';
@@ -410,12 +411,14 @@ export class AgentService {
     }
     this.completeRegistrations();
     this.heartbeats.send(now, this.machine.revision, this.intervalMs);
-    if (now - this.reviewedAtMs >= heartbeatMs) this.reviewArriving(now);
+    if (now - this.reviewedAtMs < heartbeatMs) return;
+    this.reviewedAtMs = now;
+    this.heartbeats.nameMasters(listenersOf(this.context.replica.status(), 'grpc'));
+    this.reviewArriving(now);
   }
 
   /** An agent that waits for this master is alive, and is told to go on waiting while there is a leader to wait for. */
   private reviewArriving(now: number): void {
-    this.reviewedAtMs = now;
     const { replica } = this.context;
     const moving = replica.leadership().kind !== 'none' && !replica.stale;
     for (const stream of Array.from(this.arriving)) {
@@ -424,7 +427,7 @@ export class AgentService {
       const waits =
         stream.state.kind === 'registering' && now - stream.openedMs >= this.limits.heartbeatMs / 2;
       if (waits && moving && stream.protocol > 0)
-        stream.write({ kind: 'heartbeat', revision: 0, intervalMs: 0 });
+        stream.write({ kind: 'heartbeat', revision: 0, intervalMs: 0, masters: [] });
     }
   }
 

@@ -139,7 +139,9 @@ function agentRows(plan: DevPlan, agents: readonly AgentSummary[], pids: Pids): 
       const byHand = (): number | null => (agent?.state === 'registered' ? pids.folder(folder) : null);
       const row = agentRow(id, agent, pids.child(id) ?? byHand());
       // An agent that comes before the masters have agreed on their command level registers again, and only then with its ports.
-      return agent?.state === 'registered' && agent.totalNonScalar.length === 0 ? { ...row, state: 'registering' } : row;
+      return agent?.state === 'registered' && agent.totalNonScalar.length === 0
+        ? { ...row, state: 'registering' }
+        : row;
     }),
     ...joined.map((agent) => agentRow(agent.name, agent, null)),
   ];

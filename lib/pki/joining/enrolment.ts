@@ -1,6 +1,6 @@
 import { X509Certificate, type KeyObject } from 'node:crypto';
 import { TepuiError, type Clock, type Logger, type MemberId } from '../../base/index.js';
-import type { Replica } from '../../replica/index.js';
+import { listenersOf, type Replica } from '../../replica/index.js';
 import { identityOf, type api, type CertificateIdentity } from '../../wire/index.js';
 import { Authority, DAY_MS, parsePublicKey, renewalIntervalMs } from '../certificates/authority.js';
 import { isProven } from '../certificates/renewal-proof.js';
@@ -43,12 +43,9 @@ export class Enrolment {
   }
 
   trust(authority: Authority = this.authority()): api.ClusterTrust {
-    const { self, members } = this.options.replica.status();
-    const doors = [self, ...members.map(({ hello }) => hello)].flatMap((hello) => hello?.doors ?? []);
-    const addresses = (kind: 'grpc' | 'zk'): string[] =>
-      [...new Set(doors.flatMap((one) => one[kind] ?? []))].sort();
+    const status = this.options.replica.status();
     const { bundle: ca, fingerprint } = authority;
-    return { ca, fingerprint, masters: addresses('grpc'), servers: addresses('zk') };
+    return { ca, fingerprint, masters: listenersOf(status, 'grpc'), servers: listenersOf(status, 'zk') };
   }
 
   async join({ token, name, public_key }: api.ClusterJoinRequest): Promise<api.ClusterJoinReply> {

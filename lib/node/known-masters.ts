@@ -1,0 +1,50 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import type { Logger } from '../base/index.js';
+import { checkAddresses } from '../client/internal.js';
+import { replaceFile } from '../pki/index.js';
+import type { AgentConfig } from './config/schema.js';
+
+/** The masters that an agent tries. Only an agent of `tepui join` learns of others: any other may have to go through a proxy. */
+export class KnownMasters {
+  /** The configured addresses, then the learned ones. The array is updated in place. */
+  readonly addresses: string[] = [];
+  private readonly configured: readonly string[];
+  private readonly file: string | null;
+  private readonly logger: Logger;
+
+  constructor({ masters, tls }: AgentConfig, logger: Logger) {
+    this.configured = masters;
+    this.file = tls?.managed === true ? path.join(path.dirname(tls.cert), 'masters.json') : null;
+    this.logger = logger;
+    this.adopt(this.file === null ? [] : remembered(this.file));
+  }
+
+  learn(addresses: readonly string[]): void {
+    if (this.file === null || !this.adopt(addresses)) return;
+    try {
+      replaceFile(this.file, JSON.stringify(addresses));
+    } catch (error) {
+      this.logger.warn(
+        { file: this.file },
+        `cannot save the masters' addresses: ${(error as Error).message}`,
+      );
+    }
+  }
+
+  /** Whether the list changed. */
+  private adopt(learned: readonly string[]): boolean {
+    const former = this.addresses.splice(0, Infinity, ...new Set([...this.configured, ...learned]));
+    return former.join() !== this.addresses.join();
+  }
+}
+
+function remembered(file: string): string[] {
+  try {
+    const addresses = JSON.parse(readFileSync(file, 'utf8')) as string[];
+    checkAddresses(addresses);
+    return addresses;
+  } catch {
+    return [];
+  }
+}
