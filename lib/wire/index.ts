@@ -180,7 +180,6 @@ export { GRPC_STATUS, asTepuiError, errorFromStatus, statusOf } from './status.j
 export {
   channelCredentials,
   loadTls,
-  secureContextOf,
   renewCredentials,
   serverContext,
   serverCredentials,
