@@ -68,7 +68,7 @@ function valueOf(key: string, parameter: Parameter, text: string): Value {
 /** Reads `KEY=VALUE` arguments of a flag. Throws USAGE. */
 export function pairsOf(flag: string, pairs: readonly string[], known: readonly string[]): Settings {
   return Object.fromEntries(
-    pairs.map((pair) => {
+    pairs.map((pair, i) => {
       const [, key, value] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
       if (key === undefined)
         throw new TepuiError('USAGE', `${flag} takes KEY=VALUE, not ${JSON.stringify(pair)}`);
@@ -77,6 +77,8 @@ export function pairsOf(flag: string, pairs: readonly string[], known: readonly 
           'USAGE',
           `${flag}: the package has no ${JSON.stringify(key)}; it has ${known.join(', ')}`,
         );
+      if (pairs.slice(0, i).some((one) => one.startsWith(`${key}=`)))
+        throw new TepuiError('USAGE', `${flag}: ${key} is given twice; the items of a list go in one value, with commas`);
       return [key, value!];
     }),
   );

@@ -4,12 +4,20 @@ import { z } from 'zod';
 export const NAME = /^[a-z][a-z0-9-]{0,39}$/;
 const name = z.string().regex(NAME, 'must be lower-case letters, digits and dashes, at most 40');
 
+function isPattern(text: string): boolean {
+  try {
+    return RegExp(text) instanceof RegExp;
+  } catch {
+    return false;
+  }
+}
+
 const parameter = z.strictObject({
   type: z.enum(['string', 'integer', 'number', 'boolean', 'size', 'list']).default('string'),
   description: z.string(),
   default: z.string().optional(),
   values: z.array(z.string()).optional(),
-  pattern: z.string().optional(),
+  pattern: z.string().refine(isPattern, 'must be a regular expression').optional(),
   min: z.number().optional(),
   max: z.number().optional(),
   change: z.enum(['any', 'grow', 'never']).default('any'),

@@ -65,6 +65,9 @@ describe('a package', () => {
   ] as const)
     it(`refuses ${JSON.stringify(settings)}`, () => assert.throws(() => render('kafka', settings), message));
 
+  it('refuses a parameter that is set twice', () =>
+    assert.throws(() => packages.pairsOf('--set', ['a=1', 'a=2'], ['a']), /a is given twice/));
+
   it('keeps parameters that may not change or shrink', () => {
     const kafka = packages.loadPackage('kafka');
     const before = packages.valuesOf(kafka, { brokers: '2' });
@@ -88,6 +91,11 @@ describe('a package', () => {
       /no service above/,
     ],
     ['a step without its job', `${SERVICE}hooks: {afterInstall: [{run: seed}]}\n`, /names the job seed/],
+    [
+      'a broken pattern',
+      `parameters: {a: {description: x, pattern: '('}}\n${SERVICE}`,
+      /line 4: .*must be a regular expression/,
+    ],
     ['no service', 'jobs: [{name: a, command: b}]\n', /needs at least one service/],
   ] as const)
     it(`with ${what} is refused`, () => assert.throws(() => render(demo(yaml)), message));
