@@ -9,6 +9,7 @@ import { EXIT } from '../exit.js';
 import { outcomeLine } from '../jobs/output.js';
 import { follow } from '../services/follow.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
+import { replace } from './replace.js';
 
 const FRAMEWORK_ID = 'tepui-orchestrator';
 
@@ -46,33 +47,6 @@ async function runJob(context: Context, operator: Operator, name: string): Promi
   return run.state === 'succeeded' ? EXIT.done : EXIT.endedBadly;
 }
 
-/** Waits for the new instance, since a replacement is not a deployment. */
-async function replace(
-  context: Context,
-  operator: Operator,
-  name: string,
-  [ordinal = '']: readonly string[],
-): Promise<number> {
-  if (!/^\d+$/.test(ordinal))
-    throw new TepuiError('USAGE', 'give the ordinal of the instance to replace, such as 2');
-  const old = new Set((await operator.services.get(name)).instances.map(({ id }) => id));
-  let { index: afterIndex } = await operator.services.replace(name, ordinal);
-  report(context, `${name}: replacing instance ${ordinal}`);
-  for (;;) {
-    const { index, items } = await operator.services.list({ prefix: name, details: true, afterIndex });
-    afterIndex = index;
-    const service = items.find((one) => one.name === name);
-    if (service === undefined) return EXIT.endedBadly;
-    if (service.instances.some((one) => one.ordinal === Number(ordinal) && one.ready && !old.has(one.id)))
-      break;
-  }
-  report(
-    context,
-    `${name}: instance ${ordinal} is ready. If other services or jobs have its address, \`tepui upgrade\` gives them the new one.`,
-  );
-  return EXIT.done;
-}
-
 async function restart(context: Context, operator: Operator, name: string): Promise<number> {
   const { version } = await operator.services.restart(name);
   return follow(context, operator, [{ name, version }]);
@@ -89,7 +63,7 @@ export async function runSteps(
   const runStep = (step: Step): Promise<number> => {
     const name = fullName(installation, (step.exec ?? step.run ?? step.restart ?? step.replace)!);
     if (step.exec !== undefined) return exec(context, operator, name, step, args);
-    if (step.replace !== undefined) return replace(context, operator, name, args);
+    if (step.replace !== undefined) return replace(context, operator, installation, name, args);
     return (step.run === undefined ? restart : runJob)(context, operator, name);
   };
   for (const step of steps) {
