@@ -1,0 +1,108 @@
+import com.datastax.driver.core.Cluster;
+import com.datastax.driver.core.Row;
+import com.datastax.driver.core.Session;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import org.apache.cassandra.config.DatabaseDescriptor;
+import org.apache.cassandra.db.SystemKeyspace;
+import org.apache.cassandra.locator.InetAddressAndPort;
+import org.apache.cassandra.service.CassandraDaemon;
+
+/** Runs a Cassandra node, which founds the ring, joins it, replaces a node of it, or returns. */
+public final class Node {
+  private static final String HOST = System.getenv("TEPUI_HOST_IP");
+  private static final String SELF = HOST + ":" + System.getenv("PORT_STORAGE");
+  private static final Path JOINED = Path.of("data/joined");
+  private static final String REPLACE = "cassandra.replace_address_first_boot";
+
+  private Node() {}
+
+  /** Reads the file peers, whose lines have an address, a storage port and a CQL port. */
+  public static void main(String[] args) throws IOException {
+    List<String> seeds = new ArrayList<>();
+    InetSocketAddress member = null;
+    boolean joined = Files.exists(JOINED);
+    for (String line : Files.readAllLines(Path.of("peers"))) {
+      String[] peer = line.split(" ");
+      if (!SELF.equals(peer[0] + ":" + peer[1])) {
+        seeds.add(peer[0] + ":" + peer[1]);
+        InetSocketAddress cql = new InetSocketAddress(peer[0], Integer.parseInt(peer[2]));
+        member = !joined && member == null && isOpen(cql) ? cql : member;
+      }
+    }
+    if (member != null) {
+      replaceLostNode(member, seeds);
+    } else if (joined || System.getenv("TEPUI_ORDINAL").equals("0")) {
+      // A seed streams no data when it starts, so a node that joins must not be its own seed.
+      seeds.add(SELF);
+    }
+    String provider = "seed_provider:\n"
+        + "  - class_name: org.apache.cassandra.locator.SimpleSeedProvider\n"
+        + "    parameters: [{seeds: '" + String.join(",", seeds) + "'}]\n";
+    Files.writeString(Path.of("cassandra.yaml"), provider, StandardOpenOption.APPEND);
+
+    DatabaseDescriptor.daemonInitialization();
+    String lost = System.getProperty(REPLACE);
+    if (lost != null) {
+      // Cassandra also announces the lost node without its port, and then reads that back.
+      InetAddressAndPort.initializeDefaultPort(InetAddressAndPort.getByName(lost).getPort());
+    }
+    CassandraDaemon.main(args);
+    InetAddressAndPort.initializeDefaultPort(DatabaseDescriptor.getStoragePort());
+    if (!SystemKeyspace.bootstrapComplete()) {
+      System.err.println("The node could not join the ring");
+      System.exit(1);
+    }
+    Files.writeString(JOINED, "");
+    int port = Integer.parseInt(System.getenv("PORT_ADMIN"));
+    HttpServer server = HttpServer.create(new InetSocketAddress(HOST, port), 0);
+    server.createContext("/repair", Node::repair);
+    server.start();
+  }
+
+  private static boolean isOpen(InetSocketAddress address) {
+    try (Socket socket = new Socket()) {
+      socket.connect(address, 5000);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** A node that owns tokens, but is none of the other instances, is this one's predecessor. */
+  private static void replaceLostNode(InetSocketAddress member, List<String> others) {
+    Cluster.Builder builder = Cluster.builder().withoutMetrics().addContactPointsWithPorts(member);
+    try (Cluster cluster = builder.build(); Session session = cluster.connect()) {
+      for (Row row : session.execute("SELECT peer, peer_port, tokens FROM system.peers_v2")) {
+        String address = row.getInet(0).getHostAddress() + ":" + row.getInt(1);
+        if (!row.isNull(2) && !others.contains(address)) {
+          System.setProperty(REPLACE, address);
+        }
+      }
+    }
+  }
+
+  /** JMX listens only on the loopback address, so the repair job asks over HTTP. */
+  private static void repair(HttpExchange exchange) throws IOException {
+    try (exchange) {
+      if (!exchange.getRequestMethod().equals("POST")) {
+        exchange.sendResponseHeaders(405, -1);
+        return;
+      }
+      Process nodetool = new ProcessBuilder("sh", "tool.sh", "org.apache.cassandra.tools.NodeTool",
+          "-p", System.getenv("PORT_JMX"), "repair", "--full", "--partitioner-range")
+          .redirectErrorStream(true).start();
+      byte[] output = nodetool.getInputStream().readAllBytes();
+      exchange.sendResponseHeaders(nodetool.onExit().join().exitValue() == 0 ? 200 : 500, 0);
+      exchange.getResponseBody().write(output);
+    }
+  }
+}

@@ -1,0 +1,95 @@
+name: cassandra
+version: 1.0.0
+description: An Apache Cassandra ring, with scheduled repairs
+
+parameters:
+  version: { default: 5.0.9, pattern: '5\.0\.\d+', description: The version of Cassandra. }
+  nodes: { type: integer, default: 3, min: 1, change: grow, description: The number of nodes. }
+  cpus: { type: number, default: 0.5, min: 0.1, description: The CPUs of each node. }
+  heap: { type: size, default: 384M, min: 256, description: The Java heap of each node. }
+  disk: { type: size, default: 1G, min: 512, change: never, description: The volume of each node. }
+  ringDelay:
+    type: integer
+    default: 30
+    min: 1
+    description: How many seconds a joining node waits for the others to learn of it.
+  repairSchedule:
+    default: 0 2 * * 0
+    pattern: '[\w*/,:. -]*'
+    description: When all nodes are repaired, in UTC. Leave it empty to repair only by hand.
+
+java: { min: 17, max: 17 }
+software:
+  cassandra:
+    maven: ['org.apache.cassandra:cassandra-all:${{ params.version }}']
+
+services:
+  - name: node
+    instances: ${{ params.nodes }}
+    cpus: ${{ params.cpus }}
+    # Beside the heap, there is room for off-heap structures and for one tool.
+    mem: '${{ params.heap | times: 1.5 | ceil | plus: 640 }}'
+    env:
+      HEAP_MB: ${{ params.heap }}
+      RING_DELAY_MS: '${{ params.ringDelay | times: 1000 }}'
+    command: exec sh start.sh
+    files:
+      - { path: start.sh, from: start.sh, template: false }
+      - { path: tool.sh, from: tool.sh, template: false }
+      - { path: Node.java, from: Node.java, template: false }
+      - { path: Cql.java, from: Cql.java, template: false }
+      - { path: jvm.options, from: jvm.options, template: false }
+      - { path: logback.xml, from: logback.xml, template: false }
+      - { path: cassandra.yaml, from: cassandra.yaml.liquid }
+      - path: peers
+        content: "{% for peer in peers %}{{ peer.ip }} {{ peer.ports.storage }} {{ peer.ports.cql }}\n{% endfor %}"
+    ports: [cql, storage, jmx, admin]
+    volumes:
+      - path: data
+        size: ${{ params.disk }}
+    spread: [hostname]
+    # This port opens once the node has joined the ring, and only then does the next node start.
+    ready: { type: tcp, port: admin }
+    stopGrace: 120s
+    # Joining takes as long as streaming the node's data.
+    update: { deadline: 0 }
+
+jobs:
+  - name: repair
+    schedule: ${{ params.repairSchedule }}
+    manual: ${{ params.repairSchedule == '' }}
+    software: []
+    mem: 256M
+    env:
+      NODES: "${{ 'node' | endpoints: 'admin' }}"
+    command: exec "$JAVA" -Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC Repair.java
+    files:
+      - { path: Repair.java, from: Repair.java, template: false }
+
+commands:
+  cql:
+    description: Runs each argument as a CQL statement, at QUORUM
+    steps:
+      - { exec: node, command: 'exec sh tool.sh Cql.java "$@"' }
+  nodetool:
+    description: Runs nodetool with your arguments on the first ready node
+    steps:
+      - exec: node
+        command: exec sh tool.sh org.apache.cassandra.tools.NodeTool -p "$PORT_JMX" -pp "$@"
+  repair:
+    description: Repairs one node after another
+    steps:
+      - run: repair
+  replace:
+    description: Deletes the node with the ordinal that you give, and streams its data to a new one
+    steps:
+      - replace: node
+  restart:
+    description: Restarts one node at a time
+    steps:
+      - restart: node
+
+endpoints:
+  cql: "${{ 'node' | endpoints: 'cql' }}"
+client: |
+  tepui catalog run ${{ name }} cql 'SELECT cluster_name, release_version FROM system.local'
