@@ -1,0 +1,75 @@
+name: opensearch
+version: 1.0.0
+description: An OpenSearch cluster
+
+parameters:
+  version: { default: 2.19.1, pattern: '2\.\d+\.\d+', description: The version of OpenSearch. }
+  nodes: { type: integer, default: 3, min: 1, change: grow, description: The number of nodes. }
+  managers:
+    type: integer
+    default: '${% if params.nodes < 3 %}1${% else %}3${% endif %}'
+    min: 1
+    change: never
+    description: How many of the first nodes may become the cluster manager.
+  cpus: { type: number, default: 0.5, min: 0.1, description: The CPUs of each node. }
+  heap: { type: size, default: 256M, min: 200, description: The Java heap of each node. }
+  disk: { type: size, default: 1G, min: 100, change: never, description: The volume of each node. }
+  mmap:
+    type: boolean
+    default: false
+    description: Whether indexes are mapped into memory, which needs vm.max_map_count of 262144 on the agents.
+
+assert:
+  - that: params.managers <= params.nodes
+    else: managers cannot exceed nodes
+
+java: { min: 11, max: 21 }
+allowRoot: false
+software:
+  opensearch:
+    conda: ['opensearch=${{ params.version }}']
+
+x-wait-for-shards: &wait-for-shards
+  exec: node
+  command: bash health.sh 60s
+
+services:
+  - name: node
+    instances: ${{ params.nodes }}
+    cpus: ${{ params.cpus }}
+    mem: '${{ params.heap | times: 2 | plus: 384 }}'
+    env:
+      HEAP_MB: ${{ params.heap }}
+    command: exec bash start.sh
+    files:
+      - { path: start.sh, from: start.sh, template: false }
+      - { path: health.sh, from: health.sh, template: false }
+      - { path: config/log4j2.properties, from: log4j2.properties, template: false }
+      - { path: config/opensearch.yml, from: opensearch.yml.liquid }
+    ports: [http, transport]
+    volumes:
+      - path: data
+        size: ${{ params.disk }}
+    # The managers need each other to become ready.
+    startOrder: parallel
+    spread: [hostname]
+    # A node waits for the shards only once, so that the others stay in discovery while one is down.
+    ready:
+      command: test -e recovered || { bash health.sh 1s && touch recovered; }
+      interval: 3s
+      timeout: 15s
+    health: { type: tcp, port: http, grace: 10m, interval: 10s }
+    stopGrace: 60s
+    update: { deadline: 30m }
+
+commands:
+  restart:
+    description: Restarts one node at a time, each once all shards are assigned
+    steps:
+      - *wait-for-shards
+      - restart: node
+
+endpoints:
+  http: "${{ 'node' | endpoints: 'http' }}"
+client: |
+  curl 'http://${{ 'node' | endpoints: 'http' | split: ',' | first }}/_cat/nodes?v'
