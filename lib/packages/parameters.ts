@@ -78,7 +78,10 @@ export function pairsOf(flag: string, pairs: readonly string[], known: readonly 
           `${flag}: the package has no ${JSON.stringify(key)}; it has ${known.join(', ')}`,
         );
       if (pairs.slice(0, i).some((one) => one.startsWith(`${key}=`)))
-        throw new TepuiError('USAGE', `${flag}: ${key} is given twice; the items of a list go in one value, with commas`);
+        throw new TepuiError(
+          'USAGE',
+          `${flag}: ${key} is given twice; the items of a list go in one value, with commas`,
+        );
       return [key, value!];
     }),
   );

@@ -9,14 +9,19 @@ describe('cassandra with two nodes', () => {
   before(async () => (cluster = await PackageCluster.start(1)));
   after(() => cluster.stop());
 
-  const cql = async (...statements: string[]) => (await cluster.run('cassandra', 'cql', ...statements)).trim().split('\n');
+  const cql = async (...statements: string[]) =>
+    (await cluster.run('cassandra', 'cql', ...statements)).trim().split('\n');
   const keys = async () => (await cql('SELECT k FROM shop.items')).map(Number).sort((a, b) => a - b);
 
   /** Of both nodes, which must be up and in the ring. */
   async function hostIds(): Promise<string[]> {
     const status = await cluster.run('cassandra', 'nodetool', 'status');
     const nodes = [...status.matchAll(/^([UD][NLJM]) .* ([0-9a-f-]{36}) /gm)];
-    assert.deepEqual(nodes.map(([, state]) => state), ['UN', 'UN'], status);
+    assert.deepEqual(
+      nodes.map(([, state]) => state),
+      ['UN', 'UN'],
+      status,
+    );
     return nodes.map(([, , id]) => id!).sort();
   }
 

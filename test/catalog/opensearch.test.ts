@@ -16,7 +16,11 @@ describe('opensearch with two nodes', () => {
 
   async function request(method: string, path: string, body?: object): Promise<string> {
     const headers = { 'content-type': 'application/json', connection: 'close' };
-    const response = await fetch(`http://${addresses[1]}${path}`, { method, headers, body: body ? JSON.stringify(body) : null });
+    const response = await fetch(`http://${addresses[1]}${path}`, {
+      method,
+      headers,
+      body: body ? JSON.stringify(body) : null,
+    });
     const text = await response.text();
     assert.ok(response.ok, text);
     return text;

@@ -16,12 +16,13 @@ async function becomesReady(context: Context, operator: Operator, name: string, 
   const failed = new Set<string>();
   let { index: afterIndex } = await operator.services.replace(name, String(ordinal));
   report(context, `${name}: replacing instance ${ordinal}`);
-  for (let shown = ''; failed.size < MAX_FAILURES; ) {
+  for (let shown = ''; failed.size < MAX_FAILURES;) {
     const { index, items } = await operator.services.list({ prefix: name, details: true, afterIndex });
     afterIndex = index;
     const service = items.find((one) => one.name === name);
     if (service === undefined) throw new TepuiError('UNKNOWN_SERVICE', `${name} was removed`);
-    if (service.instances.some((one) => one.ordinal === ordinal && one.ready && !old.has(one.id))) return true;
+    if (service.instances.some((one) => one.ordinal === ordinal && one.ready && !old.has(one.id)))
+      return true;
     const reason = service.waiting[0]?.reason ?? shown;
     if (reason !== shown) report(context, `${name}: ${(shown = reason)}`);
     const { taskId } = service.lastFailure ?? {};
@@ -32,7 +33,11 @@ async function becomesReady(context: Context, operator: Operator, name: string, 
   return false;
 }
 
-function samePackage({ origin, package: name, version }: packages.Installation): packages.Package | undefined {
+function samePackage({
+  origin,
+  package: name,
+  version,
+}: packages.Installation): packages.Package | undefined {
   try {
     const found = packages.loadPackage(origin);
     return found.name === name && found.version === version ? found : undefined;
