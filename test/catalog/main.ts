@@ -8,6 +8,7 @@ import { SOFTWARE_DIR } from './cluster.js';
 /** Arguments of `tepui catalog fetch` for tests that need more than their own package with its defaults. */
 const DOWNLOADS: Readonly<Record<string, readonly string[]>> = {
   kafka: ['kafka', 'kafka --set version=3.9.0'],
+  samza: ['kafka', 'samza --set jar=/job.jar --set class=Job'],
 };
 
 function succeeds(command: string, args: readonly string[]): boolean {

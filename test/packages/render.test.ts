@@ -34,7 +34,8 @@ describe('a package', () => {
   const SERVICE = 'services:\n  - name: web\n    command: serve\n';
 
   it('of the catalogue makes valid specs with its defaults', () => {
-    for (const name of packages.catalogNames()) assert.match(render(name)[0]!.name, /^one\//, name);
+    const required: Record<string, Record<string, string>> = { samza: { jar: '/job.jar', class: 'Job' } };
+    for (const name of packages.catalogNames()) assert.match(render(name, required[name])[0]!.name, /^one\//, name);
   });
 
   it('renders its own expressions, and leaves those of the launch', () => {

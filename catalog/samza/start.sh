@@ -1,0 +1,12 @@
+#!/bin/sh
+set -eu
+set -- "-Xmx${HEAP_MB}m" -XX:+ExitOnOutOfMemoryError
+# A small JVM starts sooner, and needs less memory, with the simplest compiler and collector.
+if [ "$HEAP_MB" -le 512 ]; then set -- "$@" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC; fi
+if [ -e zookeeper.jaas ]; then set -- "$@" -Djava.security.auth.login.config=zookeeper.jaas; fi
+if [ -e zookeeper-ca.pem ]; then
+  set -- "$@" -Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=zookeeper-ca.pem \
+    -Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty
+fi
+export LOGGED_STORE_BASE_DIR="$PWD/data/stores"
+exec "$JAVA" "$@" -cp 'samza/*:job.jar' Processor.java job.properties
