@@ -1,0 +1,60 @@
+#!/bin/sh
+# storm.sh nimbus | supervisor | jar CLASS [ARGUMENTS] | command CLASS [ARGUMENTS]
+set -eu
+action=$1
+shift
+
+# Workers inherit the variable.
+option() { export JDK_JAVA_OPTIONS="${JDK_JAVA_OPTIONS:-} \"$1\""; }
+
+# For the ZooKeeper port of a secure cluster.
+log_in() {
+  if [ -e zookeeper.jaas ]; then
+    # If java.security.auth.login.config named the file, Storm would expect Kerberos principals for its ACLs.
+    echo "login.config.url.1=file:$PWD/zookeeper.jaas" >zookeeper.security
+    option "-Djava.security.properties=$PWD/zookeeper.security"
+    option -Dzookeeper.fips-mode=false
+  fi
+  if [ -e zookeeper-ca.pem ]; then
+    option -Dzookeeper.client.secure=true
+    option -Dzookeeper.clientCnxnSocket=org.apache.storm.shade.org.apache.zookeeper.ClientCnxnSocketNetty
+    option "-Dzookeeper.ssl.trustStore.location=$PWD/zookeeper-ca.pem"
+  fi
+}
+
+storm() {
+  # A small JVM starts sooner, and needs less memory, with the simplest compiler and collector.
+  if [ "$HEAP_MB" -le 512 ]; then set -- -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "$@"; fi
+  exec "$JAVA" "-Xmx${HEAP_MB}m" -XX:+ExitOnOutOfMemoryError \
+    "-Dstorm.home=$PWD" "-Dstorm.log.dir=$PWD/logs" -Dlog4j.configurationFile=log4j2/worker.xml "$@"
+}
+
+case $action in
+  nimbus)
+    log_in
+    ln -s data local
+    storm -cp 'conf:storm/*' org.apache.storm.daemon.nimbus.Nimbus
+    ;;
+  supervisor)
+    log_in
+    # Only the supervisor's id is kept. Its workers die with the task, and it would kill whatever has their pids now.
+    mkdir -p local/supervisor
+    ln -s ../../data local/supervisor/isupervisor
+    ln -s storm lib
+    ln -s storm lib-worker
+    storm -cp 'conf:storm/*' org.apache.storm.daemon.supervisor.Supervisor
+    ;;
+  jar)
+    jar=$(mktemp "$PWD/topology.XXXXXX")
+    trap 'rm -f "$jar"' EXIT
+    cat >"$jar"
+    HEAP_MB=192
+    (storm "-Dstorm.jar=$jar" -cp "conf:storm/*:$jar" "$@")
+    ;;
+  command)
+    class=org.apache.storm.command.$1
+    shift
+    HEAP_MB=192
+    storm -Dlog.level=warn -cp 'conf:storm/*' "$class" "$@"
+    ;;
+esac
