@@ -1,0 +1,150 @@
+name: hadoop
+version: 1.0.0
+description: Apache Hadoop's HDFS and YARN
+
+parameters:
+  dataNodes: { type: integer, default: 1, min: 1, change: grow, description: The number of DataNodes. }
+  replicas:
+    type: integer
+    default: '${{ params.dataNodes | at_most: 3 }}'
+    min: 1
+    change: grow
+    description: The replication factor of new files.
+  disk: { type: size, default: 2G, min: 200, change: never, description: The volume of each DataNode. }
+  nameDisk: { type: size, default: 500M, min: 200, change: never, description: The volume of the NameNode. }
+  heap: { type: size, default: 256M, min: 192, description: The Java heap of each daemon. }
+  yarn: { type: boolean, default: true, change: never, description: Whether YARN is installed too. }
+  nodeManagers: { type: integer, default: 1, min: 0, description: The number of NodeManagers. }
+  containerCpus: { type: integer, default: 1, min: 1, description: The CPUs that each NodeManager gives to YARN. }
+  containerMem: { type: size, default: 1G, min: 1024, description: The memory that each NodeManager gives to YARN. }
+  properties:
+    type: list
+    default: ''
+    pattern: '[\w.-]+=[\w.:/@+=* -]*'
+    description: More settings for Hadoop's site files, as KEY=VALUE.
+
+assert:
+  - that: params.replicas <= params.dataNodes
+    else: replicas cannot exceed dataNodes
+
+java: { min: 17, max: 17 }
+software:
+  hadoop:
+    maven:
+      - org.apache.hadoop:hadoop-common:3.5.0
+      - org.apache.hadoop:hadoop-hdfs:3.5.0
+      - org.apache.hadoop:hadoop-hdfs-client:3.5.0
+      - org.apache.hadoop:hadoop-yarn-server-resourcemanager:3.5.0
+      - org.apache.hadoop:hadoop-yarn-server-nodemanager:3.5.0
+      - org.apache.hadoop:hadoop-mapreduce-client-jobclient:3.5.0
+      - org.apache.hadoop:hadoop-mapreduce-client-app:3.5.0
+      - org.apache.hadoop:hadoop-yarn-server-timelineservice:3.5.0
+
+x-files: &files
+  - { path: hadoop.sh, from: hadoop.sh, template: false }
+  - { path: conf/log4j.properties, from: log4j.properties, template: false }
+  - { path: conf/core-site.xml, from: site.xml.liquid }
+
+services:
+  - name: namenode
+    cpus: 0.5
+    # Beside the heap, there is room for the JVM itself and for one client.
+    mem: '${{ params.heap | plus: 448 }}'
+    env: { DAEMON: namenode, HEAP_MB: '${{ params.heap }}' }
+    command: exec sh hadoop.sh daemon
+    files: *files
+    ports: [rpc, http]
+    volumes:
+      - { path: data, size: '${{ params.nameDisk }}' }
+    ready: { command: sh hadoop.sh logged 'NameNode RPC up at', interval: 3s }
+
+  - name: datanode
+    instances: ${{ params.dataNodes }}
+    cpus: 0.5
+    mem: '${{ params.heap | plus: 192 }}'
+    env:
+      DAEMON: datanode
+      HEAP_MB: ${{ params.heap }}
+      NAMENODE: "${{ 'namenode' | endpoints: 'rpc' }}"
+    command: exec sh hadoop.sh daemon
+    files: *files
+    ports: [data, ipc, http]
+    volumes:
+      - { path: data, size: '${{ params.disk }}' }
+    startOrder: parallel
+    spread: [hostname]
+    ready: { command: sh hadoop.sh logged 'Successfully sent block report', interval: 3s }
+
+  # It merges the NameNode's edit log, which would otherwise fill its volume.
+  - name: secondary
+    cpus: 0.1
+    mem: '${{ params.heap | plus: 192 }}'
+    env:
+      DAEMON: secondary
+      HEAP_MB: ${{ params.heap }}
+      NAMENODE: "${{ 'namenode' | endpoints: 'rpc' }}"
+      NAMENODE_HTTP: "${{ 'namenode' | endpoints: 'http' }}"
+    command: exec sh hadoop.sh daemon
+    files: *files
+    ports: [http]
+    ready: { type: tcp, interval: 3s }
+    update: { minHealthy: 0%, maxSurge: 0% }
+
+  - name: resourcemanager
+    when: params.yarn
+    cpus: 0.5
+    mem: '${{ params.heap | plus: 448 }}'
+    env:
+      DAEMON: resourcemanager
+      HEAP_MB: ${{ params.heap }}
+      NAMENODE: "${{ 'namenode' | endpoints: 'rpc' }}"
+    command: exec sh hadoop.sh daemon
+    files: *files
+    ports: [client, scheduler, tracker, admin, http]
+    volumes:
+      - { path: data, size: 200M }
+    ready: { command: sh hadoop.sh logged 'Transitioned to active state', interval: 3s }
+
+  - name: nodemanager
+    when: params.yarn
+    instances: ${{ params.nodeManagers }}
+    cpus: '${{ params.containerCpus | plus: 0.25 }}'
+    mem: '${{ params.heap | plus: 192 | plus: params.containerMem }}'
+    env:
+      DAEMON: nodemanager
+      HEAP_MB: ${{ params.heap }}
+      NAMENODE: "${{ 'namenode' | endpoints: 'rpc' }}"
+      RM_CLIENT: "${{ 'resourcemanager' | endpoints: 'client' }}"
+      RM_SCHEDULER: "${{ 'resourcemanager' | endpoints: 'scheduler' }}"
+      RM_TRACKER: "${{ 'resourcemanager' | endpoints: 'tracker' }}"
+      RM_HTTP: "${{ 'resourcemanager' | endpoints: 'http' }}"
+    command: exec sh hadoop.sh daemon
+    files: *files
+    ports: [rpc, localizer, shuffle, http]
+    spread: [hostname]
+    ready: { command: sh hadoop.sh logged 'Registered with ResourceManager', interval: 3s }
+    stopGrace: 30s
+    update: { minHealthy: 50%, maxSurge: 0% }
+
+commands:
+  dfs:
+    description: Runs `hdfs dfs` with your arguments; `-put - PATH` stores standard input
+    steps:
+      - { exec: namenode, stdin: true, command: 'exec sh hadoop.sh tool fs.FsShell "$@"' }
+  dfsadmin:
+    description: Runs `hdfs dfsadmin` with your arguments
+    steps:
+      - { exec: namenode, command: 'exec sh hadoop.sh tool hdfs.tools.DFSAdmin "$@"' }
+  jar:
+    when: params.yarn
+    description: Runs CLASS [ARGUMENTS] of the jar on standard input, as `yarn jar` does
+    steps:
+      - { exec: resourcemanager, stdin: true, command: 'exec sh hadoop.sh jar "$@"' }
+
+endpoints:
+  hdfs: "hdfs://${{ 'namenode' | endpoints: 'rpc' }}"
+  resourcemanager: "${% if params.yarn %}${{ 'resourcemanager' | endpoints: 'client' }}${% endif %}"
+  web: "${% if params.yarn %}http://${{ 'resourcemanager' | endpoints: 'http' }}${% endif %}"
+client: |
+  echo hello | tepui catalog run ${{ name }} dfs -- -put - /greeting
+  tepui catalog run ${{ name }} dfs -- -cat /greeting
