@@ -1,0 +1,123 @@
+name: spark
+version: 1.0.0
+description: The dispatcher and history server of Apache Spark 3.5
+
+parameters:
+  masters:
+    default: ''
+    description: 'The masters, as for `mesos://`. Default: those that the ZooKeeper port lists under /mesos.'
+  jobRole: { default: '*', pattern: '[\w./*-]+', change: never, description: The role of drivers and executors. }
+  maxCores: { type: integer, default: 2, min: 1, description: The default of spark.cores.max. }
+  heap: { type: size, default: 256M, min: 192, description: The Java heap of the dispatcher and the history server. }
+  history: { type: boolean, default: true, description: Whether jobs log their events for a history server. }
+  eventLogs:
+    default: /var/tmp/spark-events
+    description: Where the event logs go. With several hosts, a shared directory or an hdfs:// URL.
+  libraries:
+    type: list
+    default: ''
+    description: Maven libraries for every job, such as connectors, as GROUP:ARTIFACT:VERSION.
+  tokenSecret:
+    default: spark/token
+    description: On a cluster with auth, the secret with the token under which jobs run.
+  properties:
+    type: list
+    default: ''
+    pattern: '[\w.]+=[\w.:/@+=* -]*'
+    description: More defaults for jobs, as KEY=VALUE.
+
+java: { min: 8, max: 17 }
+zookeeper: true
+software:
+  spark:
+    pip: [pyspark==3.5.10]
+    javaDriver: pyspark/jars
+    files:
+      pyspark/conf/spark-env.sh: |
+        # The dispatcher passes "--driver-cores 1.0", which spark-submit refuses.
+        args=("$@")
+        for i in "${!args[@]}"; do
+          if [ "${args[i]}" = --driver-cores ]; then args[i + 1]=${args[i + 1]%.0}; fi
+        done
+        set -- "${args[@]}"
+        # A driver inherits the address of whoever submitted it.
+        unset SPARK_LOCAL_IP SPARK_LOCAL_HOSTNAME
+        if [ -n "$TEPUI_HOST_IP" ]; then export SPARK_LOCAL_IP=$TEPUI_HOST_IP SPARK_LOCAL_HOSTNAME=$TEPUI_HOST_IP; fi
+        if [ -d libraries ]; then export SPARK_DIST_CLASSPATH="$PWD/libraries/*"; fi
+        if [ -n "$EVENT_LOG_DIR" ]; then mkdir -p "$EVENT_LOG_DIR"; fi
+        if [ -n "$CA_BASE64" ]; then base64 -d <<<"$CA_BASE64" >ca.pem && export TEPUI_TLS_CA=$PWD/ca.pem; fi
+        # Only executors use the cache. A driver would get an old copy of its application from it.
+        if [ -n "$MESOS_SANDBOX" ]; then SPARK_SUBMIT_OPTS="$SPARK_SUBMIT_OPTS -Dspark.mesos.fetcherCache.enable=true"; fi
+  libraries:
+    when: params.libraries != empty
+    maven: ${{ params.libraries }}
+    # Spark has these.
+    exclude: ['org.apache.hadoop:*', 'org.scala-lang:*', 'org.slf4j:*']
+
+services:
+  - name: dispatcher
+    software: [spark]
+    cpus: 0.25
+    # Beside the heap, there is room for the JVM itself and for one client.
+    mem: '${{ params.heap | plus: 448 }}'
+    env: &env
+      SPARK_DAEMON_MEMORY: ${{ params.heap }}m
+      SPARK_DAEMON_JAVA_OPTS: -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError
+      SPARK_DAEMON_CLASSPATH: spark/tepui-driver.jar
+    secrets: { when: zookeeper.secure, TEPUI_TOKEN: '${{ params.tokenSecret }}' }
+    command: >-
+      exec sh dispatcher.sh --name package-${{ name }}
+      --master mesos://${% if params.masters == '' %}zk://${{ zookeeper.servers }}/mesos${% else %}${{ params.masters }}${% endif %}
+    files:
+      - { path: dispatcher.sh, from: dispatcher.sh, template: false }
+      - { path: submit.sh, from: submit.sh, template: false }
+      - { path: dispatcher.properties, from: dispatcher.properties.liquid }
+      - { path: client/spark-defaults.conf, from: submit.properties.liquid }
+      - { path: client/log4j2.properties, from: client-log4j2.properties, template: false }
+      - { path: client/java-opts, content: '-Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC' }
+    ports: [submit, http]
+    stateful: true
+    ready:
+      command: test -e subscribed || { grep -q 'Registered as framework ID' stderr && grep -q 'Started REST server' stderr && touch subscribed; }
+      interval: 3s
+
+  - name: history
+    when: params.history
+    software: [spark]
+    cpus: 0.25
+    mem: '${{ params.heap | plus: 256 }}'
+    env: *env
+    command: >-
+      ${% assign first = params.eventLogs | slice: 0 %}${% if first == '/' %}mkdir -p ${{ params.eventLogs }} && ${% endif %}
+      exec spark/pyspark/bin/spark-class org.apache.spark.deploy.history.HistoryServer
+      --properties-file history.properties
+    files:
+      - path: history.properties
+        content: |
+          spark.history.ui.port={{ ports.http }}
+          spark.history.fs.logDirectory=${{ params.eventLogs }}
+    ports: [http]
+    stateful: true
+    ready: { path: /api/v1/version, interval: 3s, timeout: 30s }
+
+frameworks: ['package-${{ name }}']
+
+commands:
+  submit:
+    description: Runs spark-submit in cluster mode. The application is a URL, or a path on every agent
+    steps:
+      - { exec: dispatcher, command: 'exec sh submit.sh --deploy-mode cluster "$@"' }
+  status:
+    description: Shows the state of the submission ID
+    steps:
+      - { exec: dispatcher, command: 'exec sh submit.sh --status "$@"' }
+  kill:
+    description: Kills the submission ID
+    steps:
+      - { exec: dispatcher, command: 'exec sh submit.sh --kill "$@"' }
+
+endpoints:
+  master: "mesos://${{ 'dispatcher' | endpoints: 'submit' }}"
+  web: "http://${{ 'dispatcher' | endpoints: 'http' }}"
+  history: "${% if params.history %}http://${{ 'history' | endpoints: 'http' }}${% endif %}"
+client: tepui catalog run ${{ name }} submit -- /path/on/the/agents/job.py
