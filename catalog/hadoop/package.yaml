@@ -15,8 +15,10 @@ parameters:
   heap: { type: size, default: 256M, min: 192, description: The Java heap of each daemon. }
   yarn: { type: boolean, default: true, change: never, description: Whether YARN is installed too. }
   nodeManagers: { type: integer, default: 1, min: 0, description: The number of NodeManagers. }
-  containerCpus: { type: integer, default: 1, min: 1, description: The CPUs that each NodeManager gives to YARN. }
-  containerMem: { type: size, default: 1G, min: 1024, description: The memory that each NodeManager gives to YARN. }
+  containerCpus:
+    { type: integer, default: 1, min: 1, description: The CPUs that each NodeManager gives to YARN. }
+  containerMem:
+    { type: size, default: 1G, min: 1024, description: The memory that each NodeManager gives to YARN. }
   properties:
     type: list
     default: ''

@@ -8,10 +8,23 @@ parameters:
     description: The job's jar, as a URL or a path on every agent. It has the job's libraries, except Samza's.
   class: { pattern: '[\w.$]+', description: The job's StreamApplication or TaskApplication. }
   kafka: { default: kafka, change: never, description: The name of the installed kafka package. }
-  processors: { type: integer, default: 2, min: 0, description: 'The number of processors, at most one for each input partition.' }
+  processors:
+    {
+      type: integer,
+      default: 2,
+      min: 0,
+      description: 'The number of processors, at most one for each input partition.',
+    }
   cpus: { type: number, default: 0.5, min: 0.1, description: The CPUs of each processor. }
   heap: { type: size, default: 256M, min: 128, description: The Java heap of each processor. }
-  disk: { type: size, default: 500M, min: 10, change: never, description: The volume for each processor's stores. }
+  disk:
+    {
+      type: size,
+      default: 500M,
+      min: 10,
+      change: never,
+      description: The volume for each processor's stores.,
+    }
   properties:
     type: list
     default: ''

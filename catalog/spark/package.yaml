@@ -6,9 +6,16 @@ parameters:
   masters:
     default: ''
     description: 'The masters, as for `mesos://`. Default: those that the ZooKeeper port lists under /mesos.'
-  jobRole: { default: '*', pattern: '[\w./*-]+', change: never, description: The role of drivers and executors. }
+  jobRole:
+    { default: '*', pattern: '[\w./*-]+', change: never, description: The role of drivers and executors. }
   maxCores: { type: integer, default: 2, min: 1, description: The default of spark.cores.max. }
-  heap: { type: size, default: 256M, min: 192, description: The Java heap of the dispatcher and the history server. }
+  heap:
+    {
+      type: size,
+      default: 256M,
+      min: 192,
+      description: The Java heap of the dispatcher and the history server.,
+    }
   history: { type: boolean, default: true, description: Whether jobs log their events for a history server. }
   eventLogs:
     default: /var/tmp/spark-events

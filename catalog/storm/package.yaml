@@ -8,7 +8,14 @@ parameters:
   workerCpus: { type: number, default: 0.5, min: 0.1, description: The CPUs of each slot. }
   workerHeap: { type: size, default: 256M, min: 128, description: The Java heap of each worker. }
   heap: { type: size, default: 256M, min: 128, description: The Java heap of Nimbus and of each supervisor. }
-  disk: { type: size, default: 1G, min: 100, change: never, description: The volume in which Nimbus keeps topologies. }
+  disk:
+    {
+      type: size,
+      default: 1G,
+      min: 100,
+      change: never,
+      description: The volume in which Nimbus keeps topologies.,
+    }
   properties:
     type: list
     default: ''

@@ -58,7 +58,6 @@ export const needsSchema = z.strictObject({
   software: z.record(name, software).default({}),
   java: z.strictObject({ min: z.int(), max: z.int().optional() }).optional(),
   allowRoot: z.boolean().default(true),
-  allowSecure: z.boolean().default(true),
   zookeeper: z.boolean().default(false),
 });
 

@@ -20,7 +20,8 @@ describe('hadoop', function () {
 
   async function activeNodes(): Promise<number> {
     const response = await fetch(`${(await cluster.endpoints('hadoop'))['web']}/ws/v1/cluster/metrics`);
-    return ((await response.json()) as { clusterMetrics: { activeNodes: number } }).clusterMetrics.activeNodes;
+    return ((await response.json()) as { clusterMetrics: { activeNodes: number } }).clusterMetrics
+      .activeNodes;
   }
 
   it('installs, and stores a file', async () => {
@@ -52,8 +53,18 @@ describe('hadoop', function () {
   });
 
   it('counts words with MapReduce on YARN', async () => {
-    await cluster.runWithInput(await jarOf(cluster, 'WordCount', 'hadoop'), 'hadoop', 'jar', 'WordCount', '/text', '/counts');
-    assert.equal(await cluster.run('hadoop', 'dfs', '-cat', '/counts/part-r-00000'), 'be\t2\nnot\t1\nor\t1\nto\t2\n');
+    await cluster.runWithInput(
+      await jarOf(cluster, 'WordCount', 'hadoop'),
+      'hadoop',
+      'jar',
+      'WordCount',
+      '/text',
+      '/counts',
+    );
+    assert.equal(
+      await cluster.run('hadoop', 'dfs', '-cat', '/counts/part-r-00000'),
+      'be\t2\nnot\t1\nor\t1\nto\t2\n',
+    );
   });
 
   it('adds and removes NodeManagers', async () => {

@@ -8,7 +8,11 @@ const PROGRAMS = fileURLToPath(new URL('../../../test/catalog/programs', import.
 const QUICK = '-J-XX:TieredStopAtLevel=1';
 
 /** Compiles a class of programs/ against the jars of a package, as its user would. Returns the jar. */
-export async function jarOf(cluster: PackageCluster, program: string, ...fetch: readonly string[]): Promise<string> {
+export async function jarOf(
+  cluster: PackageCluster,
+  program: string,
+  ...fetch: readonly string[]
+): Promise<string> {
   const directory = path.join(cluster.cluster.dev.dir, program);
   mkdirSync(directory);
   const fetched = await cluster.tepui('catalog', 'fetch', ...fetch, '--software-dir', SOFTWARE_DIR);

@@ -9,7 +9,9 @@ import { SOFTWARE_DIR, type PackageCluster } from './cluster.js';
 /** The code blocks of one language, from a page such as `guides/pipeline.md`. */
 export function blocksOf(page: string, language: string): string[] {
   const text = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8');
-  return [...text.matchAll(/^```(\w+)\n([^]*?)^```$/gm)].filter((one) => one[1] === language).map((one) => one[2]!);
+  return [...text.matchAll(/^```(\w+)\n([^]*?)^```$/gm)]
+    .filter((one) => one[1] === language)
+    .map((one) => one[2]!);
 }
 
 /** A shell whose `tepui` uses this cluster, and finds the downloaded software in its default directory. */
@@ -19,5 +21,6 @@ export function shellOn({ cluster: { dev } }: PackageCluster): (script: string) 
   symlinkSync(SOFTWARE_DIR, path.join(cache, 'tepui/software'));
   const PATH = `${path.dirname(TEPUI)}:${process.env['PATH']}`;
   const env = { ...process.env, ...dev.env, PATH, XDG_CACHE_HOME: cache };
-  return async (script) => (await promisify(execFile)('bash', ['-e', '-o', 'pipefail', '-c', script], { env })).stdout;
+  return async (script) =>
+    (await promisify(execFile)('bash', ['-e', '-o', 'pipefail', '-c', script], { env })).stdout;
 }

@@ -18,15 +18,33 @@ describe('samza on a secure cluster', function () {
 
   async function send(...words: readonly string[]): Promise<void> {
     const file = path.join(cluster.cluster.dev.dir, 'lines');
-    writeFileSync(file, words.flatMap(linesOf).map((line) => `${line}\t${line}\n`).join(''));
-    await cluster.runWithInput(file, 'kafka', 'produce', ...'--topic quiet --property parse.key=true'.split(' '));
+    writeFileSync(
+      file,
+      words
+        .flatMap(linesOf)
+        .map((line) => `${line}\t${line}\n`)
+        .join(''),
+    );
+    await cluster.runWithInput(
+      file,
+      'kafka',
+      'produce',
+      ...'--topic quiet --property parse.key=true'.split(' '),
+    );
   }
 
   /** There may be more lines, since a processor resumes at its last checkpoint. */
   async function outputHas(expected: readonly string[]): Promise<void> {
     const hasAll = async () => {
-      const read = await cluster.run('kafka', 'consume', ...'--topic loud --from-beginning --timeout-ms 15000'.split(' '));
-      assert.deepEqual(expected.filter((line) => !read.split('\n').includes(line)), []);
+      const read = await cluster.run(
+        'kafka',
+        'consume',
+        ...'--topic loud --from-beginning --timeout-ms 15000'.split(' '),
+      );
+      assert.deepEqual(
+        expected.filter((line) => !read.split('\n').includes(line)),
+        [],
+      );
       return true;
     };
     await eventually(hasAll, PATIENCE_MS, 'all lines');
@@ -36,7 +54,11 @@ describe('samza on a secure cluster', function () {
     await cluster.install('kafka', 'brokers=1', 'properties=offsets.topic.num.partitions=1');
     await cluster.run('kafka', 'topics', ...'--create --topic quiet --partitions 2'.split(' '));
     await send('old');
-    await cluster.install('samza', `jar=${await jarOf(cluster, 'Shout', 'samza', ...ANY_JOB)}`, 'class=Shout');
+    await cluster.install(
+      'samza',
+      `jar=${await jarOf(cluster, 'Shout', 'samza', ...ANY_JOB)}`,
+      'class=Shout',
+    );
     assert.equal((await cluster.instances('samza/processor')).length, 2);
     await outputHas(linesOf('OLD'));
   });
@@ -44,7 +66,10 @@ describe('samza on a secure cluster', function () {
   it('brings a processor back with its id after the leader is killed, and misses no message or stored key', async () => {
     const { before, after } = await cluster.killLeaderAndInstance('samza/processor', 1);
     assert.deepEqual([after.ordinal, after.agentId], [1, before.agentId]);
-    assert.match(await cluster.tepui('logs', after.id, '--stderr'), /Starting the container: .* for the stream processor: 1\b/);
+    assert.match(
+      await cluster.tepui('logs', after.id, '--stderr'),
+      /Starting the container: .* for the stream processor: 1\b/,
+    );
     await send('old', 'new');
     await outputHas([...linesOf('OLD').map((line) => `${line} AGAIN`), ...linesOf('NEW')]);
   });

@@ -20,9 +20,13 @@ describe('spark on a secure cluster', function () {
 
   const file = (name: string) => path.join(cluster.cluster.dev.dir, 'job', name);
   async function appears(name: string): Promise<void> {
-    const failed = async () => (await cluster.cluster.tasks()).find(({ id, state }) => id === submission && state === 'TASK_FAILED');
+    const failed = async () =>
+      (await cluster.cluster.tasks()).find(({ id, state }) => id === submission && state === 'TASK_FAILED');
     await eventually(async () => existsSync(file(name)) || failed(), PATIENCE_MS, name, 1000);
-    if (!existsSync(file(name))) assert.fail(await cluster.tepui('logs', submission) + await cluster.tepui('logs', submission, '--stderr'));
+    if (!existsSync(file(name)))
+      assert.fail(
+        (await cluster.tepui('logs', submission)) + (await cluster.tepui('logs', submission, '--stderr')),
+      );
   }
 
   async function submit(): Promise<string> {
@@ -33,7 +37,9 @@ describe('spark on a secure cluster', function () {
       'spark.driver.extraJavaOptions=-XX:TieredStopAtLevel=1',
       'spark.executor.extraJavaOptions=-XX:TieredStopAtLevel=1',
     ].flatMap((one) => ['--conf', one]);
-    return /"submissionId" : "(.+?)"/.exec(await cluster.run('spark', 'submit', ...conf, file('job.py'), file('.')))![1]!;
+    return /"submissionId" : "(.+?)"/.exec(
+      await cluster.run('spark', 'submit', ...conf, file('job.py'), file('.')),
+    )![1]!;
   }
 
   it('installs, and starts a job in cluster mode', async () => {
@@ -55,7 +61,12 @@ describe('spark on a secure cluster', function () {
     await appears('result.json');
     assert.deepEqual(JSON.parse(readFileSync(file('result.json'), 'utf8')), SUMS);
     const url = `${(await cluster.endpoints('spark'))['history']}/api/v1/applications?status=completed`;
-    await eventually(async () => (await (await fetch(url)).text()).includes('"sums"'), PATIENCE_MS, 'the history', 2000);
+    await eventually(
+      async () => (await (await fetch(url)).text()).includes('"sums"'),
+      PATIENCE_MS,
+      'the history',
+      2000,
+    );
   });
 
   it('kills a submission', async () => {
@@ -69,6 +80,9 @@ describe('spark on a secure cluster', function () {
   it('leaves no process, reservation or framework when it is uninstalled', async () => {
     await cluster.uninstallAll('spark');
     const { items } = await cluster.cluster.operator.frameworks();
-    assert.deepEqual(items.filter(({ name }) => name === 'package-spark').map(({ state }) => state), ['removed']);
+    assert.deepEqual(
+      items.filter(({ name }) => name === 'package-spark').map(({ state }) => state),
+      ['removed'],
+    );
   });
 });

@@ -15,13 +15,20 @@ describe('storm on a secure cluster', function () {
   });
   after(() => cluster.stop());
 
-  const sum = () => eventually(() => existsSync(file) && (readFileSync(file, 'utf8') || false), PATIENCE_MS, 'the sum', 500);
+  const sum = () =>
+    eventually(() => existsSync(file) && (readFileSync(file, 'utf8') || false), PATIENCE_MS, 'the sum', 500);
   const supervisorId = async (instance: string) =>
     /Starting supervisor with id (\S+)/.exec(await cluster.tepui('logs', instance, '--stderr'))![1];
 
   it('installs, and runs a topology to the right result', async () => {
     assert.match(await cluster.install('storm', 'slots=1'), /^nimbus +127\.0\.0\.1:\d+$/m);
-    await cluster.runWithInput(await jarOf(cluster, 'SumTopology', 'storm'), 'storm', 'submit', 'SumTopology', file);
+    await cluster.runWithInput(
+      await jarOf(cluster, 'SumTopology', 'storm'),
+      'storm',
+      'submit',
+      'SumTopology',
+      file,
+    );
     assert.equal(await sum(), '500500\n');
   });
 

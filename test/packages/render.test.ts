@@ -35,7 +35,8 @@ describe('a package', () => {
 
   it('of the catalogue makes valid specs with its defaults', () => {
     const required: Record<string, Record<string, string>> = { samza: { jar: '/job.jar', class: 'Job' } };
-    for (const name of packages.catalogNames()) assert.match(render(name, required[name])[0]!.name, /^one\//, name);
+    for (const name of packages.catalogNames())
+      assert.match(render(name, required[name])[0]!.name, /^one\//, name);
   });
 
   it('renders its own expressions, and leaves those of the launch', () => {

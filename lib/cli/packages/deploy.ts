@@ -108,8 +108,6 @@ async function prepare({ context, operator, found, name, before }: Deployment) {
   const { settings, params, needs } = choicesOf(context, found, before);
   const status = await operator.statusOnceLed();
   const zookeeper = needs.zookeeper ? await zooKeeperOf(context, operator, status, name) : undefined;
-  if (!needs.allowSecure && (zookeeper?.secure === true || context.tls !== null))
-    throw new TepuiError('USAGE', `the package ${found.name} does not support a cluster with auth or tls`);
   const installation: Installation = {
     name,
     package: found.name,
