@@ -6,10 +6,11 @@ import { CHECKERS, checkHistory } from './checkers/check.js';
 import { forPorcupine, registersOf } from './checkers/porcupine.js';
 import { FAULT_KINDS } from './faults/plan.js';
 import { readHistory } from './history/read.js';
-import { prepareReport, publish, shellLine } from './report/publish.js';
+import { prepareReport, publish } from './report/publish.js';
 import { reportOf } from './report/report.js';
 import { runScenario } from './run-scenario.js';
 import { readScenario, shippedScenarios } from './scenario.js';
+import { shellLine } from './shell.js';
 import { WORKLOADS } from './workloads/names.js';
 
 /** The entry of `tepui chaos`; its flags are in `lib/node/chaos-commands.ts`. */
@@ -30,10 +31,7 @@ function list({ json }: ChaosFlags, io: CliIo): number {
     io.out(`${JSON.stringify({ scenarios, ...names })}\n`);
     return EXIT.done;
   }
-  for (const { name, seconds, description } of [
-    { name: 'SCENARIO', seconds: 'SECONDS', description: 'DESCRIPTION' },
-    ...scenarios,
-  ])
+  for (const { name, seconds, description } of [{ name: 'SCENARIO', seconds: 'SECONDS', description: 'DESCRIPTION' }, ...scenarios])
     io.out(`${name.padEnd(14)}${String(seconds).padStart(7)}  ${description}\n`);
   for (const [title, each] of Object.entries(names))
     io.out(`\n${title.toUpperCase()}\n${each.join(', ').replaceAll(/(.{1,99})(?: |$)/g, '$1\n')}`);
@@ -44,10 +42,6 @@ async function check(given: string, flags: ChaosFlags, io: CliIo): Promise<numbe
   const { file, events } = await readHistory(given);
   prepareReport(flags);
   if (flags.export !== undefined) writeFileSync(flags.export, forPorcupine(registersOf(events)));
-  const about = {
-    title: `History ${file}`,
-    repeat: shellLine(['tepui', 'chaos', 'check', given]),
-    notes: [],
-  };
+  const about = { title: `History ${file}`, repeat: shellLine(['tepui', 'chaos', 'check', given]), notes: [] };
   return publish(reportOf(events, checkHistory(events), about), file, flags, io);
 }

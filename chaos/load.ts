@@ -2,16 +2,20 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { SeededRandom } from '../lib/base/index.js';
 import type { Cluster } from './cluster/cluster.js';
+import { FRAMEWORKS } from './cluster/layout.js';
 import type { Evidence } from './history/evidence.js';
 import type { History } from './history/history.js';
 import { launchesOf } from './history/operations.js';
 import type { Register } from './judges/register.js';
 import type { Traces } from './judges/tasks.js';
+import { FrameworkProcess } from './workloads/framework.js';
 import { HttpLauncher } from './workloads/http/launcher.js';
 import { ScheduledJobs } from './workloads/jobs.js';
+import { limitProfiles, setQuota, usageEvidence } from './workloads/limits.js';
 import { isZooKeeper, type WorkloadName } from './workloads/names.js';
 import { Registers } from './workloads/registers.js';
-import { TaskLauncher } from './workloads/tasks.js';
+import { RollingServices } from './workloads/services.js';
+import { PLAIN_PROFILES, TaskLauncher } from './workloads/tasks.js';
 import { makeWorkload, setUp, type Workload, type ZooKeeperWorkload } from './workloads/zookeeper/index.js';
 
 /** All clients of a run. */
@@ -20,6 +24,8 @@ export class Load {
   readonly tasks: TaskLauncher | null;
   readonly http: HttpLauncher | null;
   readonly jobs: ScheduledJobs | null;
+  readonly services: RollingServices | null;
+  readonly framework: FrameworkProcess | null;
   readonly zookeeper: Map<ZooKeeperWorkload, Workload> = new Map();
   private readonly cluster: Cluster;
   private readonly history: History;
@@ -35,6 +41,7 @@ export class Load {
     history: History,
     random: SeededRandom,
     dir: string,
+    command?: string,
   ) {
     this.names = names;
     this.cluster = cluster;
@@ -42,10 +49,16 @@ export class Load {
     const [forRegisters, forTasks] = [random.split(), random.split()];
     this.random = random.split();
     const { addresses } = cluster;
-    this.registers = names.includes('registers') ? new Registers(addresses, history, forRegisters) : null;
+    this.registers = names.includes('registers') ? new Registers({ addresses }, history, forRegisters) : null;
     this.traces = path.join(dir, 'traces');
     mkdirSync(this.traces, { recursive: true });
-    this.tasks = names.includes('tasks') ? new TaskLauncher(addresses, history, forTasks, this.traces) : null;
+    const profiles = names.flatMap((name) => {
+      if (name === 'capacity' || name === 'quota') return limitProfiles(name);
+      return name === 'tasks' ? PLAIN_PROFILES : [];
+    });
+    this.tasks = profiles.length > 0 ? new TaskLauncher(profiles, { addresses: cluster.addressesFor(FRAMEWORKS) }, history, forTasks, this.traces) : null;
+    this.framework = names.includes('framework') ? new FrameworkProcess(command, cluster, history) : null;
+    this.services = names.includes('services') ? new RollingServices(addresses, this.traces) : null;
     this.http = names.includes('http')
       ? new HttpLauncher(cluster.http, history, random.split(), this.traces)
       : null;
@@ -60,11 +73,16 @@ export class Load {
       { kind: 'registers', initial: Object.fromEntries(this.initial) },
       { kind: 'traces', tasks: Object.fromEntries(launched.map(({ id }) => [id, this.tracesOf(id)])) },
       ...(this.jobs?.evidence() ?? []).map((job) => ({ kind: 'job' as const, ...job })),
+      ...usageEvidence(this.traces),
+      ...(this.services?.evidence() ?? []),
     ];
   }
 
   async start(): Promise<void> {
+    await this.framework?.start();
     await this.registers?.start();
+    if (this.names.includes('quota')) await setQuota(this.cluster.addresses);
+    await this.services?.start();
     await this.tasks?.start();
     await this.http?.start();
     await this.jobs?.start();
@@ -87,6 +105,7 @@ export class Load {
       this.registers?.stop(),
       this.tasks?.stop(),
       this.http?.stop(),
+      this.services?.stop(),
       ...workloads.map((one) => one.stop()),
     ]);
   }
@@ -98,6 +117,8 @@ export class Load {
       this.registers?.close(),
       this.tasks?.close(),
       this.http?.close(),
+      this.framework?.close(),
+      this.services?.close(),
       ...workloads.map((one) => one.close()),
     ]);
   }

@@ -5,6 +5,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { EXIT } from '../lib/cli/index.js';
 import { smallDisksFault } from './cluster/small-disks.js';
 import { canLimitFiles } from './faults/full-disk.js';
+import { unmetNeed } from './faults/needs.js';
 import {
   FAULT_KINDS,
   ON_SMALL_DISKS,
@@ -16,7 +17,7 @@ import {
 } from './faults/plan.js';
 import { describeRun, passed } from './report.js';
 import { run } from './run.js';
-import { WORKLOADS, type WorkloadName } from './workloads/names.js';
+import { DEFAULT_WORKLOADS, WORKLOADS, type WorkloadName } from './workloads/names.js';
 
 interface Options {
   readonly seconds: number;
@@ -81,7 +82,11 @@ function readOptions(): Options {
 }
 
 /** What is wrong with the flags together, or null. */
-function faultOf({ faults, smallDisks }: Options): string | null {
+function faultOf({ faults, smallDisks, masters, workloads = DEFAULT_WORKLOADS }: Options): string | null {
+  for (const kind of faults?.filter((one) => !defaultKinds(true).includes(one)) ?? []) {
+    const need = unmetNeed(kind, { masters, workloads });
+    if (need !== null) return `${kind} ${need}`;
+  }
   if (smallDisks) return smallDisksFault();
   const filling = faults?.filter((kind) => ON_SMALL_DISKS.includes(kind)) ?? [];
   return filling.length === 0 ? null : `${filling.join(', ')}: only with --small-disks`;
@@ -114,7 +119,7 @@ async function main(options: Options): Promise<number> {
   try {
     const outcome = await run({
       plan,
-      workloads: workloads ?? WORKLOADS,
+      workloads: workloads ?? DEFAULT_WORKLOADS,
       dir,
       smallDisks,
       signal: interrupt.signal,

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { TepuiError } from '../lib/base/index.js';
@@ -7,13 +7,15 @@ import { wholeNumber } from '../lib/cli/context.js';
 import { EXIT, type CliIo } from '../lib/cli/index.js';
 import type { ChaosFlags } from '../lib/node/chaos-commands.js';
 import { unmetNeed } from './faults/needs.js';
-import { ON_SMALL_DISKS, drawPlan, type FaultKind } from './faults/plan.js';
+import { ON_SMALL_DISKS, drawPlan, type Plan } from './faults/plan.js';
 import type { HistoryEvent } from './history/history.js';
 import type { Judgement } from './judges/judge.js';
-import { prepareReport, publish, shellLine } from './report/publish.js';
+import { prepareRemote } from './remote/prepare.js';
+import { prepareReport, publish } from './report/publish.js';
 import { reportOf } from './report/report.js';
 import { percent, run } from './run.js';
-import { MAX_SECONDS, type Scenario } from './scenario.js';
+import { MAX_SECONDS, chooseFaults, type Scenario } from './scenario.js';
+import { shellLine } from './shell.js';
 
 /** What a run gets from the command. */
 export interface Surroundings {
@@ -36,9 +38,12 @@ export async function runScenario(given: Scenario, flags: ChaosFlags, io: CliIo)
   const seconds = numberFlag('--seconds', flags.seconds, 1, MAX_SECONDS) ?? given.seconds;
   const seed = numberFlag('--seed', flags.seed, 0, 2 ** 32 - 1) ?? randomInt(1_000_000);
   const scenario = { ...given, seconds };
-  const start = prepareLocal(scenario, seed);
+  if (flags.against !== undefined && (flags.workload ?? flags.from) !== undefined)
+    throw new TepuiError('USAGE', '--workload and --from need a local cluster: leave out --against');
+  const local = flags.against === undefined ? prepareLocal(scenario, seed, flags) : null;
   prepareReport(flags);
-  const repeat = repeatLine(scenario, seed);
+  const start = local ?? (await prepareRemote(scenario, seed, flags, io));
+  const repeat = repeatLine(scenario, seed, flags);
   const progress = (line: string) => io.err(`chaos: ${line}\n`);
   progress(repeat);
   const dir = realpathSync(mkdtempSync(path.join(tmpdir(), 'tepui-chaos-')));
@@ -58,14 +63,19 @@ export async function runScenario(given: Scenario, flags: ChaosFlags, io: CliIo)
   }
 }
 
-function prepareLocal(scenario: Scenario, seed: number): Prepared {
-  const { seconds, masters, agents, workloads, checkers } = scenario;
-  const { kinds, notes } = chooseFaults(scenario, (kind) => unmetNeed(kind));
-  const plan = drawPlan(seed, seconds, kinds, masters);
+function prepareLocal(scenario: Scenario, seed: number, flags: ChaosFlags): Prepared {
+  const { seconds, masters, agents, checkers } = scenario;
+  const { workload: command } = flags;
+  if (command?.trim() === '') throw new TepuiError('USAGE', '--workload needs a command');
+  const workloads = [...new Set([...scenario.workloads, ...(command === undefined ? [] : ['framework' as const])])];
+  const oldRelease = oldReleaseOf(scenario, flags);
+  const { kinds, notes } = chooseFaults(scenario, (kind) => unmetNeed(kind, { masters, workloads, oldRelease }));
+  const drawn = drawPlan(seed, seconds, kinds, masters);
+  const plan = oldRelease === undefined ? drawn : upgradeFirst(drawn);
   const smallDisks = plan.faults.some(({ kind }) => ON_SMALL_DISKS.includes(kind));
   return async (surroundings) => {
     for (const note of notes) surroundings.progress(note);
-    const outcome = await run({ plan, workloads, agents, checkers, smallDisks, ...surroundings });
+    const outcome = await run({ plan, workloads, agents, checkers, smallDisks, command, oldRelease, ...surroundings });
     if (outcome === null) return null;
     const { starvedShare, machineStallMs } = outcome.result;
     const load = `Processes waited for a CPU ${percent(starvedShare)} of the time. The harness stalled for at most ${machineStallMs} ms.`;
@@ -73,32 +83,32 @@ function prepareLocal(scenario: Scenario, seed: number): Prepared {
   };
 }
 
-/** The scenario's faults and those of its optional ones that are possible. Throws USAGE if a required one is not. */
-export function chooseFaults(
-  { faults, optionalFaults }: Scenario,
-  obstacle: (kind: FaultKind) => string | null,
-): { kinds: FaultKind[]; notes: string[] } {
-  const obstacles = (kinds: readonly FaultKind[]) =>
-    kinds.flatMap((kind) => {
-      const text = obstacle(kind);
-      return text === null ? [] : [`${kind} ${text}`];
-    });
-  const refused = obstacles(faults);
-  if (refused.length > 0)
-    throw new TepuiError('USAGE', refused.map((text) => `the fault ${text}`).join('\n'));
-  return {
-    kinds: [...new Set([...faults, ...optionalFaults.filter((kind) => obstacle(kind) === null)])],
-    notes: obstacles(optionalFaults).map((text) => `Left out: ${text}`),
-  };
+function oldReleaseOf({ faults, optionalFaults }: Scenario, { from }: ChaosFlags): string | undefined {
+  if (from === undefined) return undefined;
+  if (![...faults, ...optionalFaults].includes('rolling-upgrade'))
+    throw new TepuiError('USAGE', '--from needs a scenario with the fault rolling-upgrade');
+  if (statSync(from, { throwIfNoEntry: false })?.isFile() !== true)
+    throw new TepuiError('USAGE', `--from must be the file bin/tepui of an earlier release, not ${from}`);
+  return realpathSync(from);
+}
+
+/** The other faults and the final checks need this release. */
+function upgradeFirst(plan: Plan): Plan {
+  const [first] = drawPlan(plan.seed, 0, ['rolling-upgrade']).faults;
+  const others = plan.faults.filter(({ kind }) => kind !== 'rolling-upgrade');
+  return { ...plan, faults: [first!, ...others].map((fault, i) => ({ ...fault, number: i + 1 })) };
 }
 
 function numberFlag(flag: string, text: string | undefined, min: number, max: number): number | undefined {
   const value = text === undefined ? undefined : wholeNumber(flag, text, min);
-  if (value !== undefined && value > max)
-    throw new TepuiError('USAGE', `${flag} can be at most ${max}, not ${value}`);
+  if (value !== undefined && value > max) throw new TepuiError('USAGE', `${flag} can be at most ${max}, not ${value}`);
   return value;
 }
 
-function repeatLine({ name, seconds }: Scenario, seed: number): string {
-  return shellLine(['tepui', 'chaos', 'run', name, '--seconds', String(seconds), '--seed', String(seed)]);
+function repeatLine({ name, seconds }: Scenario, seed: number, flags: ChaosFlags): string {
+  const more = (['workload', 'from', 'against'] as const).flatMap((flag) => {
+    const value = flags[flag];
+    return value === undefined ? [] : [`--${flag}`, value];
+  });
+  return shellLine(['tepui', 'chaos', 'run', name, '--seconds', String(seconds), '--seed', String(seed), ...more]);
 }

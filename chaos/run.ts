@@ -52,6 +52,9 @@ export interface Outcome {
 }
 
 export interface RunOptions {
+  /** The shell command of the workload `framework`. */
+  readonly command?: string | undefined;
+  readonly oldRelease?: string | undefined;
   /** Default: two. */
   readonly agents?: number;
   /** Default: all. */
@@ -71,11 +74,10 @@ export interface RunOptions {
 export async function run(options: RunOptions): Promise<Outcome | null> {
   const { plan, dir, smallDisks, progress } = options;
   // Ports are not of the plan: another run may have those of this seed.
-  const cluster = await Cluster.create(dir, new SeededRandom(process.pid ^ Date.now()), {
-    masters: plan.masters,
-    agents: options.agents ?? 2,
-    smallDisks,
-  });
+  const cluster = await Cluster.create(
+    dir,
+    new SeededRandom(process.pid ^ Date.now()),
+{ masters: plan.masters, agents: options.agents ?? 2, smallDisks, oldRelease: options.oldRelease, proxiedClients: plan.faults.some(({ kind }) => kind === 'isolate-agent' || kind === 'isolate-frameworks') },  );
   const abandon = () => cluster.abandon();
   process.once('exit', abandon);
   const history = new History(path.join(dir, 'history.jsonl'));
@@ -83,7 +85,7 @@ export async function run(options: RunOptions): Promise<Outcome | null> {
     const random = new SeededRandom(plan.seed ^ 0x5eed);
     await cluster.start();
     progress(`${plan.masters} masters and ${cluster.agents.length} agents serve in ${dir}`);
-    const load = new Load(options.workloads, cluster, history, random, dir);
+    const load = new Load(options.workloads, cluster, history, random, dir, options.command);
     try {
       return await underLoad(options, { cluster, history, load });
     } finally {
@@ -105,7 +107,7 @@ interface Parts {
 async function underLoad(options: RunOptions, parts: Parts): Promise<Outcome | null> {
   const { plan, dir, signal, progress, workloads } = options;
   const { cluster, history, load } = parts;
-  const make: MakeFault = (planned, taken) => makeFault(planned, cluster, taken);
+  const make: MakeFault = (planned, taken) => makeFault(planned, cluster, taken, load.framework);
   const nemesis = new Nemesis(plan, make, cluster, history, progress);
   await load.start();
   const fromNs = history.now();

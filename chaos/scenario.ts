@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 import { TepuiError } from '../lib/base/index.js';
 import { CHECKERS } from './checkers/check.js';
-import { FAULT_KINDS, SIZES } from './faults/plan.js';
+import { FAULT_KINDS, SIZES, type FaultKind } from './faults/plan.js';
 import { readSettings } from './settings-file.js';
 import { WORKLOADS } from './workloads/names.js';
 
@@ -21,21 +21,22 @@ export function listOf<const T extends string>(noun: string, known: readonly T[]
   return z.array(name).transform((names) => [...new Set(names)] as T[]);
 }
 
-const schema = z.strictObject({
-  description: z.string().default(''),
-  masters: z
-    .int()
-    .refine((size) => SIZES.includes(size), `must be ${SIZES.join(' or ')}`)
-    .default(3),
-  agents: z.int().min(1).max(8).default(2),
-  seconds: z.int().min(1).max(MAX_SECONDS).default(60),
-  workloads: listOf('workload', WORKLOADS).refine((names) => names.length > 0, 'must not be empty'),
-  faults: listOf('fault', FAULT_KINDS).refine((names) => names.length > 0, 'must not be empty'),
-  optionalFaults: listOf('fault', FAULT_KINDS).default([]),
-  checkers: listOf('checker', CHECKERS)
-    .refine((names) => names.length > 0, 'must not be empty')
-    .default([...CHECKERS]),
-});
+const schema = z
+  .strictObject({
+    description: z.string().default(''),
+    masters: z
+      .int()
+      .refine((size) => SIZES.includes(size), `must be ${SIZES.join(' or ')}`)
+      .default(3),
+    agents: z.int().min(1).max(8).default(2),
+    seconds: z.int().min(1).max(MAX_SECONDS).default(60),
+    workloads: listOf('workload', WORKLOADS).refine((names) => names.length > 0, 'must not be empty'),
+    faults: listOf('fault', FAULT_KINDS).refine((names) => names.length > 0, 'must not be empty'),
+    optionalFaults: listOf('fault', FAULT_KINDS).default([]),
+    checkers: listOf('checker', CHECKERS)
+      .refine((names) => names.length > 0, 'must not be empty')
+      .default([...CHECKERS]),
+  });
 
 export type Scenario = z.output<typeof schema> & { readonly name: string };
 
@@ -57,3 +58,22 @@ export function readScenario(name: string): Scenario {
   }
   return { ...readSettings(file, 'scenario', schema), name };
 }
+
+/** The scenario's faults and those of its optional ones that are possible. Throws USAGE if a required one is not. */
+export function chooseFaults(
+  { faults, optionalFaults }: Scenario,
+  obstacle: (kind: FaultKind) => string | null,
+): { kinds: FaultKind[]; notes: string[] } {
+  const obstacles = (kinds: readonly FaultKind[]) =>
+    kinds.flatMap((kind) => {
+      const text = obstacle(kind);
+      return text === null ? [] : [`${kind} ${text}`];
+    });
+  const refused = obstacles(faults);
+  if (refused.length > 0) throw new TepuiError('USAGE', refused.map((text) => `the fault ${text}`).join('\n'));
+  return {
+    kinds: [...new Set([...faults, ...optionalFaults.filter((kind) => obstacle(kind) === null)])],
+    notes: obstacles(optionalFaults).map((text) => `Left out: ${text}`),
+  };
+}
+

@@ -19,7 +19,7 @@ const SHORT_LIMIT_MS = 5_000;
  */
 export async function settle(
   cluster: Cluster,
-  { registers, tasks, http, jobs, zookeeper }: Load,
+  { registers, tasks, http, jobs, services, framework, zookeeper }: Load,
   history: History,
   { failed, signal }: { readonly failed: boolean; readonly signal: AbortSignal },
 ): Promise<string[]> {
@@ -32,10 +32,23 @@ export async function settle(
   const awaited = (): string[] => [...(tasks?.awaited() ?? []), ...(http?.awaited ?? [])];
   const noTasks = async (): Promise<true | null> => {
     const { items } = await operator.tasks();
-    return items.length === 0 && awaited().length === 0 ? true : null;
+    // The instances of services and the tasks of a user's framework go on running.
+    const short = items.filter(({ id, frameworkId }) => !id.includes('chaos-') && framework?.ids.has(frameworkId) !== true);
+    return short.length === 0 && awaited().length === 0 ? true : null;
   };
   try {
     await attempt(cluster.awaitServing(limitMs, signal));
+    if (framework !== null) {
+      const what = 'the framework has run a task, is connected, and has acknowledged all updates';
+      const back = async () => framework.failures.length > 0 || (await framework.settled().catch(() => false)) || null;
+      await attempt(cluster.waitFor(what, limitMs, back, signal));
+      problems.push(...framework.failures);
+    }
+    if (services !== null) {
+      const healthy = async (): Promise<true | null> => ((await services.settled()) ? true : null);
+      await attempt(cluster.waitFor('all services are healthy', limitMs, healthy, signal));
+      problems.push(...services.idle());
+    }
     if (jobs !== null) {
       const ended = async (): Promise<true | null> =>
         (await jobs.settled().catch(() => false)) ? true : null;

@@ -4,6 +4,7 @@ import { faultsOf } from '../history/windows.js';
 import { checkJob } from '../judges/jobs.js';
 import { judgeRegisters, judgeWire, type Judgement } from '../judges/judge.js';
 import { judgeTasks } from '../judges/tasks.js';
+import { checkFramework, taskKillers } from './framework.js';
 import { checkService, checkUsage, checkVolume } from './ledgers.js';
 
 type Checker = (events: readonly HistoryEvent[]) => Judgement | string[];
@@ -17,14 +18,19 @@ const BY_NAME = {
     ),
   tasks: (events) =>
     evidenceOf(events, 'traces').flatMap(({ tasks }) =>
-      judgeTasks(events, (task) => tasks[task] ?? { starts: 0, ends: 0 }),
+      judgeTasks(events, (task) => tasks?.[task] ?? { starts: 0, ends: 0 }, tasks === null ? () => true : taskKillers(events)),
     ),
+  framework: checkFramework,
   zookeeper: (events) =>
     judgeWire(
       events,
       faultsOf(events).filter(({ over }) => over),
     ),
-  jobs: (events) => evidenceOf(events, 'job').flatMap(checkJob),
+  jobs: (events) => {
+    // A run whose task supervisor is killed may fail before it has started.
+    const killed = taskKillers(events)(0, Infinity) ? (['failed'] as const) : [];
+    return evidenceOf(events, 'job').flatMap((job) => checkJob({ ...job, excuses: [...job.excuses, ...killed] }));
+  },
   capacity: (events) => named('over-committed agent', evidenceOf(events, 'capacity').flatMap(checkUsage)),
   quota: (events) => named('exceeded quota of', evidenceOf(events, 'quota').flatMap(checkUsage)),
   volumes: (events) => named('volume of', evidenceOf(events, 'volume').flatMap(checkVolume)),
@@ -35,10 +41,7 @@ export type CheckerName = keyof typeof BY_NAME;
 
 export const CHECKERS = Object.keys(BY_NAME) as readonly CheckerName[];
 
-export function checkHistory(
-  events: readonly HistoryEvent[],
-  names: readonly CheckerName[] = CHECKERS,
-): Judgement {
+export function checkHistory(events: readonly HistoryEvent[], names: readonly CheckerName[] = CHECKERS): Judgement {
   const results = names.map((name): Judgement => {
     const found = BY_NAME[name](events);
     return Array.isArray(found) ? { violations: found, undecided: [] } : found;

@@ -14,8 +14,8 @@ import { tepuiChildren } from '../../lib/node/dev/launch.js';
 import { shutDown } from '../../lib/node/dev/shutdown.js';
 import { configFiles, MESOS_ZK_PATH, type DevPlan, type MasterPlan } from '../../lib/node/dev/plan.js';
 import type { Member } from '../zookeeper/session.js';
-import { Network, linksAmong } from '../faults/network.js';
-import { choosePorts } from './ports.js';
+import type { Network } from '../faults/network.js';
+import { forOldRelease, layOut, type Layout, type Shape } from './layout.js';
 import { SmallDisks } from './small-disks.js';
 import { FairClock } from './fair-clock.js';
 import { brokenInvariant } from './utterances.js';
@@ -26,12 +26,8 @@ const STATUS_MS = 1000;
 /** A master that ends itself more often does not repair what it found. */
 const MOST_ENDS = 4;
 
-export interface Shape {
-  readonly masters: number;
-  readonly agents: number;
-  /** The data directory of each master is a file system of its own. */
-  readonly smallDisks: boolean;
-}
+/** How a process starts, if not as usual. */
+type Variant = Pick<ChildSpec, 'env' | 'program'>;
 
 interface Supervision {
   /** Null: in any way. */
@@ -48,7 +44,10 @@ export class Cluster {
   readonly agents: readonly string[];
   /** A master that runs only while a fault has it join; clients are not told of it. */
   readonly spare: string;
+  readonly shape: Shape;
   readonly network: Network;
+  /** The links from agents and frameworks to the masters, if they have proxies. */
+  readonly clients: Network;
   /** gRPC doors of the masters, in their order. */
   readonly addresses: readonly string[];
   /** Their doors for ZooKeeper clients. */
@@ -61,6 +60,7 @@ export class Cluster {
   readonly clock: FairClock = new FairClock(() => [...this.pids().values()]);
   private readonly children: Children;
   private readonly specs: ReadonlyMap<string, ChildSpec>;
+  private readonly variants: Map<string, Variant> = new Map();
   private readonly plan: DevPlan;
   private readonly sparePlace: MasterPlan;
   private readonly disks: SmallDisks | null;
@@ -72,19 +72,15 @@ export class Cluster {
   private exits: (() => void)[] = [];
   private stopping = false;
 
-  private constructor(
-    dir: string,
-    plan: DevPlan,
-    spare: MasterPlan,
-    network: Network,
-    disks: SmallDisks | null,
-  ) {
+  private constructor(dir: string, shape: Shape, { plan, spare, network, clients }: Layout) {
+    this.shape = shape;
+    this.clients = clients;
     this.dir = dir;
     this.masters = plan.masters.map(({ id }) => id);
     this.agents = plan.agents.map(({ id }) => id);
     this.spare = spare.id;
     this.sparePlace = spare;
-    this.disks = disks;
+    this.disks = shape.smallDisks ? new SmallDisks(plan.masters.map(({ folder }) => folder)) : null;
     this.plan = plan;
     this.network = network;
     this.addresses = plan.masters.map(({ grpc }) => grpc);
@@ -102,42 +98,8 @@ export class Cluster {
     ]);
   }
 
-  static async create(
-    dir: string,
-    random: Random,
-    { masters: size, agents, smallDisks }: Shape,
-  ): Promise<Cluster> {
-    const ids = Array.from({ length: size + 1 }, (_, i) => `m${i + 1}`);
-    const founders = ids.slice(0, size);
-    const links = linksAmong(founders);
-    const ports = await choosePorts(4 * ids.length + links.length, random);
-    const [grpc, peer, zookeeper, http] = [1, 2, 3, 4].map(() => ports.splice(0, ids.length)) as [
-      number[],
-      number[],
-      number[],
-      number[],
-    ];
-    const network = new Network(founders, ports, new Map(founders.map((id, i) => [id, peer[i]!])));
-    const folder = (id: string) => path.join(dir, id);
-    const masters = ids.map((id, i) => {
-      const [grpcPort, peerPort, zookeeperPort] = [grpc[i]!, peer[i]!, zookeeper[i]!];
-      return {
-        id,
-        folder: folder(id),
-        grpc: `127.0.0.1:${grpcPort}`,
-        peer: `127.0.0.1:${peerPort}`,
-        zookeeper: `127.0.0.1:${zookeeperPort}`,
-        http: `127.0.0.1:${http[i]!}`,
-      };
-    });
-    const spare = masters.pop()!;
-    const plan: DevPlan = {
-      masters,
-      agents: Array.from({ length: agents }, (_, i) => ({ id: `a${i + 1}`, folder: folder(`a${i + 1}`) })),
-      sampleFolder: folder('sample'),
-    };
-    const disks = smallDisks ? new SmallDisks(plan.masters.map((master) => master.folder)) : null;
-    return new Cluster(dir, plan, spare, network, disks);
+  static async create(dir: string, random: Random, shape: Shape): Promise<Cluster> {
+    return new Cluster(dir, shape, await layOut(dir, random, shape));
   }
 
   /** Resolves when there is a leader and every agent is registered. */
@@ -145,15 +107,42 @@ export class Cluster {
     this.disks?.mount();
     this.clock.start();
     await this.network.open();
-    for (const [file, value] of configFiles(this.plan)) {
-      mkdirSync(path.dirname(file), { recursive: true });
-      writeFileSync(file, stringify({ ...(value as object), ...this.membersFor(path.dirname(file)) }));
+    await this.clients.open();
+    const { oldRelease } = this.shape;
+    this.configure(oldRelease === undefined ? undefined : forOldRelease);
+    for (const id of [...this.masters, ...this.agents]) {
+      if (oldRelease !== undefined) this.variants.set(id, { program: oldRelease });
+      this.startAgain(id);
     }
-    for (const [id, spec] of this.specs) if (id !== this.spare) this.children.start(spec);
     await this.awaitServing(START_LIMIT_MS);
     await this.waitFor('every agent is registered', START_LIMIT_MS, async () => {
       const { items } = await this.operator.agents();
       return items.length >= this.agents.length ? items : null;
+    });
+  }
+
+  /** Writes the configuration files. */
+  configure(adapt = (config: object): object => config): void {
+    for (const [file, value] of configFiles(this.plan)) {
+      const folder = path.dirname(file);
+      const id = path.basename(folder);
+      const links = this.agents.includes(id) ? { masters: this.addressesFor(id) } : this.membersFor(folder);
+      mkdirSync(folder, { recursive: true });
+      writeFileSync(file, stringify(adapt({ ...(value as object), ...links })));
+    }
+  }
+
+  /** The masters' addresses for an agent or for the frameworks. */
+  addressesFor(client: string): readonly string[] {
+    const proxies = this.clients.linksFrom(client).map((link) => `127.0.0.1:${this.clients.link(link).port}`);
+    return proxies.length > 0 ? proxies : this.addresses;
+  }
+
+  async makeLeader(id: string): Promise<void> {
+    await this.awaitServing(START_LIMIT_MS, undefined, [id]);
+    await this.waitFor(`${id} leads`, START_LIMIT_MS, async () => {
+      await this.operator.transferLeadership(id).catch(() => undefined);
+      return (await this.status()).leader === id || null;
     });
   }
 
@@ -279,17 +268,25 @@ export class Cluster {
   }
 
   /** Resolves with the pid that was killed, when it is gone. */
-  async kill(id: string): Promise<number> {
+  async kill(id: string, signal: NodeJS.Signals = 'SIGKILL'): Promise<number> {
     const pid = this.children.pid(id);
     if (pid === null) throw new Error(`${id} does not run`);
     this.doomed.add(pid);
-    const gone = this.children.end([id], 'SIGKILL', START_LIMIT_MS);
-    if (!(await gone)) throw new Error(`${id} (pid ${pid}) outlived SIGKILL by ${START_LIMIT_MS} ms`);
+    const gone = this.children.end([id], signal, START_LIMIT_MS);
+    if (!(await gone)) throw new Error(`${id} (pid ${pid}) outlived ${signal} by ${START_LIMIT_MS} ms`);
     return pid;
   }
 
   startAgain(id: string): void {
-    if (!this.stopping && this.children.pid(id) === null) this.children.start(this.specs.get(id)!);
+    if (this.stopping || this.children.pid(id) !== null) return;
+    this.children.start({ ...this.specs.get(id)!, ...this.variants.get(id) });
+  }
+
+  /** Stops the process, and starts it as this variant from now on. */
+  async restart(id: string, variant: Variant, signal?: NodeJS.Signals): Promise<void> {
+    this.variants.set(id, variant);
+    await this.kill(id, signal);
+    this.startAgain(id);
   }
 
   /** Until told otherwise, `id` may end itself with this code: it is started again. */
@@ -321,10 +318,12 @@ export class Cluster {
     this.clock.stop();
     this.wakeAll();
     this.network.healAll();
+    this.clients.healAll();
     this.operator.close();
     await this.children.end([this.spare], 'SIGKILL', STATUS_MS);
     await shutDown(this.plan, this.children);
     this.network.close();
+    this.clients.close();
     this.disks?.unmount();
   }
 

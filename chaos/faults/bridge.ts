@@ -1,7 +1,11 @@
 import type { Socket } from 'node:net';
 import type { LinkCounters } from './proxy.js';
 
+/** When bytes that arrive now are passed on; `lastDueMs` is that time for the bytes before them. */
+export type Shaper = (nowMs: number, lastDueMs: number, bytes: number) => number;
+
 export interface BridgeHost {
+  shaper(): Shaper | null;
   /** Begins a connection to the far side. */
   dial(): Socket;
   readonly counters: LinkCounters;
@@ -13,6 +17,9 @@ export interface BridgeHost {
 /** Held back per direction; beyond it the sender's socket fills, as it would on a dead network. */
 const HELD_LIMIT_BYTES = 4 * 2 ** 20;
 
+/** How soon delayed bytes notice that their fault is over. */
+const MAX_WAIT_MS = 100;
+
 /** One direction of a bridge: bytes from one socket, on their way to another. */
 class Flow {
   private readonly from: Socket;
@@ -20,14 +27,17 @@ class Flow {
   private held: Buffer[] = [];
   private heldBytes = 0;
   private to: Socket | null = null;
+  private readonly host: BridgeHost;
+  private readonly isHeld: () => boolean;
+  private readonly delayed: { readonly bytes: Buffer; readonly dueMs: number }[] = [];
+  private delayedBytes = 0;
 
-  constructor(from: Socket, counters: LinkCounters, isHeld: () => boolean) {
+  constructor(from: Socket, host: BridgeHost, isHeld: () => boolean) {
     this.from = from;
-    this.counters = counters;
-    from.on('data', (bytes: Buffer) => {
-      if (isHeld() || this.to === null) this.hold(bytes, isHeld());
-      else this.forward(bytes, this.to);
-    });
+    this.host = host;
+    this.counters = host.counters;
+    this.isHeld = isHeld;
+    from.on('data', (bytes: Buffer) => this.arrive(bytes));
   }
 
   into(to: Socket): void {
@@ -42,6 +52,32 @@ class Flow {
     this.heldBytes = 0;
     for (const bytes of held) this.forward(bytes, to);
     this.from.resume();
+  }
+
+  private arrive(bytes: Buffer): void {
+    const shaper = this.host.shaper();
+    if (shaper === null && this.delayed.length === 0) return this.pass(bytes);
+    const dueMs = shaper?.(performance.now(), this.delayed.at(-1)?.dueMs ?? 0, bytes.length) ?? 0;
+    this.delayedBytes += bytes.length;
+    if (this.delayedBytes > HELD_LIMIT_BYTES) this.from.pause();
+    if (this.delayed.push({ bytes, dueMs }) === 1) this.passDue();
+  }
+
+  /** In the order of arrival, as TCP would; all at once when the fault is over. */
+  private passDue(): void {
+    for (let next = this.delayed[0]; next !== undefined; next = this.delayed[0]) {
+      const waitMs = this.host.shaper() === null ? 0 : next.dueMs - performance.now();
+      if (waitMs > 0) return void setTimeout(() => this.passDue(), Math.min(waitMs, MAX_WAIT_MS));
+      this.delayed.shift();
+      this.delayedBytes -= next.bytes.length;
+      this.from.resume();
+      this.pass(next.bytes);
+    }
+  }
+
+  private pass(bytes: Buffer): void {
+    if (this.isHeld() || this.to === null) this.hold(bytes, this.isHeld());
+    else this.forward(bytes, this.to);
   }
 
   private hold(bytes: Buffer, blocked: boolean): void {
@@ -73,7 +109,7 @@ export class Bridge {
     near.setNoDelay(true);
     near.on('error', () => undefined);
     near.on('close', () => this.sideClosed());
-    this.toFar = new Flow(near, host.counters, () => this.held);
+    this.toFar = new Flow(near, host, () => this.held);
     near.resume();
   }
 
@@ -101,7 +137,7 @@ export class Bridge {
     far.setNoDelay(true);
     far.on('error', () => undefined);
     far.on('close', () => this.sideClosed());
-    this.toNear = new Flow(far, this.host.counters, () => this.held);
+    this.toNear = new Flow(far, this.host, () => this.held);
     this.toNear.into(this.near);
     this.toFar.into(far);
   }

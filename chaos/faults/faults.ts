@@ -1,4 +1,7 @@
 import type { Cluster } from '../cluster/cluster.js';
+import { FRAMEWORKS } from '../cluster/layout.js';
+import type { FrameworkProcess } from '../workloads/framework.js';
+import { WrongClock } from './clocks.js';
 import type { Fault } from './fault.js';
 import { FillDisk } from './fill-disk.js';
 import { Flip, Stale, Wipe } from './folders.js';
@@ -8,6 +11,11 @@ import { Cut, Reset } from './links.js';
 import type { Link } from './network.js';
 import type { PlannedFault } from './plan.js';
 import { Kill, Pause } from './processes.js';
+import { bridgeLinks, ringLinks } from './shapes.js';
+import { SlowDisk } from './slow-disk.js';
+import { SlowLinks } from './slow-links.js';
+import { KillBelowAgent, KillFramework } from './task-processes.js';
+import { RollingUpgrade } from './upgrade.js';
 
 const LEADER_LIMIT_MS = 30_000;
 
@@ -16,9 +24,11 @@ export async function makeFault(
   { number, kind, draw, durationMs }: PlannedFault,
   cluster: Cluster,
   taken: readonly string[],
+  framework: FrameworkProcess | null,
 ): Promise<Fault> {
   const free = (ids: readonly string[]) => ids.filter((id) => !taken.includes(id));
-  const drawn = (ids: readonly string[]) => free(ids)[draw % free(ids).length]!;
+  // A cluster may have a single agent.
+  const drawn = (ids: readonly string[]) => free(ids)[draw % free(ids).length] ?? ids[0]!;
   const one = drawn(cluster.masters);
   const leader = async () => {
     const id = await cluster.awaitLeader(LEADER_LIMIT_MS);
@@ -26,7 +36,7 @@ export async function makeFault(
   };
   const { network } = cluster;
   const around = (id: string) => [...network.linksFrom(id), ...network.linksTo(id)];
-  const cut = (id: string, links: readonly Link[]) => new Cut(cluster, id, links);
+  const cut = (id: string, links: readonly Link[]) => new Cut(cluster, [id], links);
   switch (kind) {
     case 'kill-leader':
       return new Kill(cluster, [await leader()]);
@@ -96,5 +106,36 @@ export async function makeFault(
       return new Flip(cluster, one, 'votes', draw);
     case 'stale-folder':
       return new Stale(cluster, one, durationMs);
+    case 'delay':
+    case 'jitter':
+    case 'slow-link':
+      return new SlowLinks(cluster, await leader(), kind, draw);
+    case 'bridge':
+    case 'ring': {
+      const id = await leader();
+      const order = [id, ...cluster.masters.filter((other) => other !== id)];
+      const links = kind === 'ring' ? ringLinks(order) : bridgeLinks(order);
+      return new Cut(cluster, [...new Set(links.map(({ from }) => from))], links);
+    }
+    case 'isolate-agent':
+    case 'isolate-frameworks': {
+      const id = kind === 'isolate-agent' ? drawn(cluster.agents) : FRAMEWORKS;
+      return new Cut(cluster, [id], cluster.clients.linksFrom(id), cluster.clients);
+    }
+    case 'kill-framework':
+      return new KillFramework(framework!);
+    case 'kill-executor':
+      return new KillBelowAgent(cluster, cluster.agents, 'executor');
+    case 'kill-supervisor':
+      return new KillBelowAgent(cluster, [drawn(cluster.agents)], 'supervisor');
+    case 'clock-step':
+    case 'clock-drift':
+      return new WrongClock(cluster, one, kind, draw >>> 8);
+    case 'slow-disk':
+      return new SlowDisk(cluster, await leader());
+    case 'rolling-upgrade':
+      return new RollingUpgrade(cluster, await leader());
+    case 'packet-loss':
+      throw new Error('packet-loss needs --against');
   }
 }

@@ -1,24 +1,26 @@
 import type { Cluster } from '../cluster/cluster.js';
 import { CONFIRM_LIMIT_MS, type Fault } from './fault.js';
-import type { Link } from './network.js';
+import type { Link, Network } from './network.js';
 import type { Undo } from './proxy.js';
 
 export class Cut implements Fault {
   readonly victims: readonly string[];
   private readonly cluster: Cluster;
   private readonly links: readonly Link[];
+  private readonly network: Network;
   private blockedBefore = 0;
   private undo: readonly Undo[] = [];
 
-  constructor(cluster: Cluster, victim: string, links: readonly Link[]) {
+  constructor(cluster: Cluster, victims: readonly string[], links: readonly Link[], network: Network = cluster.network) {
     this.cluster = cluster;
-    this.victims = [victim];
+    this.network = network;
+    this.victims = victims;
     this.links = links;
   }
 
   inject(): Promise<void> {
     this.blockedBefore = this.blocked();
-    this.undo = this.links.map((link) => this.cluster.network.link(link).cut());
+    this.undo = this.links.map((link) => this.network.link(link).cut());
     return Promise.resolve();
   }
 
@@ -35,7 +37,7 @@ export class Cut implements Fault {
   }
 
   private blocked(): number {
-    return sum(this.links.map((link) => this.cluster.network.link(link).counters.bytesBlocked));
+    return sum(this.links.map((link) => this.network.link(link).counters.bytesBlocked));
   }
 }
 

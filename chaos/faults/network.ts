@@ -8,12 +8,13 @@ export interface Link {
 /** The proxies between masters: one for each ordered pair. */
 export class Network {
   readonly members: readonly string[];
+  private readonly links: readonly Link[];
   private readonly proxies: ReadonlyMap<string, LinkProxy>;
 
   /** `ports` gives for each link the port that its dialler is told, `targets` where each member listens. */
-  constructor(members: readonly string[], ports: readonly number[], targets: ReadonlyMap<string, number>) {
+  constructor(members: readonly string[], ports: readonly number[], targets: ReadonlyMap<string, number>, links: readonly Link[] = linksAmong(members)) {
     this.members = members;
-    const links = linksAmong(members);
+    this.links = links;
     this.proxies = new Map(
       links.map((link, i) => [nameOf(link), new LinkProxy(ports[i]!, targets.get(link.to)!)]),
     );
@@ -33,12 +34,12 @@ export class Network {
 
   /** What the others hear of `id`. */
   linksFrom(id: string): Link[] {
-    return linksAmong(this.members).filter(({ from }) => from === id);
+    return this.links.filter(({ from }) => from === id);
   }
 
   /** What `id` hears of the others. */
   linksTo(id: string): Link[] {
-    return linksAmong(this.members).filter(({ to }) => to === id);
+    return this.links.filter(({ to }) => to === id);
   }
 
   healAll(): void {

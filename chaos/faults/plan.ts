@@ -1,7 +1,7 @@
 import { SeededRandom, below, between, chance, type Random } from '../../lib/base/index.js';
 
-/** Everything that can go wrong. Each is described in `docs/internals/chaos.md`. */
-export const FAULT_KINDS = [
+/** What `npm run chaos` draws from without `--faults`. A change here changes the plan of every seed. */
+const BASIC_KINDS = [
   'kill-leader',
   'kill-one',
   'kill-all',
@@ -35,6 +35,9 @@ export const FAULT_KINDS = [
   'replace-kill',
 ] as const;
 
+/** Everything that can go wrong. Each is described in `docs/reference/chaos.md`. */
+export const FAULT_KINDS = [...BASIC_KINDS, 'delay', 'jitter', 'slow-link', 'bridge', 'ring', 'isolate-agent', 'isolate-frameworks', 'kill-framework', 'kill-executor', 'kill-supervisor', 'clock-step', 'clock-drift', 'slow-disk', 'rolling-upgrade', 'packet-loss'] as const;
+
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
 /** These fill disks, which must be small and nobody else's. */
@@ -47,7 +50,7 @@ const BY_LIMITS: readonly FaultKind[] = ['full-disk-leader', 'full-disk-one'];
 export const SIZES: readonly number[] = [3, 5];
 
 /** These hurt more than one master, or need all others whole. */
-const ALONE: readonly FaultKind[] = [
+const ALONE: readonly FaultKind[] = ['bridge', 'ring', 'clock-step', 'clock-drift', 'rolling-upgrade', 'kill-executor',
   'kill-all',
   'pause-all',
   'flip-cold',
@@ -61,7 +64,7 @@ const CHANGES: readonly FaultKind[] = ['grow', 'shrink-leader', 'shrink-one', 'r
 
 /** What a plan draws from when nothing else is said. */
 export function defaultKinds(smallDisks: boolean): FaultKind[] {
-  return FAULT_KINDS.filter((kind) => smallDisks || !ON_SMALL_DISKS.includes(kind));
+  return BASIC_KINDS.filter((kind) => smallDisks || !ON_SMALL_DISKS.includes(kind));
 }
 
 /** Of the kinds, those that this machine can do, and those that it has no command for. */
@@ -139,6 +142,22 @@ const DURATIONS: Readonly<Record<FaultKind, readonly [fromMs: number, toMs: numb
   'shrink-one': [50, 1000],
   'replace-leader': [50, 1000],
   'replace-kill': [50, 1000],
+  'delay': [1000, 3000],
+  'jitter': [1000, 3000],
+  'slow-link': [1000, 3000],
+  'bridge': [1500, 4000],
+  'ring': [1500, 4000],
+  'isolate-agent': [800, 4000],
+  'isolate-frameworks': [800, 4000],
+  'kill-framework': [50, 1500],
+  'kill-executor': [50, 500],
+  'kill-supervisor': [50, 500],
+  'clock-step': [1000, 3000],
+  'clock-drift': [1000, 3000],
+  'slow-disk': [1000, 3000],
+  'rolling-upgrade': [2000, 3000],
+  'packet-loss': [1000, 4000],
+
 };
 
 /**

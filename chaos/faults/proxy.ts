@@ -1,5 +1,5 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { Bridge } from './bridge.js';
+import { Bridge, type Shaper } from './bridge.js';
 
 /** What a link did since it was opened. They only grow, so a fault is confirmed by a difference. */
 export interface LinkCounters {
@@ -40,6 +40,7 @@ export class LinkProxy {
   /** One mark for each fault in force: the last to end opens the link. */
   private readonly cuts: Set<object> = new Set();
   private readonly refusals: Set<object> = new Set();
+  private readonly shapers: Set<Shaper> = new Set();
   private closed = false;
 
   constructor(port: number, targetPort: number) {
@@ -73,6 +74,12 @@ export class LinkProxy {
     return () => void this.refusals.delete(mark);
   }
 
+  /** Bytes arrive late from now on. Of several such faults, the oldest applies. */
+  shape(shaper: Shaper): Undo {
+    this.shapers.add(shaper);
+    return () => void this.shapers.delete(shaper);
+  }
+
   /** Resets every connection. */
   reset(): void {
     for (const bridge of this.bridges) {
@@ -84,6 +91,7 @@ export class LinkProxy {
   /** Ends every fault. */
   heal(): void {
     this.refusals.clear();
+    this.shapers.clear();
     this.cuts.clear();
     this.releaseUnlessCut();
   }
@@ -108,6 +116,7 @@ export class LinkProxy {
     const bridge = new Bridge(near, {
       dial: () => connect({ port: this.targetPort, host: HOST }),
       counters: this.counters,
+      shaper: () => this.shapers.values().next().value ?? null,
       farLost: (done) => this.checkTarget(done),
       ended: (one) => this.bridges.delete(one),
     });

@@ -8,7 +8,7 @@ export interface JobEvidence {
   readonly firstMs: number;
   readonly lastMs: number;
   /** How a slot may go without a run, by the job's rules. */
-  readonly excuses: readonly ('missed' | 'skipped')[];
+  readonly excuses: readonly ('missed' | 'skipped' | 'failed')[];
   readonly runs: readonly Pick<JobRun, 'number' | 'state' | 'dueMs' | 'lastDueMs' | 'slots' | 'message'>[];
   /** The slot of each start, as the tasks themselves recorded it. */
   readonly startsMs: readonly number[];

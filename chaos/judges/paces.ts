@@ -12,6 +12,10 @@ export const LEAST_PACES: Readonly<Record<WorkloadName, number>> = {
   tasks: 0,
   http: 0,
   jobs: 0,
+  capacity: 0,
+  quota: 0,
+  services: 0,
+  framework: 0,
   tree: 10,
   session: 2,
   lock: 0.2,
@@ -29,9 +33,9 @@ export function pacesOf(
   toNs: number,
 ): Partial<Record<WorkloadName, number>> {
   const workloadOf = new Map<number, WorkloadName>();
-  // Jobs run by the clock, and have no operations in the history.
+  // These have no operations in the history.
   const moments = new Map<WorkloadName, number[]>(
-    workloads.filter((name) => name !== 'jobs').map((name) => [name, []]),
+    workloads.filter((name) => !['jobs', 'services', 'framework'].includes(name)).map((name) => [name, []]),
   );
   for (const event of events) {
     if (event.type === 'invoke') workloadOf.set(event.id, ofProcess(event));
@@ -44,7 +48,7 @@ export function pacesOf(
 }
 
 function ofProcess({ f, process }: Extract<HistoryEvent, { type: 'invoke' }>): WorkloadName {
-  if (f === 'launch') return process === 'http' ? 'http' : 'tasks';
+  if (f === 'launch') return (['http', 'capacity', 'quota'] as const).find((name) => process.startsWith(name)) ?? 'tasks';
   return process.startsWith('tree-') ? 'tree' : 'registers';
 }
 

@@ -26,15 +26,22 @@ export function isEnd(state: string): boolean {
 
 /**
  * Ran at most once; if accepted, at least once; never if refused. Updates in order, one end, and the end that
- * the task's own traces tell. Returns what does not fit.
+ * the task's own traces tell. Returns what does not fit. A task that `mayBeKilled` between its launch and its last
+ * update need not have started, nor end as it would have.
  */
-export function judgeTasks(events: readonly HistoryEvent[], tracesOf: (task: string) => Traces): string[] {
+export function judgeTasks(events: readonly HistoryEvent[], tracesOf: (task: string) => Traces, mayBeKilled: (fromNs: number, toNs: number) => boolean = () => false): string[] {
+  const launchedNs = new Map(events.flatMap((event) => (event.type === 'invoke' && event.f === 'launch' ? [[event.id, event.ns]] : [])));
   const updates = updatesByTask(events);
   const problems: string[] = [];
-  for (const { outcome, tasks } of launchesOf(events)) {
+  for (const { id: launch, outcome, tasks } of launchesOf(events)) {
     for (const { id, exitCode, inExecutor } of tasks) {
       const own = updates.get(id) ?? [];
       const traces = tracesOf(id);
+      if (outcome !== 'refused' && mayBeKilled(launchedNs.get(launch)!, own.at(-1)?.ns ?? Infinity)) {
+        const untraced = judgeEnd(id, outcome, own, { starts: 0, ends: 0 }, exitCode);
+        problems.push(...judgeRuns(id, 'unknown', traces), ...judgeOrder(id, own), ...untraced);
+        continue;
+      }
       problems.push(
         ...(inExecutor === true
           ? judgeExecutorRuns(id, outcome, traces, own)

@@ -15,9 +15,7 @@ export function prepareReport({ report: directory }: ChaosFlags): void {
     mkdirSync(directory, { recursive: true });
     accessSync(directory, constants.W_OK);
   } catch (cause) {
-    throw new TepuiError('USAGE', `--report needs a writable directory: ${(cause as Error).message}`, {
-      cause,
-    });
+    throw new TepuiError('USAGE', `--report needs a writable directory: ${(cause as Error).message}`, { cause });
   }
 }
 
@@ -35,15 +33,7 @@ export function publish(report: Report, history: string, flags: ChaosFlags, io: 
   return report.verdict === 'passed' ? EXIT.done : EXIT.endedBadly;
 }
 
-function summaryOf({
-  verdict,
-  violations,
-  failures,
-  operations,
-  faults,
-  unavailability,
-  repeat,
-}: Report): string[] {
+function summaryOf({ verdict, violations, failures, operations, faults, unavailability, repeat }: Report): string[] {
   const listed = (label: string, items: readonly string[]) => [
     ...items.slice(0, MAX_LISTED).map((item) => `  ${label}: ${item}`),
     ...(items.length > MAX_LISTED ? [`  and ${items.length - MAX_LISTED} more`] : []),
@@ -57,11 +47,4 @@ function summaryOf({
     ...(gaps.length === 0 ? [] : [`Longest unavailability: ${gaps.join(', ')}`]),
     `Repeat: ${repeat}`,
   ];
-}
-
-/** A command line that a POSIX shell reads back as these words. */
-export function shellLine(words: readonly string[]): string {
-  return words
-    .map((word) => (/^[\w./:=@,-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`))
-    .join(' ');
 }

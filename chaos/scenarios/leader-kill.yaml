@@ -1,3 +1,3 @@
 description: The leader is killed again and again
-workloads: [registers, tasks]
+workloads: [registers, tasks, session]
 faults: [kill-leader]

@@ -1,10 +1,13 @@
 import { ZOOKEEPER_WORKLOADS, type ZooKeeperWorkload } from './zookeeper/index.js';
 
-/** What can be put on a cluster. Each is described in `docs/internals/chaos.md`. */
-export const WORKLOADS = ['registers', 'tasks', 'http', 'jobs', ...ZOOKEEPER_WORKLOADS] as const;
+/** Those of `npm run chaos` without `--workloads`. */
+export const DEFAULT_WORKLOADS = ['registers', 'tasks', 'http', 'jobs', ...ZOOKEEPER_WORKLOADS] as const;
+
+/** What can be put on a cluster. Each is described in `docs/reference/chaos.md`. */
+export const WORKLOADS = [...DEFAULT_WORKLOADS, 'capacity', 'quota', 'services', 'framework'] as const;
 
 export type WorkloadName = (typeof WORKLOADS)[number];
 
 export function isZooKeeper(name: WorkloadName): name is ZooKeeperWorkload {
-  return name !== 'registers' && name !== 'tasks' && name !== 'http' && name !== 'jobs';
+  return ZOOKEEPER_WORKLOADS.some((one) => one === name);
 }

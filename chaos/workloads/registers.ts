@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { SeededRandom, below, chance, pick, type Random } from '../../lib/base/index.js';
-import { TepuiError, Tree } from '../../lib/client/index.js';
+import { TepuiError, Tree, type ConnectionOptions } from '../../lib/client/index.js';
+import { isDenial } from '../../lib/client/refusals.js';
 import type { History, RegisterAction, RegisterResult } from '../history/history.js';
 import type { Register } from '../judges/register.js';
 
@@ -28,16 +29,20 @@ interface Client {
  * speak to one member only, so that what a cut-off member answers is seen.
  */
 export class Registers {
-  readonly keys: readonly string[] = Array.from({ length: KEYS }, (_, i) => `/chaos/k${i}`);
+  readonly keys: readonly string[];
   /** What each key held before the first operation of the history. */
   readonly initial: Map<string, Register> = new Map();
+  private readonly root: string;
   private readonly history: History;
   private readonly clients: readonly Client[];
   private loops: Promise<void>[] = [];
   private stopped = false;
   private lastValue = 0;
 
-  constructor(addresses: readonly string[], history: History, random: SeededRandom) {
+  constructor(connection: ConnectionOptions, history: History, random: SeededRandom, root = '/chaos') {
+    const { addresses } = connection;
+    this.root = root;
+    this.keys = Array.from({ length: KEYS }, (_, i) => `${root}/k${i}`);
     this.history = history;
     const pinned = Array.from({ length: PINNED_PER_MEMBER * addresses.length }, (_, i) => {
       const member = i % addresses.length;
@@ -47,6 +52,7 @@ export class Registers {
     this.clients = [...pinned, ...roaming].map((client) => ({
       name: client.name,
       tree: new Tree({
+        ...connection,
         addresses: client.addresses,
         callTimeoutMs: client.addresses.length === 1 ? PINNED_TIMEOUT_MS : ROAMING_TIMEOUT_MS,
       }),
@@ -75,6 +81,13 @@ export class Registers {
     );
   }
 
+  /** Deletes the registers and their parent. */
+  async remove(): Promise<void> {
+    await this.stop();
+    if (this.initial.size === 0) return;
+    for (const path of [...this.keys, this.root]) await this.clients.at(-1)!.tree.delete(path);
+  }
+
   async close(): Promise<void> {
     this.stopped = true;
     await Promise.all(this.clients.map(({ tree }) => tree.close()));
@@ -83,7 +96,7 @@ export class Registers {
   private async setUp(): Promise<void> {
     const tree = this.clients.at(-1)!.tree;
     const untilMs = performance.now() + SETUP_LIMIT_MS;
-    for (const path of ['/chaos', ...this.keys]) {
+    for (const path of [this.root, ...this.keys]) {
       while (!(await created(tree, path))) {
         if (performance.now() > untilMs)
           throw new Error(`${path} could not be created in ${SETUP_LIMIT_MS} ms`);
@@ -140,7 +153,10 @@ async function perform(tree: Tree, key: string, action: RegisterAction): Promise
 async function created(tree: Tree, path: string): Promise<boolean> {
   return tree.create(path).then(
     () => true,
-    (error: unknown) => error instanceof TepuiError && error.code === 'NODE_EXISTS',
+    (error: unknown) => {
+ if (error instanceof TepuiError && isDenial(error)) throw error;
+ return error instanceof TepuiError && error.code === 'NODE_EXISTS';
+},
   );
 }
 

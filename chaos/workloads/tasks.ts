@@ -5,14 +5,25 @@ import {
   TepuiError,
   taskInfo,
   timesFitting,
+  type ConnectionOptions,
+  type Demand,
   type Offer,
   type TaskStatus,
 } from '../../lib/client/index.js';
 import type { History, LaunchedTask } from '../history/history.js';
 import { isEnd } from '../judges/tasks.js';
 
-const FRAMEWORKS = 2;
-const SIZE = { cpus: 0.1, memMb: 32 };
+/** One framework. */
+export interface Profile {
+  readonly name: string;
+  readonly size: Pick<Demand, 'cpus' | 'memMb' | 'scalars'>;
+  readonly role?: string;
+  /** The file among the traces to which all its tasks on an agent append their start and stop. */
+  readonly ledger?: (agent: string) => string;
+}
+
+export const PLAIN_PROFILES: readonly Profile[] = ['f1', 'f2'].map((name) => ({ name, size: { cpus: 0.1, memMb: 32 } }));
+
 /** Tasks that one framework begins per second, at most. */
 const RATE = 3;
 const MOST_AT_ONCE = 4;
@@ -23,10 +34,9 @@ const CALL_TIMEOUT_MS = 15_000;
 export class TaskLauncher {
   private readonly launchers: readonly Launcher[];
 
-  constructor(addresses: readonly string[], history: History, random: SeededRandom, traces: string) {
-    this.launchers = Array.from(
-      { length: FRAMEWORKS },
-      (_, i) => new Launcher(`f${i + 1}`, addresses, history, random.split(), traces),
+  /** `traces` is null where the agents are on other hosts. */
+  constructor(profiles: readonly Profile[], connection: ConnectionOptions, history: History, random: SeededRandom, traces: string | null) {
+    this.launchers = profiles.map((profile) => new Launcher(profile, connection, history, random.split(), traces),
     );
   }
 
@@ -52,9 +62,10 @@ export class TaskLauncher {
 class Launcher {
   readonly awaited: Set<string> = new Set();
   private readonly name: string;
+  private readonly profile: Profile;
   private readonly history: History;
   private readonly random: Random;
-  private readonly folder: string;
+  private readonly folder: string | null;
   private readonly framework: Framework;
   private readonly ended: Set<string> = new Set();
   private readonly calls: Set<Promise<void>> = new Set();
@@ -62,14 +73,17 @@ class Launcher {
   private launched = 0;
   private stopped = false;
 
-  constructor(name: string, addresses: readonly string[], history: History, random: Random, folder: string) {
+  constructor(profile: Profile, connection: ConnectionOptions, history: History, random: Random, folder: string | null) {
+    const { name, role = '*' } = profile;
     this.name = name;
+    this.profile = profile;
     this.history = history;
     this.random = random;
     this.folder = folder;
     this.framework = new Framework({
-      addresses,
+      ...connection,
       name: `chaos-${name}`,
+      roles: [role],
       failoverTimeoutMs: 600_000,
       callTimeoutMs: CALL_TIMEOUT_MS,
       handlers: {
@@ -103,7 +117,7 @@ class Launcher {
 
   private async use(offer: Offer): Promise<void> {
     const due = this.stopped ? 0 : ((performance.now() - this.startMs) / 1000) * RATE - this.launched;
-    const count = Math.floor(Math.min(due, MOST_AT_ONCE, timesFitting(offer, SIZE)));
+    const count = Math.floor(Math.min(due, MOST_AT_ONCE, timesFitting(offer, this.profile.size)));
     if (count > 0) await this.launch(offer, count);
     // The time until the next task is due; when stopped, for good.
     else await this.decline(offer, this.stopped ? 600 : 0.3);
@@ -115,12 +129,12 @@ class Launcher {
 
   private async launch(offer: Offer, count: number): Promise<void> {
     const { history } = this;
-    const tasks = Array.from({ length: count }, () => this.draw());
+    const tasks = Array.from({ length: count }, () => this.draw(offer));
     const id = history.nextId();
     const launched: LaunchedTask[] = tasks.map((task) => ({ id: task.id, exitCode: task.exitCode }));
     history.add({ type: 'invoke', id, process: this.name, f: 'launch', tasks: launched });
     try {
-      const infos = tasks.map((task) => taskInfo(offer, { id: task.id, command: task.command, ...SIZE }));
+      const infos = tasks.map((task) => taskInfo(offer, { id: task.id, command: task.command, ...this.profile.size }));
       const { index } = await this.framework.accept([offer.id.value], infos, { refuse_seconds: 0.3 });
       history.add({ type: 'ok', id, index });
       for (const task of tasks) if (!this.ended.has(task.id)) this.awaited.add(task.id);
@@ -131,13 +145,17 @@ class Launcher {
     }
   }
 
-  private draw(): LaunchedTask & { readonly command: string } {
+  private draw(offer: Offer): LaunchedTask & { readonly command: string } {
     const id = `${this.name}-${++this.launched}`;
     const exitCode = chance(this.random, 0.6) ? 0 : between(this.random, 1, 5);
     const seconds = (0.1 + below(this.random, 3000) / 1000).toFixed(2);
+    const { folder } = this;
+    if (folder === null) return { id, exitCode, command: `sleep ${seconds}; exit ${exitCode}` };
     // Outside the sandbox, and appended: a second execution would add a second line.
-    const file = path.join(this.folder, id);
-    const command = `echo start $$ >> '${file}'; sleep ${seconds}; echo end $$ >> '${file}'; exit ${exitCode}`;
+    const file = path.join(folder, id);
+    const ledger = this.profile.ledger?.(offer.agent_id.value);
+    const note = (event: string) => (ledger === undefined ? '' : `echo ${event} ${id} >> '${path.join(folder, ledger)}'; `);
+    const command = `echo start $$ >> '${file}'; ${note('start')}sleep ${seconds}; ${note('stop')}echo end $$ >> '${file}'; exit ${exitCode}`;
     return { id, exitCode, command };
   }
 

@@ -7,6 +7,10 @@ export interface ChaosFlags {
   readonly seed?: string;
   readonly report?: string;
   readonly keep?: boolean;
+  readonly workload?: string;
+  readonly from?: string;
+  readonly against?: string;
+  readonly yes?: boolean;
   readonly export?: string;
 }
 
@@ -44,6 +48,10 @@ export const chaosCommands: CommandModule = {
       .option('--seconds <n>', "the length of the plan of faults (default: the scenario's)")
       .option('--seed <n>', 'the same seed gives the same plan (default: random)')
       .option('--report <dir>', REPORT_HELP)
+      .option('--workload <command>', 'also run your framework, a shell command, and check its tasks')
+      .option('--from <program>', 'the bin/tepui of the release that `rolling-upgrade` starts from')
+      .option('--against <inventory>', 'run on the cluster that this YAML file describes, not on a local one')
+      .option('--yes', 'with --against: accept the plan without being asked')
       .option('--keep', "keep the run's logs and data even if it passes")
       .option('--json', 'print the report as JSON')
       .action((scenario: string, flags: ChaosFlags) => call('run', scenario, flags));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { HistoryEvent } from '../../chaos/history/history.js';
 import { pacesOf } from '../../chaos/judges/paces.js';
-import { WORKLOADS } from '../../chaos/workloads/names.js';
+import { DEFAULT_WORKLOADS } from '../../chaos/workloads/names.js';
 import { eventsOf, Recorder } from './wire-histories.js';
 
 function done(id: number, process: string, at: number): HistoryEvent[] {
@@ -27,7 +27,7 @@ describe('what each workload gets done', () => {
       ]),
     ];
     const fault = { beginNs: 5e9, endNs: 10e9 };
-    assert.deepEqual(pacesOf(events, WORKLOADS, [fault], 0, 10e9), {
+    assert.deepEqual(pacesOf(events, DEFAULT_WORKLOADS, [fault], 0, 10e9), {
       registers: 0.4,
       tasks: 0,
       http: 0,

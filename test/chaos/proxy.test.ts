@@ -79,6 +79,24 @@ describe('the proxy of a link', () => {
     assert.equal(proxy.counters.bytesForwarded, 6);
   });
 
+  it('keeps delayed bytes in order, and delivers them when the delay is over', async () => {
+    const socket = await dial();
+    const first = new Promise<() => void>((resolve) => {
+      const undo = proxy.shape(() => {
+        resolve(undo);
+        return Infinity;
+      });
+    });
+    socket.write('one');
+    const undo = await first;
+    assert.equal(proxy.counters.bytesForwarded, 0);
+    undo();
+    socket.write('two');
+    let echoed = '';
+    while (echoed.length < 6) echoed += await answer(socket);
+    assert.equal(echoed, 'onetwo');
+  });
+
   it('passes nothing while it is cut, counts what it holds back, and delivers it at the heal', async () => {
     const socket = await dial();
     socket.write('one');

@@ -4,6 +4,8 @@ export interface ChildSpec {
   readonly id: string;
   readonly folder: string;
   readonly args: readonly string[];
+  /** The `bin/tepui` of another release. */
+  readonly program?: string;
   readonly env?: Readonly<Record<string, string>>;
 }
 

@@ -38,13 +38,13 @@ export function surroundings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
  * Starts `bin/tepui` with the arguments in a group of its own, its output in `output.log` of its folder. It holds
  * one end of a pipe: when `dev` dies, the kernel closes the other end and the process ends itself.
  */
-const launchTepui: Launch = ({ folder, args, env: own }, onEnd) => {
+const launchTepui: Launch = ({ folder, args, env: own, program = BIN }, onEnd) => {
   mkdirSync(folder, { recursive: true });
   const file = outputFile(folder);
   const output = openSync(file, 'a');
   const before = fstatSync(output).size;
   const env = { ...surroundings(process.env), ...own, TEPUI_LIFELINE_FD: '3' };
-  const child = spawn(process.execPath, [BIN, ...args], {
+  const child = spawn(process.execPath, [program, ...args], {
     detached: true,
     stdio: ['ignore', output, output, 'pipe'],
     env: args[0] === 'master' ? ofMaster(env) : env,

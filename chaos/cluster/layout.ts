@@ -1,0 +1,63 @@
+import path from 'node:path';
+import type { Random } from '../../lib/base/index.js';
+import type { DevPlan, MasterPlan } from '../../lib/node/dev/plan.js';
+import { Network, linksAmong } from '../faults/network.js';
+import { choosePorts } from './ports.js';
+
+export interface Shape {
+  readonly masters: number;
+  readonly agents: number;
+  /** The data directory of each master is a file system of its own. */
+  readonly smallDisks: boolean;
+  /** Agents and frameworks reach the masters through proxies too. */
+  readonly proxiedClients?: boolean;
+  /** The `bin/tepui` of an earlier release, with which all processes start. */
+  readonly oldRelease?: string | undefined;
+}
+
+export interface Layout {
+  readonly plan: DevPlan;
+  readonly spare: MasterPlan;
+  readonly network: Network;
+  readonly clients: Network;
+}
+
+/** Where the links from the frameworks begin in the network of clients. */
+export const FRAMEWORKS = 'frameworks';
+
+/** Chooses the directories and ports of a cluster. */
+export async function layOut(dir: string, random: Random, shape: Shape): Promise<Layout> {
+  const named = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
+  const [ids, agents] = [named('m', shape.masters + 1), named('a', shape.agents)];
+  const founders = ids.slice(0, -1);
+  const links = linksAmong(founders);
+  const diallers = shape.proxiedClients === true ? [...agents, FRAMEWORKS] : [];
+  const clientLinks = diallers.flatMap((from) => founders.map((to) => ({ from, to })));
+  const ports = await choosePorts(4 * ids.length + links.length + clientLinks.length, random);
+  const take = () => new Map(ids.map((id) => [id, ports.pop()!]));
+  const [grpc, peer, zookeeper, http] = [take(), take(), take(), take()];
+  const folder = (id: string) => path.join(dir, id);
+  const masters = ids.map((id) => {
+    const at = (of: ReadonlyMap<string, number>) => `127.0.0.1:${of.get(id)!}`;
+    return { id, folder: folder(id), grpc: at(grpc), peer: at(peer), zookeeper: at(zookeeper), http: at(http) };
+  });
+  return {
+    plan: {
+      masters: masters.slice(0, -1),
+      agents: agents.map((id) => ({ id, folder: folder(id) })),
+      sampleFolder: folder('sample'),
+    },
+    spare: masters.at(-1)!,
+    network: new Network(founders, ports.splice(0, links.length), peer),
+    clients: new Network(founders, ports, grpc, clientLinks),
+  };
+}
+
+/** A configuration without the keys that release 0.1.0 refuses. */
+export function forOldRelease(config: object): object {
+  const { mesos: _mesos, http: _http, ...kept } = config as Record<string, unknown>;
+  if (!('resources' in kept)) return kept;
+  const { listen: _listen, resources, ...agent } = kept;
+  const { ports: _ports, ...scalars } = resources as Record<string, unknown>;
+  return { ...agent, resources: scalars };
+}

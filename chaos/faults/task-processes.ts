@@ -1,0 +1,74 @@
+import { execFileSync } from 'node:child_process';
+import type { Cluster } from '../cluster/cluster.js';
+import { processState } from '../cluster/process-state.js';
+import type { FrameworkProcess } from '../workloads/framework.js';
+import { CONFIRM_LIMIT_MS, RESTART_LIMIT_MS, type Fault } from './fault.js';
+
+export interface ProcessRow {
+  readonly pid: number;
+  readonly parent: number;
+  readonly command: string;
+}
+
+export function processTable(): ProcessRow[] {
+  const text = execFileSync('ps', ['-A', '-ww', '-o', 'pid=,ppid=,args='], { encoding: 'utf8', maxBuffer: 64 << 20 });
+  return [...text.matchAll(/^ *(\d+) +(\d+) (.*)$/gm)].map(([, pid, parent, command = '']) => {
+    return { pid: Number(pid), parent: Number(parent), command };
+  });
+}
+
+/** Kills the task supervisor of one of the run's agents, or a custom executor below it. */
+export class KillBelowAgent implements Fault {
+  readonly victims: readonly string[];
+  private readonly cluster: Cluster;
+  private readonly target: 'supervisor' | 'executor';
+  private killed = 0;
+
+  /** The first of the agents that has such a process is chosen. */
+  constructor(cluster: Cluster, agents: readonly string[], target: 'supervisor' | 'executor') {
+    this.cluster = cluster;
+    this.victims = agents;
+    this.target = target;
+  }
+
+  async inject(): Promise<void> {
+    const { cluster, target } = this;
+    this.killed = await cluster.waitFor(`the ${target} runs`, RESTART_LIMIT_MS, () => this.find());
+    process.kill(this.killed, 'SIGKILL');
+    await cluster.waitFor(`the ${target} is gone`, CONFIRM_LIMIT_MS, () => processState(this.killed) === 'gone' || null);
+  }
+
+  heal(): Promise<string> {
+    return Promise.resolve(`the ${this.target} with pid ${this.killed} was killed`);
+  }
+
+  private find(): number | null {
+    const rows = processTable();
+    const below = (row: ProcessRow): ProcessRow[] =>
+      rows.filter(({ parent }) => parent === row.pid).flatMap((child) => [child, ...below(child)]);
+    // A supervisor outlives its agent, so it is known by the directory of this run among its arguments.
+    const supervisors = this.victims.flatMap((id) =>
+      rows.filter(({ command }) => command.includes(`/holder/main.js ${this.cluster.folder(id)} `)),
+    );
+    const executors = supervisors.flatMap(below).filter(({ command }) => command.includes('/executor-main.js'));
+    return (this.target === 'supervisor' ? supervisors[0] : executors[0])?.pid ?? null;
+  }
+}
+
+export class KillFramework implements Fault {
+  readonly victims: readonly string[] = ['framework'];
+  private readonly framework: FrameworkProcess;
+  private killed = 0;
+
+  constructor(framework: FrameworkProcess) {
+    this.framework = framework;
+  }
+
+  async inject(): Promise<void> {
+    this.killed = await this.framework.kill();
+  }
+
+  heal(): Promise<string> {
+    return Promise.resolve(`pid ${this.killed} became ${this.framework.launch()}`);
+  }
+}

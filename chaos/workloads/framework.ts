@@ -1,0 +1,119 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, openSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { Operator, type OperatorEvent } from '../../lib/client/index.js';
+import { surroundings } from '../../lib/node/dev/launch.js';
+import { MESOS_ZK_PATH } from '../../lib/node/dev/plan.js';
+import { FRAMEWORKS } from '../cluster/layout.js';
+import type { Cluster } from '../cluster/cluster.js';
+import type { History } from '../history/history.js';
+import { shellLine } from '../shell.js';
+
+const TEPUI = fileURLToPath(new URL('../../../bin/tepui', import.meta.url));
+const START_LIMIT_MS = 60_000;
+const AGAIN_MS = 500;
+/** Descriptor 3 closes when the harness dies, and the command's process group is killed then. */
+const GUARDED = '(read -r _ <&3; kill -s KILL 0) & exec /bin/sh -c "$1" 3<&-';
+
+/** A framework in a process of its own, whose tasks are seen through the operator API. By default the built-in sample. */
+export class FrameworkProcess {
+  /** The ids under which it has subscribed. */
+  readonly ids: Set<string> = new Set();
+  readonly failures: string[] = [];
+  private readonly cluster: Cluster;
+  private readonly history: History;
+  private readonly command: string;
+  private readonly operator: Operator;
+  private child: ChildProcess | null = null;
+  private again: NodeJS.Timeout | undefined;
+  private hasRunTask = false;
+
+  constructor(command: string | undefined, cluster: Cluster, history: History) {
+    const state = path.join(cluster.dir, 'framework.json');
+    this.command = command ?? shellLine([process.execPath, TEPUI, 'sample', '--state', state]);
+    this.cluster = cluster;
+    this.history = history;
+    this.operator = new Operator({ addresses: cluster.addresses });
+  }
+
+  /** Resolves when it has subscribed. */
+  async start(): Promise<void> {
+    this.operator.events((await this.operator.agents()).index, {
+      event: (event) => this.record(event),
+      ended: (error) => this.failures.push(`the framework's tasks could not be followed: ${error.message}`),
+    });
+    this.launch();
+    await this.cluster.waitFor('the framework has subscribed', START_LIMIT_MS, () => {
+      if (this.failures.length > 0) throw new Error(this.failures[0]);
+      return this.ids.size || null;
+    });
+  }
+
+  /** Starts the command, and returns its pid. */
+  launch(): number {
+    const { cluster } = this;
+    const log = path.join(cluster.dir, 'framework.log');
+    const output = openSync(log, 'a');
+    const servers = cluster.zookeeper.map(({ address }) => address).join(',');
+    const env = {
+      ...surroundings(process.env),
+      TEPUI_MASTERS: cluster.addressesFor(FRAMEWORKS).join(','),
+      TEPUI_ZK_SERVERS: servers,
+      MESOS_MASTER: `zk://${servers}${MESOS_ZK_PATH}`,
+    };
+    const child = spawn('/bin/sh', ['-c', GUARDED, 'sh', this.command], {
+      detached: true,
+      env,
+      stdio: ['ignore', output, output, 'pipe'],
+    });
+    closeSync(output);
+    this.child = child;
+    child.once('exit', (code, signal) => {
+      child.stdio[3]?.destroy();
+      if (this.child !== child) return;
+      this.child = null;
+      if (code === 0) this.again = setTimeout(() => this.launch(), AGAIN_MS);
+      else this.failures.push(`the framework exited with ${signal ?? code}; its output is in ${log}`);
+    });
+    return child.pid!;
+  }
+
+  /** Resolves with the pid that was killed. */
+  async kill(): Promise<number> {
+    const child = await this.cluster.waitFor('the framework runs', 10 * AGAIN_MS, () => this.child);
+    this.child = null;
+    process.kill(-child.pid!, 'SIGKILL');
+    await once(child, 'exit');
+    return child.pid!;
+  }
+
+  /** Whether it is connected again, has run a task, and has acknowledged all updates. */
+  async settled(): Promise<boolean> {
+    const [frameworks, tasks] = await Promise.all([this.operator.frameworks(), this.operator.tasks()]);
+    const live = frameworks.items.filter(({ id, state }) => this.ids.has(id) && state === 'connected');
+    const waiting = tasks.items.filter(
+      ({ frameworkId, unacknowledgedUpdates }) => unacknowledgedUpdates > 0 && live.some(({ id }) => id === frameworkId),
+    );
+    return this.hasRunTask && live.length > 0 && waiting.length === 0;
+  }
+
+  async close(): Promise<void> {
+    clearTimeout(this.again);
+    this.operator.close();
+    if (this.child !== null) await this.kill();
+  }
+
+  private record({ event }: OperatorEvent): void {
+    // The harness's own frameworks and the orchestrator have checkers of their own.
+    if (event.kind === 'frameworkChanged' && !/^chaos-(f\d|http|capacity\d|quota\d)$/.test(event.name)) {
+      if (event.id !== 'tepui-orchestrator') this.ids.add(event.id);
+    }
+    if (event.kind !== 'taskChanged' || !this.ids.has(event.frameworkId)) return;
+    const { id: task, launchedIndex, frameworkId, state, reason } = event;
+    this.hasRunTask ||= state === 'TASK_RUNNING' || state === 'TASK_FINISHED';
+    const launch = `${frameworkId} ${launchedIndex}`;
+    this.history.add({ type: 'evidence', data: { kind: 'task', task, launch, state, reason } });
+  }
+}
