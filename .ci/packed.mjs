@@ -75,7 +75,7 @@ function tryDriver(installed) {
 
 function tryChaos(tepui, cwd) {
   execFileSync(tepui, ['chaos', 'run', 'smoke', '--report', 'out'], { cwd, env, stdio: 'inherit' });
-  assert.match(readFileSync(path.join(cwd, 'out/report.html'), 'utf8'), /<h1 class="passed">/);
+  assert.match(readFileSync(path.join(cwd, 'out/index.html'), 'utf8'), /<h1 class="passed">/);
   assert.equal(JSON.parse(run(tepui, ['chaos', 'check', 'out', '--json'], cwd)).verdict, 'passed');
   console.log('tepui chaos run smoke passes and writes its report');
 }

@@ -31,7 +31,10 @@ function list({ json }: ChaosFlags, io: CliIo): number {
     io.out(`${JSON.stringify({ scenarios, ...names })}\n`);
     return EXIT.done;
   }
-  for (const { name, seconds, description } of [{ name: 'SCENARIO', seconds: 'SECONDS', description: 'DESCRIPTION' }, ...scenarios])
+  for (const { name, seconds, description } of [
+    { name: 'SCENARIO', seconds: 'SECONDS', description: 'DESCRIPTION' },
+    ...scenarios,
+  ])
     io.out(`${name.padEnd(14)}${String(seconds).padStart(7)}  ${description}\n`);
   for (const [title, each] of Object.entries(names))
     io.out(`\n${title.toUpperCase()}\n${each.join(', ').replaceAll(/(.{1,99})(?: |$)/g, '$1\n')}`);
@@ -42,6 +45,10 @@ async function check(given: string, flags: ChaosFlags, io: CliIo): Promise<numbe
   const { file, events } = await readHistory(given);
   prepareReport(flags);
   if (flags.export !== undefined) writeFileSync(flags.export, forPorcupine(registersOf(events)));
-  const about = { title: `History ${file}`, repeat: shellLine(['tepui', 'chaos', 'check', given]), notes: [] };
+  const about = {
+    title: `History ${file}`,
+    repeat: shellLine(['tepui', 'chaos', 'check', given]),
+    notes: [],
+  };
   return publish(reportOf(events, checkHistory(events), about), file, flags, io);
 }

@@ -15,7 +15,7 @@ import { limitProfiles, setQuota, usageEvidence } from './workloads/limits.js';
 import { isZooKeeper, type WorkloadName } from './workloads/names.js';
 import { Registers } from './workloads/registers.js';
 import { RollingServices } from './workloads/services.js';
-import { PLAIN_PROFILES, TaskLauncher } from './workloads/tasks.js';
+import { PLAIN_PROFILES, TaskLauncher, type Profile } from './workloads/tasks.js';
 import { makeWorkload, setUp, type Workload, type ZooKeeperWorkload } from './workloads/zookeeper/index.js';
 
 /** All clients of a run. */
@@ -33,6 +33,7 @@ export class Load {
   private readonly names: readonly WorkloadName[];
   /** The directory in which every task records its own start and end. */
   private readonly traces: string;
+  private readonly started: Set<WorkloadName> = new Set();
   private initial: ReadonlyMap<string, Register> = new Map();
 
   constructor(
@@ -52,11 +53,17 @@ export class Load {
     this.registers = names.includes('registers') ? new Registers({ addresses }, history, forRegisters) : null;
     this.traces = path.join(dir, 'traces');
     mkdirSync(this.traces, { recursive: true });
-    const profiles = names.flatMap((name) => {
-      if (name === 'capacity' || name === 'quota') return limitProfiles(name);
-      return name === 'tasks' ? PLAIN_PROFILES : [];
-    });
-    this.tasks = profiles.length > 0 ? new TaskLauncher(profiles, { addresses: cluster.addressesFor(FRAMEWORKS) }, history, forTasks, this.traces) : null;
+    const profiles = names.flatMap(profilesOf);
+    this.tasks =
+      profiles.length > 0
+        ? new TaskLauncher(
+            profiles,
+            { addresses: cluster.addressesFor(FRAMEWORKS) },
+            history,
+            forTasks,
+            this.traces,
+          )
+        : null;
     this.framework = names.includes('framework') ? new FrameworkProcess(command, cluster, history) : null;
     this.services = names.includes('services') ? new RollingServices(addresses, this.traces) : null;
     this.http = names.includes('http')
@@ -78,17 +85,20 @@ export class Load {
     ];
   }
 
-  async start(): Promise<void> {
-    await this.framework?.start();
-    await this.registers?.start();
-    if (this.names.includes('quota')) await setQuota(this.cluster.addresses);
-    await this.services?.start();
-    await this.tasks?.start();
-    await this.http?.start();
-    await this.jobs?.start();
+  /** Starts those of the workloads that do not run yet. */
+  async start(names: readonly WorkloadName[] = this.names): Promise<void> {
+    const due = names.filter((name) => !this.started.has(name));
+    for (const name of due) this.started.add(name);
+    if (due.includes('framework')) await this.framework?.start();
+    if (due.includes('registers')) await this.registers?.start();
+    if (due.includes('quota')) await setQuota(this.cluster.addresses);
+    if (due.includes('services')) await this.services?.start();
+    await this.tasks?.start(due.flatMap(profilesOf));
+    if (due.includes('http')) await this.http?.start();
+    if (due.includes('jobs')) await this.jobs?.start();
     const { history } = this;
     const members = this.cluster.zookeeper;
-    const wanted = this.names.filter(isZooKeeper);
+    const wanted = due.filter(isZooKeeper);
     if (wanted.length > 0) this.initial = await setUp(members, history);
     for (const name of wanted) {
       const workload = makeWorkload(name, { members, history, random: this.random.split() });
@@ -129,4 +139,9 @@ export class Load {
     const count = (word: string): number => lines.filter((line) => line.startsWith(word)).length;
     return { starts: count('start'), ends: count('end') };
   }
+}
+
+function profilesOf(name: WorkloadName): readonly Profile[] {
+  if (name === 'capacity' || name === 'quota') return limitProfiles(name);
+  return name === 'tasks' ? PLAIN_PROFILES : [];
 }

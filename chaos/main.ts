@@ -5,7 +5,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { EXIT } from '../lib/cli/index.js';
 import { smallDisksFault } from './cluster/small-disks.js';
 import { canLimitFiles } from './faults/full-disk.js';
-import { unmetNeed } from './faults/needs.js';
+import { namespaceFor, unmetNeed } from './faults/needs.js';
 import {
   FAULT_KINDS,
   ON_SMALL_DISKS,
@@ -84,6 +84,7 @@ function readOptions(): Options {
 /** What is wrong with the flags together, or null. */
 function faultOf({ faults, smallDisks, masters, workloads = DEFAULT_WORKLOADS }: Options): string | null {
   for (const kind of faults?.filter((one) => !defaultKinds(true).includes(one)) ?? []) {
+    if (kind === 'rolling-upgrade' || namespaceFor(kind) === 'net') return `${kind} needs tepui chaos run`;
     const need = unmetNeed(kind, { masters, workloads });
     if (need !== null) return `${kind} ${need}`;
   }

@@ -6,8 +6,9 @@ import { TepuiError } from '../lib/base/index.js';
 import { wholeNumber } from '../lib/cli/context.js';
 import { EXIT, type CliIo } from '../lib/cli/index.js';
 import type { ChaosFlags } from '../lib/node/chaos-commands.js';
-import { unmetNeed } from './faults/needs.js';
-import { ON_SMALL_DISKS, drawPlan, type Plan } from './faults/plan.js';
+import { runUnshared, type Namespace } from './cluster/namespaces.js';
+import { namespaceFor, unmetNeed } from './faults/needs.js';
+import { drawPlan, type Plan } from './faults/plan.js';
 import type { HistoryEvent } from './history/history.js';
 import type { Judgement } from './judges/judge.js';
 import { prepareRemote } from './remote/prepare.js';
@@ -34,7 +35,13 @@ export interface Finished {
 /** A run that passed all checks of its input. It resolves to null when it is interrupted. */
 export type Prepared = (surroundings: Surroundings) => Promise<Finished | null>;
 
-export async function runScenario(given: Scenario, flags: ChaosFlags, io: CliIo): Promise<number> {
+/** `unshared`: this process is in the namespaces that the faults need. */
+export async function runScenario(
+  given: Scenario,
+  flags: ChaosFlags,
+  io: CliIo,
+  unshared = false,
+): Promise<number> {
   const seconds = numberFlag('--seconds', flags.seconds, 1, MAX_SECONDS) ?? given.seconds;
   const seed = numberFlag('--seed', flags.seed, 0, 2 ** 32 - 1) ?? randomInt(1_000_000);
   const scenario = { ...given, seconds };
@@ -42,7 +49,9 @@ export async function runScenario(given: Scenario, flags: ChaosFlags, io: CliIo)
     throw new TepuiError('USAGE', '--workload and --from need a local cluster: leave out --against');
   const local = flags.against === undefined ? prepareLocal(scenario, seed, flags) : null;
   prepareReport(flags);
-  const start = local ?? (await prepareRemote(scenario, seed, flags, io));
+  if (local !== null && local.namespaces.length > 0 && !unshared)
+    return runUnshared(local.namespaces, { scenario, flags: { ...flags, seed: String(seed) } }, io);
+  const start = local?.start ?? (await prepareRemote(scenario, seed, flags, io));
   const repeat = repeatLine(scenario, seed, flags);
   const progress = (line: string) => io.err(`chaos: ${line}\n`);
   progress(repeat);
@@ -63,24 +72,45 @@ export async function runScenario(given: Scenario, flags: ChaosFlags, io: CliIo)
   }
 }
 
-function prepareLocal(scenario: Scenario, seed: number, flags: ChaosFlags): Prepared {
+function prepareLocal(
+  scenario: Scenario,
+  seed: number,
+  flags: ChaosFlags,
+): { start: Prepared; namespaces: Namespace[] } {
   const { seconds, masters, agents, checkers } = scenario;
   const { workload: command } = flags;
   if (command?.trim() === '') throw new TepuiError('USAGE', '--workload needs a command');
-  const workloads = [...new Set([...scenario.workloads, ...(command === undefined ? [] : ['framework' as const])])];
+  const workloads = [
+    ...new Set([...scenario.workloads, ...(command === undefined ? [] : ['framework' as const])]),
+  ];
   const oldRelease = oldReleaseOf(scenario, flags);
-  const { kinds, notes } = chooseFaults(scenario, (kind) => unmetNeed(kind, { masters, workloads, oldRelease }));
-  const drawn = drawPlan(seed, seconds, kinds, masters);
+  const { kinds, notes } = chooseFaults(scenario, (kind) =>
+    command !== undefined && namespaceFor(kind) === 'net' && !scenario.faults.includes(kind)
+      ? 'needs a network namespace, in which the command of --workload would reach no other host'
+      : unmetNeed(kind, { masters, workloads, oldRelease }),
+  );
+  const drawn = drawPlan(seed, seconds, kinds, masters, scenario);
   const plan = oldRelease === undefined ? drawn : upgradeFirst(drawn);
-  const smallDisks = plan.faults.some(({ kind }) => ON_SMALL_DISKS.includes(kind));
-  return async (surroundings) => {
+  const namespaces = [...new Set(plan.faults.flatMap(({ kind }) => namespaceFor(kind) ?? []))];
+  const smallDisks = namespaces.includes('mnt');
+  const start: Prepared = async (surroundings) => {
     for (const note of notes) surroundings.progress(note);
-    const outcome = await run({ plan, workloads, agents, checkers, smallDisks, command, oldRelease, ...surroundings });
+    const outcome = await run({
+      plan,
+      workloads,
+      agents,
+      checkers,
+      smallDisks,
+      command,
+      oldRelease,
+      ...surroundings,
+    });
     if (outcome === null) return null;
     const { starvedShare, machineStallMs } = outcome.result;
     const load = `Processes waited for a CPU ${percent(starvedShare)} of the time. The harness stalled for at most ${machineStallMs} ms.`;
     return { ...outcome, notes: [...notes, load] };
   };
+  return { start, namespaces };
 }
 
 function oldReleaseOf({ faults, optionalFaults }: Scenario, { from }: ChaosFlags): string | undefined {
@@ -101,7 +131,8 @@ function upgradeFirst(plan: Plan): Plan {
 
 function numberFlag(flag: string, text: string | undefined, min: number, max: number): number | undefined {
   const value = text === undefined ? undefined : wholeNumber(flag, text, min);
-  if (value !== undefined && value > max) throw new TepuiError('USAGE', `${flag} can be at most ${max}, not ${value}`);
+  if (value !== undefined && value > max)
+    throw new TepuiError('USAGE', `${flag} can be at most ${max}, not ${value}`);
   return value;
 }
 
@@ -110,5 +141,15 @@ function repeatLine({ name, seconds }: Scenario, seed: number, flags: ChaosFlags
     const value = flags[flag];
     return value === undefined ? [] : [`--${flag}`, value];
   });
-  return shellLine(['tepui', 'chaos', 'run', name, '--seconds', String(seconds), '--seed', String(seed), ...more]);
+  return shellLine([
+    'tepui',
+    'chaos',
+    'run',
+    name,
+    '--seconds',
+    String(seconds),
+    '--seed',
+    String(seed),
+    ...more,
+  ]);
 }

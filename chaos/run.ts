@@ -17,7 +17,7 @@ import { Load } from './load.js';
 import { Resources, grossUsages, type Usage } from './resources.js';
 import { settle } from './settle.js';
 import type { SlotCounts } from './workloads/jobs.js';
-import type { WorkloadName } from './workloads/names.js';
+import { servedByOldRelease, type WorkloadName } from './workloads/names.js';
 
 export interface RunResult {
   readonly seed: number;
@@ -74,10 +74,13 @@ export interface RunOptions {
 export async function run(options: RunOptions): Promise<Outcome | null> {
   const { plan, dir, smallDisks, progress } = options;
   // Ports are not of the plan: another run may have those of this seed.
-  const cluster = await Cluster.create(
-    dir,
-    new SeededRandom(process.pid ^ Date.now()),
-{ masters: plan.masters, agents: options.agents ?? 2, smallDisks, oldRelease: options.oldRelease, proxiedClients: plan.faults.some(({ kind }) => kind === 'isolate-agent' || kind === 'isolate-frameworks') },  );
+  const cluster = await Cluster.create(dir, new SeededRandom(process.pid ^ Date.now()), {
+    masters: plan.masters,
+    agents: options.agents ?? 2,
+    smallDisks,
+    oldRelease: options.oldRelease,
+    proxiedClients: plan.faults.some(({ kind }) => kind === 'isolate-agent' || kind === 'isolate-frameworks'),
+  });
   const abandon = () => cluster.abandon();
   process.once('exit', abandon);
   const history = new History(path.join(dir, 'history.jsonl'));
@@ -107,9 +110,9 @@ interface Parts {
 async function underLoad(options: RunOptions, parts: Parts): Promise<Outcome | null> {
   const { plan, dir, signal, progress, workloads } = options;
   const { cluster, history, load } = parts;
-  const make: MakeFault = (planned, taken) => makeFault(planned, cluster, taken, load.framework);
+  const make: MakeFault = (planned, taken) => makeFault(planned, cluster, taken, load);
   const nemesis = new Nemesis(plan, make, cluster, history, progress);
-  await load.start();
+  await load.start(options.oldRelease === undefined ? workloads : workloads.filter(servedByOldRelease));
   const fromNs = history.now();
   const starvedBeforeMs = cluster.clock.starvedMs;
   const resources = new Resources(() => cluster.pids(), path.join(dir, 'resources.jsonl'));

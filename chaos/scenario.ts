@@ -12,6 +12,8 @@ const SHIPPED = fileURLToPath(new URL('../../chaos/scenarios', import.meta.url))
 
 /** The history stays in memory. */
 export const MAX_SECONDS = 3600;
+/** An agent that is away for 15 s becomes unreachable, which the checkers of tasks do not expect. */
+const MAX_FAULT_SECONDS = 10;
 
 /** A list without repeats, whose errors stay short however many names there are. */
 export function listOf<const T extends string>(noun: string, known: readonly T[]) {
@@ -21,22 +23,23 @@ export function listOf<const T extends string>(noun: string, known: readonly T[]
   return z.array(name).transform((names) => [...new Set(names)] as T[]);
 }
 
-const schema = z
-  .strictObject({
-    description: z.string().default(''),
-    masters: z
-      .int()
-      .refine((size) => SIZES.includes(size), `must be ${SIZES.join(' or ')}`)
-      .default(3),
-    agents: z.int().min(1).max(8).default(2),
-    seconds: z.int().min(1).max(MAX_SECONDS).default(60),
-    workloads: listOf('workload', WORKLOADS).refine((names) => names.length > 0, 'must not be empty'),
-    faults: listOf('fault', FAULT_KINDS).refine((names) => names.length > 0, 'must not be empty'),
-    optionalFaults: listOf('fault', FAULT_KINDS).default([]),
-    checkers: listOf('checker', CHECKERS)
-      .refine((names) => names.length > 0, 'must not be empty')
-      .default([...CHECKERS]),
-  });
+const schema = z.strictObject({
+  description: z.string().default(''),
+  masters: z
+    .int()
+    .refine((size) => SIZES.includes(size), `must be ${SIZES.join(' or ')}`)
+    .default(3),
+  agents: z.int().min(1).max(8).default(2),
+  seconds: z.int().min(1).max(MAX_SECONDS).default(60),
+  faultSeconds: z.int().min(1).max(MAX_FAULT_SECONDS).optional(),
+  overlap: z.boolean().default(true),
+  workloads: listOf('workload', WORKLOADS).refine((names) => names.length > 0, 'must not be empty'),
+  faults: listOf('fault', FAULT_KINDS).refine((names) => names.length > 0, 'must not be empty'),
+  optionalFaults: listOf('fault', FAULT_KINDS).default([]),
+  checkers: listOf('checker', CHECKERS)
+    .refine((names) => names.length > 0, 'must not be empty')
+    .default([...CHECKERS]),
+});
 
 export type Scenario = z.output<typeof schema> & { readonly name: string };
 
@@ -70,10 +73,10 @@ export function chooseFaults(
       return text === null ? [] : [`${kind} ${text}`];
     });
   const refused = obstacles(faults);
-  if (refused.length > 0) throw new TepuiError('USAGE', refused.map((text) => `the fault ${text}`).join('\n'));
+  if (refused.length > 0)
+    throw new TepuiError('USAGE', refused.map((text) => `the fault ${text}`).join('\n'));
   return {
     kinds: [...new Set([...faults, ...optionalFaults.filter((kind) => obstacle(kind) === null)])],
     notes: obstacles(optionalFaults).map((text) => `Left out: ${text}`),
   };
 }
-

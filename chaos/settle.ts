@@ -33,14 +33,17 @@ export async function settle(
   const noTasks = async (): Promise<true | null> => {
     const { items } = await operator.tasks();
     // The instances of services and the tasks of a user's framework go on running.
-    const short = items.filter(({ id, frameworkId }) => !id.includes('chaos-') && framework?.ids.has(frameworkId) !== true);
+    const short = items.filter(
+      ({ id, frameworkId }) => !id.includes('chaos-') && framework?.ids.has(frameworkId) !== true,
+    );
     return short.length === 0 && awaited().length === 0 ? true : null;
   };
   try {
     await attempt(cluster.awaitServing(limitMs, signal));
     if (framework !== null) {
       const what = 'the framework has run a task, is connected, and has acknowledged all updates';
-      const back = async () => framework.failures.length > 0 || (await framework.settled().catch(() => false)) || null;
+      const back = async () =>
+        framework.failures.length > 0 || (await framework.settled().catch(() => false)) || null;
       await attempt(cluster.waitFor(what, limitMs, back, signal));
       problems.push(...framework.failures);
     }

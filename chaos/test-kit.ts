@@ -42,7 +42,10 @@ export class TestCluster {
   static async start({ masters = 3, agents = 1 }: TestClusterOptions = {}): Promise<TestCluster> {
     if (![1, 3, 5].includes(masters) || !Number.isInteger(agents) || agents < 0 || agents > 8) {
       const given = `${masters} and ${agents}`;
-      throw new TepuiError('INVALID_ARGUMENT', `a test cluster has 1, 3 or 5 masters and 0 to 8 agents, not ${given}`);
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        `a test cluster has 1, 3 or 5 masters and 0 to 8 agents, not ${given}`,
+      );
     }
     const directory = realpathSync(mkdtempSync(path.join(tmpdir(), 'tepui-test-')));
     const random = new SeededRandom(process.pid ^ Date.now());

@@ -18,7 +18,11 @@ const BY_NAME = {
     ),
   tasks: (events) =>
     evidenceOf(events, 'traces').flatMap(({ tasks }) =>
-      judgeTasks(events, (task) => tasks?.[task] ?? { starts: 0, ends: 0 }, tasks === null ? () => true : taskKillers(events)),
+      judgeTasks(
+        events,
+        (task) => tasks?.[task] ?? { starts: 0, ends: 0 },
+        tasks === null ? () => true : taskKillers(events),
+      ),
     ),
   framework: checkFramework,
   zookeeper: (events) =>
@@ -29,7 +33,9 @@ const BY_NAME = {
   jobs: (events) => {
     // A run whose task supervisor is killed may fail before it has started.
     const killed = taskKillers(events)(0, Infinity) ? (['failed'] as const) : [];
-    return evidenceOf(events, 'job').flatMap((job) => checkJob({ ...job, excuses: [...job.excuses, ...killed] }));
+    return evidenceOf(events, 'job').flatMap((job) =>
+      checkJob({ ...job, excuses: [...job.excuses, ...killed] }),
+    );
   },
   capacity: (events) => named('over-committed agent', evidenceOf(events, 'capacity').flatMap(checkUsage)),
   quota: (events) => named('exceeded quota of', evidenceOf(events, 'quota').flatMap(checkUsage)),
@@ -41,7 +47,10 @@ export type CheckerName = keyof typeof BY_NAME;
 
 export const CHECKERS = Object.keys(BY_NAME) as readonly CheckerName[];
 
-export function checkHistory(events: readonly HistoryEvent[], names: readonly CheckerName[] = CHECKERS): Judgement {
+export function checkHistory(
+  events: readonly HistoryEvent[],
+  names: readonly CheckerName[] = CHECKERS,
+): Judgement {
   const results = names.map((name): Judgement => {
     const found = BY_NAME[name](events);
     return Array.isArray(found) ? { violations: found, undecided: [] } : found;

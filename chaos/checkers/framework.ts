@@ -7,7 +7,9 @@ const LOST = new Set(['TASK_LOST', 'TASK_GONE', 'TASK_DROPPED']);
 
 /** Whether a fault that kills tasks on purpose was in force at some time between the two moments. */
 export function taskKillers(events: readonly HistoryEvent[]): (fromNs: number, toNs: number) => boolean {
-  const killers = faultsOf(events).filter(({ kind }) => kind === 'kill-supervisor' || kind === 'kill-executor');
+  const killers = faultsOf(events).filter(
+    ({ kind }) => kind === 'kill-supervisor' || kind === 'kill-executor',
+  );
   return (fromNs, toNs) => killers.some(({ beginNs, endNs }) => beginNs <= toNs && endNs >= fromNs);
 }
 
@@ -21,7 +23,8 @@ export function checkFramework(events: readonly HistoryEvent[]): string[] {
     lives.set(key, { fromNs: before?.fromNs ?? ns, state });
     if (before === undefined || before.state === state) return [];
     const isLost = LOST.has(state) && !wasKilled(before.fromNs, ns);
-    const isWrong = isEnd(before.state) || (before.state === 'TASK_RUNNING' && (isLost || state === 'TASK_STAGING'));
+    const isWrong =
+      isEnd(before.state) || (before.state === 'TASK_RUNNING' && (isLost || state === 'TASK_STAGING'));
     return isWrong ? [`task ${task} is ${state} (${reason}) after it was ${before.state}`] : [];
   });
 }

@@ -11,7 +11,8 @@ export function checkUsage({ name, resource, limit, perTask, lines }: UsageEvide
     if (event === 'stop') running.delete(task);
     else if (stopped.has(task)) running.add(task);
     const held = running.size * perTask;
-    if (held > limit) return [`${name}: ${[...running].join(', ')} held ${held} of ${limit} ${resource} at once`];
+    if (held > limit)
+      return [`${name}: ${[...running].join(', ')} held ${held} of ${limit} ${resource} at once`];
   }
   return [];
 }
@@ -19,12 +20,14 @@ export function checkUsage({ name, resource, limit, perTask, lines }: UsageEvide
 /** Once the service had its minimum of instances, it never stopped one that it needed for that. */
 export function checkService({ name, minimum, lines }: Extract<Evidence, { kind: 'service' }>): string[] {
   const running = new Set<string>();
-  const apply = ({ task, event }: LedgerLine) => (event === 'start' ? running.add(task) : running.delete(task));
+  const apply = ({ task, event }: LedgerLine) =>
+    event === 'start' ? running.add(task) : running.delete(task);
   let reached = false;
   for (const line of lines) {
     apply(line);
     if (running.size >= minimum) reached = true;
-    else if (reached) return [`${name}: ${running.size} of ${minimum} instances ran after ${line.task} stopped`];
+    else if (reached)
+      return [`${name}: ${running.size} of ${minimum} instances ran after ${line.task} stopped`];
   }
   return reached ? [] : [`${name}: it never had ${minimum} instances`];
 }

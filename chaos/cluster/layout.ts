@@ -27,7 +27,8 @@ export const FRAMEWORKS = 'frameworks';
 
 /** Chooses the directories and ports of a cluster. */
 export async function layOut(dir: string, random: Random, shape: Shape): Promise<Layout> {
-  const named = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
+  const named = (prefix: string, count: number) =>
+    Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
   const [ids, agents] = [named('m', shape.masters + 1), named('a', shape.agents)];
   const founders = ids.slice(0, -1);
   const links = linksAmong(founders);
@@ -39,7 +40,14 @@ export async function layOut(dir: string, random: Random, shape: Shape): Promise
   const folder = (id: string) => path.join(dir, id);
   const masters = ids.map((id) => {
     const at = (of: ReadonlyMap<string, number>) => `127.0.0.1:${of.get(id)!}`;
-    return { id, folder: folder(id), grpc: at(grpc), peer: at(peer), zookeeper: at(zookeeper), http: at(http) };
+    return {
+      id,
+      folder: folder(id),
+      grpc: at(grpc),
+      peer: at(peer),
+      zookeeper: at(zookeeper),
+      http: at(http),
+    };
   });
   return {
     plan: {

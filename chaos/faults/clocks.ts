@@ -10,9 +10,13 @@ const MIN_LEAD_MS = 500;
 
 /** Where Debian, Fedora or a build from source put libfaketime; null if it is not installed. */
 export function faketimeLibrary(): string | null {
-  const multiarch = existsSync('/usr/lib') ? readdirSync('/usr/lib').filter((name) => name.includes('-linux-')) : [];
+  const multiarch = existsSync('/usr/lib')
+    ? readdirSync('/usr/lib').filter((name) => name.includes('-linux-'))
+    : [];
   const places = [...multiarch.map((name) => `/usr/lib/${name}`), '/usr/lib64', '/usr/lib', '/usr/local/lib'];
-  return places.map((place) => `${place}/faketime/libfaketimeMT.so.1`).find((file) => existsSync(file)) ?? null;
+  return (
+    places.map((place) => `${place}/faketime/libfaketimeMT.so.1`).find((file) => existsSync(file)) ?? null
+  );
 }
 
 /**

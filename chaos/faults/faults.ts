@@ -1,6 +1,6 @@
 import type { Cluster } from '../cluster/cluster.js';
 import { FRAMEWORKS } from '../cluster/layout.js';
-import type { FrameworkProcess } from '../workloads/framework.js';
+import type { Load } from '../load.js';
 import { WrongClock } from './clocks.js';
 import type { Fault } from './fault.js';
 import { FillDisk } from './fill-disk.js';
@@ -9,6 +9,7 @@ import { FullDisk } from './full-disk.js';
 import { Grow, Replace, Shrink } from './membership.js';
 import { Cut, Reset } from './links.js';
 import type { Link } from './network.js';
+import { DropPackets, SOME_PACKETS } from './packets.js';
 import type { PlannedFault } from './plan.js';
 import { Kill, Pause } from './processes.js';
 import { bridgeLinks, ringLinks } from './shapes.js';
@@ -24,7 +25,7 @@ export async function makeFault(
   { number, kind, draw, durationMs }: PlannedFault,
   cluster: Cluster,
   taken: readonly string[],
-  framework: FrameworkProcess | null,
+  load: Pick<Load, 'framework' | 'start'>,
 ): Promise<Fault> {
   const free = (ids: readonly string[]) => ids.filter((id) => !taken.includes(id));
   // A cluster may have a single agent.
@@ -123,7 +124,7 @@ export async function makeFault(
       return new Cut(cluster, [id], cluster.clients.linksFrom(id), cluster.clients);
     }
     case 'kill-framework':
-      return new KillFramework(framework!);
+      return new KillFramework(load.framework!);
     case 'kill-executor':
       return new KillBelowAgent(cluster, cluster.agents, 'executor');
     case 'kill-supervisor':
@@ -134,8 +135,10 @@ export async function makeFault(
     case 'slow-disk':
       return new SlowDisk(cluster, await leader());
     case 'rolling-upgrade':
-      return new RollingUpgrade(cluster, await leader());
+      return new RollingUpgrade(cluster, await leader(), () => load.start());
     case 'packet-loss':
-      throw new Error('packet-loss needs --against');
+      return new DropPackets(cluster, await leader(), SOME_PACKETS);
+    case 'blackhole-leader':
+      return new DropPackets(cluster, await leader(), '');
   }
 }

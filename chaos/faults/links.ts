@@ -11,7 +11,12 @@ export class Cut implements Fault {
   private blockedBefore = 0;
   private undo: readonly Undo[] = [];
 
-  constructor(cluster: Cluster, victims: readonly string[], links: readonly Link[], network: Network = cluster.network) {
+  constructor(
+    cluster: Cluster,
+    victims: readonly string[],
+    links: readonly Link[],
+    network: Network = cluster.network,
+  ) {
     this.cluster = cluster;
     this.network = network;
     this.victims = victims;

@@ -1,5 +1,5 @@
-import { smallDisksFault } from '../cluster/small-disks.js';
-import { isZooKeeper, type WorkloadName } from '../workloads/names.js';
+import { canUnshare, type Namespace } from '../cluster/namespaces.js';
+import type { WorkloadName } from '../workloads/names.js';
 import { faketimeLibrary } from './clocks.js';
 import { canLimitFiles } from './full-disk.js';
 import { ON_SMALL_DISKS, type FaultKind } from './plan.js';
@@ -12,12 +12,19 @@ export interface Setting {
   readonly oldRelease?: string | undefined;
 }
 
+export function namespaceFor(kind: FaultKind): Namespace | null {
+  if (ON_SMALL_DISKS.includes(kind)) return 'mnt';
+  return kind === 'packet-loss' || kind === 'blackhole-leader' ? 'net' : null;
+}
+
 /** What is missing for this fault on a cluster of the harness's own, or null. */
 export function unmetNeed(kind: FaultKind, { masters, workloads, oldRelease }: Setting): string | null {
   const unless = (met: boolean, need: string) => (met ? null : `needs ${need}`);
   const workload = (name: WorkloadName) => unless(workloads.includes(name), `the workload ${name}`);
-  if (ON_SMALL_DISKS.includes(kind))
-    return unless(smallDisksFault() === null, 'root and a mount namespace: put `unshare --mount` before the command');
+  const namespace = namespaceFor(kind);
+  if (namespace === 'mnt') return unless(canUnshare('mnt'), 'root, with the right to make a mount namespace');
+  if (namespace === 'net')
+    return unless(canUnshare('net'), 'nft, ip, and root with the right to make a network namespace');
   switch (kind) {
     case 'full-disk-leader':
     case 'full-disk-one':
@@ -35,16 +42,8 @@ export function unmetNeed(kind: FaultKind, { masters, workloads, oldRelease }: S
       return workload('http');
     case 'kill-framework':
       return workload('framework');
-    case 'packet-loss':
-      return 'needs hosts or network namespaces of its own: use --against';
     case 'rolling-upgrade':
-      return (
-        unless(oldRelease !== undefined, '--from, the bin/tepui of the earlier release') ??
-        unless(
-          workloads.every((name) => name === 'registers' || name === 'tasks' || isZooKeeper(name)),
-          'workloads that release 0.1.0 serves: registers, tasks, tree, session, lock or watch',
-        )
-      );
+      return unless(oldRelease !== undefined, '--from, the bin/tepui of the earlier release');
     default:
       return null;
   }

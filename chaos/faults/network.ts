@@ -12,7 +12,12 @@ export class Network {
   private readonly proxies: ReadonlyMap<string, LinkProxy>;
 
   /** `ports` gives for each link the port that its dialler is told, `targets` where each member listens. */
-  constructor(members: readonly string[], ports: readonly number[], targets: ReadonlyMap<string, number>, links: readonly Link[] = linksAmong(members)) {
+  constructor(
+    members: readonly string[],
+    ports: readonly number[],
+    targets: ReadonlyMap<string, number>,
+    links: readonly Link[] = linksAmong(members),
+  ) {
     this.members = members;
     this.links = links;
     this.proxies = new Map(

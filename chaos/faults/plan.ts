@@ -36,7 +36,25 @@ const BASIC_KINDS = [
 ] as const;
 
 /** Everything that can go wrong. Each is described in `docs/reference/chaos.md`. */
-export const FAULT_KINDS = [...BASIC_KINDS, 'delay', 'jitter', 'slow-link', 'bridge', 'ring', 'isolate-agent', 'isolate-frameworks', 'kill-framework', 'kill-executor', 'kill-supervisor', 'clock-step', 'clock-drift', 'slow-disk', 'rolling-upgrade', 'packet-loss'] as const;
+export const FAULT_KINDS = [
+  ...BASIC_KINDS,
+  'delay',
+  'jitter',
+  'slow-link',
+  'bridge',
+  'ring',
+  'isolate-agent',
+  'isolate-frameworks',
+  'kill-framework',
+  'kill-executor',
+  'kill-supervisor',
+  'clock-step',
+  'clock-drift',
+  'slow-disk',
+  'rolling-upgrade',
+  'packet-loss',
+  'blackhole-leader',
+] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
@@ -50,7 +68,13 @@ const BY_LIMITS: readonly FaultKind[] = ['full-disk-leader', 'full-disk-one'];
 export const SIZES: readonly number[] = [3, 5];
 
 /** These hurt more than one master, or need all others whole. */
-const ALONE: readonly FaultKind[] = ['bridge', 'ring', 'clock-step', 'clock-drift', 'rolling-upgrade', 'kill-executor',
+const ALONE: readonly FaultKind[] = [
+  'bridge',
+  'ring',
+  'clock-step',
+  'clock-drift',
+  'rolling-upgrade',
+  'kill-executor',
   'kill-all',
   'pause-all',
   'flip-cold',
@@ -100,6 +124,14 @@ export interface Plan {
   readonly faults: readonly PlannedFault[];
 }
 
+/** What a scenario may change about the timing of its faults. */
+export interface Pacing {
+  /** False: one fault at a time, even with five masters. */
+  readonly overlap?: boolean;
+  /** Every fault lasts this long, instead of a time drawn for its kind. */
+  readonly faultSeconds?: number | undefined;
+}
+
 const WARM_UP_MS = 2000;
 const LEAST_QUIET_MS = 1200;
 /** How long after its end, at most, a fault may still meet with another: its victim is on its way back. */
@@ -142,11 +174,11 @@ const DURATIONS: Readonly<Record<FaultKind, readonly [fromMs: number, toMs: numb
   'shrink-one': [50, 1000],
   'replace-leader': [50, 1000],
   'replace-kill': [50, 1000],
-  'delay': [1000, 3000],
-  'jitter': [1000, 3000],
+  delay: [1000, 3000],
+  jitter: [1000, 3000],
   'slow-link': [1000, 3000],
-  'bridge': [1500, 4000],
-  'ring': [1500, 4000],
+  bridge: [1500, 4000],
+  ring: [1500, 4000],
   'isolate-agent': [800, 4000],
   'isolate-frameworks': [800, 4000],
   'kill-framework': [50, 1500],
@@ -157,7 +189,7 @@ const DURATIONS: Readonly<Record<FaultKind, readonly [fromMs: number, toMs: numb
   'slow-disk': [1000, 3000],
   'rolling-upgrade': [2000, 3000],
   'packet-loss': [1000, 4000],
-
+  'blackhole-leader': [800, 4000],
 };
 
 /**
@@ -170,20 +202,28 @@ export function drawPlan(
   seconds: number,
   kinds: readonly FaultKind[] = defaultKinds(false),
   masters = 3,
+  { overlap = true, faultSeconds }: Pacing = {},
 ): Plan {
+  const fixedMs = faultSeconds === undefined ? null : faultSeconds * 1000;
   const random = new SeededRandom(seed);
   const faults: PlannedFault[] = [];
   let round: FaultKind[] = [];
   let atMs = WARM_UP_MS;
   for (;;) {
     if (round.length === 0) round = shuffled(kinds, random);
-    const first = drawFault(round.pop()!, null, 0, random);
+    const first = drawFault(round.pop()!, null, 0, fixedMs, random);
     const next = round.at(-1);
     const group = [first];
-    if (masters >= 5 && next !== undefined && mayMeet(first.kind, next) && chance(random, OVERLAP_CHANCE)) {
+    if (
+      overlap &&
+      masters >= 5 &&
+      next !== undefined &&
+      mayMeet(first.kind, next) &&
+      chance(random, OVERLAP_CHANCE)
+    ) {
       round.pop();
       const afterMs = below(random, first.durationMs + AFTERMATH_MS);
-      group.push(drawFault(next, afterMs, first.durationMs, random));
+      group.push(drawFault(next, afterMs, first.durationMs, fixedMs, random));
     }
     const { afterMs, durationMs, quietMs } = group.at(-1)!;
     atMs += Math.max(first.durationMs, (afterMs ?? 0) + durationMs) + quietMs;
@@ -214,9 +254,10 @@ function drawFault(
   kind: FaultKind,
   afterMs: number | null,
   leastMs: number,
+  fixedMs: number | null,
   random: Random,
 ): Omit<PlannedFault, 'number'> {
-  const durationMs = between(random, ...DURATIONS[kind]);
+  const durationMs = fixedMs ?? between(random, ...DURATIONS[kind]);
   const lastsMs = Math.max(leastMs, (afterMs ?? 0) + durationMs);
   const quietMs = Math.max(LEAST_QUIET_MS, Math.ceil(lastsMs / 3)) + below(random, 800);
   const draw = random.uint32();

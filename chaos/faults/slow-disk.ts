@@ -12,7 +12,9 @@ const PTRACE_SCOPE = '/proc/sys/kernel/yama/ptrace_scope';
 export function canSlowDisks(): boolean {
   const restricted = existsSync(PTRACE_SCOPE) && readFileSync(PTRACE_SCOPE, 'utf8').trim() !== '0';
   if (restricted && process.getuid?.() !== 0) return false;
-  return spawnSync('strace', ['-e', `inject=${SYNCS}:delay_exit=1`, 'true'], { stdio: 'ignore' }).status === 0;
+  return (
+    spawnSync('strace', ['-e', `inject=${SYNCS}:delay_exit=1`, 'true'], { stdio: 'ignore' }).status === 0
+  );
 }
 
 /** Each sync of one master returns late. */

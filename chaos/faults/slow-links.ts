@@ -10,7 +10,8 @@ const BYTES_PER_MS = 8;
 
 function shaperOf(kind: 'delay' | 'jitter' | 'slow-link', draw: number): Shaper {
   const random = new SeededRandom(draw);
-  if (kind === 'slow-link') return (nowMs, lastDueMs, bytes) => Math.max(nowMs, lastDueMs) + bytes / BYTES_PER_MS;
+  if (kind === 'slow-link')
+    return (nowMs, lastDueMs, bytes) => Math.max(nowMs, lastDueMs) + bytes / BYTES_PER_MS;
   return (nowMs) => nowMs + (kind === 'delay' ? DELAY_MS : below(random, MAX_JITTER_MS));
 }
 
@@ -27,7 +28,9 @@ export class SlowLinks implements Fault {
     const { network } = cluster;
     this.cluster = cluster;
     this.victims = [victim];
-    this.proxies = [...network.linksFrom(victim), ...network.linksTo(victim)].map((link) => network.link(link));
+    this.proxies = [...network.linksFrom(victim), ...network.linksTo(victim)].map((link) =>
+      network.link(link),
+    );
     this.shaper = shaperOf(kind, draw);
   }
 

@@ -11,7 +11,10 @@ export interface ProcessRow {
 }
 
 export function processTable(): ProcessRow[] {
-  const text = execFileSync('ps', ['-A', '-ww', '-o', 'pid=,ppid=,args='], { encoding: 'utf8', maxBuffer: 64 << 20 });
+  const text = execFileSync('ps', ['-A', '-ww', '-o', 'pid=,ppid=,args='], {
+    encoding: 'utf8',
+    maxBuffer: 64 << 20,
+  });
   return [...text.matchAll(/^ *(\d+) +(\d+) (.*)$/gm)].map(([, pid, parent, command = '']) => {
     return { pid: Number(pid), parent: Number(parent), command };
   });
@@ -33,13 +36,26 @@ export class KillBelowAgent implements Fault {
 
   async inject(): Promise<void> {
     const { cluster, target } = this;
-    this.killed = await cluster.waitFor(`the ${target} runs`, RESTART_LIMIT_MS, () => this.find());
-    process.kill(this.killed, 'SIGKILL');
-    await cluster.waitFor(`the ${target} is gone`, CONFIRM_LIMIT_MS, () => processState(this.killed) === 'gone' || null);
+    this.killed = await cluster.waitFor(`the ${target} runs`, RESTART_LIMIT_MS, () => this.killOne());
+    await cluster.waitFor(
+      `the ${target} is gone`,
+      CONFIRM_LIMIT_MS,
+      () => processState(this.killed) === 'gone' || null,
+    );
   }
 
   heal(): Promise<string> {
     return Promise.resolve(`the ${this.target} with pid ${this.killed} was killed`);
+  }
+
+  /** An executor may exit between the look and the signal. */
+  private killOne(): number | null {
+    const pid = this.find();
+    try {
+      return pid !== null && process.kill(pid, 'SIGKILL') ? pid : null;
+    } catch {
+      return null;
+    }
   }
 
   private find(): number | null {
@@ -50,7 +66,9 @@ export class KillBelowAgent implements Fault {
     const supervisors = this.victims.flatMap((id) =>
       rows.filter(({ command }) => command.includes(`/holder/main.js ${this.cluster.folder(id)} `)),
     );
-    const executors = supervisors.flatMap(below).filter(({ command }) => command.includes('/executor-main.js'));
+    const executors = supervisors
+      .flatMap(below)
+      .filter(({ command }) => command.includes('/executor-main.js'));
     return (this.target === 'supervisor' ? supervisors[0] : executors[0])?.pid ?? null;
   }
 }

@@ -6,8 +6,11 @@ import { processTable } from './task-processes.js';
 export class RollingUpgrade implements Fault {
   readonly victims: readonly string[];
   private readonly cluster: Cluster;
+  private readonly startWorkloads: () => Promise<void>;
 
-  constructor(cluster: Cluster, leader: string) {
+  /** `startWorkloads` starts those that the old release does not serve. */
+  constructor(cluster: Cluster, leader: string, startWorkloads: () => Promise<void>) {
+    this.startWorkloads = startWorkloads;
     this.cluster = cluster;
     this.victims = [...cluster.masters.filter((id) => id !== leader), leader, ...cluster.agents];
   }
@@ -28,9 +31,15 @@ export class RollingUpgrade implements Fault {
     return Promise.resolve(`${this.victims.length} processes went from the old release to this one`);
   }
 
+  async over(): Promise<string> {
+    await this.startWorkloads();
+    return 'all workloads run';
+  }
+
   private onOldRelease(): number {
     const pids = [...this.cluster.pids().values()];
     const program = ` ${this.cluster.shape.oldRelease} `;
-    return processTable().filter(({ pid, command }) => pids.includes(pid) && command.includes(program)).length;
+    return processTable().filter(({ pid, command }) => pids.includes(pid) && command.includes(program))
+      .length;
   }
 }

@@ -27,7 +27,13 @@ export type Evidence =
   /** Null: the tasks ran on other hosts, and left none. */
   | { readonly kind: 'traces'; readonly tasks: Readonly<Record<string, Traces>> | null }
   /** A change of a task of the workload `framework`. */
-  | { readonly kind: 'task'; readonly task: string; readonly launch: string; readonly state: string; readonly reason: string }
+  | {
+      readonly kind: 'task';
+      readonly task: string;
+      readonly launch: string;
+      readonly state: string;
+      readonly reason: string;
+    }
   | ({ readonly kind: 'job' } & JobEvidence)
   | UsageEvidence
   | {
@@ -40,7 +46,12 @@ export type Evidence =
   | { readonly kind: 'volume'; readonly name: string; readonly starts: readonly (readonly string[])[] }
   | { readonly kind: 'leader'; readonly leader: string | null; readonly term: number }
   /** The last event of a run that was not interrupted. */
-  | { readonly kind: 'end'; readonly fromNs: number; readonly toNs: number; readonly failures: readonly string[] };
+  | {
+      readonly kind: 'end';
+      readonly fromNs: number;
+      readonly toNs: number;
+      readonly failures: readonly string[];
+    };
 
 export function evidenceOf<Kind extends Evidence['kind']>(
   events: readonly HistoryEvent[],

@@ -10,7 +10,10 @@ export async function readHistory(given: string): Promise<{ file: string; events
   const isDirectory = statSync(given, { throwIfNoEntry: false })?.isDirectory() === true;
   const file = isDirectory ? path.join(given, 'history.jsonl') : given;
   if (statSync(file, { throwIfNoEntry: false }) === undefined)
-    throw new TepuiError('USAGE', `${file} does not exist; \`tepui chaos run --report DIR\` writes a history`);
+    throw new TepuiError(
+      'USAGE',
+      `${file} does not exist; \`tepui chaos run --report DIR\` writes a history`,
+    );
   const events: HistoryEvent[] = [];
   let number = 0;
   for await (const line of createInterface({ input: createReadStream(file), crlfDelay: Infinity })) {
@@ -21,7 +24,10 @@ export async function readHistory(given: string): Promise<{ file: string; events
     events.push(event);
   }
   if (evidenceOf(events, 'end').length === 0)
-    throw new TepuiError('USAGE', `${file} is incomplete: its run was interrupted, or the file was truncated`);
+    throw new TepuiError(
+      'USAGE',
+      `${file} is incomplete: its run was interrupted, or the file was truncated`,
+    );
   return { file, events };
 }
 

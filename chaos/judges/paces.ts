@@ -48,7 +48,8 @@ export function pacesOf(
 }
 
 function ofProcess({ f, process }: Extract<HistoryEvent, { type: 'invoke' }>): WorkloadName {
-  if (f === 'launch') return (['http', 'capacity', 'quota'] as const).find((name) => process.startsWith(name)) ?? 'tasks';
+  if (f === 'launch')
+    return (['http', 'capacity', 'quota'] as const).find((name) => process.startsWith(name)) ?? 'tasks';
   return process.startsWith('tree-') ? 'tree' : 'registers';
 }
 

@@ -29,8 +29,16 @@ export function isEnd(state: string): boolean {
  * the task's own traces tell. Returns what does not fit. A task that `mayBeKilled` between its launch and its last
  * update need not have started, nor end as it would have.
  */
-export function judgeTasks(events: readonly HistoryEvent[], tracesOf: (task: string) => Traces, mayBeKilled: (fromNs: number, toNs: number) => boolean = () => false): string[] {
-  const launchedNs = new Map(events.flatMap((event) => (event.type === 'invoke' && event.f === 'launch' ? [[event.id, event.ns]] : [])));
+export function judgeTasks(
+  events: readonly HistoryEvent[],
+  tracesOf: (task: string) => Traces,
+  mayBeKilled: (fromNs: number, toNs: number) => boolean = () => false,
+): string[] {
+  const launchedNs = new Map(
+    events.flatMap((event) =>
+      event.type === 'invoke' && event.f === 'launch' ? [[event.id, event.ns]] : [],
+    ),
+  );
   const updates = updatesByTask(events);
   const problems: string[] = [];
   for (const { id: launch, outcome, tasks } of launchesOf(events)) {

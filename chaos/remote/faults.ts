@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import type { MemberStatus } from '../../lib/client/index.js';
 import type { Fault } from '../faults/fault.js';
+import { SOME_PACKETS, dropTable } from '../faults/packets.js';
 import type { FaultKind, PlannedFault } from '../faults/plan.js';
 import type { Host } from './inventory.js';
 import { armUndo, inBackground, runOn } from './shell.js';
 
 /** A fault expires so long after its planned end. */
 export const GRACE_SECONDS = 20;
-const LOSS_PERCENT = 20;
 
 /** Shell scripts for the victim's host. `confirm` fails unless the fault took effect, and prints the proof. */
 interface Scripts {
@@ -52,11 +52,9 @@ function pause({ pid }: Target): Scripts {
 function drop(hooks: readonly string[], which: string): (target: Target) => Scripts {
   return ({ peerPorts }) => {
     const table = `inet tepui_chaos_${randomBytes(4).toString('hex')}`;
-    const rules = ['sport', 'dport'].map((port) => `tcp ${port} { ${peerPorts.join(', ')} } ${which} counter drop;`);
-    const chains = hooks.map((hook) => `chain on_${hook} { type filter hook ${hook} priority -10; ${rules.join(' ')} }`);
     const dropped = `nft list table ${table} | grep -o 'packets [0-9]*' | awk '{ n += $2 } END { print n + 0 }'`;
     return {
-      inject: `nft -f - <<'END'\ntable ${table} {\n${chains.join('\n')}\n}\nEND`,
+      inject: `nft -f - <<'END'\n${dropTable(table, hooks, peerPorts, which)}\nEND`,
       confirm: `${within5s(`[ "$(${dropped})" -gt 0 ]`, 'no packet was dropped')}\necho "$(${dropped}) packets were dropped"`,
       undo: `nft delete table ${table}`,
     };
@@ -73,14 +71,18 @@ export const REMOTE_FAULTS: Readonly<Partial<Record<FaultKind, (target: Target) 
   'pause-one': pause,
   'isolate-leader': isolate,
   'isolate-one': isolate,
-  'packet-loss': drop(['input'], `numgen random mod 100 < ${LOSS_PERCENT}`),
+  'packet-loss': drop(['input'], SOME_PACKETS),
 };
 
 export function needsNftables(kind: FaultKind): boolean {
   return kind.startsWith('isolate-') || kind === 'packet-loss';
 }
 
-export function remoteFault({ kind, durationMs }: PlannedFault, host: Host, members: readonly MemberStatus[]): Fault {
+export function remoteFault(
+  { kind, durationMs }: PlannedFault,
+  host: Host,
+  members: readonly MemberStatus[],
+): Fault {
   const { pid } = members.find(({ id }) => id === host.master)!;
   const peerPorts = [...new Set(members.flatMap(({ peer }) => /\d+$/.exec(peer ?? '') ?? []))];
   const { inject, confirm, undo } = REMOTE_FAULTS[kind]!({ host, pid, peerPorts });
@@ -92,7 +94,11 @@ export function remoteFault({ kind, durationMs }: PlannedFault, host: Host, memb
       await runOn(host, inject);
     },
     async heal() {
- try { return await runOn(host, confirm); } finally { await undoNow(); }
- },
+      try {
+        return await runOn(host, confirm);
+      } finally {
+        await undoNow();
+      }
+    },
   };
 }

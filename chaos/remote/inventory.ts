@@ -26,7 +26,10 @@ const schema = z.strictObject({
   hosts: z
     .array(host)
     .min(1)
-    .refine((hosts) => new Set(hosts.map(({ master }) => master)).size === hosts.length, 'names a master twice'),
+    .refine(
+      (hosts) => new Set(hosts.map(({ master }) => master)).size === hosts.length,
+      'names a master twice',
+    ),
 });
 
 export type Host = z.output<typeof host>;
@@ -42,5 +45,8 @@ export function readInventory(file: string, io: Pick<CliIo, 'env'>): Inventory {
   const beside = (name: string) => path.resolve(path.dirname(file), name);
   const tls = tlsOptions(ca === undefined ? {} : { ca: beside(ca) }, io);
   const token = tokenOptions(tokenFile === undefined ? {} : { token: `@${beside(tokenFile)}` }, io);
-  return { hosts, connection: { addresses: hosts.map(({ address }) => address), ...(tls && { tls }), ...token } };
+  return {
+    hosts,
+    connection: { addresses: hosts.map(({ address }) => address), ...(tls && { tls }), ...token },
+  };
 }

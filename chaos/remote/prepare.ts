@@ -14,10 +14,16 @@ import { runOn } from './shell.js';
 const STATUS_MS = 10_000;
 
 /** Checks the scenario, the cluster and the hosts, shows the plan, and asks. Nothing is changed before the answer. */
-export async function prepareRemote(scenario: Scenario, seed: number, flags: ChaosFlags, io: CliIo): Promise<Prepared> {
+export async function prepareRemote(
+  scenario: Scenario,
+  seed: number,
+  flags: ChaosFlags,
+  io: CliIo,
+): Promise<Prepared> {
   const inventory = readInventory(flags.against!, io);
   const foreign = scenario.workloads.filter((name) => name !== 'registers' && name !== 'tasks');
-  if (foreign.length > 0) refuse(`--against has the workloads registers and tasks only, not ${foreign.join(', ')}`);
+  if (foreign.length > 0)
+    refuse(`--against has the workloads registers and tasks only, not ${foreign.join(', ')}`);
   const { kinds, notes } = chooseFaults(scenario, (kind) => obstacle(kind, inventory.hosts));
   const { members, clusterId } = await healthyCluster(inventory);
   const peerHosts = new Set(members.map(({ peer }) => peer?.replace(/:\d+$/, '')));
@@ -27,8 +33,7 @@ export async function prepareRemote(scenario: Scenario, seed: number, flags: Cha
     const allowed = kinds.filter((kind) => host.faults.includes(kind));
     if (allowed.length > 0) await checkHost(host, members.find(({ id }) => id === host.master)!.pid, allowed);
   }
-  // As for three masters, whatever their number: one fault at a time.
-  const plan = drawPlan(seed, scenario.seconds, kinds);
+  const plan = drawPlan(seed, scenario.seconds, kinds, members.length, { ...scenario, overlap: false });
   io.err([`Cluster ${clusterId}`, ...notes, ...describePlan(plan, inventory, scenario), ''].join('\n'));
   if (flags.yes !== true) await ask();
   return async (surroundings) => {
@@ -42,7 +47,8 @@ function refuse(message: string): never {
 }
 
 function obstacle(kind: FaultKind, hosts: readonly Host[]): string | null {
-  if (!(kind in REMOTE_FAULTS)) return `is not available with --against (those are: ${Object.keys(REMOTE_FAULTS).join(', ')})`;
+  if (!(kind in REMOTE_FAULTS))
+    return `is not available with --against (those are: ${Object.keys(REMOTE_FAULTS).join(', ')})`;
   const forbidding = hosts.filter(({ faults }) => !faults.includes(kind)).map(({ master }) => master);
   if (forbidding.length === hosts.length) return 'is allowed on no host of the inventory';
   const mayLead = kind.endsWith('-leader') && forbidding.length > 0;
@@ -56,7 +62,10 @@ async function healthyCluster({ connection, hosts }: Inventory): Promise<Cluster
     .then(() => operator.status(STATUS_MS))
     .finally(() => operator.close());
   const names = (ids: readonly string[]) => ids.toSorted().join(', ');
-  const [actual, listed] = [names(status.members.map(({ id }) => id)), names(hosts.map(({ master }) => master))];
+  const [actual, listed] = [
+    names(status.members.map(({ id }) => id)),
+    names(hosts.map(({ master }) => master)),
+  ];
   if (actual !== listed) refuse(`the cluster has the masters ${actual}, but the inventory lists ${listed}`);
   if (hosts.length < 3) refuse('a cluster needs three masters to survive a fault');
   if (!serves(status)) refuse('not all masters are healthy voters; see `tepui status`');
@@ -78,12 +87,15 @@ function describePlan({ faults }: Plan, { hosts }: Inventory, { workloads }: Sce
     ...hosts.map(({ master, address, reach }) => `  ${master} at ${address}, through: ${reach}`),
     `Workloads: ${workloads.join(', ')}, under the path ${ROOT} and the role ${ROLE}`,
     `Faults, one at a time; each expires by itself ${GRACE_SECONDS} s after its planned end:`,
-    ...faults.map(({ number, kind, durationMs }) => `  ${number}. ${kind} for ${(durationMs / 1000).toFixed(1)} s`),
+    ...faults.map(
+      ({ number, kind, durationMs }) => `  ${number}. ${kind} for ${(durationMs / 1000).toFixed(1)} s`,
+    ),
   ];
 }
 
 async function ask(): Promise<void> {
-  if (!process.stdin.isTTY) refuse('nothing was done: there is no terminal to ask on; --yes accepts this plan');
+  if (!process.stdin.isTTY)
+    refuse('nothing was done: there is no terminal to ask on; --yes accepts this plan');
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   const closed = new Promise<string>((resolve) => lines.once('close', () => resolve('')));
   const answer = await Promise.race([lines.question('Inject these faults? [y/N] ').catch(() => ''), closed]);

@@ -25,7 +25,10 @@ const STATUS_MS = 1000;
 const SERVING_STATUS_MS = 5000;
 
 export function serves({ leader, members }: ClusterStatus): boolean {
-  return leader !== null && members.every(({ healthy, voter, role }) => healthy && voter && /^(leader|follower)$/.test(role));
+  return (
+    leader !== null &&
+    members.every(({ healthy, voter, role }) => healthy && voter && /^(leader|follower)$/.test(role))
+  );
 }
 
 /** A cluster that somebody else runs. */
@@ -57,7 +60,8 @@ class RemoteCluster {
   }
 
   private serving(limitMs: number, signal?: AbortSignal): Promise<ClusterStatus> {
-    const look = () => this.operator.status(SERVING_STATUS_MS).then((status) => (serves(status) ? status : null));
+    const look = () =>
+      this.operator.status(SERVING_STATUS_MS).then((status) => (serves(status) ? status : null));
     return waitFor(this.clock, 'all masters serve', limitMs, look, signal);
   }
 }
@@ -73,15 +77,19 @@ export async function runRemote(
   const cluster = new RemoteCluster(inventory);
   const history = new History(path.join(dir, 'history.jsonl'));
   const random = new SeededRandom(plan.seed);
-  const registers = workloads.includes('registers') ? new Registers(connection, history, random.split(), ROOT) : null;
-  const profiles = workloads.includes('tasks') ? PLAIN_PROFILES.map((profile) => ({ ...profile, role: ROLE })) : [];
+  const registers = workloads.includes('registers')
+    ? new Registers(connection, history, random.split(), ROOT)
+    : null;
+  const profiles = workloads.includes('tasks')
+    ? PLAIN_PROFILES.map((profile) => ({ ...profile, role: ROLE }))
+    : [];
   const tasks = new TaskLauncher(profiles, connection, history, random.split(), null);
   const nemesis = new Nemesis(plan, cluster.make, cluster, history, progress);
   const record = (data: Evidence) => history.add({ type: 'evidence', data });
   cluster.clock.start();
   try {
     await registers?.start();
-    await tasks.start();
+    await tasks.start(profiles);
     const fromNs = history.now();
     const stopWatching = watchLeaders(() => cluster.operator.status(STATUS_MS), history);
     await nemesis.run(signal);
@@ -104,7 +112,9 @@ export async function runRemote(
     record({ kind: 'end', fromNs, toNs, failures });
     return { events: history.events, judgement: checkHistory(history.events, checkers) };
   } finally {
-    await registers?.remove().catch((error: unknown) => progress(`${ROOT} is left: ${(error as Error).message}`));
+    await registers
+      ?.remove()
+      .catch((error: unknown) => progress(`${ROOT} is left: ${(error as Error).message}`));
     await Promise.all([registers?.close(), tasks.close()]);
     cluster.operator.close();
     cluster.clock.stop();

@@ -12,7 +12,10 @@ const LIMIT_MS = 30_000;
  * quoting for ssh. Ctrl-C does not reach it: a fault must not be left half injected or half undone.
  */
 export async function runOn({ master, reach }: Host, script: string): Promise<string> {
-  const child = spawn('/bin/sh', ['-c', `${reach.trim()} sh -s`], { detached: true, env: surroundings(process.env) });
+  const child = spawn('/bin/sh', ['-c', `${reach.trim()} sh -s`], {
+    detached: true,
+    env: surroundings(process.env),
+  });
   child.stdin.on('error', () => undefined);
   child.stdin.end(`set -e\n${script}\n`);
   const late = setTimeout(() => process.kill(-child.pid!, 'SIGKILL'), LIMIT_MS);
@@ -39,11 +42,14 @@ export async function armUndo(host: Host, undo: string, seconds: number): Promis
     [
       'D=$(mktemp -d "${TMPDIR:-/tmp}/tepui-chaos-undo.XXXXXX"); export D',
       `printf '%s\\n' ${shellLine([undo])} >"$D/undo"`,
-      inBackground(`n=${seconds}; while [ $n -gt 0 ] && [ -d "$D" ]; do sleep 1; n=$((n - 1)); done; ${run}; rm -rf "$D"`),
+      inBackground(
+        `n=${seconds}; while [ $n -gt 0 ] && [ -d "$D" ]; do sleep 1; n=$((n - 1)); done; ${run}; rm -rf "$D"`,
+      ),
       'echo "$D"',
     ].join('\n'),
   );
   const directory = `D=${shellLine([armed.split('\n').at(-1)!])}`;
   const expired = '[ -e "$D/undo" ] || { echo the fault had expired already >&2; exit 1; }';
-  return async () => void (await runOn(host, [directory, expired, `${run} || exit 1`, 'rm -rf "$D"'].join('\n')));
+  return async () =>
+    void (await runOn(host, [directory, expired, `${run} || exit 1`, 'rm -rf "$D"'].join('\n')));
 }

@@ -26,13 +26,16 @@ function svg(label: string, height: number, content: readonly (Markup | readonly
 function timeAxis({ toMs, fromMs }: Report, x: Scale, y: number): Markup[] {
   return ticks(toMs / 1000, 10)
     .filter((seconds) => seconds * 1000 >= fromMs && seconds * 1000 <= toMs)
-    .map((seconds) => markup`<text x="${x(seconds * 1000)}" y="${y}" text-anchor="middle">${seconds} s</text>`);
+    .map(
+      (seconds) => markup`<text x="${x(seconds * 1000)}" y="${y}" text-anchor="middle">${seconds} s</text>`,
+    );
 }
 
 function shades({ faults }: Report, x: Scale): Markup[] {
   return faults.map(({ number, kind, victims, beginMs, healedMs, endMs }, i) => {
     const space = x(faults[i + 1]?.beginMs ?? Infinity) - x(beginMs);
-    const label = [`${number} ${kind}`, String(number)].find((text) => text.length * CHARACTER_WIDTH < space) ?? '';
+    const label =
+      [`${number} ${kind}`, String(number)].find((text) => text.length * CHARACTER_WIDTH < space) ?? '';
     const band = (style: string, from: number, to: number) =>
       markup`<rect class="${style}" x="${x(from)}" y="${TOP}" width="${Math.max(1, x(to) - x(from))}" height="${BOTTOM - TOP}"/>`;
     return markup`<g><title>${number} ${kind}: ${victims.join(', ')}</title>${band('fault', beginMs, healedMs)}${band('recovery', healedMs, endMs)}<text x="${x(beginMs)}" y="${TOP - 6}">${label}</text></g>`;
@@ -41,7 +44,13 @@ function shades({ faults }: Report, x: Scale): Markup[] {
 
 type Line = readonly [style: string, value: (interval: Interval) => number | null];
 
-function chart(label: string, report: Report, marks: readonly number[], y: Scale, lines: readonly Line[]): Markup {
+function chart(
+  label: string,
+  report: Report,
+  marks: readonly number[],
+  y: Scale,
+  lines: readonly Line[],
+): Markup {
   const x = scale(report.fromMs, report.toMs, LEFT, RIGHT);
   const grid = marks.map(
     (mark) =>
@@ -78,11 +87,17 @@ export function latencyChart(report: Report): Markup {
 export function leadersChart(report: Report): Markup {
   const x = scale(report.fromMs, report.toMs, LEFT, RIGHT);
   const masters = [...new Set(report.leaders.flatMap(({ leader }) => leader ?? []))].sort();
-  const names = masters.map((id, row) => markup`<text x="${LEFT - 6}" y="${row * 26 + 19}" text-anchor="end">${id}</text>`);
+  const names = masters.map(
+    (id, row) => markup`<text x="${LEFT - 6}" y="${row * 26 + 19}" text-anchor="end">${id}</text>`,
+  );
   const bars = report.leaders.flatMap(({ atMs, leader, term }, i) => {
     if (leader === null) return [];
-    const [y, width] = [masters.indexOf(leader) * 26 + 4, x(report.leaders[i + 1]?.atMs ?? Infinity) - x(atMs)];
-    const label = [`term ${term}`, String(term)].find((text) => text.length * CHARACTER_WIDTH + 6 < width) ?? '';
+    const [y, width] = [
+      masters.indexOf(leader) * 26 + 4,
+      x(report.leaders[i + 1]?.atMs ?? Infinity) - x(atMs),
+    ];
+    const label =
+      [`term ${term}`, String(term)].find((text) => text.length * CHARACTER_WIDTH + 6 < width) ?? '';
     return markup`<g><title>${leader}, term ${term}</title><rect class="bar" x="${x(atMs)}" y="${y}" width="${Math.max(1, width)}" height="20" rx="3"/><text class="inside" x="${x(atMs) + 4}" y="${y + 14}">${label}</text></g>`;
   });
   const bottom = masters.length * 26 + 20;

@@ -35,19 +35,25 @@ export function counterExampleOf(
 
 /** Finds the first answer that no order explains, by bisection: a prefix of a linearizable history is linearizable. */
 function ofRegister({ key, initial, operations }: RegisterHistory): CounterExample {
-  const answered = operations.filter(({ returnNs }) => returnNs < Infinity).sort((a, b) => a.returnNs - b.returnNs);
+  const answered = operations
+    .filter(({ returnNs }) => returnNs < Infinity)
+    .sort((a, b) => a.returnNs - b.returnNs);
   let [low, high] = [0, answered.length - 1];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (checkRegister(until(operations, answered[middle]!.returnNs), initial).kind === 'violation') high = middle;
+    if (checkRegister(until(operations, answered[middle]!.returnNs), initial).kind === 'violation')
+      high = middle;
     else low = middle + 1;
   }
   const last = answered[low]!;
   const before = answered.slice(0, low);
   const keepsVersions = operations.every(({ action }) => action.f !== 'delete');
   const rival = keepsVersions ? before.findLast((other) => contradicts(other, last)) : undefined;
-  const pending = operations.filter(({ invokeNs, returnNs }) => invokeNs < last.returnNs && returnNs > last.returnNs);
-  const context = rival === undefined ? [...before.slice(-MAX_CONTEXT), ...pending.slice(-MAX_CONTEXT)] : [rival];
+  const pending = operations.filter(
+    ({ invokeNs, returnNs }) => invokeNs < last.returnNs && returnNs > last.returnNs,
+  );
+  const context =
+    rival === undefined ? [...before.slice(-MAX_CONTEXT), ...pending.slice(-MAX_CONTEXT)] : [rival];
   return {
     title:
       rival === undefined
@@ -98,7 +104,8 @@ function ofTask(events: readonly HistoryEvent[], violation: string): CounterExam
       return [{ process: 'master', label: `${event.data.state} ${event.data.reason}`.trim(), ...at }];
     if (event.type === 'update' && event.task === task)
       return [{ process: event.process, label: `${event.state} ${event.reason}`.trim(), ...at }];
-    const launches = event.type === 'invoke' && event.f === 'launch' && event.tasks.some(({ id }) => id === task);
+    const launches =
+      event.type === 'invoke' && event.f === 'launch' && event.tasks.some(({ id }) => id === task);
     return launches ? [{ process: event.process, label: `launch ${task}`, ...at }] : [];
   });
   return steps.length === 0 ? null : { title: violation, steps };

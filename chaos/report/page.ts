@@ -67,7 +67,7 @@ ${table(['Fault', 'Count', 'Median', 'Worst'], rows)}`;
 
 function list(heading: string, items: readonly string[]): Markup | '' {
   if (items.length === 0) return '';
-  const more = items.length > MAX_LISTED ? [`and ${items.length - MAX_LISTED} more in report.json`] : [];
+  const more = items.length > MAX_LISTED ? [`and ${items.length - MAX_LISTED} more in result.json`] : [];
   const shown = [...items.slice(0, MAX_LISTED), ...more];
   return markup`<h2>${heading}</h2><ul>${shown.map((item) => markup`<li>${item}</li>`)}</ul>`;
 }

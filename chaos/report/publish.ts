@@ -15,7 +15,9 @@ export function prepareReport({ report: directory }: ChaosFlags): void {
     mkdirSync(directory, { recursive: true });
     accessSync(directory, constants.W_OK);
   } catch (cause) {
-    throw new TepuiError('USAGE', `--report needs a writable directory: ${(cause as Error).message}`, { cause });
+    throw new TepuiError('USAGE', `--report needs a writable directory: ${(cause as Error).message}`, {
+      cause,
+    });
   }
 }
 
@@ -24,16 +26,24 @@ export function publish(report: Report, history: string, flags: ChaosFlags, io: 
   const lines = summaryOf(report);
   if (flags.report !== undefined) {
     const file = (name: string) => path.resolve(flags.report!, name);
-    writeFileSync(file('report.json'), `${JSON.stringify(report, null, 2)}\n`);
-    writeFileSync(file('report.html'), pageOf(report));
+    writeFileSync(file('result.json'), `${JSON.stringify(report, null, 2)}\n`);
+    writeFileSync(file('index.html'), pageOf(report));
     copyFileSync(history, file('history.jsonl'));
-    lines.push(`Report: ${file('report.html')}`);
+    lines.push(`Report: ${file('index.html')}`);
   }
   io.out(`${flags.json === true ? JSON.stringify(report) : lines.join('\n')}\n`);
   return report.verdict === 'passed' ? EXIT.done : EXIT.endedBadly;
 }
 
-function summaryOf({ verdict, violations, failures, operations, faults, unavailability, repeat }: Report): string[] {
+function summaryOf({
+  verdict,
+  violations,
+  failures,
+  operations,
+  faults,
+  unavailability,
+  repeat,
+}: Report): string[] {
   const listed = (label: string, items: readonly string[]) => [
     ...items.slice(0, MAX_LISTED).map((item) => `  ${label}: ${item}`),
     ...(items.length > MAX_LISTED ? [`  and ${items.length - MAX_LISTED} more`] : []),

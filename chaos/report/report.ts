@@ -18,7 +18,11 @@ export interface Report {
   readonly operations: { readonly acknowledged: number; readonly refused: number; readonly unknown: number };
   readonly series: readonly Interval[];
   readonly faults: readonly ReportedFault[];
-  readonly leaders: readonly { readonly atMs: number; readonly leader: string | null; readonly term: number }[];
+  readonly leaders: readonly {
+    readonly atMs: number;
+    readonly leader: string | null;
+    readonly term: number;
+  }[];
   readonly unavailability: readonly Unavailability[];
   readonly counterExample: CounterExample | null;
 }
@@ -89,14 +93,17 @@ function acknowledgementsOf(events: readonly HistoryEvent[]): Acknowledgement[] 
     if (event.type === 'invoke') calls.set(event.id, event);
     const call = event.type === 'ok' ? calls.get(event.id) : undefined;
     if (call === undefined) return [];
-    return [{ ns: event.ns, latencyNs: event.ns - call.ns, isWrite: call.f !== 'read' && call.f !== 'launch' }];
+    return [
+      { ns: event.ns, latencyNs: event.ns - call.ns, isWrite: call.f !== 'read' && call.f !== 'launch' },
+    ];
   });
 }
 
 function seriesOf(acknowledged: readonly Acknowledgement[], fromNs: number, toNs: number): Interval[] {
   const stepNs = Math.max(MIN_INTERVAL_NS, (toNs - fromNs) / MAX_INTERVALS);
   const intervals = Array.from({ length: Math.floor((toNs - fromNs) / stepNs) }, (): number[] => []);
-  for (const { ns, latencyNs } of acknowledged) intervals[Math.floor((ns - fromNs) / stepNs)]?.push(ms(latencyNs));
+  for (const { ns, latencyNs } of acknowledged)
+    intervals[Math.floor((ns - fromNs) / stepNs)]?.push(ms(latencyNs));
   return intervals.map((latencies, i) => ({
     atMs: ms(fromNs + (i + 0.5) * stepNs),
     perSecond: Math.round(latencies.length / (stepNs / 1e9)),
@@ -111,7 +118,14 @@ function reportFault(fault: RecordedFault, writes: readonly number[], toNs: numb
   const moments = [beginNs, ...writes.filter((ns) => ns > beginNs && ns <= endNs), next];
   const longestNs = moments.reduce((most, ns, i) => Math.max(most, ns - (moments[i - 1] ?? ns)), 0);
   const times = { beginMs: ms(beginNs), healedMs: ms(healedNs), endMs: ms(endNs) };
-  return { number, kind, victims, confirmed, ...times, unavailableMs: writes.length === 0 ? null : ms(longestNs) };
+  return {
+    number,
+    kind,
+    victims,
+    confirmed,
+    ...times,
+    unavailableMs: writes.length === 0 ? null : ms(longestNs),
+  };
 }
 
 function byKind(faults: readonly ReportedFault[]): Unavailability[] {

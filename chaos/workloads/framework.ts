@@ -94,7 +94,8 @@ export class FrameworkProcess {
     const [frameworks, tasks] = await Promise.all([this.operator.frameworks(), this.operator.tasks()]);
     const live = frameworks.items.filter(({ id, state }) => this.ids.has(id) && state === 'connected');
     const waiting = tasks.items.filter(
-      ({ frameworkId, unacknowledgedUpdates }) => unacknowledgedUpdates > 0 && live.some(({ id }) => id === frameworkId),
+      ({ frameworkId, unacknowledgedUpdates }) =>
+        unacknowledgedUpdates > 0 && live.some(({ id }) => id === frameworkId),
     );
     return this.hasRunTask && live.length > 0 && waiting.length === 0;
   }

@@ -11,3 +11,8 @@ export type WorkloadName = (typeof WORKLOADS)[number];
 export function isZooKeeper(name: WorkloadName): name is ZooKeeperWorkload {
   return ZOOKEEPER_WORKLOADS.some((one) => one === name);
 }
+
+/** Release 0.1.0 has no HTTP API for frameworks, no quota and no orchestrator. */
+export function servedByOldRelease(name: WorkloadName): boolean {
+  return name === 'registers' || name === 'tasks' || isZooKeeper(name);
+}

@@ -154,9 +154,9 @@ async function created(tree: Tree, path: string): Promise<boolean> {
   return tree.create(path).then(
     () => true,
     (error: unknown) => {
- if (error instanceof TepuiError && isDenial(error)) throw error;
- return error instanceof TepuiError && error.code === 'NODE_EXISTS';
-},
+      if (error instanceof TepuiError && isDenial(error)) throw error;
+      return error instanceof TepuiError && error.code === 'NODE_EXISTS';
+    },
   );
 }
 

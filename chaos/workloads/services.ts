@@ -79,7 +79,8 @@ export class RollingServices {
     const { signal } = this.stopped;
     while (!signal.aborted) {
       // A call that fails under a fault is made again in the next round.
-      for (const name of await this.healthy()) await this.operator.services.restart(name).catch(() => undefined);
+      for (const name of await this.healthy())
+        await this.operator.services.restart(name).catch(() => undefined);
       await pause(PERIOD_MS, undefined, { signal }).catch(() => undefined);
     }
   }

@@ -22,7 +22,10 @@ export interface Profile {
   readonly ledger?: (agent: string) => string;
 }
 
-export const PLAIN_PROFILES: readonly Profile[] = ['f1', 'f2'].map((name) => ({ name, size: { cpus: 0.1, memMb: 32 } }));
+export const PLAIN_PROFILES: readonly Profile[] = ['f1', 'f2'].map((name) => ({
+  name,
+  size: { cpus: 0.1, memMb: 32 },
+}));
 
 /** Tasks that one framework begins per second, at most. */
 const RATE = 3;
@@ -35,13 +38,21 @@ export class TaskLauncher {
   private readonly launchers: readonly Launcher[];
 
   /** `traces` is null where the agents are on other hosts. */
-  constructor(profiles: readonly Profile[], connection: ConnectionOptions, history: History, random: SeededRandom, traces: string | null) {
-    this.launchers = profiles.map((profile) => new Launcher(profile, connection, history, random.split(), traces),
+  constructor(
+    profiles: readonly Profile[],
+    connection: ConnectionOptions,
+    history: History,
+    random: SeededRandom,
+    traces: string | null,
+  ) {
+    this.launchers = profiles.map(
+      (profile) => new Launcher(profile, connection, history, random.split(), traces),
     );
   }
 
-  async start(): Promise<void> {
-    await Promise.all(this.launchers.map((launcher) => launcher.start()));
+  async start(profiles: readonly Profile[]): Promise<void> {
+    const wanted = this.launchers.filter((launcher) => profiles.some(({ name }) => name === launcher.name));
+    await Promise.all(wanted.map((launcher) => launcher.start()));
   }
 
   /** No more launches; resolves when every one is answered or given up. */
@@ -61,7 +72,7 @@ export class TaskLauncher {
 
 class Launcher {
   readonly awaited: Set<string> = new Set();
-  private readonly name: string;
+  readonly name: string;
   private readonly profile: Profile;
   private readonly history: History;
   private readonly random: Random;
@@ -69,11 +80,17 @@ class Launcher {
   private readonly framework: Framework;
   private readonly ended: Set<string> = new Set();
   private readonly calls: Set<Promise<void>> = new Set();
-  private readonly startMs: number = performance.now();
+  private startMs = 0;
   private launched = 0;
   private stopped = false;
 
-  constructor(profile: Profile, connection: ConnectionOptions, history: History, random: Random, folder: string | null) {
+  constructor(
+    profile: Profile,
+    connection: ConnectionOptions,
+    history: History,
+    random: Random,
+    folder: string | null,
+  ) {
     const { name, role = '*' } = profile;
     this.name = name;
     this.profile = profile;
@@ -97,6 +114,7 @@ class Launcher {
   }
 
   async start(): Promise<void> {
+    this.startMs = performance.now();
     await this.framework.start(START_LIMIT_MS);
   }
 
@@ -134,7 +152,9 @@ class Launcher {
     const launched: LaunchedTask[] = tasks.map((task) => ({ id: task.id, exitCode: task.exitCode }));
     history.add({ type: 'invoke', id, process: this.name, f: 'launch', tasks: launched });
     try {
-      const infos = tasks.map((task) => taskInfo(offer, { id: task.id, command: task.command, ...this.profile.size }));
+      const infos = tasks.map((task) =>
+        taskInfo(offer, { id: task.id, command: task.command, ...this.profile.size }),
+      );
       const { index } = await this.framework.accept([offer.id.value], infos, { refuse_seconds: 0.3 });
       history.add({ type: 'ok', id, index });
       for (const task of tasks) if (!this.ended.has(task.id)) this.awaited.add(task.id);
@@ -154,7 +174,8 @@ class Launcher {
     // Outside the sandbox, and appended: a second execution would add a second line.
     const file = path.join(folder, id);
     const ledger = this.profile.ledger?.(offer.agent_id.value);
-    const note = (event: string) => (ledger === undefined ? '' : `echo ${event} ${id} >> '${path.join(folder, ledger)}'; `);
+    const note = (event: string) =>
+      ledger === undefined ? '' : `echo ${event} ${id} >> '${path.join(folder, ledger)}'; `;
     const command = `echo start $$ >> '${file}'; ${note('start')}sleep ${seconds}; ${note('stop')}echo end $$ >> '${file}'; exit ${exitCode}`;
     return { id, exitCode, command };
   }

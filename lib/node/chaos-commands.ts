@@ -22,7 +22,7 @@ export type ChaosCommand = (
   io: CliIo,
 ) => Promise<number>;
 
-const REPORT_HELP = 'write report.html, report.json and history.jsonl into this directory';
+const REPORT_HELP = 'write index.html, result.json and history.jsonl into this directory';
 
 /** `tepui chaos`. The harness builds on lib, and stays out of the masters' bundle, so it is loaded by its path. */
 export const chaosCommands: CommandModule = {

@@ -13,9 +13,13 @@ function ledger(text: string): LedgerLine[] {
 }
 
 describe('the checkers of a history', () => {
-  for (const [kind, prefix] of [['capacity', 'over-committed agent'], ['quota', 'exceeded quota of']] as const) {
+  for (const [kind, prefix] of [
+    ['capacity', 'over-committed agent'],
+    ['quota', 'exceeded quota of'],
+  ] as const) {
     it(`find tasks that held more than the ${kind} at once`, () => {
-      const usage = (text: string) => found({ kind, name: 'x', resource: 'mem', limit: 64, perTask: 32, lines: ledger(text) });
+      const usage = (text: string) =>
+        found({ kind, name: 'x', resource: 'mem', limit: 64, perTask: 32, lines: ledger(text) });
       assert.deepEqual(usage('+a +b -a +c -b -c'), []);
       assert.deepEqual(usage('+killed +b +c -b -c'), []);
       assert.deepEqual(usage('+a +b +c -a -b -c'), [`${prefix} x: a, b, c held 96 of 64 mem at once`]);
@@ -23,7 +27,8 @@ describe('the checkers of a history', () => {
   }
 
   it('find a deployment that stopped an instance before its replacement ran', () => {
-    const service = (text: string) => found({ kind: 'service', name: 'web', minimum: 2, lines: ledger(text) });
+    const service = (text: string) =>
+      found({ kind: 'service', name: 'web', minimum: 2, lines: ledger(text) });
     assert.deepEqual(service('+a +b +c -a +d -b'), []);
     assert.deepEqual(service('+a +b -a +c'), ['service web: 1 of 2 instances ran after a stopped']);
     assert.deepEqual(service('+a'), ['service web: it never had 2 instances']);
@@ -44,11 +49,15 @@ describe('the checkers of a history', () => {
 
   it("find a framework's task that was lost or came back, unless a fault killed it", () => {
     const life = (states: string[], more: HistoryEvent[] = []) => {
-      const changes = states.map((state, i) => evidence(i * 10, { kind: 'task', task: 't', launch: '1', state, reason: 'R' }));
+      const changes = states.map((state, i) =>
+        evidence(i * 10, { kind: 'task', task: 't', launch: '1', state, reason: 'R' }),
+      );
       return checkHistory([...changes, ...more]).violations;
     };
     assert.deepEqual(life(['TASK_STAGING', 'TASK_RUNNING', 'TASK_FINISHED', 'TASK_FINISHED']), []);
-    assert.deepEqual(life(['TASK_FAILED', 'TASK_RUNNING']), ['task t is TASK_RUNNING (R) after it was TASK_FAILED']);
+    assert.deepEqual(life(['TASK_FAILED', 'TASK_RUNNING']), [
+      'task t is TASK_RUNNING (R) after it was TASK_FAILED',
+    ]);
     assert.equal(life(['TASK_RUNNING', 'TASK_LOST'], fault('kill-leader', 2, 4)).length, 1);
     assert.deepEqual(life(['TASK_RUNNING', 'TASK_LOST'], fault('kill-supervisor', 2, 4)), []);
   });
@@ -59,7 +68,16 @@ describe('the checkers of a history', () => {
         { ns: 0, type: 'invoke', id: 1, process: 'f', f: 'launch', tasks: [{ id: 't', exitCode: 0 }] },
         { ns: 1, type: 'ok', id: 1 },
         ...fault(kind, 2, 4),
-        { ns: 5e6, type: 'update', process: 'f', task: 't', state: 'TASK_FAILED', reason: '', index: 9, own: true },
+        {
+          ns: 5e6,
+          type: 'update',
+          process: 'f',
+          task: 't',
+          state: 'TASK_FAILED',
+          reason: '',
+          index: 9,
+          own: true,
+        },
         evidence(6, { kind: 'traces', tasks: { t: { starts, ends: 0 } } }),
       ]).violations;
     assert.equal(task(1, 'kill-leader').length, 1);

@@ -21,11 +21,17 @@ describe('tepui chaos', () => {
     return path.join(folder.path, name);
   }
 
-  const history = (events: readonly HistoryEvent[]) => write('history.jsonl', events.map((event) => JSON.stringify(event)).join('\n'));
+  const history = (events: readonly HistoryEvent[]) =>
+    write('history.jsonl', events.map((event) => JSON.stringify(event)).join('\n'));
 
   async function chaos(...args: string[]): Promise<{ code: number; out: string; err: string }> {
     let [out, err] = ['', ''];
-    const own = { ...io, env: {}, out: (text: string) => void (out += text), err: (text: string) => void (err += text) };
+    const own = {
+      ...io,
+      env: {},
+      out: (text: string) => void (out += text),
+      err: (text: string) => void (err += text),
+    };
     const code = await main(['chaos', ...args], own, [() => Promise.resolve(chaosCommands)]);
     return { code, out, err };
   }
@@ -40,11 +46,16 @@ describe('tepui chaos', () => {
     const { out } = await chaos('list');
     for (const name of shippedScenarios()) assert.match(out, new RegExp(`^${name} +\\d+  \\w`, 'm'));
     const { faults, optionalFaults } = readScenario('everything');
-    assert.deepEqual(defaultKinds(true).filter((kind) => ![...faults, ...optionalFaults].includes(kind)), []);
+    assert.deepEqual(
+      defaultKinds(true).filter((kind) => ![...faults, ...optionalFaults].includes(kind)),
+      [],
+    );
   });
 
   it('reads a scenario with a byte order mark, CRLF and a list in one line', () => {
-    const { faults, seconds } = readScenario(write('s.yaml', '\ufeffworkloads: registers\r\nfaults: kill-one, delay\r\nseconds: 9\r\n'));
+    const { faults, seconds } = readScenario(
+      write('s.yaml', '\ufeffworkloads: registers\r\nfaults: kill-one, delay\r\nseconds: 9\r\n'),
+    );
     assert.deepEqual([faults, seconds], [['kill-one', 'delay'], 9]);
   });
 
@@ -61,9 +72,18 @@ describe('tepui chaos', () => {
   });
 
   it('refuses a fault that the inventory does not allow, before it connects', async () => {
-    const host = (n: number, faults: string) => `  - { master: m${n}, address: '127.0.0.1:0', reach: 'false', faults: [${faults}] }`;
-    const against = (scenario: string, ...hosts: string[]) => ['run', scenario, '--against', write('i.yaml', ['hosts:', ...hosts].join('\n'))];
-    await refuses(against('smoke', host(1, 'pause-leader'), host(2, '')), /kill-leader is allowed on no host[^]*pause-leader is not allowed on m2/);
+    const host = (n: number, faults: string) =>
+      `  - { master: m${n}, address: '127.0.0.1:0', reach: 'false', faults: [${faults}] }`;
+    const against = (scenario: string, ...hosts: string[]) => [
+      'run',
+      scenario,
+      '--against',
+      write('i.yaml', ['hosts:', ...hosts].join('\n')),
+    ];
+    await refuses(
+      against('smoke', host(1, 'pause-leader'), host(2, '')),
+      /kill-leader is allowed on no host[^]*pause-leader is not allowed on m2/,
+    );
     await refuses(against('smoke', host(1, 'kill-one')), /hosts\.0\.start: is required/);
     await refuses(against('disks', host(1, 'flip-log')), /flip-log is not available with --against/);
   });
@@ -73,18 +93,29 @@ describe('tepui chaos', () => {
     const report = JSON.parse(out) as Report;
     assert.deepEqual([code, report.verdict, report.counterExample], [0, 'passed', null]);
     assert.deepEqual(report.unavailability, [{ kind: 'kill-leader', count: 1, medianMs: 610, maxMs: 610 }]);
-    assert.deepEqual(report.leaders.map(({ leader }) => leader), ['m1', 'm2']);
+    assert.deepEqual(
+      report.leaders.map(({ leader }) => leader),
+      ['m1', 'm2'],
+    );
   });
 
   it("reduces a stale read to two operations, and keeps the history's text out of the page's markup", async () => {
-    const { code } = await chaos('check', history(registerHistory(1200, '<script>')), '--report', folder.path);
+    const { code } = await chaos(
+      'check',
+      history(registerHistory(1200, '<script>')),
+      '--report',
+      folder.path,
+    );
     assert.equal(code, 1);
-    assert.deepEqual(readdirSync(folder.path).sort(), ['history.jsonl', 'report.html', 'report.json']);
+    assert.deepEqual(readdirSync(folder.path).sort(), ['history.jsonl', 'index.html', 'result.json']);
     const read = (name: string) => readFileSync(path.join(folder.path, name), 'utf8');
-    const { steps } = (JSON.parse(read('report.json')) as Report).counterExample!;
-    assert.deepEqual(steps.map(({ label }) => label), ['write "v6" → version 6', 'read → "v5", version 5']);
-    assert.match(read('report.html'), /<h1 class="violated">[^]*&#60;script&#62;/);
-    assert.doesNotMatch(read('report.html'), /<script|NaN/);
+    const { steps } = (JSON.parse(read('result.json')) as Report).counterExample!;
+    assert.deepEqual(
+      steps.map(({ label }) => label),
+      ['write "v6" → version 6', 'read → "v5", version 5'],
+    );
+    assert.match(read('index.html'), /<h1 class="violated">[^]*&#60;script&#62;/);
+    assert.doesNotMatch(read('index.html'), /<script|NaN/);
     assert.equal((await chaos('check', folder.path)).code, 1);
   });
 

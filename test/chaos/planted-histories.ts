@@ -7,7 +7,11 @@ export function evidence(ms: number, data: Evidence): HistoryEvent {
 
 export function fault(kind: string, beginMs: number, endMs: number): HistoryEvent[] {
   const steps = [{ victims: ['m1'] }, { healed: true, confirmed: 'it showed' }, { over: true }];
-  return steps.map((step, i) => ({ ns: (i === 0 ? beginMs : endMs) * 1e6, type: 'fault', data: { number: 1, kind, ...step } }));
+  return steps.map((step, i) => ({
+    ns: (i === 0 ? beginMs : endMs) * 1e6,
+    type: 'fault',
+    data: { number: 1, kind, ...step },
+  }));
 }
 
 /**

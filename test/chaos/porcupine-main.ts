@@ -7,7 +7,13 @@ import { checkRegister } from '../../chaos/judges/linearizability.js';
 import { BEGIN, longHistory, type Flaw } from './long-histories.js';
 
 const SEEDS = 20;
-const FLAWS: readonly (Flaw['kind'] | null)[] = [null, 'lost write', 'stale read', 'done twice', 'against real time'];
+const FLAWS: readonly (Flaw['kind'] | null)[] = [
+  null,
+  'lost write',
+  'stale read',
+  'done twice',
+  'against real time',
+];
 
 const registers = (['register', 'slot'] as const).flatMap((node) =>
   FLAWS.flatMap((kind) =>
@@ -24,8 +30,12 @@ const { stdout, stderr, error } = spawnSync('go', ['run', '.'], {
   encoding: 'utf8',
 });
 if (error !== undefined) throw error;
-const ours = registers.map(({ key, initial, operations }) => `${key} ${checkRegister(operations, initial).kind}`);
+const ours = registers.map(
+  ({ key, initial, operations }) => `${key} ${checkRegister(operations, initial).kind}`,
+);
 assert.deepEqual(stdout.trim().split('\n'), ours, stdout === '' ? stderr : undefined);
 const violations = ours.filter((line) => line.endsWith(' violation'));
 assert.ok(violations.length > 0 && violations.every((line) => !line.includes('/good/')));
-console.log(`Porcupine agrees on ${ours.length} histories, of which ${violations.length} are not linearizable`);
+console.log(
+  `Porcupine agrees on ${ours.length} histories, of which ${violations.length} are not linearizable`,
+);

@@ -25,7 +25,12 @@ const ip = (line: string) => runTool('ip', line.split(' '));
 function makeNetwork(): void {
   const lab = namespace('lab');
   ip(`netns add ${lab}`);
-  for (const line of ['link add br0 type bridge', 'addr add 10.47.0.254/24 dev br0', 'link set br0 up', 'link set lo up'])
+  for (const line of [
+    'link add br0 type bridge',
+    'addr add 10.47.0.254/24 dev br0',
+    'link set br0 up',
+    'link set lo up',
+  ])
     ip(`-n ${lab} ${line}`);
   for (const id of MASTERS) {
     ip(`netns add ${namespace(id)}`);
@@ -48,7 +53,13 @@ describe('tepui chaos run --against, on three network namespaces with TLS and to
 
   function start(host: string, ...args: string[]): TepuiProcess {
     const env = { HOME: file(), XDG_CONFIG_HOME: file('config'), TMPDIR: file('tmp'), TEPUI_TIMEOUT: '30' };
-    started.push(new TepuiProcess(args, { env, cwd: file(), before: `exec setsid ip netns exec ${namespace(host)} "$@"` }));
+    started.push(
+      new TepuiProcess(args, {
+        env,
+        cwd: file(),
+        before: `exec setsid ip netns exec ${namespace(host)} "$@"`,
+      }),
+    );
     return started.at(-1)!;
   }
 
@@ -60,7 +71,8 @@ describe('tepui chaos run --against, on three network namespaces with TLS and to
 
   async function awaitHealthy(): Promise<void> {
     type Status = { members: { healthy: boolean; voter: boolean }[] };
-    const healthy = async () => (await json<Status>('lab', 'status')).members.filter((one) => one.healthy && one.voter);
+    const healthy = async () =>
+      (await json<Status>('lab', 'status')).members.filter((one) => one.healthy && one.voter);
     await eventually(async () => (await healthy()).length === 3, PATIENCE_MS);
   }
 
@@ -85,7 +97,13 @@ describe('tepui chaos run --against, on three network namespaces with TLS and to
     mkdirSync(file('tmp'));
     makeNetwork();
     const place = (id: string) => ['--id', id, '--dir', file(id), '--no-start'];
-    const { ca, token, join } = await json<Initialized>('m1', 'init', ...place('m1'), '--advertise', ipOf('m1'));
+    const { ca, token, join } = await json<Initialized>(
+      'm1',
+      'init',
+      ...place('m1'),
+      '--advertise',
+      ipOf('m1'),
+    );
     writeFileSync(file('ca.pem'), readFileSync(ca));
     writeFileSync(file('token'), token);
     const first = ['--masters', `${ipOf('m1')}:5060`, '--timeout', '90s'];

@@ -1,0 +1,66 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, readlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { fileURLToPath } from 'node:url';
+import { EXIT, type CliIo } from '../../lib/cli/index.js';
+
+/** Faults that mount file systems or filter packets run in Linux namespaces, which vanish with the run. */
+export type Namespace = 'mnt' | 'net';
+
+const MAIN = fileURLToPath(new URL('../namespaces-main.js', import.meta.url));
+const FLAGS = { mnt: '--mount', net: '--net' } as const;
+const LOOPBACK_UP = 'ip link set lo up';
+const PROBES = { mnt: 'mount -t tmpfs tmpfs "$0"', net: `${LOOPBACK_UP} && nft list tables` } as const;
+
+export function isLinuxRoot(): boolean {
+  return process.platform === 'linux' && process.getuid?.() === 0;
+}
+
+/** Whether the namespace can be made and used. Root in a container often cannot. */
+export function canUnshare(namespace: Namespace): boolean {
+  const args = [FLAGS[namespace], 'sh', '-c', PROBES[namespace], tmpdir()];
+  return isLinuxRoot() && spawnSync('unshare', args, { stdio: 'ignore' }).status === 0;
+}
+
+/** Whether this process has left the namespace of one of its ancestors. */
+export function hasOwn(namespace: Namespace): boolean {
+  const [own, ...others] = ancestors(process.pid).map((pid) => idOf(pid, namespace));
+  return others.some((one) => one !== null && one !== own);
+}
+
+/**
+ * Runs `namespaces-main.js` with the input in new namespaces, and resolves with its exit code. It is interrupted when
+ * the channel to it closes, so also when this process is killed.
+ */
+export async function runUnshared(
+  namespaces: readonly Namespace[],
+  input: object,
+  io: CliIo,
+): Promise<number> {
+  const script = `${namespaces.includes('net') ? `${LOOPBACK_UP} && ` : ''}exec "$@"`;
+  const command = ['sh', '-c', script, 'sh', process.execPath, MAIN, JSON.stringify(input)];
+  const child = spawn('unshare', [...namespaces.map((one) => FLAGS[one]), ...command], {
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  });
+  const release = io.onInterrupt(() => child.connected && child.disconnect());
+  await once(child, 'exit').finally(release);
+  return child.exitCode ?? EXIT.endedBadly;
+}
+
+/** The process, its parent, and so on. */
+function ancestors(pid: number): number[] {
+  if (pid === 0) return [];
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  const [, parent] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return [pid, ...ancestors(Number(parent))];
+}
+
+/** Null when it may not be read, as that of a container's first process. */
+function idOf(pid: number, namespace: Namespace): string | null {
+  try {
+    return readlinkSync(`/proc/${pid}/ns/${namespace}`);
+  } catch {
+    return null;
+  }
+}
