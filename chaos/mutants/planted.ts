@@ -158,6 +158,82 @@ export const PLANTED: readonly PlantedBug[] = [
     seconds: 40,
     sign: /^order: .* after the session had been taken up again/,
   },
+  {
+    // The allocator offers what tasks hold, and apply does not notice.
+    name: 'offers-ignore-tasks',
+    patches: [
+      {
+        file: 'lib/master/allocator/inventory.js',
+        find: 'add(agent.allocated, offered)',
+        replace: 'offered',
+      },
+      {
+        file: 'lib/state/tasks/validate-launch.js',
+        find: 'amountsShortage(available, asked)',
+        replace: 'null',
+      },
+    ],
+    faults: ['kill-leader'],
+    workloads: ['capacity'],
+    seconds: 8,
+    sign: /^over-committed agent /,
+  },
+  {
+    // A new leader does not read the quotas.
+    name: 'quota-lost-in-failover',
+    patches: [{ file: 'lib/master/allocator/inventory.js', find: 'this.refreshQuotas();', replace: '' }],
+    faults: ['kill-leader'],
+    workloads: ['quota'],
+    seconds: 10,
+    sign: /^exceeded quota of /,
+  },
+  {
+    // The agent empties a volume before it gives it to the next task.
+    name: 'volume-emptied',
+    patches: [
+      {
+        file: 'lib/agent/volumes/isolator.js',
+        find: 'this.store.open(volume);',
+        replace:
+          '(fs.rmSync(this.store.pathOf(volume), { recursive: true, force: true }), this.store.open(volume));',
+      },
+    ],
+    faults: ['kill-leader'],
+    workloads: ['services'],
+    seconds: 12,
+    sign: /^volume of .* did not find the data/,
+  },
+  {
+    // A deployment stops the old instances before the new ones run.
+    name: 'deployment-ignores-minimum',
+    patches: [
+      {
+        file: 'lib/orchestrator/services/rollout.js',
+        find: 'shareOf(this.spec.update.minHealthy, this.count)',
+        replace: '0',
+      },
+    ],
+    faults: ['kill-leader'],
+    workloads: ['services'],
+    seconds: 12,
+    sign: /^service .* instances ran after/,
+  },
+  {
+    // Some finished tasks of a job count as never launched, so their slots run again.
+    name: 'finished-run-launched-again',
+    patches: [
+      {
+        file: 'lib/orchestrator/jobs/attempts.js',
+        find: 'if (task === null)',
+        replace:
+          "if (task?.state === 'TASK_FINISHED' && Math.random() < 0.4) return { kind: 'never-launched' };\nif (task === null)",
+      },
+    ],
+    faults: ['kill-leader'],
+    workloads: ['jobs'],
+    seconds: 10,
+    sign: /: it started \d+ times/,
+  },
 ];
 
 /** Throws unless the text stands there exactly once: a patch that no longer fits must not pass for a bug not found. */
