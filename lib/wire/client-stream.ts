@@ -32,6 +32,7 @@ export class ClientStream<Request, Response> {
   private ending: { readonly error: TepuiError | null } | null = null;
   private batches: BatchWriter | null = null;
   private open = true;
+  private cancelled = false;
 
   constructor(
     raw: RawStream,
@@ -68,12 +69,14 @@ export class ClientStream<Request, Response> {
     this.raw.on('metadata', (headers: Metadata) => {
       const { raw } = this;
       if (headers.get(BATCH_HEADER).length > 0 && 'write' in raw) {
-        this.batches = new BatchWriter((message) => void (this.open && raw.write(message)));
+        this.batches = new BatchWriter(
+          (message) => void (this.open && !this.cancelled && raw.write(message)),
+        );
       }
-      if (this.open) listener.started?.();
+      if (this.open && !this.cancelled) listener.started?.();
     });
     this.raw.on('data', (bytes: Buffer) => {
-      if (this.open) this.receive(bytes, listener);
+      if (this.open && !this.cancelled) this.receive(bytes, listener);
     });
   }
 
@@ -83,7 +86,7 @@ export class ClientStream<Request, Response> {
    */
   write(message: Request): boolean {
     const requests = must(this.requests, 'this stream sends no requests');
-    if (!this.open || !('write' in this.raw)) return false;
+    if (!this.open || this.cancelled || !('write' in this.raw)) return false;
     if (this.batches === null) return this.raw.write(requests.encode(message));
     this.batches.add(requests.encode(message));
     return !this.raw.writableNeedDrain;
@@ -97,7 +100,7 @@ export class ClientStream<Request, Response> {
   /** As `write`, for a writer that counts its own bytes: calls back when they are with the system, or lost. */
   writeThen(message: Request, gone: () => void): void {
     const requests = must(this.requests, 'this stream sends no requests');
-    if (!this.open || !('write' in this.raw)) return;
+    if (!this.open || this.cancelled || !('write' in this.raw)) return;
     this.raw.write(requests.encode(message), gone);
   }
 
@@ -117,14 +120,17 @@ export class ClientStream<Request, Response> {
   /** Sends nothing more; answers still arrive. */
   end(): void {
     this.batches?.flush();
-    if (this.open && 'end' in this.raw) this.raw.end();
+    if (this.open && !this.cancelled && 'end' in this.raw) this.raw.end();
   }
 
   /** Gives the call up: `closed` follows with what is known of its outcome, or with `why`. */
   cancel(why: TepuiError | null = null): void {
     if (!this.open) return;
     if (why !== null) this.ending ??= { error: why };
-    this.raw.cancel();
+    this.cancelled = true;
+    // The caller may be inside nghttp2's callback for a stream that the server has reset. Resetting another stream from
+    // there makes Node 20 send frames into memory without end.
+    setImmediate(() => this.raw.cancel());
   }
 
   private receive(bytes: Buffer, listener: ClientStreamListener<Response>): void {
