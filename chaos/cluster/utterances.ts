@@ -2,6 +2,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 
 const WARNING = 40;
+const AT_EVERY_START = '`auth` is not set';
 
 /** What a process says in its log from a moment on: warnings and errors, each message once. */
 export class Utterances {
@@ -36,7 +37,7 @@ interface Line {
 
 function troubleIn(line: string): string | null {
   const parsed = parse(line);
-  if (parsed === null || parsed.level < WARNING) return null;
+  if (parsed === null || parsed.level < WARNING || parsed.msg.startsWith(AT_EVERY_START)) return null;
   const { msg, err } = parsed;
   return err?.message === undefined ? msg : `${msg}: ${err.message}`;
 }

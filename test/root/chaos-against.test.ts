@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
 import { processState } from '../../chaos/cluster/process-state.js';
+import { processTable } from '../../chaos/faults/task-processes.js';
 import type { Report } from '../../chaos/report/report.js';
 import { shellLine } from '../../chaos/shell.js';
 import { runTool } from '../frameworks/install.js';
@@ -17,6 +18,8 @@ const PATIENCE_MS = 120_000;
 const MASTERS = ['m1', 'm2', 'm3'];
 const FAULTS = ['kill-leader', 'pause-leader', 'isolate-leader', 'packet-loss'];
 
+const until = (condition: () => boolean | Promise<boolean>) =>
+  eventually(condition, PATIENCE_MS, undefined, 200);
 const namespace = (host: string) => `tepui-${process.pid}-${host}`;
 const ipOf = (master: string) => `10.47.0.${master.slice(1)}`;
 const ip = (line: string) => runTool('ip', line.split(' '));
@@ -42,6 +45,14 @@ function makeNetwork(): void {
 }
 
 const pidsOn = (host: string) => (ip(`netns pids ${namespace(host)}`).match(/\d+/g) ?? []).map(Number);
+function masterPids(): number[] {
+  const ours = MASTERS.flatMap(pidsOn);
+  const isMaster = /^(\S*node \S*)?tepui master /;
+  return processTable().flatMap(({ pid, command }) =>
+    ours.includes(pid) && isMaster.test(command) ? pid : [],
+  );
+}
+
 const tables = () => MASTERS.map((id) => ip(`netns exec ${namespace(id)} nft list tables`)).join('');
 
 describe('tepui chaos run --against, on three network namespaces with TLS and tokens', function () {
@@ -69,11 +80,16 @@ describe('tepui chaos run --against, on three network namespaces with TLS and to
     return JSON.parse(stdout) as T;
   }
 
+  function ask<T>(command: string): Promise<T> {
+    const masters = MASTERS.map((id) => `${ipOf(id)}:5060`).join(',');
+    return json('lab', command, '--masters', masters, '--ca', 'ca.pem', '--token', '@token');
+  }
+
   async function awaitHealthy(): Promise<void> {
     type Status = { members: { healthy: boolean; voter: boolean }[] };
     const healthy = async () =>
-      (await json<Status>('lab', 'status')).members.filter((one) => one.healthy && one.voter);
-    await eventually(async () => (await healthy()).length === 3, PATIENCE_MS);
+      (await ask<Status>('status')).members.filter((one) => one.healthy && one.voter);
+    await until(async () => (await healthy()).length === 3);
   }
 
   /** Writes a scenario and an inventory, and returns the arguments that run them. */
@@ -87,7 +103,7 @@ describe('tepui chaos run --against, on three network namespaces with TLS and to
       ...(id === 'm3' ? change : {}),
     }));
     writeFileSync(file('inventory.yaml'), stringify({ ca: 'ca.pem', tokenFile: 'token', hosts }));
-    writeFileSync(file('scenario.yaml'), stringify({ seconds: 22, workloads, faults }));
+    writeFileSync(file('scenario.yaml'), stringify({ seconds: 28, faultSeconds: 4, workloads, faults }));
     return ['chaos', 'run', 'scenario.yaml', '--against', 'inventory.yaml', '--seed', '1'];
   }
 
@@ -147,21 +163,32 @@ describe('tepui chaos run --against, on three network namespaces with TLS and to
     assert.deepEqual(new Set(confirmed), new Set(FAULTS));
     assert.deepEqual([tables(), undoScripts()], ['', []]);
     await awaitHealthy();
+    assert.doesNotMatch(JSON.stringify(await ask('frameworks')), /"connected"/);
+  });
+
+  it('undoes the fault in force when it is interrupted', async () => {
+    const harness = start('lab', ...run(['isolate-leader']), '--yes');
+    await until(() => harness.hasEnded || tables() !== '');
+    await harness.end('SIGINT');
+    assert.match(harness.stderr, /every fault is undone, and all masters serve/);
+    assert.deepEqual([tables(), undoScripts()], ['', []]);
   });
 
   const signs = {
+    'kill-leader': () => masterPids().length < MASTERS.length,
     'isolate-leader': () => tables() !== '',
-    'pause-leader': () => MASTERS.flatMap(pidsOn).some((pid) => processState(pid) === 'stopped'),
+    'pause-leader': () => masterPids().some((pid) => processState(pid) === 'stopped'),
   };
   for (const [kind, isInForce] of Object.entries(signs)) {
     it(`lets ${kind} expire after kill -9 of the harness`, async () => {
       const harness = start('lab', ...run([kind]), '--yes');
-      await eventually(() => harness.hasEnded || isInForce(), PATIENCE_MS);
+      await until(() => harness.hasEnded || isInForce());
       await harness.end('SIGKILL');
       assert.equal(harness.child.signalCode, 'SIGKILL', harness.stderr);
-      await eventually(() => undoScripts().length === 0, PATIENCE_MS);
-      assert.equal(isInForce(), false);
+      assert.ok(isInForce(), 'the harness had undone the fault before it was killed');
+      await until(() => undoScripts().length === 0);
       await awaitHealthy();
+      assert.equal(isInForce(), false);
     });
   }
 });
