@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { mkdtempSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { TepuiError } from '../lib/base/index.js';
@@ -60,16 +60,27 @@ export async function runScenario(
   const release = io.onInterrupt(() => interrupt.abort());
   let exitCode: number = EXIT.endedBadly;
   try {
-    const finished = await start({ dir, signal: interrupt.signal, progress });
+    const history = path.join(dir, 'history.jsonl');
+    const finished = await start({ dir, signal: interrupt.signal, progress }).catch((error: unknown) =>
+      interrupt.signal.aborted ? null : brokenOff(error, history),
+    );
     if (finished === null) return (exitCode = EXIT.interrupted);
     const { events, judgement, notes } = finished;
     const report = reportOf(events, judgement, { title: `Scenario ${scenario.name}`, repeat, notes });
-    return (exitCode = publish(report, path.join(dir, 'history.jsonl'), flags, io));
+    return (exitCode = publish(report, history, flags, io));
   } finally {
     release();
     if (exitCode === EXIT.endedBadly || flags.keep === true) progress(`logs and data are in ${dir}`);
     else rmSync(dir, { recursive: true, force: true });
   }
+}
+
+/** A run whose cluster or workloads did not start is inconclusive, and gets a report like any other. */
+function brokenOff(error: unknown, history: string): Finished {
+  const failures = [`the run broke off: ${error instanceof Error ? error.message : String(error)}`];
+  const end: HistoryEvent = { ns: 0, type: 'evidence', data: { kind: 'end', fromNs: 0, toNs: 0, failures } };
+  appendFileSync(history, `${JSON.stringify(end)}\n`);
+  return { events: [end], judgement: { violations: [], undecided: [] }, notes: [] };
 }
 
 function prepareLocal(

@@ -1,16 +1,18 @@
 import { evidenceOf } from '../history/evidence.js';
 import type { HistoryEvent } from '../history/history.js';
 import { faultsOf } from '../history/windows.js';
-import { isEnd } from '../judges/tasks.js';
+import { isEnd, type MayBeKilled } from '../judges/tasks.js';
 
 const LOST = new Set(['TASK_LOST', 'TASK_GONE', 'TASK_DROPPED']);
 
-/** Whether a fault that kills tasks on purpose was in force at some time between the two moments. */
-export function taskKillers(events: readonly HistoryEvent[]): (fromNs: number, toNs: number) => boolean {
-  const killers = faultsOf(events).filter(
-    ({ kind }) => kind === 'kill-supervisor' || kind === 'kill-executor',
-  );
-  return (fromNs, toNs) => killers.some(({ beginNs, endNs }) => beginNs <= toNs && endNs >= fromNs);
+/** Whether a fault that kills such a task on purpose was in force at some time between the two moments. */
+export function taskKillers(events: readonly HistoryEvent[]): MayBeKilled {
+  const faults = faultsOf(events);
+  return (fromNs, toNs, inExecutor) =>
+    faults.some(({ kind, beginNs, endNs }) => {
+      const kills = kind === 'kill-supervisor' || (kind === 'kill-executor' && inExecutor === true);
+      return kills && beginNs <= toNs && endNs >= fromNs;
+    });
 }
 
 /** The tasks of a user's framework: a final state is final, and no running task is lost or staged again. */

@@ -127,8 +127,8 @@ export class Bridge {
 
   reset(): void {
     this.end();
-    this.near.resetAndDestroy();
-    this.far?.resetAndDestroy();
+    resetSocket(this.near);
+    if (this.far !== null) resetSocket(this.far);
   }
 
   private dial(): void {
@@ -154,4 +154,10 @@ export class Bridge {
     this.ended = true;
     this.host.ended(this);
   }
+}
+
+/** libuv refuses to reset a socket that is shutting down. Node then leaks it, and spins at the process's exit. */
+function resetSocket(socket: Socket): void {
+  if (socket.writableEnded) socket.destroy();
+  else socket.resetAndDestroy();
 }

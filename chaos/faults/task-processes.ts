@@ -68,7 +68,7 @@ export class KillBelowAgent implements Fault {
     );
     const executors = supervisors
       .flatMap(below)
-      .filter(({ command }) => command.includes('/executor-main.js'));
+      .filter(({ command }) => command.includes('/workloads/http/executor-main.js'));
     return (this.target === 'supervisor' ? supervisors[0] : executors[0])?.pid ?? null;
   }
 }

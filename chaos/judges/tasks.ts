@@ -9,6 +9,9 @@ export interface Traces {
 
 export type Update = Extract<HistoryEvent, { type: 'update' }>;
 
+/** `inExecutor`: the task runs in an executor of the workload `http`. */
+export type MayBeKilled = (fromNs: number, toNs: number, inExecutor?: boolean) => boolean;
+
 const ENDED = new Set([
   'TASK_FINISHED',
   'TASK_FAILED',
@@ -32,7 +35,7 @@ export function isEnd(state: string): boolean {
 export function judgeTasks(
   events: readonly HistoryEvent[],
   tracesOf: (task: string) => Traces,
-  mayBeKilled: (fromNs: number, toNs: number) => boolean = () => false,
+  mayBeKilled: MayBeKilled = () => false,
 ): string[] {
   const launchedNs = new Map(
     events.flatMap((event) =>
@@ -45,7 +48,10 @@ export function judgeTasks(
     for (const { id, exitCode, inExecutor } of tasks) {
       const own = updates.get(id) ?? [];
       const traces = tracesOf(id);
-      if (outcome !== 'refused' && mayBeKilled(launchedNs.get(launch)!, own.at(-1)?.ns ?? Infinity)) {
+      if (
+        outcome !== 'refused' &&
+        mayBeKilled(launchedNs.get(launch)!, own.at(-1)?.ns ?? Infinity, inExecutor)
+      ) {
         const untraced = judgeEnd(id, outcome, own, { starts: 0, ends: 0 }, exitCode);
         problems.push(...judgeRuns(id, 'unknown', traces), ...judgeOrder(id, own), ...untraced);
         continue;

@@ -35,7 +35,7 @@ function shades({ faults }: Report, x: Scale): Markup[] {
   return faults.map(({ number, kind, victims, beginMs, healedMs, endMs }, i) => {
     const space = x(faults[i + 1]?.beginMs ?? Infinity) - x(beginMs);
     const label =
-      [`${number} ${kind}`, String(number)].find((text) => text.length * CHARACTER_WIDTH < space) ?? '';
+      [`${number} ${kind}`, String(number)].find((text) => text.length * CHARACTER_WIDTH + 6 < space) ?? '';
     const band = (style: string, from: number, to: number) =>
       markup`<rect class="${style}" x="${x(from)}" y="${TOP}" width="${Math.max(1, x(to) - x(from))}" height="${BOTTOM - TOP}"/>`;
     return markup`<g><title>${number} ${kind}: ${victims.join(', ')}</title>${band('fault', beginMs, healedMs)}${band('recovery', healedMs, endMs)}<text x="${x(beginMs)}" y="${TOP - 6}">${label}</text></g>`;

@@ -40,10 +40,9 @@ ${operations.refused} refused, ${operations.unknown} of unknown outcome.</p>
 ${list('Violations', report.violations)}${list('Failures of the run', report.failures)}
 ${counterExample === null ? '' : markup`<h2>Smallest counter-example</h2><p>${counterExample.title}</p>${timelineChart(counterExample)}`}
 <h2>Repeat it</h2><pre>${report.repeat}</pre>
-<h2>Throughput</h2><p>Acknowledged operations per second. A dark band is a fault; a light one lasts until all masters serve again.</p>
-${throughputChart(report)}
-<h2>Latency</h2><p>In ms: <b class="first">median</b> and <b class="second">99th percentile</b>.</p>${latencyChart(report)}
-<h2>Leaders and terms</h2>${leadersChart(report)}
+${list('Notes', report.notes)}
+${operationCharts(report)}
+${report.leaders.length === 0 ? '' : markup`<h2>Leaders and terms</h2>${leadersChart(report)}`}
 ${unavailability(report)}
 <h2>Faults</h2>${table(
     ['#', 'Fault', 'Victims', 'At', 'Confirmed by'],
@@ -51,9 +50,16 @@ ${unavailability(report)}
       return [String(number), kind, victims.join(', '), seconds(beginMs), confirmed ?? 'nothing'];
     }),
   )}
-${list('Notes', report.notes)}
 </html>
 `.text;
+}
+
+/** Services and jobs alone make no operations. */
+function operationCharts(report: Report): Markup | '' {
+  if (report.operations.acknowledged === 0) return '';
+  return markup`<h2>Throughput</h2><p>Acknowledged operations per second. A dark band is a fault; a light one lasts until all masters serve again.</p>
+${throughputChart(report)}
+<h2>Latency</h2><p>In ms: <b class="first">median</b> and <b class="second">99th percentile</b>.</p>${latencyChart(report)}`;
 }
 
 function unavailability(report: Report): Markup | '' {

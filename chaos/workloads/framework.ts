@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Operator, type OperatorEvent } from '../../lib/client/index.js';
@@ -14,6 +14,7 @@ import { shellLine } from '../shell.js';
 const TEPUI = fileURLToPath(new URL('../../../bin/tepui', import.meta.url));
 const START_LIMIT_MS = 60_000;
 const AGAIN_MS = 500;
+const LAST_LINE_BYTES = 200;
 /** Descriptor 3 closes when the harness dies, and the command's process group is killed then. */
 const GUARDED = '(read -r _ <&3; kill -s KILL 0) & exec /bin/sh -c "$1" 3<&-';
 
@@ -75,7 +76,10 @@ export class FrameworkProcess {
       if (this.child !== child) return;
       this.child = null;
       if (code === 0) this.again = setTimeout(() => this.launch(), AGAIN_MS);
-      else this.failures.push(`the framework exited with ${signal ?? code}; its output is in ${log}`);
+      else
+        this.failures.push(
+          `the framework exited with ${signal ?? code}${lastLineOf(log)}; its output is in ${log}`,
+        );
     });
     return child.pid!;
   }
@@ -117,4 +121,13 @@ export class FrameworkProcess {
     const launch = `${frameworkId} ${launchedIndex}`;
     this.history.add({ type: 'evidence', data: { kind: 'task', task, launch, state, reason } });
   }
+}
+
+function lastLineOf(log: string): string {
+  const fd = openSync(log, 'r');
+  const bytes = Buffer.alloc(LAST_LINE_BYTES);
+  const length = readSync(fd, bytes, 0, bytes.length, Math.max(0, fstatSync(fd).size - bytes.length));
+  closeSync(fd);
+  const line = bytes.toString('utf8', 0, length).trim().split('\n').at(-1);
+  return line === '' ? '' : ` (${JSON.stringify(line)})`;
 }

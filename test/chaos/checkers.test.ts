@@ -81,6 +81,7 @@ describe('the checkers of a history', () => {
         evidence(6, { kind: 'traces', tasks: { t: { starts, ends: 0 } } }),
       ]).violations;
     assert.equal(task(1, 'kill-leader').length, 1);
+    assert.equal(task(1, 'kill-executor').length, 1);
     assert.deepEqual(task(1, 'kill-supervisor'), []);
     assert.deepEqual(task(2, 'kill-supervisor'), ['task t ran 2 times']);
   });

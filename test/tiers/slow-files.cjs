@@ -62,6 +62,7 @@ const NIGHTLY_ONLY = [
   'api/zookeeper/read-only',
   'chaos/linearizability-long',
   'chaos/test-kit',
+  'chaos/workload',
   'node/lookups',
   'processes/agent-authority',
   'processes/agent-lifeline',
