@@ -8,6 +8,11 @@ import { SOFTWARE_DIR } from './cluster.js';
 /** Arguments of `tepui catalog fetch` for tests that need more than their own package with its defaults. */
 const DOWNLOADS: Readonly<Record<string, readonly string[]>> = {
   kafka: ['kafka', 'kafka --set version=3.9.0'],
+  pipeline: [
+    'kafka',
+    'cassandra',
+    'spark --set libraries=org.apache.spark:spark-sql-kafka-0-10_2.12:3.5.7,com.datastax.spark:spark-cassandra-connector-assembly_2.12:3.5.1',
+  ],
   samza: ['kafka', 'samza --set jar=/job.jar --set class=Job'],
 };
 
