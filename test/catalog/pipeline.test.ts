@@ -22,7 +22,9 @@ describe('the guide to a pipeline of Kafka, Spark and Cassandra', function () {
   const totalsBecome = (expected: string) =>
     eventually(async () => (await shell(query)) === expected, PATIENCE_MS, expected, 10_000);
   const executors = async () =>
-    (await cluster.cluster.tasks()).filter(({ name, state }) => /^count-words \d/.test(name) && state === 'TASK_RUNNING').length;
+    (await cluster.cluster.tasks()).filter(
+      ({ name, state }) => /^count-words \d/.test(name) && state === 'TASK_RUNNING',
+    ).length;
 
   it('sets two quotas, and installs the three packages', async () => {
     await run();

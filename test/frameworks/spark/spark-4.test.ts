@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
+import { userInfo } from 'node:os';
+import path from 'node:path';
+import { authService, secretsService } from '../../../lib/wire/index.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { FrameworkCluster } from '../cluster.js';
 import { SPARK_4 } from '../java/packagings.js';
-import { SUMS, Spark } from './spark.js';
+import { JOB, SUMS, Spark } from './spark.js';
 
 describe('Apache Spark 4', () => {
   let folder: ReturnType<typeof tempFolder>;
@@ -52,5 +55,49 @@ describe('Apache Spark 4', () => {
     assert.equal(await driver.exited, 1);
     assert.match(driver.log + driver.lines.join('\n'), /Executors cannot start.*TASK_FAILED/);
     assert.ok((await cluster.tasks()).length >= 10);
+  });
+
+  it('gives an idle executor back and gets another, with a token, a role and spark.authenticate', async () => {
+    cluster = await FrameworkCluster.start(1, { masters: 1, secure: true });
+    const rules = [
+      { actions: ['task.launch'], users: [userInfo().username] },
+      { actions: ['secret.use'], secrets: ['spark/*'] },
+    ];
+    const { putPolicies, createToken } = authService.methods;
+    await cluster.operator.invoke(putPolicies, { policies: [{ name: 'spark', rules }] });
+    const policies = ['framework', 'spark'];
+    const { token } = await cluster.operator.invoke(createToken, { principal: 'spark', policies });
+    await cluster.operator.invoke(secretsService.methods.setSecret, {
+      name: 'spark/rpc',
+      value: Buffer.from('shared'),
+    });
+    const driver = spark.submit(
+      ['--master', `spark-tepui://${cluster.zkUrl}`],
+      {
+        'spark.tepui.role': 'analytics',
+        'spark.authenticate': 'true',
+        'spark.authenticate.secret': 'shared',
+        'spark.tepui.executor.secretEnv._SPARK_AUTH_SECRET': 'spark/rpc',
+        'spark.dynamicAllocation.enabled': 'true',
+        'spark.dynamicAllocation.executorIdleTimeout': '2s',
+        'spark.tepui.executor.cpus': '0.5',
+      },
+      { TEPUI_TLS_CA: cluster.dev.announcement.ca!, TEPUI_TOKEN: token },
+      path.join(path.dirname(JOB), 'bursts.py'),
+    );
+    assert.equal(await driver.next('first'), '4950');
+    await driver.until(async () => (await states())[0] === '0 TASK_KILLED', 'the release of the executor');
+    spark.proceed('map');
+    assert.equal(await driver.next('second'), '499500');
+    assert.equal(await driver.exited, 0);
+    const { items } = await cluster.operator.frameworks();
+    assert.deepEqual(
+      items.map(({ roles }) => roles),
+      [['analytics']],
+    );
+    assert.deepEqual(
+      (await cluster.tasks()).map(({ resources }) => resources.find(({ name }) => name === 'cpus')!.value),
+      [0.5, 0.5],
+    );
   });
 });

@@ -56,6 +56,7 @@ export class Spark {
     flags: readonly string[],
     more: Readonly<Record<string, string>> = {},
     env: NodeJS.ProcessEnv = {},
+    job: string = JOB,
   ): Program {
     const conf: Record<string, string> = {
       'spark.ui.enabled': 'false',
@@ -74,7 +75,7 @@ export class Spark {
     const settings = Object.entries(conf).flatMap(([name, value]) => ['--conf', `${name}=${value}`]);
     return this.start(
       'spark-submit',
-      [...flags, '--driver-class-path', this.jar, ...settings, JOB, this.directory],
+      [...flags, '--driver-class-path', this.jar, ...settings, job, this.directory],
       env,
     );
   }
