@@ -3,7 +3,9 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Browser } from 'playwright-core';
 import { Framework, Operator, Tree } from '../../lib/client/index.js';
+import { writePackage } from '../packages/support.js';
 import { DevCluster } from '../support/dev-cluster.js';
+import { tepui } from '../support/tepui-process.js';
 import { PATIENCE_MS, PHONE, Tab, launchChromium } from './support/browser.js';
 import { Launcher, apply } from './support/workloads.js';
 
@@ -16,6 +18,11 @@ const WEB = {
   mem: 64,
   labels: { note: MARKUP },
 };
+const PACKAGE = `
+parameters: {note: {description: A note, pattern: .*}}
+services: [{name: broker, command: 'true', instances: 0}]
+jobs: [{name: compact, command: 'true', manual: true}]
+`;
 
 describe('the web UI of a dev cluster', () => {
   let cluster: DevCluster;
@@ -33,6 +40,9 @@ describe('the web UI of a dev cluster', () => {
     cluster = await DevCluster.start({ agents: 2 });
     const connection = { addresses: cluster.grpcAddresses };
     operator = new Operator({ ...connection, timeoutMs: PATIENCE_MS });
+    const install = ['install', writePackage(cluster.dir, PACKAGE), '--name', 'queue', '--set', `note=${MARKUP}`];
+    const installed = await tepui(install, { env: cluster.env });
+    assert.equal(installed.code, 0, installed.stderr);
     spoken = path.join(cluster.dir, 'spoken');
     writeFileSync(spoken, `first line\n\u001B[31m${MARKUP}\u001B[0m\n`);
     launcher = new Launcher(connection, 'analytics', 'data/batch');
@@ -87,6 +97,7 @@ describe('the web UI of a dev cluster', () => {
     ['jobs', [], 'Dependencies', 'after extract', 'Succeeded'],
     ['jobs/report', [], 'Run 1', 'Succeeded'],
     ['jobs/report/runs/1', [], '1 of 1'],
+    ['packages', [], 'demo 1.0', `note=${MARKUP}`, 'queue/broker', 'queue/compact'],
     ['tasks', [], 'talker', 'shop/web'],
     ['tasks', ['talker'], /[\d.]+ [KM]B of 32 MB requested/, 'exec tail', /^Running$/, 'Timeline'],
     ['tasks?show=failed', ['broken', 'Show stderr'], 'out of luck', 'The task has ended.'],

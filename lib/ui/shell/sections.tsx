@@ -12,6 +12,7 @@ import { JobsPage } from '../pages/jobs/jobs.js';
 import { RunPage } from '../pages/jobs/runs.js';
 import { MastersPage } from '../pages/masters.js';
 import { OverviewPage } from '../pages/overview/overview.js';
+import { PackagesPage } from '../pages/packages.js';
 import { RolePage, RolesPage } from '../pages/roles.js';
 import { ServicePage } from '../pages/services/service.js';
 import { ServicesPage } from '../pages/services/services.js';
@@ -64,6 +65,14 @@ export const SECTIONS: readonly Section[] = [
         <RunPage key={`${name}/${run}`} name={name} run={run} />
       );
     },
+  },
+  {
+    path: 'packages',
+    title: 'Packages',
+    icon: 'download',
+    group: 'Workloads',
+    action: 'service.read',
+    page: () => <PackagesPage />,
   },
   {
     path: 'tasks',

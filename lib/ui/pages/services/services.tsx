@@ -31,7 +31,7 @@ function noteOf({ state, deployment, waiting, last_failure: failure }: api.Servi
   return deployment?.rollback_of ? `version ${deployment.rollback_of} was rolled back` : '';
 }
 
-const COLUMNS: readonly Column<api.ServiceStatus>[] = [
+export const SERVICE_COLUMNS: readonly Column<api.ServiceStatus>[] = [
   {
     title: 'Service',
     cell: (service) => (
@@ -71,7 +71,7 @@ export function ServicesPage() {
           {({ services }) => (
             <Table
               label="Services"
-              columns={COLUMNS}
+              columns={SERVICE_COLUMNS}
               rows={services.filter(({ name, state, role }) => matches(filter, name, state, role))}
               keyOf={({ name }) => name}
               empty={services.length === 0 ? empty : <NoMatch />}

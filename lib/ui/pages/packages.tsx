@@ -1,0 +1,97 @@
+import { Copyable, Facts, Tags } from '../components/basics.js';
+import { Card, Empty, Loaded, Page } from '../components/page.js';
+import { Table } from '../components/table.js';
+import type { api } from '../data/http.js';
+import { useQuery } from '../data/query.js';
+import { links } from '../shell/links.js';
+import { SERVICE_COLUMNS } from './services/services.js';
+
+const MANAGER = 'package:';
+
+interface Installed {
+  readonly title: string;
+  readonly settings: readonly string[];
+}
+
+/** One service has the record of the installation, except while it begins or ends. */
+function recordOf(services: readonly api.ServiceStatus[]): Installed | undefined {
+  for (const { spec_json } of services) {
+    try {
+      const { annotations } = JSON.parse(spec_json) as { annotations: Record<string, string> };
+      const record = JSON.parse(annotations['tepui.package']!) as {
+        package: string;
+        version: string;
+        settings: Record<string, string>;
+      };
+      const settings = Object.entries(record.settings).map(([key, value]) => `${key}=${value}`);
+      return { title: `${record.package} ${record.version}`, settings };
+    } catch {
+      continue;
+    }
+  }
+  return undefined;
+}
+
+interface InstallationProps {
+  readonly name: string;
+  readonly services: readonly api.ServiceStatus[];
+  readonly jobs: readonly api.JobStatus[];
+}
+
+function Installation({ name, services, jobs }: InstallationProps) {
+  const { title, settings = [] } = recordOf(services) ?? {};
+  const jobLinks = jobs.map((job) => <a href={links.job(job.name)}>{job.name}</a>);
+  return (
+    <Card title={name} aside={<Copyable text={`tepui catalog status ${name}`} />} flush>
+      <div class="toolbar">
+        <Facts
+          of={[
+            ['Package', title],
+            ['Settings', settings.length === 0 ? 'the defaults' : <Tags of={settings} />],
+            ['Jobs', jobs.length > 0 && <span class="tags">{jobLinks}</span>],
+          ]}
+        />
+      </div>
+      <Table
+        label={`Services of ${name}`}
+        columns={SERVICE_COLUMNS}
+        rows={services}
+        keyOf={(one) => one.name}
+        empty={null}
+      />
+    </Card>
+  );
+}
+
+function Installations({ services, jobs }: Omit<InstallationProps, 'name'>) {
+  const managers = new Set(services.map(({ manager }) => manager).filter((one) => one.startsWith(MANAGER)));
+  if (managers.size === 0)
+    return (
+      <Card>
+        <Empty title="No packages yet" hint="One command installs a data service." command="tepui catalog" />
+      </Card>
+    );
+  return (
+    <>
+      {[...managers].sort().map((manager) => (
+        <Installation
+          key={manager}
+          name={manager.slice(MANAGER.length)}
+          services={services.filter((one) => one.manager === manager)}
+          jobs={jobs.filter((one) => one.manager === manager)}
+        />
+      ))}
+    </>
+  );
+}
+
+export function PackagesPage() {
+  const query = useQuery('Orchestrator/ListServices', { details: true }, { everyMs: 5000 });
+  // A user who may not read jobs still sees the services.
+  const jobs = useQuery('Jobs/ListJobs', {}, { everyMs: 5000 }).data?.jobs ?? [];
+  return (
+    <Page title="Packages">
+      <Loaded query={query}>{({ services }) => <Installations services={services} jobs={jobs} />}</Loaded>
+    </Page>
+  );
+}
