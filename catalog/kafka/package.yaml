@@ -57,6 +57,7 @@ services:
     files:
       - { path: start.sh, from: start.sh, template: false }
       - { path: tool.sh, from: tool.sh, template: false }
+      - { path: rebalance.sh, from: rebalance.sh, template: false }
       - { path: Broker.java, from: Broker.java, template: false }
       - { path: log4j.properties, from: log4j.properties, template: false }
       - { path: server.properties, from: server.properties.liquid }
@@ -84,10 +85,10 @@ commands:
     description: Runs kafka-console-consumer
     steps:
       - { exec: broker, command: 'exec sh tool.sh consumer.ConsoleConsumer "$@"' }
-  reassign:
-    description: Runs kafka-reassign-partitions, which moves partitions to a new broker
+  rebalance:
+    description: Spreads the partitions of the topics that you name, or of all, over all brokers
     steps:
-      - { exec: broker, stdin: true, command: 'exec sh tool.sh reassign.ReassignPartitionsCommand "$@"' }
+      - { exec: broker, command: 'exec sh rebalance.sh ${{ params.brokers }} "$@"' }
   restart:
     description: Restarts one broker at a time, each once all replicas are in sync
     steps:

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { createReadStream, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { Program } from '../frameworks/program.js';
+import { tepui } from '../support/tepui-process.js';
 import { PackageCluster, SOFTWARE_DIR } from './cluster.js';
 
 // Consumer groups of the default size would triple the time that each broker takes to start.
@@ -91,23 +95,71 @@ describe('kafka with three KRaft brokers', () => {
 });
 
 describe('kafka on the ZooKeeper port of a secure cluster', () => {
+  const WORDS = ['one', 'three', 'two'];
   let cluster: PackageCluster;
-  before(async () => (cluster = await PackageCluster.start(1, { masters: 1, secure: true })));
-  after(() => cluster.stop());
-
-  const zk = (...args: string[]) => cluster.tepui('zk', ...args, '--servers', cluster.cluster.zooKeeper);
-
-  it('logs in with a token of its own', async () => {
-    await cluster.install('kafka', 'metadata=zookeeper', 'brokers=1');
-    assert.match(await zk('ls', '/package-kafka/brokers/ids'), /0/);
-    assert.match(await cluster.tepui('tokens'), /package-kafka +package-kafka +valid/);
+  const downloads: string[] = [];
+  const webServer = createServer(({ url }, response) => {
+    downloads.push(url!);
+    createReadStream(path.join(SOFTWARE_DIR, path.basename(url!))).pipe(response);
+  });
+  before(async () => {
+    await once(webServer.listen(0, '127.0.0.1'), 'listening');
+    cluster = await PackageCluster.start(1, { secure: true });
+  });
+  after(() => {
+    webServer.close();
+    return cluster.stop();
   });
 
-  it('adds a broker without restarting the other', async () => {
+  const zk = (...args: string[]) => cluster.tepui('zk', ...args, '--servers', cluster.cluster.zooKeeper);
+  async function words(): Promise<string[]> {
+    const flags = '--topic words --from-beginning --max-messages 3 --timeout-ms 120000'.split(' ');
+    return (await cluster.run('kafka', 'consume', ...flags)).trim().split('\n').sort();
+  }
+
+  it('installs in a role from a web server, and its console clients write and read', async () => {
+    const url = `http://127.0.0.1:${(webServer.address() as AddressInfo).port}`;
+    const settings = ['metadata=zookeeper', 'brokers=1', 'role=queues', FEW_PARTITIONS];
+    const flags = ['--software-dir', SOFTWARE_DIR, '--software-url', url];
+    await cluster.tepui('install', 'kafka', ...flags, ...settings.flatMap((one) => ['--set', one]));
+    assert.equal(downloads.length, 1);
+    assert.match(await cluster.tepui('volumes'), /queues/);
+    const input = path.join(cluster.cluster.dev.dir, 'words');
+    writeFileSync(input, WORDS.join('\n'));
+    await cluster.runWithInput(input, 'kafka', 'produce', '--topic', 'words');
+    assert.deepEqual(await words(), WORDS);
+  });
+
+  it('has a token of its own, which opens only its subtree', async () => {
+    assert.match(await cluster.tepui('tokens'), /package-kafka +package-kafka +valid/);
+    const { id } = (await cluster.instances('kafka/broker'))[0]!;
+    const token = (await cluster.tepui('exec', id, '--', 'printenv', 'ZOOKEEPER_TOKEN')).trim();
+    const { dev, zooKeeper } = cluster.cluster;
+    const list = (znode: string) =>
+      tepui(['zk', 'ls', znode, '--servers', zooKeeper], { env: { ...dev.env, TEPUI_TOKEN: token } });
+    assert.equal((await list('/package-kafka/brokers/ids')).stdout, '0\n');
+    await zk('create', '/other');
+    assert.match((await list('/other')).stderr, /NO_AUTH|PERMISSION_DENIED|not allowed|may not/i);
+  });
+
+  it('brings a killed broker back with its data after the leader is killed', async () => {
+    await cluster.killLeaderAndInstance('kafka/broker');
+    assert.deepEqual(await words(), WORDS);
+  });
+
+  it('adds a broker without restarting the other, and moves partitions to it', async () => {
     const [first] = await cluster.instances('kafka/broker');
     await cluster.tepui('upgrade', 'kafka', '--set', 'brokers=2');
     assert.equal((await cluster.instances('kafka/broker'))[0]!.id, first!.id);
-    await cluster.run('kafka', 'topics', ...'--create --topic both --replication-factor 2'.split(' '));
+    await cluster.run('kafka', 'rebalance');
+    assert.match(await cluster.run('kafka', 'topics', '--describe', '--topic', 'words'), /Leader: 1\s/);
+  });
+
+  it('restarts its brokers, and keeps the data', async () => {
+    const before = (await cluster.instances('kafka/broker')).map(({ id }) => id);
+    await cluster.run('kafka', 'restart');
+    assert.ok((await cluster.instances('kafka/broker')).every(({ id }) => !before.includes(id)));
+    assert.deepEqual(await words(), WORDS);
   });
 
   it('loses its token, secrets and znodes when it is uninstalled', async () => {
