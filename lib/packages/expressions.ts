@@ -7,6 +7,11 @@ import { refusal, type Source } from './package.js';
 /** `IP:PORT` of each instance of a service. Throws if there is no such service or port. */
 export type FindEndpoints = (service: string, port: string) => readonly string[];
 
+/** No fault of the package, so it is reported without a line of it. */
+function isMissingService(error: unknown): boolean {
+  return error instanceof TepuiError && error.code === 'UNKNOWN_SERVICE';
+}
+
 export class Expressions {
   private readonly scope: object;
   private readonly liquid = new Liquid({
@@ -68,6 +73,8 @@ export class Expressions {
     try {
       return render();
     } catch (cause) {
+      const { originalError } = cause as { originalError?: unknown };
+      if (isMissingService(originalError ?? cause)) throw originalError ?? cause;
       throw new TepuiError('BAD_SPEC', (cause as Error).message.replace(/, line:\d+, col:\d+$/, ''), {
         cause,
       });
@@ -80,6 +87,6 @@ export function located<T>(source: Source, path: KeyPath, action: () => T): T {
   try {
     return action();
   } catch (error) {
-    throw error instanceof TepuiError ? refusal(source, [{ path, text: error.message }]) : error;
+    throw error instanceof TepuiError && !isMissingService(error) ? refusal(source, [{ path, text: error.message }]) : error;
   }
 }

@@ -69,8 +69,13 @@ describe('the package commands', () => {
   it('name the agent that has no JDK, and start nothing', async () => {
     const { code, stderr } = await install(`${DEMO}java: {min: 17}\n`, '--set', 'javaHome=/nowhere');
     assert.equal(code, 2, stderr);
-    assert.match(stderr, /the agent a1 on .* has no JDK\. Install JDK 17 or later/);
+    assert.match(stderr, /the agent a1 on .* has no JDK in \/nowhere\. Install JDK 17 or later/);
     await eventually(async () => (await operator.services.list()).items.length === 0, 60_000);
+  });
+
+  it('name a service of another package that must be installed first', async () => {
+    const { stderr } = await run('install', 'opensearch-logs');
+    assert.match(stderr, /^tepui: the package needs the service opensearch\/node; install that first/);
   });
 
   it('install services in order, with their software and the addresses of earlier ones', async () => {

@@ -15,18 +15,19 @@ interface Check {
   readonly fault: string;
 }
 
-function checksOf({ archives }: Installation, { java, allowRoot }: Needs): Check[] {
+function checksOf({ archives, params }: Installation, { java, allowRoot }: Needs): Check[] {
   const checks: Check[] = [];
   if (java !== undefined) {
     const { min, max = 999 } = java;
     const range = java.max === undefined ? `${min} or later` : min === max ? min : `${min} to ${max}`;
     const remedy = `Install JDK ${range} there, or name one with --set javaHome=DIR`;
+    const place = params['javaHome'] === '' ? 'on its PATH' : `in ${String(params['javaHome'])}`;
     const version = `v=$("\${JAVA}c" -version 2>&1 | sed -n 's/^javac \\(1\\.\\)\\{0,1\\}\\([0-9]*\\).*/\\2/p')`;
     checks.push(
-      { test: 'command -v "$JAVA" && command -v "${JAVA}c"', fault: `has no JDK. ${remedy}` },
+      { test: 'command -v "$JAVA" && command -v "${JAVA}c"', fault: `has no JDK ${place}. ${remedy}` },
       {
         test: `${version}; [ "$v" -ge ${min} ] && [ "$v" -le ${max} ]`,
-        fault: `has a JDK of another version. ${remedy}`,
+        fault: `has a JDK of another version ${place}. ${remedy}`,
       },
     );
   }
