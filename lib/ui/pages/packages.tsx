@@ -42,13 +42,14 @@ function Installation({ name, services, jobs }: InstallationProps) {
   const { title, settings = [] } = recordOf(services) ?? {};
   const jobLinks = jobs.map((job) => <a href={links.job(job.name)}>{job.name}</a>);
   return (
-    <Card title={name} aside={<Copyable text={`tepui catalog status ${name}`} />} flush>
-      <div class="toolbar">
-        <Facts
+    <Card title={name} flush>
+      <div class="card-body">
+        <Facts wide
           of={[
             ['Package', title],
             ['Settings', settings.length === 0 ? 'the defaults' : <Tags of={settings} />],
             ['Jobs', jobs.length > 0 && <span class="tags">{jobLinks}</span>],
+['Endpoints', <Copyable text={`tepui catalog status ${name}`} />],
           ]}
         />
       </div>
