@@ -167,7 +167,11 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
   for (const stage of stages) {
     const code = await stage();
     if (code === EXIT.done) continue;
-    context.io.err(`tepui: ${name} is not complete; the same command continues where this one stopped\n`);
+    const remedy =
+      code === EXIT.interrupted
+        ? 'the same command continues where this one stopped'
+        : 'fix the cause and repeat the command, or change parameters with `tepui upgrade`';
+    context.io.err(`tepui: ${name} is not complete; ${remedy}\n`);
     return code;
   }
   printInstallation(context, await allServices(operator), installation);
