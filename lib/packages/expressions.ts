@@ -3,6 +3,7 @@ import { Liquid } from 'liquidjs';
 import { TepuiError } from '../base/index.js';
 import { Unquoted, isRecord, type KeyPath } from '../documents/index.js';
 import { refusal, type Source } from './package.js';
+import { placeholderOf } from './secrets.js';
 
 /** `IP:PORT` of each instance of a service. Throws if there is no such service or port. */
 export type FindEndpoints = (service: string, port: string) => readonly string[];
@@ -27,6 +28,7 @@ export class Expressions {
 
   constructor(scope: object, find?: FindEndpoints) {
     this.scope = scope;
+    this.liquid.registerFilter('secret', placeholderOf);
     if (find !== undefined)
       this.liquid.registerFilter('endpoints', (service: string, port: string) =>
         find(service, port).join(','),
@@ -87,6 +89,8 @@ export function located<T>(source: Source, path: KeyPath, action: () => T): T {
   try {
     return action();
   } catch (error) {
-    throw error instanceof TepuiError && !isMissingService(error) ? refusal(source, [{ path, text: error.message }]) : error;
+    throw error instanceof TepuiError && !isMissingService(error)
+      ? refusal(source, [{ path, text: error.message }])
+      : error;
   }
 }

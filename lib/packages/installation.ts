@@ -74,7 +74,8 @@ export function endpointsIn(
     const name = fullName(installation, given);
     const service = services.find((one) => one.name === name);
     if (service === undefined && !complete) return [];
-    if (service === undefined) throw new TepuiError('UNKNOWN_SERVICE', `the package needs the service ${name}; install that first`);
+    if (service === undefined)
+      throw new TepuiError('UNKNOWN_SERVICE', `the package needs the service ${name}; install that first`);
     if (!service.spec!.ports.some((one) => one.name === port))
       throw new TepuiError('USAGE', `the service ${name} has no port ${port}`);
     if (complete && service.instances.length < service.desired)

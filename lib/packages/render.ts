@@ -8,6 +8,7 @@ import { ANNOTATION, annotationOf, fullName, zooKeeperSecrets, type Installation
 import { keysOf, parsed, refusal, type Package, type Section, type Source } from './package.js';
 import type { Values } from './parameters.js';
 import { needsSchema, operationsSchema, type Needs, type Operations } from './schema.js';
+import { fillingSecrets } from './secrets.js';
 
 /** The place of a spec in package.yaml. */
 export type Entry = readonly ['services' | 'jobs', number];
@@ -113,7 +114,7 @@ export function specOf(
   const { spec, problems } = readNative({ ...content, kind: key === 'jobs' ? 'job' : 'service' }, (file) =>
     expressions.text(found.read(file)),
   );
-  if (spec !== undefined) return spec;
+  if (spec !== undefined) return located(found, entry, () => fillingSecrets(spec));
   throw refusal(
     found,
     problems.map(({ text, path, at = path }) => ({ text, path: [...entry, ...path], at: [...entry, ...at] })),

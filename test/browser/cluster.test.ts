@@ -40,7 +40,14 @@ describe('the web UI of a dev cluster', () => {
     cluster = await DevCluster.start({ agents: 2 });
     const connection = { addresses: cluster.grpcAddresses };
     operator = new Operator({ ...connection, timeoutMs: PATIENCE_MS });
-    const install = ['install', writePackage(cluster.dir, PACKAGE), '--name', 'queue', '--set', `note=${MARKUP}`];
+    const install = [
+      'install',
+      writePackage(cluster.dir, PACKAGE),
+      '--name',
+      'queue',
+      '--set',
+      `note=${MARKUP}`,
+    ];
     const installed = await tepui(install, { env: cluster.env });
     assert.equal(installed.code, 0, installed.stderr);
     spoken = path.join(cluster.dir, 'spoken');

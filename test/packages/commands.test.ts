@@ -36,6 +36,19 @@ endpoints:
   db: "\${{ 'store' | endpoints: 'db' }}"
 `;
 
+const WITH_SECRET = `
+services:
+  - name: app
+    command: [sh, -c, 'cp -p "my app.conf" seen && exec sleep 1000']
+    secrets: {PASSWORD: db}
+    files:
+      - path: my app.conf
+        content: "a=\${{ 'PASSWORD' | secret }} b=\${{ 'PASSWORD' | secret }}\\nfor {{ name }}"
+    ready: {command: test -s seen}
+commands:
+  show: {description: Shows, steps: [{exec: app, command: 'cat seen; ls -l seen | cut -c 1-10'}]}
+`;
+
 describe('the package commands', () => {
   let folder: ReturnType<typeof tempFolder>;
   let cluster: DevCluster;
@@ -113,6 +126,21 @@ describe('the package commands', () => {
     const { state, tasks } = await operator.jobs.wait('fetch', 0);
     assert.equal(state, 'failed');
     assert.match(tasks[0]!.message, /app\.tar.*its SHA-256 checksum is [0-9a-f]{64}, not 0{64}/);
+  });
+
+  it('put a secret into a configuration file, and not into the spec', async () => {
+    const password = `p&\\1 "$(id)" %s <<secret:PASSWORD>>`;
+    const file = path.join(folder.path, 'password');
+    writeFileSync(file, password);
+    await output(run('secrets', 'set', 'db', '--file', file));
+    await output(
+      run('install', writePackage(path.join(folder.path, 'other'), WITH_SECRET), '--name', 'login'),
+    );
+    assert.equal(
+      await output(run('catalog', 'run', 'login', 'show')),
+      `a=${password} b=${password}\nfor login/app\n-rw-------\n`,
+    );
+    assert.doesNotMatch(JSON.stringify(await operator.services.get('login/app')), /\(id\)/);
   });
 
   it('delete the volumes when asked', async () => {

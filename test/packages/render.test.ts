@@ -98,6 +98,16 @@ describe('a package', () => {
       `parameters: {a: {description: x, pattern: '('}}\n${SERVICE}`,
       /line 4: .*must be a regular expression/,
     ],
+    [
+      'a secret that its spec does not have',
+      `${SERVICE}    files: [{path: a, content: "\${{ 'KEY' | secret }}"}]\n`,
+      /uses the secret KEY, which is not a variable/,
+    ],
+    [
+      'a secret outside a file',
+      `${SERVICE}    env: {A: "\${{ 'KEY' | secret }}"}\n`,
+      /works only in the files/,
+    ],
     ['no service', 'jobs: [{name: a, command: b}]\n', /needs at least one service/],
   ] as const)
     it(`with ${what} is refused`, () => assert.throws(() => render(demo(yaml)), message));

@@ -44,12 +44,13 @@ function Installation({ name, services, jobs }: InstallationProps) {
   return (
     <Card title={name} flush>
       <div class="card-body">
-        <Facts wide
+        <Facts
+          wide
           of={[
             ['Package', title],
             ['Settings', settings.length === 0 ? 'the defaults' : <Tags of={settings} />],
             ['Jobs', jobs.length > 0 && <span class="tags">{jobLinks}</span>],
-['Endpoints', <Copyable text={`tepui catalog status ${name}`} />],
+            ['Endpoints', <Copyable text={`tepui catalog status ${name}`} />],
           ]}
         />
       </div>
