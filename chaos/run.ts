@@ -171,7 +171,7 @@ function slowPaces(paces: RunResult['paces'], starvedShare: number): string[] {
     const least = LEAST_PACES[name] * (1 - starvedShare);
     if (pace >= least) return [];
     return [
-      `${name}: ${pace.toFixed(1)} per second outside faults, at least ${least.toFixed(1)} wanted, of a machine ` +
+      `${name}: ${pace.toFixed(2)} per second outside faults, at least ${least.toFixed(2)} wanted, of a machine ` +
         `that let processes wait for ${percent(starvedShare)} of the time`,
     ];
   });

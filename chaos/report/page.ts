@@ -63,12 +63,19 @@ ${throughputChart(report)}
 }
 
 function unavailability(report: Report): Markup | '' {
-  const rows = report.unavailability.map(({ kind, count, medianMs, maxMs }) => {
-    return [kind, String(count), seconds(medianMs), seconds(maxMs)];
+  const rows = report.unavailability.map(({ kind, count, medianMs, maxMs, maxClientWaitMs }) => {
+    return [
+      kind,
+      String(count),
+      seconds(medianMs),
+      seconds(maxMs),
+      maxClientWaitMs === null ? '' : seconds(maxClientWaitMs),
+    ];
   });
   if (rows.length === 0) return '';
-  return markup`<h2>Unavailability</h2><p>The longest time without an acknowledged write, during each fault and its recovery.</p>
-${table(['Fault', 'Count', 'Median', 'Worst'], rows)}`;
+  return markup`<h2>Unavailability</h2><p>The longest time without an acknowledged write, during each fault and its recovery.
+One client may wait longer, until it has left a master that cannot reach the leader.</p>
+${table(['Fault', 'Count', 'Median', 'Worst', 'Worst for one client'], rows)}`;
 }
 
 function list(heading: string, items: readonly string[]): Markup | '' {

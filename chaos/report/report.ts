@@ -41,6 +41,8 @@ export interface ReportedFault extends Pick<RecordedFault, 'number' | 'kind' | '
   readonly endMs: number;
   /** The longest time without an acknowledged write; null if no workload writes all the time. */
   readonly unavailableMs: number | null;
+  /** The longest that one client which knows all masters went without an answer; null without the workload `registers`. */
+  readonly clientWaitMs: number | null;
 }
 
 export interface Unavailability {
@@ -48,6 +50,7 @@ export interface Unavailability {
   readonly count: number;
   readonly medianMs: number;
   readonly maxMs: number;
+  readonly maxClientWaitMs: number | null;
 }
 
 interface Acknowledgement {
@@ -69,7 +72,8 @@ export function reportOf(
   const failures = [...ofRun, ...undecided];
   const acknowledged = acknowledgementsOf(events);
   const writes = acknowledged.filter(({ isWrite }) => isWrite).map(({ ns }) => ns);
-  const faults = faultsOf(events).map((fault) => reportFault(fault, writes, toNs));
+  const answers = roamingAnswersOf(events);
+  const faults = faultsOf(events).map((fault) => reportFault(fault, writes, answers, toNs));
   const count = (type: HistoryEvent['type']) => events.filter((event) => event.type === type).length;
   return {
     verdict: violations.length > 0 ? 'violated' : failures.length > 0 ? 'inconclusive' : 'passed',
@@ -112,27 +116,57 @@ function seriesOf(acknowledged: readonly Acknowledgement[], fromNs: number, toNs
   }));
 }
 
-function reportFault(fault: RecordedFault, writes: readonly number[], toNs: number): ReportedFault {
+/** For each client that may change masters: when it got its answers. A failed comparison is an answer too. */
+function roamingAnswersOf(events: readonly HistoryEvent[]): number[][] {
+  const byClient = new Map<string, number[]>();
+  const byCall = new Map<number, number[]>();
+  for (const event of events) {
+    if (event.type === 'invoke' && event.process.startsWith('roaming-')) {
+      byClient.set(event.process, byClient.get(event.process) ?? []);
+      byCall.set(event.id, byClient.get(event.process)!);
+    } else if (event.type === 'ok' || (event.type === 'fail' && event.code === 'BAD_VERSION')) {
+      byCall.get(event.id)?.push(event.ns);
+    }
+  }
+  return [...byClient.values()];
+}
+
+function reportFault(
+  fault: RecordedFault,
+  writes: readonly number[],
+  answers: readonly (readonly number[])[],
+  toNs: number,
+): ReportedFault {
   const { number, kind, victims, confirmed, beginNs, healedNs, endNs } = fault;
-  const next = writes.find((ns) => ns > endNs) ?? Math.max(toNs, endNs);
-  const moments = [beginNs, ...writes.filter((ns) => ns > beginNs && ns <= endNs), next];
-  const longestNs = moments.reduce((most, ns, i) => Math.max(most, ns - (moments[i - 1] ?? ns)), 0);
-  const times = { beginMs: ms(beginNs), healedMs: ms(healedNs), endMs: ms(endNs) };
+  const longestGapMs = (times: readonly number[]): number => {
+    const next = times.find((ns) => ns > endNs) ?? Math.max(toNs, endNs);
+    const moments = [beginNs, ...times.filter((ns) => ns > beginNs && ns <= endNs), next];
+    return ms(moments.reduce((most, ns, i) => Math.max(most, ns - (moments[i - 1] ?? ns)), 0));
+  };
   return {
     number,
     kind,
     victims,
     confirmed,
-    ...times,
-    unavailableMs: writes.length === 0 ? null : ms(longestNs),
+    beginMs: ms(beginNs),
+    healedMs: ms(healedNs),
+    endMs: ms(endNs),
+    unavailableMs: writes.length === 0 ? null : longestGapMs(writes),
+    clientWaitMs: quantile(answers.map(longestGapMs), 1),
   };
 }
 
 function byKind(faults: readonly ReportedFault[]): Unavailability[] {
   return [...new Set(faults.map(({ kind }) => kind))].sort().flatMap((kind) => {
-    const gaps = faults.flatMap((fault) => (fault.kind === kind ? (fault.unavailableMs ?? []) : []));
+    const own = faults.filter((fault) => fault.kind === kind);
+    const gaps = own.flatMap(({ unavailableMs }) => unavailableMs ?? []);
     const medianMs = quantile(gaps, 0.5);
-    return medianMs === null ? [] : [{ kind, count: gaps.length, medianMs, maxMs: Math.max(...gaps) }];
+    if (medianMs === null) return [];
+    const maxClientWaitMs = quantile(
+      own.flatMap(({ clientWaitMs }) => clientWaitMs ?? []),
+      1,
+    );
+    return [{ kind, count: gaps.length, medianMs, maxMs: Math.max(...gaps), maxClientWaitMs }];
   });
 }
 

@@ -89,10 +89,12 @@ describe('tepui chaos', () => {
   });
 
   it('passes a good history, and reports its unavailability and leaders', async () => {
-    const { code, out } = await chaos('check', history(registerHistory()), '--json');
+    const { code, out } = await chaos('check', history(registerHistory(undefined, 'roaming-0')), '--json');
     const report = JSON.parse(out) as Report;
     assert.deepEqual([code, report.verdict, report.counterExample], [0, 'passed', null]);
-    assert.deepEqual(report.unavailability, [{ kind: 'kill-leader', count: 1, medianMs: 610, maxMs: 610 }]);
+    assert.deepEqual(report.unavailability, [
+      { kind: 'kill-leader', count: 1, medianMs: 610, maxMs: 610, maxClientWaitMs: 630 },
+    ]);
     assert.deepEqual(
       report.leaders.map(({ leader }) => leader),
       ['m1', 'm2'],

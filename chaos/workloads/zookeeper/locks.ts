@@ -133,13 +133,15 @@ class Contender {
 
   private async hold(session: Session, own: string): Promise<void> {
     const { random } = this.client;
-    const found = await session.ask(exists(own));
+    // A node that is left behind in a live session would block every contender for good.
+    const found = await session.ask(exists(own)).catch(unlessUnanswered);
+    if (found === undefined) return this.give(session, own);
     if (found.stat === null) return;
     const { history } = this;
     const fence = found.stat.czxid;
     const beginNs = history.now();
     const holdsNs = between(random, 30, chance(random, LONG_CHANCE) ? 3_000 : 200) * 1e6;
-    if (beginNs >= session.sureUntilNs) return;
+    if (beginNs >= session.sureUntilNs) return this.give(session, own);
     history.wire(session.client, session.id, { wire: 'hold', fence });
     for (;;) {
       const sureUntilNs = session.attached ? session.sureUntilNs : session.wasSureUntilNs;
