@@ -172,6 +172,11 @@ export const PLANTED: readonly PlantedBug[] = [
         find: 'amountsShortage(available, asked)',
         replace: 'null',
       },
+      {
+        file: 'lib/state/conversions/draft.js',
+        find: 'remaining(this.total, this.used)',
+        replace: 'this.total',
+      },
     ],
     faults: ['kill-leader'],
     workloads: ['capacity'],

@@ -37,8 +37,8 @@ export function pageOf(report: Report): string {
 <h1 class="${verdict}">${VERDICTS[verdict]}</h1>
 <p>${title}. ${faults.length} faults in ${Math.round((report.toMs - report.fromMs) / 1000)} s. Operations: ${operations.acknowledged} acknowledged,
 ${operations.refused} refused, ${operations.unknown} of unknown outcome.</p>
-${list('Violations', report.violations)}${list('Failures of the run', report.failures)}
 ${counterExample === null ? '' : markup`<h2>Smallest counter-example</h2><p>${counterExample.title}</p>${timelineChart(counterExample)}`}
+${list('Violations', report.violations)}${list('Failures of the run', report.failures)}
 <h2>Repeat it</h2><pre>${report.repeat}</pre>
 ${list('Notes', report.notes)}
 ${operationCharts(report)}

@@ -137,9 +137,11 @@ function reportFault(
   answers: readonly (readonly number[])[],
   toNs: number,
 ): ReportedFault {
-  const { number, kind, victims, confirmed, beginNs, healedNs, endNs } = fault;
+  const { number, kind, victims, confirmed, beginNs } = fault;
+  // A fault that is never over lasts into the final checks, when the clients have stopped.
+  const [healedNs, endNs] = [Math.min(fault.healedNs, toNs), Math.min(fault.endNs, toNs)];
   const longestGapMs = (times: readonly number[]): number => {
-    const next = times.find((ns) => ns > endNs) ?? Math.max(toNs, endNs);
+    const next = times.find((ns) => ns > endNs) ?? toNs;
     const moments = [beginNs, ...times.filter((ns) => ns > beginNs && ns <= endNs), next];
     return ms(moments.reduce((most, ns, i) => Math.max(most, ns - (moments[i - 1] ?? ns)), 0));
   };
