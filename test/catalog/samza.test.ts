@@ -74,8 +74,17 @@ describe('samza on a secure cluster', function () {
     await outputHas([...linesOf('OLD').map((line) => `${line} AGAIN`), ...linesOf('NEW')]);
   });
 
-  it('hands all partitions to the processor that remains', async () => {
-    await cluster.tepui('upgrade', 'samza', '--set', 'processors=1');
+  it('hands all partitions to the processor that remains, which restarts without waiting for its old session', async () => {
+    await cluster.tepui(
+      'upgrade',
+      'samza',
+      '--set',
+      'processors=1',
+      '--set',
+      'properties=task.commit.ms=1000',
+    );
+    const { id } = (await cluster.instances('samza/processor'))[0]!;
+    assert.doesNotMatch(await cluster.tepui('logs', id, '--stderr'), /Waiting until the ZooKeeper session/);
     await send('new');
     await outputHas(linesOf('NEW').map((line) => `${line} AGAIN`));
   });
