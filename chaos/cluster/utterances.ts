@@ -14,9 +14,12 @@ export class Utterances {
     this.from = existsSync(this.file) ? statSync(this.file).size : 0;
   }
 
+  lines(): string[] {
+    return readFileSync(this.file).subarray(this.from).toString('utf8').split('\n');
+  }
+
   troubles(): string[] {
-    const lines = readFileSync(this.file).subarray(this.from).toString('utf8').split('\n');
-    return [...new Set(lines.flatMap((line) => troubleIn(line) ?? []))];
+    return [...new Set(this.lines().flatMap((line) => troubleIn(line) ?? []))];
   }
 }
 

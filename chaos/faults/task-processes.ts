@@ -1,8 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import type { Cluster } from '../cluster/cluster.js';
 import { processState } from '../cluster/process-state.js';
+import { Utterances } from '../cluster/utterances.js';
 import type { FrameworkProcess } from '../workloads/framework.js';
 import { CONFIRM_LIMIT_MS, RESTART_LIMIT_MS, type Fault } from './fault.js';
+
+const KILLED_EXECUTOR = /"cause":"[^"]*(SIGKILL|supervisor died).*"executor exited"/;
 
 export interface ProcessRow {
   readonly pid: number;
@@ -26,6 +29,9 @@ export class KillBelowAgent implements Fault {
   private readonly cluster: Cluster;
   private readonly target: 'supervisor' | 'executor';
   private killed = 0;
+  /** How many executors die of this fault. */
+  private executors = 0;
+  private logs: readonly Utterances[] = [];
 
   /** The first of the agents that has such a process is chosen. */
   constructor(cluster: Cluster, agents: readonly string[], target: 'supervisor' | 'executor') {
@@ -36,6 +42,7 @@ export class KillBelowAgent implements Fault {
 
   async inject(): Promise<void> {
     const { cluster, target } = this;
+    this.logs = this.victims.map((id) => new Utterances(cluster.folder(id)));
     this.killed = await cluster.waitFor(`the ${target} runs`, RESTART_LIMIT_MS, () => this.killOne());
     await cluster.waitFor(
       `the ${target} is gone`,
@@ -46,6 +53,17 @@ export class KillBelowAgent implements Fault {
 
   heal(): Promise<string> {
     return Promise.resolve(`the ${this.target} with pid ${this.killed} was killed`);
+  }
+
+  /** Until its agent knows that an executor is dead, new tasks go to it and fail: so long the fault lasts. */
+  async over(): Promise<string> {
+    const noticed = () =>
+      this.logs.flatMap((log) => log.lines()).filter((line) => KILLED_EXECUTOR.test(line)).length;
+    // An executor that was about to exit anyway is never reported as killed.
+    await this.cluster
+      .waitFor('the agent notices', CONFIRM_LIMIT_MS, () => noticed() >= this.executors || null)
+      .catch(() => undefined);
+    return `the agent reported ${noticed()} killed executors`;
   }
 
   /** An executor may exit between the look and the signal. */
@@ -69,6 +87,7 @@ export class KillBelowAgent implements Fault {
     const executors = supervisors
       .flatMap(below)
       .filter(({ command }) => command.includes('/workloads/http/executor-main.js'));
+    this.executors = this.target === 'supervisor' ? executors.length : 1;
     return (this.target === 'supervisor' ? supervisors[0] : executors[0])?.pid ?? null;
   }
 }
