@@ -4,6 +4,7 @@ import type { mesos } from '../../wire/index.js';
 import { Agenda } from './agenda.js';
 import { WAITING_PART, type Core, type Step, type WaitingRecord, type Write } from './core.js';
 import { acknowledge, carryOut, type Launch, type Outcome, type Plan } from './effects.js';
+import { Holds } from './holds.js';
 import { OfferBook } from './offers.js';
 import { match, type Demand, type Match, type Unmet } from './placement.js';
 import type { EnginePorts } from './ports.js';
@@ -24,6 +25,7 @@ export class Engine {
   private readonly world: Mirror = new Mirror();
   private readonly agenda: Agenda;
   private readonly offers: OfferBook;
+  private readonly holds: Holds;
   private readonly sampler: UsageSampler;
   /** The last step of each owner that has wants. */
   private readonly wanting: Map<Owner, Step> = new Map();
@@ -49,6 +51,9 @@ export class Engine {
       exhausted: (offers, roles) => this.exhausted(offers, roles),
       agentCount: () =>
         this.world.agents().filter(({ status, mode }) => status === 'connected' && mode === 'active').length,
+    });
+    this.holds = new Holds(ports.timers, () => {
+      for (const owner of this.wanting.keys()) this.agenda.add(owner);
     });
     this.sampler = new UsageSampler(ports, (usages, owners) => {
       this.world.usages = usages;
@@ -116,6 +121,7 @@ export class Engine {
       const { writes = [], kills = [], wants = [], partial = false } = step;
       const plan = { writes: [...writes], kills, updates: partial ? [] : (this.updates.get(owner) ?? []) };
       if (!partial) this.updates.delete(owner);
+      if (!this.wanting.has(owner)) this.holds.end(owner);
       if (wants.length === 0 && this.world.record(waitingKey(owner)) !== null)
         plan.writes.push({ key: waitingKey(owner), value: null });
       if (plan.writes.length + kills.length + plan.updates.length > 0) plans.set(owner, plan);
@@ -160,7 +166,7 @@ export class Engine {
       .map(([owner, step]): Demand => ({ owner, step, alone: this.suspects.has(owner) }));
     return demands.length === 0
       ? { matches: [], unmet: [] }
-      : match(this.world, demands, offers, this.ports.random.uint32());
+      : match(this.world, demands, offers, this.holds.floors(), this.ports.random.uint32());
   }
 
   private perform(plans: Map<Owner, Plan>, matches: readonly Match[]): void {
@@ -171,6 +177,7 @@ export class Engine {
       const parts = grants.flatMap(({ owner, want, grant }) => {
         const plan = plans.get(owner) ?? { writes: [], kills: [], updates: [] };
         plans.set(owner, plan);
+        this.holds.granted(owner, grant.agent.id);
         try {
           const [unique, nowMs] = [randomHex(this.ports.random, 4), this.ports.clock.wallMs()];
           const { writes, operations } = want.grant({ ...grant, unique, nowMs });
@@ -222,6 +229,8 @@ export class Engine {
     const plans = new Map<Owner, Plan>();
     for (const [owner, all] of byOwner) {
       const kills = all.flatMap(({ victims }) => victims);
+      const holds = all.flatMap(({ hold }) => hold ?? []);
+      if (holds.length > 0) this.holds.renew(owner, holds);
       // Of very many wants only the first are placed, and the rest wait for the same reason.
       const untried = Array.from({ length: this.wanting.get(owner)!.wants!.length - all.length }, () =>
         all.at(-1)!,

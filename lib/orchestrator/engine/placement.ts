@@ -14,6 +14,7 @@ import {
 } from '../../resources/index.js';
 import type { mesos } from '../../wire/index.js';
 import type { Grant, Step, Want } from './core.js';
+import type { Hold } from './holds.js';
 import { ownerOfKey, type Owner } from './records.js';
 import type { AgentFacts, Claim, Mirror, StoredRecord, TaskFacts } from './world.js';
 
@@ -49,6 +50,8 @@ export interface Unmet {
   readonly reason: string;
   /** Tasks whose resources would make room. */
   readonly victims: readonly string[];
+  /** Where it will fit once the victims, and the tasks that are stopping, have ended. */
+  readonly hold: Hold | null;
 }
 
 interface Request extends PlacementRequest {
@@ -59,11 +62,15 @@ interface Request extends PlacementRequest {
 
 type Running = PlacedTask & { readonly taskIds: readonly string[] };
 
-/** `seed` varies the ports, so that a task that found its port in use gets another the next time. */
+/**
+ * `floors` has the lowest priority that an agent takes. `seed` varies the ports, so that a task that found its port in
+ * use gets another the next time.
+ */
 export function match(
   world: Mirror,
   demands: readonly Demand[],
   offers: readonly mesos.Offer[],
+  floors: ReadonlyMap<string, number>,
   seed: number,
 ): { readonly matches: Match[]; readonly unmet: Unmet[] } {
   const running = runningTasks(world, new Set(demands.flatMap(({ step }) => [...(step.uncounted ?? [])])));
@@ -79,7 +86,7 @@ export function match(
       offers: left.map((offer) => usablePart(offer, reserving)),
       requests,
       running,
-      rules: reserving ? [holdsReservation(left)] : [],
+      rules: [...(reserving ? [holdsReservation(left)] : []), ...(floors.size > 0 ? [reaches(floors)] : [])],
       preempt: true,
     });
     for (const { agent, offer, offerIds, tasks } of assignments) {
@@ -94,8 +101,11 @@ export function match(
       matches.push({ offerIds, grants });
     }
     for (const one of waiting) {
-      const victims = (one.preemption?.victims ?? []).flatMap((victim) => (victim as Running).taskIds);
-      unmet.push({ owner: one.request.owner, role: one.request.role, reason: describeWait(one), victims });
+      const { request, preemption } = one;
+      const { owner, role, priority = 0 } = request;
+      const victims = (preemption?.victims ?? []).flatMap((victim) => (victim as Running).taskIds);
+      const hold = preemption === undefined ? null : { agentId: preemption.agentId, priority };
+      unmet.push({ owner, role, reason: describeWait(one), victims, hold });
     }
     const used = new Set(assignments.flatMap(({ offerIds }) => offerIds));
     left = left.filter(({ id }) => !used.has(id.value));
@@ -141,6 +151,11 @@ function usablePart(offer: mesos.Offer, reserving: boolean): mesos.Offer {
     return !reservations.some(({ labels }) => labels?.labels?.some(({ key }) => key === RESERVATION_LABEL));
   });
   return { ...offer, resources };
+}
+
+function reaches(floors: ReadonlyMap<string, number>): PlacementRule {
+  return ({ priority = 0 }, { agent }) =>
+    priority < (floors.get(agent.id) ?? priority) ? 'kept for a task with a higher priority' : null;
 }
 
 function holdsReservation(offers: readonly mesos.Offer[]): PlacementRule {
