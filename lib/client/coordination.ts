@@ -11,6 +11,7 @@ import { closeSession } from './close-session.js';
 import { checkAddresses, systemPorts, type ConnectionOptions, type Ports } from './connection.js';
 import { Endpoints } from './endpoints.js';
 import { Link } from './link.js';
+import { CUT_OFF_TIMEOUT_MS } from './pipeline.js';
 import { readPipeline, type Found, type Reads } from './reads.js';
 import { Session, type Send } from './session.js';
 
@@ -62,6 +63,7 @@ export class Tree {
       queueLimit: 100_000,
       callTimeoutMs,
       answerTimeoutMs: ANSWER_TIMEOUT_MS,
+      cutOffTimeoutMs: CUT_OFF_TIMEOUT_MS,
       stuck: (error, keep) => this.writeLink.restart(error, keep),
       trouble,
     });

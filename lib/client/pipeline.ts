@@ -26,6 +26,8 @@ export interface PipelineOptions {
    * be cut off from the group. Doubles while that goes on. One that gives no sign of life goes much sooner.
    */
   readonly answerTimeoutMs: number;
+  /** A member that holds calls, and has said for this long that it knows no leader, is left. Default: never. */
+  readonly cutOffTimeoutMs?: number;
   /** For each call on the way beyond the first, a member may be silent this much longer: it has that work to do. */
   readonly graceMsPerCall?: number;
   /** A call that was carried out without our knowing changed nothing: reads. */
@@ -53,7 +55,12 @@ interface Attached<Body> {
   full: boolean;
   /** Since when the member has refused for lack of a leader, and answered nothing else. */
   leaderlessSince: number | null;
+  /** Since when its answers to pings have named no leader, while it answered no call. */
+  cutOffSince: number | null;
 }
+
+/** For clients that lose nothing with their stream. Most elections take less. */
+export const CUT_OFF_TIMEOUT_MS = 500;
 
 const RETRY: BackoffOptions = { firstMs: 20, maxMs: 300, factor: 1.7 };
 /** "No leader" on one stream for this long: another member may see one. */
@@ -115,7 +122,15 @@ export class Pipeline<Body, Value> {
   /** A stream is ready for calls: what is unanswered is sent again first, in order. */
   attach(door: Door, transmit: Transmit<Body>): void {
     const now = this.now();
-    this.attached = { door, transmit, full: false, leaderlessSince: null, pinging: false, aliveAt: now };
+    this.attached = {
+      door,
+      transmit,
+      full: false,
+      leaderlessSince: null,
+      cutOffSince: null,
+      pinging: false,
+      aliveAt: now,
+    };
     this.heardAt = now;
     this.pump();
   }
@@ -162,8 +177,10 @@ export class Pipeline<Body, Value> {
     this.heardAt = this.now();
     if (this.askedAt !== null && this.heardAt - this.askedAt < DEAD_AFTER_MS / 2) this.patience = 1;
     this.askedAt = null;
-    if (this.attached !== null) this.attached.aliveAt = this.heardAt;
     this.impatience = 1;
+    if (this.attached === null) return;
+    this.attached.aliveAt = this.heardAt;
+    this.attached.cutOffSince = null;
   }
 
   /** Sends what can be sent: first what has a number and is not on the way, then what waits. */
@@ -208,7 +225,10 @@ export class Pipeline<Body, Value> {
   private transmit(sequence: number, call: PendingCall<Body, Value>): void {
     const { attached } = this;
     if (attached === null) return;
-    if (this.calls.onTheWay === 0) this.askedAt = this.heardAt = attached.aliveAt = this.now();
+    if (this.calls.onTheWay === 0) {
+      this.askedAt = this.heardAt = attached.aliveAt = this.now();
+      attached.cutOffSince = null;
+    }
     this.calls.sent(call);
     try {
       if (!attached.transmit(sequence, call.body)) attached.full = true;
@@ -284,6 +304,10 @@ export class Pipeline<Body, Value> {
     } else if (now - this.heardAt >= this.options.answerTimeoutMs * this.impatience + graceMs) {
       this.impatience = Math.min(MAX_FACTOR, this.impatience * 2);
       this.leave(attached.door, `gave no answer for ${duration(now - this.heardAt)}`);
+    } else if (now - (attached.cutOffSince ?? now) >= (this.options.cutOffTimeoutMs ?? Infinity) + graceMs) {
+      const reason = 'knows no leader';
+      const message = `${attached.door.address} ${reason}`;
+      this.options.stuck(new TepuiError('NO_LEADER', message, { fields: { reason } }), true);
     } else if (lifelessMs >= PING_AFTER_MS) {
       this.ping(attached);
     }
@@ -298,13 +322,13 @@ export class Pipeline<Body, Value> {
   private ping(attached: Attached<Body>): void {
     if (attached.pinging) return;
     attached.pinging = true;
-    const end = (alive: boolean): void => {
-      attached.pinging = false;
-      if (alive) attached.aliveAt = this.now();
-    };
     attached.door.call('status', {}, DEAD_AFTER_MS * this.patience).then(
-      () => end(true),
-      () => end(false),
+      ({ leader }) => {
+        attached.pinging = false;
+        attached.aliveAt = this.now();
+        attached.cutOffSince = leader === null ? (attached.cutOffSince ?? attached.aliveAt) : null;
+      },
+      () => (attached.pinging = false),
     );
   }
 

@@ -1,5 +1,5 @@
 import type { ReadRequest, Stat } from '../wire/index.js';
-import { Pipeline, type PipelineOptions } from './pipeline.js';
+import { CUT_OFF_TIMEOUT_MS, Pipeline, type PipelineOptions } from './pipeline.js';
 
 /** A node as of revision `index`. `children` is empty unless asked for. */
 export interface Found {
@@ -22,6 +22,7 @@ export function readPipeline(
     window: 1000,
     queueLimit: 100_000,
     answerTimeoutMs: 2000,
+    cutOffTimeoutMs: CUT_OFF_TIMEOUT_MS,
     harmless: true,
     allowed: () => true,
   });

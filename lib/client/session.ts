@@ -23,6 +23,7 @@ export interface SessionOptions {
   readonly queueLimit: number;
   readonly callTimeoutMs: number;
   readonly answerTimeoutMs: number;
+  readonly cutOffTimeoutMs?: number;
   readonly graceMsPerCall?: number;
   readonly alsoRepeatable?: ErrorCode;
   stuck(error: TepuiError, keep: boolean): void;

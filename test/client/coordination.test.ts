@@ -123,6 +123,26 @@ describe('the client of the tree', () => {
     assert.deepEqual(group.network.dialled, ['m1:1', 'm2:2']);
   });
 
+  for (const [what, call] of [
+    ['write', () => tree.set('/a', Buffer.from('2'))],
+    ['read', () => tree.get('/a')],
+  ] as const) {
+    it(`a ${what} gets past two members that hold it and know no leader within 2 s`, async () => {
+      await tree.set('/a', Buffer.from('1'));
+      group.answers.set('status', () => ({ leader: null }));
+      group.manner = 'lose';
+      let isDone = false;
+      const outcome = outcomeOf<unknown>(call()).then(({ kind }) => (isDone = kind === 'done'));
+      await world.advance(700);
+      assert.deepEqual(group.network.dialled, ['m1:1'], 'an election may take this long');
+      await world.advance(700);
+      group.manner = 'answer';
+      await world.advance(600);
+      assert.deepEqual([isDone, group.network.dialled], [true, ADDRESSES]);
+      await outcome;
+    });
+  }
+
   it('repeats a write that is refused for lack of a leader, on the same connection', async () => {
     group.manner = 'answer';
     await tree.set('/a', Buffer.from('0'));
