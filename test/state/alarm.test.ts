@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { MemberId } from '../../lib/base/index.js';
+import { stateFindings } from '../../lib/observe/doctor/cluster.js';
 import { type AlarmRaise, type Command, type InSession, type TreeCommand } from '../../lib/state/index.js';
 import {
   Driver,
@@ -41,6 +42,14 @@ function alarmed(): Driver {
 }
 
 describe('While an alarm stands', () => {
+  it('the doctor reports it as critical', () => {
+    assert.deepEqual(stateFindings(new Driver().machine), []);
+    assert.deepEqual(
+      stateFindings(alarmed().machine).map(({ code, severity, evidence }) => [code, severity, evidence]),
+      [['diverged', 'critical', ['no copy has a majority at entry 2']]],
+    );
+  });
+
   it('every command is refused with DIVERGED but those by which the group operates itself', () => {
     const goOn = Object.values(SAMPLES).filter((command: Command) => {
       const result = alarmed().run(command)[0]!;
