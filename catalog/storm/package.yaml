@@ -34,6 +34,8 @@ software:
 
 x-files: &files
   - { path: storm.sh, from: storm.sh, template: false }
+  - { path: BindAddress.java, from: BindAddress.java, template: false }
+  - { path: address, content: '{{ ip }}' }
   - { path: log4j2/worker.xml, from: log4j2.xml, template: false }
   - { path: conf/storm.yaml, from: storm.yaml.liquid }
 

@@ -22,6 +22,15 @@ log_in() {
   fi
 }
 
+bind_to_agent() {
+  tools=$(dirname "$(readlink -f "$(command -v "$JAVA")")")
+  "$tools/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -d bind BindAddress.java
+  echo 'Premain-Class: BindAddress' >bind.mf
+  "$tools/jar" --create --file bind.jar --manifest bind.mf -C bind .
+  option --add-opens=java.base/java.net=ALL-UNNAMED
+  option "-javaagent:$PWD/bind.jar=$(cat address)"
+}
+
 storm() {
   # A small JVM starts sooner, and needs less memory, with the simplest compiler and collector.
   if [ "$HEAP_MB" -le 512 ]; then set -- -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "$@"; fi
@@ -31,11 +40,13 @@ storm() {
 
 case $action in
   nimbus)
+    bind_to_agent
     log_in
     ln -s data local
     storm -cp 'conf:storm/*' org.apache.storm.daemon.nimbus.Nimbus
     ;;
   supervisor)
+    bind_to_agent
     log_in
     # Only the supervisor's id is kept. Its workers die with the task, and it would kill whatever has their pids now.
     mkdir -p local/supervisor

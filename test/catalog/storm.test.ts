@@ -5,6 +5,8 @@ import { eventually } from '../support/eventually.js';
 import { PackageCluster, PATIENCE_MS } from './cluster.js';
 import { jarOf } from './jar.js';
 
+const LISTEN = '0A';
+
 describe('storm on a secure cluster', function () {
   let cluster: PackageCluster;
   let file: string;
@@ -30,6 +32,18 @@ describe('storm on a secure cluster', function () {
       file,
     );
     assert.equal(await sum(), '500500\n');
+  });
+
+  it("listens only on the agent's address, as does its worker", () => {
+    const listeners = ['tcp', 'tcp6']
+      .flatMap((table) => readFileSync(`/proc/net/${table}`, 'utf8').split('\n'))
+      .map((line) => line.trim().split(/\s+/))
+      .filter(([, , , state]) => state === LISTEN);
+    assert.notEqual(listeners.length, 0);
+    assert.deepEqual(
+      listeners.map(([, local]) => local!).filter((local) => /^0+:/.test(local)),
+      [],
+    );
   });
 
   it('brings Nimbus back with its port and topology after the leader is killed', async () => {
