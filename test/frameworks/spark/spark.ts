@@ -63,7 +63,8 @@ export class Spark {
       'spark.cores.max': '2',
       'spark.executor.cores': '1',
       'spark.executor.memory': '512m',
-      // More than half of a dev agent in all, so that no agent takes both executors.
+      // More than half of a dev agent in all, so that no agent takes both executors. Spark 3.5 reads the first name.
+      'spark.mesos.executor.memoryOverhead': '1600',
       'spark.executor.memoryOverhead': '1600',
       'spark.driver.memory': '512m',
       ...more,
