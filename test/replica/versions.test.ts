@@ -61,6 +61,17 @@ describe('replica: members of several releases', () => {
     group.check();
   });
 
+  it('a new cluster asks for patience until every master has told its level', async () => {
+    const group = await Group.serving();
+    await announce(group, [NEW, NEW]);
+    const outcome = await end(group, 'm1', NEWEST);
+    assert(outcome.kind === 'refused');
+    assert.equal(outcome.code, 'NO_LEADER');
+    assert.match(outcome.message, /^the cluster is still starting: .* m3 has not told which one it knows$/);
+    await announce(group, [NEW, NEW, NEW]);
+    assert.equal((await end(group, 'm1', NEWEST)).kind, 'applied');
+  });
+
   it('what a member has told survives the leader and a restart: a rolling upgrade may take its time', async () => {
     const group = await Group.serving({ limits: SHORT_LOG });
     await announce(group, [NEW, OLD, NEW]);

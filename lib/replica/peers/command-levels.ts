@@ -1,4 +1,5 @@
 import {
+  COMMAND_LEVEL,
   commandNeed,
   membersBelow,
   proposalFault,
@@ -42,8 +43,13 @@ export class CommandLevels {
   fault(command: Uint8Array): Refusal | null {
     const { level } = commandNeed(command);
     if (level <= this.known) return null;
-    const fault = proposalFault(this.host.cluster(), this.host.nodes, command);
+    const cluster = this.host.cluster();
+    const nodes = [...this.host.nodes()];
+    const fault = proposalFault(cluster, () => nodes, command);
     if (fault === null) this.known = level;
+    // The founders report their levels just after the first election. Clients wait for that as for a leader.
+    else if (level <= COMMAND_LEVEL && nodes.some((node) => cluster.member(node) === null))
+      return { code: 'NO_LEADER', message: `the cluster is still starting: ${fault.message}` };
     return fault;
   }
 }
