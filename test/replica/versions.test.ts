@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { operatorHandlers, type OperatorDoor } from '../../lib/api/grpc/operator.js';
 import { TepuiError, memberOf, type MemberId, type NodeId } from '../../lib/base/index.js';
 import { SnapshotIntake } from '../../lib/replica/snapshots/snapshot-receiver.js';
 import type { Outcome, ReplicaLimits } from '../../lib/replica/index.js';
 import { COMMAND_LEVEL, encodeCommand, type Command, type PlainCommand } from '../../lib/state/index.js';
 import { MemoryTransport, type TransportHandlers } from '../../lib/transport/index.js';
 import { quiet } from '../support/quiet.js';
+import type { StatusReply } from '../../lib/wire/index.js';
 import { Group } from './group.js';
 import { settled } from './process.js';
 
@@ -63,12 +65,17 @@ describe('replica: members of several releases', () => {
 
   it('a new cluster asks for patience until every master has told its level', async () => {
     const group = await Group.serving();
+    const door = { replica: group.leader!.member, warnings: () => [] } as unknown as OperatorDoor;
+    const isHealthy = async () =>
+      ((await operatorHandlers(door).status({}, null as never)) as StatusReply).self!.healthy;
     await announce(group, [NEW, NEW]);
+    assert.equal(await isHealthy(), false);
     const outcome = await end(group, 'm1', NEWEST);
     assert(outcome.kind === 'refused');
     assert.equal(outcome.code, 'NO_LEADER');
     assert.match(outcome.message, /^the cluster is still starting: .* m3 has not told which one it knows$/);
     await announce(group, [NEW, NEW, NEW]);
+    assert.equal(await isHealthy(), true);
     assert.equal((await end(group, 'm1', NEWEST)).kind, 'applied');
   });
 

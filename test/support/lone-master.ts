@@ -61,8 +61,8 @@ export class LoneMaster {
       await eventually(
         async () => {
           if (process.hasEnded) return true;
-          const { leader } = await operator.status(1000);
-          return leader === 'm1';
+          const { leader, members } = await operator.status(1000);
+          return leader === 'm1' && members[0]!.healthy;
         },
         LIMIT_MS,
         'a leader',

@@ -129,9 +129,14 @@ function transfer(replica: Replica, to: MemberId | null): Promise<{ leader: Memb
 
 function describeStatus(
   status: ReplicaStatus,
-  { alarm, restores }: Machine,
+  { alarm, restores, cluster }: Machine,
   warnings: readonly string[],
 ): StatusReply {
+  const reported = new Set(cluster.members().map(({ member }) => member));
+  // Most calls need the command levels of all voters, which a new cluster learns just after its first election.
+  const isStarting =
+    status.role === 'leader' &&
+    status.members.some(({ id, voter, connected }) => voter && connected && !reported.has(id));
   const members = status.members.map(({ id, hello, voter, connected }): MemberStatus => {
     const own = id === status.self.memberId;
     return {
@@ -146,7 +151,7 @@ function describeStatus(
       lastIndex: own ? status.lastIndex : 0,
       commitIndex: own ? status.commitIndex : 0,
       appliedIndex: own ? status.appliedIndex : 0,
-      healthy: own ? status.trouble === null : connected,
+      healthy: own ? status.trouble === null && !isStarting : connected,
       release: hello?.release ?? '',
       boot: hello?.boot ?? 0,
       interruptions: own ? roundedMs(status.interruptions) : null,

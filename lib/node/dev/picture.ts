@@ -33,7 +33,7 @@ export interface MasterProgress {
   readonly appliedIndex: number;
   /** Entries behind the furthest member; ≥ 0. */
   readonly lag: number;
-  /** It says of itself that it serves: of a leader, that it has applied an entry of its own term. */
+  /** It says of itself that it serves: of a leader, that it has applied an entry of its own term and knows the voters' levels. */
   readonly healthy: boolean;
 }
 
