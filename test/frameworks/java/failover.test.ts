@@ -4,7 +4,20 @@ import type { Program } from '../program.js';
 import { SPARK } from './packagings.js';
 import { scriptedPrograms } from './scripted.js';
 
-const updates = ({ lines }: Program) => new Set(lines.filter((line) => line.startsWith('update ')));
+/** Starts the task t1, with another offer if an election voided the first. Returns a view of that attempt's updates. */
+async function start(scheduler: Program, verb: string, command: string): Promise<() => Set<string>> {
+  for (;;) {
+    const offer = await scheduler.next('offer');
+    const from = scheduler.lines.length;
+    scheduler.write(`${verb} ${offer} t1 ${command}`);
+    let state = await scheduler.next('update t1');
+    while (state === 'TASK_STARTING') state = await scheduler.next('update t1');
+    if (state === 'TASK_RUNNING')
+      return () => new Set(scheduler.lines.slice(from).filter((line) => line.startsWith('update ')));
+    assert.equal(state, 'TASK_LOST');
+    await scheduler.until(() => scheduler.lines.includes(`rescinded ${offer}`), `the end of offer ${offer}`);
+  }
+}
 
 describe('a Java framework on a cluster with faults', () => {
   const java = scriptedPrograms(SPARK);
@@ -14,13 +27,12 @@ describe('a Java framework on a cluster with faults', () => {
 
   it('gets the result that its executor reported while the agent was down', async () => {
     const scheduler = java.scheduler(cluster.zkUrl);
-    scheduler.write(`execute ${await scheduler.next('offer')} t1 ${java.executorCommand()}`);
-    await scheduler.next('update t1 TASK_RUNNING');
+    const updates = await start(scheduler, 'execute', java.executorCommand());
     scheduler.write('message t1 finish');
     await scheduler.next('message finish');
     cluster.dev.signal('a1', 'SIGKILL');
     await scheduler.next('update t1 TASK_FINISHED');
-    assert.deepEqual(updates(scheduler), new Set(['update t1 TASK_RUNNING', 'update t1 TASK_FINISHED t1']));
+    assert.deepEqual(updates(), new Set(['update t1 TASK_RUNNING', 'update t1 TASK_FINISHED t1']));
     scheduler.write('message t1 still-here');
     await scheduler.next('message still-here');
   });
@@ -32,8 +44,7 @@ describe('a Java framework on a cluster with faults', () => {
     it(`keeps its task, and delivers a kill, when its master ${fault}`, async () => {
       const { masters } = cluster.dev.announcement;
       const scheduler = java.scheduler(masters.map(({ http }) => http).join(','));
-      scheduler.write(`launch ${await scheduler.next('offer')} t1 exec sleep 3600`);
-      await scheduler.next('update t1 TASK_RUNNING');
+      const updates = await start(scheduler, 'launch', 'exec sleep 3600');
       const master = masters.find(({ http }) => scheduler.log.includes(`Subscribed at ${http}`))!;
       const pid = cluster.dev.signal(master.id, signal);
       try {
@@ -44,7 +55,7 @@ describe('a Java framework on a cluster with faults', () => {
         if (signal === 'SIGSTOP') process.kill(pid, 'SIGCONT');
       }
       const states = ['STARTING', 'RUNNING', 'KILLED'];
-      assert.deepEqual(updates(scheduler), new Set(states.map((state) => `update t1 TASK_${state}`)));
+      assert.deepEqual(updates(), new Set(states.map((state) => `update t1 TASK_${state}`)));
     });
   }
 });
