@@ -4,14 +4,15 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 
 /**
- * A Java agent that makes servers listen on one address. Storm has no setting for that: Nimbus, supervisors and
- * workers all bind the wildcard address, so this replaces the JDK's cached copy of it.
+ * A Java agent that makes servers listen on one address. Storm has no setting for that: Nimbus,
+ * supervisors and workers all bind the wildcard address, so this replaces the JDK's copy of it.
  */
 public final class BindAddress {
   private BindAddress() {}
 
-  /** Needs {@code --add-opens=java.base/java.net=ALL-UNNAMED}. If it throws, the JVM does not start. */
-  public static void premain(String host) throws ReflectiveOperationException, UnknownHostException {
+  /** Needs {@code --add-opens=java.base/java.net=ALL-UNNAMED}. A failure stops the JVM. */
+  public static void premain(String host)
+      throws ReflectiveOperationException, UnknownHostException {
     InetAddress address = InetAddress.getByName(host);
     Object addresses = opened(InetAddress.class, "impl").get(null);
     opened(addresses.getClass(), "anyLocalAddress").set(addresses, address);
