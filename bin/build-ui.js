@@ -51,14 +51,14 @@ function styles(fontName) {
   return sheets.join('\n').replace('inter.woff2', fontName);
 }
 
-/** @param {string} name @param {string | Buffer} content */
+/** @param {string} name @param {string | Uint8Array} content */
 function write(name, content) {
   fs.writeFileSync(path.join(OUTPUT, name), content);
   if (/\.(js|css)$/.test(name))
     fs.writeFileSync(path.join(OUTPUT, `${name}.gz`), gzipSync(content, { level: 9 }));
 }
 
-/** Names the file after its content, so that browsers may cache it for good. @param {string} name @param {string | Buffer} content */
+/** Names the file after its content, so that browsers may cache it for good. @param {string} name @param {string | Uint8Array} content */
 function asset(name, content) {
   const hashed = name.replace('.', `-${createHash('sha256').update(content).digest('hex').slice(0, 10)}.`);
   write(hashed, content);

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { EXIT, type CliIo } from '../lib/cli/index.js';
-import type { ChaosCommand, ChaosFlags } from '../lib/node/chaos-commands.js';
-import { runner } from '../lib/node/offline/runner.js';
+import type { ChaosCommand, ChaosFlags } from '../lib/main/chaos-commands.js';
+import { runner } from '../lib/offline/runner.js';
 import { CHECKERS, checkHistory } from './checkers/check.js';
 import { forPorcupine, registersOf } from './checkers/porcupine.js';
 import { FAULT_KINDS } from './faults/plan.js';
@@ -13,7 +13,7 @@ import { readScenario, shippedScenarios } from './scenario.js';
 import { shellLine } from './shell.js';
 import { WORKLOADS } from './workloads/names.js';
 
-/** The entry of `tepui chaos`; its flags are in `lib/node/chaos-commands.ts`. */
+/** The entry of `tepui chaos`; its flags are in `lib/main/chaos-commands.ts`. */
 export const chaosCommand: ChaosCommand = async (verb, argument, flags, io) => {
   let exitCode: number = EXIT.done;
   const guarded = runner(io, (code) => (exitCode = code));

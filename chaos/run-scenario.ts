@@ -5,7 +5,7 @@ import path from 'node:path';
 import { TepuiError } from '../lib/base/index.js';
 import { wholeNumber } from '../lib/cli/context.js';
 import { EXIT, type CliIo } from '../lib/cli/index.js';
-import type { ChaosFlags } from '../lib/node/chaos-commands.js';
+import type { ChaosFlags } from '../lib/main/chaos-commands.js';
 import { runUnshared, type Namespace } from './cluster/namespaces.js';
 import { namespaceFor, unmetNeed } from './faults/needs.js';
 import { drawPlan, type Plan } from './faults/plan.js';

@@ -3,7 +3,7 @@ import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { SeededRandom, TepuiError } from '../lib/base/index.js';
-import { MESOS_ZK_PATH } from '../lib/node/dev/plan.js';
+import { MESOS_ZK_PATH } from '../lib/dev/plan.js';
 import { Cluster } from './cluster/cluster.js';
 
 const LIMIT_MS = 30_000;

@@ -6,7 +6,7 @@ import { AGENT_LIMITS, AGENT_TIMING } from '../../lib/agent/options.js';
 import { Session } from '../../lib/agent/session/session.js';
 import { taskKey, type Registration, type TaskReport } from '../../lib/agent/types.js';
 import { Outbox } from '../../lib/agent/updates/outbox.js';
-import { SYSTEM } from '../../lib/client/internal.js';
+import { SYSTEM } from '../../lib/client/internal/index.js';
 import type { Resources } from '../../lib/resources/index.js';
 import { agentService } from '../../lib/wire/index.js';
 import { quiet } from '../../test/support/quiet.js';

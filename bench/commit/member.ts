@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import type { SessionId } from '../../lib/base/index.js';
-import { SYSTEM } from '../../lib/client/internal.js';
+import { SYSTEM } from '../../lib/client/internal/index.js';
 import type { Member, Outcome } from '../../lib/replica/index.js';
 import { encodeCommand } from '../../lib/state/index.js';
 import { serveOrders } from '../support/member.js';

@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import type { MemberId } from '../../lib/base/index.js';
-import { SYSTEM } from '../../lib/client/internal.js';
+import { SYSTEM } from '../../lib/client/internal/index.js';
 import { Member, REPLICA_LIMITS } from '../../lib/replica/index.js';
 import { DEFAULT_LIMITS } from '../../lib/state/index.js';
 import { FolderSource, openDataFolder } from '../../lib/storage/index.js';

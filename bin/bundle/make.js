@@ -42,7 +42,7 @@ async function make() {
   const output = { format: 'cjs', strict: true, comments: false };
   await build({
     ...common,
-    input: path.join(root, 'dist', 'lib', 'node', 'master-main.js'),
+    input: path.join(root, 'dist', 'lib', 'main', 'master-main.js'),
     output: { ...output, dir: folder, entryFileNames: path.basename(codeFile), chunkFileNames: '[name].cjs' },
   });
   // Each new leader starts the orchestrator's thread, which uses little of the modules that it imports.

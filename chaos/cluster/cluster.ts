@@ -9,10 +9,10 @@ import {
   type ChangeMembersRequest,
   type ClusterStatus,
 } from '../../lib/client/index.js';
-import type { Children, ChildSpec } from '../../lib/node/dev/children.js';
-import { tepuiChildren } from '../../lib/node/dev/launch.js';
-import { shutDown } from '../../lib/node/dev/shutdown.js';
-import { configFiles, MESOS_ZK_PATH, type DevPlan, type MasterPlan } from '../../lib/node/dev/plan.js';
+import type { Children, ChildSpec } from '../../lib/dev/children.js';
+import { tepuiChildren } from '../../lib/dev/launch.js';
+import { shutDown } from '../../lib/dev/shutdown.js';
+import { configFiles, MESOS_ZK_PATH, type DevPlan, type MasterPlan } from '../../lib/dev/plan.js';
 import type { Member } from '../zookeeper/session.js';
 import type { Network } from '../faults/network.js';
 import { forOldRelease, layOut, type Layout, type Shape } from './layout.js';

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import type { Random } from '../../lib/base/index.js';
-import type { DevPlan, MasterPlan } from '../../lib/node/dev/plan.js';
+import type { DevPlan, MasterPlan } from '../../lib/dev/plan.js';
 import { Network, linksAmong } from '../faults/network.js';
 import { choosePorts } from './ports.js';
 

@@ -2,7 +2,7 @@ import { createInterface } from 'node:readline/promises';
 import { TepuiError } from '../../lib/base/index.js';
 import type { CliIo } from '../../lib/cli/index.js';
 import { Operator, type ClusterStatus } from '../../lib/client/index.js';
-import type { ChaosFlags } from '../../lib/node/chaos-commands.js';
+import type { ChaosFlags } from '../../lib/main/chaos-commands.js';
 import { drawPlan, type FaultKind, type Plan } from '../faults/plan.js';
 import type { Prepared } from '../run-scenario.js';
 import { chooseFaults, type Scenario } from '../scenario.js';

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
-import { surroundings } from '../../lib/node/dev/launch.js';
+import { surroundings } from '../../lib/dev/launch.js';
 import { shellLine } from '../shell.js';
 import type { Host } from './inventory.js';
 

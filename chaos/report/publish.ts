@@ -2,7 +2,7 @@ import { accessSync, constants, copyFileSync, mkdirSync, writeFileSync } from 'n
 import path from 'node:path';
 import { TepuiError } from '../../lib/base/index.js';
 import { EXIT, type CliIo } from '../../lib/cli/index.js';
-import type { ChaosFlags } from '../../lib/node/chaos-commands.js';
+import type { ChaosFlags } from '../../lib/main/chaos-commands.js';
 import { VERDICTS, pageOf } from './page.js';
 import type { Report } from './report.js';
 

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { processIo } from '../../dist/lib/cli/index.js';
 import { buildProgram } from '../../dist/lib/cli/program.js';
-import { LOADERS } from '../../dist/lib/node/main.js';
+import { LOADERS } from '../../dist/lib/main/main.js';
 
 /** A line of text that roff takes literally. */
 function text(words) {

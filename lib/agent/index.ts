@@ -9,3 +9,6 @@ export { UsageEstimator } from './revocable/usage-estimator.js';
 export { runAgentProcess } from './run-process.js';
 export type { AgentSetup } from './setup.js';
 export { HostMonitor } from './host/monitor.js';
+export { rememberedAddress } from './api/address.js';
+export { FolderLock, acquireLock, lockOwner } from './lock.js';
+export { FORMER_SUPERVISOR, agentFolder } from './names.js';

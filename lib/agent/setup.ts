@@ -1,4 +1,4 @@
-import type { TlsFiles } from '../wire/index.js';
+import type { TlsFiles } from '../net/index.js';
 import { grpcConnector } from './grpc/connector.js';
 import type { MasterConnector } from './link.js';
 import type { AgentOptions } from './options.js';

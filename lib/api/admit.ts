@@ -1,15 +1,8 @@
 // Puts authentication and the check of its action in front of every gRPC handler.
 import type { Action } from '../auth/index.js';
 import type { Admission, Authority } from '../master/index.js';
-import {
-  Undecoded,
-  asTepuiError,
-  takingUndecoded,
-  type Caller,
-  type Method,
-  type ServerStream,
-  type Shape,
-} from '../wire/index.js';
+import { asTepuiError, type Caller, type ServerStream } from '../net/index.js';
+import { Undecoded, takingUndecoded, type Method, type Shape } from '../wire/index.js';
 import type { ServedService } from './services.js';
 
 type Stream = ServerStream<unknown, unknown>;

@@ -2,13 +2,8 @@ import type { Access } from '../auth/index.js';
 import { TepuiError } from '../base/index.js';
 import type { ServiceDirectory } from '../discovery/index.js';
 import { currentState, type Replica } from '../replica/index.js';
-import {
-  asTepuiError,
-  type DiscoveryMethods,
-  type Handlers,
-  type ServerStream,
-  type api,
-} from '../wire/index.js';
+import { asTepuiError, type Handlers, type ServerStream } from '../net/index.js';
+import type { DiscoveryMethods, api } from '../wire/index.js';
 
 type Service = api.DiscoveredService;
 type Wanted = (service: Service) => boolean;

@@ -1,5 +1,6 @@
 import { TepuiError } from '../base/index.js';
-import type { Caller, Given, Unary } from '../wire/index.js';
+import type { Caller } from '../net/index.js';
+import type { Given, Unary } from '../wire/index.js';
 import type { ServedService } from './services.js';
 
 export type LocalCall = <Request, Reply>(

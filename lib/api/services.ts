@@ -1,4 +1,5 @@
 import type { Action } from '../auth/index.js';
+import type { Handlers } from '../net/index.js';
 import {
   agentService,
   authService,
@@ -15,7 +16,6 @@ import {
   schedulerService,
   secretsService,
   viewsService,
-  type Handlers,
   type Method,
   type Service,
   type Shape,

@@ -1,7 +1,7 @@
 import { memberOf, type MemberId } from '../base/index.js';
 import { healthWarnings, isTakenOut } from '../master/health/index.js';
 import { isDrained } from '../master/maintenance/index.js';
-import { bootOfStream } from '../master/numbers.js';
+import { bootOfStream } from '../master/index.js';
 import type { ReplicaStatus } from '../replica/index.js';
 import {
   NO_RESOURCES,

@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import { TepuiError } from '../base/index.js';
 import { Operator, type ConnectionOptions, type ReadConsistency, type TlsOptions } from '../client/index.js';
-import { checkAddresses } from '../client/internal.js';
+import { checkAddresses } from '../client/internal/index.js';
 import { withColours } from './colours.js';
 import { findDevClusters, type AddressKind, type DevRecord } from './dev-clusters.js';
 import type { CliIo } from './io.js';

@@ -1,7 +1,7 @@
 /** How commands find a cluster of `tepui dev` that has a port offset: `dev` leaves a record of it while it runs. */
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { probeTcp } from '../client/internal.js';
+import { probeTcp } from '../client/internal/index.js';
 import type { CliIo } from './io.js';
 
 export const DEFAULT_DEV_DIR = '.tepui/dev';

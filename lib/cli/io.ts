@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { ConnectionOptions, TlsOptions, WindowSize } from '../client/index.js';
-import { SYSTEM, systemPorts, type Ports } from '../client/internal.js';
+import { SYSTEM, systemPorts, type Ports } from '../client/internal/index.js';
 import { socketWires, type SessionPorts } from '../client/zookeeper/index.js';
 
 const PASTE_MS = 100;

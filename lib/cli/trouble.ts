@@ -1,6 +1,6 @@
 import { TepuiError } from '../base/index.js';
 import type { ClusterStatus, Operator } from '../client/index.js';
-import { duration } from '../client/internal.js';
+import { duration } from '../client/internal/index.js';
 
 /** Nobody answered: UNREACHABLE, with each address and why. */
 export function unreachableError({ unanswered }: ClusterStatus): TepuiError {

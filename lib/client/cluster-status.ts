@@ -1,11 +1,6 @@
 import { TepuiError, type Clock } from '../base/index.js';
-import {
-  asTepuiError,
-  type Alarm,
-  type MemberStatus,
-  type Restored,
-  type StatusReply,
-} from '../wire/index.js';
+import { asTepuiError } from '../net/index.js';
+import type { Alarm, MemberStatus, Restored, StatusReply } from '../wire/index.js';
 import type { MemberDoors } from './member-doors.js';
 import { isDenial } from './refusals.js';
 

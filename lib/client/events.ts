@@ -3,7 +3,7 @@ import type { OperatorEvent } from '../wire/index.js';
 import type { Endpoints } from './endpoints.js';
 import { Link } from './link.js';
 import { isDenial } from './refusals.js';
-import type { World } from './system.js';
+import type { World } from './system/index.js';
 
 export interface EventHandlers {
   /** Heartbeats come too: nothing happened up to their index. */

@@ -1,4 +1,5 @@
 import { TepuiError } from '../base/index.js';
+import type { ClientStream, GrpcChannel } from '../net/index.js';
 import {
   agentService,
   coordinationService,
@@ -6,8 +7,6 @@ import {
   operatorService,
   schedulerService,
   type Bidi,
-  type ClientStream,
-  type GrpcChannel,
   type ServerStreaming,
 } from '../wire/index.js';
 import type { DoorStream, StreamHandlers } from './door.js';

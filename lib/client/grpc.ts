@@ -1,8 +1,6 @@
 import { TepuiError } from '../base/index.js';
+import { GrpcChannel, asTepuiError, channelCredentials } from '../net/index.js';
 import {
-  GrpcChannel,
-  asTepuiError,
-  channelCredentials,
   coordinationService,
   mesosOperatorService,
   operatorService,
@@ -18,7 +16,7 @@ import { bearerOf, plaintextRefusal, type TokenOptions } from './credentials.js'
 import type { Dial, Door, DoorStream, StreamHandlers } from './door.js';
 import { openGrpcStream } from './grpc-streams.js';
 import type { StreamTypes, UnaryTypes } from './messages.js';
-import { LONGEST_TIMER_MS } from './system.js';
+import { LONGEST_TIMER_MS } from './system/index.js';
 import { probeTcp } from './tcp-probe.js';
 
 /** Doors on gRPC. */

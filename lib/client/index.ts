@@ -62,7 +62,7 @@ export type {
 } from './mesos.js';
 export { Operator, type ListOptions, type ListTasksOptions, type OperatorOptions } from './operator.js';
 export type { SubscriptionHandlers } from './operator-subscription.js';
-export type { JobInput, JobSpec, ServiceInput, ServiceSpec, Spec } from '../orchestrator/spec/index.js';
+export type { JobInput, JobSpec, ServiceInput, ServiceSpec, Spec } from '../spec/index.js';
 export type {
   ApplyOptions,
   ListServicesOptions,
@@ -95,7 +95,7 @@ export {
   type TaskSpec,
 } from './tasks.js';
 export { agentFacts } from './placement/agent-facts.js';
-export { constraintFault } from './placement/constraints.js';
+export { constraintFault } from '../spec/constraints/index.js';
 export { binPacking, spreading } from './placement/fitness.js';
 export { describeWait, place } from './placement/place.js';
 export type {

@@ -1,4 +1,4 @@
-import type { JobSpec } from '../orchestrator/spec/index.js';
+import type { JobSpec } from '../spec/index.js';
 import { TepuiError } from '../base/index.js';
 import { jobsService, orchestratorService, type api } from '../wire/index.js';
 import { camel, type Camel } from './camel.js';

@@ -1,4 +1,5 @@
-import { asTepuiError, type StatusReply } from '../wire/index.js';
+import { asTepuiError } from '../net/index.js';
+import type { StatusReply } from '../wire/index.js';
 import type { Dial, Door } from './door.js';
 
 /**

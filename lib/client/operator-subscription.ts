@@ -2,7 +2,7 @@ import type { ErrorCode, TepuiError } from '../base/index.js';
 import type { master } from '../wire/index.js';
 import type { Endpoints } from './endpoints.js';
 import { Link } from './link.js';
-import type { World } from './system.js';
+import type { World } from './system/index.js';
 
 export interface SubscriptionHandlers {
   /**

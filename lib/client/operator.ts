@@ -29,7 +29,7 @@ import { followStream, type FollowHandlers } from './follow-stream.js';
 import { Jobs } from './jobs.js';
 import { MemberDoors } from './member-doors.js';
 import type { UnaryTypes } from './messages.js';
-import { asTepuiError } from '../wire/index.js';
+import { asTepuiError } from '../net/index.js';
 import { operatorSubscription, type SubscriptionHandlers } from './operator-subscription.js';
 import { isRepeatable, memberAnswered } from './refusals.js';
 import { Services } from './services.js';

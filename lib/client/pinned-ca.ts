@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
 import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError } from '../base/index.js';
-import { parseAddress } from '../wire/index.js';
+import { parseAddress } from '../net/index.js';
 
 const ATTEMPT_MS = 3_000;
 const PAUSE_MS = 250;

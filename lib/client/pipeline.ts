@@ -5,11 +5,11 @@ import {
   type ErrorCode,
   type TimerHandle,
 } from '../base/index.js';
-import { asTepuiError } from '../wire/index.js';
+import { asTepuiError } from '../net/index.js';
 import { CallTable, type PendingCall, type Settle } from './calls.js';
 import type { Door } from './door.js';
 import { duration, keepsSequence } from './refusals.js';
-import type { World } from './system.js';
+import type { World } from './system/index.js';
 
 export interface PipelineOptions {
   readonly world: World;

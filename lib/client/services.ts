@@ -1,4 +1,4 @@
-import type { Spec, JobInput, ServiceInput, ServiceSpec } from '../orchestrator/spec/index.js';
+import type { Spec, JobInput, ServiceInput, ServiceSpec } from '../spec/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../wire/index.js';
 import { camel, type Camel } from './camel.js';
 

@@ -1,10 +1,11 @@
 import { TepuiError, type ErrorCode, type SessionId } from '../base/index.js';
-import { asTepuiError, errorOf, type Refusal } from '../wire/index.js';
+import { asTepuiError } from '../net/index.js';
+import { errorOf, type Refusal } from '../wire/index.js';
 import type { PendingCall, Settle } from './calls.js';
 import type { Door } from './door.js';
 import { Pipeline } from './pipeline.js';
 import { duration, memberAnswered } from './refusals.js';
-import type { World } from './system.js';
+import type { World } from './system/index.js';
 
 /** What a request carries besides its body. */
 export interface CallNumber {

@@ -2,7 +2,7 @@ import { TepuiError, type TimerHandle } from '../base/index.js';
 import type { SaveSnapshotRequest } from '../wire/index.js';
 import type { Door } from './door.js';
 import { duration } from './refusals.js';
-import type { World } from './system.js';
+import type { World } from './system/index.js';
 
 export interface SnapshotSink {
   /** The bytes that follow are the first of a file; what came before does not count. */

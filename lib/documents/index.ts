@@ -13,3 +13,4 @@ export {
   wordsIn,
 } from './shape.js';
 export type { KeyPath, Shape } from './shape.js';
+export { parseQuantity, unitOf } from './units.js';

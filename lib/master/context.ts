@@ -1,6 +1,6 @@
 import type { Access } from '../auth/index.js';
 import type { Clock, FrameworkId, Logger, Random, TaskId, Timers, Timing } from '../base/index.js';
-import type { Outcome, Replica, Wanted } from '../replica/types.js';
+import type { Outcome, Replica, Wanted } from '../replica/index.js';
 import { encodeCommand, type Command } from '../state/index.js';
 import type { LaunchHook, mesos } from '../wire/index.js';
 

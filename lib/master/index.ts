@@ -3,7 +3,7 @@ export type { Explanation, ExplainTarget } from './allocator/explain.js';
 export { parseMinimum } from './allocator/minimum.js';
 export type { SortCandidate, Sorter } from './allocator/sorter.js';
 export type { MasterContext, MasterProbes } from './context.js';
-export { httpAddressOf, schedulerMasters } from './discovery/index.js';
+export { httpAddressOf, schedulerMasters } from './master-znodes/index.js';
 export { MASTER_LIMITS, type MasterLimits } from './limits.js';
 export { createMaster, type Master, type MasterOptions } from './master.js';
 export type { VerdictListener } from './checkpoints/checkpoints.js';
@@ -14,3 +14,6 @@ export { quotaOf, quotaWrite, quotas, roleTree, type Quota, type RoleSummary } f
 export { taskStateName } from './mesos/index.js';
 export * from './operator/index.js';
 export * from './access/index.js';
+export { PUSH_TOPICS, bootOfStream } from './numbers.js';
+export { groupTasksOf } from './scheduler/task-groups.js';
+export { acceptTaskOf } from './scheduler/task-specs.js';

@@ -1,5 +1,5 @@
 import { MalformedError, utf8Encode, utf8Decode, type AgentId, type MemberId } from '../base/index.js';
-import type { CallReply, LeadershipView } from '../replica/types.js';
+import type { CallReply, LeadershipView } from '../replica/index.js';
 import { UnknownCommandError, type Refusal, type StateEvent } from '../state/index.js';
 import type { Checkpoints } from './checkpoints/checkpoints.js';
 import { ServerList } from './cluster/server-list.js';

@@ -1,5 +1,5 @@
 import { MalformedError } from '../base/index.js';
-import type { LeadershipView } from '../replica/types.js';
+import type { LeadershipView } from '../replica/index.js';
 import type { MachineLimits, Refusal } from '../state/index.js';
 import { Authority, type AuthSettings } from './access/index.js';
 import type { Explanation, ExplainTarget } from './allocator/explain.js';
@@ -7,7 +7,7 @@ import type { Sorter } from './allocator/sorter.js';
 import { Checkpoints, type VerdictListener } from './checkpoints/checkpoints.js';
 import { Announcements } from './cluster/announcements.js';
 import type { MasterContext } from './context.js';
-import { MasterPublisher } from './discovery/index.js';
+import { MasterPublisher } from './master-znodes/index.js';
 import { LeaderOffice } from './leader-office.js';
 import { MASTER_LIMITS, checkMasterLimits, type MasterLimits } from './limits.js';
 import { BatchingReporter, type LivenessReporter } from './liveness/index.js';

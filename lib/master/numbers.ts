@@ -1,5 +1,5 @@
 import { assert } from '../base/index.js';
-import type { Replica } from '../replica/types.js';
+import type { Replica } from '../replica/index.js';
 
 /** Calls to the leader, by number. Append only: members of two releases may talk to each other. 3 is retired. */
 export const CALL_METHODS: {

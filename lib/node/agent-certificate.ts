@@ -1,7 +1,8 @@
 import type { Logger } from '../base/index.js';
 import { Operator } from '../client/index.js';
 import { renewalProof, writeCertificate } from '../pki/index.js';
-import { keysService, loadTls, type TlsFiles, type api } from '../wire/index.js';
+import { loadTls, type TlsFiles } from '../net/index.js';
+import { keysService, type api } from '../wire/index.js';
 import type { AgentConfig } from './config/schema.js';
 
 const CALL_MS = 5_000;

@@ -7,9 +7,9 @@ import {
   runAgentProcess,
   type AgentOptions,
 } from '../agent/index.js';
-import { SYSTEM } from '../client/internal.js';
+import { SYSTEM } from '../client/internal/index.js';
 import { add } from '../resources/index.js';
-import { loadTls } from '../wire/index.js';
+import { loadTls } from '../net/index.js';
 import { domainInfoOf } from './config/domain.js';
 import { checkDisks, diskResources } from './config/disks.js';
 import { fixedAmounts } from './config/oversubscription.js';

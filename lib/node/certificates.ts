@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { TepuiError, type Clock, type Logger } from '../base/index.js';
-import { loadTls, type TlsFiles, type TlsMaterial } from '../wire/index.js';
+import { loadTls, type TlsFiles, type TlsMaterial } from '../net/index.js';
 
 export interface LoadedTls {
   readonly files: TlsFiles;

@@ -1,13 +1,14 @@
 import type { Logger } from '../base/index.js';
-import { SYSTEM } from '../client/internal.js';
+import { SYSTEM } from '../client/internal/index.js';
 import { keysHandlers, type KeyRing } from '../pki/index.js';
 import type { Replica } from '../replica/index.js';
-import type { Handlers, KeysMethods } from '../wire/index.js';
+import type { Handlers } from '../net/index.js';
+import type { KeysMethods } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
 import { managedLifetimeMs } from './master-certificate.js';
 import { keysDirOf } from './master-keys.js';
 import type { Protection } from './protection.js';
-import { readFirstTokens } from './setup/first-tokens.js';
+import { readFirstTokens } from './first-tokens.js';
 
 interface KeysSource {
   readonly config: MasterConfig;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Logger } from '../base/index.js';
-import { checkAddresses } from '../client/internal.js';
+import { checkAddresses } from '../client/internal/index.js';
 import { replaceFile } from '../pki/index.js';
 import type { AgentConfig } from './config/schema.js';
 

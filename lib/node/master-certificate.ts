@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import type { Logger } from '../base/index.js';
-import { SYSTEM } from '../client/internal.js';
+import { SYSTEM } from '../client/internal/index.js';
 import {
   Authority,
   DAY_MS,

@@ -1,9 +1,10 @@
 import path from 'node:path';
 import type { Logger } from '../base/index.js';
-import { SYSTEM } from '../client/internal.js';
+import { SYSTEM } from '../client/internal/index.js';
 import { KeyExchange, KeyFile, KeyRing } from '../pki/index.js';
 import type { Replica } from '../replica/index.js';
-import { channelCredentials, peerKeysService, type GrpcServer, type TlsMaterial } from '../wire/index.js';
+import { channelCredentials, type GrpcServer, type TlsMaterial } from '../net/index.js';
+import { peerKeysService } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
 
 const RETRY_MS = 2_000;

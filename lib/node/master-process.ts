@@ -1,11 +1,15 @@
 import { TepuiError, type MemberId } from '../base/index.js';
-import { GrpcDoor, HttpDoor, ZooKeeperDoor } from '../api/index.js';
-import { agentHandlers } from '../api/grpc/agent.js';
-import { relayHandlers } from '../api/grpc/relay.js';
-import { mesosOperatorHandlers } from '../api/grpc/mesos-operator.js';
-import { schedulerHandlers } from '../api/grpc/scheduler.js';
-import { lifelineFd, watchLifeline } from '../agent/lifeline.js';
-import { SYSTEM } from '../client/internal.js';
+import {
+  GrpcDoor,
+  HttpDoor,
+  ZooKeeperDoor,
+  agentHandlers,
+  relayHandlers,
+  mesosOperatorHandlers,
+  schedulerHandlers,
+} from '../api/index.js';
+import { lifelineFd, watchLifeline } from '../agent/settings/index.js';
+import { SYSTEM } from '../client/internal/index.js';
 import { CoordinationService } from '../coordination/index.js';
 import { startDns } from '../discovery/index.js';
 import { AGENT_SERVICE_LIMITS, AgentService } from '../master/agents/index.js';
@@ -47,7 +51,7 @@ import { loadMasterModules } from './modules.js';
 import { makeOrchestrator, type Orchestrator } from './orchestrator.js';
 import { masterObserver } from './monitoring.js';
 import { checkPortsFree } from './ports.js';
-import { completeExchange } from './offline/place.js';
+import { completeExchange } from './place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
 import { Protection } from './protection.js';
 import { release } from './release.js';

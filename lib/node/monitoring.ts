@@ -1,7 +1,7 @@
 // Joins lib/observe to a master, and the host monitor to an agent.
 import { HostMonitor } from '../agent/index.js';
-import { basicFamilies } from '../api/http/metrics.js';
-import { SYSTEM } from '../client/internal.js';
+import { basicFamilies } from '../api/index.js';
+import { SYSTEM } from '../client/internal/index.js';
 import { shapeOf } from '../documents/index.js';
 import { Observer, type ObserverOptions, type ProcessQuestion } from '../observe/index.js';
 import { backupFacts } from './backups/record.js';

@@ -1,4 +1,4 @@
-import { SYSTEM } from '../client/internal.js';
+import { SYSTEM } from '../client/internal/index.js';
 import { CoordinationService } from '../coordination/index.js';
 import { ServiceDirectory } from '../discovery/index.js';
 import { OrchestratorHost, OrchestratorView, type ApiParts } from '../orchestrator/index.js';

@@ -1,12 +1,9 @@
-import { secretsHandlers } from '../api/grpc/secrets.js';
-import { serve, type ServedService } from '../api/services.js';
-import { ZooKeeperGate } from '../api/zookeeper/access/gate.js';
+import { secretsHandlers, serve, ZooKeeperGate, type ServedService } from '../api/index.js';
 import type { AgentId } from '../base/index.js';
 import { TreeGuard, judgeAgentClient } from '../master/access/index.js';
 import type { AgentAnswers } from '../master/agents/index.js';
 import { AuditLog, AuditRecorder } from '../master/audit/index.js';
-import type { MasterContext } from '../master/context.js';
-import type { Authority } from '../master/index.js';
+import type { MasterContext, Authority } from '../master/index.js';
 import { SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
 import { Throttle } from '../master/throttle/index.js';
 import type { KeyRing } from '../pki/index.js';

@@ -1,5 +1,5 @@
 import type { SaslUsers } from '../coordination/index.js';
-import { loadTls, type TlsFiles } from '../wire/index.js';
+import { loadTls, type TlsFiles } from '../net/index.js';
 import type { LoadedTls } from './certificates.js';
 import type { MasterConfig } from './config/schema.js';
 import { saslUsersOf } from './config/zookeeper.js';

@@ -1,8 +1,7 @@
-import { discoveryHandlers } from '../api/discovery.js';
-import { serve, type ServedService } from '../api/services.js';
+import { discoveryHandlers, serve, type ServedService } from '../api/index.js';
 import { viewsHandlers } from '../api/views/index.js';
 import type { Logger } from '../base/index.js';
-import { SYSTEM } from '../client/internal.js';
+import { SYSTEM } from '../client/internal/index.js';
 import type { AgentService } from '../master/agents/index.js';
 import { authHandlers, type Master } from '../master/index.js';
 import type { Observer } from '../observe/index.js';

@@ -1,7 +1,8 @@
 import { TepuiError, utf8Decode, type MemberId } from '../base/index.js';
 import type { MasterProbes } from '../master/index.js';
 import { expose, type Family } from '../metrics/index.js';
-import { agentReply, type DiagnosticsMethods, type Handlers, type api } from '../wire/index.js';
+import type { Handlers } from '../net/index.js';
+import { agentReply, type DiagnosticsMethods, type api } from '../wire/index.js';
 import { examine } from './doctor/doctor.js';
 import { ownReport } from './doctor/report.js';
 import { MasterMetrics } from './metrics/master-metrics.js';

@@ -1,7 +1,7 @@
 import { TepuiError, utf8Decode, utf8Encode, type MemberId } from '../base/index.js';
-import type { MasterContext } from '../master/index.js';
-import { PUSH_TOPICS } from '../master/numbers.js';
-import { asTepuiError, errorOf, refusalOf, type Refusal } from '../wire/index.js';
+import { PUSH_TOPICS, type MasterContext } from '../master/index.js';
+import { asTepuiError } from '../net/index.js';
+import { errorOf, refusalOf, type Refusal } from '../wire/index.js';
 
 type Envelope = { readonly id: number } & ({ readonly body: unknown } | { readonly refused: Refusal });
 

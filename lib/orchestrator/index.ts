@@ -6,3 +6,6 @@ export { OrchestratorHost } from './host/host.js';
 export { OrchestratorView } from './host/view.js';
 export { jobsHandlers } from './jobs/handlers.js';
 export { serviceNames, serviceView, type ServiceView } from './services/view.js';
+export type { Desired, WaitingRecord } from './engine/core.js';
+export { NAMESPACE, decodeRecord, ownerOfKey } from './engine/records.js';
+export type { DesiredService, Status, Version } from './services/records.js';

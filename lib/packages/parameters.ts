@@ -1,6 +1,6 @@
 /** Turns the texts of `--set` into typed values. */
 import { TepuiError } from '../base/index.js';
-import { parseQuantity, unitOf } from '../documents/units.js';
+import { parseQuantity, unitOf } from '../documents/index.js';
 import { Expressions, located } from './expressions.js';
 import type { Package } from './package.js';
 import type { Parameter } from './schema.js';

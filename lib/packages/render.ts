@@ -1,8 +1,8 @@
 /** Makes specs and operations of a package and its parameters. */
 import { TepuiError } from '../base/index.js';
 import { isRecord } from '../documents/index.js';
-import type { Spec } from '../orchestrator/spec/index.js';
-import { readNative } from '../orchestrator/spec/read/native.js';
+import type { Spec } from '../spec/index.js';
+import { readNative } from '../spec/read/index.js';
 import { Expressions, located, type FindEndpoints } from './expressions.js';
 import { ANNOTATION, annotationOf, fullName, zooKeeperSecrets, type Installation } from './installation.js';
 import { keysOf, parsed, refusal, type Package, type Section, type Source } from './package.js';

@@ -3,7 +3,7 @@
  * which the task fills from its own variables before its command starts.
  */
 import { TepuiError } from '../base/index.js';
-import type { Spec } from '../orchestrator/spec/index.js';
+import type { Spec } from '../spec/index.js';
 
 const PLACEHOLDER = /<<secret:(.*?)>>/g;
 const FILL = [

@@ -1,5 +1,6 @@
 import { TepuiError } from '../base/index.js';
-import type { Handlers, KeysMethods } from '../wire/index.js';
+import type { Handlers } from '../net/index.js';
+import type { KeysMethods } from '../wire/index.js';
 import { DAY_MS } from './certificates/authority.js';
 import { revokeName } from './joining/agent-keys.js';
 import { Enrolment, type EnrolmentOptions } from './joining/enrolment.js';

@@ -8,7 +8,7 @@ import type {
   PeerHello,
   Transport,
   TransportHandlers,
-} from '../transport/types.js';
+} from '../transport/index.js';
 import { Acquaintance } from './peers/acquaintance.js';
 import { Calls } from './proposals/calls.js';
 import { Formation } from './startup/formation.js';

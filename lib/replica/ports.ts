@@ -1,7 +1,7 @@
 import type { Clock, Logger, MemberId, Random, Timers, Timing } from '../base/index.js';
 import type { MachineLimits } from '../state/index.js';
 import type { DataFolder } from '../storage/index.js';
-import type { Doors, Transport, TransportHandlers } from '../transport/types.js';
+import type { Doors, Transport, TransportHandlers } from '../transport/index.js';
 import type { ReplicaLimits } from './limits.js';
 
 export interface ReplicaOptions {

@@ -2,7 +2,7 @@ import { must, type MemberId, type NodeId } from '../base/index.js';
 import type { Configuration, ProposeResult, RaftNode, RaftStatus } from '../raft/index.js';
 import type { Machine, Refusal, StateEvent } from '../state/index.js';
 import { CommandLevels } from './peers/command-levels.js';
-import type { CutMeta, RaftLog } from '../storage/types.js';
+import type { CutMeta, RaftLog } from '../storage/index.js';
 import type {
   Frame,
   Holdings,
@@ -11,8 +11,8 @@ import type {
   SnapshotSink,
   SnapshotStart,
   Transport,
-} from '../transport/types.js';
-import { decodeMessages } from '../wire/raft-codec.js';
+} from '../transport/index.js';
+import { decodeMessages } from '../wire/index.js';
 import { Boots } from './startup/boots.js';
 import { Condition } from './status/condition.js';
 import { makeConsensus } from './loop/consensus.js';

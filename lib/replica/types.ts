@@ -1,7 +1,7 @@
 import type { ErrorCode, MemberId } from '../base/index.js';
 import type { Configuration } from '../raft/index.js';
 import type { CommandResult, Machine, Refusal, StateEvent } from '../state/index.js';
-import type { PeerHello } from '../transport/types.js';
+import type { PeerHello } from '../transport/index.js';
 import type { MemberChange } from './membership/changes.js';
 import type { ChangeReply } from './membership/requests.js';
 

@@ -24,3 +24,4 @@ export type {
   StateSnapshot,
   StateStore,
 } from './types.js';
+export type { LogSyncs } from './types.js';

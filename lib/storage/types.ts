@@ -7,7 +7,7 @@ import type {
   Persist,
   SnapshotMeta,
   Term,
-} from '../raft/types.js';
+} from '../raft/index.js';
 
 // ---------------------------------------------------------------------------------------------------------
 // The narrow key-value port. Real: classic-level (`level.ts`). Twin: `memory.ts`. One contract suite runs both.

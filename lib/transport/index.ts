@@ -17,3 +17,4 @@ export {
   type Transport,
   type TransportHandlers,
 } from './types.js';
+export type { Holdings } from './types.js';

@@ -2,18 +2,20 @@ import type { Socket } from 'node:net';
 import { assert, MalformedError, TepuiError } from '../base/index.js';
 import {
   asTepuiError,
+  onData,
+  writeData,
+  type ClientStreamListener,
+  type ServerStreamListener,
+} from '../net/index.js';
+import {
   FrameSplitter,
   framesWithLength,
   inboundMessage,
-  onData,
   outboundMessage,
   PEER_MESSAGE_LIMIT_BYTES,
   withLength,
-  writeData,
-  type ClientStreamListener,
   type Inbound,
   type Outbound,
-  type ServerStreamListener,
 } from '../wire/index.js';
 import { PREFACE } from './peer-port.js';
 import type { IncomingStream, OutgoingStream } from './wire.js';

@@ -1,5 +1,5 @@
 import { TepuiError, assert } from '../base/index.js';
-import type { ClientStreamListener, ServerStreamListener } from '../wire/index.js';
+import type { ClientStreamListener, ServerStreamListener } from '../net/index.js';
 import type { IncomingStream, OutgoingStream } from './wire.js';
 
 /** Carries an effect to the other end of a connection: later, in order, or never. */

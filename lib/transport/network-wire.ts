@@ -3,15 +3,17 @@ import { connect as connectTls, type SecureContext } from 'node:tls';
 import {
   GrpcChannel,
   GrpcServer,
-  PEER_MESSAGE_LIMIT_BYTES,
-  PEER_WINDOW_BYTES,
   channelCredentials,
   parseAddress,
-  peerService,
   serverCredentials,
+  type TlsMaterial,
+} from '../net/index.js';
+import {
+  PEER_MESSAGE_LIMIT_BYTES,
+  PEER_WINDOW_BYTES,
+  peerService,
   type Inbound,
   type Outbound,
-  type TlsMaterial,
 } from '../wire/index.js';
 import { AcceptedStream, DialledStream } from './member-stream.js';
 import { PeerPort } from './peer-port.js';

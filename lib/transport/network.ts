@@ -1,5 +1,5 @@
 import type { Clock, Random, Timers } from '../base/index.js';
-import type { TlsMaterial } from '../wire/index.js';
+import type { TlsMaterial } from '../net/index.js';
 import { NetworkWire, type NetworkWireOptions } from './network-wire.js';
 import { PeerTransport } from './peer-transport.js';
 import { TRANSPORT_TIMINGS, type TransportTimings } from './timings.js';

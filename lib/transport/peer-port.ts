@@ -7,7 +7,7 @@ import {
   Places,
   serverContext,
   type TlsMaterial,
-} from '../wire/index.js';
+} from '../net/index.js';
 
 /** How a stream between members begins, in both directions. HTTP/2 begins with "PRI * HTTP/2.0". */
 export const PREFACE: Buffer = Buffer.from('TEPUI/1\n');

@@ -1,5 +1,5 @@
 import { TepuiError, type MemberId, type SnapshotChunk, type TimerHandle } from '../base/index.js';
-import { parseAddress } from '../wire/index.js';
+import { parseAddress } from '../net/index.js';
 import { Acceptor } from './acceptor.js';
 import { Dialer } from './dialer.js';
 import type { Environment } from './environment.js';

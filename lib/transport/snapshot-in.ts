@@ -1,5 +1,6 @@
 import { TepuiError, type SnapshotChunk, type TimerHandle } from '../base/index.js';
-import { asTepuiError, type SnapshotPart, type SnapshotProgress } from '../wire/index.js';
+import { asTepuiError } from '../net/index.js';
+import type { SnapshotPart, SnapshotProgress } from '../wire/index.js';
 import type { Environment } from './environment.js';
 import type { SnapshotSink } from './types.js';
 import type { IncomingStream } from './wire.js';

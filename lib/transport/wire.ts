@@ -1,5 +1,5 @@
+import type { ClientStream, ServerStream } from '../net/index.js';
 import type {
-  ClientStream,
   Hello,
   Inbound,
   Outbound,
@@ -7,7 +7,6 @@ import type {
   PeerFormRequest,
   PeerJoinReply,
   PeerJoinRequest,
-  ServerStream,
   SnapshotPart,
   SnapshotProgress,
 } from '../wire/index.js';

@@ -1,4 +1,3 @@
-export { parseAddress } from './address.js';
 export {
   AGENT_PROTOCOL,
   agentInfoExtension,
@@ -19,11 +18,9 @@ export {
   type TaskReport,
   type VolumeName,
   type VolumeUse,
-} from './agent.js';
-export { GrpcChannel, type CallOptions, type GrpcChannelOptions } from './channel.js';
-export { type ClientStream, type ClientStreamListener } from './client-stream.js';
+} from './services/agent.js';
 export type { MessageCodec } from './codec.js';
-export { errorOf, refusalOf, type ReadConsistency, type Refusal } from './common.js';
+export { errorOf, refusalOf, type ReadConsistency, type Refusal } from './services/common.js';
 export {
   coordinationService,
   type CloseSessionReply,
@@ -37,11 +34,10 @@ export {
   type TreeOperation,
   type WriteReply,
   type WriteRequest,
-} from './coordination.js';
-export { onData, writeData } from './direct-socket.js';
-export { FrameSplitter, type FrameVisitor } from './frame-splitter.js';
-export { FrameBatch, decodeFrames, type NumberedFrame } from './frames.js';
-export { framesWithLength, withLength } from './frames-message.js';
+} from './services/coordination.js';
+export { FrameSplitter, type FrameVisitor } from './frames/frame-splitter.js';
+export { FrameBatch, decodeFrames, type NumberedFrame } from './frames/frames.js';
+export { framesWithLength, withLength } from './frames/frames-message.js';
 export {
   CLIENT_MESSAGE_LIMIT_BYTES,
   CLIENT_REPLY_LIMIT_BYTES,
@@ -50,7 +46,7 @@ export {
   PEER_MESSAGE_LIMIT_BYTES,
   PEER_WINDOW_BYTES,
 } from './limits.js';
-export { mesosCodecs, mesosJson, type MesosCodecs, type MesosMessages } from './mesos-codecs.js';
+export { mesosCodecs, mesosJson, type MesosCodecs, type MesosMessages } from './mesos/mesos-codecs.js';
 export {
   decodeMesos,
   encodeMesos,
@@ -58,14 +54,14 @@ export {
   negotiateResponse,
   type MesosMediaType,
   type Negotiation,
-} from './mesos-http.js';
+} from './mesos/mesos-http.js';
 export {
   legacyPartJson,
   operatorJsonPieces,
   operatorProtobufParts,
   type LegacyParts,
   type OperatorMessages,
-} from './mesos-operator.js';
+} from './mesos/mesos-operator.js';
 export {
   mesosOperatorService,
   type ExplainReply,
@@ -73,9 +69,9 @@ export {
   type MesosOperatorMethods,
   type Quantities,
   type RoleStatus,
-} from './mesos-operator-service.js';
+} from './services/mesos-operator-service.js';
 export { isListing, type Lazy, type Listing } from './message/listing.js';
-export { millisecondsOf, nanosecondsOf } from './mesos-time.js';
+export { millisecondsOf, nanosecondsOf } from './mesos/mesos-time.js';
 export type * as executor from './mesos/generated/executor.js';
 export {
   TASK_STATE_NUMBERS,
@@ -116,8 +112,14 @@ export {
   type SnapshotData,
   type TaskSummary,
   type TeardownFrameworkRequest,
-} from './operator.js';
-export type { MemberRole, Alarm, Interruptions, MemberStatus, StatusReply } from './operator-status.js';
+} from './services/operator.js';
+export type {
+  MemberRole,
+  Alarm,
+  Interruptions,
+  MemberStatus,
+  StatusReply,
+} from './services/operator-status.js';
 export type {
   Restored,
   RestoreReply,
@@ -125,13 +127,13 @@ export type {
   RestoreStep,
   SnapshotRecord,
   WireSnapshotFacts,
-} from './operator-restores.js';
+} from './services/operator-restores.js';
 export type {
   ChangeMembersReply,
   ChangeMembersRequest,
   TransferLeadershipReply,
   TransferLeadershipRequest,
-} from './operator-members.js';
+} from './services/operator-members.js';
 export {
   PEER_PROTOCOL,
   inboundMessage,
@@ -149,10 +151,10 @@ export {
   type PeerMethods,
   type SnapshotPart,
   type SnapshotProgress,
-} from './peer.js';
+} from './services/peer.js';
 export { clientDescriptors } from './protos.js';
-export { decodeMessages, encodeMessages } from './raft-codec.js';
-export { fileModeText } from './file-mode.js';
+export { decodeMessages, encodeMessages } from './frames/raft-codec.js';
+export { fileModeText } from './mesos/file-mode.js';
 export type * as agent from './mesos/generated/agent.js';
 export {
   RELAY_CHUNK_BYTES,
@@ -166,33 +168,15 @@ export {
   type SessionOutput,
   type TaskOutput,
   type TaskTarget,
-} from './relay.js';
-export { RecordIoReader, recordIo } from './record-io.js';
+} from './services/relay.js';
+export { RecordIoReader, recordIo } from './mesos/record-io.js';
 export {
   schedulerService,
   type SchedulerMethods,
   type SchedulerReply,
   type SchedulerRequest,
-} from './scheduler.js';
-export { ServerStream, callerOf, type Caller, type ServerStreamListener } from './server-stream.js';
-export { EncodedMessage, GrpcServer, listenError, type GrpcServerOptions, type Handlers } from './server.js';
-export { GRPC_STATUS, asTepuiError, errorFromStatus, statusOf } from './status.js';
-export {
-  channelCredentials,
-  loadTls,
-  renewCredentials,
-  serverContext,
-  serverCredentials,
-  type ChannelSecurity,
-  type ClientCertificates,
-  type TlsFiles,
-  type TlsMaterial,
-} from './tls.js';
-export { gateHandshakes } from './handshake-gate.js';
-export { identityOf, identityUri, type CertificateIdentity } from './identity.js';
-export { Places } from './places.js';
-export { accessRefusal, isMemberOrigin, type HttpAccess } from './http-access.js';
-export { MESOS_VERSION, mesosVersion } from './mesos-version.js';
+} from './services/scheduler.js';
+export { MESOS_VERSION, mesosVersion } from './mesos/mesos-version.js';
 export { BRIDGE_NETWORK, networkOf, type NetworkSpec, type PortMapping } from './containers/network.js';
 export {
   REGISTRY_NAME,
@@ -201,8 +185,14 @@ export {
   type ImageReference,
 } from './containers/reference.js';
 export { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec } from './containers/spec.js';
-export { isSecretVolume, secretName, secretNamesOf, secretUsesOf, type SecretUse } from './secret-uses.js';
-export { agentCallAction } from './agent-actions.js';
+export {
+  isSecretVolume,
+  secretName,
+  secretNamesOf,
+  secretUsesOf,
+  type SecretUse,
+} from './mesos/secret-uses.js';
+export { agentCallAction } from './mesos/agent-actions.js';
 export type {
   AccessQuestion,
   AgentAnswer,
@@ -210,14 +200,18 @@ export type {
   Question,
   SecretQuestion,
   Subject,
-} from './agent-questions.js';
-export { splitPodTask } from './pod-volumes.js';
-export { systemMetrics } from './system-metrics.js';
+} from './services/agent-questions.js';
+export { splitPodTask } from './mesos/pod-volumes.js';
+export { systemMetrics } from './mesos/system-metrics.js';
 export type * as api from './generated/tepui.js';
 export * from './generated/services.js';
 export { methodJson, ownCodec, type Given, type MethodJson } from './generated-service.js';
 export { Undecoded, requestFor, takingUndecoded } from './undecoded.js';
-export { hostReport } from './host-report.js';
-export { FINDING_CODES } from './finding-codes.js';
-export { isServiceTask } from './service-label.js';
-export { checkPassed } from './check-status.js';
+export { hostReport } from './services/host-report.js';
+export { FINDING_CODES } from './services/finding-codes.js';
+export { isServiceTask } from './mesos/service-label.js';
+export { checkPassed } from './mesos/check-status.js';
+export { checkSize, decodeError } from './codec.js';
+export { HARD_LIMIT_FACTOR } from './limits.js';
+export { SERVICE_LABEL } from './mesos/service-label.js';
+export { SNAPSHOT_VERSION } from './services/peer.js';

@@ -1,5 +1,5 @@
 // What users' modules implement. Masters and agents call them, and the SDK exports the types.
-import type { Quantities } from './mesos-operator-service.js';
+import type { Quantities } from './services/mesos-operator-service.js';
 import type * as mesos from './mesos/index.js';
 
 /** A role among its sibling roles, or a framework among those of its role. */

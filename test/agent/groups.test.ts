@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Groups } from '../../lib/agent/holder/groups.js';
 import { thisPlatform } from '../../lib/agent/platform/index.js';
-import { SYSTEM } from '../../lib/client/internal.js';
+import { SYSTEM } from '../../lib/client/internal/index.js';
 import { eventually } from '../support/eventually.js';
 
 const LIMIT_MS = 20_000;

@@ -5,13 +5,11 @@ import type { MasterLink, MasterMessage } from '../../lib/agent/link.js';
 import { refOf, type Registration, type StatusUpdate } from '../../lib/agent/types.js';
 import { TepuiError, type AgentId, type ClusterId, type FrameworkId } from '../../lib/base/index.js';
 import { DEFAULT_LIMITS } from '../../lib/state/index.js';
+import { GrpcServer, serverCredentials, type ServerStream } from '../../lib/net/index.js';
 import {
-  GrpcServer,
   agentService,
-  serverCredentials,
   type AgentMessage,
   type MasterMessage as WireMessage,
-  type ServerStream,
   type mesos,
 } from '../../lib/wire/index.js';
 import { MasterDouble, shellTask } from '../support/agent/master-double.js';

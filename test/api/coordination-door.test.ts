@@ -3,12 +3,11 @@ import type { SessionId, TepuiError } from '../../lib/base/index.js';
 import { Backlog } from '../../lib/api/grpc/backlog.js';
 import { coordinationHandlers } from '../../lib/api/grpc/coordination.js';
 import { encodeCommand } from '../../lib/state/index.js';
+import type { ServerStream, ServerStreamListener } from '../../lib/net/index.js';
 import {
   coordinationService,
   type ReadReply,
   type ReadRequest,
-  type ServerStream,
-  type ServerStreamListener,
   type TreeOperation,
   type WriteReply,
 } from '../../lib/wire/index.js';

@@ -5,7 +5,7 @@ import { relayHandlers } from '../../lib/api/grpc/relay.js';
 import { mesosOperatorHandlers } from '../../lib/api/grpc/mesos-operator.js';
 import { schedulerHandlers } from '../../lib/api/grpc/scheduler.js';
 import { CoordinationService } from '../../lib/coordination/index.js';
-import { GrpcChannel, channelCredentials, type ClientStream } from '../../lib/wire/index.js';
+import { GrpcChannel, channelCredentials, type ClientStream } from '../../lib/net/index.js';
 import type { Backup, BackupOptions } from '../../lib/replica/index.js';
 import { AgentWorld } from '../master-agents/agent-world.js';
 import type { FakeReplica } from '../master/fake-group.js';

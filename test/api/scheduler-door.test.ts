@@ -3,13 +3,10 @@ import { once, EventEmitter } from 'node:events';
 import { TepuiError, type SessionId } from '../../lib/base/index.js';
 import { schedulerHandlers } from '../../lib/api/grpc/scheduler.js';
 import type { SchedulerConnection, SchedulerService, SchedulerSink } from '../../lib/master/index.js';
+import { GrpcChannel, GrpcServer, channelCredentials, serverCredentials } from '../../lib/net/index.js';
 import {
   CLIENT_MESSAGE_LIMIT_BYTES,
-  GrpcChannel,
-  GrpcServer,
-  channelCredentials,
   schedulerService,
-  serverCredentials,
   type SchedulerReply,
   type SchedulerRequest,
 } from '../../lib/wire/index.js';

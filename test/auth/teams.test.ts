@@ -4,12 +4,11 @@ import { SERVICES } from '../../lib/api/services.js';
 import type { Policy } from '../../lib/auth/index.js';
 import type { SessionId } from '../../lib/base/index.js';
 import { scalar, taskInfos, type Operator, type TepuiError } from '../../lib/client/index.js';
+import { GrpcChannel, channelCredentials } from '../../lib/net/index.js';
 import {
-  GrpcChannel,
   authService,
   jobsService,
   orchestratorService,
-  channelCredentials,
   schedulerService,
   type mesos,
 } from '../../lib/wire/index.js';

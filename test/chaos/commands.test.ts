@@ -6,7 +6,7 @@ import type { HistoryEvent } from '../../chaos/history/history.js';
 import type { Report } from '../../chaos/report/report.js';
 import { readScenario, shippedScenarios } from '../../chaos/scenario.js';
 import { main, processIo } from '../../lib/cli/index.js';
-import { chaosCommands } from '../../lib/node/chaos-commands.js';
+import { chaosCommands } from '../../lib/main/chaos-commands.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { registerHistory } from './planted-histories.js';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { main } from '../../lib/cli/index.js';
-import { processCommands } from '../../lib/node/commands.js';
+import { processCommands } from '../../lib/main/commands.js';
 import { Harness } from './harness.js';
 
 /** test/frameworks/shell-completion.test.ts runs the scripts in real shells. */

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import type { CliIo } from '../../lib/cli/index.js';
 import { main } from '../../lib/cli/index.js';
-import { SYSTEM } from '../../lib/client/internal.js';
+import { SYSTEM } from '../../lib/client/internal/index.js';
 import { socketWires } from '../../lib/client/zookeeper/index.js';
 import type { FrameworkSummary, MemberStatus, StatusReply, TaskSummary } from '../../lib/wire/index.js';
 import { ADDRESSES, FakeGroup } from '../client/fake-group.js';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import type { Command } from 'commander';
 import { buildProgram } from '../../lib/cli/program.js';
-import { processCommands } from '../../lib/node/commands.js';
+import { processCommands } from '../../lib/main/commands.js';
 import { agentSchema, masterSchema } from '../../lib/node/config/schema.js';
 import { shapeOf } from '../../lib/documents/index.js';
-import { offlineCommands } from '../../lib/node/offline/commands.js';
+import { offlineCommands } from '../../lib/offline/commands.js';
 import { Harness } from './harness.js';
 
 /** Words that the source uses in a sense of its own, for which the field has others. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { TepuiError } from '../../lib/base/index.js';
-import { Endpoints } from '../../lib/client/internal.js';
+import { Endpoints } from '../../lib/client/internal/index.js';
 import { FakeGroup } from './fake-group.js';
 import { VirtualWorld } from './world.js';
 

@@ -1,11 +1,6 @@
 import type { TepuiError } from '../../lib/base/index.js';
-import {
-  CLIENT_MESSAGE_LIMIT_BYTES,
-  GrpcServer,
-  coordinationService,
-  schedulerService,
-  serverCredentials,
-} from '../../lib/wire/index.js';
+import { GrpcServer, serverCredentials } from '../../lib/net/index.js';
+import { CLIENT_MESSAGE_LIMIT_BYTES, coordinationService, schedulerService } from '../../lib/wire/index.js';
 import type { ServerEnd } from './fake-door.js';
 import type { FakeGroup } from './fake-group.js';
 

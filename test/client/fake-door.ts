@@ -6,7 +6,7 @@ import type {
   StreamHandlers,
   StreamTypes,
   UnaryTypes,
-} from '../../lib/client/internal.js';
+} from '../../lib/client/internal/index.js';
 
 type Method = keyof StreamTypes;
 

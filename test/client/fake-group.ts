@@ -1,5 +1,5 @@
 import { TepuiError, type ErrorCode, type SessionId } from '../../lib/base/index.js';
-import type { StreamTypes, UnaryTypes } from '../../lib/client/internal.js';
+import type { StreamTypes, UnaryTypes } from '../../lib/client/internal/index.js';
 import { refusalOf, type Refusal, type Stat, type WriteReply } from '../../lib/wire/index.js';
 import type { mesos } from '../../lib/wire/index.js';
 import { FakeNetwork, type Behind, type ServerEnd } from './fake-door.js';

@@ -3,14 +3,9 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import type { SessionId, TepuiError } from '../../lib/base/index.js';
 import { dialGrpc } from '../../lib/client/grpc.js';
 import { Tree, type TlsOptions } from '../../lib/client/index.js';
-import type { Door } from '../../lib/client/internal.js';
-import {
-  CLIENT_MESSAGE_LIMIT_BYTES,
-  GrpcServer,
-  coordinationService,
-  serverCredentials,
-  type WriteRequest,
-} from '../../lib/wire/index.js';
+import type { Door } from '../../lib/client/internal/index.js';
+import { GrpcServer, serverCredentials } from '../../lib/net/index.js';
+import { CLIENT_MESSAGE_LIMIT_BYTES, coordinationService, type WriteRequest } from '../../lib/wire/index.js';
 import { authority, certificate } from '../support/certificates.js';
 import { outcomeOf } from './outcome.js';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { SYSTEM } from '../../lib/client/internal.js';
+import { SYSTEM } from '../../lib/client/internal/index.js';
 
 describe('timers of the real world', () => {
   it('do not end at once when they are longer than those of Node can be', async () => {

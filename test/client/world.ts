@@ -1,5 +1,5 @@
 import { SeededRandom, type Clock, type TimerHandle, type Timers } from '../../lib/base/index.js';
-import type { World } from '../../lib/client/internal.js';
+import type { World } from '../../lib/client/internal/index.js';
 
 interface Due {
   readonly at: number;

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { TepuiError, type MemberId } from '../../lib/base/index.js';
 import { BackupFolder } from '../../lib/node/backups/folder.js';
 import { BackupSchedule, type BackupStore, type KeptBackup } from '../../lib/node/backups/schedule.js';
-import { loadArchive } from '../../lib/node/offline/load-archive.js';
+import { loadArchive } from '../../lib/offline/load-archive.js';
 import { archiveBytes } from '../../lib/storage/archive/index.js';
 import { ORIGIN, pinned, record } from '../support/archives.js';
 import { quiet } from '../support/quiet.js';

@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
 import { main } from '../../lib/cli/index.js';
-import { processCommands } from '../../lib/node/commands.js';
+import { processCommands } from '../../lib/main/commands.js';
 import { Harness } from '../cli/harness.js';
 import { tempFolder } from '../support/temp-folder.js';
 

@@ -4,7 +4,7 @@ import path from 'node:path';
 import type { Logger } from '../../lib/base/index.js';
 import { CertificateWatch } from '../../lib/node/certificates.js';
 import { fileLogger } from '../../lib/node/logging.js';
-import { loadTls, type TlsMaterial } from '../../lib/wire/index.js';
+import { loadTls, type TlsMaterial } from '../../lib/net/index.js';
 import { authority, certificate, type Years } from '../support/certificates.js';
 import { quiet } from '../support/quiet.js';
 import { tempFolder } from '../support/temp-folder.js';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { FolderSize } from '../../lib/node/folder-size.js';
-import { SYSTEM } from '../../lib/client/internal.js';
+import { SYSTEM } from '../../lib/client/internal/index.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { onDiskOfItsOwn } from '../support/unprivileged.js';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { FULL_ACCESS, Permissions, type Access } from '../../lib/auth/index.js';
 import { TepuiError } from '../../lib/base/index.js';
 import { planApply, type Application } from '../../lib/orchestrator/api/apply.js';
-import { parseSpec } from '../../lib/orchestrator/spec/index.js';
+import { parseSpec } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 describe('applying specs', () => {

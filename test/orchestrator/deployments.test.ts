@@ -7,7 +7,7 @@ import {
   scaleWrites,
   undoWrites,
 } from '../../lib/orchestrator/api/changes.js';
-import type { ServiceInput } from '../../lib/orchestrator/spec/index.js';
+import type { ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 const name = 'web';

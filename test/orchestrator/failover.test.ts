@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import type { ServiceInput } from '../../lib/orchestrator/spec/index.js';
+import type { ServiceInput } from '../../lib/spec/index.js';
 import type { api } from '../../lib/wire/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';

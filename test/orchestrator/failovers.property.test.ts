@@ -7,7 +7,7 @@ import {
   scaleWrites,
 } from '../../lib/orchestrator/api/changes.js';
 import { shareOf } from '../../lib/orchestrator/services/rollout.js';
-import type { ServiceInput } from '../../lib/orchestrator/spec/index.js';
+import type { ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 /** `SEEDS=FIRST-LAST` replays or widens the search. */

@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { main } from '../../lib/cli/index.js';
 import { Operator } from '../../lib/client/index.js';
-import { systemPorts } from '../../lib/client/internal.js';
+import { systemPorts } from '../../lib/client/internal/index.js';
 import { Harness, type Finished } from '../cli/harness.js';
 import { WEB_SERVER } from '../orchestrator/support/service-client.js';
 import { DevCluster } from '../support/dev-cluster.js';

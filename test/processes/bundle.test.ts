@@ -45,7 +45,7 @@ describe('The bundle of a master', () => {
   });
 
   it('is passed over once a module was changed', () => {
-    const file = within('checkout/dist/lib/node/commands.js');
+    const file = within('checkout/dist/lib/main/commands.js');
     writeFileSync(file, readFileSync(file, 'utf8').replace('Run a master', 'Run a MASTER'));
     assert.match(help(), /Run a MASTER/);
   });

@@ -5,13 +5,8 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { connect } from 'node:tls';
 import { KeyFile } from '../../lib/pki/index.js';
-import {
-  GrpcChannel,
-  channelCredentials,
-  operatorService,
-  parseAddress,
-  secretsService,
-} from '../../lib/wire/index.js';
+import { GrpcChannel, channelCredentials, parseAddress } from '../../lib/net/index.js';
+import { operatorService, secretsService } from '../../lib/wire/index.js';
 import { eventually } from '../support/eventually.js';
 import { filesContaining } from '../support/file-search.js';
 import { InitCluster, PATIENCE_MS } from '../support/init-cluster.js';

@@ -3,13 +3,8 @@ import { execFile } from 'node:child_process';
 import { readFileSync, mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { Operator } from '../../lib/client/index.js';
-import {
-  GrpcChannel,
-  agentService,
-  channelCredentials,
-  operatorService,
-  peerService,
-} from '../../lib/wire/index.js';
+import { GrpcChannel, channelCredentials } from '../../lib/net/index.js';
+import { agentService, operatorService, peerService } from '../../lib/wire/index.js';
 import { authority, certificate } from '../support/certificates.js';
 import { TEPUI } from '../support/dev-cluster.js';
 import { blocksOf, commandsOf, shapeOf, type Block, type Command } from '../support/document.js';

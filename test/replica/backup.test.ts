@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { TepuiError, type MemberId } from '../../lib/base/index.js';
-import { loadArchive } from '../../lib/node/offline/load-archive.js';
+import { loadArchive } from '../../lib/offline/load-archive.js';
 import { BackupSource, type Backup } from '../../lib/replica/index.js';
 import { bytesOf } from '../support/archives.js';
 import { tempFolder } from '../support/temp-folder.js';

@@ -11,7 +11,7 @@ import { HolderClient } from '../../lib/agent/holder/client.js';
 import { holderLauncher } from '../../lib/agent/holder/launcher.js';
 import { agentFolder } from '../../lib/agent/names.js';
 import { thisPlatform } from '../../lib/agent/platform/index.js';
-import { SYSTEM } from '../../lib/client/internal.js';
+import { SYSTEM } from '../../lib/client/internal/index.js';
 import { quiet } from '../support/quiet.js';
 
 const MB = 2 ** 20;

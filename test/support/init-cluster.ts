@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Operator } from '../../lib/client/index.js';
-import type { TlsMaterial } from '../../lib/wire/index.js';
+import type { TlsMaterial } from '../../lib/net/index.js';
 import { freeOffset } from './dev-cluster.js';
 import { eventually } from './eventually.js';
 import { tempFolder } from './temp-folder.js';

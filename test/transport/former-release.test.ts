@@ -2,14 +2,8 @@ import assert from 'node:assert/strict';
 import { SeededRandom } from '../../lib/base/index.js';
 import { toWire } from '../../lib/transport/hello.js';
 import { NetworkTransport } from '../../lib/transport/index.js';
-import {
-  GrpcServer,
-  PEER_MESSAGE_LIMIT_BYTES,
-  decodeFrames,
-  peerService,
-  serverCredentials,
-  type TlsMaterial,
-} from '../../lib/wire/index.js';
+import { GrpcServer, serverCredentials, type TlsMaterial } from '../../lib/net/index.js';
+import { PEER_MESSAGE_LIMIT_BYTES, decodeFrames, peerService } from '../../lib/wire/index.js';
 import { TestMember } from '../contracts/transport-harness.js';
 import { authority, certificate } from '../support/certificates.js';
 import { systemClock, systemTimers, until } from '../support/system-ports.js';

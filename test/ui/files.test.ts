@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, renameSync } from 'node:fs';
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { isMemberOrigin } from '../../lib/wire/index.js';
+import { isMemberOrigin } from '../../lib/net/index.js';
 import { ViewsWorld } from './support/views-world.js';
 
 const PAGE = fileURLToPath(new URL('../../lib/ui/index.html', import.meta.url));

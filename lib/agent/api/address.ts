@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import { isIPv6, type AddressInfo } from 'node:net';
-import { parseAddress } from '../../wire/index.js';
+import { parseAddress } from '../../net/index.js';
 import type { AgentFolder } from '../names.js';
 
 const DEFAULT_HOST = '127.0.0.1';

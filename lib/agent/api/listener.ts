@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Logger } from '../../base/index.js';
-import { Places, listenError } from '../../wire/index.js';
+import { Places, listenError } from '../../net/index.js';
 import { pathSubject } from '../calls/subjects.js';
 import type { AgentFolder } from '../names.js';
 import { candidates, localAddress, rememberAddress, rememberedAddress } from './address.js';

@@ -2,12 +2,12 @@ import type { SecureContext } from 'node:tls';
 import { TepuiError } from '../../base/index.js';
 import {
   GrpcChannel,
-  agentService,
   channelCredentials,
   loadTls,
   type ClientStream,
   type TlsFiles,
-} from '../../wire/index.js';
+} from '../../net/index.js';
+import { agentService } from '../../wire/index.js';
 import type * as wire from '../../wire/index.js';
 import type { AgentMessage, LinkEvents, MasterConnector, MasterLink } from '../link.js';
 import type { Registration } from '../types.js';

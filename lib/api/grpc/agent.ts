@@ -1,7 +1,8 @@
 import { TepuiError } from '../../base/index.js';
 import type { AgentService } from '../../master/agents/index.js';
 import type { AgentGate } from '../../pki/index.js';
-import type { AgentMethods, Handlers, MasterMessage } from '../../wire/index.js';
+import type { Handlers } from '../../net/index.js';
+import type { AgentMethods, MasterMessage } from '../../wire/index.js';
 
 /** The Agent service of this member. With TLS on, there is a `gate`, and agents prove who they are by a certificate of the authority. */
 export function agentHandlers(service: AgentService, gate: AgentGate | null): Handlers<AgentMethods> {

@@ -2,14 +2,12 @@ import { TepuiError } from '../../base/index.js';
 import type { Answer, CoordinationService, Node, Refused, Written } from '../../coordination/index.js';
 import type { TreeGuard } from '../../master/access/index.js';
 import type { NodeStat, TreeCommand } from '../../state/index.js';
+import { asTepuiError, type Handlers, type ServerStream } from '../../net/index.js';
 import {
-  asTepuiError,
   CLIENT_MESSAGE_LIMIT_BYTES,
   type CoordinationMethods,
-  type Handlers,
   type ReadReply,
   type ReadRequest,
-  type ServerStream,
   type Stat,
   type TreeOperation,
   type WriteReply,

@@ -4,22 +4,24 @@ import type { TreeGuard } from '../../master/access/index.js';
 import type { Authority, ChangeRecord } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import {
-  CLIENT_MESSAGE_LIMIT_BYTES,
   GrpcServer,
+  renewCredentials,
+  serverCredentials,
+  type Handlers,
+  type TlsMaterial,
+} from '../../net/index.js';
+import {
+  CLIENT_MESSAGE_LIMIT_BYTES,
   agentService,
   coordinationService,
   mesosOperatorService,
   operatorService,
   relayService,
   schedulerService,
-  renewCredentials,
-  serverCredentials,
   type AgentMethods,
-  type Handlers,
   type RelayMethods,
   type MesosOperatorMethods,
   type SchedulerMethods,
-  type TlsMaterial,
 } from '../../wire/index.js';
 import { withAdmission } from '../admit.js';
 import { serve, type ServedService } from '../services.js';

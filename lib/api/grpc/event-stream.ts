@@ -1,4 +1,5 @@
-import { asTepuiError, type OperatorEvent, type ServerStream } from '../../wire/index.js';
+import { asTepuiError, type ServerStream } from '../../net/index.js';
+import type { OperatorEvent } from '../../wire/index.js';
 import type { TepuiError } from '../../base/index.js';
 import type { ChangeRecord, NumberedChange } from '../../master/index.js';
 

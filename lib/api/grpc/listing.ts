@@ -2,8 +2,8 @@ import type { Access } from '../../auth/index.js';
 import type { AgentId, FrameworkId } from '../../base/index.js';
 import { seesFramework, seesTask } from '../../master/index.js';
 import type { Machine, TaskView } from '../../state/index.js';
+import { EncodedMessage } from '../../net/index.js';
 import {
-  EncodedMessage,
   operatorService,
   type AgentSummary,
   type FrameworkSummary,

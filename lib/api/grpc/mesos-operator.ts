@@ -8,17 +8,14 @@ import {
   type RoleSummary,
 } from '../../master/index.js';
 import { quantityOf, type Resources } from '../../resources/index.js';
+import { EncodedMessage, asTepuiError, type Handlers, type ServerStream } from '../../net/index.js';
 import {
   CLIENT_REPLY_LIMIT_BYTES,
-  EncodedMessage,
-  asTepuiError,
   type ExplainReply,
   type ExplainRequest,
-  type Handlers,
   type MesosOperatorMethods,
   type Quantities,
   type RoleStatus,
-  type ServerStream,
   type master,
 } from '../../wire/index.js';
 import { protobufInSlices } from '../operator-encoding.js';

@@ -2,9 +2,9 @@ import type { Access } from '../../auth/index.js';
 import { TepuiError, memberOf, type MemberId } from '../../base/index.js';
 import { commit, currentState, type Replica, type ReplicaStatus } from '../../replica/index.js';
 import type { AlarmView, Machine, PlainCommand } from '../../state/index.js';
+import type { Handlers } from '../../net/index.js';
 import type {
   Alarm,
-  Handlers,
   Interruptions,
   MemberStatus,
   OperatorEvent,

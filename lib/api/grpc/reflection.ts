@@ -7,7 +7,8 @@ import type {
 import { ReflectionService } from '@grpc/reflection';
 import { protoPath as healthSchema } from 'grpc-health-check';
 import type { Authority } from '../../master/index.js';
-import { asTepuiError, callerOf, clientDescriptors, statusOf } from '../../wire/index.js';
+import { asTepuiError, callerOf, statusOf } from '../../net/index.js';
+import { clientDescriptors } from '../../wire/index.js';
 
 type Schemas = ConstructorParameters<typeof ReflectionService>[0];
 

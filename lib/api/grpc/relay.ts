@@ -1,7 +1,8 @@
 import { TepuiError } from '../../base/index.js';
 import type { AgentService } from '../../master/agents/index.js';
 import type { Replica } from '../../replica/index.js';
-import { EncodedMessage, type Handlers, type RelayMethods } from '../../wire/index.js';
+import { EncodedMessage, type Handlers } from '../../net/index.js';
+import type { RelayMethods } from '../../wire/index.js';
 import { checkAgentRequest, filteredReply } from './relay-access.js';
 
 export function relayHandlers({ relay }: AgentService, replica: Replica): Handlers<RelayMethods> {

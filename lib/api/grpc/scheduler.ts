@@ -1,12 +1,7 @@
 import { TepuiError } from '../../base/index.js';
 import type { SchedulerSink, SchedulerService } from '../../master/index.js';
-import type {
-  Handlers,
-  SchedulerMethods,
-  SchedulerReply,
-  SchedulerRequest,
-  ServerStream,
-} from '../../wire/index.js';
+import type { Handlers, ServerStream } from '../../net/index.js';
+import type { SchedulerMethods, SchedulerReply, SchedulerRequest } from '../../wire/index.js';
 
 type Stream = ServerStream<SchedulerRequest, SchedulerReply>;
 

@@ -1,5 +1,6 @@
 import type { SecretStore } from '../../master/secrets/index.js';
-import { secretName, type Handlers, type SecretsMethods } from '../../wire/index.js';
+import type { Handlers } from '../../net/index.js';
+import { secretName, type SecretsMethods } from '../../wire/index.js';
 
 export function secretsHandlers(store: SecretStore): Handlers<SecretsMethods> {
   return {

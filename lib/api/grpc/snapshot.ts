@@ -1,11 +1,7 @@
 import { TepuiError } from '../../base/index.js';
 import type { Backup, BackupOptions } from '../../replica/index.js';
-import {
-  asTepuiError,
-  type SaveSnapshotRequest,
-  type ServerStream,
-  type SnapshotData,
-} from '../../wire/index.js';
+import { asTepuiError, type ServerStream } from '../../net/index.js';
+import type { SaveSnapshotRequest, SnapshotData } from '../../wire/index.js';
 
 /** Where backups of this member come from. */
 export interface Backups {

@@ -1,7 +1,7 @@
 // Who may use a route of the HTTP listener.
 import { TepuiError } from '../../base/index.js';
 import type { Authority } from '../../master/index.js';
-import { accessRefusal, type HttpAccess } from '../../wire/index.js';
+import { accessRefusal, type HttpAccess } from '../../net/index.js';
 import type { Exchange } from './exchange.js';
 import { httpStatusOf } from './json-answers.js';
 import type { Route } from './route.js';

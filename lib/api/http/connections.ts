@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { Places } from '../../wire/index.js';
+import { Places } from '../../net/index.js';
 import type { HttpLimits } from './limits.js';
 
 /** TCP keep-alive probes start after this long, so that connections of vanished hosts are closed. */

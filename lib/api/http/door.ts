@@ -3,7 +3,7 @@ import { createServer as createTlsServer, Server as TlsServer } from 'node:https
 import type { Socket } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
 import type { Logger } from '../../base/index.js';
-import { gateHandshakes, serverContext, type HttpAccess, type TlsMaterial } from '../../wire/index.js';
+import { gateHandshakes, serverContext, type HttpAccess, type TlsMaterial } from '../../net/index.js';
 import { inTurn } from '../turns.js';
 import { admitRequest } from './admit.js';
 import { Bodies } from './bodies.js';

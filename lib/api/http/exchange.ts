@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerR
 import { TLSSocket } from 'node:tls';
 import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { TepuiError, type ErrorCode, type Logger } from '../../base/index.js';
-import type { Caller } from '../../wire/index.js';
+import type { Caller } from '../../net/index.js';
 import { endWith, type Text } from '../long-text.js';
 import type { Bodies } from './bodies.js';
 import type { EventStream, EventStreams, StreamListener } from './event-streams.js';

@@ -2,18 +2,8 @@
 import { Writable } from 'node:stream';
 import type { StatusObject } from '@grpc/grpc-js';
 import { TepuiError } from '../../base/index.js';
-import {
-  EncodedMessage,
-  ServerStream,
-  asTepuiError,
-  errorFromStatus,
-  methodJson,
-  requestFor,
-  type Caller,
-  type Method,
-  type MethodJson,
-  type Shape,
-} from '../../wire/index.js';
+import { EncodedMessage, ServerStream, asTepuiError, errorFromStatus, type Caller } from '../../net/index.js';
+import { methodJson, requestFor, type Method, type MethodJson, type Shape } from '../../wire/index.js';
 import type { ServedService } from '../services.js';
 import type { Exchange } from './exchange.js';
 import { errorJson, sendError, sendJsonText } from './json-answers.js';

@@ -1,7 +1,7 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 import { status as Status } from '@grpc/grpc-js';
 import type { TepuiError } from '../../base/index.js';
-import { GRPC_STATUS, asTepuiError } from '../../wire/index.js';
+import { GRPC_STATUS, asTepuiError } from '../../net/index.js';
 import type { Exchange } from './exchange.js';
 
 /** As gRPC gateways map them, except that a failed precondition is a conflict, and only 504 leaves the outcome open. */

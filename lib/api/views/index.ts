@@ -1,5 +1,6 @@
 // The service Views: see protos/tepui/v1/views.proto.
-import type { Handlers, ViewsMethods } from '../../wire/index.js';
+import type { Handlers } from '../../net/index.js';
+import type { ViewsMethods } from '../../wire/index.js';
 import { AgentViews } from './agents.js';
 import { queryFrameworks, queryOffers } from './frameworks.js';
 import { History } from './history.js';

@@ -9,7 +9,7 @@ import {
   type ClientLink,
   type EndCause,
 } from '../../coordination/index.js';
-import { onData } from '../../wire/index.js';
+import { onData } from '../../net/index.js';
 import {
   FrameLengthError,
   FrameSplitter,

@@ -5,7 +5,7 @@ import type { Clock, Logger, NodeId, Random, SessionId } from '../../base/index.
 import { SessionHub, type SaslUsers } from '../../coordination/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Identity } from '../../state/index.js';
-import { gateHandshakes, serverContext, type TlsMaterial } from '../../wire/index.js';
+import { gateHandshakes, serverContext, type TlsMaterial } from '../../net/index.js';
 import type { ZooKeeperGate } from './access/gate.js';
 import { Admission } from './admission.js';
 import { certificateIdentities } from './certificates.js';

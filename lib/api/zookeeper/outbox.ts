@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { writeData } from '../../wire/index.js';
+import { writeData } from '../../net/index.js';
 import { JuteWriter } from '../../wire/zookeeper/index.js';
 import type { ConnectionLimits } from './limits.js';
 import { SlicedWrites } from './sliced-writes.js';

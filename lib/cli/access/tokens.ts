@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { newToken, tokenIdOf } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
-import { parseQuantity, unitOf } from '../../documents/units.js';
+import { parseQuantity, unitOf } from '../../documents/index.js';
 import { authService, type api } from '../../wire/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import { checkAddresses, fetchPinnedCa, normalFingerprint } from '../../client/internal.js';
+import { checkAddresses, fetchPinnedCa, normalFingerprint } from '../../client/internal/index.js';
 import { keysService } from '../../wire/index.js';
 import { asUsage, read, tokenText, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';

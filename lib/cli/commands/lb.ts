@@ -5,11 +5,16 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
-import { Balancer, listenFault } from '../../discovery/balancer/balancer.js';
-import { renderConfig } from '../../discovery/balancer/haproxy-config.js';
-import { Haproxy } from '../../discovery/balancer/haproxy.js';
-import { planOf, type Plan } from '../../discovery/balancer/plan.js';
-import { discoveryService, parseAddress, type api } from '../../wire/index.js';
+import {
+  Balancer,
+  listenFault,
+  renderConfig,
+  Haproxy,
+  planOf,
+  type Plan,
+} from '../../discovery/balancer/index.js';
+import { parseAddress } from '../../net/index.js';
+import { discoveryService, type api } from '../../wire/index.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';

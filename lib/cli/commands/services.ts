@@ -70,7 +70,7 @@ async function show(context: Context<ShowFlags>, services: Services, name: strin
     );
   const [{ stringify }, { withoutDefaults }] = await Promise.all([
     import('yaml'),
-    import('../../orchestrator/spec/index.js'),
+    import('../../spec/index.js'),
   ]);
   context.print(spec, () => stringify(withoutDefaults(spec), { lineWidth: 0 }));
 }

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { TepuiError } from '../../base/index.js';
 import type { Operator, Service } from '../../client/index.js';
-import type { Spec } from '../../orchestrator/spec/index.js';
+import type { Spec } from '../../spec/index.js';
 import * as packages from '../../packages/index.js';
 import type { Archive, Installation, Needs, Package } from '../../packages/index.js';
 import { withOperator } from '../commands/with-operator.js';

@@ -11,8 +11,8 @@ import {
   type TaskSpec,
   type TaskStatus,
 } from '../../client/index.js';
-import type { Ports } from '../../client/internal.js';
-import { Deferred } from '../../client/internal.js';
+import type { Ports } from '../../client/internal/index.js';
+import { Deferred } from '../../client/internal/index.js';
 import type { Context } from '../context.js';
 import { EXIT, describeError, errorJson } from '../exit.js';
 import { count } from '../table.js';

@@ -8,7 +8,7 @@ import {
   type TaskSpec,
   type TaskStatus,
 } from '../../client/index.js';
-import { Deferred, type Ports } from '../../client/internal.js';
+import { Deferred, type Ports } from '../../client/internal/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { loadState, saveState, type SampleState } from './state.js';

@@ -1,4 +1,4 @@
-import { loadSpecs, withPlaces } from '../../orchestrator/spec/read/index.js';
+import { loadSpecs, withPlaces } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { ClientFlags, Context } from '../context.js';
 import { EXIT } from '../exit.js';

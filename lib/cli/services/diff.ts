@@ -1,7 +1,7 @@
 /** What `tepui apply` changes, as text. */
 import type { SpecChange } from '../../client/index.js';
 import { isRecord } from '../../documents/index.js';
-import { withoutDefaults } from '../../orchestrator/spec/index.js';
+import { withoutDefaults } from '../../spec/index.js';
 import { paint } from '../colours.js';
 import { printable } from '../table.js';
 

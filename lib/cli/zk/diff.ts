@@ -1,7 +1,7 @@
 import { TepuiError, equalBytes } from '../../base/index.js';
 import { aclText, type WireStat, type ZooKeeper } from '../../client/zookeeper/index.js';
 import { asUsage, type Context } from '../context.js';
-import { checkAddresses } from '../../client/internal.js';
+import { checkAddresses } from '../../client/internal/index.js';
 import { EXIT } from '../exit.js';
 import { ProgressBar } from '../progress.js';
 import { count, printable } from '../table.js';

@@ -1,5 +1,5 @@
 import { TepuiError, type TimerHandle } from '../../base/index.js';
-import { SYSTEM } from '../../client/internal.js';
+import { SYSTEM } from '../../client/internal/index.js';
 import type { NewNode, WireStat, ZooKeeperListener } from '../../client/zookeeper/index.js';
 import type { Context } from '../context.js';
 import { EXIT, describeError, errorJson } from '../exit.js';

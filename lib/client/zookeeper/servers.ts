@@ -1,6 +1,6 @@
 import { TepuiError, assert, backoffMs, below, type BackoffOptions } from '../../base/index.js';
 import { duration } from '../refusals.js';
-import type { World } from '../system.js';
+import type { World } from '../system/index.js';
 
 /** Delays between laps over all servers; within a lap the next one is tried at once. */
 const BACKOFF: BackoffOptions = { firstMs: 30, maxMs: 1000, factor: 1.8 };

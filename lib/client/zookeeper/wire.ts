@@ -1,7 +1,7 @@
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { TepuiError } from '../../base/index.js';
-import { parseAddress } from '../../wire/index.js';
+import { parseAddress } from '../../net/index.js';
 import type { TlsOptions } from '../connection.js';
 import { reasonOf } from '../tcp-probe.js';
 

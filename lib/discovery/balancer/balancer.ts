@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { parseAddress, type api } from '../../wire/index.js';
+import { parseAddress } from '../../net/index.js';
+import type { api } from '../../wire/index.js';
 import { SERVER_OPTIONS, renderConfig, serverName } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
 import { planOf, type Plan } from './plan.js';

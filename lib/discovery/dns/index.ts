@@ -1,5 +1,5 @@
 import type { Replica } from '../../replica/index.js';
-import { parseAddress } from '../../wire/index.js';
+import { parseAddress } from '../../net/index.js';
 import type { ServiceDirectory } from '../directory.js';
 import { ClusterNames } from './cluster-names.js';
 import { hostNameResolver } from './host-names.js';

@@ -1,7 +1,7 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, isIPv6, type AddressInfo, type Server, type Socket } from 'node:net';
-import { listenError } from '../../wire/index.js';
+import { listenError } from '../../net/index.js';
 import { QUERY_LIMIT_BYTES, type Responder } from './responder.js';
 
 /** Queries that wait for their turn. More are dropped over UDP, and end their connection over TCP. */

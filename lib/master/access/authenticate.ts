@@ -11,7 +11,7 @@ import {
   type Principal,
 } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
-import { identityOf } from '../../wire/index.js';
+import { identityOf } from '../../net/index.js';
 import type { MasterContext } from '../context.js';
 import { OidcVerifier } from './oidc.js';
 import type { Freshness, TokenVerifier } from './token-verifier.js';

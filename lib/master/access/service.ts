@@ -1,7 +1,8 @@
 import { BUILT_IN_POLICIES, type Access, type Action, type Policy } from '../../auth/index.js';
 import { TepuiError, type Clock } from '../../base/index.js';
 import { currentState, updateRecords, type Replica } from '../../replica/index.js';
-import type { AuthMethods, Handlers, api } from '../../wire/index.js';
+import type { Handlers } from '../../net/index.js';
+import type { AuthMethods, api } from '../../wire/index.js';
 import type { Authority } from './authority.js';
 import { addToken, deletePolicy, mintToken, putPolicies, revokeTokens, tokensToRevoke } from './changes.js';
 import { customPolicies, storedTokens } from './records.js';

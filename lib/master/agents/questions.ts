@@ -1,11 +1,6 @@
 import { TepuiError, type AgentId } from '../../base/index.js';
-import {
-  asTepuiError,
-  refusalOf,
-  type AgentAnswer,
-  type AgentQuestion,
-  type Question,
-} from '../../wire/index.js';
+import { asTepuiError } from '../../net/index.js';
+import { refusalOf, type AgentAnswer, type AgentQuestion, type Question } from '../../wire/index.js';
 import type { AgentStream } from './stream.js';
 
 /** What agents learn from their master besides their tasks. */

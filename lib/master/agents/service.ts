@@ -13,13 +13,8 @@ import {
   type StateEvent,
   type TaskView,
 } from '../../state/index.js';
-import {
-  asTepuiError,
-  mesosCodecs,
-  type AgentMessage,
-  type RegisterAgent,
-  type StatusUpdate,
-} from '../../wire/index.js';
+import { asTepuiError } from '../../net/index.js';
+import { mesosCodecs, type AgentMessage, type RegisterAgent, type StatusUpdate } from '../../wire/index.js';
 import { proposeCommand, proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import type { LivenessReporter } from '../liveness/index.js';

@@ -1,5 +1,5 @@
 import { repeat, type ClusterId, type TimerHandle } from '../../base/index.js';
-import type { LeadershipView } from '../../replica/types.js';
+import type { LeadershipView } from '../../replica/index.js';
 import {
   COMMAND_LEVEL,
   type DoorAddresses,

@@ -1,5 +1,5 @@
 import { memberOf, repeat, type MemberId, type TimerHandle } from '../../base/index.js';
-import type { GroupMembers } from '../../replica/types.js';
+import type { GroupMembers } from '../../replica/index.js';
 import {
   configIn,
   serverLines,

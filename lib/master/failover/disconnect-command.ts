@@ -1,5 +1,5 @@
 import type { FrameworkId } from '../../base/index.js';
-import type { Replica } from '../../replica/types.js';
+import type { Replica } from '../../replica/index.js';
 import { LEVEL_OF_ACCEPT, type FrameworkDisconnect } from '../../state/index.js';
 
 /** Who ended a framework's stream. `master` includes that master's death. */

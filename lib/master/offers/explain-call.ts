@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, MalformedError, utf8Decode, utf8Encode } from '../../base/index.js';
-import type { CallReply } from '../../replica/types.js';
+import type { CallReply } from '../../replica/index.js';
 import type { Refusal } from '../../state/index.js';
 import type { Explanation, ExplainTarget } from '../allocator/explain.js';
 import type { MasterContext } from '../context.js';

@@ -1,5 +1,5 @@
 import { CATALOGUE, type ErrorCode, type OfferId, type SessionId } from '../../base/index.js';
-import type { CallReply, Outcome } from '../../replica/types.js';
+import type { CallReply, Outcome } from '../../replica/index.js';
 import { NO_RESOURCES, add, subtract, type Resources } from '../../resources/index.js';
 import {
   amountsOfResources,

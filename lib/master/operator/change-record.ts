@@ -1,5 +1,5 @@
 import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../base/index.js';
-import type { Replica } from '../../replica/types.js';
+import type { Replica } from '../../replica/index.js';
 import type { StateEvent } from '../../state/index.js';
 
 /** What changed, by name only: subscribers get the present summary of it. */

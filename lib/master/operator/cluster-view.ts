@@ -1,6 +1,6 @@
 import type { Access } from '../../auth/index.js';
 import type { AgentId, FrameworkId } from '../../base/index.js';
-import type { Replica } from '../../replica/types.js';
+import type { Replica } from '../../replica/index.js';
 import { NO_RESOURCES, add, reservedRole, type Resources } from '../../resources/index.js';
 import {
   TASK_STATE,

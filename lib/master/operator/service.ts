@@ -1,8 +1,8 @@
 import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
-import type { LeadershipView } from '../../replica/types.js';
+import type { LeadershipView } from '../../replica/index.js';
 import { LEVEL_OF_ACCEPT, type PlainCommand, type StateEvent } from '../../state/index.js';
-import type { PeerHello } from '../../transport/types.js';
+import type { PeerHello } from '../../transport/index.js';
 import { mesosVersion, type Lazy, type master, type mesos } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import { maintenanceSchedule, maintenanceStatus } from '../maintenance/index.js';

@@ -1,5 +1,5 @@
 import type { ErrorCode, TimerHandle } from '../../base/index.js';
-import type { CallMethod, CallReply } from '../../replica/types.js';
+import type { CallMethod, CallReply } from '../../replica/index.js';
 import type { MasterContext } from '../context.js';
 import { Deadlines } from '../time/deadlines.js';
 import { accepted, refused, unknownOutcome, type Answer } from './replies.js';

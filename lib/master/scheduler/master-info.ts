@@ -1,6 +1,6 @@
-import type { PeerHello } from '../../transport/types.js';
+import type { PeerHello } from '../../transport/index.js';
 import type { mesos } from '../../wire/index.js';
-import { httpAddressOf, mesosMasterInfo } from '../discovery/index.js';
+import { httpAddressOf, mesosMasterInfo } from '../master-znodes/index.js';
 
 const DEFAULT_PORT = 5050;
 

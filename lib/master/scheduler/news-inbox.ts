@@ -1,5 +1,5 @@
 import { BoundedQueue } from '../../base/index.js';
-import type { Replica } from '../../replica/types.js';
+import type { Replica } from '../../replica/index.js';
 
 interface News {
   readonly revision: number;

@@ -1,5 +1,5 @@
 import { CATALOGUE, TepuiError, type ErrorCode } from '../../base/index.js';
-import type { Outcome } from '../../replica/types.js';
+import type { Outcome } from '../../replica/index.js';
 import type { CommandResult } from '../../state/index.js';
 import { refusalOf, type SchedulerReply } from '../../wire/index.js';
 

@@ -1,7 +1,7 @@
 import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { repeat, type FrameworkId, type NodeId, type TaskId, type TimerHandle } from '../../base/index.js';
 import type { LivenessReporter, LivenessSink } from '../liveness/index.js';
-import type { LeadershipView } from '../../replica/types.js';
+import type { LeadershipView } from '../../replica/index.js';
 import { LEVEL_OF_ACCEPT, isOfFormerHistory, type Connection, type StateEvent } from '../../state/index.js';
 import type { SchedulerReply, SchedulerRequest, mesos } from '../../wire/index.js';
 import { proposeWhile, type MasterContext } from '../context.js';

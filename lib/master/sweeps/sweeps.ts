@@ -1,5 +1,5 @@
 import type { AgentId, FrameworkId, TimerHandle } from '../../base/index.js';
-import type { Outcome } from '../../replica/types.js';
+import type { Outcome } from '../../replica/index.js';
 import type { StateEvent, SweepView } from '../../state/index.js';
 import { proposeCommand, randomBytes16, type MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';

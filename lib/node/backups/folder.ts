@@ -3,7 +3,7 @@ import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
 import { WholeFile } from '../../storage/archive/index.js';
 import type { Backup, BackupOptions } from '../../replica/index.js';
-import { stampOf } from '../offline/place.js';
+import { stampOf } from '../place.js';
 import type { BackupStore, KeptBackup } from './schedule.js';
 
 export interface BackupFolderOptions {

@@ -1,6 +1,6 @@
 import { stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { Backups } from '../../api/grpc/snapshot.js';
+import type { Backups } from '../../api/index.js';
 import type { BackupFacts } from '../../observe/index.js';
 import type { MasterConfig } from '../config/schema.js';
 import type { BackupSchedule } from './schedule.js';

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { setPriority } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { LIFELINE_VARIABLE } from '../../agent/lifeline.js';
+import { LIFELINE_VARIABLE } from '../../agent/settings/index.js';
 import { TepuiError } from '../../base/index.js';
 
 const BIN = path.join(path.dirname(fileURLToPath(import.meta.url)), '../../../../bin/tepui');

@@ -1,6 +1,9 @@
 import { z } from 'zod';
-import { CAPABILITIES } from '../../agent/images/runtime/capabilities.js';
-import { CONTAINER_SETTINGS as DEFAULTS, type ContainerSettings } from '../../agent/images/settings.js';
+import {
+  CAPABILITIES,
+  CONTAINER_SETTINGS as DEFAULTS,
+  type ContainerSettings,
+} from '../../agent/settings/index.js';
 import { REGISTRY_NAME, namesRegistry } from '../../wire/index.js';
 import { localPath, secret } from './fields.js';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { EXECUTOR_TIMING, type ExecutorTiming } from '../../agent/executors/types.js';
+import { EXECUTOR_TIMING, type ExecutorTiming } from '../../agent/settings/index.js';
 
 const DAY_MS = 86_400_000;
 

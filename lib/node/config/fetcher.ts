@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { FETCHER_LIMITS, type FetcherLimits } from '../../agent/fetcher/limits.js';
+import { FETCHER_LIMITS, type FetcherLimits } from '../../agent/settings/index.js';
 
 const DAY_MS = 86_400_000;
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { ISOLATION_SETTINGS, type IsolationSettings } from '../../agent/isolation/settings.js';
+import { ISOLATION_SETTINGS, type IsolationSettings } from '../../agent/settings/index.js';
 
 const NOT_DEVICES = new Set(['cpus', 'mem', 'disk', 'ports', 'pids']);
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { ESTIMATE_INTERVAL_MS } from '../../agent/revocable/oversubscription.js';
+import { ESTIMATE_INTERVAL_MS } from '../../agent/settings/index.js';
 import { RESOURCE_LIMITS } from '../../resources/index.js';
 
 export interface OversubscriptionConfig {

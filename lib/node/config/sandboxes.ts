@@ -5,7 +5,7 @@ import {
   SANDBOX_SETTINGS,
   type LogSettings,
   type SandboxSettings,
-} from '../../agent/logs/settings.js';
+} from '../../agent/settings/index.js';
 
 export const logsSchema: z.ZodType<LogSettings, object> = z.strictObject({
   maxFileMb: z

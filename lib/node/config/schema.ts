@@ -1,6 +1,10 @@
 import { z } from 'zod';
-import type { ContainerSettings } from '../../agent/images/settings.js';
-import type { IsolationSettings } from '../../agent/isolation/settings.js';
+import type {
+  ContainerSettings,
+  IsolationSettings,
+  LogSettings,
+  SandboxSettings,
+} from '../../agent/settings/index.js';
 import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import type { ThrottleSettings } from '../../master/throttle/index.js';
@@ -11,7 +15,6 @@ import { domainSchema, type DomainConfig } from './domain.js';
 import { disksSchema, type DiskConfig } from './disks.js';
 import { containersSchema } from './containers.js';
 import { agentHttpSchema, httpSchema, type HttpConfig } from './http.js';
-import type { LogSettings, SandboxSettings } from '../../agent/logs/settings.js';
 import { executorsSchema } from './executors.js';
 import { fetcherSchema } from './fetcher.js';
 import { logsSchema, sandboxesSchema } from './sandboxes.js';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { TlsFiles } from '../../wire/index.js';
+import type { TlsFiles } from '../../net/index.js';
 import { localPath } from './fields.js';
 
 export interface AgentTlsConfig extends TlsFiles {

@@ -1,5 +1,5 @@
 import type { MasterContext } from '../../master/index.js';
-import { NAMESPACE } from '../../orchestrator/engine/records.js';
+import { NAMESPACE } from '../../orchestrator/index.js';
 import type { LeadershipView } from '../../replica/index.js';
 import type { StateEvent, TaskView } from '../../state/index.js';
 import { ClusterEvents, leaderEvent } from './cluster-events.js';

@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { reasonName, taskStateName } from '../../master/mesos/names.js';
+import { reasonName, taskStateName } from '../../master/mesos/index.js';
 import { NO_REASON, TASK_STATE, type Machine, type TaskState, type TaskView } from '../../state/index.js';
 import { mesosCodecs } from '../../wire/index.js';
 import { ORCHESTRATOR, agentName } from '../names.js';

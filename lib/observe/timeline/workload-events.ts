@@ -1,8 +1,16 @@
 // Events of services and jobs, read off the orchestrator's records.
 
-import type { Desired, WaitingRecord } from '../../orchestrator/engine/core.js';
-import { NAMESPACE, decodeRecord, ownerOfKey, splitOwner } from '../../orchestrator/engine/records.js';
-import type { DesiredService, Status, Version } from '../../orchestrator/services/records.js';
+import {
+  NAMESPACE,
+  decodeRecord,
+  ownerOfKey,
+  splitOwner,
+  type Desired,
+  type WaitingRecord,
+  type DesiredService,
+  type Status,
+  type Version,
+} from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
 import { duration } from '../words.js';
 import { eventOf, type Event, type Happening, type Subject } from './event.js';

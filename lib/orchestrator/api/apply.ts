@@ -6,7 +6,7 @@ import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js
 import type { AgentFacts, World } from '../engine/world.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
-import { canonicalJson, type Spec } from '../spec/index.js';
+import { canonicalJson, type Spec } from '../../spec/index.js';
 import { hashOf, jsonOf, launchFaultsOf } from './digest.js';
 import { faultsOf, graphFaults } from './faults.js';
 import { checkRun, checkWrite } from './rights.js';

@@ -11,7 +11,7 @@ import {
   type Version,
 } from '../services/records.js';
 import { rescaled, revertedTo, versionWrites } from '../services/versions.js';
-import { canonicalJson, parseSpec, type ServiceSpec } from '../spec/index.js';
+import { canonicalJson, parseSpec, type ServiceSpec } from '../../spec/index.js';
 import { planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
 import { checkRun, findService, unknownService } from './rights.js';

@@ -1,4 +1,4 @@
-import { canonicalJson, instanceHash, type ServiceSpec, type Spec } from '../spec/index.js';
+import { canonicalJson, instanceHash, type ServiceSpec, type Spec } from '../../spec/index.js';
 import { launchFaults } from './faults.js';
 
 /** Remembers the result for each spec object, so that a large apply can work them out ahead, a few in each turn. */

@@ -1,12 +1,11 @@
 // What is wrong with specs that are valid by themselves, in this cluster. Each fault names its key.
 import { TepuiError } from '../../base/index.js';
-import { acceptTaskOf } from '../../master/scheduler/task-specs.js';
-import { groupTasksOf } from '../../master/scheduler/task-groups.js';
+import { acceptTaskOf, groupTasksOf } from '../../master/index.js';
 import { add, quantityOf, scalars } from '../../resources/index.js';
 import { ORCHESTRATOR_ID } from '../../state/index.js';
 import type { AgentFacts } from '../engine/world.js';
 import { demandOf, launchOperation, requestOf } from '../launch/index.js';
-import { containersOf, findCycle, prerequisitesOf, type ServiceSpec, type Spec } from '../spec/index.js';
+import { containersOf, findCycle, prerequisitesOf, type ServiceSpec, type Spec } from '../../spec/index.js';
 
 const SAMPLE_AGENT: AgentFacts = {
   id: 'agent',

@@ -2,7 +2,8 @@ import { randomUUID } from 'node:crypto';
 import type { Access } from '../../auth/index.js';
 import { TepuiError, type Clock, type Timers } from '../../base/index.js';
 import { currentState, updateRecords, type Replica } from '../../replica/index.js';
-import type { Caller, Handlers, OrchestratorMethods, api } from '../../wire/index.js';
+import type { Caller, Handlers } from '../../net/index.js';
+import type { OrchestratorMethods, api } from '../../wire/index.js';
 import type { Desired, Write } from '../engine/core.js';
 import { NAMESPACE, encodeRecord, ownerOf, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
@@ -10,7 +11,7 @@ import { agentFacts } from '../host/facts.js';
 import type { OrchestratorView } from '../host/view.js';
 import { ServiceRecords } from '../services/records.js';
 import { serviceNames, serviceView, waitingOf } from '../services/view.js';
-import { parseSpec, type Spec } from '../spec/index.js';
+import { parseSpec, type Spec } from '../../spec/index.js';
 import { planApply, type Application, type Planned, type Situation } from './apply.js';
 import {
   deleteWrites,

@@ -3,8 +3,7 @@ import { TepuiError } from '../../base/index.js';
 import { secretName } from '../../wire/index.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
-import type { Spec } from '../spec/index.js';
-import { containersOf } from '../spec/views.js';
+import { containersOf, type Spec } from '../../spec/index.js';
 
 export function checkWrite(access: Access, { kind, role, name }: Spec): void {
   access.check(`${kind}.write`, { role, name });

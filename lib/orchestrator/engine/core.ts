@@ -1,5 +1,5 @@
 // The interface between the engine and the cores of services and jobs.
-import type { PlacementRequest } from '../../client/placement/types.js';
+import type { PlacementRequest } from '../../client/placement/index.js';
 import type { Resources } from '../../resources/index.js';
 import type { mesos } from '../../wire/index.js';
 import type { Owner } from './records.js';

@@ -1,5 +1,5 @@
 import { randomHex } from '../../base/index.js';
-import { hasEnded } from '../../client/tasks.js';
+import { hasEnded } from '../../client/internal/index.js';
 import type { mesos } from '../../wire/index.js';
 import { Agenda } from './agenda.js';
 import { WAITING_PART, type Core, type Step, type WaitingRecord, type Write } from './core.js';

@@ -1,6 +1,11 @@
 // Matches wants with offers, by way of the SDK's placer.
-import { describeWait, place } from '../../client/placement/place.js';
-import type { PlacedTask, PlacementRequest, PlacementRule } from '../../client/placement/types.js';
+import {
+  describeWait,
+  place,
+  type PlacedTask,
+  type PlacementRequest,
+  type PlacementRule,
+} from '../../client/placement/index.js';
 import {
   add,
   contains,

@@ -1,6 +1,6 @@
 // What has become of the task of one attempt.
 import type { TaskFacts } from '../engine/world.js';
-import type { JobSpec } from '../spec/index.js';
+import type { JobSpec } from '../../spec/index.js';
 import type { Attempt, Run, TaskRecord } from './records.js';
 
 const ATTEMPTS_KEPT = 50;

@@ -1,5 +1,5 @@
 import type { Desired, Write } from '../engine/core.js';
-import type { JobSpec } from '../spec/index.js';
+import type { JobSpec } from '../../spec/index.js';
 import {
   runKey,
   runsOf,

@@ -2,13 +2,14 @@
 import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import { currentState } from '../../replica/index.js';
-import type { Handlers, JobsMethods } from '../../wire/index.js';
+import type { Handlers } from '../../net/index.js';
+import type { JobsMethods } from '../../wire/index.js';
 import { commitWrites, type ApiParts } from '../api/handlers.js';
 import { checkRun } from '../api/rights.js';
 import type { Desired } from '../engine/core.js';
 import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import type { JobSpec } from '../spec/index.js';
+import type { JobSpec } from '../../spec/index.js';
 import { markSucceeded, setPaused, startRun, stopRuns } from './commands.js';
 import { Draft } from './draft.js';
 import { desiredOf } from './records.js';

@@ -1,8 +1,8 @@
 import { TepuiError } from '../../base/index.js';
 import type { Want } from '../engine/core.js';
 import { launchOperation, requestOf } from '../launch/index.js';
-import type { JobSpec } from '../spec/index.js';
-import { chronosVariables } from './chronos/environment.js';
+import type { JobSpec } from '../../spec/index.js';
+import { chronosVariables } from '../../spec/chronos/index.js';
 import { taskKey, type Run, type TaskRecord } from './records.js';
 
 /** The next attempt at one index of a run. */

@@ -3,7 +3,7 @@ import type { Range } from '../../resources/index.js';
 import type { Desired } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import type { JobSpec } from '../spec/index.js';
+import type { JobSpec } from '../../spec/index.js';
 
 export interface JobState {
   readonly nextRun: number;

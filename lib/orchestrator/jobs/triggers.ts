@@ -1,7 +1,13 @@
 // Opens runs: for due slots, for parents that have succeeded, and for a new one-off job.
 import { createHash } from 'node:crypto';
-import { canonicalJson } from '../spec/canonical.js';
-import type { JobSpec } from '../spec/index.js';
+import {
+  canonicalJson,
+  isIsoSchedule,
+  lastSlot,
+  parseSchedule,
+  type JobSpec,
+  type NextSlot,
+} from '../../spec/index.js';
 import { MAX_OPEN_RUNS, type Draft } from './draft.js';
 import {
   desiredOf,
@@ -12,7 +18,6 @@ import {
   type ScheduleState,
   type Trigger,
 } from './records.js';
-import { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedule.js';
 
 /** Counting missed slots takes 0.1 ms each. */
 const SLOTS_COUNTED = 1000;

@@ -3,7 +3,7 @@ import type { api } from '../../wire/index.js';
 import { WAITING_PART, type Desired, type WaitingRecord } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import type { JobSpec } from '../spec/index.js';
+import type { JobSpec } from '../../spec/index.js';
 import {
   isOneOff,
   runsOf,

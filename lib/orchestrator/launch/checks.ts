@@ -1,5 +1,5 @@
 import type { mesos } from '../../wire/index.js';
-import type { ContainerSpec, HealthCheck, ReadinessCheck } from '../spec/index.js';
+import type { ContainerSpec, HealthCheck, ReadinessCheck } from '../../spec/index.js';
 
 const NEVER = 2 ** 31 - 1;
 

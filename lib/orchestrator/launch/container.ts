@@ -1,5 +1,5 @@
 import type { mesos } from '../../wire/index.js';
-import type { ContainerSpec, Spec } from '../spec/index.js';
+import type { ContainerSpec, Spec } from '../../spec/index.js';
 
 type Ports = Readonly<Record<string, number>>;
 type Capability = NonNullable<mesos.CapabilityInfo['capabilities']>[number];

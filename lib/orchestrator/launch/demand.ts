@@ -2,8 +2,7 @@ import { add, makeResource, normalize, scalars, type Resources } from '../../res
 import type { Want } from '../engine/core.js';
 import { footprintOf } from '../engine/placement.js';
 import { ownerOf } from '../engine/records.js';
-import type { ContainerSpec, Spec } from '../spec/index.js';
-import { containersOf } from '../spec/views.js';
+import { containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
 
 /** The least that the executor of a pod may have. */
 export const POD_OVERHEAD: Resources = scalars({ cpus: 0.01, mem: 32 });

@@ -1,11 +1,7 @@
 import { add, toMesos, type Resources } from '../../resources/index.js';
-import type { mesos } from '../../wire/index.js';
-import { nanosecondsOf } from '../../wire/mesos-time.js';
-import { SERVICE_LABEL } from '../../wire/service-label.js';
+import { nanosecondsOf, SERVICE_LABEL, type mesos } from '../../wire/index.js';
 import type { Grant } from '../engine/core.js';
-import type { ContainerSpec, Spec } from '../spec/index.js';
-import { renderSpec } from '../spec/templates.js';
-import { containersOf, portVariable } from '../spec/views.js';
+import { renderSpec, containersOf, portVariable, type ContainerSpec, type Spec } from '../../spec/index.js';
 import { checksOf, commandOf } from './checks.js';
 import { networkContainer, podContainer, taskContainer } from './container.js';
 import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';

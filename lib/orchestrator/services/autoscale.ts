@@ -1,6 +1,6 @@
 import { quantityOf } from '../../resources/index.js';
 import { demandOf } from '../launch/index.js';
-import type { ServiceSpec } from '../spec/index.js';
+import type { ServiceSpec } from '../../spec/index.js';
 import { isActive, type Pass } from './pass.js';
 import type { Scaling } from './records.js';
 

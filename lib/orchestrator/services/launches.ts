@@ -1,7 +1,6 @@
 import type { Grant, Want } from '../engine/core.js';
 import { hostPortsOf, launchOperation, requestOf, taskIdsOf, type Identity } from '../launch/index.js';
-import { marathonVariables } from '../spec/marathon/environment.js';
-import { containersOf } from '../spec/views.js';
+import { marathonVariables, containersOf } from '../../spec/index.js';
 import type { Instance, ServiceRecords, Version } from './records.js';
 
 /** The name as a part of task ids and labels. No service has an underscore in its own name. */

@@ -1,5 +1,5 @@
 // Brings the instances' records in line with their tasks, and keeps the back-off.
-import type { ServiceSpec } from '../spec/index.js';
+import type { ServiceSpec } from '../../spec/index.js';
 import type { Member, Pass } from './pass.js';
 import type { Failure, Instance, Status } from './records.js';
 

@@ -1,9 +1,8 @@
 // A service with one instance on each agent: the old instance stops before the new one starts.
-import { fieldOf } from '../../client/placement/agent-facts.js';
-import { valueTest } from '../../client/placement/constraints.js';
+import { fieldOf, valueTest } from '../../client/placement/index.js';
 import { placerFacts } from '../engine/placement.js';
 import type { AgentFacts, World } from '../engine/world.js';
-import type { ServiceSpec } from '../spec/index.js';
+import type { ServiceSpec } from '../../spec/index.js';
 import { instanceWant } from './launches.js';
 import { isActive, type Member } from './pass.js';
 import type { Rollout } from './rollout.js';

@@ -2,7 +2,7 @@
 import type { Desired } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import type { ServiceSpec } from '../spec/index.js';
+import type { ServiceSpec } from '../../spec/index.js';
 
 /** A spec as it was deployed. The current one is in the main record, and earlier ones are `#version/N`. */
 export interface Version {

@@ -16,7 +16,7 @@ import type { Want } from '../engine/core.js';
 import { PRINCIPAL, RESERVATION_LABEL, footprintOf } from '../engine/placement.js';
 import type { World } from '../engine/world.js';
 import { demandOf, portResources, requestOf } from '../launch/index.js';
-import type { ServiceSpec } from '../spec/index.js';
+import type { ServiceSpec } from '../../spec/index.js';
 import { flatName } from './launches.js';
 import type { Release, ServiceRecords, Slot } from './records.js';
 

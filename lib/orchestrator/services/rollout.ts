@@ -1,4 +1,4 @@
-import type { ServiceSpec } from '../spec/index.js';
+import type { ServiceSpec } from '../../spec/index.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import type { DesiredService, Status, Version } from './records.js';
 

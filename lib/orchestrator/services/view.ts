@@ -3,7 +3,7 @@ import type { api } from '../../wire/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey, splitOwner, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import type { ServiceSpec } from '../spec/index.js';
+import type { ServiceSpec } from '../../spec/index.js';
 import { conditionOf } from './condition.js';
 import { isOf } from './deployment.js';
 import { ServiceRecords, type DesiredService, type Instance, type Status } from './records.js';

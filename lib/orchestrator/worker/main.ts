@@ -1,7 +1,6 @@
 // The orchestrator's thread. The leader starts it for its term, and ends it with that term.
 import { parentPort, workerData } from 'node:worker_threads';
-import { Framework } from '../../client/framework.js';
-import { SYSTEM } from '../../client/system.js';
+import { Framework, SYSTEM } from '../../client/internal/index.js';
 import { Engine } from '../engine/engine.js';
 import { PRINCIPAL } from '../engine/placement.js';
 import { stepJob } from '../jobs/core.js';

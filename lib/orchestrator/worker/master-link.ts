@@ -1,6 +1,6 @@
 import type { MessagePort } from 'node:worker_threads';
 import { TepuiError } from '../../base/index.js';
-import type { Door, StreamHandlers } from '../../client/door.js';
+import type { Door, StreamHandlers } from '../../client/internal/index.js';
 import type { SchedulerReply, SchedulerRequest } from '../../wire/index.js';
 import type { EnginePorts } from '../engine/ports.js';
 import type { Changes } from '../engine/world.js';

@@ -7,7 +7,7 @@ import {
   type KeyObject,
 } from 'node:crypto';
 import { TepuiError } from '../../base/index.js';
-import type { CertificateIdentity } from '../../wire/index.js';
+import type { CertificateIdentity } from '../../net/index.js';
 import {
   KEY_ID_BYTES,
   currentKey,

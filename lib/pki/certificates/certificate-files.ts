@@ -1,7 +1,7 @@
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { TepuiError } from '../../base/index.js';
-import type { TlsFiles } from '../../wire/index.js';
+import type { TlsFiles } from '../../net/index.js';
 import { replaceFile } from '../files.js';
 import type { KeySet } from '../keys/key-set.js';
 import { Authority, newKeyPair } from './authority.js';

@@ -3,7 +3,7 @@ import 'reflect-metadata';
 import { createPrivateKey, randomBytes, webcrypto, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
-import { identityUri, type CertificateIdentity } from '../../wire/index.js';
+import { identityUri, type CertificateIdentity } from '../../net/index.js';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
 import { TepuiError } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
-import { identityOf } from '../../wire/index.js';
+import { identityOf } from '../../net/index.js';
 import { changedAgent, keyHashOf, revocationOf } from './agent-keys.js';
 
 export interface AgentPass {

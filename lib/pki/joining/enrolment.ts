@@ -1,7 +1,8 @@
 import { X509Certificate, type KeyObject } from 'node:crypto';
 import { TepuiError, type Clock, type Logger, type MemberId } from '../../base/index.js';
 import { listenersOf, type Replica } from '../../replica/index.js';
-import { identityOf, type api, type CertificateIdentity } from '../../wire/index.js';
+import { identityOf, type CertificateIdentity } from '../../net/index.js';
+import type { api } from '../../wire/index.js';
 import { Authority, DAY_MS, parsePublicKey, renewalIntervalMs } from '../certificates/authority.js';
 import { isProven } from '../certificates/renewal-proof.js';
 import type { KeyRing } from '../keys/key-ring.js';

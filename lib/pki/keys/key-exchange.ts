@@ -1,13 +1,7 @@
 import { TepuiError, type MemberId } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
-import {
-  GrpcChannel,
-  identityOf,
-  peerKeysService,
-  type ChannelSecurity,
-  type Handlers,
-  type PeerKeysMethods,
-} from '../../wire/index.js';
+import { GrpcChannel, identityOf, type ChannelSecurity, type Handlers } from '../../net/index.js';
+import { peerKeysService, type PeerKeysMethods } from '../../wire/index.js';
 import type { KeyPeers, KeyRing } from './key-ring.js';
 import { formatKeySet, parseKeySet, type KeySet } from './key-set.js';
 

@@ -1,5 +1,5 @@
 import { assert, type Clock, type NodeId, type Timing } from '../../base/index.js';
-import type { Entry } from '../../raft/types.js';
+import type { Entry } from '../../raft/index.js';
 import type { ApplyObserver, Machine, StateEvent } from '../../state/index.js';
 import type { Lane } from '../proposals/lane.js';
 

@@ -1,6 +1,6 @@
 import { must } from '../../base/index.js';
-import type { Configuration } from '../../raft/types.js';
-import type { CutMeta, RaftLog } from '../../storage/types.js';
+import type { Configuration } from '../../raft/index.js';
+import type { CutMeta, RaftLog } from '../../storage/index.js';
 import type { ReplicaLimits } from '../limits.js';
 
 export interface CompactionHost {

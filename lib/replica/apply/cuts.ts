@@ -1,7 +1,7 @@
 import { assert, type Clock, type Timers } from '../../base/index.js';
-import type { Configuration } from '../../raft/types.js';
+import type { Configuration } from '../../raft/index.js';
 import type { Cut, Machine } from '../../state/index.js';
-import type { CutMeta, StateStore } from '../../storage/types.js';
+import type { CutMeta, StateStore } from '../../storage/index.js';
 import type { ReplicaLimits } from '../limits.js';
 
 /** A cut whose set of changed keys is frozen, with what the log said of its index. */

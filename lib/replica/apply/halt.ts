@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '../../base/index.js';
-import type { RaftLog } from '../../storage/types.js';
+import type { RaftLog } from '../../storage/index.js';
 
 /** The note beside the log. */
 export const HALT_NOTE = 'halted';

@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/index.js';
-import type { RaftLog } from '../../storage/types.js';
+import type { RaftLog } from '../../storage/index.js';
 import { clearHalt, readHalt, writeHalt } from './halt.js';
 
 /** Short enough to stand in a note and in a status. */

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, memberOf } from '../../base/index.js';
 import type { RaftNode } from '../../raft/index.js';
-import type { Transport } from '../../transport/types.js';
+import type { Transport } from '../../transport/index.js';
 
 /**
  * How far the log of every member reaches. Only the leader knows, and tells the others: any of them may lead next.

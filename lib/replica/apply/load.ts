@@ -1,6 +1,6 @@
 import { TepuiError, type RecordPlace } from '../../base/index.js';
 import { Machine, type MachineLimits } from '../../state/index.js';
-import type { StateStore } from '../../storage/types.js';
+import type { StateStore } from '../../storage/index.js';
 
 /** Resolves when the next slice, after one of so many bytes, may be loaded. */
 export type LoadPace = (bytes: number) => Promise<void>;

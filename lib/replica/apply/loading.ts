@@ -1,6 +1,6 @@
 import { TepuiError } from '../../base/index.js';
 import type { Machine } from '../../state/index.js';
-import type { CutMeta } from '../../storage/types.js';
+import type { CutMeta } from '../../storage/index.js';
 import { loadMachine, type LoadPace } from './load.js';
 import type { ReplicaOptions } from '../ports.js';
 import { Throttle } from '../snapshots/throttle.js';

@@ -1,8 +1,8 @@
 import type { Entry, RaftNode } from '../../raft/index.js';
 import { Machine, type StateEvent } from '../../state/index.js';
 import type { NodeId } from '../../base/index.js';
-import type { CutMeta, InstalledState, RaftLog } from '../../storage/types.js';
-import type { SnapshotSink, SnapshotStart, Transport } from '../../transport/types.js';
+import type { CutMeta, InstalledState, RaftLog } from '../../storage/index.js';
+import type { SnapshotSink, SnapshotStart, Transport } from '../../transport/index.js';
 import { Applier } from './applier.js';
 import { Compaction } from './compaction.js';
 import { Cuts } from './cuts.js';

@@ -1,6 +1,6 @@
 import type { Logger, MemberId, NodeId } from '../../base/index.js';
 import type { RaftNode } from '../../raft/index.js';
-import type { PeerDown, PeerHello, Transport } from '../../transport/types.js';
+import type { PeerDown, PeerHello, Transport } from '../../transport/index.js';
 import type { LeadershipView } from '../types.js';
 
 export interface LeaderStreamHost {

@@ -1,5 +1,5 @@
 import { RAFT_DEFAULTS, RaftNode } from '../../raft/index.js';
-import type { RaftLog } from '../../storage/types.js';
+import type { RaftLog } from '../../storage/index.js';
 import type { ReplicaOptions } from '../ports.js';
 
 /** Small entries are read and sent again one by one: of more of them at once the loop would stall when a peer is behind. */

@@ -1,6 +1,6 @@
 import { assert, type Clock, type NodeId, type Timing } from '../../base/index.js';
-import type { Persist } from '../../raft/types.js';
-import type { InstalledState, LogPoint, RaftLog } from '../../storage/types.js';
+import type { Persist } from '../../raft/index.js';
+import type { InstalledState, LogPoint, RaftLog } from '../../storage/index.js';
 
 const NOBODY: ReadonlyMap<NodeId, LogPoint> = new Map();
 

@@ -1,6 +1,6 @@
 import type { Clock, Timers, Timing } from '../../base/index.js';
 import type { NewsHold, RaftNode, Ready } from '../../raft/index.js';
-import type { InstalledState } from '../../storage/types.js';
+import type { InstalledState } from '../../storage/index.js';
 import type { CommandLevels } from '../peers/command-levels.js';
 import { HeldNews } from '../proposals/held-news.js';
 import type { LaneTraffic } from '../proposals/lane-traffic.js';

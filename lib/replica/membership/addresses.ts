@@ -1,5 +1,5 @@
 import type { MemberId } from '../../base/index.js';
-import { parseAddress } from '../../wire/index.js';
+import { parseAddress } from '../../net/index.js';
 
 /** An address that does not answer is given up for another one, if there is one, after this long. */
 const PATIENCE_MS = 1000;

@@ -1,6 +1,6 @@
 import { TepuiError, type ClusterId } from '../../base/index.js';
 import { COMMAND_LEVEL } from '../../state/index.js';
-import type { JoinReply, Transport } from '../../transport/types.js';
+import type { JoinReply, Transport } from '../../transport/index.js';
 
 /** Asks members of a group, one after the other, to be let in. */
 export class Joining {

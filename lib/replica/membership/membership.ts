@@ -2,7 +2,7 @@ import { memberOf, must, TepuiError, type ClusterId, type MemberId, type NodeId 
 import { membersOf } from '../../raft/index.js';
 import { encodeCommand, type Machine, type Refusal } from '../../state/index.js';
 import { comparePoints } from '../../storage/index.js';
-import type { JoinReply, JoinRequest, PeerHello, Transport } from '../../transport/types.js';
+import type { JoinReply, JoinRequest, PeerHello, Transport } from '../../transport/index.js';
 import type { Calls } from '../proposals/calls.js';
 import { electionMs } from '../limits.js';
 import type { ReplicaOptions } from '../ports.js';

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, type ClusterId, type MemberId, type NodeId } from '../../base/index.js';
 import type { DoorAddresses } from '../../state/index.js';
-import type { JoinRequest } from '../../transport/types.js';
+import type { JoinRequest } from '../../transport/index.js';
 
 /** Calls of this room to the leader; append only, and above those of the services. */
 export const MEMBERSHIP_CALLS: { readonly admit: 64; readonly change: 65 } = { admit: 64, change: 65 };

@@ -1,6 +1,6 @@
 import { memberOf, type MemberId } from '../../base/index.js';
 import { membersOf, type Configuration } from '../../raft/index.js';
-import type { Transport } from '../../transport/types.js';
+import type { Transport } from '../../transport/index.js';
 import type { Roster } from '../peers/roster.js';
 import type { AddressBook } from './addresses.js';
 

@@ -1,6 +1,6 @@
 import { memberOf, randomHex, TepuiError, type MemberId, type NodeId } from '../../base/index.js';
 import type { Refusal } from '../../state/index.js';
-import type { Holdings, PeerHello } from '../../transport/types.js';
+import type { Holdings, PeerHello } from '../../transport/index.js';
 import { compareGenerations } from '../startup/generations.js';
 import type { Membership } from '../membership/membership.js';
 import type { ReplicaOptions } from '../ports.js';

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, type MemberId } from '../../base/index.js';
-import type { FrameKind } from '../../transport/types.js';
+import type { FrameKind } from '../../transport/index.js';
 import type { LeadershipView, ReplicaListeners, TooLate } from '../types.js';
 
 export interface NewsHost {

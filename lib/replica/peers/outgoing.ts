@@ -1,7 +1,7 @@
 import { ByteWriter, memberOf } from '../../base/index.js';
 import type { Message } from '../../raft/index.js';
-import type { Transport } from '../../transport/types.js';
-import { encodeMessages } from '../../wire/raft-codec.js';
+import type { Transport } from '../../transport/index.js';
+import { encodeMessages } from '../../wire/index.js';
 
 /** Sends consensus messages: those of one turn to one peer leave as one frame. */
 export class Outgoing {

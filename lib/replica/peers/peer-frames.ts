@@ -1,5 +1,5 @@
 import { MalformedError, TepuiError } from '../../base/index.js';
-import type { Frame, PeerHello } from '../../transport/types.js';
+import type { Frame, PeerHello } from '../../transport/index.js';
 import type { Calls } from '../proposals/calls.js';
 import type { Membership } from '../membership/membership.js';
 import type { News } from './news.js';

@@ -1,8 +1,7 @@
 import type { MemberId, NodeId } from '../../base/index.js';
 import type { RaftNode } from '../../raft/index.js';
-import { comparePoints } from '../../storage/index.js';
-import type { LogPoint, RaftLog } from '../../storage/types.js';
-import type { PeerHello } from '../../transport/types.js';
+import { comparePoints, type LogPoint, type RaftLog } from '../../storage/index.js';
+import type { PeerHello } from '../../transport/index.js';
 import type { Boots } from '../startup/boots.js';
 import type { Persister } from '../loop/persist.js';
 import type { Roster } from './roster.js';

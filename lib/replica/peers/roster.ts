@@ -1,7 +1,7 @@
 import { memberOf, type MemberId, type NodeId } from '../../base/index.js';
 import type { Configuration } from '../../raft/index.js';
 import { comparePoints, type LogPoint } from '../../storage/index.js';
-import type { PeerDown, PeerHello } from '../../transport/types.js';
+import type { PeerDown, PeerHello } from '../../transport/index.js';
 import type { MemberStatus } from '../types.js';
 
 interface Peer {

@@ -1,5 +1,5 @@
 import type { ErrorCode, NodeId } from '../../base/index.js';
-import type { ProposeResult } from '../../raft/types.js';
+import type { ProposeResult } from '../../raft/index.js';
 import { encodeEntry, historyOf, peekSubBatch, type Machine } from '../../state/index.js';
 import type { Invitation, LaneReply } from './lane-frames.js';
 

@@ -1,7 +1,7 @@
 import { ByteWriter, memberOf, type ErrorCode, type MemberId, type NodeId } from '../../base/index.js';
 import { isMember, RAFT_DEFAULTS, type RaftNode } from '../../raft/index.js';
 import type { Machine } from '../../state/index.js';
-import type { Transport } from '../../transport/types.js';
+import type { Transport } from '../../transport/index.js';
 import { LaneIntake } from './intake.js';
 import {
   decodeLaneFrame,

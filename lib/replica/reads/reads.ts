@@ -1,4 +1,4 @@
-import type { ReadState } from '../../raft/types.js';
+import type { ReadState } from '../../raft/index.js';
 import type { Refusal } from '../../state/index.js';
 import type { ReplicaLimits } from '../limits.js';
 

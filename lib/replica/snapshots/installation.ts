@@ -1,6 +1,6 @@
 import { must } from '../../base/index.js';
 import type { CutMeta, DataFolder, InstalledState } from '../../storage/index.js';
-import type { SnapshotStart } from '../../transport/types.js';
+import type { SnapshotStart } from '../../transport/index.js';
 import type { Cuts } from '../apply/cuts.js';
 
 /** A received state on its way to become the state in force. */

@@ -5,8 +5,8 @@ import {
   type InstalledState,
   type SnapshotReceiver,
 } from '../../storage/index.js';
-import type { SnapshotSink, SnapshotStart } from '../../transport/types.js';
-import { SNAPSHOT_VERSION } from '../../wire/peer.js';
+import type { SnapshotSink, SnapshotStart } from '../../transport/index.js';
+import { SNAPSHOT_VERSION } from '../../wire/index.js';
 
 export interface SnapshotIntakeHost {
   readonly receive: (id: string, meta: CutMeta) => Promise<SnapshotReceiver>;

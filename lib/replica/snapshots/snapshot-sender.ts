@@ -8,8 +8,8 @@ import {
   type Timers,
 } from '../../base/index.js';
 import { encodeCutMeta, type StateSnapshot, type StateStore } from '../../storage/index.js';
-import type { Transport } from '../../transport/types.js';
-import { SNAPSHOT_VERSION } from '../../wire/peer.js';
+import type { Transport } from '../../transport/index.js';
+import { SNAPSHOT_VERSION } from '../../wire/index.js';
 import type { ReplicaLimits } from '../limits.js';
 import { paced } from './paced.js';
 import type { PaceHost } from './throttle.js';

@@ -1,8 +1,8 @@
 import { memberOf, type NodeId } from '../../base/index.js';
 import type { RaftNode } from '../../raft/index.js';
 import { expectKnownRecord } from '../../state/index.js';
-import type { CutMeta, InstalledState } from '../../storage/types.js';
-import type { SnapshotSink, SnapshotStart, Transport } from '../../transport/types.js';
+import type { CutMeta, InstalledState } from '../../storage/index.js';
+import type { SnapshotSink, SnapshotStart, Transport } from '../../transport/index.js';
 import type { Cuts } from '../apply/cuts.js';
 import { Installation } from './installation.js';
 import type { ReplicaOptions } from '../ports.js';

@@ -1,5 +1,5 @@
 import type { Clock, Timers } from '../../base/index.js';
-import type { LogSyncs } from '../../storage/types.js';
+import type { LogSyncs } from '../../storage/index.js';
 
 export interface PaceHost {
   /** The most that is sent, but in a hurry. */

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/index.js';
-import type { Configuration } from '../../raft/types.js';
+import type { Configuration } from '../../raft/index.js';
 import { comparePoints, type LogPoint } from '../../storage/index.js';
 
 type Electorate = Pick<Configuration, 'voters' | 'outgoing'>;

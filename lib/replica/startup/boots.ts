@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, type NodeId } from '../../base/index.js';
-import type { RaftLog } from '../../storage/types.js';
-import type { PeerHello } from '../../transport/types.js';
+import type { RaftLog } from '../../storage/index.js';
+import type { PeerHello } from '../../transport/index.js';
 
 const NOTE = 'boots';
 

@@ -9,7 +9,7 @@ import {
   type Timers,
   type TimerHandle,
 } from '../../base/index.js';
-import type { FormReply, FormRequest, JoinReply, PeerHello, Transport } from '../../transport/types.js';
+import type { FormReply, FormRequest, JoinReply, PeerHello, Transport } from '../../transport/index.js';
 import { Joining } from '../membership/joining.js';
 
 const RETRY_MS = 100;

@@ -1,5 +1,5 @@
 import type { ClusterId, Logger, MemberId, NodeId } from '../../base/index.js';
-import type { PeerHello, Transport } from '../../transport/types.js';
+import type { PeerHello, Transport } from '../../transport/index.js';
 
 export interface FoundersHost {
   readonly transport: Transport;

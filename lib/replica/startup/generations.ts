@@ -1,5 +1,5 @@
 import type { Identity } from '../../storage/index.js';
-import type { PeerHello } from '../../transport/types.js';
+import type { PeerHello } from '../../transport/index.js';
 
 export interface GenerationVerdict {
   /** Which of the two belongs to an earlier life of the cluster. */

@@ -1,8 +1,8 @@
 import { memberOf, type Logger } from '../../base/index.js';
-import type { Configuration } from '../../raft/types.js';
+import type { Configuration } from '../../raft/index.js';
 import { comparePoints, type LogPoint, type RaftLog } from '../../storage/index.js';
 import type { NodeId } from '../../base/index.js';
-import type { Holdings } from '../../transport/types.js';
+import type { Holdings } from '../../transport/index.js';
 import { AcknowledgedGate } from './acknowledged-gate.js';
 
 /** A majority answers within milliseconds if it is there. */

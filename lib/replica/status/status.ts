@@ -1,5 +1,5 @@
 import { memberOf, type MemberId } from '../../base/index.js';
-import type { PeerHello } from '../../transport/types.js';
+import type { PeerHello } from '../../transport/index.js';
 import type { ReplicaOptions } from '../ports.js';
 import type { Roster } from '../peers/roster.js';
 import type { RunningMember } from '../running.js';

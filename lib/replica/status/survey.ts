@@ -1,6 +1,6 @@
 import { memberOf, type MemberId, type NodeId } from '../../base/index.js';
 import { majority, votersOf, type Configuration } from '../../raft/index.js';
-import type { PeerHello, Transport } from '../../transport/types.js';
+import type { PeerHello, Transport } from '../../transport/index.js';
 
 /** How often members are asked while there is no leader. */
 const ASK_MS = 1000;

@@ -7,7 +7,7 @@ import {
   type MemberId,
 } from '../../base/index.js';
 import type { NodeId } from '../../base/index.js';
-import type { Configuration } from '../../raft/types.js';
+import type { Configuration } from '../../raft/index.js';
 
 /**
  * A snapshot file: the state of a cluster at one index, with all it takes to begin a cluster again.

@@ -7,7 +7,7 @@ import {
   type MemberId,
   type Random,
 } from '../../base/index.js';
-import type { Configuration } from '../../raft/types.js';
+import type { Configuration } from '../../raft/index.js';
 import type { Disk, DiskSource } from '../disk/disk.js';
 import { nextStateFolder, openState, setStateAside } from './folders.js';
 import { GENESIS_CHAIN, NO_CONFIGURATION } from '../log/log-records.js';

@@ -1,5 +1,5 @@
 import { TepuiError, type ClusterId, type Logger, type MemberId, type Random } from '../../base/index.js';
-import type { HardState } from '../../raft/types.js';
+import type { HardState } from '../../raft/index.js';
 import type { Disk, KvOptions } from '../disk/disk.js';
 import {
   FIRST_STATE_FOLDER,

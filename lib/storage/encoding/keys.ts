@@ -6,7 +6,7 @@ import {
   utf8Encode,
   type NodeId,
 } from '../../base/index.js';
-import type { LogIndex } from '../../raft/types.js';
+import type { LogIndex } from '../../raft/index.js';
 import type { Memory } from './scratch.js';
 import type { KvRange } from '../types.js';
 

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { ENTRY_ARENA, TepuiError, crc32c, equalBytes, takeFront } from '../../base/index.js';
-import type { Entry, EntryKind, LogIndex } from '../../raft/types.js';
+import type { Entry, EntryKind, LogIndex } from '../../raft/index.js';
 import { CHAIN_BYTES } from './log-records.js';
 
 /**

@@ -1,5 +1,5 @@
 import { assert, type NodeId } from '../../base/index.js';
-import type { Configuration, HardState, LogIndex, Persist } from '../../raft/types.js';
+import type { Configuration, HardState, LogIndex, Persist } from '../../raft/index.js';
 import { encodeEntry, storedEntry, type StoredEntry } from './entry-codec.js';
 import { RAFT_KEYS, acknowledgedKey, entryKey } from '../encoding/keys.js';
 import type { LogIndexTable } from './log-index.js';

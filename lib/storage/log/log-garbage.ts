@@ -1,4 +1,4 @@
-import type { LogIndex } from '../../raft/types.js';
+import type { LogIndex } from '../../raft/index.js';
 import { entryKey } from '../encoding/keys.js';
 import type { KvOperation } from '../types.js';
 

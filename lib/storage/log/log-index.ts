@@ -1,5 +1,5 @@
 import { assert, must } from '../../base/index.js';
-import type { Entry, LogIndex, Term } from '../../raft/types.js';
+import type { Entry, LogIndex, Term } from '../../raft/index.js';
 import type { LogPoint } from '../types.js';
 
 /**

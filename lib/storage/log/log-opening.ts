@@ -1,5 +1,5 @@
 import { TepuiError, type Logger } from '../../base/index.js';
-import type { Configuration, HardState } from '../../raft/types.js';
+import type { Configuration, HardState } from '../../raft/index.js';
 import type { Disk, KvOptions } from '../disk/disk.js';
 import { isDamaged } from '../directory/folders.js';
 import { RAFT_KEYS } from '../encoding/keys.js';

@@ -6,8 +6,13 @@ import {
   type MemberId,
   type NodeId,
 } from '../../base/index.js';
-import { decodeConfiguration, encodeConfiguration } from '../../raft/index.js';
-import type { Configuration, HardState, SnapshotMeta } from '../../raft/types.js';
+import {
+  decodeConfiguration,
+  encodeConfiguration,
+  type Configuration,
+  type HardState,
+  type SnapshotMeta,
+} from '../../raft/index.js';
 import { seal, unseal } from '../encoding/sealed.js';
 import type { CutMeta, LogPoint } from '../types.js';
 

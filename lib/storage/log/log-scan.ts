@@ -1,6 +1,11 @@
 import { MalformedError, TepuiError, equalBytes, type NodeId } from '../../base/index.js';
-import { decodeConfiguration, encodeConfiguration } from '../../raft/index.js';
-import type { Configuration, Entry, HardState } from '../../raft/types.js';
+import {
+  decodeConfiguration,
+  encodeConfiguration,
+  type Configuration,
+  type Entry,
+  type HardState,
+} from '../../raft/index.js';
 import { decodeEntry, type StoredEntry } from './entry-codec.js';
 import {
   ACKNOWLEDGED_RANGE,

@@ -1,5 +1,5 @@
 import { SlidingList, assert } from '../../base/index.js';
-import type { LogIndex } from '../../raft/types.js';
+import type { LogIndex } from '../../raft/index.js';
 import type { StoredEntry } from './entry-codec.js';
 
 /**

@@ -7,7 +7,7 @@ import type {
   Persist,
   SnapshotMeta,
   Term,
-} from '../../raft/types.js';
+} from '../../raft/index.js';
 import { decodeEntry, type StoredEntry } from './entry-codec.js';
 import { RAFT_KEYS, entryKey, noteKey } from '../encoding/keys.js';
 import { planBatch, type LogBatch } from './log-batch.js';

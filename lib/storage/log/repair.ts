@@ -1,4 +1,4 @@
-import type { Configuration, HardState, LogIndex } from '../../raft/types.js';
+import type { Configuration, HardState, LogIndex } from '../../raft/index.js';
 import {
   ACKNOWLEDGED_RANGE,
   ALL_ENTRIES,

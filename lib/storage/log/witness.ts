@@ -1,5 +1,5 @@
 import { assert, ByteReader, ByteWriter, MalformedError, crc32c } from '../../base/index.js';
-import type { HardState } from '../../raft/types.js';
+import type { HardState } from '../../raft/index.js';
 import { SLOT_BYTES, type SlotFile } from '../disk/disk.js';
 import { comparePoints, readHardState, writeHardState } from './log-records.js';
 import type { LogPoint } from '../types.js';

@@ -1,5 +1,5 @@
 import { assert, TepuiError, nodeId, type ClusterId, type MemberId } from '../../base/index.js';
-import type { Term } from '../../raft/types.js';
+import type { Term } from '../../raft/index.js';
 import type { Disk, DiskSource } from '../disk/disk.js';
 import { FIRST_STATE_FOLDER, stateKvOf } from '../directory/folders.js';
 import { FORMAT_VERSION, writeIdentity } from '../directory/identity.js';

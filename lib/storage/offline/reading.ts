@@ -1,7 +1,7 @@
 import { readFile, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TepuiError } from '../../base/index.js';
-import type { Entry, HardState, LogIndex } from '../../raft/types.js';
+import type { Entry, HardState, LogIndex } from '../../raft/index.js';
 import type { Kv } from '../types.js';
 import { SLOT_BYTES, type KvOptions } from '../disk/disk.js';
 import { decodeEntry } from '../log/entry-codec.js';

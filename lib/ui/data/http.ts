@@ -1,5 +1,5 @@
 // One request to one master's JSON API (docs/reference/json-api.md).
-import type * as api from '../../wire/generated/tepui.js';
+import type * as api from '../../wire/browser/index.js';
 import { saved } from './store.js';
 
 export type { api };

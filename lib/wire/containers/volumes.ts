@@ -1,5 +1,5 @@
 import type * as mesos from '../mesos/index.js';
-import { isSecretVolume } from '../secret-uses.js';
+import { isSecretVolume } from '../mesos/secret-uses.js';
 import { invalid, quoted, unsupported } from './faults.js';
 
 export interface VolumeSpec {

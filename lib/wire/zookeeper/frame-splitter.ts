@@ -1,4 +1,4 @@
-import { FrameSplitter as AnyFrameSplitter } from '../frame-splitter.js';
+import { FrameSplitter as AnyFrameSplitter } from '../frames/frame-splitter.js';
 
 /** ZooKeeper's `jute.maxbuffer` default: a frame may be that long. */
 export const FRAME_LIMIT_BYTES = 0xfffff;

@@ -1,5 +1,5 @@
 export { ZK_ERROR, type ZkError } from './error-codes.js';
-export { FrameLengthError } from '../frame-splitter.js';
+export { FrameLengthError } from '../frames/frame-splitter.js';
 export { FRAME_LIMIT_BYTES, FrameSplitter } from './frame-splitter.js';
 export {
   NO_SESSION,

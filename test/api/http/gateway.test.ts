@@ -3,7 +3,8 @@ import { HttpDoor } from '../../../lib/api/index.js';
 import { serve } from '../../../lib/api/services.js';
 import { TepuiError } from '../../../lib/base/index.js';
 import { Operator } from '../../../lib/client/index.js';
-import { GrpcServer, discoveryService, serverCredentials } from '../../../lib/wire/index.js';
+import { GrpcServer, serverCredentials } from '../../../lib/net/index.js';
+import { discoveryService } from '../../../lib/wire/index.js';
 import { quiet } from '../../support/quiet.js';
 import { DoorWorld } from '../door-world.js';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { TepuiError } from '../../../lib/base/index.js';
-import { SYSTEM } from '../../../lib/client/internal.js';
+import { SYSTEM } from '../../../lib/client/internal/index.js';
 import { OPEN_ACL, socketWires, ZooKeeper, type Credentials } from '../../../lib/client/zookeeper/index.js';
 import { NO_SESSION, OP, ZK_ERROR } from '../../../lib/wire/zookeeper/index.js';
 import { FakeServer, FakeTree } from './fake-server.js';

@@ -1,7 +1,7 @@
 import type { Command, Option } from 'commander';
 import { processIo } from '../../../lib/cli/index.js';
 import { buildProgram } from '../../../lib/cli/program.js';
-import { LOADERS } from '../../../lib/node/main.js';
+import { LOADERS } from '../../../lib/main/main.js';
 import { code, prose } from './markdown.js';
 
 /** The flags of these commands are listed once, and referred to by the others that have all of them. */

@@ -7,7 +7,7 @@ import {
   wordsIn,
   type Shape,
 } from '../../../lib/documents/index.js';
-import { shapeOfKind } from '../../../lib/orchestrator/spec/parse.js';
+import { shapeOfKind } from '../../../lib/spec/parse.js';
 import { code, prose, table } from './markdown.js';
 
 const UNITS: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
-import { configFile, configFiles, makePlan } from '../../../lib/node/dev/plan.js';
+import { configFile, configFiles, makePlan } from '../../../lib/dev/plan.js';
 import { freeOffset } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
 import { tempFolder } from '../../support/temp-folder.js';

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
 import { EXIT, main } from '../../../lib/cli/index.js';
-import { processCommands } from '../../../lib/node/commands.js';
+import { processCommands } from '../../../lib/main/commands.js';
 import { localPath } from '../../../lib/node/config/fields.js';
 import { loadConfig } from '../../../lib/node/config/load.js';
 import { literalPath } from '../../../lib/node/config/paths.js';

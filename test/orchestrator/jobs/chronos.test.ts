@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { fromChronos, isChronosJob, toChronos } from '../../../lib/orchestrator/jobs/chronos/convert.js';
-import { parseSpec, type JobSpec } from '../../../lib/orchestrator/spec/index.js';
+import { fromChronos, isChronosJob, toChronos } from '../../../lib/spec/chronos/convert.js';
+import { parseSpec, type JobSpec } from '../../../lib/spec/index.js';
 
 const SMALL = { name: 'Nightly_report', command: 'make report', schedule: 'R/2030-01-01T02:00:00Z/P1D' };
 

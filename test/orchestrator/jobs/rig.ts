@@ -6,7 +6,7 @@ import { stepJob } from '../../../lib/orchestrator/jobs/core.js';
 import { Draft } from '../../../lib/orchestrator/jobs/draft.js';
 import { desiredOf } from '../../../lib/orchestrator/jobs/records.js';
 import { JobView } from '../../../lib/orchestrator/jobs/views.js';
-import { parseSpec, type JobInput, type JobSpec } from '../../../lib/orchestrator/spec/index.js';
+import { parseSpec, type JobInput, type JobSpec } from '../../../lib/spec/index.js';
 import type { api, mesos } from '../../../lib/wire/index.js';
 
 export const START_MS = Date.parse('2027-01-01T00:00:00Z');

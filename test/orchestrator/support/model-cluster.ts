@@ -13,7 +13,7 @@ import {
   type Usage,
 } from '../../../lib/orchestrator/engine/world.js';
 import { serviceView } from '../../../lib/orchestrator/services/view.js';
-import { parseSpec, type ServiceInput } from '../../../lib/orchestrator/spec/index.js';
+import { parseSpec, type ServiceInput } from '../../../lib/spec/index.js';
 import { add, fromMesos, parseResources, subtract, type Resources } from '../../../lib/resources/index.js';
 import type { api, mesos } from '../../../lib/wire/index.js';
 import { VirtualTime } from '../../support/virtual-time.js';

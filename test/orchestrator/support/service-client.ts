@@ -1,5 +1,5 @@
 import { Operator } from '../../../lib/client/index.js';
-import type { ServiceInput } from '../../../lib/orchestrator/spec/index.js';
+import type { ServiceInput } from '../../../lib/spec/index.js';
 import {
   orchestratorService,
   type Given,

@@ -2,7 +2,7 @@ import { parseAttributes, parseResources } from '../../../lib/resources/index.js
 import { Agent } from '../../../lib/agent/agent.js';
 import type { AgentOptions } from '../../../lib/agent/options.js';
 import { thisPlatform } from '../../../lib/agent/platform/index.js';
-import { SYSTEM } from '../../../lib/client/internal.js';
+import { SYSTEM } from '../../../lib/client/internal/index.js';
 import { SeededRandom } from '../../../lib/base/index.js';
 import { quiet } from '../quiet.js';
 import { tempFolder } from '../temp-folder.js';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { lifelineFd, runAgentProcess } from '../../../lib/agent/index.js';
 import type { LinkEvents, MasterConnector } from '../../../lib/agent/link.js';
 import { lineLogger } from '../../../lib/agent/holder/line-logger.js';
-import { SYSTEM } from '../../../lib/client/internal.js';
+import { SYSTEM } from '../../../lib/client/internal/index.js';
 import type { FromAgent, ToAgent } from './agent-process.js';
 
 /** An agent process whose masters are the test: streams go through the channel to the parent process. */

@@ -5,7 +5,7 @@ import type { AgentOptions } from '../../../lib/agent/options.js';
 import { thisPlatform } from '../../../lib/agent/platform/index.js';
 import { executorProcess } from '../../../lib/agent/processes/names.js';
 import { taskKey } from '../../../lib/agent/types.js';
-import { SYSTEM } from '../../../lib/client/internal.js';
+import { SYSTEM } from '../../../lib/client/internal/index.js';
 import type { mesos } from '../../../lib/wire/index.js';
 import { eventually } from '../eventually.js';
 import { VirtualTime } from '../virtual-time.js';

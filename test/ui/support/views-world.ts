@@ -2,7 +2,7 @@ import { HttpDoor } from '../../../lib/api/index.js';
 import { serve } from '../../../lib/api/services.js';
 import { viewsHandlers } from '../../../lib/api/views/index.js';
 import type { AgentId } from '../../../lib/base/index.js';
-import { SYSTEM } from '../../../lib/client/internal.js';
+import { SYSTEM } from '../../../lib/client/internal/index.js';
 import { authHandlers } from '../../../lib/master/index.js';
 import { authService, viewsService } from '../../../lib/wire/index.js';
 import { DoorWorld } from '../../api/door-world.js';

@@ -1,6 +1,6 @@
 // Jobs as Chronos lists them.
-import { toChronos } from '../../../orchestrator/jobs/chronos/convert.js';
-import type { JobSpec } from '../../../orchestrator/spec/index.js';
+import { toChronos } from '../../../spec/chronos/index.js';
+import type { JobSpec } from '../../../spec/index.js';
 import type { api } from '../../../wire/index.js';
 
 export function jobJson(job: api.JobStatus): ReturnType<typeof toChronos> & Record<string, unknown> {

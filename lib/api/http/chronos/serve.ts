@@ -1,8 +1,9 @@
 // Chronos's REST API, as calls of the services Jobs and Orchestrator. See docs/reference/chronos-api.md.
 import { STATUS_CODES } from 'node:http';
 import { TepuiError } from '../../../base/index.js';
-import { fromChronos } from '../../../orchestrator/jobs/chronos/convert.js';
-import { asTepuiError, jobsService, orchestratorService, type api } from '../../../wire/index.js';
+import { fromChronos } from '../../../spec/chronos/index.js';
+import { asTepuiError } from '../../../net/index.js';
+import { jobsService, orchestratorService, type api } from '../../../wire/index.js';
 import { localCaller, type LocalCall } from '../../local-calls.js';
 import type { Exchange } from '../exchange.js';
 import { httpStatusOf, sendJsonText } from '../json-answers.js';

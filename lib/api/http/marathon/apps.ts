@@ -1,7 +1,7 @@
 // /v2/apps
 import { isRecord } from '../../../documents/index.js';
-import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
-import { fromApp, isInGroup, isPod, resolveId, toApp } from '../../../orchestrator/spec/marathon/index.js';
+import type { ServiceSpec } from '../../../spec/index.js';
+import { fromApp, isInGroup, isPod, resolveId, toApp } from '../../../spec/marathon/index.js';
 import {
   checkUnlocked,
   commit,

@@ -1,14 +1,14 @@
 /** Changes that are made in one commit, with Marathon's locks and answers. */
 import { randomUUID } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { canonicalJson, type ServiceSpec } from '../../../orchestrator/spec/index.js';
+import { canonicalJson, type ServiceSpec } from '../../../spec/index.js';
 import {
   fromApp,
   withChanges,
   withGroupsExpanded,
   toApp,
   type Translated,
-} from '../../../orchestrator/spec/marathon/index.js';
+} from '../../../spec/marathon/index.js';
 import { isRecord } from '../../../documents/index.js';
 import { Refusal, invalid, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';
 import { deploymentIdOf, isDeploying, timestamp, versionOf } from './views.js';

@@ -1,5 +1,5 @@
 // /v2/deployments and /v2/queue
-import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
+import type { ServiceSpec } from '../../../spec/index.js';
 import { commit, deploymentAnswer } from './changes.js';
 import { podOf } from './pod-views.js';
 import { Refusal, isLive, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';

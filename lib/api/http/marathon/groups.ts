@@ -1,13 +1,13 @@
 // /v2/groups. A group is the common prefix of its services' names, and exists as long as they do.
 import { isRecord } from '../../../documents/index.js';
-import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
+import type { ServiceSpec } from '../../../spec/index.js';
 import {
   fromGroupApp,
   isInGroup,
   readGroup,
   resolveId,
   type GroupContent,
-} from '../../../orchestrator/spec/marathon/index.js';
+} from '../../../spec/marathon/index.js';
 import { applyRequestOf, commit, deploymentAnswer, inTurns, updatedApp, valid } from './changes.js';
 import { LazyList } from './long-json.js';
 import { podStatusOf } from './pod-views.js';

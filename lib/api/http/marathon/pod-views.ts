@@ -1,5 +1,5 @@
-import { containersOf } from '../../../orchestrator/spec/index.js';
-import { endpointsOf, toPod } from '../../../orchestrator/spec/marathon/index.js';
+import { containersOf } from '../../../spec/index.js';
+import { endpointsOf, toPod } from '../../../spec/marathon/index.js';
 import type { api } from '../../../wire/index.js';
 import type { Entry } from './request.js';
 import { taskStateOf, timestamp, versionOf } from './views.js';

@@ -1,5 +1,5 @@
 // /v2/pods
-import { fromPod, toPod, withChanges } from '../../../orchestrator/spec/marathon/index.js';
+import { fromPod, toPod, withChanges } from '../../../spec/marathon/index.js';
 import { specAt, versionsOf } from './apps.js';
 import { commit, deploymentAnswer, valid } from './changes.js';
 import { podInstanceOf, podOf, podStatusOf } from './pod-views.js';

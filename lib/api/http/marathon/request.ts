@@ -1,7 +1,7 @@
 /** A request to Marathon's API, with the orchestrator's handlers as its caller sees them. */
 import { isRecord, keyed, type Problem } from '../../../documents/index.js';
-import type { ServiceSpec } from '../../../orchestrator/spec/index.js';
-import { isPod, withoutNulls } from '../../../orchestrator/spec/marathon/index.js';
+import type { ServiceSpec } from '../../../spec/index.js';
+import { isPod, withoutNulls } from '../../../spec/marathon/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../../../wire/index.js';
 import type { LocalCall } from '../../local-calls.js';
 

@@ -1,5 +1,5 @@
 import { TepuiError } from '../../../base/index.js';
-import { resolveId } from '../../../orchestrator/spec/marathon/index.js';
+import { resolveId } from '../../../spec/marathon/index.js';
 import { localCaller } from '../../local-calls.js';
 import type { Exchange } from '../exchange.js';
 import { httpStatusOf } from '../json-answers.js';

@@ -1,5 +1,5 @@
 // /v2/tasks and the tasks of an app
-import { isInGroup } from '../../../orchestrator/spec/marathon/index.js';
+import { isInGroup } from '../../../spec/marathon/index.js';
 import type { api } from '../../../wire/index.js';
 import { checkUnlocked, deployedFor, deploymentAnswer } from './changes.js';
 import { LazyList } from './long-json.js';

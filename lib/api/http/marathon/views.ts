@@ -1,5 +1,5 @@
 /** Apps, tasks and deployments as Marathon reports them. */
-import { toApp } from '../../../orchestrator/spec/marathon/index.js';
+import { toApp } from '../../../spec/marathon/index.js';
 import type { api } from '../../../wire/index.js';
 import { isLive, sortOf, type Entry, type MarathonRequest } from './request.js';
 

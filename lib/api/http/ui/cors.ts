@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { isMemberOrigin, type HttpAccess } from '../../../wire/index.js';
+import { isMemberOrigin, type HttpAccess } from '../../../net/index.js';
 
 const API_PREFIX = '/api/tepui/';
 

@@ -1,0 +1,15 @@
+/** The agent's defaults and its lifeline, for programs that do not load the agent. */
+export { EXECUTOR_TIMING, type ExecutorTiming } from '../executors/types.js';
+export { FETCHER_LIMITS, type FetcherLimits } from '../fetcher/limits.js';
+export { CAPABILITIES } from '../images/runtime/capabilities.js';
+export { CONTAINER_SETTINGS, type ContainerSettings } from '../images/settings.js';
+export { ISOLATION_SETTINGS, type IsolationSettings } from '../isolation/settings.js';
+export { LIFELINE_VARIABLE, lifelineFd, watchLifeline } from '../lifeline.js';
+export {
+  LOG_SETTINGS,
+  MAX_LOG_FILES,
+  SANDBOX_SETTINGS,
+  type LogSettings,
+  type SandboxSettings,
+} from '../logs/settings.js';
+export { ESTIMATE_INTERVAL_MS } from '../revocable/oversubscription.js';

@@ -1,0 +1,68 @@
+/** The services and jobs of `tepui dev --apply`. */
+import { TepuiError } from '../base/index.js';
+import type { JobStatus, Operator, Service, Spec } from '../client/index.js';
+
+const MAX_LINES = 4;
+const MAX_ADDRESSES = 2;
+
+function serviceLine({ name, ready, desired, instances, spec }: Service): string {
+  const scheme = (spec?.health ?? spec?.ready)?.type === 'http' ? 'http://' : '';
+  const addresses = instances.flatMap((one) =>
+    one.ready && one.ports[0] ? [` ${scheme}${one.ip}:${one.ports[0].port}`] : [],
+  );
+  return `service ${name}: ${ready} of ${desired} ready${addresses.slice(0, MAX_ADDRESSES).join('')}`;
+}
+
+function jobLine({ name, schedule, lastRun: last }: JobStatus): string {
+  const when = schedule === '' ? '' : ` (${schedule})`;
+  return `job ${name}${when}: ${last === undefined ? 'no run yet' : `run ${last.number} ${last.state}`}`;
+}
+
+/** Applies the specs once the cluster serves, and then keeps a line about each service and job. */
+export class Workloads {
+  lines: readonly string[] = [];
+  private pending: readonly Spec[];
+  private asking = false;
+  private readonly operator: Operator;
+  private readonly report: (text: string) => void;
+
+  constructor(specs: readonly Spec[], operator: Operator, report: (text: string) => void) {
+    this.pending = specs;
+    this.operator = operator;
+    this.report = report;
+  }
+
+  get isApplied(): boolean {
+    return this.pending.length === 0;
+  }
+
+  /** Does not wait: the view must go on while there is no leader. */
+  refresh(): void {
+    if (this.asking) return;
+    this.asking = true;
+    void (this.isApplied ? this.list() : this.apply())
+      // The next look asks again.
+      .catch(() => undefined)
+      .finally(() => (this.asking = false));
+  }
+
+  private async apply(): Promise<void> {
+    try {
+      await this.operator.services.apply(this.pending, { manager: 'dev' });
+    } catch (error) {
+      if (!(error instanceof TepuiError) || error.code !== 'INVALID_ARGUMENT') throw error;
+      this.report(`--apply: ${error.message.replaceAll('\n', '; ')}`);
+    }
+    this.pending = [];
+  }
+
+  private async list(): Promise<void> {
+    const { items } = await this.operator.services.list({ details: true });
+    const { items: jobs } = await this.operator.jobs.list();
+    const all = [...items.map(serviceLine), ...jobs.map(jobLine)];
+    this.lines =
+      all.length <= MAX_LINES
+        ? all
+        : [...all.slice(0, MAX_LINES - 1), `… and ${all.length - MAX_LINES + 1} more services and jobs`];
+  }
+}

@@ -1,0 +1,349 @@
+import path from 'node:path';
+import { Command, Option } from 'commander';
+import { TepuiError } from '../base/index.js';
+import {
+  DEFAULT_DEV_DIR,
+  EXIT,
+  describeError,
+  errorJson,
+  exitCodeOf,
+  type CliIo,
+  type CommandModule,
+} from '../cli/index.js';
+import type { Spec } from '../client/index.js';
+import {
+  loadConfig,
+  surroundingsOf,
+  attributesFlag,
+  resourcesFlag,
+  agentSchema,
+  masterSchema,
+  type ProcessKind,
+  type Overrides,
+} from '../node/config/index.js';
+import type { ImportConfigFlags } from '../import/index.js';
+
+interface ProcessFlags {
+  readonly config?: string;
+  readonly id?: string;
+  readonly dataDir?: string;
+  readonly logLevel?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly tlsCa?: string;
+}
+
+interface MasterFlags extends ProcessFlags {
+  readonly listenGrpc?: string;
+  readonly listenPeer?: string;
+  readonly listenZookeeper?: string;
+  readonly listenHttp?: string;
+  readonly advertiseGrpc?: string;
+  readonly advertisePeer?: string;
+  readonly advertiseZookeeper?: string;
+  readonly advertiseHttp?: string;
+  readonly insecure?: boolean | string;
+  readonly join?: string;
+  readonly masters?: string;
+}
+
+interface AgentFlags extends ProcessFlags {
+  readonly masters?: string;
+  readonly hostname?: string;
+  readonly resources?: string;
+  readonly attributes?: string;
+  readonly listenHttp?: string;
+}
+
+interface DevFlags {
+  readonly dir: string;
+  readonly masters: number;
+  readonly agents: number;
+  readonly portOffset: number;
+  readonly sample: boolean;
+  readonly respawn?: boolean;
+  readonly json?: boolean;
+  readonly fresh?: boolean;
+  readonly limits?: boolean;
+  readonly secure?: boolean;
+  readonly apply?: string;
+}
+
+interface ConfigFlags {
+  readonly as?: ProcessKind;
+  readonly withEnv?: boolean;
+  readonly json?: boolean;
+}
+
+const SHARED_FLAGS: readonly (readonly [flag: string, variable: string, text: string])[] = [
+  ['--config <file>', 'TEPUI_CONFIG', 'the configuration file (YAML); flags and variables override it'],
+  ['--id <id>', 'TEPUI_ID', 'the name of this master or agent'],
+  ['--data-dir <dir>', 'TEPUI_DATA_DIR', 'the data directory'],
+  ['--log-level <level>', 'TEPUI_LOG_LEVEL', 'debug, info, warn or error'],
+  ['--tls-cert <file>', 'TEPUI_TLS_CERT', 'the certificate of this process (PEM)'],
+  ['--tls-key <file>', 'TEPUI_TLS_KEY', 'the private key of that certificate (PEM)'],
+  ['--tls-ca <file>', 'TEPUI_TLS_CA', 'the CA certificate to verify other processes with (PEM)'],
+];
+
+const MASTER_FLAGS: typeof SHARED_FLAGS = [
+  [
+    '--listen-grpc <address>',
+    'TEPUI_LISTEN_GRPC',
+    'the address to listen on for gRPC (default: 127.0.0.1:5060)',
+  ],
+  [
+    '--listen-peer <address>',
+    'TEPUI_LISTEN_PEER',
+    'the address to listen on for other masters (default: 127.0.0.1:5070)',
+  ],
+  [
+    '--listen-zookeeper <address>',
+    'TEPUI_LISTEN_ZOOKEEPER',
+    'the address to listen on for ZooKeeper clients, or off (default: 127.0.0.1:2181)',
+  ],
+  [
+    '--listen-http <address>',
+    'TEPUI_LISTEN_HTTP',
+    'the address to listen on for HTTP, or off (default: 127.0.0.1:5050)',
+  ],
+  [
+    '--advertise-grpc <address>',
+    'TEPUI_ADVERTISE_GRPC',
+    'the address at which gRPC clients reach this master',
+  ],
+  ['--advertise-peer <address>', 'TEPUI_ADVERTISE_PEER', 'the address at which other masters reach this one'],
+  [
+    '--advertise-zookeeper <address>',
+    'TEPUI_ADVERTISE_ZOOKEEPER',
+    'the address at which ZooKeeper clients reach this master',
+  ],
+  [
+    '--advertise-http <address>',
+    'TEPUI_ADVERTISE_HTTP',
+    'the address at which HTTP clients reach this master',
+  ],
+  ['--join <token>', 'TEPUI_JOIN', 'join an existing cluster with a token from `tepui members add`'],
+  ['--masters <addresses>', 'TEPUI_JOIN_MASTERS', 'with --join: peer addresses of masters of that cluster'],
+  [
+    '--insecure [true|false]',
+    'TEPUI_INSECURE',
+    'allow listeners without TLS on addresses other than loopback',
+  ],
+];
+
+const AGENT_FLAGS: typeof SHARED_FLAGS = [
+  ['--masters <addresses>', 'TEPUI_MASTERS', 'gRPC addresses of masters, separated by commas'],
+  [
+    '--listen-http <address>',
+    'TEPUI_AGENT_LISTEN_HTTP',
+    'address of the HTTP listener for executors, or off (default: 127.0.0.1:5051, or a free port if that is taken)',
+  ],
+  ['--hostname <name>', 'TEPUI_HOSTNAME', "the host name in this agent's offers"],
+  [
+    '--resources <list>',
+    'TEPUI_RESOURCES',
+    "what to offer, in Mesos's syntax: 'cpus:4;mem:8192;ports:[31000-32000];gpus:2'",
+  ],
+  [
+    '--attributes <list>',
+    'TEPUI_ATTRIBUTES',
+    "labels for placing tasks, in Mesos's syntax: 'rack:r1;level:2'",
+  ],
+];
+
+/** The commands that are processes: masters, agents, and a local cluster of both. Each reads its own code only. */
+export const processCommands: CommandModule = {
+  variables: [...SHARED_FLAGS, ...MASTER_FLAGS, ...AGENT_FLAGS].map(([, variable]) => variable),
+  add(program, io, finish) {
+    const run = (action: () => Promise<number>) => guarded(io, finish, action);
+    withFlags(program.command('master').description('Run a master'), MASTER_FLAGS).action(
+      (flags: MasterFlags) =>
+        run(async () => {
+          const { runMaster } = await import('../node/master-process.js');
+          await runMaster(loadConfig(masterSchema, flags.config, masterOverrides(flags), surroundingsOf(io)));
+          return EXIT.done;
+        }),
+    );
+    withFlags(program.command('agent').description('Run an agent'), AGENT_FLAGS).action((flags: AgentFlags) =>
+      run(async () => {
+        const { runAgent } = await import('../node/agent-process.js');
+        await runAgent(loadConfig(agentSchema, flags.config, agentOverrides(flags), surroundingsOf(io)));
+        return EXIT.done;
+      }),
+    );
+    addDev(program, run, io);
+    addConfig(program, io, finish);
+  },
+};
+
+function addDev(program: Command, run: (action: () => Promise<number>) => Promise<void>, io: CliIo): void {
+  program
+    .command('dev')
+    .description('Run a local cluster: masters, agents and a sample framework as separate processes')
+    .option('--dir <dir>', 'the directory for all its data; the next start resumes from it', DEFAULT_DEV_DIR)
+    .option('--masters <n>', 'number of masters', wholeNumber('--masters', 1, 7), 3)
+    .option('--agents <n>', 'number of agents', wholeNumber('--agents', 0, 100), 2)
+    .option('--port-offset <n>', 'a number to add to every port', wholeNumber('--port-offset', 0, 60_000), 0)
+    .option('--no-sample', 'do not run the sample framework')
+    .option(
+      '--apply <path>',
+      'apply the services and jobs of this file or directory at each start, and show them',
+    )
+    .option('--limits', 'hold tasks to their CPUs, memory and disk; all but disk need Linux and root')
+    .option('--secure', 'serve TLS and require tokens, as a cluster of `tepui init` does')
+    .option('--respawn', 'restart processes that exit')
+    .option('--fresh', 'first delete the data of an earlier cluster in the directory')
+    .option('--json', 'print one line of JSON with addresses and pids once the cluster is ready')
+    .action((flags: DevFlags) =>
+      run(async () => {
+        const { runDev } = await import('../dev/dev.js');
+        return runDev(
+          {
+            dir: path.resolve(flags.dir),
+            masters: flags.masters,
+            agents: flags.agents,
+            portOffset: flags.portOffset,
+            sample: flags.sample,
+            respawn: flags.respawn === true,
+            json: flags.json === true,
+            fresh: flags.fresh === true,
+            limits: flags.limits === true,
+            secure: flags.secure === true,
+            ...(flags.apply === undefined ? {} : { specs: await specsIn(flags.apply) }),
+          },
+          io,
+        );
+      }),
+    );
+}
+
+async function specsIn(name: string): Promise<Spec[]> {
+  const { loadSpecs } = await import('../spec/read/index.js');
+  return loadSpecs([name]).map(({ spec }) => spec);
+}
+
+function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => void): void {
+  const config = program
+    .command('config')
+    .description('Check, print or import the configuration of a master or agent');
+  config
+    .command('import')
+    .description(
+      "Translate ZooKeeper's zoo.cfg into a master's configuration, and list the keys that are dropped",
+    )
+    .argument('<file>', 'the zoo.cfg')
+    .option('--out <file>', 'write the YAML to this new file (default: standard output)')
+    .option(
+      '--server-id <n>',
+      'which server.N to translate for (default: myid in the dataDir)',
+      wholeNumber('--server-id', 0, 999_999_999),
+    )
+    .option('--data-dir <dir>', "the master's data directory", '/var/lib/tepui')
+    .option('--json', 'print JSON')
+    .action((file: string, flags: ImportConfigFlags) => {
+      const translate = async (): Promise<number> => {
+        (await import('../import/import-config.js')).importConfig(file, flags, io);
+        return EXIT.done;
+      };
+      return guarded(io, finish, translate, flags.json === true);
+    });
+  const verbs = [
+    [
+      'check',
+      'checkConfig',
+      'Check a configuration file and the certificates and password files that it names',
+    ],
+    ['show', 'showConfig', 'Print a configuration with its defaults filled in and its secrets hidden'],
+  ] as const;
+  for (const [verb, action, description] of verbs) {
+    config
+      .command(verb)
+      .description(description)
+      .argument('<file>', 'the YAML or JSON file')
+      .addOption(
+        new Option('--as <kind>', 'whose file it is (default: guessed from its keys)').choices([
+          'master',
+          'agent',
+        ]),
+      )
+      .option('--with-env', 'apply the TEPUI_* variables too, as `tepui master` and `tepui agent` do')
+      .option('--json', 'print JSON')
+      .action((file: string, { as: kind, withEnv = false, json = false }: ConfigFlags) => {
+        const overridesFor = withEnv ? environmentOverrides : () => ({});
+        const inspect = async (): Promise<number> => {
+          (await import('../node/config/inspect.js'))[action]({ file, kind, json, overridesFor }, io);
+          return EXIT.done;
+        };
+        return guarded(io, finish, inspect, json);
+      });
+  }
+}
+
+/** What a master or agent that is started without flags takes from its variables. */
+function environmentOverrides(kind: ProcessKind): Overrides {
+  const command = withFlags(new Command(), kind === 'master' ? MASTER_FLAGS : AGENT_FLAGS).parse([], {
+    from: 'user',
+  });
+  return kind === 'master' ? masterOverrides(command.opts()) : agentOverrides(command.opts());
+}
+
+function wholeNumber(flag: string, low: number, high: number): (text: string) => number {
+  return (text) => {
+    const value = /^\d+$/.test(text) ? Number(text) : NaN;
+    if (value >= low && value <= high) return value;
+    throw new TepuiError('USAGE', `${flag} must be a whole number from ${low} to ${high}, not ${text}`);
+  };
+}
+
+function withFlags(command: Command, flags: typeof SHARED_FLAGS): Command {
+  for (const [flag, variable, text] of [...SHARED_FLAGS, ...flags]) {
+    command.addOption(new Option(flag, text).env(variable));
+  }
+  return command;
+}
+
+async function guarded(
+  io: CliIo,
+  finish: (exitCode: number) => void,
+  action: () => Promise<number>,
+  json = false,
+): Promise<void> {
+  try {
+    finish(await action());
+  } catch (error) {
+    io.err(`${json ? errorJson(error) : describeError(error)}\n`);
+    finish(exitCodeOf(error));
+  }
+}
+
+function sharedOverrides({ id, dataDir, logLevel, tlsCert, tlsKey, tlsCa }: ProcessFlags): Overrides {
+  return { id, dataDir, logLevel, tls: { cert: tlsCert, key: tlsKey, ca: tlsCa } };
+}
+
+function masterOverrides(flags: MasterFlags): Overrides {
+  const { listenGrpc, listenPeer, listenZookeeper, listenHttp, insecure, join, masters } = flags;
+  const { advertiseGrpc, advertisePeer, advertiseZookeeper, advertiseHttp } = flags;
+  return {
+    ...sharedOverrides(flags),
+    listen: { grpc: listenGrpc, peer: listenPeer, zookeeper: listenZookeeper, http: listenHttp },
+    advertise: {
+      grpc: advertiseGrpc,
+      peer: advertisePeer,
+      zookeeper: advertiseZookeeper,
+      http: advertiseHttp,
+    },
+    insecure,
+    join: { token: join, masters },
+  };
+}
+
+function agentOverrides(flags: AgentFlags): Overrides {
+  return {
+    ...sharedOverrides(flags),
+    hostname: flags.hostname,
+    resources: resourcesFlag(flags.resources ?? ''),
+    attributes: attributesFlag(flags.attributes ?? ''),
+    listen: { http: flags.listenHttp },
+    masters: flags.masters,
+  };
+}

@@ -1,0 +1,5 @@
+/** `main` with all the code that a master needs read at once: what the bundle is made of. */
+import './commands.js';
+import '../node/master-process.js';
+
+export { main } from './main.js';

@@ -1,0 +1,23 @@
+/** Sockets, TLS, and gRPC's servers and channels. What travels over them is in `lib/wire`. */
+export { parseAddress } from './address.js';
+export { GrpcChannel, type CallOptions, type GrpcChannelOptions } from './channel.js';
+export { type ClientStream, type ClientStreamListener } from './client-stream.js';
+export { onData, writeData } from './direct-socket.js';
+export { ServerStream, callerOf, type Caller, type ServerStreamListener } from './server-stream.js';
+export { EncodedMessage, GrpcServer, listenError, type GrpcServerOptions, type Handlers } from './server.js';
+export { GRPC_STATUS, asTepuiError, errorFromStatus, statusOf } from './status.js';
+export {
+  channelCredentials,
+  loadTls,
+  renewCredentials,
+  serverContext,
+  serverCredentials,
+  type ChannelSecurity,
+  type ClientCertificates,
+  type TlsFiles,
+  type TlsMaterial,
+} from './tls.js';
+export { gateHandshakes } from './handshake-gate.js';
+export { identityOf, identityUri, type CertificateIdentity } from './identity.js';
+export { Places } from './places.js';
+export { accessRefusal, isMemberOrigin, type HttpAccess } from './http-access.js';

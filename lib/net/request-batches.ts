@@ -1,0 +1,54 @@
+// Several requests of a framework as one gRPC message: `SchedulerRequest.batch`. grpc-js sends one message for each round of the
+// client's event loop, and a busy framework acknowledges thousands of updates a second.
+import { ByteReader, ByteWriter } from '../base/index.js';
+import { decodeError } from '../wire/index.js';
+
+/** The response header by which a master says that it takes batches. */
+export const BATCH_HEADER = 'tepui-batches';
+/** Field 15, length-delimited. */
+const TAG = 0x7a;
+const BATCH_BYTES = 64 << 10;
+
+/** The requests in a message: itself, unless it is a batch. Throws MALFORMED. */
+export function unbatch(bytes: Buffer): Uint8Array[] {
+  if (bytes[0] !== TAG) return [bytes];
+  const reader = new ByteReader(bytes);
+  const requests: Uint8Array[] = [];
+  try {
+    while (reader.remaining > 0) {
+      if (reader.uint() !== TAG) throw new Error('a batch has no other fields');
+      requests.push(reader.bytes());
+    }
+  } catch (error) {
+    throw decodeError('batch of requests', error);
+  }
+  return requests;
+}
+
+/** Gathers the requests of one turn. */
+export class BatchWriter {
+  private readonly send: (message: Buffer) => void;
+  private gathered: Buffer[] = [];
+  private bytes = 0;
+
+  constructor(send: (message: Buffer) => void) {
+    this.send = send;
+  }
+
+  add(request: Buffer): void {
+    if (this.bytes + request.length > BATCH_BYTES) this.flush();
+    this.bytes += request.length;
+    if (this.gathered.push(request) === 1) setImmediate(() => this.flush());
+  }
+
+  flush(): void {
+    const { gathered, bytes } = this;
+    this.gathered = [];
+    this.bytes = 0;
+    if (gathered.length <= 1) return gathered.forEach((request) => this.send(request));
+    const writer = new ByteWriter(bytes + 4 * gathered.length);
+    for (const request of gathered) writer.uint(TAG).bytes(request);
+    const batch = writer.finish();
+    this.send(Buffer.from(batch.buffer, batch.byteOffset, batch.length));
+  }
+}

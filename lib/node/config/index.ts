@@ -1,0 +1,8 @@
+/** The configuration of masters and agents. */
+export { listenOf } from './doors.js';
+export type { ProcessKind } from './inspect.js';
+export { loadConfig, surroundingsOf, type Overrides } from './load.js';
+export { literalPath } from './paths.js';
+export { attributesFlag, resourcesFlag } from './resources.js';
+export { OFF, agentSchema, masterSchema, type AgentConfig, type MasterConfig } from './schema.js';
+export { DEFAULT_LIFETIME_MS, type AgentTlsConfig } from './tls.js';

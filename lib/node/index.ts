@@ -1,0 +1,10 @@
+/** What the commands that set up, start or repair a process share with it. */
+export { checkReachable, isLoopback } from './addresses.js';
+export { renewAgentCertificate } from './agent-certificate.js';
+export { readFirstTokens, writeFirstTokens } from './first-tokens.js';
+export { issueMasterCertificate } from './master-certificate.js';
+export { keysDirOf } from './master-keys.js';
+export { completeExchange, dataIn, exchange, freeStamp } from './place.js';
+export { checkPortsFree } from './ports.js';
+export { keepDirectoriesSearchable, livingPid } from './process-folder.js';
+export { release } from './release.js';

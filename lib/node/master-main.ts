@@ -1,5 +1,0 @@
-/** `main` with all the code that a master needs read at once: what the bundle is made of. */
-import './commands.js';
-import './master-process.js';
-
-export { main } from './main.js';

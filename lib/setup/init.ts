@@ -1,0 +1,164 @@
+import { newToken } from '../auth/index.js';
+import { TepuiError } from '../base/index.js';
+import {
+  joinCommand,
+  read,
+  checkContextName,
+  readContexts,
+  writeContexts,
+  type CliIo,
+  type SavedContext,
+} from '../cli/index.js';
+import {
+  Authority,
+  JOIN_TTL_MS,
+  KeyFile,
+  currentKey,
+  importable,
+  newAuthority,
+  newJoinToken,
+  newSecretsKey,
+  parseKeySet,
+  type JoinRole,
+  type KeySet,
+  type NewJoinToken,
+} from '../pki/index.js';
+import { listenOf, masterSchema, type MasterConfig } from '../node/config/index.js';
+import {
+  issueMasterCertificate,
+  keysDirOf,
+  dataIn,
+  keepDirectoriesSearchable,
+  readFirstTokens,
+  writeFirstTokens,
+} from '../node/index.js';
+import { print } from '../offline/index.js';
+import {
+  checked,
+  earlierConfig,
+  layoutOf,
+  withAssignments,
+  writeConfig,
+  type Layout,
+  type Settings,
+} from './layout.js';
+import { masterSettings, type MasterSetupFlags } from './master-settings.js';
+import { start, startHint, type SetUp } from './start.js';
+
+export interface InitFlags extends MasterSetupFlags {
+  readonly keys?: string;
+  readonly context?: string | false;
+  readonly tokenTtl?: number;
+}
+
+/** `tepui init`. A second run changes nothing and prints the same. */
+export async function init(flags: InitFlags, io: CliIo): Promise<void> {
+  if (typeof flags.context === 'string') checkContextName(flags.context);
+  const layout = layoutOf('master', flags, io.env);
+  const earlier = earlierConfig(masterSchema, layout, io);
+  const config = earlier ?? (await create(flags, layout, io));
+  const setUp: SetUp = { role: 'master', configFile: layout.configFile, dataDir: config.dataDir };
+  const authority = new Authority(new KeyFile(keysDirOf(config)).read());
+  const tokens = readFirstTokens(keysDirOf(config));
+  const listen = listenOf(config);
+  const masters = [config.advertise.grpc ?? listen.grpc];
+  const servers = [config.advertise.zookeeper ?? listen.zookeeper ?? []].flat();
+  const context =
+    tokens === null
+      ? null
+      : remember({ masters, servers, ca: authority.bundle, token: tokens.admin }, flags, io);
+  const joining = (role: JoinRole) => {
+    const first = tokens?.[role];
+    if (first === undefined || first.expiresMs <= Date.now()) return null;
+    return {
+      token: first.token,
+      expiresAtMs: first.expiresMs,
+      command: joinCommand(role, first.token, masters),
+    };
+  };
+  const result = {
+    changed: earlier === null,
+    id: config.id,
+    config: layout.configFile,
+    dataDir: config.dataDir,
+    keysDir: keysDirOf(config),
+    masters,
+    ca: config.tls!.ca,
+    fingerprint: authority.fingerprint,
+    token: tokens?.admin ?? null,
+    context,
+    join: { master: joining('master'), agent: joining('agent') },
+  };
+  print(flags, io, result, () => {
+    const joins = (['master', 'agent'] as const).map((role) => {
+      const one = result.join[role];
+      if (one === null) return `To add ${role}s, get a token with \`tepui join-tokens create ${role}\`.\n`;
+      return `Add ${role}s by running this on each, until ${new Date(one.expiresAtMs).toISOString()}:\n\n  ${one.command}\n`;
+    });
+    const facts = [
+      result.changed
+        ? `Created a cluster, and wrote ${result.config}.\n`
+        : `${result.config} exists already, and was left as it is.\n`,
+      `  CA fingerprint: ${result.fingerprint}`,
+      ...(result.token === null ? [] : [`  Admin token:    ${result.token}`]),
+      ...(context === null ? [] : [`  CLI context:    ${context}`]),
+      '',
+    ];
+    return [facts.join('\n'), ...joins, startHint(setUp, flags.start)].join('\n');
+  });
+  if (flags.start) await start(setUp, io);
+}
+
+async function create(flags: InitFlags, layout: Layout, io: CliIo): Promise<MasterConfig> {
+  const admin = newToken();
+  const base = masterSettings(flags, layout);
+  const given = withAssignments(
+    { ...base, auth: { mode: 'enforce', bootstrapToken: admin.digest } },
+    flags.set,
+  );
+  const settings = { members: { [base.id]: (given['advertise'] as Settings)['peer'] }, ...given };
+  const config = checked(masterSchema, settings, io);
+  const file = new KeyFile(keysDirOf(config));
+  const exported = flags.keys === undefined ? [] : parseKeySet(read('--keys', flags.keys), flags.keys);
+  if (flags.keys === undefined && (await dataIn(config.dataDir)).length > 0) {
+    const remedy = "give that cluster's keys with --keys, or choose another --dir";
+    throw new TepuiError('CONFIG', `${config.dataDir} holds the data of a cluster already: ${remedy}`);
+  }
+  keepDirectoriesSearchable();
+  const keys = await completed(file, file.add(importable(file.read(), exported)));
+  await issueMasterCertificate(config, keys);
+  const first = (role: JoinRole): NewJoinToken => ({
+    token: newJoinToken(role, new Authority(keys).fingerprint).text,
+    description: 'from tepui init',
+    expiresMs: Date.now() + (flags.tokenTtl ?? JOIN_TTL_MS[role]),
+  });
+  writeFirstTokens(keysDirOf(config), { admin: admin.token, master: first('master'), agent: first('agent') });
+  writeConfig(layout, { ...given, members: settings.members });
+  return config;
+}
+
+/** Both keys exist from the start, so that the first export holds all that a restore needs. */
+async function completed(file: KeyFile, keys: KeySet): Promise<KeySet> {
+  return file.add([
+    currentKey(keys, 'ca') ?? (await newAuthority(keys, Date.now())),
+    currentKey(keys, 'secrets') ?? newSecretsKey(keys, Date.now()),
+  ]);
+}
+
+/** Saves a CLI context, unless one has this token already. Returns its name. Never replaces another cluster's context unasked. */
+function remember(context: SavedContext, flags: InitFlags, io: CliIo): string | null {
+  if (flags.context === false) return null;
+  try {
+    const saved = readContexts(io.env);
+    const known = [...saved.contexts].find(([, { token }]) => token === context.token)?.[0];
+    if (known !== undefined && known === (flags.context ?? known)) return known;
+    let name = flags.context ?? 'default';
+    for (let n = 2; flags.context === undefined && saved.contexts.has(name); n++) name = `default-${n}`;
+    writeContexts(io.env, { current: name, contexts: saved.contexts.set(name, context) });
+    return name;
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    io.err(`tepui: warning: ${error.message}\n`);
+    return null;
+  }
+}

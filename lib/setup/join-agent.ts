@@ -1,0 +1,81 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { TepuiError } from '../base/index.js';
+import type { CliIo } from '../cli/index.js';
+import { fingerprintOf, makePrivateDirectory, publicKeyIn, writeCertificate } from '../pki/index.js';
+import type { TlsFiles } from '../net/index.js';
+import type { api } from '../wire/index.js';
+import { renewAgentCertificate, keepDirectoriesSearchable } from '../node/index.js';
+import { attributesFlag, resourcesFlag, agentSchema, type AgentConfig } from '../node/config/index.js';
+import { callJoin, contactOf, finishJoin, type Contact, type JoinFlags } from './join-call.js';
+import { baseSettings, checked, earlierConfig, layoutOf, withAssignments, writeConfig } from './layout.js';
+
+export interface JoinAgentFlags extends JoinFlags {
+  readonly hostname?: string;
+  readonly resources?: string;
+  readonly attributes?: string;
+}
+
+const PROBE_MS = 5_000;
+
+/** `tepui join agent`. A second run uses the token only if the cluster no longer accepts the agent's certificate. */
+export async function joinAgent(flags: JoinAgentFlags, io: CliIo): Promise<void> {
+  const contact = contactOf('agent', flags);
+  const layout = layoutOf('agent', flags, io.env);
+  const earlier = earlierConfig(agentSchema, layout, io);
+  const settings = withAssignments(
+    {
+      ...baseSettings(flags, layout),
+      masters: contact.addresses,
+      hostname: flags.hostname,
+      resources: flags.resources === undefined ? undefined : resourcesFlag(flags.resources),
+      attributes: flags.attributes === undefined ? undefined : attributesFlag(flags.attributes),
+    },
+    flags.set,
+  );
+  const config = earlier ?? checked(agentSchema, settings, io);
+  const changed = earlier === null || !(await isAccepted(earlier.tls!, contact));
+  if (changed) {
+    const { masters } = (await enrol(config, contact)).trust!;
+    if (earlier === null)
+      writeConfig(layout, { ...settings, masters: [...new Set([...config.masters, ...masters])] });
+  }
+  await finishJoin(
+    { role: 'agent', configFile: layout.configFile, dataDir: config.dataDir },
+    config.id,
+    changed,
+    flags,
+    io,
+  );
+}
+
+/** While no master answers, a certificate of the token's CA counts as accepted. */
+async function isAccepted(files: TlsFiles, { addresses, token, timeoutMs }: Contact): Promise<boolean> {
+  try {
+    await renewAgentCertificate(files, addresses, Math.min(timeoutMs, PROBE_MS));
+    return true;
+  } catch (error) {
+    if (!(error instanceof TepuiError) || error.code === 'STORAGE') throw error;
+    if (error.code === 'UNAUTHENTICATED' || error.code === 'TLS') return false;
+    const trusted = readFileSync(files.ca, 'utf8').split(/^(?=-----BEGIN )/m);
+    return trusted.some((pem) => fingerprintOf(new X509Certificate(pem).raw) === token.fingerprint);
+  }
+}
+
+/** The key is on disk before the call, so that a second run after a lost answer asks for the same one. */
+async function enrol({ id, tls }: AgentConfig, contact: Contact): Promise<api.IssuedCertificate> {
+  const files = tls!;
+  const hadKey = existsSync(files.key);
+  keepDirectoriesSearchable();
+  makePrivateDirectory(path.dirname(files.key));
+  const ask = () => callJoin(contact, id, publicKeyIn(files.key).export({ type: 'spki', format: 'der' }));
+  const { agent } = await ask().catch((error: unknown) => {
+    if (!hadKey || !(error instanceof TepuiError) || error.code !== 'UNAUTHENTICATED') throw error;
+    // That key was revoked.
+    rmSync(files.key);
+    return ask();
+  });
+  writeCertificate(files, agent!.certificate, agent!.trust!.ca);
+  return agent!;
+}

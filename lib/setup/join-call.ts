@@ -1,0 +1,85 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { TepuiError, type ErrorCode } from '../base/index.js';
+import { asUsage, tokenText, type CliIo } from '../cli/index.js';
+import { Operator } from '../client/index.js';
+import { checkAddresses, fetchPinnedCa } from '../client/internal/index.js';
+import { parseJoinToken, type JoinRole, type JoinToken } from '../pki/index.js';
+import { keysService, type api } from '../wire/index.js';
+import { print } from '../offline/index.js';
+import type { SetupFlags } from './layout.js';
+import { start, startHint, type SetUp } from './start.js';
+
+/** A master that has just started refuses records until it has stored its release, and members change one at a time. */
+const PASSING: readonly ErrorCode[] = ['UNSUPPORTED', 'CHANGE_PENDING', 'OVERLOADED'];
+const PAUSE_MS = 250;
+
+export interface JoinFlags extends SetupFlags {
+  readonly masters: string;
+  readonly token: string;
+  readonly timeout?: number;
+}
+
+/** How a new host reaches the cluster that its token is for. */
+export interface Contact {
+  readonly addresses: readonly string[];
+  readonly token: JoinToken;
+  readonly timeoutMs: number;
+}
+
+/** Throws USAGE or TOKEN_REFUSED. */
+export function contactOf(role: JoinRole, flags: JoinFlags): Contact {
+  const token = parseJoinToken(tokenText(flags.token));
+  if (token.role !== role)
+    throw new TepuiError(
+      'USAGE',
+      `this token is for ${token.role}s: get one with \`tepui join-tokens create ${role}\``,
+    );
+  const addresses = flags.masters.split(',').map((address) => address.trim());
+  asUsage('--masters', () => checkAddresses(addresses));
+  return { addresses, token, timeoutMs: flags.timeout ?? 60_000 };
+}
+
+/** The token is sent only to a master whose certificate is from the CA that the token names. */
+export async function callJoin(
+  { addresses, token, timeoutMs }: Contact,
+  name: string,
+  publicKey?: Uint8Array,
+): Promise<api.ClusterJoinReply> {
+  const untilMs = performance.now() + timeoutMs;
+  const ca = await fetchPinnedCa(addresses, token.fingerprint, timeoutMs);
+  const operator = new Operator({ addresses, tls: { ca }, timeoutMs });
+  try {
+    for (;;) {
+      try {
+        return await operator.invoke(keysService.methods.join, {
+          token: token.text,
+          name,
+          public_key: publicKey,
+        });
+      } catch (error) {
+        if (!(error instanceof TepuiError && PASSING.includes(error.code)) || performance.now() > untilMs)
+          throw error;
+      }
+      await delay(PAUSE_MS);
+    }
+  } finally {
+    operator.close();
+  }
+}
+
+export async function finishJoin(
+  setUp: SetUp,
+  id: string,
+  changed: boolean,
+  flags: JoinFlags,
+  io: CliIo,
+): Promise<void> {
+  const { role, configFile: config, dataDir } = setUp;
+  print(flags, io, { changed, role, id, config, dataDir }, () => {
+    const news = changed
+      ? `The cluster accepted ${role} ${id}. Its configuration is ${config}.`
+      : `${config} exists already, and was left as it is.`;
+    return `${news}\n\n${startHint(setUp, flags.start)}`;
+  });
+  if (flags.start) await start(setUp, io);
+}

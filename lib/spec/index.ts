@@ -1,0 +1,13 @@
+/** The one definition of services and jobs. The SDK and the CLI use it too. */
+export { withoutDefaults } from './brief.js';
+export { canonicalJson, instanceHash } from './canonical.js';
+export type { HealthCheck, ReadinessCheck } from './checks.js';
+export type { ContainerSpec } from './container.js';
+export type { JobInput, JobSpec } from './job.js';
+export { parseSpec, type Spec } from './parse.js';
+export type { ServiceInput, ServiceSpec } from './service.js';
+export { renderSpec } from './templates.js';
+export { containersOf, findCycle, prerequisitesOf } from './views.js';
+export { marathonVariables } from './marathon/environment.js';
+export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
+export { portVariable } from './views.js';

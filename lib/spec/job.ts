@@ -1,0 +1,78 @@
+import { z } from 'zod';
+import { scheduleFault, timeZoneFault } from './schedules/schedule.js';
+import { jobName, line, seconds } from './fields.js';
+import { checkWorkload, refuseRepeats, refusing, workloadFields } from './workload.js';
+
+const fields = z.strictObject({
+  kind: z.literal('job').describe('What the document describes.'),
+  name: jobName.describe('The name. Slashes make groups, as in `db/backup`.'),
+  schedule: line
+    .optional()
+    .describe(
+      'A cron expression such as `30 2 * * *`, an ISO 8601 interval such as `R/2030-01-01T02:30:00Z/P1D`, or one time. A job with neither this nor `parents` runs once.',
+    ),
+  timeZone: line.default('UTC').describe('The time zone of the schedule.'),
+  parents: z
+    .array(jobName)
+    .max(256)
+    .default([])
+    .describe('It runs each time all of these jobs have succeeded.'),
+  manual: z.boolean().default(false).describe('The job runs only when it is started by hand.'),
+  paused: z.boolean().default(false).describe('The schedule and the parents start no runs.'),
+  count: z
+    .int()
+    .min(1)
+    .max(10_000)
+    .default(1)
+    .describe('The number of tasks in a run. Above 1 it is an array job.'),
+  parallelism: z
+    .int()
+    .min(1)
+    .max(10_000)
+    .optional()
+    .describe('How many tasks of a run may run at once. Default: all.'),
+  retries: z.int().min(0).max(1000).default(0).describe('How often a task that failed is tried again.'),
+  retryDelay: seconds.default(10).describe('The wait before a retry.'),
+  timeLimit: seconds
+    .gt(0)
+    .optional()
+    .describe('An attempt that runs longer is killed, and counts as failed.'),
+  lostAfter: seconds
+    .default(300)
+    .describe('An attempt whose agent is unreachable for this long counts as failed.'),
+  overlap: z
+    .enum(['skip', 'queue', 'replace', 'allow'])
+    .default('skip')
+    .describe('What happens to a run that is due while the one before it is still active.'),
+  missed: z
+    .enum(['skip', 'latest', 'all'])
+    .default('latest')
+    .describe('Which of the runs that are overdue after an outage start: none, the latest, or all.'),
+  startDeadline: seconds
+    .gt(0)
+    .default(60)
+    .describe('With `missed: skip`, how late a scheduled run may still start.'),
+  history: z.int().min(1).max(1000).default(20).describe('How many finished runs are kept.'),
+  ...workloadFields,
+});
+
+export const jobSchema = fields.transform((spec, context) => {
+  const refuse = refusing(context);
+  if (spec.schedule !== undefined && spec.parents.length > 0)
+    refuse(['parents'], 'do not go with a schedule: remove one');
+  const zoneFault = timeZoneFault(spec.timeZone);
+  const fault =
+    zoneFault ?? (spec.schedule === undefined ? null : scheduleFault(spec.schedule, spec.timeZone));
+  if (fault !== null) refuse([zoneFault === null ? 'schedule' : 'timeZone'], fault);
+  if (spec.manual && (spec.schedule !== undefined || spec.parents.length > 0))
+    refuse(['manual'], 'does not go with a schedule or parents: use paused');
+  if (spec.parents.includes(spec.name)) refuse(['parents'], 'name the job itself');
+  refuseRepeats(spec.parents, (i) => ['parents', i], refuse);
+  return { ...spec, role: spec.role ?? '*', network: checkWorkload(spec, refuse) };
+});
+
+/** A job with its defaults filled in. Durations are in seconds, sizes in megabytes. */
+export type JobSpec = z.output<typeof jobSchema>;
+
+/** A job as a program writes it. */
+export type JobInput = z.input<typeof jobSchema>;

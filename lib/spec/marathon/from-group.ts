@@ -1,0 +1,100 @@
+import { z } from 'zod';
+import type { KeyPath, Problem } from '../../documents/index.js';
+import type { ServiceSpec } from '../service.js';
+import { parsed, reported, resolveId, unsupported, type Translated } from './common.js';
+import { fromApp } from './from-app.js';
+
+const groupSchema = z.strictObject({
+  id: z.string().default('.'),
+  apps: z.array(z.unknown()).optional(),
+  groups: z.array(z.unknown()).optional(),
+  dependencies: z.array(z.string()).max(256).default([]),
+  enforceRole: unsupported(false),
+  pods: reported,
+  version: reported,
+});
+
+export function isInGroup(name: string, group: string): boolean {
+  return group === '' || name.startsWith(`${group}/`);
+}
+
+/** An app of a group, before it is translated. */
+export interface GroupApp {
+  readonly json: unknown;
+  readonly group: string;
+  /** Its place in the outermost group's JSON. */
+  readonly at: KeyPath;
+  /** Those of its groups. */
+  readonly dependencies: readonly string[];
+}
+
+export interface GroupContent {
+  readonly apps: GroupApp[];
+  /** Outer groups come first. */
+  readonly groups: { readonly name: string; readonly listsApps: boolean; readonly listsGroups: boolean }[];
+  readonly problems: Problem[];
+}
+
+function below(at: KeyPath, problems: readonly Problem[]): Problem[] {
+  return problems.map((one) => ({
+    text: one.text,
+    path: [...at, ...one.path],
+    at: [...at, ...(one.at ?? one.path)],
+  }));
+}
+
+function outside(at: KeyPath, group: string): Problem {
+  return { path: [...at, 'id'], text: `must be inside its group, /${group}` };
+}
+
+const MAX_GROUPS = 1000;
+
+/** The apps of a group and of the groups in it. */
+export function readGroup(json: unknown): GroupContent {
+  const content: GroupContent = { apps: [], groups: [], problems: [] };
+  let count = 0;
+  const walk = (node: unknown, above: string, at: KeyPath, inherited: readonly string[]): unknown => {
+    if (++count > MAX_GROUPS)
+      return (
+        count === MAX_GROUPS + 1 &&
+        content.problems.push({ path: at, text: `is beyond the limit of ${MAX_GROUPS} groups` })
+      );
+    const { value: group, problems } = parsed(groupSchema, node);
+    if (group === undefined) return content.problems.push(...below(at, problems));
+    const name = resolveId(group.id, above);
+    if (name !== above && !isInGroup(name, above)) return content.problems.push(outside(at, above));
+    content.groups.push({
+      name,
+      listsApps: group.apps !== undefined,
+      listsGroups: group.groups !== undefined,
+    });
+    const dependencies = [...inherited, ...group.dependencies.map((id) => resolveId(id, name))];
+    group.apps?.forEach((app, i) =>
+      content.apps.push({ json: app, group: name, at: [...at, 'apps', i], dependencies }),
+    );
+    return group.groups?.forEach((inner, i) => walk(inner, name, [...at, 'groups', i], dependencies));
+  };
+  walk(json, '', [], []);
+  return content;
+}
+
+/** The app's service with the dependencies of its groups, or its problems at their places in the group. */
+export function fromGroupApp(
+  app: GroupApp,
+  { spec, problems }: Translated = fromApp(app.json, app.group),
+): Translated {
+  if (spec === undefined) return { problems: below(app.at, problems) };
+  if (!isInGroup(spec.name, app.group)) return { problems: [outside(app.at, app.group)] };
+  return { spec: { ...spec, dependsOn: [...new Set([...spec.dependsOn, ...app.dependencies])] } };
+}
+
+/** Replaces each dependency on a group by dependencies on the group's services, out of `names`. */
+export function withGroupsExpanded(spec: ServiceSpec, names: readonly string[]): ServiceSpec {
+  const dependsOn = spec.dependsOn.flatMap((dependency) => {
+    const members = names.includes(dependency)
+      ? []
+      : names.filter((name) => isInGroup(name, dependency) && name !== spec.name);
+    return members.length > 0 ? members : [dependency];
+  });
+  return { ...spec, dependsOn: [...new Set(dependsOn)] };
+}

@@ -1,0 +1,67 @@
+import { TepuiError } from '../base/index.js';
+import { isRecord, keyed, problemsOf, shapeOf, type Problem, type Shape } from '../documents/index.js';
+import { jobSchema, type JobSpec } from './job.js';
+import { serviceSchema, type ServiceSpec } from './service.js';
+
+export type Spec = ServiceSpec | JobSpec;
+
+/** The most bytes of one spec as JSON. */
+const MAX_SPEC_BYTES = 256 * 1024;
+
+const MAX_ISSUES = 100;
+
+const SCHEMAS = { service: serviceSchema, job: jobSchema };
+
+export function shapeOfKind(kind: Spec['kind']): Shape {
+  return shapeOf(SCHEMAS[kind]);
+}
+
+export type Checked =
+  | { readonly spec: Spec; readonly problems?: never }
+  | { readonly spec?: never; readonly problems: readonly Problem[] };
+
+/** Validates a spec and fills in its defaults. Checking the result again changes nothing. */
+export function checkSpec(value: unknown): Checked {
+  const kind = (isRecord(value) ? value['kind'] : undefined) ?? 'service';
+  if (kind !== 'service' && kind !== 'job')
+    return { problems: [{ path: ['kind'], text: 'must be service or job' }] };
+  const result = SCHEMAS[kind].safeParse(value, { reportInput: true });
+  if (!result.success)
+    return { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)) };
+  const tooLarge = sizeProblem(JSON.stringify(result.data));
+  return tooLarge === undefined ? { spec: result.data } : { problems: [tooLarge] };
+}
+
+export function sizeProblem(json: string): Problem | undefined {
+  const bytes = Buffer.byteLength(json);
+  if (bytes <= MAX_SPEC_BYTES) return undefined;
+  return {
+    path: [],
+    text: `the spec has ${bytes} bytes; the limit is ${MAX_SPEC_BYTES}. Move large files to uris`,
+  };
+}
+
+const MAX_PROBLEMS_SHOWN = 20;
+
+/** Like {@link checkSpec}, for an object or its JSON text. Throws INVALID_ARGUMENT, which names every bad key. */
+export function parseSpec(input: unknown): Spec {
+  const value = typeof input === 'string' ? fromJson(input) : input;
+  const { spec, problems } = checkSpec(value);
+  if (spec !== undefined) return spec;
+  const name =
+    isRecord(value) && typeof value['name'] === 'string'
+      ? JSON.stringify(value['name'].slice(0, 200))
+      : 'the spec';
+  const shown = problems.slice(0, MAX_PROBLEMS_SHOWN).map(keyed);
+  throw new TepuiError('INVALID_ARGUMENT', `${name}: ${shown.join('; ')}`, { fields: { problems: shown } });
+}
+
+function fromJson(text: string): unknown {
+  const tooLarge = sizeProblem(text);
+  if (tooLarge !== undefined) throw new TepuiError('INVALID_ARGUMENT', tooLarge.text);
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    throw new TepuiError('INVALID_ARGUMENT', `the spec is not JSON: ${(cause as Error).message}`, { cause });
+  }
+}

@@ -1,0 +1,143 @@
+/** Tells Tepui's, Marathon's and Chronos's documents apart, and reads each. */
+import { TepuiError } from '../../base/index.js';
+import {
+  Unquoted,
+  coerce,
+  isRecord,
+  keyPathOf,
+  shapeOf,
+  type KeyPath,
+  type Problem,
+} from '../../documents/index.js';
+import { fromChronos, isChronosJob } from '../chronos/convert.js';
+import {
+  POD_FIELDS,
+  appFields,
+  appSchema,
+  fromApp,
+  fromGroupApp,
+  fromPod,
+  marathonPath,
+  podSchema,
+  readGroup,
+} from '../marathon/index.js';
+import { checkSpec, type Checked, type Spec } from '../parse.js';
+import { readNative, type ReadIncluded } from './native.js';
+
+export interface Found {
+  readonly spec: Spec;
+  /** Whether its dependencies may name groups. */
+  readonly marathon: boolean;
+  /** Where in the document a key of the spec was written. */
+  readonly placeOf: (path: KeyPath) => KeyPath;
+}
+
+export interface Contents {
+  readonly found: readonly Found[];
+  readonly problems: readonly Problem[];
+}
+
+function refused(text: string): Contents {
+  return { found: [], problems: [{ path: [], text }] };
+}
+
+function single(checked: Checked, marathon: boolean, placeOf: Found['placeOf']): Contents {
+  return checked.spec === undefined
+    ? { found: [], problems: checked.problems }
+    : { found: [{ spec: checked.spec, marathon, placeOf }], problems: [] };
+}
+
+function joined(parts: readonly Contents[]): Contents {
+  return { found: parts.flatMap(({ found }) => found), problems: parts.flatMap(({ problems }) => problems) };
+}
+
+function under(step: string | number, { found, problems }: Contents): Contents {
+  return {
+    found: found.map((one) => ({ ...one, placeOf: (path) => [step, ...one.placeOf(path)] })),
+    problems: problems.map(({ text, path, at = path }) => ({
+      text,
+      path: [step, ...path],
+      at: [step, ...at],
+    })),
+  };
+}
+
+/** The values as JSON has them; undefined if a YAML alias contains itself. */
+function plain(content: unknown): unknown {
+  try {
+    return JSON.parse(
+      JSON.stringify(content, (_, one: unknown) => (one instanceof Unquoted ? one.value : one)),
+    );
+  } catch {
+    return undefined;
+  }
+}
+
+function readApp(content: unknown, translate: (json: unknown) => Checked): Contents {
+  const json = plain(coerce(content, shapeOf(appSchema)).value);
+  return single(translate(json), true, (path) => marathonPath(path, appFields(json)));
+}
+
+function readMarathon(content: Record<string, unknown>): Contents {
+  if ('containers' in content)
+    return single(fromPod(plain(coerce(content, shapeOf(podSchema)).value)), true, (path) =>
+      marathonPath(path, POD_FIELDS),
+    );
+  if (!('apps' in content || 'groups' in content)) return readApp(content, fromApp);
+  const { apps, problems } = readGroup(plain(content));
+  const each = apps.map((app): Contents => {
+    const { found, problems } = readApp(app.json, (json) => fromGroupApp(app, fromApp(json, app.group)));
+    return {
+      problems,
+      found: found.map((one) => ({ ...one, placeOf: (path) => [...app.at, ...one.placeOf(path)] })),
+    };
+  });
+  return joined([{ found: [], problems }, ...each]);
+}
+
+/** A job in Tepui's format that lacks its `kind` has a cron expression, or keys that Chronos does not know. */
+function isChronos(content: Record<string, unknown>): boolean {
+  const { schedule = '', env, image } = content;
+  const isInterval = typeof schedule !== 'string' || /^(?:R|$)/.test(schedule);
+  return isChronosJob(content) && isInterval && env === undefined && image === undefined;
+}
+
+function readChronos(content: Record<string, unknown>): Contents {
+  try {
+    return single(checkSpec(fromChronos(plain(content))), false, (path) => path);
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    const problems = error.message.split(/; (?=[\w.]+: )/).map((one): Problem => {
+      const [, field, text = one] = /^([\w.]+): (.*)$/s.exec(one) ?? [];
+      return {
+        path: field === undefined ? [] : keyPathOf(field),
+        text: `${text} (read as a Chronos job, since it has no \`kind: job\`)`,
+      };
+    });
+    return { found: [], problems };
+  }
+}
+
+function readOne(content: unknown, read: ReadIncluded): Contents {
+  if (!isRecord(content))
+    return refused('a service or job is a section of `key: value` lines, such as `name: web`');
+  const has = (key: string): boolean => key in content;
+  if (has('apiVersion'))
+    return refused("this is Kubernetes's format; docs/guides/run-services.md shows Tepui's");
+  if (isChronos(content)) return readChronos(content);
+  if (has('name') || has('kind')) return single(readNative(content, read), false, (path) => path);
+  if (has('services'))
+    return refused(
+      "this is Compose's format: write each service as a document with its `name`, and `---` between them",
+    );
+  // What Marathon answers to GET /v2/apps/ID.
+  if (isRecord(content['app'])) return under('app', readMarathon(content['app']));
+  if (has('id') || has('apps') || has('groups')) return readMarathon(content);
+  return single(readNative(content, read), false, (path) => path);
+}
+
+/** A document is one service, job, app, pod or group, or a list of them. */
+export function readContents(content: unknown, read: ReadIncluded): Contents {
+  if (!Array.isArray(content)) return readOne(content, read);
+  return joined(content.map((one, i) => under(i, readOne(one, read))));
+}

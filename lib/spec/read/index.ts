@@ -1,0 +1,116 @@
+/** Reads the services and jobs of files and directories. Every fault is reported with its file and line. */
+import path from 'node:path';
+import { TepuiError } from '../../base/index.js';
+import {
+  keyPathOf,
+  keyed,
+  readDocuments,
+  readText,
+  type KeyPath,
+  type SourceDocument,
+} from '../../documents/index.js';
+import { withGroupsExpanded } from '../marathon/index.js';
+import type { Spec } from '../parse.js';
+import { findCycle } from '../views.js';
+import { readContents } from './formats.js';
+import { listFiles } from './list-files.js';
+
+export interface LoadedSpec {
+  readonly spec: Spec;
+  /** `web.yaml: line 7`, for a key of the spec. */
+  readonly locate: (key: KeyPath) => string;
+}
+
+interface FileResult {
+  readonly loaded: (LoadedSpec & { readonly marathon: boolean })[];
+  readonly faults: string[];
+}
+
+const PURPOSE = { code: 'BAD_SPEC', noun: 'spec' } as const;
+const MAX_FAULTS_SHOWN = 20;
+
+function refusal(faults: readonly string[]): TepuiError {
+  const shown = faults.slice(0, MAX_FAULTS_SHOWN);
+  if (faults.length > shown.length) shown.push(`and ${faults.length - shown.length} more`);
+  return new TepuiError('BAD_SPEC', shown.join('\n       '));
+}
+
+function placeIn(document: SourceDocument, key: KeyPath): string {
+  return `${document.name}: line ${document.lineOf(key) ?? document.firstLine}`;
+}
+
+/** Adds the files that its `from` keys name to `included`. */
+function readFile(name: string, included: Set<string>): FileResult {
+  const result: FileResult = { loaded: [], faults: [] };
+  const read = (from: string): string => {
+    const file = path.isAbsolute(from) ? from : path.join(path.dirname(name), from);
+    included.add(path.resolve(file));
+    return readText(file, PURPOSE);
+  };
+  try {
+    for (const document of readDocuments(name, PURPOSE)) {
+      const { found, problems } = readContents(document.content, read);
+      const lineOf = ({ at, path }: (typeof problems)[number]): number => document.lineOf(at ?? path) ?? 0;
+      for (const problem of problems.toSorted((a, b) => lineOf(a) - lineOf(b)))
+        result.faults.push(`${placeIn(document, problem.at ?? problem.path)}: ${keyed(problem)}`);
+      for (const { spec, marathon, placeOf } of found)
+        result.loaded.push({ spec, marathon, locate: (key) => placeIn(document, placeOf(key)) });
+    }
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    result.faults.push(error.message);
+  }
+  return result;
+}
+
+function faultsBetween(loaded: readonly LoadedSpec[]): string[] {
+  return (['service', 'job'] as const).flatMap((kind) => {
+    const byName = new Map<string, LoadedSpec>();
+    const faults: string[] = [];
+    for (const one of loaded.filter(({ spec }) => spec.kind === kind)) {
+      const first = byName.get(one.spec.name);
+      if (first === undefined) byName.set(one.spec.name, one);
+      else
+        faults.push(
+          `${one.locate(['name'])}: the ${kind} ${one.spec.name} is already defined in ${first.locate(['name'])}`,
+        );
+    }
+    const cycle = findCycle([...byName.values()].map(({ spec }) => spec));
+    const key = kind === 'job' ? 'parents' : 'dependsOn';
+    if (cycle !== undefined)
+      faults.push(`${byName.get(cycle[0]!)?.locate([key])}: ${key}: there is a cycle: ${cycle.join(' → ')}`);
+    return faults;
+  });
+}
+
+/** Throws BAD_SPEC with every fault that it finds, also if there is no spec at all. */
+export function loadSpecs(names: readonly string[]): LoadedSpec[] {
+  const included = new Set<string>();
+  const results = listFiles(names)
+    .map((name) => ({ name, ...readFile(name, included) }))
+    // A template may be a YAML file too.
+    .filter(({ name }) => names.includes(name) || !included.has(path.resolve(name)));
+  const all = results.flatMap(({ loaded }) => loaded);
+  const services = all.flatMap(({ spec }) => (spec.kind === 'service' ? [spec.name] : []));
+  const loaded = all.map(({ spec, marathon, locate }) => ({
+    spec: marathon && spec.kind === 'service' ? withGroupsExpanded(spec, services) : spec,
+    locate,
+  }));
+  const faults = [...results.flatMap((one) => one.faults), ...faultsBetween(loaded)];
+  if (faults.length > 0) throw refusal(faults);
+  if (loaded.length === 0) throw refusal([`${names.join(', ')}: there is no service or job here`]);
+  return loaded;
+}
+
+/** Adds file and line to a master's refusal, whose lines begin with `service NAME: KEY: `. Other errors pass. */
+export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unknown {
+  if (!(error instanceof TepuiError) || error.code !== 'INVALID_ARGUMENT') return error;
+  const lines = error.message.split('\n');
+  const placed = lines.map((line) => {
+    const [, kind, name, key = ''] = /^(service|job) (\S+): (?:([\w.-]+): )?/.exec(line) ?? [];
+    const source = loaded.find(({ spec }) => spec.kind === kind && spec.name === name);
+    return source === undefined ? line : `${source.locate(keyPathOf(key))}: ${line}`;
+  });
+  return placed.some((line, i) => line !== lines[i]) ? refusal(placed) : error;
+}
+export { readNative } from './native.js';

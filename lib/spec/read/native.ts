@@ -1,0 +1,92 @@
+/** A spec in Tepui's own format, as people write it. */
+import { TepuiError } from '../../base/index.js';
+import { Unquoted, coerce, isRecord, type KeyPath, type Problem } from '../../documents/index.js';
+import { checkSpec, shapeOfKind, type Checked, type Spec } from '../parse.js';
+import { renderSpec } from '../templates.js';
+import { withHint } from './hints.js';
+
+/** Returns the text of the file that a `from` names. Throws a TepuiError. */
+export type ReadIncluded = (name: string) => string;
+
+type Section = Record<string, unknown>;
+
+/** Compose's `- NAME=value` lines as a section. */
+function asVariables(env: unknown): unknown {
+  if (!Array.isArray(env) || !env.every((one): one is string => typeof one === 'string' && one.includes('=')))
+    return env;
+  return Object.fromEntries(
+    env.map((one) => [one.slice(0, one.indexOf('=')), one.slice(one.indexOf('=') + 1)]),
+  );
+}
+
+/** Resolves the forms that exist only in files. */
+function withFileForms(container: Section, at: KeyPath, read: ReadIncluded, problems: Problem[]): Section {
+  const { env, files } = container;
+  const included = (file: unknown, index: number): unknown => {
+    if (!isRecord(file) || file['from'] === undefined) return file;
+    const { from, ...rest } = file;
+    const path = [...at, 'files', index, 'from'];
+    if ('content' in rest) problems.push({ path, text: 'does not go with content: remove one' });
+    const name = from instanceof Unquoted ? from.text : from;
+    if (typeof name !== 'string') return file;
+    try {
+      return { ...rest, content: read(name) };
+    } catch (error) {
+      if (!(error instanceof TepuiError)) throw error;
+      problems.push({ path, text: error.message });
+      return { ...rest, content: '' };
+    }
+  };
+  return {
+    ...container,
+    ...(env === undefined ? {} : { env: asVariables(env) }),
+    ...(Array.isArray(files) ? { files: files.map(included) } : {}),
+  };
+}
+
+/** Renders the templates for an invented instance, which finds misspelt variables before an agent would. */
+function renderProblems(spec: Spec): Problem[] {
+  const ports = Object.fromEntries(spec.ports.map(({ name }, i) => [name, 31_000 + i]));
+  const peer = (ordinal: number) => ({
+    ordinal,
+    name: `instance-${ordinal}`,
+    host: 'host',
+    ip: '192.0.2.1',
+    ports,
+  });
+  const { name, host, ip } = peer(0);
+  const count = spec.kind === 'service' && spec.instances !== 'per-agent' ? spec.instances : 1;
+  const peers = Array.from({ length: Math.min(Math.max(count, 1), 100) }, (_, i) => peer(i));
+  try {
+    renderSpec(spec, { ordinal: 0, instance: name, host, ip, ports, peers });
+    return [];
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    const index = spec.files.findIndex(({ path }) => path === error.fields['path']);
+    return [{ path: index < 0 ? ['sidecars'] : ['files', index], text: error.message }];
+  }
+}
+
+export function readNative(content: Section, read: ReadIncluded): Checked {
+  const problems: Problem[] = [];
+  // As in Compose, keys that begin with x- hold anchors.
+  const own = Object.fromEntries(
+    Object.entries(content).filter(([key]) => !key.startsWith('x-') && key !== '$schema'),
+  );
+  const value = withFileForms(own, [], read, problems);
+  const { sidecars } = value;
+  if (Array.isArray(sidecars)) {
+    value['sidecars'] = sidecars.map((one: unknown, i) =>
+      isRecord(one) ? withFileForms(one, ['sidecars', i], read, problems) : one,
+    );
+  }
+  const kind =
+    typeof value['kind'] === 'string' && value['kind'].trim().toLowerCase() === 'job' ? 'job' : 'service';
+  const checked = checkSpec(coerce(value, shapeOfKind(kind)).value);
+  problems.push(
+    ...(checked.spec === undefined
+      ? checked.problems.map((one) => withHint(one, kind))
+      : renderProblems(checked.spec)),
+  );
+  return problems.length === 0 ? checked : { problems };
+}

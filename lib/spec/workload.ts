@@ -1,0 +1,109 @@
+/** What services and jobs have in common. */
+import { z } from 'zod';
+import { containerPathFault } from '../resources/index.js';
+import { roleFault } from '../resources/index.js';
+import { processFields, type ContainerSpec } from './container.js';
+import { labels, line, text } from './fields.js';
+import { placement } from './placement.js';
+import { port } from './ports.js';
+import { templateFault } from './templates.js';
+
+export const workloadFields = {
+  description: text.optional().describe('Free text for people.'),
+  role: line
+    .superRefine((role, context) => {
+      const message = roleFault(role);
+      if (message !== null) context.addIssue({ code: 'custom', message });
+    })
+    .optional()
+    .describe(
+      'The role whose quota and reservations it uses. Default: `*`, or `services` for a stateful service.',
+    ),
+  labels: labels.default({}).describe('Labels, which its tasks carry too.'),
+  annotations: labels
+    .default({})
+    .describe('Notes for tools. Tasks do not see them, and a change restarts nothing.'),
+  ...processFields,
+  ports: z.array(port).max(64).default([]).describe('Named ports. A name alone asks for any free port.'),
+  network: line
+    .optional()
+    .describe(
+      '`host`, `bridge`, `none`, or the name of a CNI network. Default: `bridge` if a port has a `containerPort`, otherwise `host`.',
+    ),
+  ...placement,
+};
+
+type Workload = z.output<z.ZodObject<typeof workloadFields>>;
+type Path = readonly (string | number)[];
+export type Refuse = (path: Path, message: string) => void;
+
+export function refusing(context: z.RefinementCtx): Refuse {
+  return (path, message) => context.addIssue({ code: 'custom', path: [...path], message });
+}
+
+/** Refuses each value that appeared earlier in the list. */
+export function refuseRepeats(
+  values: readonly unknown[],
+  pathOf: (index: number) => Path,
+  refuse: Refuse,
+): void {
+  for (const [index, value] of values.entries()) {
+    if (value !== undefined && values.indexOf(value) < index)
+      refuse(pathOf(index), `${JSON.stringify(value)} appears twice`);
+  }
+}
+
+export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse: Refuse): void {
+  if (one.command === undefined && one.image === undefined) refuse(at, 'needs a command or an image');
+  if (one.args !== undefined && (one.image === undefined || one.command !== undefined))
+    refuse(
+      [...at, 'args'],
+      "are for an image's entrypoint. With a command, write `command: [program, argument]`",
+    );
+  if (one.privileged && one.image === undefined) refuse([...at, 'privileged'], 'needs an image');
+  for (const name of ['cpus', 'mem'] as const) {
+    const limit = one.limits[name];
+    if (typeof limit === 'number' && limit < one[name])
+      refuse([...at, 'limits', name], `must be at least the ${one[name]} that ${name} sets aside`);
+  }
+  for (const name of Object.keys(one.secrets)) {
+    if (Object.hasOwn(one.env, name)) refuse([...at, 'secrets', name], 'is also set in env: remove one');
+  }
+  for (const path of Object.keys(one.secretFiles ?? {})) {
+    if (containerPathFault(one.image === undefined ? path : path.replace(/^\/+/, '')) !== null)
+      refuse([...at, 'secretFiles', path], 'must be a path in the sandbox, or with an image an absolute one');
+  }
+  for (const [i, file] of one.files.entries()) {
+    const fault = file.template ? templateFault(file.content) : null;
+    if (fault !== null) refuse([...at, 'files', i, 'content'], fault);
+  }
+  refuseRepeats(
+    one.files.map(({ path }) => path),
+    (i) => [...at, 'files', i, 'path'],
+    refuse,
+  );
+}
+
+/** Checks the process and the ports, and returns the network with its default. */
+export function checkWorkload(spec: Workload, refuse: Refuse): string {
+  checkProcess(spec, [], refuse);
+  const { ports } = spec;
+  const network = spec.network ?? (ports.some((one) => one.containerPort !== undefined) ? 'bridge' : 'host');
+  refuseRepeats(
+    ports.map(({ name }) => name),
+    (i) => ['ports', i, 'name'],
+    refuse,
+  );
+  refuseRepeats(
+    ports.map(({ hostPort, protocol }) => hostPort && `${hostPort}/${protocol}`),
+    (i) => ['ports', i, 'hostPort'],
+    refuse,
+  );
+  for (const [i, one] of ports.entries()) {
+    if (network === 'host' && one.containerPort !== undefined)
+      refuse(['ports', i, 'containerPort'], 'needs a network other than host');
+    if (one.protocol === 'udp' && one.lb !== undefined) refuse(['ports', i, 'lb'], 'needs protocol tcp');
+  }
+  if (network === 'none' && ports.length > 0) refuse(['ports'], 'need a network other than none');
+  return network;
+}

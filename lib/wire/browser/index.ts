@@ -1,0 +1,2 @@
+/** The messages' types without Node's, for the web UI. */
+export type * from '../generated/tepui.js';

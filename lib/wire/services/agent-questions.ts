@@ -1,0 +1,80 @@
+// What an agent asks its master: see `Question` in agent.proto.
+import { refusal, type Refusal } from './common.js';
+import {
+  bool,
+  bytes,
+  embedded,
+  nested,
+  nestedOrNull,
+  repeated,
+  struct,
+  text,
+  uint64,
+  type Codec,
+} from '../struct.js';
+
+/** A task or an executor: one of their two ids is empty. */
+export interface Subject {
+  readonly frameworkId: string;
+  readonly taskId: string;
+  readonly executorId: string;
+}
+
+export interface SecretQuestion extends Subject {
+  readonly name: string;
+}
+
+export interface AccessQuestion {
+  readonly authorization: string;
+  readonly address: string;
+  readonly route: string;
+  readonly action: string;
+  readonly strict: boolean;
+  readonly subject: Subject | null;
+  readonly listed: readonly Subject[];
+  readonly again: boolean;
+}
+
+export type Question =
+  ({ readonly kind: 'secret' } & SecretQuestion) | ({ readonly kind: 'access' } & AccessQuestion);
+
+export interface AgentQuestion {
+  readonly id: number;
+  readonly question: Question;
+}
+
+export interface AgentAnswer {
+  readonly id: number;
+  readonly refused: Refusal | null;
+  readonly secret: Uint8Array;
+  readonly visible: Uint8Array;
+}
+
+const SUBJECT = { frameworkId: text, taskId: text, executorId: text };
+const subject = struct<Subject>(SUBJECT);
+
+const access = struct<AccessQuestion>({
+  authorization: text,
+  address: text,
+  route: text,
+  action: text,
+  strict: bool,
+  subject: nestedOrNull(subject),
+  listed: repeated(subject),
+  again: bool,
+});
+
+export const agentQuestion: Codec<AgentQuestion> = struct<AgentQuestion>({
+  id: uint64,
+  question: embedded<Question>({
+    secret: nested(struct<SecretQuestion>({ ...SUBJECT, name: text })),
+    access: nested(access),
+  }),
+});
+
+export const agentAnswer: Codec<AgentAnswer> = struct<AgentAnswer>({
+  id: uint64,
+  refused: nestedOrNull(refusal),
+  secret: bytes,
+  visible: bytes,
+});

@@ -1,0 +1,134 @@
+import { messageCodec, type MessageCodec } from '../codec.js';
+import { CLIENT_MESSAGE_LIMIT_BYTES } from '../limits.js';
+import { agentCall } from '../mesos/mesos-codecs.js';
+import type * as agent from '../mesos/generated/agent.js';
+import { serviceOf, type Service, type Unary } from '../methods.js';
+import {
+  bare,
+  bool,
+  bytes,
+  embedded,
+  foreign,
+  nested,
+  nestedOrNull,
+  repeated,
+  struct,
+  text,
+  uint64,
+  uint64OrNull,
+} from '../struct.js';
+
+// relay.proto describes the fields.
+
+/** The most file data or output in one relayed request or reply. */
+export const RELAY_CHUNK_BYTES: number = 128 << 10;
+
+export interface TaskTarget {
+  readonly frameworkId: string;
+  readonly taskId: string;
+  /** Empty for a command task. */
+  readonly executorId: string;
+  readonly launchRevision: number;
+  readonly terminal: boolean;
+}
+
+export interface ReadOutput {
+  readonly stderr: boolean;
+  readonly cursor: string;
+  readonly tailLines: number | null;
+  readonly wait: boolean;
+}
+
+export interface AgentRequest {
+  readonly agentId: string;
+  readonly task: TaskTarget | null;
+  readonly request:
+    | { readonly kind: 'call'; readonly value: agent.Call }
+    | { readonly kind: 'diagnose'; readonly value: string }
+    | ({ readonly kind: 'readOutput' } & ReadOutput)
+    | { readonly kind: 'readSession'; readonly container: string; readonly position: number }
+    | {
+        readonly kind: 'writeSession';
+        readonly container: string;
+        readonly sequence: number;
+        readonly input: agent.ProcessIO;
+      };
+}
+
+export interface TaskOutput {
+  readonly data: Uint8Array;
+  readonly cursor: string;
+  readonly more: boolean;
+  readonly ended: boolean;
+  readonly skipped: boolean;
+}
+
+export interface SessionOutput {
+  readonly chunks: readonly agent.ProcessIOData[];
+  readonly position: number;
+  readonly waitStatus: number | null;
+}
+
+export interface AgentReply {
+  readonly response: agent.Response | null;
+  readonly output: TaskOutput | null;
+  readonly session: SessionOutput | null;
+  readonly busy: boolean;
+}
+
+export interface RelayMethods {
+  readonly callAgent: Unary<AgentRequest, AgentReply>;
+}
+
+export const agentRequest: MessageCodec<AgentRequest> = messageCodec(
+  'relay',
+  'tepui.v1.AgentRequest',
+  struct<AgentRequest>({
+    agentId: text,
+    task: nestedOrNull(
+      struct<TaskTarget>({
+        frameworkId: text,
+        taskId: text,
+        executorId: text,
+        launchRevision: uint64,
+        terminal: bool,
+      }),
+    ),
+    request: embedded<AgentRequest['request']>({
+      call: bare(nested(agentCall)),
+      diagnose: bare(text),
+      readOutput: nested(
+        struct<ReadOutput>({ stderr: bool, cursor: text, tailLines: uint64OrNull, wait: bool }),
+      ),
+      readSession: nested(struct({ container: text, position: uint64 })),
+      writeSession: nested(
+        struct({ container: text, sequence: uint64, input: nested(foreign<agent.ProcessIO>()) }),
+      ),
+    }),
+  }),
+  2 * RELAY_CHUNK_BYTES,
+);
+
+export const agentReply: MessageCodec<AgentReply> = messageCodec(
+  'relay',
+  'tepui.v1.AgentReply',
+  struct<AgentReply>({
+    response: nestedOrNull(foreign<agent.Response>()),
+    output: nestedOrNull(
+      struct<TaskOutput>({ data: bytes, cursor: text, more: bool, ended: bool, skipped: bool }),
+    ),
+    session: nestedOrNull(
+      struct<SessionOutput>({
+        chunks: repeated(foreign<agent.ProcessIOData>()),
+        position: uint64,
+        waitStatus: uint64OrNull,
+      }),
+    ),
+    busy: bool,
+  }),
+  CLIENT_MESSAGE_LIMIT_BYTES,
+);
+
+export const relayService: Service<RelayMethods> = serviceOf<RelayMethods>('tepui.v1.Relay', {
+  callAgent: { shape: 'unary', request: agentRequest, response: agentReply },
+});
