@@ -1,4 +1,5 @@
 import type { JobSpec } from '../spec/index.js';
+import { decodeSpec } from '../spec/stored/index.js';
 import { TepuiError } from '../base/index.js';
 import { jobsService, orchestratorService, type api } from '../wire/index.js';
 import { camel, type Camel } from './camel.js';
@@ -18,7 +19,7 @@ const FIRST_POLL_MS = 50;
 const LONGEST_POLL_MS = 1_000;
 
 function jobOf({ spec_json, ...status }: api.JobStatus): JobStatus {
-  return { ...camel(status), spec: spec_json === '' ? null : (JSON.parse(spec_json) as JobSpec) };
+  return { ...camel(status), spec: spec_json === '' ? null : (decodeSpec(spec_json) as JobSpec) };
 }
 
 /** The jobs of the built-in orchestrator, and their runs. `operator.services.apply` creates and changes them. */

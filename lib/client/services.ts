@@ -1,9 +1,10 @@
 import type { Spec, JobInput, ServiceInput, ServiceSpec } from '../spec/index.js';
+import { decodeSpec, withoutLaterDefaults } from '../spec/stored/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../wire/index.js';
 import { camel, type Camel } from './camel.js';
 
 function specOf(json: string): Spec | null {
-  return json === '' ? null : (JSON.parse(json) as Spec);
+  return json === '' ? null : decodeSpec(json);
 }
 
 /** protos/tepui/v1/orchestrator.proto describes the fields. `spec` is null in a listing without details. */
@@ -64,7 +65,7 @@ export class Services {
     { dryRun, prune, manager }: ApplyOptions = {},
   ): Promise<{ readonly index: number; readonly changes: SpecChange[] }> {
     const request = {
-      specs: specs.map((spec) => ({ json: JSON.stringify(spec) })),
+      specs: specs.map((spec) => ({ json: JSON.stringify(withoutLaterDefaults(spec)) })),
       dry_run: dryRun,
       prune,
       manager,

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { ServiceSpec } from './service.js';
+import { withoutLaterDefaults } from './stored/defaults.js';
 
 /** JSON with sorted keys and no spaces, so that equal specs are equal texts. */
 export function canonicalJson(value: unknown): string {
@@ -31,7 +32,8 @@ const CHANGED_IN_PLACE: ReadonlySet<string> = new Set<keyof ServiceSpec>([
 ]);
 
 /** Equal for two specs if the instances of one can keep running under the other. */
-export function instanceHash(spec: ServiceSpec): string {
+export function instanceHash(service: ServiceSpec): string {
+  const spec = withoutLaterDefaults(service);
   const kept = Object.entries(spec).filter(([key]) => !CHANGED_IN_PLACE.has(key));
   const ports = spec.ports.map((port) => ({ ...port, lb: undefined }));
   return createHash('sha256')

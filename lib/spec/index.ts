@@ -5,7 +5,14 @@ export type { HealthCheck, ReadinessCheck } from './checks.js';
 export type { ContainerSpec } from './container.js';
 export type { JobInput, JobSpec } from './job.js';
 export { parseSpec, type Spec } from './parse.js';
-export type { ServiceInput, ServiceSpec } from './service.js';
+export { mostInstances, type ServiceInput, type ServiceSpec } from './service.js';
+export {
+  decodeSpec,
+  encodeSpec,
+  laterKeysInUse,
+  withLaterDefaults,
+  withoutLaterDefaults,
+} from './stored/index.js';
 export { renderSpec } from './templates.js';
 export { containersOf, findCycle, prerequisitesOf } from './views.js';
 export { marathonVariables } from './marathon/environment.js';

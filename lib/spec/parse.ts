@@ -2,6 +2,7 @@ import { TepuiError } from '../base/index.js';
 import { isRecord, keyed, problemsOf, shapeOf, type Problem, type Shape } from '../documents/index.js';
 import { jobSchema, type JobSpec } from './job.js';
 import { serviceSchema, type ServiceSpec } from './service.js';
+import { withoutLaterDefaults } from './stored/index.js';
 
 export type Spec = ServiceSpec | JobSpec;
 
@@ -28,7 +29,7 @@ export function checkSpec(value: unknown): Checked {
   const result = SCHEMAS[kind].safeParse(value, { reportInput: true });
   if (!result.success)
     return { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)) };
-  const tooLarge = sizeProblem(JSON.stringify(result.data));
+  const tooLarge = sizeProblem(JSON.stringify(withoutLaterDefaults(result.data)));
   return tooLarge === undefined ? { spec: result.data } : { problems: [tooLarge] };
 }
 

@@ -11,7 +11,9 @@ import {
   type Refuse,
 } from './workload.js';
 
-const count = z.int().min(0).max(100_000);
+const MOST_INSTANCES = 100_000;
+
+const count = z.int().min(0).max(MOST_INSTANCES);
 const never = z.literal('never');
 
 /** Long enough for a load balancer to see that the instance is no longer ready. */
@@ -20,6 +22,24 @@ const BALANCED_DRAIN_SECONDS = 2;
 /** Each instance is told where all the others are. */
 const MOST_STATEFUL = 1000;
 
+export function mostInstances({ stateful }: { readonly stateful: boolean }): number {
+  return stateful ? MOST_STATEFUL : MOST_INSTANCES;
+}
+
+/** The shares of `update` with their defaults. Each has a key that takes a count in its place. */
+const SHARES = { minHealthy: 1, maxSurge: 0.25 } as const;
+
+function shareOfInstances(key: keyof typeof SHARES) {
+  return z
+    .number()
+    .min(0)
+    .max(1, `is a share of the instances, at most 100%. For a number of instances, use ${key}Count`)
+    .meta({ unit: 'share' })
+    .default(SHARES[key]);
+}
+
+const countOrAuto = z.union([count, z.literal('auto')]).default('auto');
+
 const update = z.strictObject({
   strategy: z
     .enum(['rolling', 'canary', 'blue-green'])
@@ -27,10 +47,16 @@ const update = z.strictObject({
     .describe(
       '`rolling` replaces a few instances at a time. `canary` first starts `canaries` new ones, and `blue-green` a whole new set; both then wait for promotion.',
     ),
-  minHealthy: share
-    .default(1)
-    .describe('The share of `instances` that stays healthy throughout, rounded up.'),
-  maxSurge: share.default(0.25).describe('The share of `instances` that may run in addition, rounded up.'),
+  minHealthy: shareOfInstances('minHealthy').describe(
+    'The share of `instances` that stays healthy throughout, rounded up.',
+  ),
+  minHealthyCount: countOrAuto.describe(
+    'In place of `minHealthy`: how many instances stay healthy throughout, or all if there are fewer.',
+  ),
+  maxSurge: shareOfInstances('maxSurge').describe(
+    'The share of `instances` that may run in addition, rounded up. `1` is 100%.',
+  ),
+  maxSurgeCount: countOrAuto.describe('In place of `maxSurge`: how many instances may run in addition.'),
   canaries: count.min(1).default(1).describe('How many instances a canary deployment starts first.'),
   autoPromote: z.boolean().default(false).describe('Promotes as soon as the new instances are ready.'),
   autoRollback: z
@@ -160,6 +186,10 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
       ['update', 'strategy'],
       `cannot be blue-green for a ${stateful ? 'stateful' : 'per-agent'} service`,
     );
+  for (const key of ['minHealthy', 'maxSurge'] as const) {
+    if (update[`${key}Count`] !== 'auto' && update[key] !== SHARES[key])
+      refuse(['update', `${key}Count`], `does not go with ${key}: remove one`);
+  }
   if (autoscale === undefined) return;
   if (perAgent) refuse(['autoscale'], 'does not go with instances: per-agent');
   if (autoscale.max < autoscale.min) refuse(['autoscale', 'max'], `must be at least min, ${autoscale.min}`);

@@ -6,9 +6,10 @@ import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js
 import type { AgentFacts, World } from '../engine/world.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
-import { canonicalJson, type Spec } from '../../spec/index.js';
+import { encodeSpec, type Spec } from '../../spec/index.js';
 import { hashOf, jsonOf, launchFaultsOf } from './digest.js';
 import { faultsOf, graphFaults } from './faults.js';
+import { checkKeysKnown, type MastersBelow } from './levels.js';
 import { checkRun, checkWrite } from './rights.js';
 
 const KINDS: readonly Kind[] = ['service', 'job'];
@@ -31,6 +32,7 @@ export interface Situation {
   readonly agents: readonly AgentFacts[];
   readonly access: Access;
   readonly nowMs: number;
+  readonly mastersBelow: MastersBelow;
 }
 
 /** What an apply would change. Throws if any part of it is not allowed or cannot work. */
@@ -52,6 +54,7 @@ export function planApply(situation: Situation, application: Application): Plann
         `${spec.kind} ${spec.name} has version ${before?.version ?? 0}, not ${expectedVersion}`,
       );
     if (jsonOf(spec) === (before && jsonOf(before.spec))) continue;
+    checkKeysKnown(spec, situation.mastersBelow);
     const own = [...faultsOf(spec, stored?.spec ?? null, agents), ...launchFaultsOf(spec)];
     faults.push(...own.map((fault) => `${spec.kind} ${spec.name}: ${fault}`));
   }
@@ -154,7 +157,7 @@ function isScaling(before: Spec, after: Spec): boolean {
   if (before.kind === 'job' || after.kind === 'job') return false;
   if (before.instances === after.instances) return false;
   if (typeof before.instances !== 'number' || typeof after.instances !== 'number') return false;
-  return canonicalJson({ ...before, instances: after.instances }) === jsonOf(after);
+  return encodeSpec({ ...before, instances: after.instances }) === jsonOf(after);
 }
 
 function planRemoval({ world, nowMs }: Situation, owner: Owner): Planned {

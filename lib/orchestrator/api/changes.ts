@@ -11,7 +11,7 @@ import {
   type Version,
 } from '../services/records.js';
 import { rescaled, revertedTo, versionWrites } from '../services/versions.js';
-import { canonicalJson, parseSpec, type ServiceSpec } from '../../spec/index.js';
+import { encodeSpec, mostInstances } from '../../spec/index.js';
 import { planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
 import { checkRun, findService, unknownService } from './rights.js';
@@ -57,7 +57,10 @@ function scaled(records: ServiceRecords, desired: DesiredService, instances: num
     invalid(
       `service ${name} scales itself from ${autoscale.min} to ${autoscale.max} instances; change autoscale in its spec`,
     );
-  const spec = parseSpec({ ...desired.spec, instances }) as ServiceSpec;
+  // The rest of the spec is not validated again: it may be one that only an earlier release accepted.
+  const most = mostInstances(desired.spec);
+  if (instances > most) invalid(`service ${name}: instances: must be at most ${most}`);
+  const spec = { ...desired.spec, instances };
   const status = records.status();
   const overruled = status !== null && status.autoscale !== null && status.autoscale.count !== instances;
   return [
@@ -99,7 +102,7 @@ function lastGood(records: ServiceRecords, desired: DesiredService): Version | n
   const failed = new Set(versions.flatMap(({ cause, version }) => (cause === 'rollback' ? version - 1 : [])));
   const differs = ({ spec, hash }: Version): boolean =>
     hash !== desired.hash ||
-    canonicalJson({ ...spec, instances: desired.spec.instances }) !== canonicalJson(desired.spec);
+    encodeSpec({ ...spec, instances: desired.spec.instances }) !== encodeSpec(desired.spec);
   return versions.find((one) => !failed.has(one.version) && differs(one)) ?? null;
 }
 

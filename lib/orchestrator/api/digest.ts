@@ -1,4 +1,4 @@
-import { canonicalJson, instanceHash, type ServiceSpec, type Spec } from '../../spec/index.js';
+import { encodeSpec, instanceHash, type ServiceSpec, type Spec } from '../../spec/index.js';
 import { launchFaults } from './faults.js';
 
 /** Remembers the result for each spec object, so that a large apply can work them out ahead, a few in each turn. */
@@ -7,7 +7,7 @@ function remembered<S extends Spec, T>(compute: (spec: S) => T): (spec: S) => T 
   return (spec) => results.get(spec) ?? results.set(spec, compute(spec)).get(spec)!;
 }
 
-export const jsonOf = remembered<Spec, string>(canonicalJson);
+export const jsonOf = remembered<Spec, string>(encodeSpec);
 export const launchFaultsOf = remembered(launchFaults);
 const specHash = remembered(instanceHash);
 

@@ -22,6 +22,7 @@ import {
   undoWrites,
 } from './changes.js';
 import { digest, jsonOf } from './digest.js';
+import { mastersBelowIn } from './levels.js';
 import { findService } from './rights.js';
 
 const DEFAULT_WAIT_MS = 5_000;
@@ -141,12 +142,14 @@ export function commitWrites(
       !key.includes('#') && 'updatedMs' in value && value.updatedMs === nowMs
         ? { ...value, changeId }
         : value;
-    return writesOf({ world, agents, access, nowMs }).map(({ key, value }) => ({
-      namespace: NAMESPACE,
-      key,
-      expectedVersion: world.record(key)?.version ?? 0,
-      value: value && encodeRecord(stamped(key, value)),
-    }));
+    return writesOf({ world, agents, access, nowMs, mastersBelow: mastersBelowIn(replica) }).map(
+      ({ key, value }) => ({
+        namespace: NAMESPACE,
+        key,
+        expectedVersion: world.record(key)?.version ?? 0,
+        value: value && encodeRecord(stamped(key, value)),
+      }),
+    );
   });
 }
 

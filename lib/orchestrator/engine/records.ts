@@ -1,5 +1,6 @@
 // The orchestrator's keys and values in the record store.
 import { ByteReader, ByteWriter, TepuiError } from '../../base/index.js';
+import { withLaterDefaults, withoutLaterDefaults, type Spec } from '../../spec/index.js';
 
 export const NAMESPACE = 'orchestrator';
 
@@ -30,13 +31,21 @@ export function ownerOfKey(key: string): Owner {
   return (hash < 0 ? key : key.slice(0, hash)) as Owner;
 }
 
+/** Main records and earlier versions hold a spec, always under this name. */
+function mapSpec(record: { readonly spec?: Spec }, change: (spec: Spec) => Spec): object {
+  return record.spec === undefined ? record : { ...record, spec: change(record.spec) };
+}
+
 export function encodeRecord(value: object): Uint8Array {
-  return new ByteWriter(256).uint(JSON_TAG).text(JSON.stringify(value)).finish();
+  return new ByteWriter(256)
+    .uint(JSON_TAG)
+    .text(JSON.stringify(mapSpec(value, withoutLaterDefaults)))
+    .finish();
 }
 
 export function decodeRecord(bytes: Uint8Array): object {
   const reader = new ByteReader(bytes);
   if (reader.uint() !== JSON_TAG)
     throw new TepuiError('UNSUPPORTED', 'a newer release wrote this service or job; upgrade this master');
-  return JSON.parse(reader.text()) as object;
+  return mapSpec(JSON.parse(reader.text()) as object, withLaterDefaults);
 }

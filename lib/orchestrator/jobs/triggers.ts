@@ -5,6 +5,7 @@ import {
   isIsoSchedule,
   lastSlot,
   parseSchedule,
+  withoutLaterDefaults,
   type JobSpec,
   type NextSlot,
 } from '../../spec/index.js';
@@ -168,7 +169,8 @@ function followParents(draft: Draft, records: Records): void {
 
 function startOnce(draft: Draft): void {
   if (!isOneOff(draft.spec) || draft.isPaused) return;
-  const work = [draft.desired.createdMs, ...WORK.map((key) => draft.spec[key])];
+  const spec = withoutLaterDefaults(draft.spec);
+  const work = [draft.desired.createdMs, ...WORK.map((key) => spec[key])];
   const onceHash = createHash('sha256').update(canonicalJson(work)).digest('hex').slice(0, 16);
   if (onceHash === draft.state.onceHash) return;
   // An older run would go on with the new spec, and so do the same work twice.

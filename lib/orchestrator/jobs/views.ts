@@ -3,7 +3,7 @@ import type { api } from '../../wire/index.js';
 import { WAITING_PART, type Desired, type WaitingRecord } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import type { JobSpec } from '../../spec/index.js';
+import { withoutLaterDefaults, type JobSpec } from '../../spec/index.js';
 import {
   isOneOff,
   runsOf,
@@ -47,7 +47,7 @@ export class JobView {
     return {
       name: spec.name,
       version: desired.version,
-      spec_json: details ? JSON.stringify(spec) : '',
+      spec_json: details ? JSON.stringify(withoutLaterDefaults(spec)) : '',
       manager: desired.manager,
       role: spec.role,
       state: this.stateName(active, paused),

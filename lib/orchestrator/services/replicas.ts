@@ -2,7 +2,7 @@
 import { instanceWant } from './launches.js';
 import { isActive, type Member } from './pass.js';
 import type { Version } from './records.js';
-import { shareOf, type Rollout } from './rollout.js';
+import type { Rollout } from './rollout.js';
 
 /** An instance on a draining agent waits this long for its replacement to be placed. Then the disruption budget applies. */
 const PLACEMENT_MS = 3_000;
@@ -93,7 +93,7 @@ function headroom(rollout: Rollout): number {
     present.every((one) => rollout.isCurrent(one)) && rollout.status.deployment.state === 'complete';
   if (spec.update.strategy === 'blue-green' || settled) return Infinity;
   // With no surge and no instance to spare, nothing could ever be replaced.
-  const surge = Math.max(shareOf(spec.update.maxSurge, count), minHealthy >= count ? 1 : 0);
+  const surge = Math.max(rollout.maxSurge, minHealthy >= count ? 1 : 0);
   return count + surge - present.length;
 }
 

@@ -46,7 +46,15 @@ export class Rollout {
 
   /** How many instances must stay available while old ones are replaced. */
   get minHealthy(): number {
+    const { minHealthyCount } = this.spec.update;
+    if (minHealthyCount !== 'auto') return Math.min(minHealthyCount, this.count);
     return shareOf(this.spec.update.minHealthy, this.count);
+  }
+
+  /** How many instances may run beyond the count while old ones are replaced. */
+  get maxSurge(): number {
+    const { maxSurge, maxSurgeCount } = this.spec.update;
+    return maxSurgeCount === 'auto' ? shareOf(maxSurge, this.count) : maxSurgeCount;
   }
 
   get maySpawn(): boolean {

@@ -35,5 +35,9 @@ function merged(current: unknown, shown: unknown, sent: unknown): unknown {
  */
 export function withChanges(current: ServiceSpec, shown: Translated, sent: Translated): Translated {
   if (sent.spec === undefined || shown.spec === undefined) return sent;
-  return checkSpec(merged(current, shown.spec, sent.spec)) as Translated;
+  // A share that was changed replaces the count that was shown as a share.
+  const update = { ...current.update };
+  for (const key of ['minHealthy', 'maxSurge'] as const)
+    if (shown.spec.update[key] !== sent.spec.update[key]) update[`${key}Count`] = 'auto';
+  return checkSpec(merged({ ...current, update }, shown.spec, sent.spec)) as Translated;
 }

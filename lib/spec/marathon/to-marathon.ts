@@ -47,8 +47,15 @@ function networksOf({ network }: ServiceSpec): Json[] {
   return [network === 'bridge' ? { mode: 'container/bridge' } : { mode: 'container', name: network }];
 }
 
-function upgradeOf({ update }: ServiceSpec): Json {
-  return { minimumHealthCapacity: update.minHealthy, maximumOverCapacity: update.maxSurge };
+/** Marathon has only shares, so a count shows as the share that it now is. */
+function upgradeOf({ update, instances }: ServiceSpec): Json {
+  const shareFor = (key: 'minHealthy' | 'maxSurge'): number => {
+    const count = update[`${key}Count`];
+    return count === 'auto' || instances === 'per-agent'
+      ? update[key]
+      : Math.min(1, count / (instances || 1));
+  };
+  return { minimumHealthCapacity: shareFor('minHealthy'), maximumOverCapacity: shareFor('maxSurge') };
 }
 
 function unreachableOf({ unreachable: { replaceAfter, forgetAfter } }: ServiceSpec): unknown {

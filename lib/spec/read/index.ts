@@ -104,7 +104,8 @@ export function loadSpecs(names: readonly string[]): LoadedSpec[] {
 
 /** Adds file and line to a master's refusal, whose lines begin with `service NAME: KEY: `. Other errors pass. */
 export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unknown {
-  if (!(error instanceof TepuiError) || error.code !== 'INVALID_ARGUMENT') return error;
+  if (!(error instanceof TepuiError) || !['INVALID_ARGUMENT', 'UNSUPPORTED'].includes(error.code))
+    return error;
   const lines = error.message.split('\n');
   const placed = lines.map((line) => {
     const [, kind, name, key = ''] = /^(service|job) (\S+): (?:([\w.-]+): )?/.exec(line) ?? [];

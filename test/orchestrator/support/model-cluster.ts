@@ -90,6 +90,7 @@ export class ModelCluster {
       agents: this.truth.agents(),
       access: FULL_ACCESS,
       nowMs: this.time.wallMs(),
+      mastersBelow: () => null,
     };
     this.commit(writesOf(situation).map(({ key, value }) => ({ key, value: value && encodeRecord(value) })));
   }

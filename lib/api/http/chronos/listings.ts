@@ -1,12 +1,12 @@
 // Jobs as Chronos lists them.
 import { toChronos } from '../../../spec/chronos/index.js';
-import type { JobSpec } from '../../../spec/index.js';
+import { decodeSpec, type JobSpec } from '../../../spec/index.js';
 import type { api } from '../../../wire/index.js';
 
 export function jobJson(job: api.JobStatus): ReturnType<typeof toChronos> & Record<string, unknown> {
   const time = (ms: number): string => (ms === 0 ? '' : new Date(ms).toISOString());
   return {
-    ...toChronos(JSON.parse(job.spec_json) as JobSpec),
+    ...toChronos(decodeSpec(job.spec_json) as JobSpec),
     disabled: job.paused,
     successCount: job.successes,
     errorCount: job.failures,

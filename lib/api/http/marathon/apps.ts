@@ -1,6 +1,6 @@
 // /v2/apps
 import { isRecord } from '../../../documents/index.js';
-import type { ServiceSpec } from '../../../spec/index.js';
+import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
 import { fromApp, isInGroup, isPod, resolveId, toApp } from '../../../spec/marathon/index.js';
 import {
   checkUnlocked,
@@ -67,7 +67,7 @@ export async function createApp(request: MarathonRequest): Promise<Answer> {
 export async function versionsOf(request: MarathonRequest, entry: Entry): Promise<Map<string, ServiceSpec>> {
   const { versions } = await request.call('listVersions', { name: entry.name });
   const earlier = versions.map(
-    ({ created_ms, spec_json }) => [timestamp(created_ms), JSON.parse(spec_json) as ServiceSpec] as const,
+    ({ created_ms, spec_json }) => [timestamp(created_ms), decodeSpec(spec_json) as ServiceSpec] as const,
   );
   return new Map([[versionOf(entry), entry.spec], ...earlier]);
 }

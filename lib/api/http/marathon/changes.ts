@@ -1,7 +1,7 @@
 /** Changes that are made in one commit, with Marathon's locks and answers. */
 import { randomUUID } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { canonicalJson, type ServiceSpec } from '../../../spec/index.js';
+import { encodeSpec, type ServiceSpec } from '../../../spec/index.js';
 import {
   fromApp,
   withChanges,
@@ -109,7 +109,7 @@ export function applyRequestOf(
   const names = [...known.filter((one) => !removed.includes(one)), ...specs].map(({ name }) => name);
   const changed = specs
     .map((spec) => withGroupsExpanded(spec, names))
-    .filter((spec) => canonicalJson(spec) !== before.get(spec.name)?.spec_json);
+    .filter((spec) => encodeSpec(spec) !== before.get(spec.name)?.spec_json);
   // A service that another tool maintains stays that tool's.
   const managers = new Set(changed.map(({ name }) => before.get(name)?.manager ?? 'marathon'));
   return {

@@ -1,5 +1,5 @@
 // /v2/deployments and /v2/queue
-import type { ServiceSpec } from '../../../spec/index.js';
+import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
 import { commit, deploymentAnswer } from './changes.js';
 import { podOf } from './pod-views.js';
 import { Refusal, isLive, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';
@@ -18,7 +18,7 @@ async function specBefore(request: MarathonRequest, entry: Entry): Promise<Servi
   // Scaling has no version to return to, so it stops at the instances that are ready.
   if (before.version === version)
     return typeof spec.instances === 'number' ? { ...spec, instances: ready } : spec;
-  return JSON.parse(before.spec_json) as ServiceSpec;
+  return decodeSpec(before.spec_json) as ServiceSpec;
 }
 
 /** Rolls the deployment back. */

@@ -1,6 +1,6 @@
 /** A request to Marathon's API, with the orchestrator's handlers as its caller sees them. */
 import { isRecord, keyed, type Problem } from '../../../documents/index.js';
-import type { ServiceSpec } from '../../../spec/index.js';
+import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
 import { isPod, withoutNulls } from '../../../spec/marathon/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../../../wire/index.js';
 import type { LocalCall } from '../../local-calls.js';
@@ -43,7 +43,7 @@ function entryOf(status: api.ServiceStatus): Entry {
   return {
     ...status,
     get spec() {
-      return (spec ??= JSON.parse(status.spec_json) as ServiceSpec);
+      return (spec ??= decodeSpec(status.spec_json) as ServiceSpec);
     },
   };
 }

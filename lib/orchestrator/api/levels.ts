@@ -1,0 +1,30 @@
+import { TepuiError } from '../../base/index.js';
+import type { Replica } from '../../replica/index.js';
+import { laterKeysInUse, type Spec } from '../../spec/index.js';
+
+/** Null if every master knows a command level. Otherwise the ids of those that have reported a lower one. */
+export type MastersBelow = (level: number) => readonly string[] | null;
+
+export function mastersBelowIn(replica: Replica): MastersBelow {
+  return (level) =>
+    replica.allKnow(level)
+      ? null
+      : replica.machine.cluster
+          .members()
+          .flatMap(({ member, commandLevel }) => (commandLevel < level ? member : []));
+}
+
+/** Refuses a spec with a key that some master would ignore if it became the leader. */
+export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
+  for (const { key, level } of laterKeysInUse(spec)) {
+    const behind = mastersBelow(level);
+    if (behind === null) continue;
+    const fault = `${spec.kind} ${spec.name}: ${key}: needs command level ${level} on every master`;
+    // The founders report their levels just after the first election. Clients wait for that as for a leader.
+    if (behind.length === 0) throw new TepuiError('NO_LEADER', `${fault}, and not all have reported theirs`);
+    throw new TepuiError(
+      'UNSUPPORTED',
+      `${fault}; upgrade ${behind.toSorted().join(', ')}, or remove the key`,
+    );
+  }
+}
