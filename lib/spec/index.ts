@@ -1,4 +1,5 @@
 /** The one definition of services and jobs. The SDK and the CLI use it too. */
+export { keyed, type Problem } from '../documents/index.js';
 export { withoutDefaults } from './brief.js';
 export { canonicalJson, instanceHash } from './canonical.js';
 export type { HealthCheck, ReadinessCheck } from './checks.js';
@@ -13,6 +14,9 @@ export {
   withLaterDefaults,
   withoutLaterDefaults,
 } from './stored/index.js';
+export { newRefusals } from './refusals.js';
+export { describeSchedule, type ScheduleDescription } from './schedules/describe.js';
+export { specWarnings } from './warnings.js';
 export { renderSpec } from './templates.js';
 export { containersOf, findCycle, prerequisitesOf } from './views.js';
 export { marathonVariables } from './marathon/environment.js';

@@ -1,17 +1,23 @@
 import { z } from 'zod';
-import { scheduleFault, timeZoneFault } from './schedules/schedule.js';
+import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
+import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
 import { jobName, line, seconds } from './fields.js';
 import { checkWorkload, refuseRepeats, refusing, workloadFields } from './workload.js';
 
 const fields = z.strictObject({
   kind: z.literal('job').describe('What the document describes.'),
   name: jobName.describe('The name. Slashes make groups, as in `db/backup`.'),
-  schedule: line
+  schedule: z
+    .string()
+    .min(1)
+    .max(4096)
+    .overwrite(normalizeSchedule)
+    .pipe(line)
     .optional()
     .describe(
       'A cron expression such as `30 2 * * *`, an ISO 8601 interval such as `R/2030-01-01T02:30:00Z/P1D`, or one time. A job with neither this nor `parents` runs once.',
     ),
-  timeZone: line.default('UTC').describe('The time zone of the schedule.'),
+  timeZone: line.overwrite(normalizeTimeZone).default('UTC').describe('The time zone of the schedule.'),
   parents: z
     .array(jobName)
     .max(256)

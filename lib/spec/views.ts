@@ -1,4 +1,5 @@
 /** What follows from a spec. */
+import type { KeyPath } from '../documents/index.js';
 import type { ContainerSpec } from './container.js';
 import type { Spec } from './parse.js';
 
@@ -6,6 +7,11 @@ import type { Spec } from './parse.js';
 export function containersOf(spec: Spec): ContainerSpec[] {
   if (spec.kind === 'job') return [{ ...spec, name: 'main' }];
   return [{ ...spec, name: spec.containerName }, ...spec.sidecars];
+}
+
+/** Where the spec has the keys of `containersOf(spec)[index]`. */
+export function containerPath(index: number): KeyPath {
+  return index === 0 ? [] : ['sidecars', index - 1];
 }
 
 /** `PORT_ADMIN_API` for the port `admin-api`. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
+import { describeSchedule } from '../../lib/spec/index.js';
 import { lastSlot, parseSchedule, scheduleFault } from '../../lib/spec/schedules/schedule.js';
 
 /** Up to `count` slots after a time, in UTC, without seconds. */
@@ -17,6 +18,34 @@ const SPRING = '2027-03-27T00:00Z';
 const AUTUMN = '2027-10-30T00:00Z';
 
 describe('schedules', () => {
+  for (const [schedule, timeZone, text] of [
+    [
+      '30 2 * * *',
+      BERLIN,
+      'at 02:30 (Europe/Berlin); next: Sat 2027-03-27 02:30, Sun 2027-03-28 03:00, Mon 2027-03-29 02:30',
+    ],
+    [
+      '*/20 * * * * *',
+      'UTC',
+      'every 20 seconds (UTC); next: Sat 2027-03-27 00:00, Sat 2027-03-27 00:00:20, Sat 2027-03-27 00:00:40',
+    ],
+    [
+      'R//P1D',
+      'UTC',
+      'every day from when it is applied (UTC); next: Sat 2027-03-27 00:00, Sun 2027-03-28 00:00, Mon 2027-03-29 00:00',
+    ],
+    [
+      'R2/2030-01-01T02:30Z/PT1H30M',
+      BERLIN,
+      'every 1 hour 30 minutes from Tue 2030-01-01 03:30, 2 times (Europe/Berlin); next: Tue 2030-01-01 03:30, Tue 2030-01-01 05:00',
+    ],
+    ['2020-01-01T02:30', 'UTC', 'once, at Wed 2020-01-01 02:30 (UTC); no run is left'],
+  ] as const) {
+    it(`${schedule} is described in words, with its next runs in its time zone`, () => {
+      assert.equal(describeSchedule(schedule, timeZone, Date.parse(SPRING)).text, text);
+    });
+  }
+
   describe('when the clocks go forward', () => {
     it('a cron job in the skipped hour runs once, right after it', () => {
       assert.deepEqual(slots('30 2 * * *', BERLIN, SPRING, 3), ['03-27T01:30', '03-28T01:00', '03-29T00:30']);

@@ -6,7 +6,7 @@ import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js
 import type { AgentFacts, World } from '../engine/world.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
-import { encodeSpec, type Spec } from '../../spec/index.js';
+import { encodeSpec, keyed, newRefusals, type Spec } from '../../spec/index.js';
 import { hashOf, jsonOf, launchFaultsOf } from './digest.js';
 import { faultsOf, graphFaults } from './faults.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
@@ -55,7 +55,8 @@ export function planApply(situation: Situation, application: Application): Plann
       );
     if (jsonOf(spec) === (before && jsonOf(before.spec))) continue;
     checkKeysKnown(spec, situation.mastersBelow);
-    const own = [...faultsOf(spec, stored?.spec ?? null, agents), ...launchFaultsOf(spec)];
+    const refusals = newRefusals(spec, () => storedVersions(world, before)).map(keyed);
+    const own = [...refusals, ...faultsOf(spec, stored?.spec ?? null, agents), ...launchFaultsOf(spec)];
     faults.push(...own.map((fault) => `${spec.kind} ${spec.name}: ${fault}`));
   }
   const removed = removals(situation, application, given);
@@ -70,6 +71,13 @@ export function planApply(situation: Situation, application: Application): Plann
 function standing(world: World, owner: Owner): Desired<Spec> | null {
   const desired = owner.includes('#') ? undefined : world.record<Desired<Spec>>(owner)?.value;
   return desired === undefined || desired.deleted === true ? null : desired;
+}
+
+function storedVersions(world: World, desired: Desired<Spec> | null): Spec[] {
+  if (desired === null) return [];
+  const { spec } = desired;
+  const earlier = spec.kind === 'service' ? new ServiceRecords(world, spec.name).versions() : [];
+  return [spec, ...earlier.map((one) => one.spec)];
 }
 
 /** Pruning leaves alone what the caller may not write. */

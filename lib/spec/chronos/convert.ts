@@ -4,7 +4,8 @@ import { TepuiError } from '../../base/index.js';
 import { isRecord } from '../../documents/index.js';
 import type { JobInput, JobSpec } from '../index.js';
 import { durationOf } from '../schedules/iso-schedule.js';
-import { scheduleFault, timeZoneFault } from '../schedules/schedule.js';
+import { scheduleFault } from '../schedules/schedule.js';
+import { normalizeTimeZone, timeZoneFault } from '../schedules/time-zones.js';
 import { OWNER, OWNER_NAME } from './environment.js';
 import { parseChronosJob, type ChronosContainer, type ChronosJob } from './schema.js';
 
@@ -19,7 +20,6 @@ const JAVA_ZONES: ReadonlyMap<string, string> = new Map([
   ['MST', 'Etc/GMT+7'],
   ['CST', 'America/Chicago'],
   ['EST', 'Etc/GMT+5'],
-  ['CET', 'Europe/Brussels'],
   ['IST', 'Asia/Kolkata'],
   ['JST', 'Asia/Tokyo'],
 ]);
@@ -68,7 +68,7 @@ function triggerOf({ schedule, scheduleTimeZone, parents, epsilon }: ChronosJob)
   if ((schedule === '') === (parents.length === 0))
     refuse('schedule', 'a job needs either a schedule or parents');
   if (schedule === '') return { parents: [...new Set(parents)] };
-  const timeZone = JAVA_ZONES.get(scheduleTimeZone) ?? (scheduleTimeZone || 'UTC');
+  const timeZone = JAVA_ZONES.get(scheduleTimeZone) ?? normalizeTimeZone(scheduleTimeZone || 'UTC');
   const zoneFault = timeZoneFault(timeZone);
   if (zoneFault !== null) refuse('scheduleTimeZone', zoneFault);
   // Chronos reads the start's digits in the job's time zone, whatever offset follows them.

@@ -3,6 +3,7 @@ import { TepuiError } from '../../base/index.js';
 import {
   Unquoted,
   coerce,
+  definedKeys,
   isRecord,
   keyPathOf,
   shapeOf,
@@ -21,7 +22,7 @@ import {
   podSchema,
   readGroup,
 } from '../marathon/index.js';
-import { checkSpec, type Checked, type Spec } from '../parse.js';
+import { checkSpec, shapeOfKind, type Checked, type Spec } from '../parse.js';
 import { readNative, type ReadIncluded } from './native.js';
 
 export interface Found {
@@ -30,6 +31,8 @@ export interface Found {
   readonly marathon: boolean;
   /** Where in the document a key of the spec was written. */
   readonly placeOf: (path: KeyPath) => KeyPath;
+  /** What is doubtful in the way that it was written. The paths are the spec's. */
+  readonly warnings: readonly Problem[];
 }
 
 export interface Contents {
@@ -41,10 +44,15 @@ function refused(text: string): Contents {
   return { found: [], problems: [{ path: [], text }] };
 }
 
-function single(checked: Checked, marathon: boolean, placeOf: Found['placeOf']): Contents {
+function single(
+  checked: Checked,
+  marathon: boolean,
+  placeOf: Found['placeOf'],
+  warnings: readonly Problem[] = [],
+): Contents {
   return checked.spec === undefined
     ? { found: [], problems: checked.problems }
-    : { found: [{ spec: checked.spec, marathon, placeOf }], problems: [] };
+    : { found: [{ spec: checked.spec, marathon, placeOf, warnings }], problems: [] };
 }
 
 function joined(parts: readonly Contents[]): Contents {
@@ -102,9 +110,22 @@ function isChronos(content: Record<string, unknown>): boolean {
   return isChronosJob(content) && isInterval && env === undefined && image === undefined;
 }
 
+/** A job that has only keys of both formats may be one of Tepui's that lacks its `kind`. */
+function chronosWarnings(content: Record<string, unknown>): Problem[] {
+  const shared = definedKeys(shapeOfKind('job'));
+  if (!Object.keys(content).every((key) => shared.includes(key))) return [];
+  const defaults = [
+    'retries' in content ? '60 s between retries' : '2 retries, 60 s apart',
+    ...('disk' in content ? [] : ['256 MB of disk']),
+  ];
+  const text = `has no \`kind\`, so it is read as a Chronos job, with Chronos's defaults: ${defaults.join(', and ')}. Add \`kind: job\` for Tepui's format, or an \`owner\` for Chronos's`;
+  return [{ path: [], text }];
+}
+
 function readChronos(content: Record<string, unknown>): Contents {
   try {
-    return single(checkSpec(fromChronos(plain(content))), false, (path) => path);
+    const checked = checkSpec(fromChronos(plain(content)));
+    return single(checked, false, (path) => path, chronosWarnings(content));
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
     const problems = error.message.split(/; (?=[\w.]+: )/).map((one): Problem => {

@@ -7,10 +7,12 @@ import {
   readDocuments,
   readText,
   type KeyPath,
+  type Problem,
   type SourceDocument,
 } from '../../documents/index.js';
 import { withGroupsExpanded } from '../marathon/index.js';
 import type { Spec } from '../parse.js';
+import { specRefusals } from '../refusals.js';
 import { findCycle } from '../views.js';
 import { readContents } from './formats.js';
 import { listFiles } from './list-files.js';
@@ -19,6 +21,8 @@ export interface LoadedSpec {
   readonly spec: Spec;
   /** `web.yaml: line 7`, for a key of the spec. */
   readonly locate: (key: KeyPath) => string;
+  /** What only the file shows, each as `web.yaml: line 7: key: text`. `specWarnings` finds the rest. */
+  readonly warnings: readonly string[];
 }
 
 interface FileResult {
@@ -53,8 +57,12 @@ function readFile(name: string, included: Set<string>): FileResult {
       const lineOf = ({ at, path }: (typeof problems)[number]): number => document.lineOf(at ?? path) ?? 0;
       for (const problem of problems.toSorted((a, b) => lineOf(a) - lineOf(b)))
         result.faults.push(`${placeIn(document, problem.at ?? problem.path)}: ${keyed(problem)}`);
-      for (const { spec, marathon, placeOf } of found)
-        result.loaded.push({ spec, marathon, locate: (key) => placeIn(document, placeOf(key)) });
+      for (const { spec, marathon, placeOf, warnings } of found) {
+        const locate = (key: KeyPath): string => placeIn(document, placeOf(key));
+        const placed = (problem: Problem): string => `${locate(problem.path)}: ${keyed(problem)}`;
+        result.faults.push(...specRefusals(spec).map(placed));
+        result.loaded.push({ spec, marathon, locate, warnings: warnings.map(placed) });
+      }
     }
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
@@ -92,9 +100,9 @@ export function loadSpecs(names: readonly string[]): LoadedSpec[] {
     .filter(({ name }) => names.includes(name) || !included.has(path.resolve(name)));
   const all = results.flatMap(({ loaded }) => loaded);
   const services = all.flatMap(({ spec }) => (spec.kind === 'service' ? [spec.name] : []));
-  const loaded = all.map(({ spec, marathon, locate }) => ({
+  const loaded = all.map(({ spec, marathon, ...rest }) => ({
     spec: marathon && spec.kind === 'service' ? withGroupsExpanded(spec, services) : spec,
-    locate,
+    ...rest,
   }));
   const faults = [...results.flatMap((one) => one.faults), ...faultsBetween(loaded)];
   if (faults.length > 0) throw refusal(faults);

@@ -6,6 +6,7 @@ const SHORTEST_PERIOD_MS = 1000;
 const LONGEST_PERIOD_MS = 1000 * 366 * DAY_MS;
 /** The end of the year 9999. */
 const LATEST_MS = 253_402_300_799_999;
+const INTERVAL = /^R(\d*|-1)\/([^/]*)\/([^/]*)$/;
 
 /** Throws a RangeError with the cause. */
 export function isoSlots(
@@ -17,7 +18,7 @@ export function isoSlots(
     const { epochMilliseconds } = startOf(text, timeZone).zoned;
     return (afterMs) => (afterMs < epochMilliseconds ? epochMilliseconds : null);
   }
-  const [, repeats, written, periodText] = /^R(\d*|-1)\/([^/]*)\/([^/]*)$/.exec(text) ?? [];
+  const [, repeats, written, periodText] = INTERVAL.exec(text) ?? [];
   if (periodText === undefined) throw new RangeError('an interval has three parts, R[count]/start/period');
   const count = repeats === '' || repeats === '-1' ? Infinity : Number(repeats);
   const { zoned, plain } = startOf(written || new Date(anchorMs).toISOString(), timeZone);
@@ -33,6 +34,22 @@ export function isoSlots(
     while (n < count && slot(n) <= afterMs) n++;
     return n < count && slot(n) <= LATEST_MS ? slot(n) : null;
   };
+}
+
+const UNITS = ['years', 'months', 'weeks', 'days', 'hours', 'minutes', 'seconds', 'milliseconds'] as const;
+
+/** A valid schedule in words: `every 15 minutes from Tue 2030-01-01 02:30, 5 times`. */
+export function describeIso(text: string, timeZone: string, formatTime: (ms: number) => string): string {
+  const start = (written: string): string => formatTime(startOf(written, timeZone).zoned.epochMilliseconds);
+  const [, repeats, written, periodText] = INTERVAL.exec(text) ?? [];
+  if (periodText === undefined) return `once, at ${start(text)}`;
+  const duration = Temporal.Duration.from(periodText);
+  const period = UNITS.filter((unit) => duration[unit] !== 0)
+    .map((unit) => `${duration[unit]} ${duration[unit] === 1 ? unit.slice(0, -1) : unit}`)
+    .join(' ')
+    .replace(/^1 (\w+)$/, '$1');
+  const count = repeats === '' || repeats === '-1' ? '' : repeats === '1' ? ', once' : `, ${repeats} times`;
+  return `every ${period} from ${written ? start(written) : 'when it is applied'}${count}`;
 }
 
 /** A time with an offset is that instant; one without is local time in the zone. */

@@ -2,6 +2,7 @@
 import { Cron } from 'croner';
 import { TepuiError } from '../../base/index.js';
 import { isoSlots } from './iso-schedule.js';
+import { timeZoneFault } from './time-zones.js';
 
 /** The first slot later than a time, or null if there is none. */
 export type NextSlot = (afterMs: number) => number | null;
@@ -46,20 +47,24 @@ export function scheduleFault(schedule: string, timeZone: string): string | null
   }
 }
 
-const validZones = new Set(['utc']);
+const LONG_NAME =
+  /\b(?:(?:sun|mon|tues|wednes|thurs|fri|satur)day|tues|weds|thurs?|january|february|march|april|june|july|august|sept(?:ember)?|october|november|december)\b/gi;
 
-export function timeZoneFault(timeZone: string): string | null {
-  if (validZones.has(timeZone.toLowerCase())) return null;
-  const fault = `${JSON.stringify(timeZone)} is not a time zone; write a name such as Europe/Berlin or UTC`;
-  // Intl also takes offsets in some versions of Node, and ambiguous abbreviations such as PST and IST.
-  if (!/^([a-z]+\/[\w/+-]+|GMT)$/i.test(timeZone)) return fault;
-  try {
-    new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions();
-  } catch {
-    return fault;
-  }
-  validZones.add(timeZone.toLowerCase());
-  return null;
+/** Writes tabs as spaces and `Monday` as `MON`, which every release reads. */
+export function normalizeSchedule(written: string): string {
+  return written
+    .replace(/\n$/, '')
+    .replaceAll('\t', ' ')
+    .replaceAll(LONG_NAME, (name) => name.slice(0, 3).toUpperCase());
+}
+
+/** `at 02:30, on Monday` */
+export function describeCron(pattern: string): string {
+  const sentence = new Cron(pattern.trim(), { sloppyRanges: true }).describe() ?? pattern;
+  return sentence
+    .replace(/^At every/, 'every')
+    .replace(/^./, (first) => first.toLowerCase())
+    .replace(/\.$/, '');
 }
 
 function cronSlots(pattern: string, timeZone: string): NextSlot {

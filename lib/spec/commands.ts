@@ -1,0 +1,46 @@
+/** Finds the commands that were written for Docker, and mean something else here. */
+import type { KeyPath, Problem } from '../documents/index.js';
+import type { Spec } from './parse.js';
+import { containerPath, containersOf } from './views.js';
+
+type Command = string | readonly string[];
+
+function eachCommand(
+  spec: Spec,
+  judge: (command: Command, isEntrypoint: boolean) => string | false,
+): Problem[] {
+  return containersOf(spec).flatMap(({ command, image, health, ready }, index) => {
+    const judged = (one: Command | undefined, at: KeyPath, isEntrypoint = false): Problem[] => {
+      const text = one !== undefined && judge(one, isEntrypoint);
+      return text === false ? [] : [{ path: [...containerPath(index), ...at, 'command'], text }];
+    };
+    return [
+      ...judged(command, [], image !== undefined),
+      ...judged(health?.command, ['health']),
+      ...judged(ready?.command, ['ready']),
+    ];
+  });
+}
+
+export function commandRefusals(spec: Spec): Problem[] {
+  return eachCommand(spec, (command) => {
+    const first = typeof command === 'string' ? /^\s*(\S*)/.exec(command)![1] : command[0];
+    return (
+      (first === 'CMD' || first === 'CMD-SHELL') &&
+      `${first} would be run as a program: leave it out, and write a command line or a list of the program and its arguments`
+    );
+  });
+}
+
+export function commandWarnings(spec: Spec): Problem[] {
+  return eachCommand(spec, (command, isEntrypoint) => {
+    const first = typeof command === 'string' ? command : command[0]!;
+    if (isEntrypoint && first.startsWith('-'))
+      return "begins with an option, but replaces the image's entrypoint. To pass arguments to the entrypoint, write `args`";
+    return (
+      typeof command !== 'string' &&
+      /^-|^[^/\s]+\s|\s-/.test(first) &&
+      'is a list, so its whole first item is taken for the name of the program. Give each argument an item of its own, or write one command line in quotes'
+    );
+  });
+}

@@ -1,0 +1,116 @@
+/** Finds the mounts that would not hold what their author expects. */
+import path from 'node:path';
+import type { Problem } from '../documents/index.js';
+import type { ContainerSpec } from './container.js';
+import { MARATHON_ANNOTATION } from './marathon/environment.js';
+import type { Spec } from './parse.js';
+import { containerPath, containersOf } from './views.js';
+
+type Mount = ContainerSpec['mounts'][number];
+
+const ARCHIVE = /\.(?:tar|tgz|tbz2|txz|zip|gz|bz2|xz)$/i;
+/** What a shell or Compose would look up on the author's machine. */
+const LOCAL_PATH = /^(?:\.\.?(?:\/|$)|[~$])/;
+const OPTIONS_AT_END = /(?:^|:)(?:ro|rw)(?:,\w+)*$|:(?:z|cached|delegated|consistent|nocopy)(?:,\w+)*$/i;
+
+/** Whether two paths in the sandbox are the same, or one is inside the other. */
+function overlap(a: string, b: string): boolean {
+  const [one, other] = [path.posix.join('/', a, '/'), path.posix.join('/', b, '/')];
+  return one.startsWith(other) || other.startsWith(one);
+}
+
+function fetchedName({ uri, path: given }: ContainerSpec['uris'][number]): string {
+  return given ?? path.posix.basename(uri.replace(/[?#].*/s, ''));
+}
+
+/** `unknown` is a directory that an archive may hold, or one that only one container of a pod mounts. */
+function contentOf(spec: Spec, one: ContainerSpec, { source }: Mount): 'provided' | 'unknown' | 'empty' {
+  if (source.startsWith('/')) return 'provided';
+  if (spec.kind === 'service') {
+    if (spec.volumes.some((volume) => overlap(volume.path, source))) return 'provided';
+    // Marathon's pods declare their ephemeral volumes.
+    if (spec.annotations[MARATHON_ANNOTATION] === 'pod') return 'provided';
+  }
+  const containers = containersOf(spec);
+  if (containers.length > 1) {
+    const users = containers.filter(({ mounts }) => mounts.some((other) => overlap(other.source, source)));
+    if (users.length > 1) return 'provided';
+    return LOCAL_PATH.test(source) ? 'empty' : 'unknown';
+  }
+  // Without an image the masters refuse every mount.
+  if (one.image === undefined) return 'provided';
+  const secretFiles = Object.keys(one.secretFiles ?? {}).filter((name) => !name.startsWith('/'));
+  const written = [...one.files.map((file) => file.path), ...one.uris.map(fetchedName), ...secretFiles];
+  if (written.some((name) => overlap(name, source))) return 'provided';
+  return one.uris.some((uri) => uri.extract && ARCHIVE.test(fetchedName(uri))) ? 'unknown' : 'empty';
+}
+
+function remedy(spec: Spec, { source, path: target }: Mount): string {
+  const name = /(\w[\w.-]*)\/*$/.exec(source)?.[1] ?? 'data';
+  const mounts = `\`mounts: ["${name}:${target}"]\``;
+  const onAgent = 'For a directory of the agent, write its absolute path';
+  const keep =
+    spec.kind === 'job'
+      ? 'Jobs have no volumes'
+      : `To keep data, write \`volumes: [{path: ${name}, size: 10G}]\` and ${mounts}`;
+  if (!LOCAL_PATH.test(source) || containersOf(spec).length > 1)
+    return `${keep}. ${onAgent}. For scratch space, remove the mount`;
+  const isFile = path.posix.extname(name) !== '';
+  const file = isFile
+    ? `{path: ${name}, from: ${source}}`
+    : `{path: ${name}/FILE, from: ${source.replace(/\/+$/, '')}/FILE}`;
+  return `To send ${isFile ? 'the file' : 'files'} along, write \`files: [${file}]\` and ${mounts}. ${keep}. ${onAgent}`;
+}
+
+function eachMount(spec: Spec, judge: (one: ContainerSpec, mount: Mount) => string | false): Problem[] {
+  return containersOf(spec).flatMap((one, index) =>
+    one.mounts.flatMap((mount, i) => {
+      const text = judge(one, mount);
+      return text === false ? [] : { path: [...containerPath(index), 'mounts', i], text };
+    }),
+  );
+}
+
+export function mountRefusals(spec: Spec): Problem[] {
+  return eachMount(spec, (one, mount) => {
+    const source = JSON.stringify(mount.source);
+    if (OPTIONS_AT_END.test(mount.path))
+      return `the path ${JSON.stringify(mount.path)} ends in a mount option: write SOURCE:PATH or SOURCE:PATH:ro`;
+    if (contentOf(spec, one, mount) !== 'empty') return false;
+    const cause = LOCAL_PATH.test(mount.source)
+      ? `${source} would be an empty directory on the agent, not what is on your machine`
+      : `${source} is not a volume, so what is written there is lost at each restart`;
+    return `${cause}. ${remedy(spec, mount)}`;
+  });
+}
+
+export function mountWarnings(spec: Spec): Problem[] {
+  const unknown = eachMount(
+    spec,
+    (one, mount) =>
+      !mount.readOnly &&
+      contentOf(spec, one, mount) === 'unknown' &&
+      `${JSON.stringify(mount.source)} is not a volume, so what is written there is lost at each restart. ` +
+        (spec.kind === 'job'
+          ? 'If it is only read, add :ro'
+          : 'List it in `volumes`, or add :ro if it is only read'),
+  );
+  return [...unknown, ...unusedVolumes(spec)];
+}
+
+/** An image writes where it always does. It finds a volume in the sandbox only if a mount or a setting leads there. */
+function unusedVolumes(spec: Spec): Problem[] {
+  const containers = containersOf(spec);
+  if (spec.kind === 'job' || containers.some(({ image }) => image === undefined)) return [];
+  return spec.volumes.flatMap((volume, i) => {
+    const isUsed = containers.some(
+      ({ mounts, command = [], args = [], env, files }) =>
+        mounts.some(({ source }) => !source.startsWith('/') && overlap(source, volume.path)) ||
+        [command, args, Object.values(env), files.map(({ content }) => content)]
+          .flat()
+          .some((text) => text.includes(volume.path)),
+    );
+    const text = `nothing mounts or names the volume ${volume.path}, so the image's data is not kept in it. Write \`mounts: ["${volume.path}:/WHERE/THE/IMAGE/WRITES"]\``;
+    return isUsed ? [] : { path: ['volumes', i], text };
+  });
+}
