@@ -9,6 +9,7 @@ const {
   compiledFile,
   folder,
   orchestratorFile,
+  parserFile,
   root,
   stampOf,
   writeManifest,
@@ -45,18 +46,23 @@ async function make() {
     input: path.join(root, 'dist', 'lib', 'main', 'master-main.js'),
     output: { ...output, dir: folder, entryFileNames: path.basename(codeFile), chunkFileNames: '[name].cjs' },
   });
-  // Each new leader starts the orchestrator's thread, which uses little of the modules that it imports.
-  await build({
-    ...common,
-    input: path.join(root, 'dist', 'lib', 'orchestrator', 'worker', 'main.js'),
-    treeshake: {
-      moduleSideEffects: (file) => file.includes(`${path.sep}node_modules${path.sep}`) && undefined,
-    },
-    output: { ...output, file: orchestratorFile, codeSplitting: false },
-  });
+  // Threads start while a client or a new leader waits, and use little of the modules that they import.
+  for (const [input, file] of [
+    ['orchestrator/worker/main.js', orchestratorFile],
+    ['node/parser-main.js', parserFile],
+  ]) {
+    await build({
+      ...common,
+      input: path.join(root, 'dist', 'lib', input),
+      treeshake: {
+        moduleSideEffects: (id) => id.includes(`${path.sep}node_modules${path.sep}`) && undefined,
+      },
+      output: { ...output, file, codeSplitting: false },
+    });
+  }
   // After it has run: V8 compiles a function when it is first called.
   writeFileSync(compiledFile, loadBundle(undefined).script.createCachedData());
-  for (const file of [__filename, codeFile, compiledFile, orchestratorFile]) note(file);
+  for (const file of [__filename, codeFile, compiledFile, orchestratorFile, parserFile]) note(file);
   writeManifest(sources);
 }
 

@@ -37,6 +37,7 @@ module.exports = {
   folder,
   isCurrent,
   orchestratorFile: path.join(folder, 'orchestrator.cjs'),
+  parserFile: path.join(folder, 'parser.cjs'),
   root,
   stampOf,
   writeManifest,

@@ -1,4 +1,5 @@
 /** The built-in framework as the rest of a master uses it. */
+export { DIGEST_SPEC } from './api/digest.js';
 export { orchestratorHandlers, type ApiParts } from './api/handlers.js';
 export { ownerOf, splitOwner, type Owner } from './engine/records.js';
 export type { World } from './engine/world.js';

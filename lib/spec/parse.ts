@@ -1,7 +1,8 @@
 import { TepuiError } from '../base/index.js';
 import { isRecord, keyed, problemsOf, shapeOf, type Problem, type Shape } from '../documents/index.js';
+import { jobName, line, serviceName } from './fields.js';
 import { jobSchema, type JobSpec } from './job.js';
-import { serviceSchema, type ServiceSpec } from './service.js';
+import { defaultRole, serviceSchema, type ServiceSpec } from './service.js';
 import { withoutLaterDefaults } from './stored/index.js';
 
 export type Spec = ServiceSpec | JobSpec;
@@ -55,6 +56,20 @@ export function parseSpec(input: unknown): Spec {
       : 'the spec';
   const shown = problems.slice(0, MAX_PROBLEMS_SHOWN).map(keyed);
   throw new TepuiError('INVALID_ARGUMENT', `${name}: ${shown.join('; ')}`, { fields: { problems: shown } });
+}
+
+/**
+ * What the JSON of a spec says about whose it is, without validating the rest. Null if that part is invalid.
+ * Throws INVALID_ARGUMENT for a text that is too long or not JSON.
+ */
+export function identityOf(text: string): Pick<Spec, 'kind' | 'name' | 'role'> | null {
+  const value = fromJson(text);
+  if (!isRecord(value)) return null;
+  const { kind = 'service', volumes, stateful = Array.isArray(volumes) && volumes.length > 0 } = value;
+  if (kind !== 'service' && kind !== 'job') return null;
+  const name = (kind === 'job' ? jobName : serviceName).safeParse(value['name']).data;
+  const role = line.safeParse(value['role'] ?? defaultRole(kind === 'service' && stateful === true)).data;
+  return name === undefined || role === undefined ? null : { kind, name, role };
 }
 
 function fromJson(text: string): unknown {

@@ -197,6 +197,10 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
     refuse(['autoscale'], 'needs a target such as cpu: 70%');
 }
 
+export function defaultRole(stateful: boolean): string {
+  return stateful ? 'services' : '*';
+}
+
 export const serviceSchema = fields.transform((spec, context) => {
   const refuse = refusing(context);
   const network = checkWorkload(spec, refuse);
@@ -217,7 +221,7 @@ export const serviceSchema = fields.transform((spec, context) => {
     checkProcess(one, ['sidecars', i], refuse);
     return withCheckPorts(one, spec.ports, (path, message) => refuse(['sidecars', i, ...path], message));
   });
-  const role = spec.role ?? (stateful ? 'services' : '*');
+  const role = spec.role ?? defaultRole(stateful);
   if (stateful && role === '*')
     refuse(['role'], 'cannot be * for a stateful service, since nothing can be reserved for it');
   const drainDelay =

@@ -1,24 +1,47 @@
-import { encodeSpec, instanceHash, type ServiceSpec, type Spec } from '../../spec/index.js';
+// What planning asks about a spec. It is costly to work out, so an apply does that ahead, and off the event loop.
+import type { Task } from '../../offload/index.js';
+import { encodeSpec, instanceHash, parseSpec, type ServiceSpec, type Spec } from '../../spec/index.js';
 import { launchFaults } from './faults.js';
 
-/** Remembers the result for each spec object, so that a large apply can work them out ahead, a few in each turn. */
-function remembered<S extends Spec, T>(compute: (spec: S) => T): (spec: S) => T {
-  const results = new WeakMap<S, T>();
+const jsons = new WeakMap<Spec, string>();
+const faults = new WeakMap<Spec, string[]>();
+const hashes = new WeakMap<ServiceSpec, string>();
+
+function remembered<S extends Spec, T>(results: WeakMap<S, T>, compute: (spec: S) => T): (spec: S) => T {
   return (spec) => results.get(spec) ?? results.set(spec, compute(spec)).get(spec)!;
 }
 
-export const jsonOf = remembered<Spec, string>(encodeSpec);
-export const launchFaultsOf = remembered(launchFaults);
-const specHash = remembered(instanceHash);
+export const jsonOf = remembered<Spec, string>(jsons, encodeSpec);
+export const launchFaultsOf = remembered(faults, launchFaults);
+const specHash = remembered(hashes, instanceHash);
 
 /** The hash of a service's instances. A restart changes it, although the spec stays. */
 export function hashOf(spec: ServiceSpec, restart: number): string {
   return restart === 0 ? specHash(spec) : `${specHash(spec)}.${restart}`;
 }
 
-/** Works out what planning will ask about a spec and the one that it replaces. */
-export function digest(spec: Spec, before: Spec | undefined): void {
-  if (jsonOf(spec) === (before && jsonOf(before))) return;
-  launchFaultsOf(spec);
-  if (spec.kind === 'service') specHash(spec);
+export interface Digest {
+  readonly spec: Spec;
+  readonly json: string;
+  readonly launchFaults: string[];
+  /** Empty for a job. */
+  readonly hash: string;
+}
+
+/** Validates the JSON of a spec. Throws INVALID_ARGUMENT. */
+export const DIGEST_SPEC: Task<string, Digest> = {
+  name: 'digest-spec',
+  run(text) {
+    const spec = parseSpec(text);
+    const hash = spec.kind === 'service' ? instanceHash(spec) : '';
+    return { spec, json: encodeSpec(spec), launchFaults: launchFaults(spec), hash };
+  },
+};
+
+/** The digest's spec, about which the functions above now answer at once. */
+export function adopt({ spec, json, launchFaults, hash }: Digest): Spec {
+  jsons.set(spec, json);
+  faults.set(spec, launchFaults);
+  if (spec.kind === 'service') hashes.set(spec, hash);
+  return spec;
 }

@@ -11,8 +11,8 @@ import { agentFacts } from '../host/facts.js';
 import type { OrchestratorView } from '../host/view.js';
 import { ServiceRecords } from '../services/records.js';
 import { serviceNames, serviceView, waitingOf } from '../services/view.js';
-import { parseSpec, type Spec } from '../../spec/index.js';
-import { planApply, type Application, type Planned, type Situation } from './apply.js';
+import type { Spec } from '../../spec/index.js';
+import { planApply, type Planned, type Situation } from './apply.js';
 import {
   deleteWrites,
   killWrites,
@@ -21,16 +21,13 @@ import {
   scaleWrites,
   undoWrites,
 } from './changes.js';
-import { digest, jsonOf } from './digest.js';
+import { jsonOf } from './digest.js';
+import { readApplication } from './intake.js';
 import { mastersBelowIn } from './levels.js';
 import { findService } from './rights.js';
 
 const DEFAULT_WAIT_MS = 5_000;
 const LONGEST_WAIT_MS = 60_000;
-/** An update takes two records, and one commit takes 2,000. */
-const SPECS_PER_APPLY = 1_000;
-const SPECS_PER_TURN = 10;
-const LONGEST_MANAGER = 200;
 
 export interface ApiParts {
   readonly replica: Replica;
@@ -154,24 +151,10 @@ export function commitWrites(
 }
 
 async function apply(parts: ApiParts, access: Access, request: api.ApplyRequest): Promise<api.ApplyReply> {
-  const { remove, prune, manager } = request;
-  if (request.specs.length + remove.length > SPECS_PER_APPLY)
-    throw new TepuiError('TOO_LARGE', `one apply takes ${SPECS_PER_APPLY} services and jobs; split it`);
-  if (manager.length > LONGEST_MANAGER)
-    throw new TepuiError(
-      'INVALID_ARGUMENT',
-      `manager has ${manager.length} characters; the limit is ${LONGEST_MANAGER}`,
-    );
-  const specs: Application['specs'][number][] = [];
-  for (const { json, expected_version: expectedVersion } of request.specs) {
-    const spec = parseSpec(json);
-    digest(spec, parts.view.world().record<Desired<Spec>>(ownerOf(spec.kind, spec.name))?.value.spec);
-    if (specs.push({ spec, expectedVersion }) % SPECS_PER_TURN === 0)
-      await new Promise<void>((resolve) => parts.timers.soon(resolve));
-  }
+  const application = await readApplication(parts.view, access, request);
   let planned: Planned[] = [];
   const index = await commitWrites(parts, access, (situation) => {
-    planned = planApply(situation, { specs, remove, prune, manager });
+    planned = planApply(situation, application);
     return request.dry_run ? [] : planned.flatMap(({ writes }) => writes);
   });
   return { changes: planned.map(({ change }) => change), index };

@@ -1,0 +1,51 @@
+/** What all sliced work together may take of one turn of the event loop. The step that crosses it is finished. */
+const SLICE_MS = 5;
+
+let spentMs = 0;
+let isRenewing = false;
+let waiting: (() => void)[] = [];
+
+/** Runs `step` as soon as a turn of the event loop has time left. */
+export async function inSlice<Result>(step: () => Result): Promise<Result> {
+  while (isSpent()) await nextSlice();
+  return timed(step);
+}
+
+/** As `items.map(step)`, over as many turns of the event loop as it takes. */
+export async function mapInSlices<Item, Result>(
+  items: Iterable<Item>,
+  step: (item: Item) => Result,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (const item of items) {
+    while (isSpent()) await nextSlice();
+    results.push(timed(() => step(item)));
+  }
+  return results;
+}
+
+function isSpent(): boolean {
+  return spentMs >= SLICE_MS;
+}
+
+function nextSlice(): Promise<void> {
+  return new Promise((resolve) => waiting.push(resolve));
+}
+
+function timed<Result>(step: () => Result): Result {
+  if (!isRenewing) setImmediate(renew);
+  isRenewing = true;
+  const startMs = performance.now();
+  try {
+    return step();
+  } finally {
+    spentMs += performance.now() - startMs;
+  }
+}
+
+/** The first in line has just had its turn, and goes last. */
+function renew(): void {
+  const line = [...waiting.slice(1), ...waiting.slice(0, 1)];
+  [spentMs, isRenewing, waiting] = [0, false, []];
+  for (const resume of line) resume();
+}

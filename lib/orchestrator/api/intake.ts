@@ -1,0 +1,67 @@
+// The part of an apply that comes before planning: limits, the role check, and validation.
+import type { Access } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
+import { mapInSlices, parserThread } from '../../offload/index.js';
+import { identityOf, type Spec } from '../../spec/index.js';
+import type { api } from '../../wire/index.js';
+import type { Desired } from '../engine/core.js';
+import { ownerOf, type Kind } from '../engine/records.js';
+import type { OrchestratorView } from '../host/view.js';
+import type { Application } from './apply.js';
+import { DIGEST_SPEC, adopt, jsonOf } from './digest.js';
+
+/** An update takes two records, and one commit takes 2,000. */
+const SPECS_PER_APPLY = 1_000;
+const LONGEST_MANAGER = 200;
+
+/** Throws if the request is too large, names a role that the caller lacks, or has an invalid spec. */
+export async function readApplication(
+  view: OrchestratorView,
+  access: Access,
+  request: api.ApplyRequest,
+): Promise<Application> {
+  const { remove, prune, manager } = request;
+  if (request.specs.length + remove.length > SPECS_PER_APPLY)
+    throw new TepuiError('TOO_LARGE', `one apply takes ${SPECS_PER_APPLY} services and jobs; split it`);
+  if (manager.length > LONGEST_MANAGER)
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `manager has ${manager.length} characters; the limit is ${LONGEST_MANAGER}`,
+    );
+  const texts = request.specs.map(({ json }) => json);
+  await mapInSlices(texts, (text) => checkRole(access, text));
+  const sizeBytes = texts.reduce((sum, text) => sum + text.length, 0);
+  const digests = await parserThread.map({ principal: access.principal.name, sizeBytes }, DIGEST_SPEC, texts);
+  const specs = digests.map((digest, i) => ({
+    spec: adopt(digest),
+    expectedVersion: request.specs[i]!.expected_version,
+  }));
+  const application = { specs, remove, prune, manager };
+  await prepareStored(view, access, application);
+  return application;
+}
+
+/** Planning checks all rights again, on the valid spec. This check only keeps a caller without them from causing work. */
+function checkRole(access: Access, text: string): void {
+  const identity = identityOf(text);
+  if (identity === null) return;
+  const { kind, role, name } = identity;
+  if (!access.allows(`${kind}.write`, { role, name })) access.check(`${kind}.write`, { role, name });
+}
+
+/** Works out the JSON of the stored specs that the application replaces or removes. */
+async function prepareStored(
+  view: OrchestratorView,
+  access: Access,
+  { specs, remove, prune, manager }: Application,
+): Promise<void> {
+  const named = new Set(
+    [...specs.map(({ spec }) => spec), ...remove].map(({ kind, name }) => ownerOf(kind as Kind, name)),
+  );
+  await mapInSlices(prune ? view.world().owners() : named, (owner) => {
+    const stored = owner.includes('#') ? undefined : view.world().record<Desired<Spec>>(owner)?.value;
+    if (stored === undefined || (!named.has(owner) && stored.manager !== manager)) return;
+    const { kind, role, name } = stored.spec;
+    if (access.allows(`${kind}.write`, { role, name })) jsonOf(stored.spec);
+  });
+}
