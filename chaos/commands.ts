@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs';
+import { shellLine } from '../lib/base/index.js';
 import { EXIT, type CliIo } from '../lib/cli/index.js';
 import type { ChaosCommand, ChaosFlags } from '../lib/main/chaos-commands.js';
 import { runner } from '../lib/offline/runner.js';
@@ -10,7 +11,6 @@ import { prepareReport, publish } from './report/publish.js';
 import { reportOf } from './report/report.js';
 import { runScenario } from './run-scenario.js';
 import { readScenario, shippedScenarios } from './scenario.js';
-import { shellLine } from './shell.js';
 import { WORKLOADS } from './workloads/names.js';
 
 /** The entry of `tepui chaos`; its flags are in `lib/main/chaos-commands.ts`. */

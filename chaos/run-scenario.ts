@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { appendFileSync, mkdtempSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { TepuiError } from '../lib/base/index.js';
+import { TepuiError, shellLine } from '../lib/base/index.js';
 import { wholeNumber } from '../lib/cli/context.js';
 import { EXIT, type CliIo } from '../lib/cli/index.js';
 import type { ChaosFlags } from '../lib/main/chaos-commands.js';
@@ -16,7 +16,6 @@ import { prepareReport, publish } from './report/publish.js';
 import { reportOf } from './report/report.js';
 import { percent, run } from './run.js';
 import { MAX_SECONDS, chooseFaults, type Scenario } from './scenario.js';
-import { shellLine } from './shell.js';
 
 /** What a run gets from the command. */
 export interface Surroundings {

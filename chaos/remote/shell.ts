@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
+import { shellLine } from '../../lib/base/index.js';
 import { surroundings } from '../../lib/dev/launch.js';
-import { shellLine } from '../shell.js';
 import type { Host } from './inventory.js';
 
 const LIMIT_MS = 30_000;

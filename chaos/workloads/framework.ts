@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { shellLine } from '../../lib/base/index.js';
 import { Operator, type OperatorEvent } from '../../lib/client/index.js';
 import { surroundings } from '../../lib/dev/launch.js';
 import { MESOS_ZK_PATH } from '../../lib/dev/plan.js';
 import { FRAMEWORKS } from '../cluster/layout.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { History } from '../history/history.js';
-import { shellLine } from '../shell.js';
 
 const TEPUI = fileURLToPath(new URL('../../../bin/tepui', import.meta.url));
 const START_LIMIT_MS = 60_000;

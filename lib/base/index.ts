@@ -55,3 +55,4 @@ export {
 export { bytesOf, compareWords, copyWords, wordsOf } from './words.js';
 export { index, unindex } from './set-index.js';
 export { scrubbedJson } from './scrub.js';
+export * from './text/index.js';

@@ -2,7 +2,7 @@ export { DEFAULT_DEV_DIR, recordDevCluster } from './dev-clusters.js';
 export { EXIT, describeError, errorJson, exitCodeOf } from './exit.js';
 export { processIo, type CliIo } from './io.js';
 export { main, type CommandModule, type ModuleLoader } from './program.js';
-export { age, count, share, table, type Column } from './table.js';
+export { count, share, table, type Column } from './table.js';
 export { joinCommand } from './commands/join-tokens.js';
 export { addKeys } from './commands/keys.js';
 export { withOperator } from './commands/with-operator.js';
@@ -22,7 +22,7 @@ export {
   type TlsFlags,
   wholeNumber,
 } from './context.js';
-export { lifetimeFlag } from './lifetime.js';
+export { lifetimeFlag } from './durations.js';
 export { ProgressBar } from './progress.js';
 export { checkContextName, readContexts, type SavedContext, writeContexts } from './saved-contexts.js';
 export { printable } from './table.js';

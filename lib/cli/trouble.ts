@@ -1,6 +1,5 @@
-import { TepuiError } from '../base/index.js';
+import { TepuiError, formatDuration } from '../base/index.js';
 import type { ClusterStatus, Operator } from '../client/index.js';
-import { duration } from '../client/internal/index.js';
 
 /** Nobody answered: UNREACHABLE, with each address and why. */
 export function unreachableError({ unanswered }: ClusterStatus): TepuiError {
@@ -20,7 +19,7 @@ export async function explained(error: unknown, operator: Operator): Promise<unk
   const status = await operator.status(DIAGNOSIS_MS);
   if (status.members.length === 0) return error;
   const forMs = error.fields['forMs'];
-  const since = typeof forMs === 'number' ? ` for ${duration(forMs)}` : '';
+  const since = typeof forMs === 'number' ? ` for ${formatDuration(forMs)}` : '';
   const message = `no leader${since}: ${describeVoters(status)}`;
   return new TepuiError(error.code, message, { fields: error.fields, cause: error });
 }

@@ -1,6 +1,6 @@
-import { TepuiError, assert, backoffMs, type BackoffOptions } from '../base/index.js';
+import { TepuiError, assert, backoffMs, formatDuration, type BackoffOptions } from '../base/index.js';
 import type { Dial, Door } from './door.js';
-import { duration, isDenial } from './refusals.js';
+import { isDenial } from './refusals.js';
 import type { World } from './system/index.js';
 
 /** Delays between laps over all addresses; within a lap the next address is tried at once. */
@@ -96,7 +96,7 @@ export class Endpoints {
   /** Why nothing gets through, for people. */
   trouble(): string {
     const each = this.places.map((place) => `${place.address} ${reasonOf(place.trouble)}`);
-    return `no serving master for ${duration(this.troubledMs())}: ${each.join('; ')}`;
+    return `no serving master for ${formatDuration(this.troubledMs())}: ${each.join('; ')}`;
   }
 
   /** DIVERGED or NO_LEADER when at least one member was reached, else UNREACHABLE or TLS. All mean that nothing was done. */

@@ -1,8 +1,8 @@
-import { TepuiError, type TimerHandle } from '../base/index.js';
+import { TepuiError, formatDuration, type TimerHandle } from '../base/index.js';
 import type { Door, DoorStream } from './door.js';
 import type { Endpoints } from './endpoints.js';
 import type { StreamTypes } from './messages.js';
-import { duration, isDenial, memberAnswered } from './refusals.js';
+import { isDenial, memberAnswered } from './refusals.js';
 import type { World } from './system/index.js';
 
 export interface LinkHandlers<M extends keyof StreamTypes> {
@@ -116,8 +116,8 @@ export class Link<M extends keyof StreamTypes> {
     if (!Number.isFinite(silence)) return;
     const quietMs = this.world.clock.monotonicMs() - open.heardAt;
     if (quietMs > silence) {
-      const message = `${open.door.address} has been silent for ${duration(quietMs)}`;
-      const reason = `silent for ${duration(quietMs)}`;
+      const message = `${open.door.address} has been silent for ${formatDuration(quietMs)}`;
+      const reason = `silent for ${formatDuration(quietMs)}`;
       this.fail(open.door, new TepuiError('UNREACHABLE', message, { fields: { reason } }), false);
       return;
     }

@@ -1,6 +1,7 @@
 import {
   TepuiError,
   backoffMs,
+  formatDuration,
   type BackoffOptions,
   type ErrorCode,
   type TimerHandle,
@@ -8,7 +9,7 @@ import {
 import { asTepuiError } from '../net/index.js';
 import { CallTable, type PendingCall, type Settle } from './calls.js';
 import type { Door } from './door.js';
-import { duration, keepsSequence } from './refusals.js';
+import { keepsSequence } from './refusals.js';
 import type { World } from './system/index.js';
 
 export interface PipelineOptions {
@@ -283,7 +284,7 @@ export class Pipeline<Body, Value> {
     if (overdue.length === 0) return;
     const trouble = this.options.trouble();
     for (const call of overdue) {
-      const after = duration(now - call.submittedAt);
+      const after = formatDuration(now - call.submittedAt);
       const error = this.mayHaveHappened(call)
         ? new TepuiError('DEADLINE', `no answer for ${after}; the call may have taken effect`)
         : new TepuiError(trouble.code, `not done in ${after}: ${trouble.message}`);
@@ -300,10 +301,10 @@ export class Pipeline<Body, Value> {
     const graceMs = (this.calls.onTheWay - 1) * (this.options.graceMsPerCall ?? 0);
     if (lifelessMs >= DEAD_AFTER_MS * this.patience + graceMs) {
       this.patience = Math.min(MAX_FACTOR, this.patience * 2);
-      this.leave(attached.door, `gave no sign of life for ${duration(lifelessMs)}`);
+      this.leave(attached.door, `gave no sign of life for ${formatDuration(lifelessMs)}`);
     } else if (now - this.heardAt >= this.options.answerTimeoutMs * this.impatience + graceMs) {
       this.impatience = Math.min(MAX_FACTOR, this.impatience * 2);
-      this.leave(attached.door, `gave no answer for ${duration(now - this.heardAt)}`);
+      this.leave(attached.door, `gave no answer for ${formatDuration(now - this.heardAt)}`);
     } else if (now - (attached.cutOffSince ?? now) >= (this.options.cutOffTimeoutMs ?? Infinity) + graceMs) {
       const reason = 'knows no leader';
       const message = `${attached.door.address} ${reason}`;

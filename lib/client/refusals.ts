@@ -47,11 +47,6 @@ export function memberAnswered(error: TepuiError): boolean {
   return ANSWERS.has(error.code);
 }
 
-/** "4.2 s", "350 ms": durations as people read them. */
-export function duration(ms: number): string {
-  return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
-}
-
 /** The credentials or the policies are at fault, so another master or a later attempt would answer the same. */
 export function isDenial({ code }: TepuiError): boolean {
   return code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED';

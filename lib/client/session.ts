@@ -1,10 +1,10 @@
-import { TepuiError, type ErrorCode, type SessionId } from '../base/index.js';
+import { TepuiError, formatDuration, type ErrorCode, type SessionId } from '../base/index.js';
 import { asTepuiError } from '../net/index.js';
 import { errorOf, type Refusal } from '../wire/index.js';
 import type { PendingCall, Settle } from './calls.js';
 import type { Door } from './door.js';
 import { Pipeline } from './pipeline.js';
-import { duration, memberAnswered } from './refusals.js';
+import { memberAnswered } from './refusals.js';
 import type { World } from './system/index.js';
 
 /** What a request carries besides its body. */
@@ -203,7 +203,7 @@ export class Session<Body, Value> {
     }
     calls.carry(carried);
     for (const call of lost) {
-      const after = duration(this.now() - call.submittedAt);
+      const after = formatDuration(this.now() - call.submittedAt);
       call.settle(
         new TepuiError(
           'SESSION_EXPIRED',

@@ -1,7 +1,6 @@
-import { TepuiError, type TimerHandle } from '../base/index.js';
+import { TepuiError, formatDuration, type TimerHandle } from '../base/index.js';
 import type { SaveSnapshotRequest } from '../wire/index.js';
 import type { Door } from './door.js';
-import { duration } from './refusals.js';
 import type { World } from './system/index.js';
 
 export interface SnapshotSink {
@@ -26,7 +25,7 @@ export function receiveSnapshot(
     const watch = (): void => {
       silence?.cancel();
       silence = timers.after(SILENCE_MS, () => {
-        const reason = `silent for ${duration(SILENCE_MS)}`;
+        const reason = `silent for ${formatDuration(SILENCE_MS)}`;
         fail(new TepuiError('UNREACHABLE', `${door.address}: ${reason}`, { fields: { reason } }));
       });
     };

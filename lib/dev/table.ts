@@ -1,4 +1,5 @@
-import { age, count, share, table, type Column } from '../cli/index.js';
+import { formatAge } from '../base/index.js';
+import { count, share, table, type Column } from '../cli/index.js';
 import { NOBODY } from './changes.js';
 import type { AgentRow, MasterRow, Picture, TaskRow } from './picture.js';
 
@@ -112,7 +113,7 @@ function tasksTable(tasks: readonly TaskRow[], wallMs: number): string[] {
   return lines(
     TASK,
     tasks.map(({ id, state, agent, framework, launchedAtMs }) => {
-      return [clipped(id, MOST_TASK_CHARACTERS), state, agent, age(wallMs - launchedAtMs), framework];
+      return [clipped(id, MOST_TASK_CHARACTERS), state, agent, formatAge(wallMs - launchedAtMs), framework];
     }),
   );
 }

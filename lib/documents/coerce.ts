@@ -2,10 +2,11 @@
  * Converts values as people write them into the types that the schema wants. Everything follows from the schema, so a
  * new key needs no code here. A value that cannot be converted is passed on, for the schema to refuse.
  */
+import { parseQuantity } from '../base/index.js';
 import { Unquoted } from './file.js';
 import { alternativeOf, alternatives, childOf, definedKeys, isRecord, wordsIn } from './shape.js';
 import type { KeyPath, Shape } from './shape.js';
-import { parseQuantity, unitOf } from './units.js';
+import { unitOf } from './units.js';
 
 export interface Remark {
   readonly path: KeyPath;

@@ -13,4 +13,3 @@ export {
   wordsIn,
 } from './shape.js';
 export type { KeyPath, Shape } from './shape.js';
-export { parseQuantity, unitOf } from './units.js';

@@ -1,46 +1,5 @@
+import { UNITS, type Unit } from '../base/index.js';
 import { alternativeOf, type Shape } from './shape.js';
-
-/** The unit of a numeric key, and the suffixes that a value may have instead. */
-export interface Unit {
-  /** For error messages. */
-  readonly hint: string;
-  /** The worth of each lower-case suffix, in the key's unit. */
-  readonly suffixes: ReadonlyMap<string, number>;
-}
-
-/** Powers of 1024 in every spelling, as in Mesos. */
-const BYTES = {
-  b: 1,
-  'k kb ki kib': 2 ** 10,
-  'm mb mi mib': 2 ** 20,
-  'g gb gi gib': 2 ** 30,
-  't tb ti tib': 2 ** 40,
-};
-
-const MILLISECONDS = {
-  ms: 1,
-  's sec secs second seconds': 1000,
-  'm min mins minute minutes': 60_000,
-  'h hr hrs hour hours': 3_600_000,
-  'd day days': 86_400_000,
-};
-
-function unit(hint: string, table: Readonly<Record<string, number>>, base: number): Unit {
-  const suffixes = Object.entries(table).flatMap(([names, worth]) =>
-    names.split(' ').map((name) => [name, worth / base] as const),
-  );
-  return { hint, suffixes: new Map(suffixes) };
-}
-
-const UNITS = {
-  megabytes: unit('a number of megabytes, or a size such as 4G', BYTES, 2 ** 20),
-  bytes: unit('a number of bytes, or a size such as 4G', BYTES, 1),
-  milliseconds: unit('a number of milliseconds, or a duration such as 15s', MILLISECONDS, 1),
-  seconds: unit('a number of seconds, or a duration such as 5m', MILLISECONDS, 1000),
-  minutes: unit('a number of minutes, or a duration such as 6h', MILLISECONDS, 60_000),
-  cpus: unit('a number such as 4 or 0.5', { m: 1 }, 1000),
-  share: unit('a share such as 0.5 or 50%', { '%': 1 }, 100),
-};
 
 const BY_KEY: readonly (readonly [RegExp, Unit])[] = [
   [/^mem$|^disk$|Mb$/, UNITS.megabytes],
@@ -55,21 +14,4 @@ const BY_KEY: readonly (readonly [RegExp, Unit])[] = [
 export function unitOf(key: string, shape: Shape | undefined): Unit | undefined {
   const named = alternativeOf(shape, 'number', 'integer')?.['unit'] as keyof typeof UNITS | undefined;
   return named === undefined ? BY_KEY.find(([pattern]) => pattern.test(key))?.[1] : UNITS[named];
-}
-
-/** `4`, `15_000`, `1.5 GB` or `1m30s` in the unit; undefined for any other text. `1,500` is ambiguous and not read. */
-export function parseQuantity(text: string, unit: Unit | undefined): number | undefined {
-  const parts = text.trim().match(/^(\d+[a-z]+) ?(\d+[a-z]+(?: ?\d+[a-z]+){0,2})$/i);
-  if (parts !== null && unit?.suffixes.has('min') === true) {
-    const [first, rest] = parts.slice(1).map((part) => parseQuantity(part, unit));
-    return first === undefined || rest === undefined ? undefined : first + rest;
-  }
-  const [, digits, suffix = ''] =
-    /^([+-]?(?:\d+(?:_\d+)*(?:\.\d+)?|\.\d+)) ?([a-z]*|%)$/i.exec(text.trim()) ?? [];
-  if (digits === undefined) return undefined;
-  const value = Number(digits.replaceAll('_', ''));
-  if (suffix === '') return value;
-  const worth = unit?.suffixes.get(suffix.toLowerCase());
-  // 1.1 * 1000 is not a whole number in binary.
-  return worth === undefined ? undefined : Number((value * worth).toPrecision(15));
 }

@@ -1,6 +1,5 @@
 /** Turns the texts of `--set` into typed values. */
-import { TepuiError } from '../base/index.js';
-import { parseQuantity, unitOf } from '../documents/index.js';
+import { TepuiError, UNITS, parseQuantity } from '../base/index.js';
 import { Expressions, located } from './expressions.js';
 import type { Package } from './package.js';
 import type { Parameter } from './schema.js';
@@ -38,7 +37,7 @@ function invalid(key: string, text: string): never {
 
 function numberOf(key: string, { type, min = -Infinity, max = Infinity }: Parameter, text: string): number {
   const plain = /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : undefined;
-  const value = type === 'size' ? (plain ?? parseQuantity(text, unitOf('sizeMb', undefined))) : plain;
+  const value = type === 'size' ? (plain ?? parseQuantity(text, UNITS.megabytes)) : plain;
   const kind = { size: 'a size such as 512M or 4G', integer: 'a whole number' }[type as string] ?? 'a number';
   if (value === undefined || (type !== 'number' && !Number.isSafeInteger(value)))
     invalid(key, `must be ${kind}, not ${JSON.stringify(text)}`);

@@ -2,7 +2,7 @@
  * Secrets in configuration files. Whoever may read a task sees its rendered files, so those hold only placeholders,
  * which the task fills from its own variables before its command starts.
  */
-import { TepuiError } from '../base/index.js';
+import { TepuiError, shellQuote } from '../base/index.js';
 import type { Spec } from '../spec/index.js';
 
 const PLACEHOLDER = /<<secret:(.*?)>>/g;
@@ -38,7 +38,7 @@ export function fillingSecrets(spec: Spec): Spec {
       refuse(`a file uses the secret ${variable}, which is not a variable under the spec's secrets`);
   const { command, image } = spec;
   if (command === undefined || image !== undefined) refuse('the filter secret needs a spec without an image');
-  const paths = filled.map(({ path }) => `'./${path.replaceAll("'", `'\\''`)}'`).join(' ');
+  const paths = filled.map(({ path }) => shellQuote(`./${path}`)).join(' ');
   const each = `chmod go= "$file" && text=$(awk '${FILL}' "$file") && printf '%s\\n' "$text" >"$file" || exit`;
   const fill = `(for file in ${paths}; do ${each}; done) || exit`;
   return {

@@ -1,4 +1,4 @@
-import { TepuiError } from '../base/index.js';
+import { TepuiError, shellWord } from '../base/index.js';
 import type { CliIo } from '../cli/index.js';
 import type { JoinRole } from '../pki/index.js';
 import { loadConfig, surroundingsOf, agentSchema, masterSchema } from '../node/config/index.js';
@@ -10,13 +10,8 @@ export interface SetUp {
   readonly dataDir: string;
 }
 
-/** A word as a shell needs it. */
-export function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}
-
 export function startCommand({ role, configFile }: SetUp): string {
-  return `tepui ${role} --config ${quoted(configFile)}`;
+  return `tepui ${role} --config ${shellWord(configFile)}`;
 }
 
 export async function isRunning({ dataDir }: SetUp): Promise<boolean> {

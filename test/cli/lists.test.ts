@@ -184,7 +184,7 @@ describe('tepui agents, frameworks, tasks, members', () => {
     assert.equal(out, '');
     assert.match(
       err,
-      /^tepui: no leader for [45]\.\d s: 3 of 3 voters reachable \(m1, m2 and m3\) \[NO_LEADER\]/,
+      /^tepui: no leader for [45](\.\d)? s: 3 of 3 voters reachable \(m1, m2 and m3\) \[NO_LEADER\]/,
     );
     assert.deepEqual(new Set(harness.group.network.dialled), new Set(['m1:1', 'm2:2', 'm3:3']));
   });

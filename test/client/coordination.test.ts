@@ -221,7 +221,7 @@ describe('the client of the tree', () => {
     const { error } = await outcome;
     assert.equal(error?.code, 'UNREACHABLE');
     assert.equal(error?.certainty, 'not-done');
-    assert.match(error?.message ?? '', /for 30\.\d s: m1:1 refused; m2:2 refused; m3:3 refused/);
+    assert.match(error?.message ?? '', /for 30 s: m1:1 refused; m2:2 refused; m3:3 refused/);
   });
 
   it('ends a write that was only ever refused for lack of a leader as not done', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync, readdirSync, statSync } from 'node:fs';
 import { HealthChecks, runCommand } from '../../lib/agent/host/health-checks.js';
-import { scrubbedJson, type MemberId } from '../../lib/base/index.js';
+import { scrubbedJson, shellWord, type MemberId } from '../../lib/base/index.js';
 import { nagiosReport } from '../../lib/cli/nagios.js';
 import { dueMsOf } from '../../lib/metrics/index.js';
 import { fileLogger } from '../../lib/node/logging.js';
@@ -10,7 +10,6 @@ import { peerFindings, quorumFindings, skewFindings } from '../../lib/observe/do
 import type { Surveyed } from '../../lib/observe/doctor/survey.js';
 import { eventOf } from '../../lib/observe/timeline/event.js';
 import { History, KEPT } from '../../lib/observe/timeline/history.js';
-import { shellWord } from '../../lib/observe/words.js';
 import type { ReplicaStatus } from '../../lib/replica/index.js';
 import { FINDING_CODES } from '../../lib/wire/index.js';
 import { Harness } from '../cli/harness.js';

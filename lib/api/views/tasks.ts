@@ -1,5 +1,5 @@
 import type { Access, Target } from '../../auth/index.js';
-import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../base/index.js';
+import { TepuiError, shellLine, type AgentId, type FrameworkId, type TaskId } from '../../base/index.js';
 import { seesTask, taskMessage, taskTarget } from '../../master/index.js';
 import { formatAmount, isSubrole, quantityOf } from '../../resources/index.js';
 import type { FrameworkView, Machine, TaskView } from '../../state/index.js';
@@ -151,7 +151,5 @@ function commandOf({ spec }: TaskView): mesos.CommandInfo | undefined {
 function commandLine(command: mesos.CommandInfo | undefined): string {
   const { value = '', shell = true, arguments: words = [] } = command ?? {};
   if (shell) return value;
-  const quoted = (word: string): string =>
-    /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
-  return (value === '' ? words : [value, ...words.slice(1)]).map(quoted).join(' ');
+  return shellLine(value === '' ? words : [value, ...words.slice(1)]);
 }

@@ -1,12 +1,11 @@
 import type { Command } from 'commander';
 import { newToken, tokenIdOf } from '../../auth/index.js';
-import { TepuiError } from '../../base/index.js';
-import { parseQuantity, unitOf } from '../../documents/index.js';
+import { TepuiError, UNITS, parseQuantity, formatAge } from '../../base/index.js';
 import { authService, type api } from '../../wire/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import { age, printable, table, type Column } from '../table.js';
+import { printable, table, type Column } from '../table.js';
 
 const { createToken, listTokens, revokeToken } = authService.methods;
 
@@ -67,7 +66,8 @@ function list(context: Context): Promise<number> {
     const nowMs = nowOf(context);
     const shown = items.map((info) => tokenJson(info, nowMs));
     const rows = shown.map(({ id, principal, policies, state, expiresMs, description }) => {
-      const expires = state !== 'valid' ? '-' : expiresMs === null ? 'never' : `in ${age(expiresMs - nowMs)}`;
+      const expires =
+        state !== 'valid' ? '-' : expiresMs === null ? 'never' : `in ${formatAge(expiresMs - nowMs)}`;
       return [id, principal, policies.join(',') || '-', state, expires, description];
     });
     context.print({ index, items: shown }, () => table(COLUMNS, rows));
@@ -125,7 +125,7 @@ function tokenJson(info: api.TokenInfo, nowMs: number) {
 /** 0: never. A bare number is refused, because nobody could guess its unit. */
 function ttlMsOf(text: string): number {
   if (text === 'never') return 0;
-  const ms = /[a-z]$/i.test(text) ? parseQuantity(text, unitOf('ttlMs', undefined)) : undefined;
+  const ms = /[a-z]$/i.test(text) ? parseQuantity(text, UNITS.milliseconds) : undefined;
   if (ms !== undefined && ms >= 1) return Math.min(Math.round(ms), Number.MAX_SAFE_INTEGER);
   throw new TepuiError('USAGE', `--ttl must be a duration such as 30m, 8h or 90d, or never; not "${text}"`);
 }

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, formatDuration } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { durationFlag } from '../durations.js';
 import { EXIT } from '../exit.js';
 import { agentId } from '../names.js';
 import { ProgressBar } from '../progress.js';
-import { age } from '../table.js';
 import { withOperator } from './with-operator.js';
 
 interface DrainFlags extends ClientFlags {
@@ -16,7 +16,6 @@ interface DrainFlags extends ClientFlags {
 }
 
 const POLL_MS = 1000;
-const UNITS_MS: Readonly<Record<string, number>> = { '': 1000, s: 1000, m: 60_000, h: 3_600_000 };
 
 export function addDrainVerbs(agents: Command, run: Run): void {
   const verb = (name: string, description: string): Command =>
@@ -59,13 +58,13 @@ function setMode(context: Context, agent: string, mode: 'active' | 'deactivated'
 
 function drain(context: Context<DrainFlags>, agent: string): Promise<number> {
   const { deadline, maxGrace, markGone = false, detach } = context.flags;
-  const deadlineMs = durationMs('--deadline', deadline) ?? 0;
-  const maxGraceMs = durationMs('--max-grace', maxGrace);
+  const deadlineMs = durationFlag('--deadline', deadline ?? '0');
+  const maxGraceMs = maxGrace === undefined ? undefined : durationFlag('--max-grace', maxGrace);
   return withOperator(context, async (operator) => {
     const id = await agentId(operator, agent);
     await operator.drainAgent(id, { deadlineMs, maxGraceMs, markGone });
     if (deadlineMs > 0 && !context.json)
-      context.io.err(`tepui: tasks that still run in ${age(deadlineMs)} are killed\n`);
+      context.io.err(`tepui: tasks that still run in ${formatDuration(deadlineMs)} are killed\n`);
     if (detach !== true) return follow(context, agent, () => progress(operator, id), markGone);
     report(context, agent, await progress(operator, id));
     return EXIT.done;
@@ -132,14 +131,4 @@ function duringOutage(error: unknown): null {
   if (error instanceof TepuiError && (error.code === 'NO_LEADER' || error.code === 'UNREACHABLE'))
     return null;
   throw error;
-}
-
-export function durationMs(flag: string, text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
-  const [, amount, unit = ''] = /^(\d{1,9}(?:\.\d+)?)([smh]?)$/.exec(text) ?? [];
-  if (amount !== undefined) return Number(amount) * UNITS_MS[unit]!;
-  throw new TepuiError(
-    'USAGE',
-    `${flag} must be seconds, or a duration such as 90s, 10m or 2h, not "${text}"`,
-  );
 }

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { keysService } from '../../wire/index.js';
 import { addClientFlags, asUsage, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import { lifetimeFlag } from '../lifetime.js';
+import { lifetimeFlag } from '../durations.js';
 import { withOperator } from './with-operator.js';
 
 const { issueClientCertificate, revokeAgent } = keysService.methods;

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { formatAge } from '../../base/index.js';
 import type { FrameworkSummary } from '../../client/index.js';
 import {
   addClientFlags,
@@ -12,7 +13,7 @@ import {
 import { EXIT } from '../exit.js';
 import { byIdOrName, frameworkId } from '../names.js';
 import { amounts, frameworkJson } from '../shapes.js';
-import { age, count, table, type Column } from '../table.js';
+import { count, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
 
 interface FrameworksFlags extends ListFlags {
@@ -74,6 +75,6 @@ function frameworkRow(framework: FrameworkSummary): string[] {
   const inUse = amounts(used);
   const cpus = count(inUse['cpus'] ?? 0);
   const memory = `${count(inUse['mem'] ?? 0)} MB`;
-  const failover = age(failoverTimeoutMs);
+  const failover = formatAge(failoverTimeoutMs);
   return [id, name, state, roles.join(','), String(activeTasks), cpus, memory, failover, master];
 }

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
+import { shellWord } from '../../base/index.js';
 import { keysService, type api } from '../../wire/index.js';
 import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import { lifetimeFlag } from '../lifetime.js';
+import { lifetimeFlag } from '../durations.js';
 import { table } from '../table.js';
 import { withOperator } from './with-operator.js';
 
@@ -14,10 +15,7 @@ interface CreateFlags extends ClientFlags {
 }
 
 export function joinCommand(role: string, token: string, masters: readonly string[]): string {
-  const list = masters.join(',');
-  // A shell would take the brackets of an IPv6 address for a pattern.
-  const word = /^[\w.:,-]+$/.test(list) ? list : `'${list.replaceAll("'", '')}'`;
-  return `tepui join ${role} --masters ${word} --token ${token}`;
+  return `tepui join ${role} --masters ${shellWord(masters.join(','))} --token ${token}`;
 }
 
 export function addJoinTokens(program: Command, run: Run): void {

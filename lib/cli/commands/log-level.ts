@@ -7,7 +7,7 @@ import { EXIT, describeError } from '../exit.js';
 import { agentId } from '../names.js';
 import { table, type Column } from '../table.js';
 import { unreachableError } from '../trouble.js';
-import { durationMs } from './agents-drain.js';
+import { durationFlag } from '../durations.js';
 import { withOperator } from './with-operator.js';
 
 interface LevelFlags extends ClientFlags {
@@ -43,7 +43,7 @@ export function addLogLevel(program: Command, run: Run): void {
 }
 
 function logLevel(context: Context<LevelFlags>, level: string): Promise<number> {
-  const duration_ms = Math.ceil(durationMs('--for', context.flags.for) ?? 0);
+  const duration_ms = durationFlag('--for', context.flags.for ?? '0');
   if (level === '' && duration_ms > 0) throw new TepuiError('USAGE', '--for needs a level');
   return withOperator(context, async (operator) => {
     const processes = await processesOf(operator, context.flags);

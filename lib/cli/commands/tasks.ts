@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { formatAge } from '../../base/index.js';
 import type { Operator, TaskSummary } from '../../client/index.js';
 import {
   addClientFlags,
@@ -14,7 +15,7 @@ import { EXIT } from '../exit.js';
 import * as names from '../names.js';
 import { RESOURCE_COLUMNS, taskResourceCells } from '../resource-cells.js';
 import { amounts, taskJson } from '../shapes.js';
-import { age, count, table, type Column } from '../table.js';
+import { count, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
 
 interface TasksFlags extends ListFlags {
@@ -122,7 +123,7 @@ function taskRow(task: TaskSummary, nowMs: number): string[] {
     count(has['cpus'] ?? 0),
     memory,
     ...taskResourceCells(task),
-    age(nowMs - launchedAtMs),
+    formatAge(nowMs - launchedAtMs),
     frameworkId,
   ];
 }

@@ -4,7 +4,7 @@ import type { Operator } from '../../client/index.js';
 import { paint } from '../colours.js';
 import { addClientFlags, wholeNumber, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT, exitCodeOf } from '../exit.js';
-import { lifetimeFlag } from '../lifetime.js';
+import { lifetimeFlag } from '../durations.js';
 import { printable, table } from '../table.js';
 import { unreachableError } from '../trouble.js';
 import { upgradePlan, type Expectations, type UpgradePlan } from '../upgrade-plan.js';

@@ -1,6 +1,7 @@
 // Jobs and runs as text.
+import { formatDuration, formatAge } from '../../base/index.js';
 import type { JobRun, JobStatus } from '../../client/index.js';
-import { age, printable, table } from '../table.js';
+import { printable, table } from '../table.js';
 
 export function jobsTable(jobs: readonly JobStatus[], nowMs: number): string {
   if (jobs.length === 0) return 'no jobs; create one with `tepui apply -f FILE`\n';
@@ -16,8 +17,8 @@ export function jobsTable(jobs: readonly JobStatus[], nowMs: number): string {
       job.name,
       job.state,
       triggerOf(job),
-      job.nextRunMs === 0 ? '' : `in ${age(job.nextRunMs - nowMs + 999)}`,
-      job.lastRun === undefined ? '-' : `${job.lastRun.state} ${age(nowMs - job.lastRun.endedMs)} ago`,
+      job.nextRunMs === 0 ? '' : `in ${formatAge(job.nextRunMs - nowMs + 999)}`,
+      job.lastRun === undefined ? '-' : `${job.lastRun.state} ${formatAge(nowMs - job.lastRun.endedMs)} ago`,
     ]),
   );
 }
@@ -111,7 +112,7 @@ function triggerOf({ schedule, timeZone, parents, manual }: JobStatus): string {
 function took({ startedMs, endedMs }: Pick<JobRun, 'startedMs' | 'endedMs'>, nowMs: number): string {
   if (startedMs === 0) return '';
   const ms = Math.max(0, (endedMs || nowMs) - startedMs);
-  return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : age(ms);
+  return formatDuration(ms);
 }
 
 function timeOf(ms: number): string {

@@ -1,5 +1,5 @@
 /** Finds what agents lack for a package, with a short-lived service that runs on each of them. */
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, shellQuote } from '../../base/index.js';
 import type { Operator, Service } from '../../client/index.js';
 import { commonKeys, managerOf, type Installation, type Needs } from '../../packages/index.js';
 import type { Context } from '../context.js';
@@ -39,7 +39,7 @@ function checksOf({ archives, params }: Installation, { java, allowRoot }: Needs
   for (const { uri } of Object.values(archives).filter((one) => one.uri.startsWith('/'))) {
     const file = uri.slice(0, uri.lastIndexOf('#'));
     checks.push({
-      test: `[ -r '${file.replaceAll("'", `'\\''`)}' ]`,
+      test: `[ -r ${shellQuote(file)} ]`,
       fault: `cannot read ${file}. Give a --software-dir that the task's user can read there, or serve it over HTTP and give --software-url`,
     });
   }

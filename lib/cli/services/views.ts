@@ -1,6 +1,7 @@
 /** Services, their instances and their versions as text. */
+import { formatAge } from '../../base/index.js';
 import type { Service, ServiceVersion, WaitingTasks } from '../../client/index.js';
-import { age, count, printable, table, type Column } from '../table.js';
+import { count, printable, table, type Column } from '../table.js';
 
 const SERVICE: readonly Column[] = [
   { title: 'SERVICE' },
@@ -31,7 +32,7 @@ export function servicesTable(services: readonly Service[], nowMs: number): stri
       count(updated),
       String(version),
       role,
-      age(nowMs - createdMs),
+      formatAge(nowMs - createdMs),
       noteOf(one),
     ];
   });
@@ -51,7 +52,7 @@ const INSTANCE: readonly Column[] = [
 
 export function waitingLines(waiting: readonly WaitingTasks[], nowMs: number): string[] {
   return waiting.map(({ count, reason, sinceMs }) => {
-    const since = sinceMs === 0 ? '' : ` for ${age(nowMs - sinceMs)}`;
+    const since = sinceMs === 0 ? '' : ` for ${formatAge(nowMs - sinceMs)}`;
     return printable(count === 0 ? `Waiting${since}: ${reason}` : `${count} waiting${since}: ${reason}`);
   });
 }
@@ -67,7 +68,9 @@ function statusLines(service: Service, nowMs: number): string[] {
     if (rollbackOf > 0) lines.push(`Version ${rollbackOf} was rolled back: ${rollbackReason}`);
   }
   if (failure !== undefined) {
-    lines.push(`Last failure, ${age(nowMs - failure.timeMs)} ago: ${failure.state}: ${failure.message}`);
+    lines.push(
+      `Last failure, ${formatAge(nowMs - failure.timeMs)} ago: ${failure.state}: ${failure.message}`,
+    );
     lines.push(`  Its output: tepui logs ${failure.taskId} --stderr`);
   }
   return [...lines.map(printable), ...waitingLines(service.waiting, nowMs)];
@@ -83,7 +86,7 @@ export function describeService(service: Service, nowMs: number): string {
       String(version),
       host,
       ports.map(({ name, port }) => `${name}=${port}`).join(' '),
-      age(nowMs - launchedMs),
+      formatAge(nowMs - launchedMs),
     ],
   );
   return `${statusLines(service, nowMs).join('\n')}\n${rows.length === 0 ? '' : `\n${table(INSTANCE, rows)}`}`;
@@ -103,7 +106,7 @@ export function versionsTable(versions: readonly ServiceVersion[], nowMs: number
     const before = versions[i + 1]?.spec ?? spec;
     const keys = Object.keys({ ...before, ...spec }) as (keyof typeof spec)[];
     const changed = keys.filter((key) => JSON.stringify(before[key]) !== JSON.stringify(spec[key]));
-    return [String(version), age(nowMs - createdMs), cause, stable ? 'yes' : '', changed.join(', ')];
+    return [String(version), formatAge(nowMs - createdMs), cause, stable ? 'yes' : '', changed.join(', ')];
   });
   return table(VERSION, rows);
 }

@@ -4,7 +4,6 @@ export { Deferred } from '../deferred.js';
 export type { Dial, Door, DoorStream, StreamHandlers } from '../door.js';
 export { Endpoints } from '../endpoints.js';
 export type { StreamTypes, UnaryTypes } from '../messages.js';
-export { duration } from '../refusals.js';
 export { SYSTEM, type World } from '../system/index.js';
 export { probeTcp } from '../tcp-probe.js';
 export { fetchPinnedCa, normalFingerprint } from '../pinned-ca.js';

@@ -1,5 +1,11 @@
-import { TepuiError, assert, backoffMs, below, type BackoffOptions } from '../../base/index.js';
-import { duration } from '../refusals.js';
+import {
+  TepuiError,
+  assert,
+  backoffMs,
+  below,
+  formatDuration,
+  type BackoffOptions,
+} from '../../base/index.js';
 import type { World } from '../system/index.js';
 
 /** Delays between laps over all servers; within a lap the next one is tried at once. */
@@ -78,7 +84,7 @@ export class Servers {
     const each = this.places.map(({ address, trouble }) => `${address} ${trouble ?? 'not answered yet'}`);
     const untrusted = this.places.every((place) => place.untrusted);
     const code = this.reached ? 'NO_LEADER' : untrusted ? 'TLS' : 'UNREACHABLE';
-    const since = this.lostAt === null ? 'no answer' : `no server available for ${duration(forMs)}`;
+    const since = this.lostAt === null ? 'no answer' : `no server available for ${formatDuration(forMs)}`;
     return new TepuiError(code, `${since}: ${each.join('; ')}`, { fields: { forMs: Math.round(forMs) } });
   }
 }

@@ -1,8 +1,9 @@
+import { formatDuration } from '../../base/index.js';
 import { FAILING, agentsIn, describeFailure, failureOf, isTakenOut } from '../../master/health/index.js';
 import type { Machine } from '../../state/index.js';
 import { agentName } from '../names.js';
 import type { Event } from '../timeline/event.js';
-import { argument, counted, duration } from '../words.js';
+import { argument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
 export const FLAPPING = { losses: 3, withinMs: 10 * 60_000 } as const;
@@ -30,7 +31,9 @@ function unreachable(machine: Machine, nowMs: number): Finding[] {
         code: 'agent-unreachable',
         ...about(agentId),
         summary: `Agent ${agentName(machine, agentId)} is unreachable`,
-        evidence: [`it was marked ${duration(nowMs - status.sinceMs)} ago, with ${tasks} on ${hostname}`],
+        evidence: [
+          `it was marked ${formatDuration(nowMs - status.sinceMs)} ago, with ${tasks} on ${hostname}`,
+        ],
         remedy: `Start it again. If its host is gone for good, run \`tepui agents remove ${argument(agentId)}\`.`,
       },
     ];
@@ -56,7 +59,7 @@ function flapping(machine: Machine, events: readonly Event[], nowMs: number): Fi
       ...about(id),
       summary: `Agent ${agentName(machine, id)} keeps losing its connection`,
       evidence: [
-        `${times.length} times in the last ${duration(nowMs - times[0]!)}, most recently ${duration(nowMs - times.at(-1)!)} ago`,
+        `${times.length} times in the last ${formatDuration(nowMs - times[0]!)}, most recently ${formatDuration(nowMs - times.at(-1)!)} ago`,
       ],
       remedy: "The agent's log says whether it restarts or its network fails.",
     }));
@@ -75,7 +78,7 @@ function unhealthy(machine: Machine, nowMs: number): Finding[] {
         severity: isOut ? 'warning' : 'critical',
         summary: `Agent ${agentName(machine, id)} fails a health check, ${isOut ? 'and gets no offers' : 'but is not taken out'}`,
         evidence: [
-          `${describeFailure(failure)}, for ${duration(nowMs - failure.since_ms)}`,
+          `${describeFailure(failure)}, for ${formatDuration(nowMs - failure.since_ms)}`,
           ...(isOut ? [] : ['hostHealth.maxShareOut allows no more agents to be taken out']),
         ],
         remedy: 'Repair the host; it returns by itself. If many hosts fail together, suspect the check.',

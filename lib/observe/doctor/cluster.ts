@@ -1,7 +1,7 @@
 // Findings about how the cluster is set up, and about its state as a whole.
-import { memberOf } from '../../base/index.js';
+import { memberOf, formatDuration, formatSize } from '../../base/index.js';
 import type { Machine } from '../../state/index.js';
-import { duration, listed, size } from '../words.js';
+import { listed } from '../words.js';
 import { CLUSTER, type Finding } from './finding.js';
 import type { Surveyed } from './survey.js';
 
@@ -24,7 +24,7 @@ export function backupFindings(masters: readonly Surveyed[], nowMs: number): Fin
   const isRecent = ageMs !== null && ageMs <= Math.max(DAY_MS + DAY_MS / 24, 2 * everyMs);
   if (isRecent && failures.length === 0) return [];
   const newest =
-    ageMs === null ? 'no master knows of a backup' : `the newest backup is ${duration(ageMs)} old`;
+    ageMs === null ? 'no master knows of a backup' : `the newest backup is ${formatDuration(ageMs)} old`;
   return [
     {
       code: 'no-backup',
@@ -85,8 +85,8 @@ export function stateFindings(machine: Machine): Finding[] {
       ...CLUSTER,
       summary: `The state takes ${Math.floor(share * 100)}% of its memory budget`,
       evidence: [
-        `${size(share * bytes)} of the ${size(bytes)} that the memoryBudgetMb of ${member} allows`,
-        `znodes hold ${size(machine.tree.contentBytes)}, and there are ${machine.tasks.size} tasks`,
+        `${formatSize(share * bytes)} of the ${formatSize(bytes)} that the memoryBudgetMb of ${member} allows`,
+        `znodes hold ${formatSize(machine.tree.contentBytes)}, and there are ${machine.tasks.size} tasks`,
       ],
       remedy:
         'At 100% the cluster refuses writes that add data. Delete znodes, or raise `memoryBudgetMb` on every master.',

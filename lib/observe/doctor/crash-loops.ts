@@ -1,9 +1,9 @@
-import type { FrameworkId } from '../../base/index.js';
+import { formatDuration, shellWord, type FrameworkId } from '../../base/index.js';
 import type { Machine } from '../../state/index.js';
 import { frameworkName } from '../names.js';
 import type { Event } from '../timeline/event.js';
 import { workloadOf } from '../timeline/workload-events.js';
-import { argument, duration, shellWord } from '../words.js';
+import { argument } from '../words.js';
 import type { Finding } from './finding.js';
 
 const CRASH_LOOP = { failures: 3, withinMs: 15 * 60_000 } as const;
@@ -52,7 +52,7 @@ function findingOf(machine: Machine, chain: readonly Event[], nowMs: number): Fi
     subject: owner === '' ? id : owner,
     summary: `Tasks ${whose} fail again and again`,
     evidence: [
-      `${chain.length} failed one after the other in the last ${duration(nowMs - chain[0]!.timeMs)}`,
+      `${chain.length} failed one after the other in the last ${formatDuration(nowMs - chain[0]!.timeMs)}`,
       `${id}: ${last.detail}`,
     ],
     remedy: "Read the last one's output.",

@@ -1,6 +1,6 @@
 // What can be wrong with the host of a master or an agent.
+import { formatDuration, formatSize, shellWord } from '../../base/index.js';
 import { dueMsOf, type HostFacts } from '../../metrics/index.js';
-import { duration, shellWord, size } from '../words.js';
 import type { Finding } from './finding.js';
 
 export interface Host {
@@ -29,7 +29,7 @@ export function diskFindings(host: Host, facts: HostFacts, dataDir: string | nul
       ...about(host),
       summary: `The disk of ${host.kind} ${host.name} is nearly full`,
       evidence: [
-        `${size(free)} of ${size(total)} are free`,
+        `${formatSize(free)} of ${formatSize(total)} are free`,
         ...(full ? ['the cluster refuses writes that add data'] : []),
       ],
       remedy:
@@ -46,7 +46,8 @@ export function certificateFindings(host: Host, { certificates }: HostFacts, now
     .filter((certificate) => nowMs >= dueMsOf(certificate))
     .map(({ file, until_ms: untilMs, renewed }) => {
       const leftMs = untilMs - nowMs;
-      const when = leftMs > 0 ? `expires in ${duration(leftMs)}` : `expired ${duration(-leftMs)} ago`;
+      const when =
+        leftMs > 0 ? `expires in ${formatDuration(leftMs)}` : `expired ${formatDuration(-leftMs)} ago`;
       return {
         code: 'certificate-expiry',
         severity: leftMs < CRITICAL_EXPIRY_MS ? 'critical' : 'warning',
@@ -75,8 +76,8 @@ export function clockFindings(host: Host, reference: string, offsetMs: number, e
       code: 'clock-skew',
       severity: surelyMs >= SKEW_MS.critical ? 'critical' : 'warning',
       ...about(host),
-      summary: `The clock of ${host.kind} ${host.name} is ${duration(Math.abs(offsetMs))} ${offsetMs > 0 ? 'ahead' : 'behind'}`,
-      evidence: [`measured against master ${reference}, to within ${duration(errorMs)}`],
+      summary: `The clock of ${host.kind} ${host.name} is ${formatDuration(Math.abs(offsetMs))} ${offsetMs > 0 ? 'ahead' : 'behind'}`,
+      evidence: [`measured against master ${reference}, to within ${formatDuration(errorMs)}`],
       remedy: 'Run NTP on both hosts. Certificates, tokens and the schedules of jobs depend on the time.',
       command: 'timedatectl status',
     },

@@ -1,6 +1,7 @@
 // Findings that compare the masters with each other.
+import { formatDuration } from '../../base/index.js';
 import type { ReplicaStatus } from '../../replica/index.js';
-import { counted, duration, listed } from '../words.js';
+import { counted, listed } from '../words.js';
 import { CLUSTER, type Finding } from './finding.js';
 import { clockFindings } from './hosts.js';
 import type { Surveyed } from './survey.js';
@@ -78,7 +79,7 @@ export function peerFindings(masters: readonly Surveyed[], self: string, heartbe
   // A master that is far from all others is the slow one itself.
   const isolated = others.length > 1 && others.every(isFar);
   const trip = ({ id, probe }: Surveyed): string =>
-    `a round trip between ${self} and ${id} takes at least ${duration(probe!.roundTripMs)}; the heartbeat interval is ${duration(heartbeatMs)}`;
+    `a round trip between ${self} and ${id} takes at least ${formatDuration(probe!.roundTripMs)}; the heartbeat interval is ${formatDuration(heartbeatMs)}`;
   return masters.flatMap((master): Finding[] => {
     const { id, report } = master;
     const far = isolated ? (id === self ? others : []) : [master].filter(isFar);

@@ -1,9 +1,10 @@
 // What one master knows about itself and about the agents that are connected to it.
+import { formatDuration } from '../../base/index.js';
 import type { AuthMode } from '../../master/index.js';
 import { hostFacts } from '../../metrics/index.js';
 import { agentName, frameworkName } from '../names.js';
 import type { BackupFacts, ObservedMaster } from '../source.js';
-import { argument, duration } from '../words.js';
+import { argument } from '../words.js';
 import { ranked, type Finding } from './finding.js';
 import { certificateFindings, clockFindings, diskFindings, type Host } from './hosts.js';
 import { quantile, slowDiskFindings } from './slow-disk.js';
@@ -71,7 +72,7 @@ function hoarding({ master, replica }: ObservedMaster): Finding[] {
     subject_kind: 'framework',
     subject: frameworkId,
     summary: `Framework ${frameworkName(replica.machine, frameworkId)} neither uses nor declines its offers`,
-    evidence: [`it has left offers unanswered for ${duration(forMs)}, and holds ${offers} now`],
+    evidence: [`it has left offers unanswered for ${formatDuration(forMs)}, and holds ${offers} now`],
     remedy:
       'Other frameworks wait for those resources. Make it decline or suppress, or lower `mesos.offerTimeoutMs`.',
     command: `tepui explain --kind framework ${argument(frameworkId)}`,

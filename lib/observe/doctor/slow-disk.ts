@@ -1,6 +1,7 @@
 import { open, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { counted, duration, shellWord } from '../words.js';
+import { formatDuration, shellWord } from '../../base/index.js';
+import { counted } from '../words.js';
 import type { Finding } from './finding.js';
 import type { ObservedMaster } from '../source.js';
 
@@ -31,7 +32,7 @@ export async function slowDiskFindings(source: ObservedMaster, syncs: readonly n
       subject: replica.memberId,
       summary: `The disk of master ${replica.memberId} is slow`,
       evidence: [
-        `of its last ${counted(syncs.length, 'synced write')}, half took ${duration(median)} or more, and the slowest ${duration(syncs.at(-1)!)}`,
+        `of its last ${counted(syncs.length, 'synced write')}, half took ${formatDuration(median)} or more, and the slowest ${formatDuration(syncs.at(-1)!)}`,
         ...(diskHandOvers === 0 ? [] : [`it gave up leadership ${counted(diskHandOvers, 'time')} for that`]),
       ],
       remedy: 'Give the data directory an SSD that no task uses; see docs/operations/slow-leader.md.',

@@ -1,5 +1,5 @@
 // Events of agents, frameworks and the cluster as a whole.
-import { memberOf, type AgentId, type FrameworkId } from '../../base/index.js';
+import { memberOf, formatDuration, type AgentId, type FrameworkId } from '../../base/index.js';
 import {
   FAILING,
   OUT,
@@ -10,7 +10,6 @@ import {
 } from '../../master/health/index.js';
 import type { AgentView, FrameworkView, Machine, StateEvent } from '../../state/index.js';
 import { agentName, frameworkName } from '../names.js';
-import { duration } from '../words.js';
 import { eventOf, type Event, type Happening, type Subject } from './event.js';
 
 const CLUSTER: Subject = { kind: 'cluster', id: '', name: '' };
@@ -115,7 +114,7 @@ function agentMode({ mode }: AgentView): Happening {
   if (mode.kind === 'deactivated') return ['deactivated', 'by an operator; it gets no offers'];
   return [
     'draining',
-    `its tasks are killed ${mode.deadlineMs === 0 ? 'now' : `in ${duration(mode.deadlineMs)}`}`,
+    `its tasks are killed ${mode.deadlineMs === 0 ? 'now' : `in ${formatDuration(mode.deadlineMs)}`}`,
   ];
 }
 
@@ -146,7 +145,7 @@ function frameworkStatus(framework: FrameworkView | null): Happening | null {
       'disconnected',
       status.remainingMs > YEAR_MS
         ? 'its tasks keep running'
-        : `it is removed unless it returns within ${duration(status.remainingMs)}`,
+        : `it is removed unless it returns within ${formatDuration(status.remainingMs)}`,
       'warning',
     ];
   return status?.kind === 'completed' ? ['removed', ''] : null;

@@ -1,5 +1,6 @@
 // Events of services and jobs, read off the orchestrator's records.
 
+import { formatDuration } from '../../base/index.js';
 import {
   NAMESPACE,
   decodeRecord,
@@ -12,7 +13,6 @@ import {
   type Version,
 } from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
-import { duration } from '../words.js';
 import { eventOf, type Event, type Happening, type Subject } from './event.js';
 
 /** One thing that a record says. It is an event when it differs from what was last said of that topic. */
@@ -146,7 +146,7 @@ function statusStatements({ deployment, backoff, autoscale }: Status): Statement
   };
   const statements: Statement[] = [['deployment', ...byState[state]]];
   if (backoff !== null) {
-    const detail = `${backoff.failures} in a row failed; the next launch waits ${duration(backoff.untilMs - backoff.sinceMs)}`;
+    const detail = `${backoff.failures} in a row failed; the next launch waits ${formatDuration(backoff.untilMs - backoff.sinceMs)}`;
     statements.push(['backoff', ['backing-off', detail, 'warning'], backoff.sinceMs]);
   }
   if (autoscale !== null)

@@ -1,4 +1,5 @@
 /** A service as Marathon's app or pod. Clients decode seconds as integers, so they are rounded up. */
+import { shellQuote } from '../../base/index.js';
 import type { HealthCheck } from '../checks.js';
 import type { ContainerSpec } from '../container.js';
 import type { ServiceSpec } from '../service.js';
@@ -67,9 +68,7 @@ function unreachableOf({ unreachable: { replaceAfter, forgetAfter } }: ServiceSp
 }
 
 function shellLine(command: string | readonly string[]): string {
-  return typeof command === 'string'
-    ? command
-    : command.map((word) => `'${word.replaceAll("'", String.raw`'\''`)}'`).join(' ');
+  return typeof command === 'string' ? command : command.map(shellQuote).join(' ');
 }
 
 function appHealthOf({ health, ports }: ServiceSpec): Json[] {

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { dateTime, duration, percent, words } from '../data/format.js';
+import { formatAge } from '../../base/text/index.js';
+import { dateTime, percent, words } from '../data/format.js';
 import { Store, useStore } from '../data/store.js';
 import { Icon } from './icon.js';
 
@@ -63,7 +64,7 @@ export function Ago({ ms }: { ms: number }) {
   if (ms === 0) return <None />;
   const ageMs = Date.now() - ms;
   const text =
-    Math.abs(ageMs) < 1000 ? 'now' : ageMs > 0 ? `${duration(ageMs)} ago` : `in ${duration(-ageMs)}`;
+    Math.abs(ageMs) < 1000 ? 'now' : ageMs > 0 ? `${formatAge(ageMs)} ago` : `in ${formatAge(-ageMs)}`;
   return <time title={dateTime(ms)}>{text}</time>;
 }
 

@@ -1,3 +1,4 @@
+import { formatSize } from '../../base/text/index.js';
 import { Ago, Facts, None, Tags } from '../components/basics.js';
 import { Content } from '../components/content.js';
 import { Filter } from '../components/controls.js';
@@ -5,7 +6,7 @@ import { Icon } from '../components/icon.js';
 import { Card, Empty, Loaded, Page, type Crumb } from '../components/page.js';
 import { PagedTable, usePaging } from '../components/paged-table.js';
 import type { Column } from '../components/table.js';
-import { bytes, number } from '../data/format.js';
+import { number } from '../data/format.js';
 import { bytesOf, type api } from '../data/http.js';
 import { useQuery } from '../data/query.js';
 import { href } from '../shell/router.js';
@@ -45,7 +46,7 @@ export function ZnodesPage({ names }: { names: readonly string[] }) {
       title: 'Data',
       right: true,
       width: 96,
-      cell: (child) => (child.data_length === 0 ? <None /> : bytes(child.data_length)),
+      cell: (child) => (child.data_length === 0 ? <None /> : formatSize(child.data_length)),
     },
     {
       title: 'Modified',
@@ -65,7 +66,7 @@ export function ZnodesPage({ names }: { names: readonly string[] }) {
           <>
             {names.length > 0 && <Stat node={node} />}
             {node.data_length > 0 && (
-              <Card flush title="Data" aside={<span class="muted">{bytes(node.data_length)}</span>}>
+              <Card flush title="Data" aside={<span class="muted">{formatSize(node.data_length)}</span>}>
                 <Content
                   label="Data"
                   data={bytesOf(node.data)}

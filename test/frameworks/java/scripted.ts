@@ -1,3 +1,4 @@
+import { shellLine } from '../../../lib/base/index.js';
 import { Program } from '../program.js';
 import { javaCommand, type Packaging } from './packagings.js';
 
@@ -33,7 +34,6 @@ export function scriptedPrograms(packaging: Packaging, javaHome?: () => string):
       return start([...flags, 'programs.ScriptedScheduler', master], env);
     },
     executor: (env) => start(['programs.ScriptedExecutor'], env),
-    executorCommand: () =>
-      `exec ${java.map((word) => `'${word.replaceAll("'", String.raw`'\''`)}'`).join(' ')} programs.ScriptedExecutor`,
+    executorCommand: () => `exec ${shellLine(java)} programs.ScriptedExecutor`,
   };
 }

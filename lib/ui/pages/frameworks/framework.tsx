@@ -1,10 +1,11 @@
+import { formatDuration } from '../../../base/text/index.js';
 import { Action } from '../../components/action.js';
 import { Ago, Copyable, Facts, State } from '../../components/basics.js';
 import { Card, Empty, Loaded, Page, Tabs } from '../../components/page.js';
 import { RoleLinks } from '../../components/role-link.js';
 import { Timeline } from '../../components/timeline.js';
 import { call } from '../../data/connection.js';
-import { duration, megabytes, number, plural } from '../../data/format.js';
+import { megabytes, number, plural } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
@@ -83,7 +84,7 @@ function Overview({ framework }: { framework: api.FrameworkRow }) {
             ['Principal', framework.principal],
             ['Connected to', framework.master !== '' && <a href="#/masters">{framework.master}</a>],
             ['Registered', <Ago ms={framework.registered_at_ms} />],
-            ['Failover timeout', duration(framework.failover_timeout_ms)],
+            ['Failover timeout', formatDuration(framework.failover_timeout_ms)],
           ]}
         />
         <Facts wide of={[['Id', <Copyable text={framework.id} />]]} />

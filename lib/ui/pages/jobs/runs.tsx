@@ -1,7 +1,8 @@
+import { formatDuration } from '../../../base/text/index.js';
 import { Ago, Facts, Named, None } from '../../components/basics.js';
 import { Card, Empty, Loaded, Notice, Page } from '../../components/page.js';
 import { Table, type Column } from '../../components/table.js';
-import { duration, number, sentence, words } from '../../data/format.js';
+import { number, sentence, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useQuery } from '../../data/query.js';
 import { ORCHESTRATOR, links } from '../../shell/links.js';
@@ -14,7 +15,7 @@ function msOf({ started_ms: started, ended_ms: ended }: api.JobRun | api.JobTask
 }
 
 function took(run: api.JobRun | api.JobTask) {
-  return run.started_ms === 0 ? <None /> : msOf(run) < 1000 ? '<1 s' : duration(msOf(run));
+  return run.started_ms === 0 ? <None /> : msOf(run) < 1000 ? '<1 s' : formatDuration(msOf(run));
 }
 
 function logsOf(task: api.JobTask | undefined) {
@@ -56,7 +57,7 @@ export function Runs({ name }: { name: string }) {
                     class={runTone(run.state)}
                     style={{ height: `${(100 * msOf(run)) / longest}%` }}
                     href={runLink(run)}
-                    title={`Run ${run.number}: ${run.state}, ${duration(msOf(run))}`}
+                    title={`Run ${run.number}: ${run.state}, ${formatDuration(msOf(run))}`}
                     tabIndex={-1}
                   />
                 ))}

@@ -1,12 +1,12 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { formatSize } from '../../../base/text/index.js';
 import { Ago, None } from '../../components/basics.js';
 import { Content } from '../../components/content.js';
 import { Icon } from '../../components/icon.js';
 import { Card, Empty, Loaded, Problem, Trail } from '../../components/page.js';
 import { Table, type Column } from '../../components/table.js';
 import { call } from '../../data/connection.js';
-import { bytes } from '../../data/format.js';
 import { asApiError, bytesOf, type ApiError, type api } from '../../data/http.js';
 import { useLoad } from '../../data/query.js';
 import { links } from '../../shell/links.js';
@@ -113,7 +113,7 @@ function Directory({ place, head }: ViewProps) {
       title: 'Size',
       right: true,
       width: 110,
-      cell: ({ size, directory }) => (directory ? <None /> : bytes(size)),
+      cell: ({ size, directory }) => (directory ? <None /> : formatSize(size)),
     },
     {
       title: 'Modified',
@@ -164,7 +164,7 @@ function File({ place, head }: ViewProps) {
         )}
         {size > 0 && size <= MAX_DOWNLOAD_BYTES && (
           <button class="button small" aria-disabled={progress === 'busy'} onClick={save}>
-            <Icon name="download" /> Download {bytes(size)}
+            <Icon name="download" /> Download {formatSize(size)}
           </button>
         )}
       </div>

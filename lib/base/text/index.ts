@@ -1,0 +1,3 @@
+/** Durations, sizes and shell words as text. The web UI uses this part of `base` alone. */
+export { shellLine, shellQuote, shellWord } from './shell.js';
+export { UNITS, formatAge, formatDuration, formatSize, parseQuantity, type Unit } from './units.js';

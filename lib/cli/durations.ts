@@ -1,0 +1,20 @@
+import { TepuiError, UNITS, parseQuantity } from '../base/index.js';
+
+/** Milliseconds stay exact integers when a date is added. */
+const LONGEST_SECONDS = 1e12;
+
+/** A flag's duration in milliseconds; a plain number is seconds. Throws USAGE. */
+export function durationFlag(flag: string, text: string, leastMs = 0): number {
+  const seconds = parseQuantity(text, UNITS.seconds) ?? NaN;
+  const ms = Math.round(seconds * 1000);
+  if (seconds >= 0 && seconds <= LONGEST_SECONDS && ms >= leastMs) return ms;
+  throw new TepuiError(
+    'USAGE',
+    `${flag} must be seconds, or a duration such as 90s, 10m, 2h or 30d, not "${text}"`,
+  );
+}
+
+/** A duration that is not zero. */
+export function lifetimeFlag(flag: string, text: string): number {
+  return durationFlag(flag, text, 1);
+}
