@@ -2,17 +2,18 @@ import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
 import type { Desired, Write } from '../engine/core.js';
-import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js';
+import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import type { AgentFacts, World } from '../engine/world.js';
+import type { DesiredJob } from '../jobs/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
 import { encodeSpec, keyed, newRefusals, type Spec } from '../../spec/index.js';
 import { hashOf, jsonOf, launchFaultsOf } from './digest.js';
-import { faultsOf, graphFaults } from './faults.js';
+import { faultsOf } from './faults.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
-import { checkRun, checkWrite } from './rights.js';
+import { hasReference, parentIdentities, referenceFaults, standing, type Proposal } from './references.js';
+import { checkRun, checkWrite, mayWrite } from './rights.js';
 
-const KINDS: readonly Kind[] = ['service', 'job'];
 const FAULTS_SHOWN = 20;
 
 export interface Application {
@@ -60,17 +61,13 @@ export function planApply(situation: Situation, application: Application): Plann
     faults.push(...own.map((fault) => `${spec.kind} ${spec.name}: ${fault}`));
   }
   const removed = removals(situation, application, given);
-  faults.push(...KINDS.flatMap((kind) => dependencyFaults(world, kind, given, removed)));
+  const proposal = { world, access, given, removed };
+  faults.push(...referenceFaults(proposal));
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
   return [
-    ...[...given.values()].map((spec) => planSpec(situation, spec, application.manager)),
+    ...[...given.values()].map((spec) => planSpec(situation, proposal, spec, application.manager)),
     ...removed.map((owner) => planRemoval(situation, owner)),
   ];
-}
-
-function standing(world: World, owner: Owner): Desired<Spec> | null {
-  const desired = owner.includes('#') ? undefined : world.record<Desired<Spec>>(owner)?.value;
-  return desired === undefined || desired.deleted === true ? null : desired;
 }
 
 function storedVersions(world: World, desired: Desired<Spec> | null): Spec[] {
@@ -97,33 +94,14 @@ function removals(
   const pruned = (prune ? world.owners().sort() : []).filter((owner) => {
     const desired = standing(world, owner);
     if (desired?.manager !== manager || given.has(owner)) return false;
-    const { kind, role, name } = desired.spec;
-    return access.allows(`${kind}.write`, { role, name });
+    return mayWrite(access, desired.spec);
   });
   const owners = [...new Set([...named, ...pruned])].filter((owner) => standing(world, owner) !== null);
   for (const owner of owners) checkWrite(access, standing(world, owner)!.spec);
   return owners;
 }
 
-function dependencyFaults(
-  world: World,
-  kind: Kind,
-  given: ReadonlyMap<Owner, Spec>,
-  removed: readonly Owner[],
-): string[] {
-  const isOfKind = (owner: Owner): boolean => splitOwner(owner).kind === kind;
-  const touched = [...given.keys(), ...removed].filter(isOfKind);
-  if (touched.length === 0) return [];
-  const all = new Map<string, Spec>();
-  for (const owner of [...world.owners(), ...given.keys()].filter(isOfKind)) {
-    const spec = given.get(owner) ?? standing(world, owner)?.spec;
-    if (spec !== undefined) all.set(spec.name, spec);
-  }
-  for (const owner of removed.filter(isOfKind)) all.delete(splitOwner(owner).name);
-  return graphFaults(all, new Set(touched.map((owner) => splitOwner(owner).name)));
-}
-
-function planSpec({ world, nowMs }: Situation, spec: Spec, manager: string): Planned {
+function planSpec({ world, nowMs }: Situation, proposal: Proposal, spec: Spec, manager: string): Planned {
   const { kind, name } = spec;
   const key = ownerOf(kind, name);
   const stored = world.record<Desired<Spec>>(key)?.value;
@@ -133,20 +111,25 @@ function planSpec({ world, nowMs }: Situation, spec: Spec, manager: string): Pla
     change: { kind, name, action, version, before_json, after_json, restarts },
     writes,
   });
-  if (before_json === after_json)
+  const parents = spec.kind === 'job' ? spec.parents : [];
+  const identities = parents.length > 0 && { parents: parentIdentities(proposal, spec, nowMs) };
+  if (before_json === after_json) {
+    const isCurrent = before!.manager === manager && parents.every((one) => hasReference(world, before, one));
     return planned(
       'none',
       before!.version,
-      before!.manager === manager ? [] : [{ key, value: { ...before, manager } }],
+      isCurrent ? [] : [{ key, value: { ...before, manager, ...identities } }],
     );
+  }
   const [action, version] = [before === null ? 'create' : 'update', (stored?.version ?? 0) + 1];
   if (spec.kind === 'job') {
-    const value: Desired<Spec> = {
+    const value: DesiredJob = {
       spec,
       version,
       manager,
       createdMs: before?.createdMs ?? nowMs,
       updatedMs: nowMs,
+      ...identities,
     };
     return planned(action, version, [{ key, value }]);
   }

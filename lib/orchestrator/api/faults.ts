@@ -5,7 +5,7 @@ import { add, quantityOf, scalars } from '../../resources/index.js';
 import { ORCHESTRATOR_ID } from '../../state/index.js';
 import type { AgentFacts } from '../engine/world.js';
 import { demandOf, launchOperation, requestOf } from '../launch/index.js';
-import { containersOf, findCycle, prerequisitesOf, type ServiceSpec, type Spec } from '../../spec/index.js';
+import { containersOf, type ServiceSpec, type Spec } from '../../spec/index.js';
 
 const SAMPLE_AGENT: AgentFacts = {
   id: 'agent',
@@ -23,27 +23,6 @@ const SAMPLE_AGENT: AgentFacts = {
 export function faultsOf(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): string[] {
   const changes = spec.kind === 'service' && before?.kind === 'service' ? changeFaults(spec, before) : [];
   return [...changes, ...sizeFaults(spec, before, agents)];
-}
-
-/** `all` are the specs of one kind as they would be. Only what `touched` names, or depends on, is at fault. */
-export function graphFaults(all: ReadonlyMap<string, Spec>, touched: ReadonlySet<string>): string[] {
-  const faults = [...all.values()].flatMap((spec) =>
-    prerequisitesOf(spec)
-      .filter((name) => !all.has(name) && (touched.has(spec.name) || touched.has(name)))
-      .map((name) =>
-        touched.has(name)
-          ? `${at(spec)}: it needs ${name}, which would be deleted; change or delete ${spec.name} too`
-          : `${at(spec)}: there is no ${spec.kind} ${name}; apply it first, or together with this one`,
-      ),
-  );
-  const cycle = findCycle([...all.values()]);
-  const culprit = cycle?.find((name) => touched.has(name));
-  if (culprit !== undefined) faults.push(`${at(all.get(culprit)!)}: ${cycle!.join(' → ')} is a cycle`);
-  return faults;
-}
-
-function at({ kind, name }: Spec): string {
-  return `${kind} ${name}: ${kind === 'job' ? 'parents' : 'dependsOn'}`;
 }
 
 function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {

@@ -9,6 +9,10 @@ export function checkWrite(access: Access, { kind, role, name }: Spec): void {
   access.check(`${kind}.write`, { role, name });
 }
 
+export function mayWrite(access: Access, { kind, role, name }: Spec): boolean {
+  return access.allows(`${kind}.write`, { role, name });
+}
+
 /** Whoever writes a spec runs its code. */
 export function checkRun(access: Access, spec: Spec): void {
   checkWrite(access, spec);

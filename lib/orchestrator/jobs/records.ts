@@ -110,6 +110,17 @@ export interface TaskRecord {
   readonly priority?: number;
 }
 
+/** A parent as it was when the child's author was allowed to read it. */
+export interface ParentIdentity {
+  readonly role: string;
+  readonly createdMs: number;
+}
+
+export interface DesiredJob extends Desired<JobSpec> {
+  /** In the order of `spec.parents`. Absent from records that an earlier release wrote. */
+  readonly parents?: readonly ParentIdentity[];
+}
+
 export type Records = Pick<World, 'record' | 'parts'>;
 
 export function stateKey(name: string): string {
@@ -124,8 +135,16 @@ export function taskKey(name: string, { run, index }: Pick<TaskRecord, 'run' | '
   return partKey(ownerOf('job', name), `task/${run}/${index}`);
 }
 
-export function desiredOf(records: Records, name: string): Desired<JobSpec> | null {
-  return records.record<Desired<JobSpec>>(ownerOf('job', name))?.value ?? null;
+export function desiredOf(records: Records, name: string): DesiredJob | null {
+  return records.record<DesiredJob>(ownerOf('job', name))?.value ?? null;
+}
+
+/** The parent of this name, unless another team has taken the name since the job was applied. */
+export function followedParent(records: Records, job: DesiredJob, name: string): DesiredJob | null {
+  const parent = desiredOf(records, name);
+  const known = job.parents?.[job.spec.parents.indexOf(name)];
+  if (parent === null || known === undefined) return parent;
+  return known.role === parent.spec.role || known.createdMs === parent.createdMs ? parent : null;
 }
 
 export function stateOf(records: Records, name: string): JobState {

@@ -11,9 +11,10 @@ import {
 } from '../../spec/index.js';
 import { MAX_OPEN_RUNS, type Draft } from './draft.js';
 import {
-  desiredOf,
+  followedParent,
   isOneOff,
   stateOf,
+  type DesiredJob,
   type JobState,
   type Records,
   type ScheduleState,
@@ -146,22 +147,22 @@ function admit(draft: Draft, trigger: Trigger, dueMs: readonly number[]): void {
 /** For each parent: its latest success, the one that the job last acted on, and whether they differ. */
 export function parentsOf(
   records: Records,
-  spec: JobSpec,
+  job: DesiredJob,
   state: JobState,
-): { name: string; success: string; before: string; isNew: boolean }[] {
+): { name: string; exists: boolean; success: string; before: string; isNew: boolean }[] {
   const actedOn = new Map(state.parents);
-  return spec.parents.map((name) => {
-    const desired = desiredOf(records, name);
+  return job.spec.parents.map((name) => {
+    const desired = followedParent(records, job, name);
     const { successes } = stateOf(records, name);
     const success = desired === null || successes === 0 ? '' : `${desired.createdMs} ${successes}`;
     // A new child waits for the next success, except of a one-off parent, which will have no other.
     const before = actedOn.get(name) ?? (desired !== null && isOneOff(desired.spec) ? '' : success);
-    return { name, success, before, isNew: success !== '' && success !== before };
+    return { name, exists: desired !== null, success, before, isNew: success !== '' && success !== before };
   });
 }
 
 function followParents(draft: Draft, records: Records): void {
-  const parents = parentsOf(records, draft.spec, draft.state);
+  const parents = parentsOf(records, draft.desired, draft.state);
   const isDue = parents.length > 0 && parents.every(({ isNew }) => isNew) && vacanciesOf(draft) > 0;
   draft.set({ parents: parents.map(({ name, success, before }) => [name, isDue ? success : before]) });
   if (isDue && !draft.isPaused) admit(draft, 'parents', [draft.nowMs]);

@@ -168,7 +168,10 @@ export class JobView {
       return spec.manual
         ? 'It runs only when it is started by hand.'
         : 'It runs once, and again when its task changes.';
-    const awaited = parentsOf(this.world, spec, state).filter(({ isNew }) => !isNew);
+    const awaited = parentsOf(this.world, this.desired, state).filter(({ isNew }) => !isNew);
+    const gone = awaited.find(({ exists }) => !exists);
+    if (gone !== undefined)
+      return `Its parent ${gone.name} was removed, so it runs only by hand. Change its parents, or apply it again once that job is back.`;
     return `The next run waits for a success of ${awaited.map(({ name }) => name).join(', ') || 'its parents'}.`;
   }
 }

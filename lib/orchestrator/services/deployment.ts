@@ -61,7 +61,11 @@ function unblocked(pass: Pass, { spec, cause }: DesiredService, status: Status):
       return desired === null || !isOf(deployment, desired) || deployment?.state !== 'complete';
     });
   pass.watches.push(...pending.map(({ key }) => key));
-  const message = `waiting for ${pending.map(({ name }) => name).join(', ')} to be deployed`;
+  const gone = pending.find((other) => other.desired() === null);
+  const message =
+    gone === undefined
+      ? `waiting for ${pending.map(({ name }) => name).join(', ')} to be deployed`
+      : `waiting for ${gone.name}, which was removed; apply it again, or take it out of dependsOn`;
   if (pending.length > 0) pass.notes.push(message);
   const change =
     pending.length > 0 ? { message } : ({ state: 'running', message: '', progressMs: pass.nowMs } as const);

@@ -1,0 +1,116 @@
+// What specs say of each other: `dependsOn`, `parents`, and routes of the load balancer.
+import type { Access } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
+import { findCycle, prerequisitesOf, type Spec } from '../../spec/index.js';
+import type { Desired } from '../engine/core.js';
+import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import { followedParent, type ParentIdentity } from '../jobs/records.js';
+import { mayWrite } from './rights.js';
+import { checkRoutes } from './route-rights.js';
+
+const KINDS: readonly Kind[] = ['service', 'job'];
+
+export interface Proposal {
+  readonly world: World;
+  readonly access: Access;
+  readonly given: ReadonlyMap<Owner, Spec>;
+  readonly removed: readonly Owner[];
+}
+
+/** Throws PERMISSION_DENIED for a new reference that the caller may not make. Returns the other faults. */
+export function referenceFaults(proposal: Proposal): string[] {
+  return KINDS.flatMap((kind) => {
+    const isOfKind = (owner: Owner): boolean => splitOwner(owner).kind === kind;
+    const touched = [...proposal.given.keys(), ...proposal.removed].filter(isOfKind);
+    if (touched.length === 0) return [];
+    const all = specsAfter(proposal, kind);
+    const given = [...proposal.given.values()].filter((spec) => spec.kind === kind);
+    for (const spec of given) checkPrerequisites(proposal, spec, all);
+    if (kind === 'service') {
+      const storedOf = ({ name }: Spec) => standing(proposal.world, ownerOf(kind, name))?.spec;
+      checkRoutes(
+        proposal.access,
+        given.map((spec) => [spec, storedOf(spec)]),
+        all.values(),
+      );
+    }
+    return graphFaults(proposal.access, all, new Set(touched.map((owner) => splitOwner(owner).name)));
+  });
+}
+
+/** The parents of a job that has passed `referenceFaults`, as they are once the proposal is stored. */
+export function parentIdentities({ world, given }: Proposal, spec: Spec, nowMs: number): ParentIdentity[] {
+  return prerequisitesOf(spec).map((name) => {
+    const stored = standing(world, ownerOf('job', name));
+    const { role } = given.get(ownerOf('job', name)) ?? stored!.spec;
+    return { role, createdMs: stored?.createdMs ?? nowMs };
+  });
+}
+
+/** Whether the stored spec has this reference already, to what now has that name. */
+export function hasReference(world: World, stored: Desired<Spec> | null, name: string): boolean {
+  if (stored === null || !prerequisitesOf(stored.spec).includes(name)) return false;
+  const { spec } = stored;
+  return spec.kind === 'service' || followedParent(world, { ...stored, spec }, name) !== null;
+}
+
+/** The main record, unless it is being deleted. */
+export function standing(world: World, owner: Owner): Desired<Spec> | null {
+  const desired = owner.includes('#') ? undefined : world.record<Desired<Spec>>(owner)?.value;
+  return desired === undefined || desired.deleted === true ? null : desired;
+}
+
+function specsAfter({ world, given, removed }: Proposal, kind: Kind): Map<string, Spec> {
+  const all = new Map<string, Spec>();
+  const gone = new Set(removed);
+  for (const owner of [...world.owners(), ...given.keys()]) {
+    if (splitOwner(owner).kind !== kind || gone.has(owner)) continue;
+    const spec = given.get(owner) ?? standing(world, owner)?.spec;
+    if (spec !== undefined) all.set(spec.name, spec);
+  }
+  return all;
+}
+
+function checkPrerequisites(
+  { world, access, given }: Proposal,
+  spec: Spec,
+  all: ReadonlyMap<string, Spec>,
+): void {
+  const { kind } = spec;
+  const stored = standing(world, ownerOf(kind, spec.name));
+  for (const name of prerequisitesOf(spec)) {
+    const target = all.get(name);
+    // The caller wrote what is applied together with it.
+    if (target === undefined || given.has(ownerOf(kind, name)) || hasReference(world, stored, name)) continue;
+    try {
+      access.check(`${kind}.read`, { role: target.role, name });
+    } catch (cause) {
+      if (!(cause instanceof TepuiError)) throw cause;
+      throw new TepuiError(cause.code, `${at(spec)}: ${cause.message}`, { cause });
+    }
+  }
+}
+
+/** Only what `touched` names, or depends on, is at fault. A dependant that the caller cannot change stops no removal. */
+function graphFaults(access: Access, all: ReadonlyMap<string, Spec>, touched: ReadonlySet<string>): string[] {
+  const faults = [...all.values()].flatMap((spec) =>
+    prerequisitesOf(spec)
+      .filter((name) => !all.has(name))
+      .flatMap((name) => {
+        if (touched.has(name) && (touched.has(spec.name) || mayWrite(access, spec)))
+          return `${at(spec)}: it needs ${name}, which would be deleted; change or delete ${spec.name} too`;
+        return touched.has(spec.name)
+          ? `${at(spec)}: there is no ${spec.kind} ${name}; apply it first, or together with this one`
+          : [];
+      }),
+  );
+  const cycle = findCycle([...all.values()]);
+  const culprit = cycle?.find((name) => touched.has(name));
+  if (culprit !== undefined) faults.push(`${at(all.get(culprit)!)}: ${cycle!.join(' → ')} is a cycle`);
+  return faults;
+}
+
+function at({ kind, name }: Spec): string {
+  return `${kind} ${name}: ${kind === 'job' ? 'parents' : 'dependsOn'}`;
+}

@@ -1,0 +1,144 @@
+import assert from 'node:assert/strict';
+import type { JobInput, Operator, ServiceInput } from '../../lib/client/index.js';
+import { eventually } from '../support/eventually.js';
+import { PATIENCE_MS, SecuredCluster } from './support/secured-cluster.js';
+import { TASK_USER } from './support/team.js';
+
+const service = (role: string, name: string, more: object = {}): ServiceInput => ({
+  name,
+  role,
+  user: TASK_USER,
+  command: 'sleep 1000',
+  instances: 0,
+  ...more,
+});
+const job = (role: string, name: string, more: object): JobInput => ({
+  kind: 'job',
+  name,
+  role,
+  user: TASK_USER,
+  command: 'true',
+  ...more,
+});
+const routed = (role: string, name: string, lb: object) =>
+  service(role, name, { ports: [{ name: 'http', lb }] });
+
+describe("references to another team's services and jobs", () => {
+  let cluster: SecuredCluster;
+  /** A reads nothing of the others, and R reads B's. */
+  let [a, b, c, r]: Operator[] = [];
+
+  async function team(role: string, ...more: object[]): Promise<Operator> {
+    const own = { actions: ['service.*', 'job.*', 'task.launch'], roles: [role], users: [TASK_USER] };
+    await cluster.put({ name: role, rules: [own, ...(more as (typeof own)[])] });
+    return cluster.operator(await cluster.token(role, [role]));
+  }
+
+  async function succeed(owner: Operator, name: string): Promise<void> {
+    const { successes } = await owner.jobs.get(name);
+    await owner.jobs.run(name);
+    await eventually(async () => (await owner.jobs.get(name)).successes > successes, PATIENCE_MS);
+  }
+
+  async function remove(owner: Operator, name: string): Promise<void> {
+    await owner.jobs.remove(name);
+    await eventually(
+      async () => (await owner.jobs.list()).items.every((one) => one.name !== name),
+      PATIENCE_MS,
+    );
+  }
+
+  before(async () => {
+    cluster = await SecuredCluster.create(1);
+    await cluster.start();
+    await cluster.startAgent();
+    [a, b, c] = [await team('a'), await team('b'), await team('c')];
+    r = await team('r', { actions: ['service.read', 'job.read'], roles: ['b'] });
+    await b.services.apply([service('b', 'b-service'), job('b', 'b-job', { manual: true })]);
+  });
+
+  after(() => cluster.stop());
+
+  it('need the right to read their target', async () => {
+    await assert.rejects(a!.services.apply([service('a', 'a-service', { dependsOn: ['b-service'] })]), {
+      code: 'PERMISSION_DENIED',
+      message: /service a-service: dependsOn: a has no policy that allows service.read/,
+    });
+    await assert.rejects(a!.services.apply([job('a', 'a-job', { parents: ['b-job'] })]), {
+      code: 'PERMISSION_DENIED',
+      message: /job a-job: parents: a has no policy that allows job.read/,
+    });
+  });
+
+  it('stay when an admin has made them and the team changes the rest', async () => {
+    await b!.services.apply([service('b', 'b-base')]);
+    await cluster.admin.services.apply([service('a', 'granted', { dependsOn: ['b-base'] })]);
+    await a!.services.apply([service('a', 'granted', { dependsOn: ['b-base'], mem: 64 })]);
+    assert.equal((await a!.services.get('granted')).version, 2);
+  });
+
+  it('stop a removal only for a caller who may change the dependant', async () => {
+    await r!.services.apply([service('r', 'r-service', { dependsOn: ['b-service'] })]);
+    await assert.rejects(
+      cluster.admin.services.remove('b-service'),
+      /it needs b-service, which would be deleted/,
+    );
+    await b!.services.remove('b-service');
+    await eventually(
+      async () => (await b!.services.list()).items.every(({ name }) => name !== 'b-service'),
+      PATIENCE_MS,
+    );
+  });
+
+  it('follow a parent that its team creates again, and not one that another team creates', async () => {
+    const child = job('r', 'r-job', { parents: ['b-job'] });
+    await r!.services.apply([child]);
+    await remove(b!, 'b-job');
+    await b!.services.apply([job('b', 'b-job', { manual: true })]);
+    await succeed(b!, 'b-job');
+    await eventually(async () => (await r!.jobs.get('r-job')).successes === 1, PATIENCE_MS);
+
+    await remove(b!, 'b-job');
+    await c!.services.apply([
+      job('c', 'b-job', { manual: true }),
+      job('c', 'c-child', { parents: ['b-job'] }),
+    ]);
+    await succeed(c!, 'b-job');
+    await eventually(async () => (await c!.jobs.get('c-child')).successes === 1, PATIENCE_MS);
+    const { active, successes, explanation } = await r!.jobs.get('r-job');
+    assert.deepEqual([active, successes], [[], 1]);
+    assert.match(explanation.join(), /Its parent b-job was removed/);
+    await assert.rejects(r!.services.apply([child]), { code: 'PERMISSION_DENIED' });
+
+    await cluster.admin.services.apply([child]);
+    await succeed(c!, 'b-job');
+    await eventually(async () => (await r!.jobs.get('r-job')).successes >= 2, PATIENCE_MS);
+  });
+
+  it("cannot take the requests of another team's route", async () => {
+    const shop = { hosts: ['shop.example'] };
+    await b!.services.apply([
+      routed('b', 'shop', shop),
+      routed('b', 'fallback', {}),
+      routed('b', 'db', { mode: 'tcp', port: 5432 }),
+    ]);
+    for (const lb of [
+      shop,
+      { ...shop, path: '/login' },
+      { ...shop, port: 80 },
+      {},
+      { mode: 'tcp', port: 5432 },
+    ])
+      await assert.rejects(
+        a!.services.apply([routed('a', 'taker', lb)]),
+        /would take requests from a service/,
+      );
+    await a!.services.apply([
+      routed('a', 'blog', { hosts: ['blog.example'] }),
+      routed('a', 'docs', { path: '/docs' }),
+    ]);
+    const api = routed('a', 'api', { ...shop, path: '/api' });
+    await cluster.admin.services.apply([api]);
+    await a!.services.apply([{ ...api, mem: 64 }]);
+  });
+});
