@@ -2,6 +2,8 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { LineCounter, isAlias, isMap, isNode, isScalar, isSeq, parseAllDocuments, visit } from 'yaml';
 import type { Document, YAMLError } from 'yaml';
 import { TepuiError, type ErrorCode } from '../base/index.js';
+import { withoutJsonComments } from './json-comments.js';
+import { findMisreadings } from './misreadings.js';
 import type { KeyPath } from './shape.js';
 
 const MAX_FILE_BYTES = 1 << 20;
@@ -24,6 +26,8 @@ export interface SourceDocument {
   readonly firstLine: number;
   /** Objects, arrays, strings and {@link Unquoted} scalars. */
   readonly content: unknown;
+  /** Values that YAML may read differently from their author, each as `line 3: text`. */
+  readonly warnings: readonly string[];
   /** The line of the key, or of the nearest section around it that the file has. */
   lineOf(path: KeyPath): number | undefined;
 }
@@ -32,9 +36,15 @@ export interface SourceDocument {
 interface Purpose {
   readonly code: ErrorCode;
   readonly noun: string;
+  /** Makes a warning of a value that is certainly misread, for files that must never stop a server from starting. */
+  readonly lenient?: boolean;
+  /** Matches the keys under which a value may well contain a `#`. */
+  readonly freeText?: RegExp;
+  /** Refuses a file of another kind. */
+  readonly recognize?: (text: string) => { readonly offset: number; readonly why: string } | undefined;
 }
 
-/** Reads YAML (and so JSON) in UTF-8 or UTF-16, with any line ends, and leaves out empty documents. */
+/** Reads YAML, or JSON with comments, in UTF-8 or UTF-16, with any line ends, and leaves out empty documents. */
 export function readDocuments(name: string, purpose: Purpose): SourceDocument[] {
   const { code } = purpose;
   const { text, lossy } = decode(name, readBytes(name, purpose), purpose);
@@ -44,23 +54,27 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
     new TepuiError(code, `${name}: line ${lineAt(offset)}: ${why}`);
   // The parser's own excerpts could show a password.
   const options = { lineCounter: lines, prettyErrors: false, merge: true, logLevel: 'error' } as const;
-  const documents = parseAllDocuments(withPlainSpacing(text), options);
+  const source = withoutJsonComments(name, withPlainSpacing(text));
+  const documents = parseAllDocuments(source, options);
+  const foreign = purpose.recognize?.(source);
+  if (foreign !== undefined) throw refusal(foreign.offset, foreign.why);
   const [error] = documents.flatMap(({ errors }) => errors);
   if (error !== undefined) {
     if (/^```/m.test(text))
       throw new TepuiError(code, `${name} has Markdown fences: remove the lines with \`\`\``);
-    const comment = /^[ \t]*\/\//m.exec(withPlainSpacing(text));
-    if (comment !== null && /\.json$/i.test(name))
-      throw refusal(comment.index, 'JSON has no // comments: remove it');
     // Cron expressions and `@zone` begin with characters that YAML reserves.
     const line = text.split(/\r\n?|\n/)[lineAt(error.pos[0]) - 1] ?? '';
-    const [, reserved] = /(?:^ *-|:)[ []+(@|\*(?=[\s/]))/.exec(line) ?? [];
+    const [, reserved] = /(?:^ *-|:)[ []+([@!%`]|\*(?=[\s/])|[>|](?=[^\s\d+-]))/.exec(line) ?? [];
     if (reserved !== undefined)
       throw refusal(error.pos[0], `a value that begins with ${reserved} must be in quotes`);
     throw new TepuiError(code, `${name} is not YAML: line ${lineAt(error.pos[0])}: ${syntaxProblem(error)}`);
   }
   const filled = documents.filter(({ contents }) => !isScalar(contents) || contents.value !== null);
   return filled.map((document) => {
+    const warnings = findMisreadings(document, source, purpose.freeText).map(({ offset, text, certain }) => {
+      if (certain && purpose.lenient !== true) throw refusal(offset, text);
+      return `line ${lineAt(offset)}: ${text}`;
+    });
     visit(document, {
       Scalar(role, scalar) {
         const { value, source = '', range } = scalar;
@@ -86,7 +100,13 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
       return offset === undefined ? undefined : lineAt(offset);
     };
     try {
-      return { name, firstLine: lineAt(document.range[0]), content: document.toJS() as unknown, lineOf };
+      return {
+        name,
+        firstLine: lineAt(document.range[0]),
+        content: document.toJS() as unknown,
+        warnings,
+        lineOf,
+      };
     } catch (cause) {
       throw new TepuiError(code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
     }
@@ -151,6 +171,8 @@ function withPlainSpacing(text: string): string {
 function syntaxProblem({ code, message }: YAMLError): string {
   if (code === 'TAB_AS_INDENT') return 'the line is indented with a tab: use spaces';
   if (code === 'DUPLICATE_KEY') return 'this key appears twice in its section: remove one';
+  if (code === 'BLOCK_AS_IMPLICIT_KEY')
+    return 'a value that contains ": " must be in quotes; or else the next line is indented too far';
   return message;
 }
 

@@ -23,7 +23,7 @@ export function importConfig(file: string, flags: ImportConfigFlags, io: CliIo):
   const content: unknown = JSON.parse(JSON.stringify(config));
   loadConfig(
     masterSchema,
-    { name: `the translation of ${file}`, content, lineOf: () => undefined },
+    { name: `the translation of ${file}`, content, warnings: [], lineOf: () => undefined },
     {},
     surroundingsOf(io),
   );

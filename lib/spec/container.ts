@@ -42,17 +42,44 @@ const file = z.strictObject({
   executable: z.boolean().default(false).describe('Whether the file is made executable.'),
 });
 
+/** Docker's. All but `ro` ask for what is so anyway, or for SELinux labels, which agents do not use. */
+const MOUNT_OPTIONS = new Set([
+  'ro',
+  'rw',
+  'z',
+  'cached',
+  'delegated',
+  'consistent',
+  'nocopy',
+  'private',
+  'rprivate',
+]);
+
 const mount = withShortForm(
   z.strictObject({
     source: line.describe(
-      'An absolute path on the agent, or a relative name: a volume, or a directory that the containers of a pod share.',
+      'An absolute path on the agent, or a relative name: a volume, what `files` or `uris` put into the sandbox, or a directory that the containers of a pod share.',
     ),
     path: line.describe('Where it appears in the container.'),
     readOnly: z.boolean().default(false).describe('Whether the container may only read it.'),
   }),
-  (short) => {
-    const [, source, path, mode] = /^(.*?)(?::(.*?))?(?::(ro|rw))?$/is.exec(short) ?? [];
-    return { source, path, readOnly: mode?.toLowerCase() === 'ro' };
+  (short, refuse) => {
+    const [source, path, written, ...more] = short.split(':');
+    const options =
+      written
+        ?.toLowerCase()
+        .split(',')
+        .map((one) => one.trim()) ?? [];
+    const unknown = options.find((one) => !MOUNT_OPTIONS.has(one));
+    if (path === undefined) return refuse('must be SOURCE:PATH, such as data:/var/lib/db');
+    if (more.length > 0)
+      return refuse('has too many colons. For a path with one, write {source: …, path: …}');
+    if (unknown !== undefined)
+      return refuse(
+        `the option ${JSON.stringify(unknown)} is not supported: write SOURCE:PATH or SOURCE:PATH:ro. For a path with a colon, write {source: …, path: …}`,
+      );
+    if (options.includes('ro') && options.includes('rw')) return refuse('has both ro and rw: remove one');
+    return { source, path, readOnly: options.includes('ro') };
   },
 );
 

@@ -73,11 +73,16 @@ export function listOf<T extends z.ZodType>(item: T, max: number) {
   return z.array(item).max(max).meta({ wholeItems: true });
 }
 
-/** A section that also has a one-line form. `expand` gives the section that the line stands for. */
-export function withShortForm<T extends z.ZodType>(section: T, expand: (short: string) => unknown) {
+/** A section that also has a one-line form. `expand` gives the section that the line stands for, or refuses it. */
+export function withShortForm<T extends z.ZodType>(
+  section: T,
+  expand: (short: string, refuse: (message: string) => void) => unknown,
+) {
   return z.union([z.string(), section]).transform((value, context): z.output<T> => {
     if (typeof value !== 'string') return value;
-    const result = section.safeParse(expand(value), { reportInput: true });
+    const expanded = expand(value, (message) => context.addIssue({ code: 'custom', message }));
+    if (expanded === undefined) return z.NEVER;
+    const result = section.safeParse(expanded, { reportInput: true });
     for (const issue of result.error?.issues ?? []) context.issues.push(issue as z.core.$ZodRawIssue);
     return result.data ?? z.NEVER;
   });

@@ -45,10 +45,12 @@ function contentOf(spec: Spec, one: ContainerSpec, { source }: Mount): 'provided
   return one.uris.some((uri) => uri.extract && ARCHIVE.test(fetchedName(uri))) ? 'unknown' : 'empty';
 }
 
-function remedy(spec: Spec, { source, path: target }: Mount): string {
+function remedy(spec: Spec, { source, path: target, readOnly }: Mount): string {
   const name = /(\w[\w.-]*)\/*$/.exec(source)?.[1] ?? 'data';
-  const mounts = `\`mounts: ["${name}:${target}"]\``;
+  const mounts = `\`mounts: ["${name}:${target}${readOnly ? ':ro' : ''}"]\``;
   const onAgent = 'For a directory of the agent, write its absolute path';
+  if (spec.annotations[MARATHON_ANNOTATION] !== undefined)
+    return `To keep data, add the volume {"containerPath": "${name}", "mode": "RW", "persistent": {"size": 10240}}, and write "hostPath": "${name}". ${onAgent}`;
   const keep =
     spec.kind === 'job'
       ? 'Jobs have no volumes'

@@ -1,5 +1,5 @@
 import type { Problem } from '../documents/index.js';
-import { commandWarnings } from './commands.js';
+import { commandWarnings, variableWarnings } from './commands.js';
 import { mountWarnings } from './mounts.js';
 import type { Spec } from './parse.js';
 import { specRefusals } from './refusals.js';
@@ -8,7 +8,13 @@ import { timeZoneDoubts } from './schedules/time-zones.js';
 
 /** What is doubtful in a normalized spec. For a stored one that includes what would be refused in a new one. */
 export function specWarnings(spec: Spec): Problem[] {
-  return [...specRefusals(spec), ...scheduleWarnings(spec), ...commandWarnings(spec), ...mountWarnings(spec)];
+  return [
+    ...specRefusals(spec),
+    ...scheduleWarnings(spec),
+    ...commandWarnings(spec),
+    ...variableWarnings(spec),
+    ...mountWarnings(spec),
+  ];
 }
 
 function scheduleWarnings(spec: Spec): Problem[] {

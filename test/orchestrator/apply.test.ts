@@ -57,6 +57,9 @@ describe('applying specs', () => {
     ],
     [{ name: 'db' }, /^service db: stateful: cannot change/],
     [{ name: 'b', image: 'x', network: 'no such' }, /^service b: image: cannot be launched/],
+    [{ name: 'b', image: 'x', mounts: ['pgdata:/db'] }, /^service b: mounts.0: "pgdata" is not a volume/],
+    [{ name: 'b', command: ['CMD', 'x'] }, /^service b: command: CMD would be run as a program/],
+    [{ kind: 'job', name: 'b', schedule: '0 12 * * ? *' }, /^job b: schedule: .* is ambiguous/],
     [{ name: 'new' }, /^service new: name: it is given twice/],
   ] as const) {
     it(`${JSON.stringify(input)} is refused, and the rest is not applied`, () => {

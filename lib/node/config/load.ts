@@ -53,6 +53,7 @@ export function loadConfig<T extends z.ZodType>(
     const line = source.lineOf(problem.at ?? problem.path);
     return line === undefined ? keyed(problem) : `line ${line}: ${keyed(problem)}`;
   };
+  for (const warning of source?.warnings ?? []) surroundings.warn(`${where}: ${warning}`);
   for (const warning of coerced.warnings) surroundings.warn(`${where}: ${located(warning)}`);
   if (result.success && found.length === 0) return result.data;
 

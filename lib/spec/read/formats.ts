@@ -23,6 +23,7 @@ import {
   readGroup,
 } from '../marathon/index.js';
 import { checkSpec, shapeOfKind, type Checked, type Spec } from '../parse.js';
+import { foreignDocument } from './foreign.js';
 import { readNative, type ReadIncluded } from './native.js';
 
 export interface Found {
@@ -143,18 +144,15 @@ function readOne(content: unknown, read: ReadIncluded): Contents {
   if (!isRecord(content))
     return refused('a service or job is a section of `key: value` lines, such as `name: web`');
   const has = (key: string): boolean => key in content;
-  if (has('apiVersion'))
-    return refused("this is Kubernetes's format; docs/guides/run-services.md shows Tepui's");
+  const foreign = foreignDocument(content);
+  if (foreign !== undefined) return refused(foreign);
   if (isChronos(content)) return readChronos(content);
-  if (has('name') || has('kind')) return single(readNative(content, read), false, (path) => path);
-  if (has('services'))
-    return refused(
-      "this is Compose's format: write each service as a document with its `name`, and `---` between them",
-    );
+  const isNative = has('name') || has('kind');
   // What Marathon answers to GET /v2/apps/ID.
-  if (isRecord(content['app'])) return under('app', readMarathon(content['app']));
-  if (has('id') || has('apps') || has('groups')) return readMarathon(content);
-  return single(readNative(content, read), false, (path) => path);
+  if (!isNative && isRecord(content['app'])) return under('app', readMarathon(content['app']));
+  if (!isNative && (has('id') || has('apps') || has('groups'))) return readMarathon(content);
+  const native = readNative(content, read);
+  return single(native, false, (path) => path, native.warnings);
 }
 
 /** A document is one service, job, app, pod or group, or a list of them. */

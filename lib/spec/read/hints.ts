@@ -1,11 +1,11 @@
 /** Better answers to unknown keys than a list of fifty known ones. */
-import { childOf, definedKeys, type Problem, type Shape } from '../../documents/index.js';
+import { Unquoted, childOf, definedKeys, isRecord, type Problem, type Shape } from '../../documents/index.js';
 import { shapeOfKind, type Spec } from '../parse.js';
 
 /** What Compose, Kubernetes, Nomad and Marathon call our keys, in lower case and without separators. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
   instances: 'replicas count scale',
-  command: 'cmd entrypoint exec run',
+  command: 'cmd entrypoint exec run test',
   env: 'environment',
   mem: 'memory ram memlimit',
   cpus: 'cpu',
@@ -60,7 +60,26 @@ function hintFor(
   return isTop && !key.includes('.') ? 'docs/reference/spec.md lists the keys' : undefined;
 }
 
-export function withHint(problem: Problem, kind: Spec['kind']): Problem {
+/** Compose's `restart: always`, or Kubernetes's `restartPolicy: Never`. */
+function restartHint(policy: unknown, kind: Spec['kind']): string {
+  if (kind === 'job')
+    return 'a job is not restarted. Write `retries: 3` to repeat a failed task, or remove `kind: job` to keep it running';
+  const word = policy instanceof Unquoted ? policy.text : String(policy);
+  return /^(?:always|unless-stopped|any|true|yes)$/i.test(word)
+    ? 'a service is always restarted, so remove this line. Here `restart` only sets the back-off, as in `restart: {delay: 5s}`'
+    : 'a service is always restarted. For work that ends, write `kind: job` in place of this line, and `retries: 3` to repeat it after a failure';
+}
+
+export function withHint(problem: Problem, kind: Spec['kind'], content: Record<string, unknown>): Problem {
+  const [top = '', ...below] = problem.at ?? problem.path;
+  if (
+    below.length === 0 &&
+    /^restart(?:_?policy)?$/i.test(String(top)) &&
+    (kind === 'job' || !isRecord(content[top]))
+  )
+    return { path: [top], text: restartHint(content[top], kind) };
+  if (problem.text === 'has no value')
+    return { ...problem, text: `has no value. Empty text, and text that begins with #, must be in quotes` };
   const key = problem.at?.at(-1);
   if (typeof key !== 'string') return problem;
   const known = definedKeys(problem.path.reduce<Shape | undefined>(childOf, shapeOfKind(kind)));

@@ -14,6 +14,7 @@ import { withGroupsExpanded } from '../marathon/index.js';
 import type { Spec } from '../parse.js';
 import { specRefusals } from '../refusals.js';
 import { findCycle } from '../views.js';
+import { foreignText } from './foreign.js';
 import { readContents } from './formats.js';
 import { listFiles } from './list-files.js';
 
@@ -30,7 +31,12 @@ interface FileResult {
   readonly faults: string[];
 }
 
-const PURPOSE = { code: 'BAD_SPEC', noun: 'spec' } as const;
+const PURPOSE = {
+  code: 'BAD_SPEC',
+  noun: 'spec',
+  freeText: /^(?:command|cmd|args|env|labels|annotations|description|content|uris)$/,
+  recognize: foreignText,
+} as const;
 const MAX_FAULTS_SHOWN = 20;
 
 function refusal(faults: readonly string[]): TepuiError {
@@ -57,11 +63,18 @@ function readFile(name: string, included: Set<string>): FileResult {
       const lineOf = ({ at, path }: (typeof problems)[number]): number => document.lineOf(at ?? path) ?? 0;
       for (const problem of problems.toSorted((a, b) => lineOf(a) - lineOf(b)))
         result.faults.push(`${placeIn(document, problem.at ?? problem.path)}: ${keyed(problem)}`);
+      // They belong to the text and not to a key, so the document's first spec carries them.
+      const ofText = document.warnings.map((text) => `${name}: ${text}`);
       for (const { spec, marathon, placeOf, warnings } of found) {
         const locate = (key: KeyPath): string => placeIn(document, placeOf(key));
         const placed = (problem: Problem): string => `${locate(problem.path)}: ${keyed(problem)}`;
         result.faults.push(...specRefusals(spec).map(placed));
-        result.loaded.push({ spec, marathon, locate, warnings: warnings.map(placed) });
+        result.loaded.push({
+          spec,
+          marathon,
+          locate,
+          warnings: [...ofText.splice(0), ...warnings.map(placed)],
+        });
       }
     }
   } catch (error) {

@@ -3,6 +3,8 @@ import { TepuiError } from '../../base/index.js';
 import { Unquoted, coerce, isRecord, type KeyPath, type Problem } from '../../documents/index.js';
 import { checkSpec, shapeOfKind, type Checked, type Spec } from '../parse.js';
 import { renderSpec } from '../templates.js';
+import { asCheck, asCommand, asVariables } from './docker-forms.js';
+import { checkEmptyKeys, type Remarks } from './empty-keys.js';
 import { withHint } from './hints.js';
 
 /** Returns the text of the file that a `from` names. Throws a TepuiError. */
@@ -10,18 +12,10 @@ export type ReadIncluded = (name: string) => string;
 
 type Section = Record<string, unknown>;
 
-/** Compose's `- NAME=value` lines as a section. */
-function asVariables(env: unknown): unknown {
-  if (!Array.isArray(env) || !env.every((one): one is string => typeof one === 'string' && one.includes('=')))
-    return env;
-  return Object.fromEntries(
-    env.map((one) => [one.slice(0, one.indexOf('=')), one.slice(one.indexOf('=') + 1)]),
-  );
-}
-
 /** Resolves the forms that exist only in files. */
-function withFileForms(container: Section, at: KeyPath, read: ReadIncluded, problems: Problem[]): Section {
-  const { env, files } = container;
+function withFileForms(container: Section, at: KeyPath, read: ReadIncluded, remarks: Remarks): Section {
+  const { problems } = remarks;
+  const { env, files, command, health, ready } = container;
   const included = (file: unknown, index: number): unknown => {
     if (!isRecord(file) || file['from'] === undefined) return file;
     const { from, ...rest } = file;
@@ -37,11 +31,15 @@ function withFileForms(container: Section, at: KeyPath, read: ReadIncluded, prob
       return { ...rest, content: '' };
     }
   };
-  return {
+  const resolved = {
     ...container,
-    ...(env === undefined ? {} : { env: asVariables(env) }),
-    ...(Array.isArray(files) ? { files: files.map(included) } : {}),
+    env: asVariables(env, [...at, 'env'], remarks),
+    command: asCommand(command),
+    health: asCheck(health),
+    ready: asCheck(ready),
+    files: Array.isArray(files) ? files.map(included) : files,
   };
+  return Object.fromEntries(Object.entries(resolved).filter(([, value]) => value !== undefined));
 }
 
 /** Renders the templates for an invented instance, which finds misspelt variables before an agent would. */
@@ -67,26 +65,31 @@ function renderProblems(spec: Spec): Problem[] {
   }
 }
 
-export function readNative(content: Section, read: ReadIncluded): Checked {
-  const problems: Problem[] = [];
+export function readNative(
+  content: Section,
+  read: ReadIncluded,
+): Checked & { readonly warnings: readonly Problem[] } {
+  const remarks: Remarks = { problems: [], warnings: [] };
+  const { problems, warnings } = remarks;
   // As in Compose, keys that begin with x- hold anchors.
   const own = Object.fromEntries(
     Object.entries(content).filter(([key]) => !key.startsWith('x-') && key !== '$schema'),
   );
-  const value = withFileForms(own, [], read, problems);
+  const value = withFileForms(own, [], read, remarks);
   const { sidecars } = value;
   if (Array.isArray(sidecars)) {
     value['sidecars'] = sidecars.map((one: unknown, i) =>
-      isRecord(one) ? withFileForms(one, ['sidecars', i], read, problems) : one,
+      isRecord(one) ? withFileForms(one, ['sidecars', i], read, remarks) : one,
     );
   }
   const kind =
     typeof value['kind'] === 'string' && value['kind'].trim().toLowerCase() === 'job' ? 'job' : 'service';
+  checkEmptyKeys(value, shapeOfKind(kind), remarks);
   const checked = checkSpec(coerce(value, shapeOfKind(kind)).value);
   problems.push(
     ...(checked.spec === undefined
-      ? checked.problems.map((one) => withHint(one, kind))
+      ? checked.problems.map((one) => withHint(one, kind, value))
       : renderProblems(checked.spec)),
   );
-  return problems.length === 0 ? checked : { problems };
+  return problems.length === 0 ? { ...checked, warnings } : { problems, warnings };
 }

@@ -79,7 +79,11 @@ function asWritten(key: string, value: unknown): unknown {
   const either = (...anyOf: unknown[]): object => ({ description, default: fallback, anyOf });
   if (unit !== undefined) return either(shape, QUANTITY);
   if (key === 'from') return { description, type: 'string' };
-  if (key === 'env') return either(shape, { type: 'array', items: { type: 'string', pattern: '=' } });
+  if (key === 'env')
+    return either(shape, {
+      type: 'array',
+      items: { anyOf: [{ type: 'string', pattern: '=' }, { type: 'object' }] },
+    });
   if (shape.type === 'array' && key !== 'sidecars' && !/^\d+$/.test(key))
     return either(shape, { type: 'string' });
   if (shape.type === 'string' && shape.pattern === undefined && wordsIn(shape).length === 0)

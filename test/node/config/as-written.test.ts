@@ -171,6 +171,19 @@ describe('a configuration file as people write it', () => {
     assert.equal(await shown(Buffer.from(`# Zürich\n${AGENT}`, 'latin1'), 'id'), 'a1');
   });
 
+  it('stays valid with a YAML tag, and gets a warning that does not show the value', async () => {
+    const content = `${AGENT}attributes: {key: !hunter2 x}`;
+    assert.equal(await shown(content, 'attributes.key'), 'x');
+    const { err } = await config('check', content);
+    assert.match(err, /warning: FILE: line 4: a value that begins with ! must be in quotes/);
+    assert.doesNotMatch(err, /hunter2/);
+  });
+
+  it('may be JSON with comments', async () => {
+    const content = '{"id": "a1", "dataDir": "/data", "masters": [\n// "h1:5060",\n"h2:5060",\n]}';
+    assert.deepEqual(await shown(content, 'masters'), ['h2:5060']);
+  });
+
   it('refuses UTF-32 and files above 1 MiB', async () => {
     assert.match(await refusal(Buffer.from('i\0\0\0d\0\0\0')), /UTF-32/);
     assert.match(await refusal(`${MASTER}#${'x'.repeat(1 << 20)}`), /larger than 1 MiB/);
