@@ -17,7 +17,7 @@ export {
 export { newRefusals } from './refusals.js';
 export { describeSchedule, type ScheduleDescription } from './schedules/describe.js';
 export { specWarnings } from './warnings.js';
-export { renderSpec } from './templates.js';
+export { RENDER_LIMIT_MS, renderSpec } from './templates.js';
 export { containersOf, findCycle, prerequisitesOf } from './views.js';
 export { marathonVariables } from './marathon/environment.js';
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';

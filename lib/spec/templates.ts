@@ -1,7 +1,8 @@
 /** The `files` of a spec are Liquid templates. docs/reference/spec.md lists what they see. */
 import { createRequire } from 'node:module';
+import { Script, createContext } from 'node:vm';
 import type { Liquid } from 'liquidjs';
-import { TepuiError } from '../base/index.js';
+import { TepuiError, formatDuration } from '../base/index.js';
 
 /** An instance as a template sees it. */
 export interface TemplatePeer {
@@ -29,6 +30,9 @@ interface Templated {
 
 const MAX_RENDERED_LENGTH = 256 * 1024;
 
+/** For all files of one instance together. */
+export const RENDER_LIMIT_MS = 1000;
+
 let engine: Liquid | undefined;
 
 /** Loaded on first use, since most specs have no files. Templates read no other files. */
@@ -41,7 +45,6 @@ function liquid(): Liquid {
     lenientIf: true,
     ownPropertyOnly: true,
     templates: {},
-    renderLimit: 1000,
     memoryLimit: 4_000_000,
   });
   for (const tag of ['include', 'render', 'layout']) Reflect.deleteProperty(engine.tags, tag);
@@ -64,20 +67,39 @@ export function templateFault(text: string): string | null {
   }
 }
 
-function rendered<T extends Templated>(one: T, shared: object): T {
+let runner: { readonly script: Script; readonly context: { work?: () => unknown } } | undefined;
+
+/** Null if the time runs out. V8 then stops the work wherever it is; Liquid's own limit leaves out parsing and filters. */
+function within<T>(limitMs: number, work: () => T): T | null {
+  runner ??= { script: new Script('work()'), context: createContext({}) };
+  runner.context.work = work;
+  try {
+    return runner.script.runInContext(runner.context, { timeout: limitMs }) as T;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return null;
+    throw error;
+  }
+}
+
+function renderError(path: string, why: string, cause?: unknown): TepuiError {
+  return new TepuiError('INVALID_ARGUMENT', `${path} cannot be rendered: ${why}`, {
+    cause,
+    fields: { path },
+  });
+}
+
+function rendered<T extends Templated>(one: T, shared: object, begin: (path: string) => void): T {
   const scope = { ...shared, env: one.env, cpus: one.cpus, mem: one.mem };
   const files = one.files.map((file) => {
     if (!file.template) return file;
+    begin(file.path);
     try {
       const content = String(liquid().parseAndRenderSync(file.content, scope));
       if (content.length > MAX_RENDERED_LENGTH)
         throw new Error(`it is longer than ${MAX_RENDERED_LENGTH} characters`);
       return { ...file, content, template: false };
     } catch (cause) {
-      throw new TepuiError('INVALID_ARGUMENT', `${file.path} cannot be rendered: ${causeOf(cause)}`, {
-        cause,
-        fields: { path: file.path },
-      });
+      throw renderError(file.path, causeOf(cause), cause);
     }
   });
   return { ...one, files };
@@ -90,10 +112,28 @@ interface TemplatedSpec extends Templated {
   readonly sidecars?: readonly Templated[];
 }
 
-/** The spec with the files of all its containers rendered for one instance. Throws INVALID_ARGUMENT. */
-export function renderSpec<T extends TemplatedSpec>(spec: T, context: TemplateContext): T {
+/**
+ * The spec with the files of all its containers rendered for one instance. Throws INVALID_ARGUMENT, or DEADLINE if a
+ * `limitMs` below the usual limit was not enough.
+ */
+export function renderSpec<T extends TemplatedSpec>(
+  spec: T,
+  context: TemplateContext,
+  limitMs = RENDER_LIMIT_MS,
+): T {
+  if (![spec, ...(spec.sidecars ?? [])].some(({ files }) => files.some(({ template }) => template)))
+    return spec;
   const instances = typeof spec.instances === 'number' ? spec.instances : context.peers.length;
   const shared = { name: spec.name, labels: spec.labels, instances, ...context };
-  const sidecars = spec.sidecars?.map((one) => rendered(one, shared));
-  return { ...rendered(spec, shared), ...(sidecars === undefined ? {} : { sidecars }) };
+  let current = '';
+  const begin = (path: string): void => void (current = path);
+  // Loading the library must not be cut short.
+  liquid();
+  const result = within(limitMs, () => {
+    const sidecars = spec.sidecars?.map((one) => rendered(one, shared, begin));
+    return { ...rendered(spec, shared, begin), ...(sidecars === undefined ? {} : { sidecars }) };
+  });
+  if (result !== null) return result;
+  const why = `the templates of one instance take longer than ${formatDuration(limitMs)}; shorten their loops`;
+  throw limitMs < RENDER_LIMIT_MS ? new TepuiError('DEADLINE', why) : renderError(current, why);
 }

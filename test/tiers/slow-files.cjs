@@ -13,6 +13,8 @@ const SAMPLE = [
   'sim/node/overload',
   'master/large-cluster',
   'offline/recover',
+  'auth/references',
+  'orchestrator/fairness',
   'orchestrator/failover',
   'orchestrator/failovers.property',
   'orchestrator/services',

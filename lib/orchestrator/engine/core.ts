@@ -61,6 +61,8 @@ export interface Grant {
   /** Eight random hexadecimal digits, for ids. */
   readonly unique: string;
   readonly nowMs: number;
+  /** The time for templates, if it is less than their limit. A grant that needs more throws DEADLINE. */
+  readonly renderMs?: number;
   /** Draws plain resources from the offer, and returns them with the reservations that they have there. */
   take(wanted: Resources): Resources;
 }

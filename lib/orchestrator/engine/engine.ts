@@ -1,11 +1,12 @@
-import { randomHex } from '../../base/index.js';
 import { hasEnded } from '../../client/internal/index.js';
 import type { mesos } from '../../wire/index.js';
 import { Agenda } from './agenda.js';
 import { WAITING_PART, type Core, type Step, type WaitingRecord, type Write } from './core.js';
 import { acknowledge, carryOut, type Launch, type Outcome, type Plan } from './effects.js';
+import { Granter } from './grants.js';
 import { Holds } from './holds.js';
 import { OfferBook } from './offers.js';
+import { Pauses } from './pauses.js';
 import { match, type Demand, type Match, type Unmet } from './placement.js';
 import type { EnginePorts } from './ports.js';
 import { ownerOfKey, partKey, splitOwner, type Kind, type Owner } from './records.js';
@@ -14,7 +15,7 @@ import { Mirror, type Changes } from './world.js';
 
 /** Owners whose effects may be under way at once. */
 const BUSY_OWNERS = 256;
-/** An owner whose launch the masters refused, or whose core threw, is tried again after this long. */
+/** An owner whose core threw is tried again after this long. */
 const PENALTY_MS = 5_000;
 const REASONS_KEPT = 10;
 
@@ -26,15 +27,16 @@ export class Engine {
   private readonly agenda: Agenda;
   private readonly offers: OfferBook;
   private readonly holds: Holds;
+  private readonly granter: Granter;
+  private readonly pauses: Pauses;
   private readonly sampler: UsageSampler;
   /** The last step of each owner that has wants. */
   private readonly wanting: Map<Owner, Step> = new Map();
   /** Terminal updates are acknowledged only once their owner has recorded them: the history of tasks is bounded. */
   private readonly updates: Map<Owner, mesos.TaskStatus[]> = new Map();
   private readonly orphans: Set<string> = new Set();
-  /** Owners that were in a refused ACCEPT, and those that are known to be its cause. */
+  /** Owners that were in a refused ACCEPT. */
   private readonly suspects: Set<Owner> = new Set();
-  private readonly penalized: Set<Owner> = new Set();
   private isConnected = false;
   private scheduled = false;
   private offersAreNew = false;
@@ -55,6 +57,8 @@ export class Engine {
     this.holds = new Holds(ports.timers, () => {
       for (const owner of this.wanting.keys()) this.agenda.add(owner);
     });
+    this.granter = new Granter(ports);
+    this.pauses = new Pauses(ports.timers, (owner) => this.agenda.add(owner));
     this.sampler = new UsageSampler(ports, (usages, owners) => {
       this.world.usages = usages;
       for (const owner of owners) this.agenda.add(owner);
@@ -69,6 +73,12 @@ export class Engine {
       ...changes,
       records: changes.records.filter((record) => !isOwn(record)),
     });
+    for (const [key] of changes.records) {
+      const owner = ownerOfKey(key);
+      if (key !== owner) continue;
+      this.granter.forget(owner);
+      this.pauses.forget(owner);
+    }
     for (const owner of owners) this.agenda.changed(owner);
     if (changes.agents.length > 0) this.agenda.changed('agents');
     for (const id of orphans) this.orphans.add(id);
@@ -141,7 +151,7 @@ export class Engine {
       const step = this.cores[kind]?.(name, this.world, nowMs) ?? {};
       this.agenda.stepped(owner, step);
       this.sampler.measure(owner, step.measures ?? []);
-      if ((step.wants ?? []).length > 0 && !this.penalized.has(owner)) this.wanting.set(owner, step);
+      if ((step.wants ?? []).length > 0 && !this.pauses.has(owner)) this.wanting.set(owner, step);
       else this.wanting.delete(owner);
       return step;
     } catch (error) {
@@ -170,23 +180,18 @@ export class Engine {
   }
 
   private perform(plans: Map<Owner, Plan>, matches: readonly Match[]): void {
-    /** Of owners that could not make their launch, as when a template fails. */
-    const faults = new Map<Owner, string>();
+    const { made, faults, waitsMs } = this.granter.grant(matches);
     const launches = matches.map(({ offerIds, grants }): Launch => {
       this.offers.remove(offerIds);
-      const parts = grants.flatMap(({ owner, want, grant }) => {
+      const parts = grants.flatMap((matched) => {
+        const { owner, grant } = matched;
         const plan = plans.get(owner) ?? { writes: [], kills: [], updates: [] };
         plans.set(owner, plan);
+        const launch = made.get(matched);
+        if (launch === undefined) return [];
         this.holds.granted(owner, grant.agent.id);
-        try {
-          const [unique, nowMs] = [randomHex(this.ports.random, 4), this.ports.clock.wallMs()];
-          const { writes, operations } = want.grant({ ...grant, unique, nowMs });
-          plan.writes.push(...writes);
-          return { owner, operations };
-        } catch (error) {
-          faults.set(owner, error instanceof Error ? error.message : String(error));
-          return [];
-        }
+        plan.writes.push(...launch.writes);
+        return { owner, operations: launch.operations };
       });
       return { offerIds, parts };
     });
@@ -194,24 +199,27 @@ export class Engine {
     carryOut(this.ports, this.world, plans, launches, (owner, outcome) => {
       if (!outcome.committed) this.keepUpdates(owner, plans.get(owner)!.updates);
       const message = faults.get(owner);
-      this.finished(
-        owner,
-        message === undefined ? outcome : { ...outcome, refusal: { message, shared: false } },
-      );
+      const refusal = message === undefined ? outcome.refusal : { message, shared: false };
+      this.finished(owner, { ...outcome, refusal }, waitsMs.get(owner));
     });
   }
 
-  private finished(owner: Owner, { pauseMs, launched, refusal }: Outcome): void {
+  private finished(owner: Owner, { pauseMs, launched, refusal }: Outcome, waitMs: number | undefined): void {
     if (refusal !== null) this.suspects.add(owner);
-    else if (launched) this.suspects.delete(owner);
-    if (refusal?.shared !== false) return this.agenda.end(owner, pauseMs);
-    this.ports.logger.warn({ owner, why: refusal.message }, 'a launch was refused');
-    this.penalized.add(owner);
-    this.ports.timers.after(PENALTY_MS, () => {
-      this.penalized.delete(owner);
-      this.agenda.add(owner);
-    });
-    const writes = this.waitingWrites(owner, [`the launch was refused: ${refusal.message}`]);
+    else if (launched) {
+      this.suspects.delete(owner);
+      this.pauses.forget(owner);
+    }
+    let reason: string;
+    if (refusal?.shared === false) {
+      this.ports.logger.warn({ owner, why: refusal.message }, 'a launch was refused');
+      this.pauses.penalize(owner);
+      reason = `the launch was refused: ${refusal.message}`;
+    } else if (waitMs !== undefined) {
+      this.pauses.pause(owner, waitMs);
+      reason = 'its templates are slow to render, so its launches take turns';
+    } else return this.agenda.end(owner, pauseMs);
+    const writes = this.waitingWrites(owner, [reason]);
     carryOut(this.ports, this.world, new Map([[owner, { writes, kills: [], updates: [] }]]), [], () =>
       this.agenda.end(owner, pauseMs),
     );

@@ -36,6 +36,9 @@ export class OfferBook {
   private readonly filtered: Set<string> = new Set();
   /** Roles that have asked, and whose outcome has not been reported. */
   private readonly fresh: Set<string> = new Set();
+  /** When each wanted role was last asked for, as a count. */
+  private readonly turns: Map<string, number> = new Map();
+  private lastTurn = 0;
   /** Requests that the masters have not answered. */
   private asking = 0;
   private gathering = false;
@@ -87,8 +90,11 @@ export class OfferBook {
   }
 
   private request(): void {
-    // A role that is left out has its turn when the wants of others are met.
-    const roles = [...this.wanted].slice(0, ROLES_AT_ONCE);
+    // Those that have waited longest go first, so that roles whose wants cannot be met keep no other out.
+    const turnOf = (role: string): number => this.turns.get(role) ?? 0;
+    const roles = [...this.wanted].sort((a, b) => turnOf(a) - turnOf(b)).slice(0, ROLES_AT_ONCE);
+    for (const role of this.turns.keys()) if (!this.wanted.has(role)) this.turns.delete(role);
+    for (const role of roles) this.turns.set(role, ++this.lastTurn);
     this.requested = new Set(roles);
     this.filtered.clear();
     this.gathering = roles.length > 0 && this.held.size < this.handlers.agentCount();

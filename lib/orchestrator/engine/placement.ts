@@ -45,7 +45,7 @@ export interface Match {
   readonly grants: readonly {
     readonly owner: Owner;
     readonly want: Want;
-    readonly grant: Omit<Grant, 'unique' | 'nowMs'>;
+    readonly grant: Omit<Grant, 'unique' | 'nowMs' | 'renderMs'>;
   }[];
 }
 

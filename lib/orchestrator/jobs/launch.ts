@@ -38,7 +38,7 @@ export function wantOf(spec: JobSpec, run: Run, index: number, failures: number)
         const operation = launchOperation(withArguments(spec, run.arguments), grant, { id, env });
         return { writes: [{ key, value: record }], operations: [operation] };
       } catch (error) {
-        if (!(error instanceof TepuiError)) throw error;
+        if (!(error instanceof TepuiError) || error.code === 'DEADLINE') throw error;
         return { writes: [{ key, value: { ...record, fault: error.message } }], operations: [] };
       }
     },

@@ -26,7 +26,7 @@ export interface Identity {
   readonly volumes?: Resources;
 }
 
-type Place = Pick<Grant, 'agent' | 'role' | 'ports' | 'take'>;
+type Place = Pick<Grant, 'agent' | 'role' | 'ports' | 'take' | 'renderMs'>;
 
 /** One for each container, the main one first. */
 export function taskIdsOf(spec: Spec, id: string): string[] {
@@ -40,14 +40,18 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const { id, self, peers = [], volumes = [] } = identity;
   const ports = self?.ports ?? hostPortsOf(given, grant.ports);
   const { hostname: host, ip } = agent;
-  const spec = renderSpec(given, {
-    ordinal: self?.ordinal ?? 0,
-    instance: self?.name ?? id,
-    host,
-    ip,
-    ports,
-    peers,
-  });
+  const spec = renderSpec(
+    given,
+    {
+      ordinal: self?.ordinal ?? 0,
+      instance: self?.name ?? id,
+      host,
+      ip,
+      ports,
+      peers,
+    },
+    grant.renderMs,
+  );
   const allocated = (resources: Resources): mesos.Resource[] => toMesos(resources, { allocatedTo: role });
   const env = { HOST: host, TEPUI_HOST_IP: ip, ...portVariables(spec, ports), ...identity.env };
   const portOf = (name: string | undefined): number =>

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { FULL_ACCESS } from '../../../lib/auth/index.js';
 import { SeededRandom, between } from '../../../lib/base/index.js';
 import { planApply, type Situation } from '../../../lib/orchestrator/api/apply.js';
-import type { Write } from '../../../lib/orchestrator/engine/core.js';
+import type { Grant, Write } from '../../../lib/orchestrator/engine/core.js';
 import type { EncodedWrite } from '../../../lib/orchestrator/engine/ports.js';
 import { encodeRecord } from '../../../lib/orchestrator/engine/records.js';
 import {
@@ -43,6 +43,10 @@ export class ModelCluster {
   readonly agents: Map<string, AgentFacts> = new Map();
   /** Called after each change of the state. */
   observers: (() => void)[] = [];
+  /** Called before the engine makes a launch. */
+  onGrant: (service: string, grant: Grant) => void = () => {};
+  /** Without it, a warning of the engine fails the test. */
+  onWarning?: (fields: object, message: string) => void;
   usage: Usage = { cpus: 0, memMb: 0 };
   leader: ModelLeader;
   private revision = 0;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { TepuiError, type Timers } from '../../../lib/base/index.js';
+import type { Grant } from '../../../lib/orchestrator/engine/core.js';
 import { Engine } from '../../../lib/orchestrator/engine/engine.js';
 import type { EncodedWrite, EnginePorts } from '../../../lib/orchestrator/engine/ports.js';
 import type { Changes } from '../../../lib/orchestrator/engine/world.js';
@@ -55,7 +56,15 @@ export class ModelLeader {
     this.engine = new Engine(this.ports(), {
       service: (name, world, nowMs) => {
         this.steps++;
-        return stepService(name, world, nowMs);
+        const step = stepService(name, world, nowMs);
+        const wants = step.wants?.map((want) => ({
+          ...want,
+          grant: (grant: Grant) => {
+            cluster.onGrant(name, grant);
+            return want.grant(grant);
+          },
+        }));
+        return { ...step, ...(wants && { wants }) };
       },
     });
     cluster.later(
@@ -107,7 +116,11 @@ export class ModelLeader {
       clock: cluster.time,
       timers: this.timers,
       random: cluster.random,
-      logger: { info: () => {}, warn: failSoon, error: failSoon },
+      logger: {
+        info: () => {},
+        warn: (fields, message) => (cluster.onWarning ?? failSoon)(fields, message),
+        error: failSoon,
+      },
       write: (writes) => this.remote(() => this.write(writes)),
       accept: (ids, operations) => this.remote(() => this.accept(ids, operations)),
       decline: (ids, seconds) => this.remote(() => this.decline(ids, seconds)),

@@ -1,0 +1,77 @@
+// Turns matches into launches. That renders templates, whose cost their authors choose, so the thread's time is shared out.
+import { TepuiError, randomHex } from '../../base/index.js';
+import { RENDER_LIMIT_MS } from '../../spec/index.js';
+import type { Want } from './core.js';
+import type { Match } from './placement.js';
+import type { EnginePorts } from './ports.js';
+import type { Owner } from './records.js';
+
+/** What one role may use of a round. An owner that needs more for one launch is slow. */
+const ROLE_SLICE_MS = 100;
+/** After a slow owner's launch, no slow owner has a turn for this many times as long. */
+const REST_FACTOR = 9;
+
+type Matched = Match['grants'][number];
+
+export interface Granted {
+  /** What is missing here is wanted again in a later round. */
+  readonly made: ReadonlyMap<Matched, ReturnType<Want['grant']>>;
+  /** Why owners could not make their launch, as when a template fails. */
+  readonly faults: ReadonlyMap<Owner, string>;
+  /** How long slow owners must wait for their turn. */
+  readonly waitsMs: ReadonlyMap<Owner, number>;
+}
+
+export class Granter {
+  private readonly ports: Pick<EnginePorts, 'clock' | 'random'>;
+  /** What each owner's last launch took. */
+  private readonly costsMs: Map<Owner, number> = new Map();
+  private readonly slow: Set<Owner> = new Set();
+  private restsUntilMs = 0;
+
+  constructor(ports: Granter['ports']) {
+    this.ports = ports;
+  }
+
+  /** The owner's spec has changed, or is gone. */
+  forget(owner: Owner): void {
+    this.costsMs.delete(owner);
+    this.slow.delete(owner);
+  }
+
+  grant(matches: readonly Match[]): Granted {
+    const { clock, random } = this.ports;
+    const made = new Map<Matched, ReturnType<Want['grant']>>();
+    const faults = new Map<Owner, string>();
+    const waitsMs = new Map<Owner, number>();
+    const spentMs = new Map<string, number>();
+    const costMs = ({ owner }: Matched): number => this.costsMs.get(owner) ?? 0;
+    for (const matched of matches.flatMap(({ grants }) => grants).sort((a, b) => costMs(a) - costMs(b))) {
+      const { owner, want, grant } = matched;
+      const startMs = clock.monotonicMs();
+      const isSlow = this.slow.has(owner);
+      const usedMs = spentMs.get(grant.role) ?? 0;
+      if (faults.has(owner) || waitsMs.has(owner)) continue;
+      if (isSlow && startMs < this.restsUntilMs) waitsMs.set(owner, this.restsUntilMs - startMs);
+      if (waitsMs.has(owner) || usedMs >= ROLE_SLICE_MS) continue;
+      const renderMs = isSlow ? RENDER_LIMIT_MS : ROLE_SLICE_MS;
+      let ranOut = false;
+      try {
+        made.set(
+          matched,
+          want.grant({ ...grant, unique: randomHex(random, 4), nowMs: clock.wallMs(), renderMs }),
+        );
+      } catch (error) {
+        ranOut = error instanceof TepuiError && error.code === 'DEADLINE';
+        if (!ranOut) faults.set(owner, error instanceof Error ? error.message : String(error));
+      }
+      const tookMs = ranOut ? renderMs : clock.monotonicMs() - startMs;
+      spentMs.set(grant.role, usedMs + tookMs);
+      this.costsMs.set(owner, Math.floor(tookMs));
+      if (ranOut) this.slow.add(owner);
+      else if (tookMs < ROLE_SLICE_MS) this.slow.delete(owner);
+      else if (isSlow) this.restsUntilMs = startMs + (1 + REST_FACTOR) * tookMs;
+    }
+    return { made, faults, waitsMs };
+  }
+}

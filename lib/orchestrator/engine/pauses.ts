@@ -1,0 +1,46 @@
+import type { TimerHandle, Timers } from '../../base/index.js';
+import type { Owner } from './records.js';
+
+const FIRST_PENALTY_MS = 5_000;
+const LONGEST_PENALTY_MS = 60_000;
+
+/** Owners that get no launches for now. Their other work goes on. */
+export class Pauses {
+  private readonly timers: Timers;
+  private readonly onEnd: (owner: Owner) => void;
+  private readonly paused: Map<Owner, TimerHandle> = new Map();
+  private readonly penaltiesMs: Map<Owner, number> = new Map();
+
+  constructor(timers: Timers, onEnd: (owner: Owner) => void) {
+    this.timers = timers;
+    this.onEnd = onEnd;
+  }
+
+  has(owner: Owner): boolean {
+    return this.paused.has(owner);
+  }
+
+  pause(owner: Owner, forMs: number): void {
+    this.paused.get(owner)?.cancel();
+    const timer = this.timers.after(forMs, () => {
+      this.paused.delete(owner);
+      this.onEnd(owner);
+    });
+    this.paused.set(owner, timer);
+  }
+
+  /** A pause that doubles with each refused launch in a row. */
+  penalize(owner: Owner): void {
+    const lastMs = this.penaltiesMs.get(owner);
+    const forMs = lastMs === undefined ? FIRST_PENALTY_MS : Math.min(2 * lastMs, LONGEST_PENALTY_MS);
+    this.penaltiesMs.set(owner, forMs);
+    this.pause(owner, forMs);
+  }
+
+  /** The owner has launched, or its spec has changed. */
+  forget(owner: Owner): void {
+    this.paused.get(owner)?.cancel();
+    this.paused.delete(owner);
+    this.penaltiesMs.delete(owner);
+  }
+}
