@@ -1,9 +1,9 @@
-import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Command } from 'commander';
 import { TepuiError } from '../base/index.js';
 import { Operator, type ConnectionOptions, type ReadConsistency, type TlsOptions } from '../client/index.js';
 import { checkAddresses } from '../client/internal/index.js';
+import { readInput } from '../documents/input/index.js';
 import { withColours } from './colours.js';
 import { findDevClusters, type AddressKind, type DevRecord } from './dev-clusters.js';
 import type { CliIo } from './io.js';
@@ -269,7 +269,7 @@ export function tokenText(given: string): string {
 /** A file that a flag names, as text. Throws USAGE. */
 export function read(flag: string, file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return readInput(file).toString();
   } catch (cause) {
     throw new TepuiError('USAGE', `${flag}: ${(cause as Error).message}`, { cause });
   }

@@ -1,9 +1,9 @@
-import { closeSync, openSync, readSync } from 'node:fs';
 import { LineCounter, isAlias, isMap, isNode, isScalar, isSeq, parseAllDocuments, visit } from 'yaml';
 import type { Document, YAMLError } from 'yaml';
 import { TepuiError, type ErrorCode } from '../base/index.js';
 import { withoutJsonComments } from './json-comments.js';
 import { findMisreadings } from './misreadings.js';
+import { readInput } from './input/index.js';
 import type { KeyPath } from './shape.js';
 
 const MAX_FILE_BYTES = 1 << 20;
@@ -121,23 +121,14 @@ export function readText(name: string, purpose: Purpose): string {
   return text.replaceAll('\r\n', '\n');
 }
 
-/** Reads without asking for the size first: the file may be a pipe. */
 function readBytes(name: string, { code, noun }: Purpose): Buffer {
-  const bytes = Buffer.alloc(MAX_FILE_BYTES + 1);
-  let length = 0;
+  let bytes: Buffer;
   try {
-    const fd = openSync(name, 'r');
-    try {
-      for (let read = -1; read !== 0 && length < bytes.length; length += read) {
-        read = readSync(fd, bytes, length, bytes.length - length, null);
-      }
-    } finally {
-      closeSync(fd);
-    }
+    bytes = readInput(name, MAX_FILE_BYTES);
   } catch (cause) {
     throw new TepuiError(code, `${name} cannot be read: ${(cause as Error).message}`, { cause });
   }
-  if (length <= MAX_FILE_BYTES) return bytes.subarray(0, length);
+  if (bytes.length <= MAX_FILE_BYTES) return bytes;
   throw new TepuiError(code, `${name} is larger than 1 MiB, the limit for a ${noun} file`);
 }
 

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { TepuiError, pathFault } from '../../base/index.js';
+import { readInput } from '../../documents/input/index.js';
 import {
   ANY_VERSION,
   OPEN_ACL,
@@ -110,7 +110,7 @@ async function dataOf(
   if (file === undefined) return null;
   if (file === '-') return io.input();
   try {
-    return readFileSync(file);
+    return readInput(file);
   } catch (cause) {
     throw new TepuiError('USAGE', `--file: ${(cause as Error).message}`, { cause });
   }

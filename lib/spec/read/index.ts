@@ -10,6 +10,7 @@ import {
   type Problem,
   type SourceDocument,
 } from '../../documents/index.js';
+import { descriptorAt } from '../../documents/input/index.js';
 import { withGroupsExpanded } from '../marathon/index.js';
 import type { Spec } from '../parse.js';
 import { specRefusals } from '../refusals.js';
@@ -52,8 +53,9 @@ function placeIn(document: SourceDocument, key: KeyPath): string {
 /** Adds the files that its `from` keys name to `included`. */
 function readFile(name: string, included: Set<string>): FileResult {
   const result: FileResult = { loaded: [], faults: [] };
+  const directory = descriptorAt(name) === undefined ? path.dirname(name) : '.';
   const read = (from: string): string => {
-    const file = path.isAbsolute(from) ? from : path.join(path.dirname(name), from);
+    const file = path.isAbsolute(from) ? from : path.join(directory, from);
     included.add(path.resolve(file));
     return readText(file, PURPOSE);
   };
@@ -104,8 +106,9 @@ function faultsBetween(loaded: readonly LoadedSpec[]): string[] {
   });
 }
 
-/** Throws BAD_SPEC with every fault that it finds, also if there is no spec at all. */
-export function loadSpecs(names: readonly string[]): LoadedSpec[] {
+/** Throws BAD_SPEC with every fault that it finds, also if there is no spec at all. `-` is standard input. */
+export function loadSpecs(given: readonly string[]): LoadedSpec[] {
+  const names = given.map((name) => (name === '-' ? '/dev/stdin' : name));
   const included = new Set<string>();
   const results = listFiles(names)
     .map((name) => ({ name, ...readFile(name, included) }))
