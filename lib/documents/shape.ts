@@ -19,28 +19,34 @@ export function shapeOf(schema: z.ZodType): Shape {
   return shape;
 }
 
+/** A shape never changes, and is asked about for every value of every document. */
+function remembered<T>(compute: (shape: Shape) => readonly T[]): (shape: Shape | undefined) => readonly T[] {
+  const results = new WeakMap<Shape, readonly T[]>();
+  return (shape) =>
+    shape === undefined ? [] : (results.get(shape) ?? results.set(shape, compute(shape)).get(shape)!);
+}
+
 /** The branches of a union, or else the shape itself. Each has at most one type. */
-export function alternatives(shape: Shape | undefined): Shape[] {
-  if (shape === undefined) return [];
+export const alternatives: (shape: Shape | undefined) => readonly Shape[] = remembered((shape) => {
   const branches = shape.anyOf ?? shape.oneOf;
   if (branches !== undefined) return branches.flatMap(alternatives);
   const types: unknown = shape.type;
   return Array.isArray(types) ? types.map((type: Shape['type'] & string) => ({ ...shape, type })) : [shape];
-}
+});
 
 export function alternativeOf(shape: Shape | undefined, ...types: string[]): Shape | undefined {
   return alternatives(shape).find(({ type }) => types.some((one) => one === type));
 }
 
 /** The keys that a section defines; a map whose keys the user chooses has none. */
-export function definedKeys(shape: Shape | undefined): string[] {
-  return Object.keys(alternativeOf(shape, 'object')?.properties ?? {});
-}
+export const definedKeys: (shape: Shape | undefined) => readonly string[] = remembered((shape) =>
+  Object.keys(alternativeOf(shape, 'object')?.properties ?? {}),
+);
 
 /** The shape of a section's value or of a list's item. */
 export function childOf(shape: Shape | undefined, key: string | number): Shape | undefined {
   const section = alternativeOf(shape, 'object');
-  const named = definedKeys(shape).includes(String(key)) ? section?.properties?.[key] : undefined;
+  const named = Object.hasOwn(section?.properties ?? {}, key) ? section?.properties?.[key] : undefined;
   const child =
     typeof key === 'number' ? alternativeOf(shape, 'array')?.items : (named ?? section?.additionalProperties);
   return isRecord(child) ? child : undefined;

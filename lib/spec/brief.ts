@@ -1,24 +1,58 @@
-import { isRecord } from '../documents/index.js';
-import { canonicalJson } from './canonical.js';
-import { checkSpec, type Spec } from './parse.js';
+import { childOf, definedKeys, isRecord, type Shape } from '../documents/index.js';
+import { checkSpec, shapeOfKind, type Spec } from './parse.js';
 
-/** The spec without the keys that have their defaults, in the order of the reference. It means the same. */
+/** The keys whose default depends on other keys, after the key of their section. */
+const DERIVED = /^(?:\.(?:role|network|stateful|drainDelay)|(?:health|ready)\.(?:type|port))$/;
+
+/** Sections that are absent by default, and so mean something even when empty. */
+const OPTIONAL: ReadonlySet<string> = new Set(['health', 'ready', 'lb']);
+
+/** Stands for a parse that fills in whatever may be a default. */
+const GUESS = Symbol('guess');
+
+/**
+ * The spec without the keys that have their defaults, in the order of the reference. It means the same. One parse
+ * checks a guess at all the defaults; where the guess is wrong, it shows which keys must stay.
+ */
 export function withoutDefaults(spec: Spec): object {
-  const ordered = checkSpec(spec).spec;
-  // A newer release wrote it.
-  if (ordered === undefined) return spec;
-  const meaning = canonicalJson(ordered);
-  const brief = structuredClone(ordered);
-  const strip = (node: unknown): void => {
-    if (Array.isArray(node)) node.forEach(strip);
-    if (!isRecord(node)) return;
-    for (const [key, value] of Object.entries(node)) {
-      node[key] = undefined;
-      if (canonicalJson(checkSpec(brief).spec ?? null) === meaning) continue;
-      node[key] = value;
-      if (!['env', 'labels', 'annotations', 'secrets'].includes(key)) strip(value);
-    }
-  };
-  strip(brief);
-  return JSON.parse(JSON.stringify(brief)) as object;
+  const shape = shapeOfKind(spec.kind);
+  const guess = strip(spec, shape, GUESS) as object;
+  const filled = checkSpec(guess).spec;
+  if (isSame(filled, spec)) return guess;
+  const brief = strip(spec, shape, filled) as object;
+  // Otherwise a newer release wrote it.
+  return isSame(checkSpec(brief).spec, spec) ? brief : spec;
+}
+
+/** Unlike `isDeepStrictEqual`, it takes an undefined key for an absent one, as JSON does. */
+function isSame(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b;
+  const [one, other] = [a as Record<string, unknown>, b as Record<string, unknown>];
+  return (
+    Object.keys(one).every((key) => isSame(one[key], other[key])) &&
+    Object.keys(other).every((key) => other[key] === undefined || key in one)
+  );
+}
+
+function isEmpty(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
+}
+
+/** `filled` is what the schema made of the guess at this place. */
+function strip(value: unknown, shape: Shape | undefined, filled: unknown, section = ''): unknown {
+  const filledAt = (step: string | number): unknown =>
+    filled === GUESS ? GUESS : (filled as Record<string, unknown> | undefined)?.[step];
+  if (Array.isArray(value))
+    return value.map((item, i) => strip(item, childOf(shape, i), filledAt(i), section));
+  if (!isRecord(value) || definedKeys(shape).length === 0) return value;
+  const brief: Record<string, unknown> = {};
+  for (const key of definedKeys(shape)) {
+    const full = value[key];
+    const child = childOf(shape, key);
+    if (full === undefined || full === child?.default) continue;
+    const short = strip(full, child, filledAt(key), key);
+    const mayBeDefault = isEmpty(short) ? !OPTIONAL.has(key) : DERIVED.test(`${section}.${key}`);
+    if (!mayBeDefault || (filled !== GUESS && !isSame(filledAt(key), full))) brief[key] = short;
+  }
+  return brief;
 }

@@ -1,0 +1,77 @@
+import { execFile } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { Command } from 'commander';
+import { DevCluster, TEPUI } from '../../test/support/dev-cluster.js';
+import { report } from '../support/report.js';
+import { percentile } from '../support/statistics.js';
+
+const SPECS = 1000;
+const ROUNDS = 3;
+const STEPS = ['create', 'unchanged', 'update'] as const;
+
+type Seconds = Record<(typeof STEPS)[number], number>;
+
+function writeSpecs(directory: string, memory: string): void {
+  mkdirSync(directory, { recursive: true });
+  for (let i = 0; i < SPECS; i++) {
+    const keys = `instances: 0\nmem: ${memory}\nports: [http]\nhealth: /health\nenv: {SHARD: "${i}"}`;
+    writeFileSync(path.join(directory, `${i}.yaml`), `name: web-${i}\ncommand: ./serve ${i}\n${keys}\n`);
+  }
+}
+
+/** User and system time of all its threads, from the last line of the shell's `times`. */
+async function cpuSeconds(program: string, args: readonly string[]): Promise<number> {
+  const script = '"$@" >/dev/null && times';
+  const { stdout } = await promisify(execFile)('sh', ['-c', script, 'sh', program, ...args]);
+  const times = [...stdout.matchAll(/(\d+)m([\d.]+)s/g)].slice(-2);
+  return times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0);
+}
+
+async function round(program: string): Promise<Seconds> {
+  const cluster = await DevCluster.start({ masters: 1, agents: 0 });
+  const directory = path.join(cluster.dir, 'specs');
+  const apply = (memory: string): Promise<number> => {
+    writeSpecs(directory, memory);
+    const masters = cluster.grpcAddresses.join();
+    return cpuSeconds(program, [
+      'apply',
+      '--detach',
+      '-f',
+      directory,
+      '--masters',
+      masters,
+      '--timeout',
+      '120',
+    ]);
+  };
+  try {
+    return { create: await apply('64M'), unchanged: await apply('64M'), update: await apply('96M') };
+  } finally {
+    await cluster.stop();
+  }
+}
+
+const { compare, json } = new Command('bench:specs')
+  .description(`The CPU time of \`tepui apply\` for ${SPECS} small services`)
+  .option('--compare <program>', 'also measure this bin/tepui of another release, in turns')
+  .option('--json', 'one JSON line', false)
+  .parse()
+  .opts<{ compare?: string; json: boolean }>();
+
+const subjects = [TEPUI, ...(compare === undefined ? [] : [compare])].map((program) => ({
+  program,
+  rounds: [] as Seconds[],
+}));
+for (let i = 0; i < ROUNDS; i++)
+  for (const { program, rounds } of subjects) rounds.push(await round(program));
+const lines = subjects.map(({ program, rounds }) => {
+  const median = (step: keyof Seconds): string =>
+    percentile(
+      rounds.map((one) => one[step]),
+      50,
+    ).toFixed(2);
+  return `${program}: ${STEPS.map((step) => `${step} ${median(step)} s`).join(', ')}`;
+});
+report([`medians of ${ROUNDS} rounds`, ...lines], { specs: SPECS, subjects }, json);
