@@ -93,6 +93,7 @@ export const SERVICES: readonly ServiceRow[] = [
     listSecrets: 'secret.list',
     setSecret: 'secret.write',
     deleteSecret: 'secret.write',
+    deleteUnusedSecret: 'secret.write',
   }),
   row(auditService, { listEntries: 'audit.read' }),
   row(jobsService, {

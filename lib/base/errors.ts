@@ -67,6 +67,7 @@ export type ErrorCode =
   | 'TASK_EXISTS'
   | 'UNKNOWN_TASK'
   | 'UNKNOWN_SECRET'
+  | 'SECRET_IN_USE'
   | 'UNKNOWN_SERVICE'
   | 'UNKNOWN_CONTAINER'
   | 'NO_FILE'
@@ -360,6 +361,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'No secret has this name.',
     remedy: '`tepui secrets` lists those that exist, and `tepui secrets set` stores one.',
+  },
+  SECRET_IN_USE: {
+    certainty: 'not-done',
+    meaning: 'A service or job refers to the secret.',
+    remedy: 'Remove it from their specs first, or delete it anyway with `tepui secrets delete --force`.',
   },
   UNKNOWN_SERVICE: {
     certainty: 'not-done',

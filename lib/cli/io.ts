@@ -33,6 +33,8 @@ export interface CliIo {
   input(): Promise<Uint8Array>;
   /** Reads a line without showing it. Null if standard input is no terminal. */
   askHidden?(prompt: string): Promise<string> | null;
+  /** Asks on standard error, and reads a line. Null unless that and standard input are terminals. */
+  ask?(question: string): Promise<string> | null;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Calls `handler` at every SIGINT and SIGTERM, until the returned function is called. */
   onInterrupt(handler: () => void): () => void;
@@ -76,6 +78,7 @@ export function processIo(): CliIo {
       return Buffer.concat(chunks);
     },
     askHidden: (prompt) => (process.stdin.isTTY ? askHidden(prompt) : null),
+    ask: (question) => (process.stdin.isTTY && process.stderr.isTTY ? ask(question) : null),
     env: process.env,
     onInterrupt: (handler) => {
       handlers.add(handler);
@@ -109,6 +112,17 @@ function openInput({ raw, onResize }: Parameters<CliIo['openInput']>[0]): Input 
       stdin.destroy();
     },
   };
+}
+
+/** The end of the input gives an empty line. */
+async function ask(question: string): Promise<string> {
+  process.stderr.write(question);
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  for await (const line of lines) {
+    lines.close();
+    return line;
+  }
+  return '';
 }
 
 /** Without an output, readline echoes nothing. Ctrl-C and Ctrl-D give an empty line. */

@@ -65,12 +65,14 @@ export type { SubscriptionHandlers } from './operator-subscription.js';
 export type { JobInput, JobSpec, ServiceInput, ServiceSpec, Spec } from '../spec/index.js';
 export type {
   ApplyOptions,
+  ApplyResult,
   ListServicesOptions,
   Service,
   ServiceChange,
   Services,
   ServiceVersion,
   SpecChange,
+  SpecWarning,
   WaitingTasks,
 } from './services.js';
 export type { DrainOptions } from './sharing/drain.js';

@@ -1,3 +1,4 @@
+import { TepuiError } from '../base/index.js';
 import type { Spec, JobInput, ServiceInput, ServiceSpec } from '../spec/index.js';
 import { decodeSpec, withoutLaterDefaults } from '../spec/stored/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../wire/index.js';
@@ -11,6 +12,7 @@ function specOf(json: string): Spec | null {
 export type Service = Camel<Omit<api.ServiceStatus, 'spec_json'>> & { readonly spec: ServiceSpec | null };
 export type ServiceVersion = Camel<Omit<api.ServiceVersion, 'spec_json'>> & { readonly spec: ServiceSpec };
 export type ServiceChange = Camel<api.ServiceChange>;
+export type SpecWarning = Camel<api.SpecWarning>;
 export type WaitingTasks = Camel<api.Waiting>;
 
 /** What applying did, or would do, to one service or job. */
@@ -26,6 +28,20 @@ export interface ApplyOptions {
   readonly prune?: boolean | undefined;
   /** Who maintains these specs. Default: nobody in particular, as with `tepui apply`. */
   readonly manager?: string | undefined;
+  /** Services and jobs to delete in the same commit. */
+  readonly remove?: readonly { readonly kind: string; readonly name: string }[] | undefined;
+  /** A warning refuses the call with INVALID_ARGUMENT. A master too old to look for warnings gives UNSUPPORTED. */
+  readonly strict?: boolean | undefined;
+  /** Allows changes after which a stateful instance no longer finds the data of its volumes. */
+  readonly abandonVolumes?: boolean | undefined;
+}
+
+export interface ApplyResult {
+  readonly index: number;
+  readonly changes: SpecChange[];
+  readonly warnings: readonly SpecWarning[];
+  /** False if the master is too old to look for warnings. */
+  readonly checkedWarnings: boolean;
 }
 
 export interface ListServicesOptions {
@@ -62,17 +78,29 @@ export class Services {
   /** Creates or updates services and jobs, all or none. Durations are in seconds, and sizes in megabytes. */
   async apply(
     specs: readonly (ServiceInput | JobInput)[],
-    { dryRun, prune, manager }: ApplyOptions = {},
-  ): Promise<{ readonly index: number; readonly changes: SpecChange[] }> {
+    { dryRun, prune, manager, remove, strict, abandonVolumes }: ApplyOptions = {},
+  ): Promise<ApplyResult> {
     const request = {
       specs: specs.map((spec) => ({ json: JSON.stringify(withoutLaterDefaults(spec)) })),
-      dry_run: dryRun,
       prune,
       manager,
+      remove: remove?.map(({ kind, name }) => ({ kind, name })),
+      strict,
+      abandon_volumes: abandonVolumes,
     };
-    const { index, changes } = await this.invoke(methods.apply, request, specs.length * MS_PER_SPEC);
+    const send = (isDry: boolean | undefined): Promise<api.ApplyReply> =>
+      this.invoke(methods.apply, { ...request, dry_run: isDry }, specs.length * MS_PER_SPEC);
+    // An older master would ignore `strict`, and make the changes.
+    if (strict === true && !(await send(true)).checked_warnings)
+      throw new TepuiError(
+        'UNSUPPORTED',
+        'this master is too old to look for warnings, so a strict apply changes nothing; upgrade the masters, or apply without strict',
+      );
+    const { index, changes, warnings, checked_warnings: checkedWarnings } = await send(dryRun);
     return {
       index,
+      warnings,
+      checkedWarnings,
       changes: changes.map(({ before_json, after_json, ...rest }) => ({
         ...camel(rest),
         before: specOf(before_json),
@@ -113,8 +141,12 @@ export class Services {
   }
 
   /** Deploys an earlier version. Default: the stable one during a deployment, otherwise the previous one. */
-  undo(name: string, version?: number): Promise<ServiceChange> {
-    return this.invoke(methods.undoService, { name, version });
+  undo(
+    name: string,
+    version?: number,
+    { abandonVolumes }: Pick<ApplyOptions, 'abandonVolumes'> = {},
+  ): Promise<ServiceChange> {
+    return this.invoke(methods.undoService, { name, version, abandon_volumes: abandonVolumes });
   }
 
   /** Lets a canary or blue/green deployment go on. */

@@ -144,8 +144,13 @@ class Dev {
       ...credentials,
     });
     this.observer = new Observer(this.operator);
-    this.workloads = options.specs
-      ? new Workloads(options.specs, this.operator, (text) => this.view.note(text))
+    this.workloads = options.apply
+      ? new Workloads(
+          options.apply,
+          this.operator,
+          (text) => this.view.note(text),
+          (lines) => this.warn(lines),
+        )
       : null;
   }
 
@@ -194,14 +199,20 @@ class Dev {
     if (this.exitCode !== null) return leader;
     const withoutMs = this.vacancy.seen(leader, term, SYSTEM.clock.monotonicMs());
     const pids = { child: (id: string) => this.children.pid(id), folder: livingPid };
-    if (leader !== null) this.workloads?.refresh();
+    const picture = drawPicture(this.plan, seen, pids);
+    // Specs are checked against the agents.
+    const knowsAgents = picture.agents.every(({ state, pid }) => state === 'registered' || pid === null);
+    if (leader !== null && (knowsAgents || this.workloads?.isApplied === true)) this.workloads?.refresh();
     // A script may rely on the specs once it has read the line.
     if (this.options.json && this.workloads?.isApplied === false) return leader;
-    this.view.show(
-      { ...drawPicture(this.plan, seen, pids), workloads: this.workloads?.lines ?? [] },
-      withoutMs,
-    );
+    this.view.show({ ...picture, workloads: this.workloads?.lines ?? [] }, withoutMs);
     return leader;
+  }
+
+  /** The table would draw over standard error. */
+  private warn(lines: string): void {
+    if (!(this.view instanceof TableView)) return this.io.err(lines);
+    for (const line of lines.split('\n').slice(0, -1)) this.view.note(line);
   }
 
   private ended({ id, pid, how }: ChildExit): void {

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import type { Spec } from '../client/index.js';
+import type { Spec, SpecWarning } from '../client/index.js';
 import { literalPath, OFF } from '../node/config/index.js';
 import { TepuiError } from '../base/index.js';
 import type { TlsFiles } from '../net/index.js';
@@ -18,7 +18,13 @@ export interface DevOptions {
   readonly limits?: boolean;
   readonly secure?: boolean;
   /** Services and jobs to apply once the cluster serves. */
-  readonly specs?: readonly Spec[];
+  readonly apply?: DevSpecs;
+}
+
+export interface DevSpecs {
+  readonly specs: readonly Spec[];
+  /** The lines for a master's warnings, except those that were shown when the files were read. */
+  readonly describe: (warnings: readonly SpecWarning[]) => string;
 }
 
 export interface MasterPlan {

@@ -1,6 +1,7 @@
 /** The services and jobs of `tepui dev --apply`. */
 import { TepuiError } from '../base/index.js';
-import type { JobStatus, Operator, Service, Spec } from '../client/index.js';
+import type { JobStatus, Operator, Service, Spec, SpecWarning } from '../client/index.js';
+import type { DevSpecs } from './plan.js';
 
 const MAX_LINES = 4;
 const MAX_ADDRESSES = 2;
@@ -25,8 +26,15 @@ export class Workloads {
   private asking = false;
   private readonly operator: Operator;
   private readonly report: (text: string) => void;
+  private readonly warn: (warnings: readonly SpecWarning[]) => void;
 
-  constructor(specs: readonly Spec[], operator: Operator, report: (text: string) => void) {
+  constructor(
+    { specs, describe }: DevSpecs,
+    operator: Operator,
+    report: (text: string) => void,
+    warn: (lines: string) => void,
+  ) {
+    this.warn = (warnings) => warn(describe(warnings));
     this.pending = specs;
     this.operator = operator;
     this.report = report;
@@ -48,7 +56,7 @@ export class Workloads {
 
   private async apply(): Promise<void> {
     try {
-      await this.operator.services.apply(this.pending, { manager: 'dev' });
+      this.warn((await this.operator.services.apply(this.pending, { manager: 'dev' })).warnings);
     } catch (error) {
       if (!(error instanceof TepuiError) || error.code !== 'INVALID_ARGUMENT') throw error;
       this.report(`--apply: ${error.message.replaceAll('\n', '; ')}`);

@@ -10,7 +10,7 @@ import {
   type CliIo,
   type CommandModule,
 } from '../cli/index.js';
-import type { Spec } from '../client/index.js';
+import type { DevSpecs } from '../dev/index.js';
 import {
   loadConfig,
   surroundingsOf,
@@ -209,7 +209,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
             fresh: flags.fresh === true,
             limits: flags.limits === true,
             secure: flags.secure === true,
-            ...(flags.apply === undefined ? {} : { specs: await specsIn(flags.apply) }),
+            ...(flags.apply === undefined ? {} : await specsIn(flags.apply, io)),
           },
           io,
         );
@@ -217,9 +217,13 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
     );
 }
 
-async function specsIn(name: string): Promise<Spec[]> {
-  const { loadSpecs } = await import('../spec/read/index.js');
-  return loadSpecs([name]).map(({ spec }) => spec);
+async function specsIn(name: string, io: CliIo): Promise<{ apply: DevSpecs }> {
+  const { Warnings, warningLines } = await import('../cli/services/index.js');
+  const loaded = (await import('../spec/read/index.js')).loadSpecs([name]);
+  const warnings = new Warnings(loaded);
+  io.err(warningLines(warnings.all));
+  const specs = loaded.map(({ spec }) => spec);
+  return { apply: { specs, describe: (more) => warningLines(warnings.add(more)) } };
 }
 
 function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => void): void {

@@ -23,6 +23,7 @@ import {
 } from '../master/index.js';
 import { AgentGate } from '../pki/index.js';
 import { MasterTimings, type Observer } from '../observe/index.js';
+import { storedWarnings } from '../orchestrator/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
 import { DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
 import { FolderSource, openDataFolder, type DataFolder } from '../storage/index.js';
@@ -229,6 +230,7 @@ class MasterProcess {
       master.liveness,
       this.protection,
     );
+    const orchestrator = makeOrchestrator(replica, master, agents, logger);
     this.observer = masterObserver(config, logger, {
       replica,
       master,
@@ -236,11 +238,11 @@ class MasterProcess {
       probes,
       timings: this.timings,
       diskIsFull: () => disk.space.growthRefused,
+      specWarnings: (access) => storedWarnings(orchestrator.view, replica.machine, access),
       schedule: () => this.schedule,
     });
     this.stops.push(this.observer.start());
     const backups = this.makeBackups(disk, replica);
-    const orchestrator = makeOrchestrator(replica, master, agents, logger);
     const door = this.makeDoor(replica, master, agents, orchestrator, backups, space);
     await replica.start();
     this.stops.push(() => replica.stop());

@@ -6,6 +6,7 @@ import { AuditLog, AuditRecorder } from '../master/audit/index.js';
 import type { MasterContext, Authority } from '../master/index.js';
 import { SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
 import { Throttle } from '../master/throttle/index.js';
+import { checkSecretIsUnused, type OrchestratorView } from '../orchestrator/index.js';
 import type { KeyRing } from '../pki/index.js';
 import { auditService, secretsService, type AgentAnswer, type Question } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
@@ -43,9 +44,12 @@ export class Protection implements AgentAnswers {
     return () => audit.stop();
   }
 
-  services(): ServedService[] {
+  services(view: OrchestratorView): ServedService[] {
     return [
-      serve(secretsService, secretsHandlers(this.secrets)),
+      serve(
+        secretsService,
+        secretsHandlers(this.secrets, (access, name) => checkSecretIsUnused(view.world(), access, name)),
+      ),
       serve(auditService, { listEntries: (request) => this.audit.list(request) }),
     ];
   }

@@ -46,6 +46,6 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(keysService, keysServiceOf(source)),
     serve(discoveryService, discoveryHandlers(replica, source.orchestrator.directory)),
     serve(diagnosticsService, source.observer.handlers()),
-    ...source.protection.services(),
+    ...source.protection.services(source.orchestrator.view),
   ];
 }

@@ -1,6 +1,8 @@
+import type { Access } from '../auth/index.js';
 import type { AgentService } from '../master/agents/index.js';
 import type { Master, MasterContext } from '../master/index.js';
 import type { HostSource } from '../metrics/index.js';
+import type { api } from '../wire/index.js';
 import type { MasterTimings } from './metrics/timings.js';
 
 export interface BackupFacts {
@@ -20,4 +22,6 @@ export interface ObservedMaster extends MasterContext {
   readonly timing: { readonly heartbeatMs: number; readonly electionMs: number };
   readonly diskIsFull: () => boolean;
   readonly backups: () => Promise<BackupFacts>;
+  /** Of the stored services and jobs that the caller may read. */
+  readonly specWarnings: (access: Access) => Promise<readonly api.SpecWarning[]>;
 }

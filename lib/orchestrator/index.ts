@@ -1,6 +1,8 @@
 /** The built-in framework as the rest of a master uses it. */
 export { DIGEST_SPEC } from './api/digest.js';
 export { orchestratorHandlers, type ApiParts } from './api/handlers.js';
+export { checkSecretIsUnused } from './api/secret-users.js';
+export { storedWarnings } from './api/warnings.js';
 export { ownerOf, splitOwner, type Owner } from './engine/records.js';
 export type { World } from './engine/world.js';
 export { OrchestratorHost } from './host/host.js';

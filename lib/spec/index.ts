@@ -17,6 +17,7 @@ export {
 export { newRefusals } from './refusals.js';
 export { describeSchedule, type ScheduleDescription } from './schedules/describe.js';
 export { specWarnings } from './warnings.js';
+export { describeSecretUsers, secretReferences, usesSecret } from './secrets.js';
 export { RENDER_LIMIT_MS, renderSpec } from './templates.js';
 export { containersOf, findCycle, prerequisitesOf } from './views.js';
 export { marathonVariables } from './marathon/environment.js';

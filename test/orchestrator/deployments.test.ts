@@ -57,7 +57,7 @@ describe('deployments', () => {
       const old = cluster.live();
       cluster.apply(web({ env: { V: '2' }, update: { strategy } }));
       await deploymentIs(cluster, 'awaiting-promotion');
-      cluster.call((situation) => undoWrites(situation, { name, version: 0 }));
+      cluster.call((situation) => undoWrites(situation, { name, version: 0, abandon_volumes: false }));
       await cluster.healthy(name);
       assert.deepEqual(cluster.live(), old);
     });
@@ -90,7 +90,7 @@ describe('deployments', () => {
       await cluster.healthy(name);
     }
     cluster.call((situation) => scaleWrites(situation, { name, instances: 2 }));
-    cluster.call((situation) => undoWrites(situation, { name, version: 0 }));
+    cluster.call((situation) => undoWrites(situation, { name, version: 0, abandon_volumes: false }));
     await cluster.healthy(name);
     assert.deepEqual(
       cluster.live().map(({ env }) => env['V']),

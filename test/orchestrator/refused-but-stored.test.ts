@@ -59,7 +59,7 @@ describe('a stored spec that would now be refused', () => {
 
   it('can be rolled back to after it was corrected', () => {
     apply({ name: 'db', image: 'postgres' });
-    cluster.call((situation) => undoWrites(situation, { name: 'db', version: 1 }));
+    cluster.call((situation) => undoWrites(situation, { name: 'db', version: 1, abandon_volumes: false }));
     assert.deepEqual(stored(), parseSpec(DB));
   });
 

@@ -12,6 +12,7 @@ import { tepui, type Ending } from '../support/tepui-process.js';
 export const PATIENCE_MS = 90_000;
 
 export interface Sent {
+  readonly method?: string;
   readonly token?: string | undefined;
   readonly body?: object | string | undefined;
   readonly headers?: Readonly<Record<string, string>>;
@@ -63,9 +64,9 @@ export class GuardedCluster {
   }
 
   /** Resolves when the response begins. */
-  async open(url: string, { token, body, headers, agent }: Sent = {}): Promise<IncomingMessage> {
+  async open(url: string, { method, token, body, headers, agent }: Sent = {}): Promise<IncomingMessage> {
     const request = (url.startsWith('https') ? https : http).request(url, {
-      method: body === undefined ? 'GET' : 'POST',
+      method: method ?? (body === undefined ? 'GET' : 'POST'),
       ca: this.ca,
       agent: agent ?? false,
       headers: {

@@ -21,6 +21,7 @@ const SAMPLE = [
   'processes/agent-limits',
   'processes/agent-tasks',
   'processes/apply',
+  'processes/apply-warnings',
   'processes/bad-configuration',
   'processes/bad-input',
   'processes/debug-a-task',

@@ -1,8 +1,13 @@
+import type { Access } from '../../auth/index.js';
 import type { SecretStore } from '../../master/secrets/index.js';
 import type { Handlers } from '../../net/index.js';
 import { secretName, type SecretsMethods } from '../../wire/index.js';
 
-export function secretsHandlers(store: SecretStore): Handlers<SecretsMethods> {
+/** `checkUnused` throws SECRET_IN_USE. */
+export function secretsHandlers(
+  store: SecretStore,
+  checkUnused: (access: Access, name: string) => void,
+): Handlers<SecretsMethods> {
   return {
     async listSecrets({ prefix }, { access }) {
       const { index, secrets } = await store.list(prefix);
@@ -17,6 +22,11 @@ export function secretsHandlers(store: SecretStore): Handlers<SecretsMethods> {
       const name = secretName(given);
       access.check('secret.write', { secret: name });
       return { index: await store.delete(name) };
+    },
+    async deleteUnusedSecret({ name: given }, { access }) {
+      const name = secretName(given);
+      access.check('secret.write', { secret: name });
+      return { index: await store.delete(name, () => checkUnused(access, name)) };
     },
   };
 }

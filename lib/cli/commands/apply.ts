@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { addClientFlags, type Run } from '../context.js';
 import type { ApplyFlags } from '../services/apply.js';
-import { DETACH_HELP } from './change-service.js';
+import { ABANDON_HELP, DETACH_HELP } from './change-service.js';
 
 export function addApply(program: Command, run: Run): void {
   const command = program
@@ -12,8 +12,11 @@ export function addApply(program: Command, run: Run): void {
       "YAML or JSON files in Tepui's, Marathon's or Chronos's format, directories of them, or - for standard input",
     )
     .option('--dry-run', 'show the changes, and make none')
+    .option('--strict', 'make warnings errors, which change nothing')
     .option('--prune', 'also delete the services and jobs of the same --manager that the files do not define')
     .option('--manager <name>', 'a name for this set of files, so that --prune leaves other sets alone')
+    .option('--yes', 'with --prune and no --manager: delete without asking')
+    .option('--abandon-volumes', ABANDON_HELP)
     .option('-d, --detach', DETACH_HELP)
     .addOption(
       new Option('--validate', 'only check the files; needs no cluster').conflicts(['dryRun', 'prune']),

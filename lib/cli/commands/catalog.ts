@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { addClientFlags, type ClientFlags, type Run } from '../context.js';
 import type { DeployFlags } from '../packages/deploy.js';
 import type { UninstallFlags } from '../packages/uninstall.js';
+import { ABANDON_HELP } from './change-service.js';
 
 const PACKAGE_HELP = 'a name from `tepui catalog`, or a directory with a package.yaml';
 const NAME_HELP = 'the name of the installation';
@@ -27,7 +28,8 @@ function addDeployFlags(command: Command): Command {
       'the URL or path at which agents find that directory (default: the same path)',
     )
     .option('--archive <key=file|url>', 'an archive to use in place of a download; may be repeated', collect)
-    .option('--dry-run', 'download the software and show the changes, and make none');
+    .option('--dry-run', 'download the software and show the changes, and make none')
+    .option('--abandon-volumes', ABANDON_HELP);
   return addClientFlags(command);
 }
 

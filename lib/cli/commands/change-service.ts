@@ -7,6 +7,9 @@ import { withOperator } from './with-operator.js';
 
 export const DETACH_HELP = 'return once the change is stored, without following the deployment';
 
+export const ABANDON_HELP =
+  'allow a change after which stateful instances no longer find the data of their volumes, such as a new path';
+
 /** Marathon's ids have a leading slash. */
 export function serviceVerb(noun: Command, verb: string, description: string): Command {
   return noun
@@ -19,6 +22,7 @@ interface ChangeFlags extends ClientFlags {
   readonly detach?: boolean;
   readonly volumes?: boolean;
   readonly to?: string;
+  readonly abandonVolumes?: boolean;
 }
 
 interface Change {

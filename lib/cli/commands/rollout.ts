@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { addClientFlags, wholeNumber, type ClientFlags, type Run } from '../context.js';
 import { follow } from '../services/follow.js';
-import { changing, serviceVerb } from './change-service.js';
+import { ABANDON_HELP, changing, serviceVerb } from './change-service.js';
 import { withOperator } from './with-operator.js';
 
 export function addRollout(program: Command, run: Run): void {
@@ -21,13 +21,15 @@ export function addRollout(program: Command, run: Run): void {
       }),
     ),
   );
-  const undo = serviceVerb(noun, 'undo', 'Deploy an earlier version again').option(
-    '--to <version>',
-    'the version (default: the stable one during a deployment, otherwise the previous one)',
-  );
-  changing(undo, run, (name, _, { to }) => {
+  const undo = serviceVerb(noun, 'undo', 'Deploy an earlier version again')
+    .option(
+      '--to <version>',
+      'the version (default: the stable one during a deployment, otherwise the previous one)',
+    )
+    .option('--abandon-volumes', ABANDON_HELP);
+  changing(undo, run, (name, _, { to, abandonVolumes }) => {
     const version = to === undefined ? undefined : wholeNumber('--to', to, 1);
-    return { make: (services) => services.undo(name, version), begun: 'going back' };
+    return { make: (services) => services.undo(name, version, { abandonVolumes }), begun: 'going back' };
   });
   changing(serviceVerb(noun, 'promote', 'Let a canary or blue/green deployment go on'), run, (name) => ({
     make: (services) => services.promote(name),

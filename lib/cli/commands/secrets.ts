@@ -1,7 +1,8 @@
-import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import { secretName, secretsService, type api } from '../../wire/index.js';
+import type { Operator } from '../../client/index.js';
+import { readInput } from '../../documents/input/index.js';
+import { jobsService, secretName, secretsService, type api } from '../../wire/index.js';
 import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { table, type Column } from '../table.js';
@@ -9,6 +10,10 @@ import { withOperator } from './with-operator.js';
 
 interface SetFlags extends ClientFlags {
   readonly file?: string;
+}
+
+interface DeleteFlags extends ClientFlags {
+  readonly force?: boolean;
 }
 
 const { methods } = secretsService;
@@ -28,10 +33,11 @@ export function addSecrets(program: Command, run: Run): void {
   );
   const remove = command
     .command('delete')
-    .description('Delete a secret; tasks that run keep its value')
-    .argument('<name>', 'the name of the secret');
+    .description('Delete a secret that no service or job uses; tasks that run keep its value')
+    .argument('<name>', 'the name of the secret')
+    .option('--force', 'delete it even if services or jobs use it');
   addClientFlags(remove).action((name: string) =>
-    run(remove.optsWithGlobals<ClientFlags>(), (context) => deleteSecret(context, name)),
+    run(remove.optsWithGlobals<DeleteFlags>(), (context) => deleteSecret(context, name)),
   );
 }
 
@@ -83,16 +89,37 @@ async function valueOf({ flags: { file }, io }: Context<SetFlags>, name: string)
     return Buffer.from(bytes.toString('latin1').replace(/^\xef\xbb\xbf|\r?\n$/g, ''), 'latin1');
   }
   try {
-    return readFileSync(file);
+    return readInput(file);
   } catch (cause) {
     throw new TepuiError('USAGE', `--file: ${(cause as Error).message}`, { cause });
   }
 }
 
-function deleteSecret(context: Context, name: string): Promise<number> {
+function deleteSecret(context: Context<DeleteFlags>, name: string): Promise<number> {
   return withOperator(context, async (operator) => {
-    const { index } = await operator.invoke(methods.deleteSecret, { name });
+    const { index } = await (context.flags.force === true
+      ? operator.invoke(methods.deleteSecret, { name })
+      : deleteUnused(operator, name));
     context.print({ name, index }, () => `deleted secret ${name}\n`);
     return EXIT.done;
   });
+}
+
+async function deleteUnused(operator: Operator, name: string): Promise<api.DeleteSecretReply> {
+  try {
+    return await operator.invoke(methods.deleteUnusedSecret, { name });
+  } catch (error) {
+    if (!(error instanceof TepuiError && error.code === 'UNSUPPORTED')) throw error;
+  }
+  // An older master does not look for users, so the command looks at the specs that it may read.
+  const { describeSecretUsers, usesSecret } = await import('../../spec/index.js');
+  const { decodeSpec } = await import('../../spec/stored/index.js');
+  const { items } = await operator.services.list({ details: true });
+  const { jobs } = await operator.invoke(jobsService.methods.listJobs, { details: true });
+  const users = [
+    ...items.flatMap(({ state, spec }) => (state === 'deleting' ? [] : [spec!])),
+    ...jobs.map(({ spec_json }) => decodeSpec(spec_json)),
+  ].filter((spec) => usesSecret(spec, secretName(name)));
+  if (users.length > 0) throw new TepuiError('SECRET_IN_USE', describeSecretUsers(name, users, 0));
+  return operator.invoke(methods.deleteSecret, { name });
 }

@@ -12,10 +12,12 @@ import type { ClientFlags, Context } from '../context.js';
 import { driverJar } from '../driver/jar.js';
 import { EXIT } from '../exit.js';
 import { follow } from '../services/follow.js';
+import { warningLines } from '../services/warnings.js';
 import { checkAgents } from './check-agents.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
 import { runSteps } from './steps.js';
 import { printInstallation } from './views.js';
+import { installationWarnings } from './warnings.js';
 import { grantZooKeeper, zooKeeperOf } from './zookeeper.js';
 
 export interface DeployFlags extends ClientFlags {
@@ -26,6 +28,7 @@ export interface DeployFlags extends ClientFlags {
   readonly softwareDir?: string;
   readonly softwareUrl?: string;
   readonly dryRun?: boolean;
+  readonly abandonVolumes?: boolean;
 }
 
 interface Deployment {
@@ -146,14 +149,21 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
   const services = await allServices(operator);
   const preview = packages.previewOf(found, installation, packages.endpointsIn(services, name, true));
   await checkOwnership(operator, services, preview, name);
-  const options = { manager: packages.managerOf(name), prune: true, dryRun: true };
-  const { changes } = await operator.services.apply(preview, options);
+  const { abandonVolumes } = context.flags;
+  const options = { manager: packages.managerOf(name), prune: true, dryRun: true, abandonVolumes };
+  const { changes, warnings: doubts } = await operator.services.apply(preview, options);
+  const warnings = installationWarnings(name, preview, doubts);
+  context.io.err(warningLines(warnings));
   if (context.flags.dryRun === true) {
     const items = changes.map(({ kind, name, action }) => ({ kind, name, removed: action === 'delete' }));
     const lines = items.map((one) => `would ${one.removed ? 'remove' : 'apply'} ${one.kind} ${one.name}\n`);
-    context.print({ items, specs: preview }, () => `${lines.join('')}Dry run: nothing was changed.\n`);
+    context.print(
+      { items, specs: preview, warnings },
+      () => `${lines.join('')}Dry run: nothing was changed.\n`,
+    );
     return EXIT.done;
   }
+  if (warnings.length > 0) context.print({ warnings }, () => '');
   const hook = async (which: 'afterInstall' | 'beforeUpgrade' | 'afterUpgrade'): Promise<number> => {
     const of = which === 'beforeUpgrade' ? deployment.before! : installation;
     return runSteps(context, operator, name, operationsIn(await allServices(operator), of).hooks[which], []);
@@ -185,6 +195,7 @@ async function applyInOrder(
   if (installation.zookeeper !== undefined)
     await grantZooKeeper(context, operator, name, installation.zookeeper);
   const manager = packages.managerOf(name);
+  const { abandonVolumes } = context.flags;
   const specs: Spec[] = [];
   for (const entry of packages.entriesOf(found)) {
     const find = packages.endpointsIn(await allServices(operator), name, true);
@@ -193,7 +204,7 @@ async function applyInOrder(
     const spec = specs.length === 0 ? packages.withRecord(plain, installation) : plain;
     specs.push(spec);
     if (spec.kind === 'job') continue;
-    const { changes } = await operator.services.apply([spec], { manager });
+    const { changes } = await operator.services.apply([spec], { manager, abandonVolumes });
     const code = await follow(context, operator, changes);
     if (code !== EXIT.done) return code;
   }

@@ -1,38 +1,54 @@
-import { loadSpecs, withPlaces } from '../../spec/read/index.js';
+import { TepuiError } from '../../base/index.js';
+import type { ApplyOptions, ApplyResult, Operator } from '../../client/index.js';
+import { loadSpecs, withPlaces, type LoadedSpec } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { ClientFlags, Context } from '../context.js';
 import { EXIT } from '../exit.js';
-import { describeChanges } from './diff.js';
+import { printable } from '../table.js';
+import { describeChanges, scheduleLines } from './diff.js';
 import { follow } from './follow.js';
+import { confirmPrune } from './prune.js';
+import { describeSchedules, runningIntervals } from './schedules.js';
+import { Warnings, warningLines, type Warning } from './warnings.js';
 
 export interface ApplyFlags extends ClientFlags {
   readonly file: readonly string[];
   readonly validate?: boolean;
   readonly dryRun?: boolean;
+  readonly strict?: boolean;
   readonly prune?: boolean;
+  readonly yes?: boolean;
   readonly manager?: string;
+  readonly abandonVolumes?: boolean;
   readonly detach?: boolean;
 }
 
 export async function apply(context: Context<ApplyFlags>): Promise<number> {
-  const { file, validate, dryRun = false, prune, manager, detach } = context.flags;
-  const loaded = loadSpecs(file.map((name) => (name === '-' ? '/dev/stdin' : name)));
+  const { file, validate, dryRun = false, detach } = context.flags;
+  const loaded = loadSpecs(file);
   const specs = loaded.map(({ spec }) => spec);
+  const warnings = new Warnings(loaded);
+  warn(context, warnings.all);
   if (validate === true) {
-    context.print({ items: specs }, () =>
-      specs.map(({ kind, name }) => `${kind} ${name} is valid\n`).join(''),
+    checkStrict(context, warnings.all);
+    const schedules = describeSchedules(specs, Date.now());
+    const below = scheduleLines(schedules);
+    print(
+      context,
+      { items: specs, schedules },
+      warnings.all,
+      () => specs.flatMap((spec) => [`${spec.kind} ${spec.name} is valid`, ...below(spec)]).join('\n') + '\n',
     );
     return EXIT.done;
   }
   return withOperator(context, async (operator) => {
-    const { index, changes } = await operator.services
-      .apply(specs, { dryRun, prune, manager })
-      .catch((error: unknown) => {
-        throw withPlaces(error, loaded);
-      });
-    context.print(
-      { index, dryRun, changes },
-      () => describeChanges(changes) + (dryRun ? 'Dry run: nothing was changed.\n' : ''),
+    const { index, changes } = await submit(context, operator, loaded, warnings);
+    const schedules = describeSchedules(specs, Date.now(), await runningIntervals(operator, changes));
+    print(
+      context,
+      { index, dryRun, changes, schedules },
+      warnings.all,
+      () => describeChanges(changes, schedules) + (dryRun ? 'Dry run: nothing was changed.\n' : ''),
     );
     if (dryRun || detach === true) return EXIT.done;
     const awaited = changes
@@ -40,4 +56,57 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
       .map(({ name, action, version }) => ({ name, version: action === 'delete' ? null : version }));
     return follow(context, operator, awaited);
   });
+}
+
+/** Makes a dry run first if its answer decides whether to go on. */
+async function submit(
+  context: Context<ApplyFlags>,
+  operator: Operator,
+  loaded: readonly LoadedSpec[],
+  warnings: Warnings,
+): Promise<ApplyResult> {
+  const {
+    dryRun = false,
+    strict = false,
+    prune = false,
+    yes = false,
+    manager = '',
+    abandonVolumes,
+  } = context.flags;
+  const send = async (options: ApplyOptions): Promise<ApplyResult> => {
+    const specs = loaded.map(({ spec }) => spec);
+    const result = await operator.services
+      .apply(specs, { prune, manager, abandonVolumes, ...options })
+      .catch((error: unknown) => {
+        throw withPlaces(error, loaded);
+      });
+    warn(context, warnings.add(result.warnings));
+    return result;
+  };
+  const needsConsent = prune && manager === '' && !yes;
+  if (!dryRun && !strict && !needsConsent) return send({});
+  const preview = await send({ dryRun: true });
+  checkStrict(context, warnings.all);
+  // With strict, the SDK refuses a master that has not looked for warnings.
+  if (dryRun) return strict && !preview.checkedWarnings ? send({ dryRun, strict }) : preview;
+  if (!needsConsent) return send({ strict });
+  // By name, so that what was created since the question stays.
+  return send({ strict, prune: false, remove: await confirmPrune(context, preview.changes) });
+}
+
+/** With --json they wait for the result, so that standard error has nothing but the error if there is one. */
+function warn({ io, json }: Context, warnings: readonly Warning[]): void {
+  if (!json) io.err(warningLines(warnings));
+}
+
+function print(context: Context, json: object, warnings: readonly Warning[], text: () => string): void {
+  if (context.json) context.io.err(warningLines(warnings));
+  context.print({ ...json, warnings }, text);
+}
+
+function checkStrict({ flags, json }: Context<ApplyFlags>, warnings: readonly Warning[]): void {
+  if (flags.strict !== true || warnings.length === 0) return;
+  const verdict = warnings.length === 1 ? 'the warning an error' : `the ${warnings.length} warnings errors`;
+  const lines = json ? warnings.map(({ message }) => printable(message)) : [];
+  throw new TepuiError('BAD_SPEC', [...lines, `--strict makes ${verdict}`].join('\n'));
 }

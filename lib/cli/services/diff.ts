@@ -4,6 +4,7 @@ import { isRecord } from '../../documents/index.js';
 import { withoutDefaults } from '../../spec/index.js';
 import { paint } from '../colours.js';
 import { printable } from '../table.js';
+import type { JobSchedule } from './schedules.js';
 
 const MAX_TEXT_LINES = 20;
 
@@ -59,10 +60,11 @@ function keyDiff(key: string, before: unknown, after: unknown): string[] {
 function details({ before, after }: SpecChange): string[] {
   if (after === null) return [];
   const old = new Map(before === null ? [] : flat(before));
-  const fresh = new Map(flat(before === null ? withoutDefaults(after) : after));
+  const brief = flat(withoutDefaults(after));
+  const fresh = new Map(before === null ? brief : flat(after));
   // Parts that are new as a whole are shown without their defaults.
   const written = new Set(
-    [before, after].flatMap((spec) => (spec === null ? [] : flat(withoutDefaults(spec)))).map(([key]) => key),
+    [...(before === null ? [] : flat(withoutDefaults(before))), ...brief].map(([key]) => key),
   );
   return [...new Set([...written, ...fresh.keys()])]
     .filter((key) => key !== 'name' && key !== 'kind' && (written.has(key) || old.has(key)))
@@ -80,10 +82,25 @@ function headline({ kind, name, action, version, restarts }: SpecChange): string
   );
 }
 
-export function describeChanges(changes: readonly SpecChange[]): string {
+/** Gives the line to show below a job that has a schedule. */
+export function scheduleLines(
+  schedules: readonly JobSchedule[],
+): (subject: { readonly kind: string; readonly name: string }) => string[] {
+  const lines = new Map(
+    schedules.map(({ name, text }) => [`job ${name}`, [printable(`    schedule: ${text}`)]]),
+  );
+  return ({ kind, name }) => lines.get(`${kind} ${name}`) ?? [];
+}
+
+export function describeChanges(
+  changes: readonly SpecChange[],
+  schedules: readonly JobSchedule[] = [],
+): string {
+  const below = scheduleLines(schedules);
   const lines = changes.flatMap((change) => [
     headline(change),
     ...(change.action === 'none' ? [] : details(change).map((line) => `    ${line}`)),
+    ...below(change),
   ]);
   return lines.map((line) => `${line}\n`).join('');
 }

@@ -1,2 +1,2 @@
 export { checkSecretIsFor } from './delivery.js';
-export { SecretStore } from './store.js';
+export { SecretStore, hasSecret } from './store.js';

@@ -1,7 +1,7 @@
 import { TepuiError, type Clock } from '../../base/index.js';
 import { sealedKeyId, type KeyRing } from '../../pki/index.js';
 import { commit, currentState, updateRecords, type Replica } from '../../replica/index.js';
-import type { RecordView, RecordWrite } from '../../state/index.js';
+import type { Machine, RecordView, RecordWrite } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
 
 const NAMESPACE = 'secrets';
@@ -45,9 +45,13 @@ export class SecretStore {
     return infoOf(name, index, stored);
   }
 
-  /** Throws UNKNOWN_SECRET. */
-  delete(name: string): Promise<number> {
-    return updateRecords(this.replica, () => [writeOf(name, this.recordOf(name), null)]);
+  /** Throws UNKNOWN_SECRET, or what `check` throws when it is called on the current state. */
+  delete(name: string, check?: () => void): Promise<number> {
+    return updateRecords(this.replica, () => {
+      const record = this.recordOf(name);
+      check?.();
+      return [writeOf(name, record, null)];
+    });
   }
 
   /** From this master's own state. Throws UNKNOWN_SECRET or KEY_MISSING. */
@@ -94,6 +98,10 @@ export class SecretStore {
     if (record !== null) return record;
     throw new TepuiError('UNKNOWN_SECRET', `there is no secret ${name}`);
   }
+}
+
+export function hasSecret({ store }: Machine, name: string): boolean {
+  return store.get(NAMESPACE, name) !== null;
 }
 
 /** Authenticated with the value, so that a ciphertext is worthless under another name. */

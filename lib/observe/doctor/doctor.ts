@@ -18,6 +18,7 @@ import {
   versionFindings,
 } from './masters.js';
 import type { ObservedMaster } from '../source.js';
+import { specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
 
 /** The newest events in which loops and flapping are looked for. */
@@ -35,6 +36,7 @@ export async function examine(
   const visible = visibleTo(access, replica.machine);
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
   const { events } = await timeline.gather({ of: 'cluster', notable: true }, EVENTS, visible, answering);
+  const warnings = await source.specWarnings(access);
   const { machine } = replica;
   const [status, nowMs] = [replica.status(), clock.wallMs()];
   const all = [
@@ -47,6 +49,7 @@ export async function examine(
     ...stateFindings(machine),
     ...agentFindings(machine, events, nowMs),
     ...crashLoopFindings(machine, events, nowMs),
+    ...specFindings(warnings),
     ...masters.flatMap(({ report }) => report?.findings ?? []),
   ];
   const sees = ({ subject_kind: kind, subject: id }: Finding): boolean =>

@@ -13,6 +13,7 @@ import { faultsOf } from './faults.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
 import { hasReference, parentIdentities, referenceFaults, standing, type Proposal } from './references.js';
 import { checkRun, checkWrite, mayWrite } from './rights.js';
+import { volumeFaults } from './volume-faults.js';
 
 const FAULTS_SHOWN = 20;
 
@@ -21,6 +22,7 @@ export interface Application {
   readonly remove: readonly api.SpecName[];
   readonly prune: boolean;
   readonly manager: string;
+  readonly abandonVolumes?: boolean;
 }
 
 export interface Planned {
@@ -61,6 +63,7 @@ export function planApply(situation: Situation, application: Application): Plann
     faults.push(...own.map((fault) => `${spec.kind} ${spec.name}: ${fault}`));
   }
   const removed = removals(situation, application, given);
+  if (application.abandonVolumes !== true) faults.push(...abandonments(world, given, removed));
   const proposal = { world, access, given, removed };
   faults.push(...referenceFaults(proposal));
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
@@ -99,6 +102,17 @@ function removals(
   const owners = [...new Set([...named, ...pruned])].filter((owner) => standing(world, owner) !== null);
   for (const owner of owners) checkWrite(access, standing(world, owner)!.spec);
   return owners;
+}
+
+function abandonments(world: World, given: ReadonlyMap<Owner, Spec>, removed: readonly Owner[]): string[] {
+  const leaving = removed
+    .map((owner) => standing(world, owner)!.spec)
+    .filter((spec) => spec.kind === 'service' && spec.volumes.length > 0);
+  return [...given].flatMap(([owner, spec]) =>
+    volumeFaults(world, spec, standing(world, owner)?.spec ?? null, leaving).map(
+      (fault) => `service ${spec.name}: ${fault}`,
+    ),
+  );
 }
 
 function planSpec({ world, nowMs }: Situation, proposal: Proposal, spec: Spec, manager: string): Planned {

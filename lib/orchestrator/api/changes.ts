@@ -78,7 +78,8 @@ export function restartWrites({ world, access, nowMs }: Situation, { name }: api
   return versionWrites(records, { spec, restart, hash: hashOf(spec, restart), cause: 'restart' }, nowMs);
 }
 
-export function undoWrites(situation: Situation, { name, version }: api.UndoServiceRequest): Write[] {
+export function undoWrites(situation: Situation, request: api.UndoServiceRequest): Write[] {
+  const { name, version, abandon_volumes: abandonVolumes } = request;
   const { records, desired } = findService(situation.world, situation.access, 'service.write', name);
   const versions = records.versions();
   const target = version === 0 ? lastGood(records, desired) : records.version(version);
@@ -90,7 +91,13 @@ export function undoWrites(situation: Situation, { name, version }: api.UndoServ
   }
   const next = revertedTo(target, desired);
   checkRun(situation.access, next.spec);
-  planApply(situation, { specs: [{ spec: next.spec }], remove: [], prune: false, manager: desired.manager });
+  planApply(situation, {
+    specs: [{ spec: next.spec }],
+    remove: [],
+    prune: false,
+    manager: desired.manager,
+    abandonVolumes,
+  });
   return versionWrites(records, { ...next, cause: 'undo' }, situation.nowMs);
 }
 

@@ -1,10 +1,19 @@
 // What planning asks about a spec. It is costly to work out, so an apply does that ahead, and off the event loop.
 import type { Task } from '../../offload/index.js';
-import { encodeSpec, instanceHash, parseSpec, type ServiceSpec, type Spec } from '../../spec/index.js';
+import {
+  encodeSpec,
+  instanceHash,
+  parseSpec,
+  specWarnings,
+  type Problem,
+  type ServiceSpec,
+  type Spec,
+} from '../../spec/index.js';
 import { launchFaults } from './faults.js';
 
 const jsons = new WeakMap<Spec, string>();
 const faults = new WeakMap<Spec, string[]>();
+const warnings = new WeakMap<Spec, Problem[]>();
 const hashes = new WeakMap<ServiceSpec, string>();
 
 function remembered<S extends Spec, T>(results: WeakMap<S, T>, compute: (spec: S) => T): (spec: S) => T {
@@ -13,6 +22,7 @@ function remembered<S extends Spec, T>(results: WeakMap<S, T>, compute: (spec: S
 
 export const jsonOf = remembered<Spec, string>(jsons, encodeSpec);
 export const launchFaultsOf = remembered(faults, launchFaults);
+export const ownWarnings = remembered(warnings, specWarnings);
 const specHash = remembered(hashes, instanceHash);
 
 /** The hash of a service's instances. A restart changes it, although the spec stays. */
@@ -24,6 +34,7 @@ export interface Digest {
   readonly spec: Spec;
   readonly json: string;
   readonly launchFaults: string[];
+  readonly doubts: Problem[];
   /** Empty for a job. */
   readonly hash: string;
 }
@@ -34,14 +45,21 @@ export const DIGEST_SPEC: Task<string, Digest> = {
   run(text) {
     const spec = parseSpec(text);
     const hash = spec.kind === 'service' ? instanceHash(spec) : '';
-    return { spec, json: encodeSpec(spec), launchFaults: launchFaults(spec), hash };
+    return {
+      spec,
+      json: encodeSpec(spec),
+      launchFaults: launchFaults(spec),
+      doubts: specWarnings(spec),
+      hash,
+    };
   },
 };
 
 /** The digest's spec, about which the functions above now answer at once. */
-export function adopt({ spec, json, launchFaults, hash }: Digest): Spec {
+export function adopt({ spec, json, launchFaults, doubts, hash }: Digest): Spec {
   jsons.set(spec, json);
   faults.set(spec, launchFaults);
+  warnings.set(spec, doubts);
   if (spec.kind === 'service') hashes.set(spec, hash);
   return spec;
 }

@@ -25,6 +25,7 @@ import { jsonOf } from './digest.js';
 import { readApplication } from './intake.js';
 import { mastersBelowIn } from './levels.js';
 import { findService } from './rights.js';
+import { refuseWarnings, warningFinder } from './warnings.js';
 
 const DEFAULT_WAIT_MS = 5_000;
 const LONGEST_WAIT_MS = 60_000;
@@ -153,11 +154,15 @@ export function commitWrites(
 async function apply(parts: ApiParts, access: Access, request: api.ApplyRequest): Promise<api.ApplyReply> {
   const application = await readApplication(parts.view, access, request);
   let planned: Planned[] = [];
+  let warnings: api.SpecWarning[] = [];
   const index = await commitWrites(parts, access, (situation) => {
     planned = planApply(situation, application);
+    const find = warningFinder(parts.replica.machine, situation.agents, access);
+    warnings = application.specs.flatMap(({ spec }) => find(spec));
+    if (request.strict) refuseWarnings(warnings);
     return request.dry_run ? [] : planned.flatMap(({ writes }) => writes);
   });
-  return { changes: planned.map(({ change }) => change), index };
+  return { changes: planned.map(({ change }) => change), index, warnings, checked_warnings: true };
 }
 
 /** The current world, once the owner, or any owner, has changed after the request's index or its wait is over. */

@@ -12,6 +12,7 @@ import { DIGEST_SPEC, adopt, jsonOf } from './digest.js';
 
 /** An update takes two records, and one commit takes 2,000. */
 const SPECS_PER_APPLY = 1_000;
+const REMOVALS_PER_APPLY = 2_000;
 const LONGEST_MANAGER = 200;
 
 /** Throws if the request is too large, names a role that the caller lacks, or has an invalid spec. */
@@ -21,8 +22,10 @@ export async function readApplication(
   request: api.ApplyRequest,
 ): Promise<Application> {
   const { remove, prune, manager } = request;
-  if (request.specs.length + remove.length > SPECS_PER_APPLY)
+  if (request.specs.length > SPECS_PER_APPLY)
     throw new TepuiError('TOO_LARGE', `one apply takes ${SPECS_PER_APPLY} services and jobs; split it`);
+  if (remove.length > REMOVALS_PER_APPLY)
+    throw new TepuiError('TOO_LARGE', `one apply deletes ${REMOVALS_PER_APPLY} services and jobs; split it`);
   if (manager.length > LONGEST_MANAGER)
     throw new TepuiError(
       'INVALID_ARGUMENT',
@@ -36,7 +39,7 @@ export async function readApplication(
     spec: adopt(digest),
     expectedVersion: request.specs[i]!.expected_version,
   }));
-  const application = { specs, remove, prune, manager };
+  const application = { specs, remove, prune, manager, abandonVolumes: request.abandon_volumes };
   await prepareStored(view, access, application);
   return application;
 }

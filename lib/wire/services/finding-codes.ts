@@ -18,4 +18,5 @@ export const FINDING_CODES = [
   'host-unhealthy',
   'crash-loop',
   'offer-hoarding',
+  'spec-warning',
 ] as const;

@@ -132,7 +132,7 @@ export async function commit(
   const change = applyRequestOf(known, specs, removed);
   const written = new Set(change.specs.map(({ name }) => name));
   checkUnlocked(request, [...known.filter(({ name }) => written.has(name)), ...removed]);
-  await request.call('apply', change);
+  await request.call('apply', { ...change, abandon_volumes: request.flag('abandonVolumes') });
   const changed = [...change.specs, ...removed];
   return deployedFor(
     request,

@@ -163,6 +163,7 @@ async function plannedActions(
   const { changes } = await request.call('apply', {
     ...applyRequestOf(known, specs, removed),
     dry_run: true,
+    abandon_volumes: request.flag('abandonVolumes'),
   });
   return changes
     .filter(({ action }) => action !== 'none')

@@ -1,0 +1,21 @@
+import type { SpecWarning } from '../../client/index.js';
+import { zooKeeperSecrets } from '../../packages/index.js';
+import { secretReferences, type Spec } from '../../spec/index.js';
+import { Warnings, type Warning } from '../services/warnings.js';
+
+/** The warnings of a dry run, except those about the secrets that the installation is about to store. */
+export function installationWarnings(
+  name: string,
+  specs: readonly Spec[],
+  warnings: readonly SpecWarning[],
+): Warning[] {
+  const own = Object.values(zooKeeperSecrets(name));
+  const expected = new Set(
+    specs.flatMap((spec) =>
+      secretReferences(spec)
+        .filter(({ secret }) => own.includes(secret))
+        .map(({ path }) => `${spec.kind} ${spec.name} ${path.join('.')}`),
+    ),
+  );
+  return new Warnings().add(warnings.filter((one) => !expected.has(`${one.kind} ${one.name} ${one.key}`)));
+}

@@ -1,0 +1,25 @@
+import type { api } from '../../wire/index.js';
+import { argument, counted } from '../words.js';
+import type { Finding } from './finding.js';
+
+/** One finding for each service or job. */
+export function specFindings(warnings: readonly api.SpecWarning[]): Finding[] {
+  const bySpec = new Map<string, api.SpecWarning[]>();
+  for (const one of warnings) {
+    const subject = `${one.kind} ${one.name}`;
+    bySpec.set(subject, [...(bySpec.get(subject) ?? []), one]);
+  }
+  return [...bySpec].map(([subject, all]) => {
+    const { kind, name } = all[0]!;
+    return {
+      code: 'spec-warning',
+      severity: 'warning',
+      subject_kind: kind,
+      subject: name,
+      summary: `The spec of ${subject} has ${counted(all.length, 'warning')}`,
+      evidence: all.map(({ key, message }) => (key === '' ? message : `${key}: ${message}`)),
+      remedy: 'It stays as it is until you correct it and apply it again.',
+      command: `tepui ${kind}s show ${argument(name)}`,
+    };
+  });
+}

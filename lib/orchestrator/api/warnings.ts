@@ -1,0 +1,104 @@
+// What is doubtful in specs: by themselves, and on this cluster as it is now.
+import type { Access } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
+import { hasSecret } from '../../master/secrets/index.js';
+import { mapInSlices } from '../../offload/index.js';
+import { mergeRanges, reservedRole, roleAndAncestors, type Range } from '../../resources/index.js';
+import { secretReferences, type Problem, type Spec } from '../../spec/index.js';
+import type { Machine } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
+import type { Desired } from '../engine/core.js';
+import type { AgentFacts } from '../engine/world.js';
+import type { OrchestratorView } from '../host/view.js';
+import { ownWarnings } from './digest.js';
+
+const MOST_PER_SPEC = 20;
+const RANGES_SHOWN = 8;
+const STRICT_SHOWN = 20;
+
+/** Returns a function for one request, since it remembers the agents' ports. */
+export function warningFinder(
+  machine: Machine,
+  agents: readonly AgentFacts[],
+  access: Access,
+): (spec: Spec) => api.SpecWarning[] {
+  let byRole: Map<string | null, Range[]> | undefined;
+  const offeredTo = (role: string): Range[] => {
+    const ports = (byRole ??= portsByRole(agents));
+    return mergeRanges([null, ...roleAndAncestors(role)].flatMap((one) => ports.get(one) ?? []));
+  };
+  return (spec) =>
+    [...ownWarnings(spec), ...secretWarnings(spec, machine, access), ...portWarnings(spec, offeredTo)]
+      .slice(0, MOST_PER_SPEC)
+      .map(({ path, text }) => ({ kind: spec.kind, name: spec.name, key: path.join('.'), message: text }));
+}
+
+/** Its lines have the form of an apply's other faults. */
+export function refuseWarnings(warnings: readonly api.SpecWarning[]): void {
+  if (warnings.length === 0) return;
+  const lines = warnings
+    .slice(0, STRICT_SHOWN)
+    .map(({ kind, name, key, message }) => `${kind} ${name}: ${key === '' ? '' : `${key}: `}${message}`);
+  throw new TepuiError('INVALID_ARGUMENT', [...lines, 'strict makes these warnings errors'].join('\n'));
+}
+
+/** Of the services and jobs that the caller may read. */
+export async function storedWarnings(
+  view: OrchestratorView,
+  machine: Machine,
+  access: Access,
+): Promise<api.SpecWarning[]> {
+  const world = view.world();
+  const find = warningFinder(machine, world.agents(), access);
+  const each = await mapInSlices(world.owners().sort(), (owner) => {
+    const desired = world.record<Desired<Spec>>(owner)?.value;
+    if (desired === undefined || desired.deleted === true) return [];
+    const { kind, role, name } = desired.spec;
+    return access.allows(`${kind}.read`, { role, name }) ? find(desired.spec) : [];
+  });
+  return each.flat();
+}
+
+/** Only a caller who may use or list a secret learns whether it exists. */
+function secretWarnings(spec: Spec, machine: Machine, access: Access): Problem[] {
+  return secretReferences(spec)
+    .filter(({ secret }) => !hasSecret(machine, secret))
+    .filter(
+      ({ secret }) => access.allows('secret.use', { secret }) || access.allows('secret.list', { secret }),
+    )
+    .map(({ secret, path }) => ({
+      path,
+      text: `there is no secret ${secret}, and no task can start without it. Store it with \`tepui secrets set ${secret}\``,
+    }));
+}
+
+/** The ports of all agents, by the role that they are reserved for. */
+function portsByRole(agents: readonly AgentFacts[]): Map<string | null, Range[]> {
+  const all = new Map<string | null, Range[]>();
+  for (const resource of agents.flatMap(({ resources }) => resources)) {
+    if (resource.name !== 'ports' || resource.amount.type !== 'RANGES') continue;
+    const role = reservedRole(resource);
+    const ranges = all.get(role) ?? [];
+    for (const range of resource.amount.ranges) ranges.push(range);
+    all.set(role, ranges);
+  }
+  return new Map([...all].map(([role, ranges]) => [role, mergeRanges(ranges)]));
+}
+
+function portWarnings({ ports, role }: Spec, offeredTo: (role: string) => readonly Range[]): Problem[] {
+  const offered = ports.some(({ hostPort }) => hostPort !== undefined) ? offeredTo(role) : [];
+  return ports.flatMap(({ hostPort: port }, i) => {
+    if (port === undefined || offered.some(({ begin, end }) => begin <= port && port <= end)) return [];
+    const text = `no agent offers port ${port}, and no task can start without it; ${describeRanges(offered)}. Leave hostPort out, or add ${port} to the \`ports\` in an agent's resources`;
+    return { path: ['ports', i, 'hostPort'], text };
+  });
+}
+
+function describeRanges(ranges: readonly Range[]): string {
+  if (ranges.length === 0) return 'there is no agent with ports for this role yet';
+  const shown = ranges
+    .slice(0, RANGES_SHOWN)
+    .map(({ begin, end }) => (begin === end ? begin : `${begin}-${end}`));
+  const more = ranges.length > RANGES_SHOWN ? ` and ${ranges.length - RANGES_SHOWN} more ranges` : '';
+  return `the agents offer ${shown.join(', ')}${more}`;
+}

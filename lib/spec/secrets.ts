@@ -1,0 +1,35 @@
+import type { KeyPath } from '../documents/index.js';
+import type { Spec } from './parse.js';
+
+export interface SecretReference {
+  /** Without a leading slash. */
+  readonly secret: string;
+  readonly path: KeyPath;
+}
+
+/** Every place where a spec names a secret. */
+export function secretReferences(spec: Spec): SecretReference[] {
+  return [spec, ...(spec.kind === 'service' ? spec.sidecars : [])].flatMap((one, i) =>
+    (['secrets', 'secretFiles'] as const).flatMap((section) =>
+      Object.entries(one[section] ?? {}).map(([key, name]) => ({
+        secret: name.replace(/^\//, ''),
+        path: [...(i === 0 ? [] : ['sidecars', i - 1]), section, key],
+      })),
+    ),
+  );
+}
+
+export function usesSecret(spec: Spec, name: string): boolean {
+  return secretReferences(spec).some(({ secret }) => secret === name);
+}
+
+const USERS_NAMED = 20;
+
+/** Why a secret is not deleted. `hidden` counts the users that the caller may not see. */
+export function describeSecretUsers(name: string, users: readonly Spec[], hidden: number): string {
+  const parts = users.slice(0, USERS_NAMED).map((spec) => `${spec.kind} ${spec.name}`);
+  if (users.length > USERS_NAMED) parts.push(`${users.length - USERS_NAMED} more`);
+  if (hidden > 0)
+    parts.push(`${hidden} ${hidden === 1 ? 'service or job' : 'services or jobs'} that you may not see`);
+  return `secret ${name} is used by ${parts.join(', ')}; without it no task of theirs can start`;
+}

@@ -1,0 +1,226 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { main, type CliIo } from '../../lib/cli/index.js';
+import { systemPorts } from '../../lib/client/internal/index.js';
+import { Harness, type Finished } from '../cli/harness.js';
+import { writePackage } from '../packages/support.js';
+import { GuardedCluster } from '../protection/cluster.js';
+import { tempFolder } from '../support/temp-folder.js';
+
+/** Its spec shows a warning at line 4, and the cluster one at line 5. */
+const DOUBTFUL = `kind: job
+name: report
+command: 'true'
+schedule: '*/7 2 1 1 *'
+secrets: {PASSWORD: absent}
+`;
+
+const idle = (name: string, more = ''): string => `name: ${name}\ncommand: run\ninstances: 0\n${more}\n`;
+
+describe("apply's warnings and guards on a cluster", () => {
+  let cluster: GuardedCluster;
+  let folder: ReturnType<typeof tempFolder>;
+  let file: string;
+  let team: string;
+
+  before(async () => {
+    cluster = await GuardedCluster.start({ masters: 1, agents: 1 });
+    folder = tempFolder();
+    file = path.join(folder.path, 'specs.yaml');
+    team = await cluster.token('team', [
+      { actions: ['service.read', 'service.write', 'task.launch'], roles: ['team'] },
+      { actions: ['doctor.read', 'secret.write'] },
+    ]);
+  });
+
+  after(async () => {
+    await cluster.stop();
+    folder.remove();
+  });
+
+  async function tepui(argv: readonly string[], more: Partial<CliIo> = {}): Promise<Finished> {
+    const harness = new Harness();
+    harness.input = 'value';
+    Object.assign(harness.env, cluster.dev.env, { TEPUI_TOKEN: cluster.adminToken, TEPUI_TIMEOUT: '60' });
+    const exitCode = await main(argv, { ...harness.io, ports: systemPorts, ...more });
+    return { exitCode, out: harness.out, err: harness.err };
+  }
+  function apply(text: string, flags: readonly string[] = [], more: Partial<CliIo> = {}): Promise<Finished> {
+    writeFileSync(file, text);
+    return tepui(['apply', '--detach', '-f', file, ...flags], more);
+  }
+  /** Each line of standard error up to its key. */
+  const heads = ({ err }: Finished): string[] =>
+    [...err.replaceAll(file, 'FILE').matchAll(/^warning: FILE: line \d+(?:: [\w.]+(?=: ))?/gm)].map(String);
+  const BOTH = ['warning: FILE: line 4: schedule', 'warning: FILE: line 5: secrets.PASSWORD'];
+  const jobs = async (): Promise<string[]> => (await cluster.admin.jobs.list()).items.map(({ name }) => name);
+  const services = async (prefix: string): Promise<string[]> =>
+    (await cluster.admin.services.list({ prefix })).items.flatMap(({ name, state }) =>
+      state === 'deleting' ? [] : name,
+    );
+  const http = (route: string, body: object): ReturnType<GuardedCluster['request']> =>
+    cluster.request(`https://${cluster.dev.master('m1').http}${route}`, { token: cluster.adminToken, body });
+
+  it('--validate and --dry-run show warnings and the schedule, and --strict changes nothing', async () => {
+    for (const [flags, exitCode, warnings] of [
+      [['--validate'], 0, BOTH.slice(0, 1)],
+      [['--validate', '--strict'], 2, BOTH.slice(0, 1)],
+      [['--dry-run'], 0, BOTH],
+      [['--strict'], 2, BOTH],
+    ] as const) {
+      const ended = await apply(DOUBTFUL, flags);
+      assert.deepEqual([ended.exitCode, heads(ended)], [exitCode, warnings], ended.err);
+      if (exitCode === 0)
+        assert.match(ended.out, /^ {4}schedule: .*January.*; next: .* 02:00, .* 02:07, .* 02:14$/m);
+    }
+    assert.deepEqual(await jobs(), []);
+  });
+
+  it('--strict counts what only the file shows', async () => {
+    const ended = await apply('name: chronos\ncommand: run\nschedule: R//P1D', ['--strict', '--json']);
+    assert.match((JSON.parse(ended.err) as { error: { message: string } }).error.message, /line \d.*Chronos/);
+    assert.deepEqual(await jobs(), []);
+  });
+
+  it('the SDK and the JSON API give warnings, and strict refuses them', async () => {
+    const spec = { kind: 'job', name: 'api', command: 'run', secretFiles: { key: '/absent' } } as const;
+    const { warnings } = await cluster.admin.services.apply([spec], { dryRun: true });
+    assert.deepEqual(
+      warnings.map(({ name, key }) => [name, key]),
+      [['api', 'secretFiles.key']],
+    );
+    await assert.rejects(cluster.admin.services.apply([spec], { strict: true }), {
+      code: 'INVALID_ARGUMENT',
+      message: /^job api: secretFiles.key: there is no secret absent/,
+    });
+    const request = { specs: [{ json: JSON.stringify(spec) }] };
+    const route = '/api/tepui/v1/Orchestrator/Apply';
+    assert.match((await http(route, { ...request, dry_run: true })).text, /"warnings".*no secret absent/);
+    assert.equal((await http(route, { ...request, strict: true })).status, 400);
+    assert.deepEqual(await jobs(), []);
+  });
+
+  it('an apply shows each warning once, also for an unchanged spec and in --json', async () => {
+    assert.deepEqual(heads(await apply(DOUBTFUL, ['--manager', 'jobs'])), BOTH);
+    const ended = await apply(DOUBTFUL, ['--manager', 'jobs', '--json']);
+    const { warnings, schedules } = JSON.parse(ended.out) as {
+      warnings: { message: string }[];
+      schedules: { nextRunsMs: number[] }[];
+    };
+    assert.deepEqual(heads(ended), BOTH);
+    assert.equal(warnings.map(({ message }) => `warning: ${message}\n`).join(''), ended.err);
+    assert.equal(schedules[0]?.nextRunsMs.length, 3);
+  });
+
+  it("a hostPort that no agent offers is a warning with the agents' ranges, and one that is offered is none", async () => {
+    const port = (number: string): string => idle('port', `ports: [{name: http, hostPort: ${number}}]`);
+    const { err } = await apply(port('80'), ['--dry-run']);
+    const [, offered] =
+      /line 4: ports\.0\.hostPort: no agent offers port 80,.* offer \d+-(\d+)/.exec(err) ?? [];
+    assert.ok(offered !== undefined, err);
+    const ended = await apply(port(offered), ['--strict', '--manager', 'port']);
+    assert.deepEqual([ended.exitCode, ended.err, await services('port')], [0, '', ['port']]);
+  });
+
+  it('a caller learns nothing about a secret that they may not use', async () => {
+    await tepui(['secrets', 'set', 'shared']);
+    const answer = async (secret: string): Promise<string> => {
+      const { err } = await apply(idle('nosy', `role: team\nsecrets: {A: ${secret}}`), ['--token', team]);
+      return err.replaceAll(secret, 'NAME');
+    };
+    assert.match(await answer('absent'), /PERMISSION_DENIED/);
+    assert.equal(await answer('absent'), await answer('shared'));
+  });
+
+  it('doctor lists the warnings of the stored specs that the caller may read', async () => {
+    const more = 'role: team\nsecrets: {A: absent}\nports: [{name: http, hostPort: 80}]';
+    await apply(idle('ours', more), ['--manager', 'doctor']);
+    const found = async (token: string): Promise<string[]> => {
+      const { findings } = JSON.parse((await tepui(['doctor', '--json', '--token', token])).out) as {
+        findings: { code: string; subject: string; evidence: string[] }[];
+      };
+      return findings
+        .filter(({ code }) => code === 'spec-warning')
+        .flatMap(({ subject, evidence }) => evidence.map((line) => `${subject} ${line.split(':')[0]}`));
+    };
+    assert.deepEqual(await found(cluster.adminToken), [
+      'report schedule',
+      'report secrets.PASSWORD',
+      'ours secrets.A',
+      'ours ports.0.hostPort',
+    ]);
+    assert.deepEqual(await found(team), ['ours ports.0.hostPort']);
+  });
+
+  it('secrets delete names the users that the caller may see, counts the others, and needs --force', async () => {
+    const mine = idle('mine', 'role: team\nsidecars: [{name: s, command: run, secretFiles: {key: /shared}}]');
+    const theirs = 'kind: job\nname: theirs\nmanual: true\ncommand: run\nsecrets: {A: shared}';
+    await apply(`${mine}---\n${theirs}`, ['--manager', 'secrets']);
+    assert.match((await tepui(['secrets', 'delete', 'shared'])).err, /used by job theirs, service mine;/);
+    const { err, exitCode } = await tepui(['secrets', 'delete', 'shared', '--token', team]);
+    assert.match(err, /used by service mine, 1 service or job that you may not see;.*\n.*--force/);
+    assert.equal(exitCode, 3);
+    assert.equal((await tepui(['secrets', 'delete', 'shared', '--force'])).out, 'deleted secret shared\n');
+    await tepui(['secrets', 'set', 'unused']);
+    assert.equal((await tepui(['secrets', 'delete', 'unused'])).out, 'deleted secret unused\n');
+  });
+
+  it('--prune without --manager needs consent, and deletes only what it showed', async () => {
+    await apply(idle('p/old'));
+    for (const more of [{}, { ask: () => Promise.resolve('') }]) {
+      const { exitCode, err } = await apply(idle('p/new'), ['--prune'], more);
+      assert.match(err, 'ask' in more ? /not confirmed/ : /\n {2}service p\/old\n.*--yes/);
+      assert.deepEqual([exitCode, await services('p/')], [2, ['p/old']]);
+    }
+    const ask = async (question: string): Promise<string> => {
+      assert.match(question, /:\n {2}service p\/old\nDelete it\?/);
+      await cluster.admin.services.apply([{ name: 'p/meanwhile', command: 'run', instances: 0 }]);
+      return 'yes';
+    };
+    await apply(idle('p/new'), ['--prune'], { ask });
+    assert.deepEqual(await services('p/'), ['p/meanwhile', 'p/new']);
+    assert.match((await apply(idle('p/new'), ['--prune', '--yes'])).out, /- service p\/meanwhile: delete/);
+    assert.equal((await apply(idle('p/new'), ['--prune'])).exitCode, 0);
+  });
+
+  it("apply and undo change a volume's path only with --abandon-volumes", async () => {
+    const db = (at: string): string => idle('db', `volumes: [{path: ${at}, size: 1}]`);
+    await apply(db('data'));
+    assert.match((await apply(db('other'))).err, /line 4: service db: volumes\.0\.path: .*--abandon-volumes/);
+    assert.equal((await apply(db('other'), ['--abandon-volumes'])).exitCode, 0);
+    assert.match((await tepui(['rollout', 'undo', 'db', '-d'])).err, /without the data in other,/);
+    assert.equal((await tepui(['rollout', 'undo', 'db', '-d', '--abandon-volumes'])).exitCode, 0);
+  });
+
+  it("Marathon's API changes it with abandonVolumes, and not with force", async () => {
+    const put = async (containerPath: string, query: string): Promise<number> => {
+      const container = { volumes: [{ containerPath, mode: 'RW', persistent: { size: 1 } }] };
+      const response = await cluster.open(`https://${cluster.dev.master('m1').http}/v2/apps/store?${query}`, {
+        method: 'PUT',
+        token: cluster.adminToken,
+        body: { cmd: 'run', instances: 0, container },
+      });
+      return response.resume().statusCode!;
+    };
+    assert.equal(await put('data', ''), 201);
+    assert.equal(await put('other', 'force=true'), 422);
+    assert.equal(await put('other', 'force=true&abandonVolumes=true'), 200);
+  });
+
+  it('install shows warnings, and upgrade changes the path of a volume only with --abandon-volumes', async () => {
+    const demo = (at: string): string =>
+      writePackage(
+        folder.path,
+        `services: [{name: store, command: run, instances: 0, secrets: {A: absent}, volumes: [{path: ${at}, size: 1}]}]`,
+      );
+    const installed = await tepui(['install', demo('data')]);
+    assert.match(
+      installed.err,
+      /^warning: service demo\/store: secrets\.A: there is no secret absent[^\n]*\n$/,
+    );
+    demo('other');
+    assert.match((await tepui(['upgrade', 'demo'])).err, /without the data in data,/);
+    assert.equal((await tepui(['upgrade', 'demo', '--abandon-volumes'])).exitCode, 0);
+  });
+});
