@@ -23,7 +23,7 @@ function fetchedName({ uri, path: given }: ContainerSpec['uris'][number]): strin
   return given ?? path.posix.basename(uri.replace(/[?#].*/s, ''));
 }
 
-/** `unknown` is a directory that an archive may hold, or one that only one container of a pod mounts. */
+/** `unknown` is a directory that an archive may hold, or one through which no container of a pod writes to another. */
 function contentOf(spec: Spec, one: ContainerSpec, { source }: Mount): 'provided' | 'unknown' | 'empty' {
   if (source.startsWith('/')) return 'provided';
   if (spec.kind === 'service') {
@@ -34,7 +34,10 @@ function contentOf(spec: Spec, one: ContainerSpec, { source }: Mount): 'provided
   const containers = containersOf(spec);
   if (containers.length > 1) {
     const users = containers.filter(({ mounts }) => mounts.some((other) => overlap(other.source, source)));
-    if (users.length > 1) return 'provided';
+    const isWritten = users.some(({ mounts }) =>
+      mounts.some((other) => !other.readOnly && overlap(other.source, source)),
+    );
+    if (users.length > 1 && isWritten) return 'provided';
     return LOCAL_PATH.test(source) ? 'empty' : 'unknown';
   }
   // Without an image the masters refuse every mount.
@@ -57,11 +60,10 @@ function remedy(spec: Spec, { source, path: target, readOnly }: Mount): string {
       : `To keep data, write \`volumes: [{path: ${name}, size: 10G}]\` and ${mounts}`;
   if (!LOCAL_PATH.test(source) || containersOf(spec).length > 1)
     return `${keep}. ${onAgent}. For scratch space, remove the mount`;
-  const isFile = path.posix.extname(name) !== '';
-  const file = isFile
-    ? `{path: ${name}, from: ${source}}`
-    : `{path: ${name}/FILE, from: ${source.replace(/\/+$/, '')}/FILE}`;
-  return `To send ${isFile ? 'the file' : 'files'} along, write \`files: [${file}]\` and ${mounts}. ${keep}. ${onAgent}`;
+  if (path.posix.extname(name) !== '')
+    return `To send the file along, write \`files: [{path: ${name}, from: ${source}}]\` and ${mounts}. For a file of the agent, write its absolute path`;
+  const files = `\`files: [{path: ${name}/FILE, from: ${source.replace(/\/+$/, '')}/FILE}]\``;
+  return `To send files along, write ${files} and ${mounts}. ${keep}. ${onAgent}`;
 }
 
 function eachMount(spec: Spec, judge: (one: ContainerSpec, mount: Mount) => string | false): Problem[] {
@@ -87,16 +89,17 @@ export function mountRefusals(spec: Spec): Problem[] {
 }
 
 export function mountWarnings(spec: Spec): Problem[] {
-  const unknown = eachMount(
-    spec,
-    (one, mount) =>
+  const unknown = eachMount(spec, (one, mount) => {
+    if (contentOf(spec, one, mount) !== 'unknown') return false;
+    const source = JSON.stringify(mount.source);
+    if (containersOf(spec).length > 1)
+      return `${source} is not a volume, and no other container shares data through it, so it is empty after each restart. To keep data, list it in \`volumes\`. A pod's \`files\` and \`uris\` are in each container's sandbox, and cannot be mounted`;
+    const keep = spec.kind === 'job' ? '' : 'To keep data, list it in `volumes`. ';
+    return (
       !mount.readOnly &&
-      contentOf(spec, one, mount) === 'unknown' &&
-      `${JSON.stringify(mount.source)} is not a volume, so what is written there is lost at each restart. ` +
-        (spec.kind === 'job'
-          ? 'If it is only read, add :ro'
-          : 'List it in `volumes`, or add :ro if it is only read'),
-  );
+      `${source} is not a volume, so what is written there is lost at each restart. ${keep}If it is only read, add :ro`
+    );
+  });
   return [...unknown, ...unusedVolumes(spec)];
 }
 

@@ -129,12 +129,18 @@ function readChronos(content: Record<string, unknown>): Contents {
     return single(checked, false, (path) => path, chronosWarnings(content));
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
-    const problems = error.message.split(/; (?=[\w.]+: )/).map((one): Problem => {
+    const problems = error.message.split(/; (?=[\w.]+: |unknown key )/).map((one): Problem => {
       const [, field, text = one] = /^([\w.]+): (.*)$/s.exec(one) ?? [];
-      return {
-        path: field === undefined ? [] : keyPathOf(field),
-        text: `${text} (read as a Chronos job, since it has no \`kind: job\`)`,
-      };
+      const path = field === undefined ? [] : keyPathOf(field);
+      const key = /^unknown key "(\w+)"/.exec(text)?.[1];
+      const at = key === undefined ? path : [...path, key];
+      if (field === undefined && key !== undefined && definedKeys(shapeOfKind('job')).includes(key))
+        return {
+          path,
+          at,
+          text: `${key} is a key of Tepui's jobs, so add \`kind: job\`: without it this is read as a Chronos job`,
+        };
+      return { path, at, text: `${text} (read as a Chronos job, since it has no \`kind: job\`)` };
     });
     return { found: [], problems };
   }

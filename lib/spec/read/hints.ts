@@ -78,6 +78,11 @@ export function withHint(problem: Problem, kind: Spec['kind'], content: Record<s
     (kind === 'job' || !isRecord(content[top]))
   )
     return { path: [top], text: restartHint(content[top], kind) };
+  if (top === 'volumes' && below.length === 1 && problem.text.endsWith('not text'))
+    return {
+      ...problem,
+      text: 'must be a section such as {path: data, size: 10G}. Write SOURCE:PATH under `mounts`',
+    };
   if (problem.text === 'has no value')
     return { ...problem, text: `has no value. Empty text, and text that begins with #, must be in quotes` };
   const key = problem.at?.at(-1);

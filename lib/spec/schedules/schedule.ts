@@ -69,7 +69,9 @@ export function describeCron(pattern: string): string {
 
 function cronSlots(pattern: string, timeZone: string): NextSlot {
   // Croner would read it as a date.
-  if (pattern.includes(':')) throw new RangeError('cron has no colons');
+  if (pattern.includes(':'))
+    throw new RangeError('a date must be written as YYYY-MM-DD, and cron has no colons');
+  if (/^(?:CRON_)?TZ=/.test(pattern)) throw new RangeError('the time zone belongs in the key timeZone');
   // Without a function to call, a Cron starts no timer. `no-wildcard` treats clock changes as Vixie cron does.
   const cron = new Cron(pattern, {
     ...(timeZone === 'UTC' ? { utcOffset: 0 } : { timezone: timeZone }),
