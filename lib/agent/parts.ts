@@ -209,6 +209,7 @@ function orderContext(
     host: options.host ?? hostEnvironment(),
     endpoint: () => listener.address,
     shutdownGraceMs: { ...EXECUTOR_TIMING, ...options.executors }.shutdownGraceMs,
+    allowNewPrivileges: options.isolation?.allowNewPrivileges,
   };
 }
 

@@ -1,6 +1,6 @@
 import type { AgentId, ClusterId, ExecutorId, FrameworkId, TaskId } from '../base/index.js';
 import type { MesosAttribute, Resources } from '../resources/index.js';
-import type { VolumeUse, mesos } from '../wire/index.js';
+import type { AuthorizedLaunch, VolumeUse, mesos } from '../wire/index.js';
 
 /** What names a task: its id is unique within its framework only. */
 export interface TaskRef {
@@ -88,6 +88,8 @@ export interface TaskToRun extends TaskRef {
   readonly volumes?: readonly VolumeUse[];
   /** Counts where the agent can switch users. */
   readonly frameworkUser?: string;
+  /** Absent if it was launched at a master that does not say. */
+  readonly authorized?: AuthorizedLaunch;
   /** `FrameworkInfo.checkpoint`. */
   readonly checkpoint?: boolean;
   /** Tells tasks of one id apart. Absent in records of release 0.1.0, and if a kill came first. */
@@ -113,7 +115,7 @@ export function runOfTask({ executor, pod }: TaskToRun): RunRef | undefined {
 }
 
 export interface ExecutorToRun
-  extends RunRef, Pick<TaskToRun, 'command' | 'volumes' | 'frameworkUser' | 'checkpoint'> {
+  extends RunRef, Pick<TaskToRun, 'command' | 'volumes' | 'frameworkUser' | 'authorized' | 'checkpoint'> {
   /** The default executor: the agent runs its tasks, and its process only holds the pod's container. */
   readonly builtin?: true;
   /** Absent: the agent's default. */

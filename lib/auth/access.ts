@@ -41,22 +41,6 @@ export const FULL_ACCESS: Access = {
   onEnd: () => () => {},
 };
 
-/** What a task, or the spec of a service or job, asks for. */
-export interface LaunchRights {
-  readonly role: string;
-  /** Empty means that the agent or the image chooses, which counts as root. */
-  readonly user: string;
-  readonly privileged: boolean;
-  /** The names of the secrets that it refers to. */
-  readonly secrets: readonly string[];
-}
-
-/** Throws unless the caller may run such code. */
-export function checkLaunch(access: Access, { role, user, privileged, secrets }: LaunchRights): void {
-  access.check('task.launch', { role, user, privileged });
-  for (const secret of secrets) access.check('secret.use', { secret });
-}
-
 /** The strings of a claim or certificate field, which may be one value, a list or absent. */
 export function texts(value: unknown): string[] {
   return [value].flat().filter((item) => typeof item === 'string');

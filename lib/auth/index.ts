@@ -1,12 +1,4 @@
-export {
-  ANONYMOUS,
-  FULL_ACCESS,
-  checkLaunch,
-  texts,
-  type Access,
-  type LaunchRights,
-  type Principal,
-} from './access.js';
+export { ANONYMOUS, FULL_ACCESS, texts, type Access, type Principal } from './access.js';
 export { ACTION_NAMES, ACTIONS, isAction, targetKindsOf, type Action } from './actions.js';
 export { parseAuthorization, type Presented } from './authorization-header.js';
 export { BUILT_IN_POLICIES, isBoundTo, type Policy } from './policies.js';
@@ -23,3 +15,5 @@ export { TOKEN_DIGEST, hasHash, hashOf, newToken, tokenIdOf } from './tokens.js'
 export { checkPrincipalName, describeFault, policyFault } from './validate.js';
 export { matches } from './patterns.js';
 export { MESOS_ACL_KINDS, importMesosAcls, type MesosAcls, type MesosEntity } from './mesos-acls.js';
+export { FULL_GRANT, checkLaunch, commonGrant, isLimited, type LaunchGrant } from './launch.js';
+export { countsAsRoot, userFault, writtenUid } from './unix-users.js';

@@ -1,6 +1,7 @@
 import { ACTION_NAMES, ACTIONS, isAction, targetKindsOf, type Action, type Grant } from './actions.js';
 import { DEFAULT_ROLE, SELF, isException, isListed, matches } from './patterns.js';
 import type { Target, TargetKind } from './target.js';
+import { countsAsRoot, writtenUid } from './unix-users.js';
 
 /**
  * Allows actions on the targets that match all of its lists. An absent or empty list restricts nothing. An item may end with `*`,
@@ -126,14 +127,15 @@ export class Permissions {
   private covers(rule: Rule, action: Action, target: Target, role: string | undefined): boolean {
     if (RUNS_CODE.includes(action)) {
       if (rule.privileged !== true && target.privileged === true) return false;
-      if ((rule.users?.length ?? 0) === 0 && userOf(target.user ?? '') === 'root') return false;
+      if ((rule.users?.length ?? 0) === 0 && countsAsRoot(target.user ?? '')) return false;
     }
     return targetKindsOf(action).every((kind) => {
       const list = rule[RULE_KEYS[kind]];
       if (list === undefined || list.length === 0 || (list.includes('*') && !list.some(isException)))
         return true;
       const value = kind === 'role' ? role : target[kind];
-      return value !== undefined && isListed(list, (item) => this.fits(item, kind, value, target));
+      if (value === undefined || (kind === 'user' && mayBeExcepted(list, value))) return false;
+      return isListed(list, (item) => this.fits(item, kind, value, target));
     });
   }
 
@@ -143,7 +145,7 @@ export class Permissions {
       case 'role':
         return item === DEFAULT_ROLE ? value === '*' : matches(item, value);
       case 'user':
-        return matches(item, userOf(value));
+        return matches(writtenUid(item) === null ? item : userOf(item), userOf(value));
       case 'framework':
         return matches(item, value) || item === target.frameworkId;
       case 'path':
@@ -154,7 +156,14 @@ export class Permissions {
   }
 }
 
-/** No user, uid 0 and group 0 all count as root. */
+/** One spelling for each user that can be told without its host. */
 function userOf(user: string): string {
-  return user.split(':').some((part) => part === 'root' || Number(part) === 0) ? 'root' : user;
+  return countsAsRoot(user) ? 'root' : (writtenUid(user)?.toString() ?? user);
+}
+
+/** `['*', -bin]` must not allow bin's uid, which only its host knows. So beside such an exception, a uid has to be listed. */
+function mayBeExcepted(users: readonly string[], user: string): boolean {
+  const isName = (text: string): boolean => !countsAsRoot(text) && writtenUid(text) === null;
+  if (countsAsRoot(user) || isName(user) || users.includes(userOf(user))) return false;
+  return users.some((item) => isException(item) && isName(item.slice(1)));
 }

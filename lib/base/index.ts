@@ -56,3 +56,4 @@ export { bytesOf, compareWords, copyWords, wordsOf } from './words.js';
 export { index, unindex } from './set-index.js';
 export { scrubbedJson } from './scrub.js';
 export * from './text/index.js';
+export { findTrailer, withTrailer } from './trailer.js';

@@ -17,3 +17,4 @@ export * from './access/index.js';
 export { PUSH_TOPICS, bootOfStream } from './numbers.js';
 export { groupTasksOf } from './scheduler/task-groups.js';
 export { acceptTaskOf } from './scheduler/task-specs.js';
+export type { DelegatedTask } from './scheduler/authorize.js';

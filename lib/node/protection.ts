@@ -60,8 +60,7 @@ export class Protection implements AgentAnswers {
 
   async answer(agentId: AgentId, question: Question): Promise<Partial<AgentAnswer>> {
     const { replica } = this.context;
-    if (question.kind === 'access')
-      return { visible: await judgeAgentClient(this.authority, replica, agentId, question) };
+    if (question.kind === 'access') return judgeAgentClient(this.authority, replica, agentId, question);
     checkSecretIsFor(replica.machine, agentId, question);
     return { secret: await this.secrets.valueOf(question.name) };
   }

@@ -201,6 +201,12 @@ export type {
   SecretQuestion,
   Subject,
 } from './services/agent-questions.js';
+export {
+  decodeTaskSpec,
+  findAuthorizedLaunch,
+  withAuthorizedLaunch,
+  type AuthorizedLaunch,
+} from './mesos/authorized-launch.js';
 export { splitPodTask } from './mesos/pod-volumes.js';
 export { systemMetrics } from './mesos/system-metrics.js';
 export type * as api from './generated/tepui.js';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { withOwnHelper } from '../../lib/agent/holder/exec/command.js';
 import type { SpawnOrder } from '../../lib/agent/holder/port.js';
 import { spawnTask } from '../../lib/agent/holder/spawn.js';
 import { refOf } from '../../lib/agent/types.js';
@@ -42,6 +43,17 @@ describe('the start of a task’s process', () => {
     const line = 'echo $0 $(ulimit -Sn) $(ulimit -Hn) $NODE_OPTIONS $TEPUI_SETUP; touch here; exit 3';
     assert.equal(await run('', { file: 'sh', argv: ['mine', '-c', line], env, rlimits: NOFILE }), 3);
     assert.deepEqual([read('stdout'), read('here')], ['mine 64 128 --no-such-option\n', '']);
+  });
+
+  it('sets no_new_privs, also through a supervisor that does not know it', async function () {
+    if (process.platform !== 'linux') this.skip();
+    const line = 'grep -q "NoNewPrivs:.1" /proc/self/status';
+    assert.equal(await run(line, { noNewPrivs: true }), 0);
+    const command = { file: '/bin/sh', argv: ['sh', '-c', `${line} && echo $A $TEPUI_RUN_ID`] };
+    const given = { ...refOf(shellTask('t', '')), sandbox: folder.path, env: { A: 'a' }, noNewPrivs: true };
+    const { noNewPrivs: _, env, ...order } = withOwnHelper({ ...given, ...command });
+    assert.equal(await run('', { ...order, env: { ...env, TEPUI_RUN_ID: 'run' } }), 0);
+    assert.equal(read('stdout'), 'a run\n');
   });
 
   it('leaves SIGPIPE fatal under rlimits, though Node ignores it', async () => {

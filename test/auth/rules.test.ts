@@ -19,6 +19,20 @@ const allowed = (permissions: Permissions): string[] =>
   ACTION_NAMES.filter((action) => permissions.allows(action));
 
 describe('rules', () => {
+  it('do not let a uid get around an exception for a user', () => {
+    const allows = (users: string[], user: string): boolean =>
+      of({ actions: ['task.launch'], users }).allows('task.launch', { role: 'a', user });
+    assert.deepEqual(
+      ['2', '+2', '002', '1000', 'ann'].filter((user) => allows(['*', '-bin', '1000'], user)),
+      ['1000', 'ann'],
+    );
+    assert.deepEqual(
+      ['2', '02', 'root', '3'].filter((user) => allows(['*', '-2', '-0'], user)),
+      ['3'],
+    );
+    assert.ok(allows(['*', '-root'], '2'));
+  });
+
   it('allow nothing but the public actions and WhoAmI when there are none', () => {
     const open = allowed(new Permissions([], ''));
     assert.ok(

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { AgentRig } from '../support/agent/agent-process.js';
+import { launch } from '../support/agent/launches.js';
 import { ending, run, written } from '../support/agent/limited-tasks.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { tempFolder } from '../support/temp-folder.js';
@@ -56,3 +57,29 @@ for (const enforce of [false, true]) {
     });
   });
 }
+
+describe('tasks of a caller without root or privileges', () => {
+  const authorized = { user: 'bin', privileged: false, grant: { root: false, privileged: false } };
+  let rig: AgentRig;
+
+  before(async () => {
+    rig = new AgentRig({ isolation: { allowNewPrivileges: true } });
+    fs.chmodSync(path.dirname(rig.folder), 0o755);
+    await rig.start();
+  });
+
+  after(() => rig.stop());
+
+  it('run without no_new_privs on an agent with isolation.allowNewPrivileges', async () => {
+    const command = { value: 'echo $(grep NoNewPrivs /proc/self/status)', user: 'bin' };
+    launch(rig.master, 'free', { task: { command }, authorized });
+    assert.equal(await written(rig, 'free'), 'NoNewPrivs: 0');
+  });
+
+  it('are not given to an executor that an earlier launch started as root', async () => {
+    const task = { executor: { executor_id: { value: 'e' }, command: { value: 'exec sleep 600' } } };
+    const { revision } = launch(rig.master, 'first', { task });
+    const second = launch(rig.master, 'second', { task, authorized, executorRevision: revision });
+    assert.match((await ending(rig, second)).message, /cannot take this task: .* may not run tasks as root/);
+  });
+});

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { FrameworkId, TaskId } from '../../lib/base/index.js';
+import { withTrailer, type FrameworkId, type TaskId } from '../../lib/base/index.js';
 import { scalars } from '../../lib/resources/index.js';
 import { TASK_STATE, type TaskAcknowledge, type TaskState } from '../../lib/state/index.js';
 import {
@@ -308,6 +308,20 @@ describe('The history of a framework', () => {
   it('does not keep what only the agents of its tasks had to know: it counts against the memory budget', () => {
     assert.ok(remembered(null) < 1_000);
     assert.ok(remembered(8) < 1_000);
+  });
+
+  it('keeps the trailer of a spec, but only once every master does', () => {
+    const content = Uint8Array.of(1, 2, 3);
+    const kept = (commandLevel: number): number[] => {
+      const driver = running();
+      driver.done({ ...SAMPLES['member-info'], commandLevel });
+      driver.done(launch([{ ...task('t1'), spec: withTrailer(new Uint8Array(100_000), content) }]));
+      report(driver, FINISHED);
+      driver.done(acknowledge(1));
+      return [...driver.machine.tasks.completedOf(F1)[0]!.spec];
+    };
+    assert.deepEqual(kept(12), []);
+    assert.deepEqual(kept(13), [0xc2, 0x3e, 3, 1, 2, 3, 0xcd, 0x3e, 3, 0, 0, 0]);
   });
 
   it('does not keep that of a task that outlived its framework either', () => {

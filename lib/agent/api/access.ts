@@ -4,9 +4,9 @@ import path from 'node:path';
 import { ACTIONS, type Action } from '../../auth/index.js';
 import { TepuiError, type Logger } from '../../base/index.js';
 import { accessRefusal, type HttpAccess } from '../../net/index.js';
-import type { AccessQuestion, Subject } from '../../wire/index.js';
+import type { AccessQuestion, AgentAnswer, Subject } from '../../wire/index.js';
 import type { CallContext } from '../calls/context.js';
-import { allSubjects } from '../calls/subjects.js';
+import { allSubjects, containerSubject } from '../calls/subjects.js';
 import type { AgentFolder } from '../names.js';
 import type { Questions } from '../questions.js';
 import { HttpRefusal } from './exchange.js';
@@ -91,7 +91,13 @@ export class Gate {
       this.ask(question).catch(() => {});
       return calls;
     }
-    const visible = await this.ask(question);
+    const { visible, withoutRoot } = await this.ask(question);
+    if (withoutRoot && subject !== null) {
+      const parent = calls.containers
+        .running()
+        .find((one) => keyOf(containerSubject(one)) === keyOf(subject));
+      if (parent !== undefined) calls.containers.checkNotRoot(parent);
+    }
     if (headers.authorization === undefined) this.refuseWebPages(client.request, action);
     if (subject !== null) this.review(client, { ...question, again: true });
     const keys = new Set(question.listed.filter((_, i) => visible[i] === 1).map(keyOf));
@@ -112,13 +118,12 @@ export class Gate {
     if (refusal !== null) throw new HttpRefusal(403, refusal);
   }
 
-  private async ask(question: AccessQuestion): Promise<Uint8Array> {
+  private async ask(question: AccessQuestion): Promise<AgentAnswer> {
     if (this.waiting >= LIMITS.waiting)
       throw new HttpRefusal(503, 'Too many requests wait for the masters: try again');
     this.waiting++;
     try {
-      return (await this.questions.ask({ kind: 'access', ...question }, AbortSignal.timeout(LIMITS.answerMs)))
-        .visible;
+      return await this.questions.ask({ kind: 'access', ...question }, AbortSignal.timeout(LIMITS.answerMs));
     } catch (error) {
       if (error instanceof TepuiError) throw error;
       throw new HttpRefusal(503, 'No master answers, so the credentials cannot be verified: try again');

@@ -80,11 +80,13 @@ export function codedError(error: unknown): TepuiError {
 }
 
 async function serve(
-  { task, request }: AgentRequest,
+  { task, request, withoutRoot }: AgentRequest,
   context: CallContext,
   signal: AbortSignal,
 ): Promise<Partial<AgentReply>> {
   const scope = { task, signal };
+  const parent = withoutRoot && task !== null ? context.locator.container(task) : undefined;
+  if (parent !== undefined) context.containers.checkNotRoot(parent);
   if (request.kind === 'call')
     return { response: await rowOf(request.value).serve(request.value, context, scope) };
   if (request.kind === 'diagnose') return { output: await diagnose(request.value, context) };

@@ -15,6 +15,10 @@ export function executorGoneStatus(): Status {
   return { state: 'DROPPED', source: 'AGENT', reason: 'EXECUTOR_TERMINATED', message };
 }
 
+export function unauthorizedStatus(problem: string): Status {
+  return failed('CONTAINER_LAUNCH_FAILED', `The executor cannot take this task: ${problem}`);
+}
+
 export function neverReceivedStatus(): Status {
   const message = 'The executor lost its connection to the agent before it received the task';
   return { state: 'DROPPED', source: 'AGENT', reason: 'AGENT_RESTARTED', message };

@@ -4,9 +4,17 @@ import type { AgentMessage, Launch } from '../link.js';
 import type { Processes } from '../processes/processes.js';
 import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
 import type { TaskRunner } from '../tasks/runner.js';
-import { runKey, runOf, runOfTask, type ExecutorRef, type ExecutorToRun, type RunRef } from '../types.js';
+import {
+  runKey,
+  runOf,
+  runOfTask,
+  type ExecutorRef,
+  type ExecutorToRun,
+  type RunRef,
+  type Status,
+} from '../types.js';
 import { Executor, type ExecutorContext, type ExecutorOptions } from './executor.js';
-import { agentStoppedStatus, executorGoneStatus } from './statuses.js';
+import { agentStoppedStatus, executorGoneStatus, unauthorizedStatus } from './statuses.js';
 
 export interface ExecutorTableOptions extends ExecutorOptions {
   /** Must be unpredictable: it draws the executors' tokens. */
@@ -92,8 +100,19 @@ export class ExecutorTable implements TaskRunner {
   assign(task: AgentTask): void {
     if (runOfTask(task.record.task) === undefined) return;
     const executor = this.executorOf(task);
-    if (executor?.acceptsTasks === true) executor.tasks.add(task, false);
-    else this.context.ledger.end(task, executorGoneStatus());
+    const refusal = executor?.acceptsTasks === true ? this.refusal(executor, task) : executorGoneStatus();
+    if (refusal === null) executor!.tasks.add(task, false);
+    else this.context.ledger.end(task, refusal);
+  }
+
+  /** A custom executor runs a task as its own user, and an earlier launch may have been allowed more than this one. */
+  private refusal({ record }: Executor, { record: { task } }: AgentTask): Status | null {
+    const { authorized, launchRevision } = task;
+    const { agentId } = this.options.checkpoint.model;
+    if (task.executor === undefined || authorized?.grant.root !== false) return null;
+    if (agentId === null || launchRevision === record.executor.revision) return null;
+    const order = this.options.executorOrder(agentId, { ...record.executor, authorized }, record.token);
+    return 'problem' in order ? unauthorizedStatus(order.problem) : null;
   }
 
   recover(task: AgentTask): void {

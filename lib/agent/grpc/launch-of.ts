@@ -1,5 +1,7 @@
 import type { ExecutorId, TaskId } from '../../base/index.js';
 import {
+  decodeTaskSpec,
+  findAuthorizedLaunch,
   hasImage,
   isSecretVolume,
   mesosCodecs,
@@ -18,7 +20,7 @@ import {
   type Unrunnable,
 } from '../types.js';
 
-type WireLaunch = Extract<MasterMessage, { kind: 'launch' }>;
+type WireLaunch = Extract<MasterMessage, { kind: 'launch' }> & Pick<TaskToRun, 'authorized'>;
 
 /** Mesos's default from SIGTERM to SIGKILL (`KillPolicy` of mesos.proto). */
 const KILL_GRACE_MS = 3000;
@@ -28,7 +30,8 @@ const LONGEST_GRACE_MS = 24 * 3_600_000;
 const PAUSE: CommandToRun = { shell: true, value: 'exec sleep 2147483647', arguments: [], environment: {} };
 
 /** A launch as the agent runs it. What this release cannot honour makes a command unrunnable, rather than ignored. */
-export function launchOf(message: WireLaunch): Launch {
+export function launchOf(given: WireLaunch): Launch {
+  const message = withoutTrailer(given);
   const { task: info, framework, revision } = message;
   // Masters of release 0.1.0 send no framework, and know no executor runs.
   if (info.executor === undefined || framework === null)
@@ -39,6 +42,13 @@ export function launchOf(message: WireLaunch): Launch {
   const run = runOf(executor);
   const taskInfo = mesosCodecs.taskInfo.encode(info).toString('base64');
   return { kind: 'launch', task: { ...task, executor: { run, taskInfo } }, executor, revision };
+}
+
+/** Executors get the TaskInfo as its framework sent it. */
+function withoutTrailer(message: WireLaunch): WireLaunch {
+  const spec = mesosCodecs.taskInfo.encode(message.task);
+  const authorized = findAuthorizedLaunch(spec);
+  return authorized === null ? message : { ...message, task: decodeTaskSpec(spec)!, authorized };
 }
 
 export function clampGrace(graceMs: number): number {
@@ -57,7 +67,7 @@ function commandTaskOf(message: WireLaunch): TaskToRun {
 
 /** The executor's process runs as the agent's user, so that no task can change its sandbox. */
 function podLaunchOf(message: WireLaunch, given: ExecutorToRun): Launch {
-  const { frameworkUser: _, ...executor } = given;
+  const { frameworkUser: _, authorized: __, ...executor } = given;
   const { task, shared } = splitPodTask(message.task);
   const volumes = shared.map(({ source, container_path: containerPath, mode }) => ({
     path: source?.sandbox_path?.path ?? '',
@@ -116,9 +126,15 @@ function frameworkPart({
   frameworkId,
   frameworkUser,
   framework,
-}: WireLaunch): Pick<TaskToRun, 'frameworkId' | 'frameworkUser' | 'checkpoint'> {
+  authorized,
+}: WireLaunch): Pick<TaskToRun, 'frameworkId' | 'frameworkUser' | 'authorized' | 'checkpoint'> {
   const checkpoint = framework?.checkpoint ?? false;
-  return { frameworkId, checkpoint, ...(frameworkUser === '' ? {} : { frameworkUser }) };
+  return {
+    frameworkId,
+    checkpoint,
+    ...(frameworkUser === '' ? {} : { frameworkUser }),
+    ...(authorized && { authorized }),
+  };
 }
 
 export function commandOf(

@@ -4,6 +4,7 @@ import { lockOwner } from '../lock.js';
 import type { AgentFolder } from '../names.js';
 import type { Platform } from '../platform/index.js';
 import type { TaskRef } from '../types.js';
+import { withOwnHelper } from './exec/command.js';
 import { EXIT_IN_USE } from './exit-codes.js';
 import type { LaunchHolder } from './launcher.js';
 import type { Holder, HolderEvents, Limitation, SpawnOrder } from './port.js';
@@ -37,7 +38,7 @@ type State =
     }
   /** Connected; the holder has not said what it holds. */
   | { readonly kind: 'greeting'; readonly socket: net.Socket; readonly timer: TimerHandle }
-  | { readonly kind: 'connected'; readonly socket: net.Socket }
+  | { readonly kind: 'connected'; readonly socket: net.Socket; readonly noNewPrivs: boolean }
   | { readonly kind: 'closed' };
 
 const RETRY_MS = 10;
@@ -61,7 +62,8 @@ export class HolderClient implements Holder {
   }
 
   run(order: SpawnOrder): void {
-    this.send({ op: 'run', order });
+    const ignored = order.noNewPrivs === true && this.state.kind === 'connected' && !this.state.noNewPrivs;
+    this.send({ op: 'run', order: ignored ? withOwnHelper(order) : order });
   }
 
   kill(ref: TaskRef, graceMs: number, limitation?: Limitation): void {
@@ -199,7 +201,7 @@ export class HolderClient implements Holder {
       case 'hello':
         if (message.version > PROTOCOL_VERSION) return this.newerHolder(message.version);
         if (state.kind === 'greeting') state.timer.cancel();
-        this.state = { kind: 'connected', socket };
+        this.state = { kind: 'connected', socket, noNewPrivs: message.noNewPrivs === true };
         events.onTasks(message.tasks);
         break;
       case 'started':

@@ -49,6 +49,10 @@ export interface SpawnOrder extends TaskRef, Command {
   readonly gid?: number;
   /** All groups of the user. */
   readonly groups?: readonly number[];
+  /** Whoever launched it may have neither root nor privileges. Isolators read this; the supervisor does not. */
+  readonly limited?: boolean;
+  /** Sets Linux's no_new_privs, so that setuid bits and file capabilities have no effect. */
+  readonly noNewPrivs?: boolean;
   /** Of the sandbox and the output files, if that is not `uid` and `gid`: a wrapper may have to run as root. */
   readonly owner?: Owner;
   /** Identifies the process's descendants where there are no cgroups: see `markProcess`. */

@@ -19,6 +19,8 @@ export type FromHolder =
       readonly op: 'hello';
       readonly version: number;
       readonly pid: number;
+      /** Whether it knows that field of an order. */
+      readonly noNewPrivs?: boolean;
       readonly tasks: readonly HeldTask[];
     }
   | { readonly op: 'started'; readonly ref: TaskRef; readonly pid: number }

@@ -44,7 +44,7 @@ export const spawnTask: SpawnTask = (order, events) => {
 /** The helper is a Node process and costs about 50 ms of CPU, so it is used only for what `spawn` and a shell cannot do. */
 function needsHelper(order: SpawnOrder): boolean {
   const { groups = [], rlimits = [], namespaces = [], mounts = [], cgroups = [] } = order;
-  if (groups.some((group) => group !== order.gid)) return true;
+  if (order.noNewPrivs === true || groups.some((group) => group !== order.gid)) return true;
   if (rlimits.length + namespaces.length + mounts.length > 0) return true;
   return cgroups.length > 0 && !fitsPrologue(order);
 }

@@ -125,8 +125,8 @@ export class RuntimeIsolator implements Isolator {
   }
 }
 
-/** The runtime gives the container its user, rlimits, namespaces and mounts. */
+/** The runtime gives the container its user, no_new_privs, rlimits, namespaces and mounts. */
 function asRoot(order: SpawnOrder, command: Command): SpawnOrder {
-  const { uid: _uid, gid: _gid, ...rest } = order;
+  const { uid: _uid, gid: _gid, noNewPrivs: _noNewPrivs, ...rest } = order;
   return { ...rest, ...command, groups: [], rlimits: [], namespaces: [], mounts: [], relaysSignals: true };
 }

@@ -2,6 +2,7 @@ import { TepuiError, type Clock, type Logger, type TimerHandle, type Timers } fr
 import type { mesos } from '../../wire/index.js';
 import { throughHelper } from '../holder/exec/command.js';
 import type { Command, HeldTask, Limitation, SpawnOrder } from '../holder/port.js';
+import { isRoot } from '../processes/identity.js';
 import { taskKey, type TaskRef } from '../types.js';
 import type { ContainerRecords } from './records.js';
 import type { Container, Isolator } from './types.js';
@@ -65,6 +66,17 @@ export class Containers {
     let order = marked(container, { ...base, ...command, env: { ...base.env, ...command.env } });
     for (const isolator of this.options.isolators) order = isolator.enter?.(container, order) ?? order;
     return throughHelper(order);
+  }
+
+  /** For a caller who may not run commands as root. Throws PERMISSION_DENIED if the container's user is root by another name. */
+  checkNotRoot(container: Container): void {
+    if (process.getuid?.() !== 0) return;
+    const { uid = 0, gid = 0, groups = [] } = this.options.records.orderOf(container) ?? {};
+    if (isRoot({ uid, gid, groups }))
+      throw new TepuiError(
+        'PERMISSION_DENIED',
+        "the task's user has uid 0 or group 0 on its host, and no policy allows you task.exec as root",
+      );
   }
 
   /** To be called when the resources of a container have grown, before its new task may use them. */

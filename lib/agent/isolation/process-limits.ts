@@ -1,6 +1,6 @@
 import { millisecondsOf } from '../../wire/index.js';
 import type { SpawnOrder } from '../holder/port.js';
-import { hasRlimit, type Rlimit } from '../platform/rlimits.js';
+import { exceedsOwnLimit, hasRlimit, type Rlimit } from '../platform/rlimits.js';
 import type { Container, Isolator } from './types.js';
 
 /** `rlimit_info` and `max_completion_time`. A framework asks for these, so they hold with enforcement off too. */
@@ -20,7 +20,12 @@ function withRlimits({ task, executor }: Container, order: SpawnOrder): SpawnOrd
   const rlimits = given.map(({ type = 'UNKNOWN', ...values }): Rlimit => {
     const name = type.replace('RLMT_', '');
     if (!hasRlimit(name)) throw new Error(`this host has no rlimit ${type}; remove it from rlimit_info`);
-    return { name, ...values };
+    const limit = { name, ...values };
+    if (order.limited === true && exceedsOwnLimit(limit))
+      throw new Error(
+        `${type} is above the agent's own hard limit; lower it, or allow \`privileged\` in the policy of whoever launches it`,
+      );
+    return limit;
   });
   return rlimits.length === 0 ? order : { ...order, rlimits };
 }

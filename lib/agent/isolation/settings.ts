@@ -7,6 +7,8 @@ export interface IsolationSettings {
   readonly cpuQuota: boolean;
   /** Processes and threads of one container. */
   readonly maxPids: number;
+  /** Whether tasks of limited callers may gain privileges through setuid programs. */
+  readonly allowNewPrivileges: boolean;
   readonly diskCheckMs: number;
   /** Device files by the name of the resource that they are offered as. */
   readonly devices: Readonly<Record<string, readonly string[]>>;
@@ -16,6 +18,7 @@ export const ISOLATION_SETTINGS: IsolationSettings = {
   enforce: false,
   cpuQuota: true,
   maxPids: 4096,
+  allowNewPrivileges: false,
   diskCheckMs: 5000,
   devices: {},
 };

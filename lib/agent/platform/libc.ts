@@ -12,6 +12,7 @@ const PROTOTYPES = {
   ioctl: 'int ioctl(int fd, unsigned long request, ...)',
   mount: 'int mount(const char *from, const char *to, const char *type, unsigned long flags, void *data)',
   pipe: 'int pipe(void *fds)',
+  prctl: 'int prctl(int option, ...)',
   ptsname_r: 'int ptsname_r(int fd, void *name, size_t length)',
   setns: 'int setns(int fd, int type)',
   setrlimit: 'int setrlimit(int resource, void *limits)',

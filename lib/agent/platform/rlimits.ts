@@ -21,6 +21,13 @@ export function hasRlimit(name: string): boolean {
   return NAMES.includes(name);
 }
 
+/** Whether only root could give a child of this process that limit. */
+export function exceedsOwnLimit({ name, hard }: Rlimit): boolean {
+  const own = new BigUint64Array(2);
+  libc('getrlimit', NAMES.indexOf(name), own);
+  return BigInt(hard ?? UNLIMITED) > own[1]!;
+}
+
 /** Sets a limit of this process. */
 export function setRlimit({ name, soft, hard }: Rlimit): void {
   const values = BigUint64Array.of(BigInt(soft ?? UNLIMITED), BigInt(hard ?? UNLIMITED));

@@ -1,3 +1,4 @@
+import { isLimited } from '../../auth/index.js';
 import type { AgentId } from '../../base/index.js';
 import {
   executorEnvironment,
@@ -9,6 +10,7 @@ import type { SpawnOrder } from '../holder/port.js';
 import { executorSandboxOf, sandboxOf, type AgentFolder } from '../names.js';
 import type { Platform } from '../platform/index.js';
 import type { CommandToRun, ExecutorToRun, TaskRef, TaskToRun, Unrunnable } from '../types.js';
+import { identityFor, type Subject } from './identity.js';
 import { executorProcess, taskProcess } from './names.js';
 
 /** An order for the task supervisor, and what to fetch first. With an image to pull, `uris` is set even if it is empty. */
@@ -21,13 +23,15 @@ export interface OrderContext {
   /** host:port at which local processes reach the agent's HTTP listener; null if it has none. */
   readonly endpoint: () => string | null;
   readonly shutdownGraceMs: number;
+  /** Whether tasks of limited callers may gain privileges through setuid programs. */
+  readonly allowNewPrivileges?: boolean | undefined;
 }
 
 interface Program {
   readonly name: TaskRef;
   readonly sandbox: string;
   readonly command: CommandToRun;
-  readonly frameworkUser: string | undefined;
+  readonly subject: Subject;
   readonly environment: (setting: ProcessSetting) => Record<string, string>;
 }
 
@@ -35,7 +39,7 @@ const ID_LIMIT_BYTES = 1024;
 
 /** What to execute for a command task, or what is wrong with its specification. */
 export function taskOrder(context: OrderContext, agentId: AgentId, task: TaskToRun): StartOrder | Unrunnable {
-  const { command, frameworkUser } = task;
+  const { command } = task;
   if ('problem' in command) return command;
   return (
     idProblem([task.frameworkId, task.taskId]) ??
@@ -43,7 +47,7 @@ export function taskOrder(context: OrderContext, agentId: AgentId, task: TaskToR
       name: taskProcess(task),
       sandbox: sandboxOf(context.folder, task),
       command,
-      frameworkUser,
+      subject: task,
       environment: (setting) => taskEnvironment(setting, task),
     })
   );
@@ -56,7 +60,7 @@ export function executorOrder(
   executor: ExecutorToRun,
   token: string,
 ): StartOrder | Unrunnable {
-  const { command, frameworkUser } = executor;
+  const { command } = executor;
   if ('problem' in command) return command;
   if (context.endpoint() === null) {
     return { problem: "executors need the agent's HTTP listener, but listen.http is off" };
@@ -67,7 +71,7 @@ export function executorOrder(
       name: executorProcess(executor),
       sandbox: executorSandboxOf(context.folder, executor),
       command,
-      frameworkUser,
+      subject: executor,
       environment: (setting) => executorEnvironment(setting, executor, token),
     })
   );
@@ -78,10 +82,9 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
   const problem = commandProblem(command);
   if (problem !== undefined) return { problem };
   const { platform, shutdownGraceMs } = context;
-  // As in Mesos: what a framework did not ask to run as root does not, only because its agent does.
-  const name = command.user ?? (platform.switchesUsers ? program.frameworkUser : undefined);
-  const user = name === undefined ? undefined : platform.userIds(name);
-  if (name !== undefined && user === undefined) return { problem: `no user ${name} on this host` };
+  const user = identityFor(platform, command.user, program.subject);
+  if (user !== undefined && 'problem' in user) return user;
+  const limited = isLimited(program.subject.authorized?.grant);
   const host = user === undefined ? context.host : { ...context.host, home: user.home, user: user.name };
   const endpoint = context.endpoint();
   const declared = command.environment;
@@ -92,6 +95,8 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
     env: program.environment({ host, agentId, endpoint, sandbox, declared, shutdownGraceMs }),
     ...(user === undefined ? {} : { uid: user.uid, gid: user.gid }),
     ...(user === undefined || !platform.switchesUsers ? {} : { groups: user.groups }),
+    ...(limited ? { limited } : {}),
+    ...(limited && !context.allowNewPrivileges && process.platform === 'linux' ? { noNewPrivs: true } : {}),
     ...(command.uris === undefined && !command.inImage ? {} : { uris: command.uris ?? [] }),
   };
 }

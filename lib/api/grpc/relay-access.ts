@@ -1,5 +1,5 @@
 // Who may send which call to an agent through a master. The agent trusts what its master relays.
-import type { Access } from '../../auth/index.js';
+import type { Access, Action } from '../../auth/index.js';
 import {
   TepuiError,
   type AgentId,
@@ -7,7 +7,7 @@ import {
   type FrameworkId,
   type TaskId,
 } from '../../base/index.js';
-import { checkTask, executorTarget, seesTask, taskTarget } from '../../master/index.js';
+import { checkTask, executorTarget, mayExecAsRoot, seesTask, taskTarget } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Machine } from '../../state/index.js';
 import {
@@ -27,8 +27,7 @@ export async function checkAgentRequest(
   if (request.kind === 'diagnose')
     throw new TepuiError('INVALID_ARGUMENT', 'use the Diagnostics service instead of `diagnose`');
   const call = request.kind === 'call' ? request.value : null;
-  const action =
-    request.kind === 'readOutput' ? 'sandbox.read' : call === null ? 'task.exec' : agentCallAction(call.type);
+  const action = actionOf(request);
   if (call?.type === 'GET_CONTAINERS') return access.check(action);
   const confined = (action === 'sandbox.read' || action === 'task.exec') && !namesParent(call);
   if (task !== null && confined) {
@@ -41,6 +40,20 @@ export async function checkAgentRequest(
   // It may reach any task of the agent.
   access.check(action, { id: agentId, ...(action === 'task.exec' && { privileged: true }) });
   if (call?.type === 'GET_STATE') access.check('framework.read', { id: agentId });
+}
+
+/** A request that was allowed, as it goes to the agent. */
+export function withCallersLimits(machine: Machine, access: Access, given: AgentRequest): AgentRequest {
+  const { withoutRoot: _, ...request } = given;
+  if (given.task === null || actionOf(given.request) !== 'task.exec') return request;
+  const task = machine.tasks.get(given.task.frameworkId as FrameworkId, given.task.taskId as TaskId);
+  const target = task === null ? {} : taskTarget(machine, task);
+  return mayExecAsRoot(access, target) ? request : { ...request, withoutRoot: true };
+}
+
+function actionOf(request: AgentRequest['request']): Action {
+  if (request.kind === 'call') return agentCallAction(request.value.type);
+  return request.kind === 'readOutput' ? 'sandbox.read' : 'task.exec';
 }
 
 /** Null if the reply needs no filter. */

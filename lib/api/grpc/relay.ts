@@ -3,13 +3,14 @@ import type { AgentService } from '../../master/agents/index.js';
 import type { Replica } from '../../replica/index.js';
 import { EncodedMessage, type Handlers } from '../../net/index.js';
 import type { RelayMethods } from '../../wire/index.js';
-import { checkAgentRequest, filteredReply } from './relay-access.js';
+import { checkAgentRequest, filteredReply, withCallersLimits } from './relay-access.js';
 
 export function relayHandlers({ relay }: AgentService, replica: Replica): Handlers<RelayMethods> {
   return {
     callAgent: async (request, { access }) => {
       await checkAgentRequest(replica, access, request);
-      const answer = await new Promise<Uint8Array | TepuiError>((resolve) => relay.call(request, resolve));
+      const relayed = withCallersLimits(replica.machine, access, request);
+      const answer = await new Promise<Uint8Array | TepuiError>((resolve) => relay.call(relayed, resolve));
       if (answer instanceof TepuiError) throw answer;
       return (
         filteredReply(replica.machine, access, request, answer) ?? new EncodedMessage([Buffer.from(answer)])

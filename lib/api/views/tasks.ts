@@ -3,7 +3,7 @@ import { TepuiError, shellLine, type AgentId, type FrameworkId, type TaskId } fr
 import { seesTask, taskMessage, taskTarget } from '../../master/index.js';
 import { formatAmount, isSubrole, quantityOf } from '../../resources/index.js';
 import type { FrameworkView, Machine, TaskView } from '../../state/index.js';
-import { mesosCodecs, type api, type mesos } from '../../wire/index.js';
+import { decodeTaskSpec, type api, type mesos } from '../../wire/index.js';
 import { Tally, naturalKey, wantedPage, type Orders } from './paging.js';
 import { agentName, phaseOf, taskRow } from './rows.js';
 import { SharedList } from './shared-list.js';
@@ -142,9 +142,8 @@ function* entries(machine: Machine): Generator<Entry | null, void> {
 }
 
 function commandOf({ spec }: TaskView): mesos.CommandInfo | undefined {
-  if (spec.length === 0) return undefined;
-  const info = mesosCodecs.taskInfo.decode(spec);
-  return info.command ?? info.executor?.command;
+  const info = decodeTaskSpec(spec);
+  return info?.command ?? info?.executor?.command;
 }
 
 /** Without a shell, the first argument is the program's own name. */

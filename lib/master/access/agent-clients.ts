@@ -9,9 +9,9 @@ import {
 } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Machine } from '../../state/index.js';
-import { mesosCodecs, type AccessQuestion, type Subject } from '../../wire/index.js';
+import { mesosCodecs, type AccessQuestion, type AgentAnswer, type Subject } from '../../wire/index.js';
 import type { Authority } from './authority.js';
-import { executorTarget, frameworkTarget, taskTarget } from './targets.js';
+import { executorTarget, frameworkTarget, mayExecAsRoot, taskTarget } from './targets.js';
 
 /** Resolves with whether the client may see each of `listed`. Rejects with its refusal. */
 export async function judgeAgentClient(
@@ -19,7 +19,7 @@ export async function judgeAgentClient(
   replica: Replica,
   agentId: AgentId,
   question: AccessQuestion,
-): Promise<Uint8Array> {
+): Promise<Pick<AgentAnswer, 'visible' | 'withoutRoot'>> {
   const { action, authorization, address, route, strict, subject, listed, again } = question;
   if (!isAction(action))
     throw new TepuiError('UNSUPPORTED', 'this master does not know the action; upgrade it');
@@ -38,9 +38,11 @@ export async function judgeAgentClient(
     const target = subject === null ? undefined : targetOf(replica.machine, agentId, subject);
     if (!again || !access.allows(action, target)) access.check(action, target);
     const seesAll = access.allowsAll('task.read');
-    return Uint8Array.from(listed, (one) =>
+    const visible = Uint8Array.from(listed, (one) =>
       Number(seesAll || access.allows('task.read', targetOf(replica.machine, agentId, one))),
     );
+    const withoutRoot = action === 'task.exec' && target !== undefined && !mayExecAsRoot(access, target);
+    return { visible, ...(withoutRoot && { withoutRoot }) };
   } finally {
     void finish({ error: null });
   }

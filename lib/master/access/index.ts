@@ -10,7 +10,15 @@ export type {
   Decision,
 } from './types.js';
 export { authHandlers } from './service.js';
-export { checkFramework, checkTask, executorTarget, seesFramework, seesTask, taskTarget } from './targets.js';
+export {
+  checkFramework,
+  checkTask,
+  executorTarget,
+  mayExecAsRoot,
+  seesFramework,
+  seesTask,
+  taskTarget,
+} from './targets.js';
 export { hostOf } from './host.js';
 export { storedToken } from './records.js';
 export { judgeAgentClient } from './agent-clients.js';

@@ -1,5 +1,5 @@
 // What Mesos's messages ask for, in the terms of policies. It must agree with what agents do.
-import { hasImage, type mesos } from '../../wire/index.js';
+import { hasImage, type AuthorizedLaunch, type mesos } from '../../wire/index.js';
 
 /** A task or an executor. */
 export interface Process {
@@ -8,13 +8,19 @@ export interface Process {
   readonly executor?: Process;
 }
 
+export type Rights = Pick<AuthorizedLaunch, 'user' | 'privileged'>;
+
+export function rightsOf(process: Process, frameworkUser: string): Rights {
+  return { user: userOf(process, frameworkUser), privileged: isPrivileged(process) };
+}
+
 /** Empty if the agent or the image chooses. */
-export function userOf(process: Process, frameworkUser: string): string {
+function userOf(process: Process, frameworkUser: string): string {
   const { command, container } = process.command === undefined ? (process.executor ?? process) : process;
   return command?.user ?? (hasImage(container) ? '' : frameworkUser);
 }
 
-export function isPrivileged({ container, executor }: Process): boolean {
+function isPrivileged({ container, executor }: Process): boolean {
   return (
     (container !== undefined && reachesHost(container)) || (executor !== undefined && isPrivileged(executor))
   );

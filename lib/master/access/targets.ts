@@ -1,10 +1,10 @@
 // The targets of frameworks and tasks, as policies see them.
-import type { Access, Action, Target } from '../../auth/index.js';
+import { countsAsRoot, type Access, type Action, type Target } from '../../auth/index.js';
 import { TepuiError, type FrameworkId, type TaskId } from '../../base/index.js';
 import { currentState, type Replica } from '../../replica/index.js';
 import type { ExecutorView, FrameworkView, Machine, TaskView } from '../../state/index.js';
-import { mesosCodecs } from '../../wire/index.js';
-import { isPrivileged, userOf, type Process } from './launch-rights.js';
+import { decodeTaskSpec, findAuthorizedLaunch, mesosCodecs } from '../../wire/index.js';
+import { rightsOf, type Rights } from './launch-rights.js';
 
 /** With the roles that it has left but still holds resources in. */
 export function frameworkTarget(
@@ -31,17 +31,28 @@ export function seesFramework(access: Access, machine: Machine, framework: Frame
 }
 
 export function taskTarget(machine: Machine, task: TaskView): Target {
-  return processTarget(machine, task, task.taskId, () => mesosCodecs.taskInfo.decode(task.spec));
+  return processTarget(
+    machine,
+    task,
+    task.taskId,
+    (frameworkUser) =>
+      findAuthorizedLaunch(task.spec) ?? rightsOf(decodeTaskSpec(task.spec) ?? {}, frameworkUser),
+  );
 }
 
 export function executorTarget(machine: Machine, executor: ExecutorView): Target {
-  return processTarget(machine, executor, executor.executorId, () =>
-    mesosCodecs.executorInfo.decode(executor.spec),
+  return processTarget(machine, executor, executor.executorId, (frameworkUser) =>
+    rightsOf(executor.spec.length === 0 ? {} : mesosCodecs.executorInfo.decode(executor.spec), frameworkUser),
   );
 }
 
 export function seesTask(access: Access, machine: Machine, task: TaskView): boolean {
   return access.allowsAll('task.read') || access.allows('task.read', taskTarget(machine, task));
+}
+
+/** Only its agent knows whether a task's user is another name for root. */
+export function mayExecAsRoot(access: Access, task: Target): boolean {
+  return countsAsRoot(task.user ?? '') || access.allows('task.exec', { ...task, user: 'root' });
 }
 
 /** Rejects with UNKNOWN_TASK if the caller is restricted and there is no such task. */
@@ -69,16 +80,16 @@ export function checkFramework(machine: Machine, access: Access, action: Action,
   access.check(action, { id: frameworkId, frameworkId });
 }
 
-/** Few rules look at the user, so the spec is decoded only when one does. */
+/** Few rules look at the user, so the spec is read only when one does. */
 function processTarget(
   machine: Machine,
-  { frameworkId, role, spec }: TaskView | ExecutorView,
+  { frameworkId, role }: TaskView | ExecutorView,
   id: string,
-  decode: () => Process,
+  read: (frameworkUser: string) => Rights,
 ): Target {
   const framework = machine.frameworks.get(frameworkId);
-  let process: Process | undefined;
-  const info = (): Process => (process ??= spec.length === 0 ? {} : decode());
+  let known: Rights | undefined;
+  const rights = (): Rights => (known ??= read(framework?.user ?? ''));
   return {
     id,
     role,
@@ -86,10 +97,10 @@ function processTarget(
     framework: framework?.name ?? '',
     owner: framework?.principal ?? '',
     get user() {
-      return userOf(info(), framework?.user ?? '');
+      return rights().user;
     },
     get privileged() {
-      return isPrivileged(info());
+      return rights().privileged;
     },
   };
 }

@@ -2,7 +2,7 @@
 import { TepuiError } from '../../base/index.js';
 import { toMesos } from '../../resources/index.js';
 import { TASK_STATE, type TaskView } from '../../state/index.js';
-import { mesosCodecs, type MessageCodec, type mesos } from '../../wire/index.js';
+import { decodeTaskSpec, mesosCodecs, type MessageCodec, type mesos } from '../../wire/index.js';
 import { reasonName, taskStateName } from '../mesos/index.js';
 
 /** The fields of a TaskInfo that a Task shows as they are. */
@@ -10,7 +10,7 @@ const SHOWN = ['labels', 'discovery', 'container', 'health_check', 'kill_policy'
 
 /** A task as it was launched. One in the history has no spec any more, and so no labels, container or user. */
 export function launchedTask(task: TaskView): mesos.Task {
-  const info = decoded(mesosCodecs.taskInfo, task.spec);
+  const info = decoded({ decode: decodeTaskSpec }, task.spec);
   const message: { -readonly [K in keyof mesos.Task]: mesos.Task[K] } = {
     name: task.name,
     task_id: { value: task.taskId },
@@ -54,7 +54,7 @@ export function latestStatus(task: TaskView): mesos.TaskStatus {
 }
 
 /** Null for bytes that are missing or unreadable: one task must not spoil the list of all. */
-function decoded<T>(codec: MessageCodec<T>, bytes: Uint8Array): T | null {
+function decoded<T>(codec: Pick<MessageCodec<T>, 'decode'>, bytes: Uint8Array): T | null {
   try {
     return bytes.length === 0 ? null : codec.decode(bytes);
   } catch (error) {

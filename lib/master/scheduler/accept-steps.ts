@@ -3,7 +3,7 @@ import { TepuiError, type FrameworkId } from '../../base/index.js';
 import type { AcceptOperation } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { randomBytes16, type MasterContext } from '../context.js';
-import { checkStep } from './authorize.js';
+import { authorizeStep } from './authorize.js';
 import type { Job } from './job.js';
 import { convertOperationOf } from './operations.js';
 import type { Step } from './step.js';
@@ -32,8 +32,7 @@ export function validated(
 ): AcceptOperation | TepuiError {
   try {
     const operation = operationOf(context, frameworkId, step);
-    checkStep(access, context.replica.machine.frameworks.get(frameworkId), step, operation);
-    return operation;
+    return authorizeStep(access, context.replica.machine.frameworks.get(frameworkId), step, operation);
   } catch (error) {
     if (error instanceof TepuiError) return error;
     throw error;

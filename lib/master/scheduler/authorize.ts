@@ -1,10 +1,17 @@
 // What a scheduler's principal may do. Checked on the master that has the connection, before anything is sent to the leader.
-import type { Access } from '../../auth/index.js';
+import {
+  checkLaunch,
+  commonGrant,
+  countsAsRoot,
+  userFault,
+  type Access,
+  type LaunchGrant,
+} from '../../auth/index.js';
 import { TepuiError, type FrameworkId } from '../../base/index.js';
 import type { AcceptOperation, FrameworkFacts, FrameworkView, Machine } from '../../state/index.js';
-import { secretNamesOf, type mesos } from '../../wire/index.js';
+import { secretNamesOf, withAuthorizedLaunch, type AuthorizedLaunch, type mesos } from '../../wire/index.js';
 import { checkConversion, checkNamed, type ConversionKind } from '../access/conversions.js';
-import { isPrivileged, userOf, type Process } from '../access/launch-rights.js';
+import { rightsOf } from '../access/launch-rights.js';
 import { frameworkTarget } from '../access/targets.js';
 import type { Step } from './step.js';
 
@@ -52,24 +59,51 @@ export function checkFacts(machine: Machine, access: Access, facts: FrameworkFac
   if (before.user !== user) access.check('task.launch', { role: target.role, user });
 }
 
-/** Only the leader knows the role of an offer, so a launch must be allowed in every role of the framework. */
-export function checkStep(
+/** A task of the orchestrator has the grant of whoever applied its spec. No message of a client decodes to this field. */
+export type DelegatedTask = mesos.TaskInfo & { readonly grant?: LaunchGrant };
+
+/** Throws unless the caller may do the step. Returns its operation, with what was authorized in the spec of each task. */
+export function authorizeStep(
   access: Access,
   framework: FrameworkView | null,
   step: Step,
   operation: AcceptOperation,
-): void {
-  // `checkOwnFramework` has refused the call unless its caller acts for all.
-  if (framework === null) return;
-  if (step.kind === 'task') return checkProcess(access, framework, step.info);
-  if (step.kind === 'group') {
-    const { executor, task_group } = step.group;
-    for (const task of task_group.tasks ?? []) checkProcess(access, framework, { ...task, executor });
-  } else if (operation.type === 'convert')
+): AcceptOperation {
+  // Without a framework, `checkOwnFramework` has refused the call unless its caller acts for all.
+  if (framework !== null && step.kind === 'operation' && operation.type === 'convert')
     checkConversion(access, step.operation.type as ConversionKind, operation);
+  if (step.kind === 'operation' || operation.type === 'convert') return operation;
+  const infos =
+    step.kind === 'task'
+      ? [step.info]
+      : (step.group.task_group.tasks ?? []).map((task) => ({ ...task, executor: step.group.executor }));
+  const tasks = operation.tasks.map((task, i) => ({
+    ...task,
+    spec: withAuthorizedLaunch(task.spec, authorizeTask(access, framework, infos[i]!)),
+  }));
+  return { type: operation.type, tasks } as AcceptOperation;
 }
 
-function checkProcess(access: Access, { roles, user }: FrameworkView, task: Process): void {
-  access.check('task.launch', { role: roles, user: userOf(task, user), privileged: isPrivileged(task) });
-  for (const secret of secretNamesOf(task)) access.check('secret.use', { secret });
+/** Only the leader knows the role of an offer, so a launch must be allowed in every role of the framework. */
+function authorizeTask(
+  access: Access,
+  framework: FrameworkView | null,
+  task: DelegatedTask,
+): AuthorizedLaunch {
+  const { user, privileged } = rightsOf(task, framework?.user ?? '');
+  const fault = userFault(user);
+  if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `user: ${fault}`);
+  const own = checkLaunch(access, {
+    role: framework?.roles ?? [],
+    user,
+    privileged,
+    secrets: secretNamesOf(task),
+  });
+  const grant = commonGrant(own, task.grant);
+  if ((countsAsRoot(user) && !grant.root) || (privileged && !grant.privileged))
+    throw new TepuiError(
+      'PERMISSION_DENIED',
+      'whoever applied the spec may not run it as root or with privileges',
+    );
+  return { user, privileged, grant };
 }

@@ -32,6 +32,12 @@ export const isolationSchema: z.ZodType<IsolationSettings, object> = z.strictObj
     .max(4_194_304)
     .default(ISOLATION_SETTINGS.maxPids)
     .describe('The most processes and threads of one task or executor.'),
+  allowNewPrivileges: z
+    .boolean()
+    .default(ISOLATION_SETTINGS.allowNewPrivileges)
+    .describe(
+      'Lets tasks without an image use setuid programs such as `sudo`, even if their policy allows neither root nor `privileged`.',
+    ),
   diskCheckMs: z
     .number()
     .int()

@@ -1,7 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
-import type { Desired, Write } from '../engine/core.js';
+import type { Desired, SpecGrant, Write } from '../engine/core.js';
 import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import type { AgentFacts, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
@@ -12,7 +13,7 @@ import { hashOf, jsonOf, launchFaultsOf } from './digest.js';
 import { faultsOf } from './faults.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
 import { hasReference, parentIdentities, referenceFaults, standing, type Proposal } from './references.js';
-import { checkRun, checkWrite, mayWrite } from './rights.js';
+import { checkRun, checkWrite, mayWrite, renewedGrant } from './rights.js';
 import { volumeFaults } from './volume-faults.js';
 
 const FAULTS_SHOWN = 20;
@@ -42,6 +43,7 @@ export interface Situation {
 export function planApply(situation: Situation, application: Application): Planned[] {
   const { world, agents, access } = situation;
   const given = new Map<Owner, Spec>();
+  const grants = new Map<Spec, SpecGrant | undefined>();
   const faults: string[] = [];
   for (const { spec, expectedVersion } of application.specs) {
     const owner = ownerOf(spec.kind, spec.name);
@@ -50,7 +52,7 @@ export function planApply(situation: Situation, application: Application): Plann
     given.set(owner, spec);
     const stored = world.record<Desired<Spec>>(owner)?.value;
     if (stored !== undefined) checkWrite(access, stored.spec);
-    checkRun(access, spec);
+    grants.set(spec, checkRun(access, spec));
     if (expectedVersion !== undefined && expectedVersion !== (before?.version ?? 0))
       throw new TepuiError(
         'BAD_VERSION',
@@ -68,7 +70,9 @@ export function planApply(situation: Situation, application: Application): Plann
   faults.push(...referenceFaults(proposal));
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
   return [
-    ...[...given.values()].map((spec) => planSpec(situation, proposal, spec, application.manager)),
+    ...[...given.values()].map((spec) =>
+      planSpec(situation, proposal, spec, application.manager, grants.get(spec)),
+    ),
     ...removed.map((owner) => planRemoval(situation, owner)),
   ];
 }
@@ -115,7 +119,13 @@ function abandonments(world: World, given: ReadonlyMap<Owner, Spec>, removed: re
   );
 }
 
-function planSpec({ world, nowMs }: Situation, proposal: Proposal, spec: Spec, manager: string): Planned {
+function planSpec(
+  { world, access, nowMs }: Situation,
+  proposal: Proposal,
+  spec: Spec,
+  manager: string,
+  grant: SpecGrant | undefined,
+): Planned {
   const { kind, name } = spec;
   const key = ownerOf(kind, name);
   const stored = world.record<Desired<Spec>>(key)?.value;
@@ -127,18 +137,23 @@ function planSpec({ world, nowMs }: Situation, proposal: Proposal, spec: Spec, m
   });
   const parents = spec.kind === 'job' ? spec.parents : [];
   const identities = parents.length > 0 && { parents: parentIdentities(proposal, spec, nowMs) };
+  const renewed = renewedGrant(access, before?.grant, grant);
   if (before_json === after_json) {
-    const isCurrent = before!.manager === manager && parents.every((one) => hasReference(world, before, one));
+    const isCurrent =
+      before!.manager === manager &&
+      isDeepStrictEqual(before!.grant, renewed) &&
+      parents.every((one) => hasReference(world, before, one));
     return planned(
       'none',
       before!.version,
-      isCurrent ? [] : [{ key, value: { ...before, manager, ...identities } }],
+      isCurrent ? [] : [{ key, value: { ...before, manager, grant: renewed, ...identities } }],
     );
   }
   const [action, version] = [before === null ? 'create' : 'update', (stored?.version ?? 0) + 1];
   if (spec.kind === 'job') {
     const value: DesiredJob = {
       spec,
+      grant,
       version,
       manager,
       createdMs: before?.createdMs ?? nowMs,
@@ -150,11 +165,11 @@ function planSpec({ world, nowMs }: Situation, proposal: Proposal, spec: Spec, m
   const records = new ServiceRecords(world, name);
   if (before !== null && isScaling(before.spec, spec))
     return planned('scale', before.version, [
-      { key, value: { ...rescaled(records.desired()!, spec, nowMs), manager } },
+      { key, value: { ...rescaled(records.desired()!, spec, nowMs), manager, grant: renewed } },
     ]);
   const restart = records.desired()?.restart ?? 0;
   const hash = hashOf(spec, restart);
-  const writes = versionWrites(records, { spec, hash, restart, cause: 'apply', manager }, nowMs);
+  const writes = versionWrites(records, { spec, grant, hash, restart, cause: 'apply', manager }, nowMs);
   return planned(action, version, writes, before !== null && hash !== records.desired()?.hash);
 }
 

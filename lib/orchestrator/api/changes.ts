@@ -14,7 +14,7 @@ import { rescaled, revertedTo, versionWrites } from '../services/versions.js';
 import { encodeSpec, mostInstances } from '../../spec/index.js';
 import { planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
-import { checkRun, findService, unknownService } from './rights.js';
+import { checkRun, findService, narrowedGrant, unknownService } from './rights.js';
 
 function invalid(message: string): never {
   throw new TepuiError('INVALID_ARGUMENT', message);
@@ -73,9 +73,13 @@ function scaled(records: ServiceRecords, desired: DesiredService, instances: num
 
 export function restartWrites({ world, access, nowMs }: Situation, { name }: api.ServiceName): Write[] {
   const { records, desired } = findService(world, access, 'service.write', name);
-  const { spec } = desired;
+  const { spec, grant } = desired;
   const restart = desired.version + 1;
-  return versionWrites(records, { spec, restart, hash: hashOf(spec, restart), cause: 'restart' }, nowMs);
+  return versionWrites(
+    records,
+    { spec, grant, restart, hash: hashOf(spec, restart), cause: 'restart' },
+    nowMs,
+  );
 }
 
 export function undoWrites(situation: Situation, request: api.UndoServiceRequest): Write[] {
@@ -90,7 +94,7 @@ export function undoWrites(situation: Situation, request: api.UndoServiceRequest
     );
   }
   const next = revertedTo(target, desired);
-  checkRun(situation.access, next.spec);
+  const grant = narrowedGrant(next.grant, checkRun(situation.access, next.spec));
   planApply(situation, {
     specs: [{ spec: next.spec }],
     remove: [],
@@ -98,7 +102,7 @@ export function undoWrites(situation: Situation, request: api.UndoServiceRequest
     manager: desired.manager,
     abandonVolumes,
   });
-  return versionWrites(records, { ...next, cause: 'undo' }, situation.nowMs);
+  return versionWrites(records, { ...next, grant, cause: 'undo' }, situation.nowMs);
 }
 
 function lastGood(records: ServiceRecords, desired: DesiredService): Version | null {

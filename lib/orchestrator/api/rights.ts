@@ -1,9 +1,10 @@
-import { checkLaunch, type Access } from '../../auth/index.js';
+import { checkLaunch, commonGrant, userFault, type Access, type LaunchGrant } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import { secretName } from '../../wire/index.js';
+import type { SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
-import { containersOf, type Spec } from '../../spec/index.js';
+import { containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
 
 export function checkWrite(access: Access, { kind, role, name }: Spec): void {
   access.check(`${kind}.write`, { role, name });
@@ -13,21 +14,45 @@ export function mayWrite(access: Access, { kind, role, name }: Spec): boolean {
   return access.allows(`${kind}.write`, { role, name });
 }
 
-/** Whoever writes a spec runs its code. */
-export function checkRun(access: Access, spec: Spec): void {
+/** Whoever writes a spec runs its code. Returns what its tasks are held to; undefined for a caller who may do everything. */
+export function checkRun(access: Access, spec: Spec): SpecGrant | undefined {
   checkWrite(access, spec);
   if (spec.preempt) access.check('task.preempt');
-  for (const { user = '', privileged, capabilities, mounts, secrets, secretFiles = {} } of containersOf(
-    spec,
-  )) {
-    checkLaunch(access, {
-      role: spec.role,
-      user,
-      privileged:
-        privileged || capabilities !== undefined || mounts.some(({ source }) => source.startsWith('/')),
-      secrets: [...Object.values(secrets), ...Object.values(secretFiles)].map((name) => secretName(name)),
-    });
-  }
+  const grants = containersOf(spec).map((container) => checkContainer(access, spec, container));
+  const root = grants.some((grant) => grant.root);
+  const privileged = grants.some((grant) => grant.privileged);
+  return root && privileged ? undefined : { root, privileged, principal: access.principal.name };
+}
+
+function checkContainer(access: Access, { kind, name, role }: Spec, container: ContainerSpec): LaunchGrant {
+  const { user = '', privileged, capabilities, mounts, secrets, secretFiles = {} } = container;
+  const fault = userFault(user);
+  if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `${kind} ${name}: user: ${fault}`);
+  return checkLaunch(access, {
+    role,
+    user,
+    privileged:
+      privileged || capabilities !== undefined || mounts.some(({ source }) => source.startsWith('/')),
+    secrets: [...Object.values(secrets), ...Object.values(secretFiles)].map((one) => secretName(one)),
+  });
+}
+
+/** For an apply that leaves the code as it is. An admin who scales a team's service does not lift the team's limits. */
+export function renewedGrant(
+  access: Access,
+  before: SpecGrant | undefined,
+  own: SpecGrant | undefined,
+): SpecGrant | undefined {
+  return before === undefined || before.principal === access.principal.name ? own : before;
+}
+
+/** For an earlier version that comes back: what both its writer and the caller may launch. */
+export function narrowedGrant(
+  before: SpecGrant | undefined,
+  own: SpecGrant | undefined,
+): SpecGrant | undefined {
+  const named = before ?? own;
+  return named && { ...commonGrant(before, own), principal: named.principal };
 }
 
 /** Throws UNKNOWN_SERVICE, or PERMISSION_DENIED. One that is being deleted can only be read. */

@@ -1,4 +1,5 @@
 // The interface between the engine and the cores of services and jobs.
+import type { LaunchGrant } from '../../auth/index.js';
 import type { PlacementRequest } from '../../client/placement/index.js';
 import type { Resources } from '../../resources/index.js';
 import type { mesos } from '../../wire/index.js';
@@ -67,9 +68,16 @@ export interface Grant {
   take(wanted: Resources): Resources;
 }
 
+/** What the caller who wrote a spec may launch. It is no part of the spec, so a change of it restarts nothing. */
+export interface SpecGrant extends LaunchGrant {
+  readonly principal: string;
+}
+
 /** The main record of a service or job. The API writes it. */
 export interface Desired<Spec> {
   readonly spec: Spec;
+  /** Absent: its tasks are not restricted. */
+  readonly grant?: SpecGrant | undefined;
   /** 1, 2, 3, … */
   readonly version: number;
   /** Who maintains the spec; empty for `tepui apply`. */

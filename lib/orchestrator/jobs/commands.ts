@@ -1,9 +1,10 @@
 // What people do to a job. Each changes a draft, and the core does the rest.
+import type { LaunchGrant } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import { MAX_OPEN_RUNS, type Draft } from './draft.js';
 
 /** Returns the run's number. It is never skipped, not even while the job is paused: it waits for an active run. */
-export function startRun(draft: Draft, args: string): number {
+export function startRun(draft: Draft, args: string, grant?: LaunchGrant): number {
   const open = draft.openRuns();
   if (open.length >= MAX_OPEN_RUNS)
     throw new TepuiError(
@@ -12,7 +13,10 @@ export function startRun(draft: Draft, args: string): number {
     );
   if (draft.spec.overlap === 'replace') draft.stop(open, `replaced by run ${draft.state.nextRun}`);
   const { number } = draft.open('manual', draft.nowMs);
-  return draft.update(number, { arguments: args }).number;
+  return draft.update(number, {
+    arguments: args,
+    ...(grant && { grant: { ...grant, version: draft.desired.version } }),
+  }).number;
 }
 
 /** Records a run that succeeded without a task, which starts the job's children. */

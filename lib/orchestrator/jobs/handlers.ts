@@ -73,8 +73,8 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
         );
       const number = await change(access, name, (draft) => {
         // Arguments reach a shell, so they are as powerful as a change of the command.
-        if (args !== '') checkRun(access, draft.spec);
-        return mark_succeeded ? markSucceeded(draft) : startRun(draft, args);
+        const grant = args === '' ? undefined : checkRun(access, draft.spec);
+        return mark_succeeded ? markSucceeded(draft) : startRun(draft, args, grant);
       });
       return { number };
     },

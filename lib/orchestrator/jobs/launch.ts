@@ -1,12 +1,14 @@
+import { commonGrant } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
-import type { Want } from '../engine/core.js';
+import type { Desired, Want } from '../engine/core.js';
 import { launchOperation, requestOf } from '../launch/index.js';
 import type { JobSpec } from '../../spec/index.js';
 import { chronosVariables } from '../../spec/chronos/index.js';
 import { taskKey, type Run, type TaskRecord } from './records.js';
 
 /** The next attempt at one index of a run. */
-export function wantOf(spec: JobSpec, run: Run, index: number, failures: number): Want {
+export function wantOf(job: Desired<JobSpec>, run: Run, index: number, failures: number): Want {
+  const { spec } = job;
   return {
     request: requestOf(spec),
     grant(grant) {
@@ -35,7 +37,13 @@ export function wantOf(spec: JobSpec, run: Run, index: number, failures: number)
       };
       const key = taskKey(spec.name, record);
       try {
-        const operation = launchOperation(withArguments(spec, run.arguments), grant, { id, env });
+        if (run.grant !== undefined && run.grant.version !== job.version)
+          throw new TepuiError(
+            'PERMISSION_DENIED',
+            'the job has changed since the arguments of this run were authorized; run it again',
+          );
+        const allowed = (job.grant ?? run.grant) && commonGrant(job.grant, run.grant);
+        const operation = launchOperation(withArguments(spec, run.arguments), grant, { id, env, allowed });
         return { writes: [{ key, value: record }], operations: [operation] };
       } catch (error) {
         if (!(error instanceof TepuiError) || error.code === 'DEADLINE') throw error;

@@ -1,4 +1,5 @@
 // What is stored for a job beside its spec: `#state`, `#run/NUMBER` and `#task/NUMBER/INDEX`.
+import type { LaunchGrant } from '../../auth/index.js';
 import type { Range } from '../../resources/index.js';
 import type { Desired } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
@@ -62,6 +63,8 @@ export interface Run {
   readonly count: number;
   /** Appended to the command. */
   readonly arguments: string;
+  /** Of a restricted caller who gave `arguments`, and the version of the job that they were authorized for. */
+  readonly grant?: LaunchGrant & { readonly version: number };
   readonly startedMs: number | null;
   readonly endedMs: number | null;
   /** Null while the run is open. */

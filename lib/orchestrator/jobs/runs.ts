@@ -59,7 +59,7 @@ export class Progress {
       for (const { atMs } of idle) if (atMs > nowMs) this.alarmsMs.push(atMs);
       const ready = [...idle.filter(({ atMs }) => atMs <= nowMs), ...untried(run, tasks, capacity)];
       for (const { index, failures } of ready.slice(0, Math.max(0, capacity)))
-        this.wants.push(wantOf(spec, run, index, failures));
+        this.wants.push(wantOf(this.draft.desired, run, index, failures));
     }
   }
 

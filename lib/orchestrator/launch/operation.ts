@@ -1,3 +1,5 @@
+import type { LaunchGrant } from '../../auth/index.js';
+import type { DelegatedTask } from '../../master/index.js';
 import { add, toMesos, type Resources } from '../../resources/index.js';
 import { nanosecondsOf, SERVICE_LABEL, type mesos } from '../../wire/index.js';
 import type { Grant } from '../engine/core.js';
@@ -24,6 +26,8 @@ export interface Identity {
   readonly self?: Peer;
   readonly peers?: readonly Peer[];
   readonly volumes?: Resources;
+  /** What whoever wrote the spec may launch. Absent: everything. */
+  readonly allowed?: LaunchGrant | undefined;
 }
 
 type Place = Pick<Grant, 'agent' | 'role' | 'ports' | 'take' | 'renderMs'>;
@@ -60,7 +64,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const isPod = containers.length > 1;
   const paths = volumes.map(({ traits }) => traits?.disk?.volume?.containerPath ?? '');
   const taskIds = taskIdsOf(spec, id);
-  const tasks = containers.map((one, i): mesos.TaskInfo => {
+  const tasks = containers.map((one, i): DelegatedTask => {
     const own = add(containerDemand(one), i === 0 ? portResources([...new Set(Object.values(ports))]) : []);
     const container = withSecretFiles(
       one,
@@ -78,6 +82,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
       ...(i === 0 && { discovery: discoveryOf(spec, ports) }),
       ...checksOf(one, portOf),
       ...limitsOf(one),
+      ...(identity.allowed && { grant: identity.allowed }),
     };
   });
   if (!isPod) return { type: 'LAUNCH', launch: { task_infos: tasks } };

@@ -27,7 +27,7 @@ export function instanceWant(records: ServiceRecords, version: Version, agentId?
 
 export function launchInstance(
   records: ServiceRecords,
-  { spec, version, hash, versionMs }: Version,
+  { spec, grant: allowed, version, hash, versionMs }: Version,
   grant: Grant,
   identity: Identity,
   more: Partial<Instance>,
@@ -58,6 +58,6 @@ export function launchInstance(
   };
   return {
     writes: [{ key: records.keyOf('instance', id), value: instance }],
-    operations: [launchOperation(spec, grant, { ...identity, env })],
+    operations: [launchOperation(spec, grant, { ...identity, env, allowed })],
   };
 }

@@ -1,5 +1,5 @@
 // The records of a service. The API writes the main record and the versions; the core writes the rest.
-import type { Desired } from '../engine/core.js';
+import type { Desired, SpecGrant } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { ServiceSpec } from '../../spec/index.js';
@@ -7,6 +7,7 @@ import type { ServiceSpec } from '../../spec/index.js';
 /** A spec as it was deployed. The current one is in the main record, and earlier ones are `#version/N`. */
 export interface Version {
   readonly spec: ServiceSpec;
+  readonly grant?: SpecGrant | undefined;
   readonly version: number;
   /** Instances with this hash run this version. It covers `restart`. */
   readonly hash: string;

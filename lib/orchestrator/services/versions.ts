@@ -3,15 +3,16 @@ import type { DesiredService, ServiceRecords, Version } from './records.js';
 
 const VERSIONS_KEPT = 20;
 
-export type NewVersion = Pick<Version, 'spec' | 'hash' | 'restart' | 'cause'> &
+export type NewVersion = Pick<Version, 'spec' | 'grant' | 'hash' | 'restart' | 'cause'> &
   Partial<Pick<DesiredService, 'manager' | 'rollback'>>;
 
 /** The writes that make a spec the service's current version. The first is that of the main record. */
 export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: number): Write[] {
   const before = records.desired();
-  const { spec, hash, restart, cause, rollback } = next;
+  const { spec, grant, hash, restart, cause, rollback } = next;
   const desired: DesiredService = {
     spec,
+    ...(grant && { grant }),
     hash,
     restart,
     cause,
@@ -38,17 +39,17 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
   ];
 }
 
-function archived({ spec, hash, restart, cause, version, versionMs }: Version): Version {
-  return { spec, hash, restart, cause, version, versionMs };
+function archived({ spec, grant, hash, restart, cause, version, versionMs }: Version): Version {
+  return { spec, ...(grant && { grant }), hash, restart, cause, version, versionMs };
 }
 
 /** An earlier version as the next one. It keeps the present number of instances, unless that is of another kind. */
 export function revertedTo(
-  { spec, hash, restart }: Version,
+  { spec, grant, hash, restart }: Version,
   current: DesiredService,
 ): Omit<NewVersion, 'cause'> {
   const bothCounted = typeof spec.instances === 'number' && typeof current.spec.instances === 'number';
-  return { spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec, hash, restart };
+  return { spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec, grant, hash, restart };
 }
 
 /** The same version with another number of instances. Its deployment is no longer a rollback. */

@@ -25,6 +25,9 @@ export interface Report {
  */
 const LEVEL_OF_BOUNDS = 8;
 
+/** Members that know less drop the whole spec of a completed task. */
+const LEVEL_OF_TRAILERS = 13;
+
 export function isBounded(state: State): boolean {
   return state.cluster.lowestCommandLevel >= LEVEL_OF_BOUNDS;
 }
@@ -70,7 +73,7 @@ export function completeIfOver(state: State, turn: Turn, row: number): void {
   if (tasks.pendingCount(row) > 0 || tasks.isCompleted(row) || !isTerminal(tasks.state(row))) return;
   const { frameworkId, taskId } = tasks.headOf(row);
   // A million ended tasks would use up the memory budget with what only their agents had to know.
-  if (isBounded(state)) tasks.dropSpec(row);
+  if (isBounded(state)) tasks.dropSpec(row, state.cluster.lowestCommandLevel >= LEVEL_OF_TRAILERS);
   tasks.complete(row, ++state.core.lastOrder, turn.limits.completedTasksPerFramework);
   turn.events.push({ kind: 'task-completed', revision: turn.revision, frameworkId, taskId });
 }

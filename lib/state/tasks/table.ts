@@ -1,4 +1,5 @@
 import {
+  findTrailer,
   must,
   TepuiError,
   utf8Decode,
@@ -262,9 +263,11 @@ export class TaskTable {
     this.killRevision.set(row, revision);
   }
 
-  /** Nobody starts the task any more. */
-  dropSpec(row: number): void {
-    this.spec.set(row, NO_BYTES);
+  /** Nobody starts the task any more. The trailer says who may read it. */
+  dropSpec(row: number, keepsTrailer: boolean): void {
+    const spec = this.spec.view(row);
+    const start = keepsTrailer ? findTrailer(spec)?.start : undefined;
+    this.spec.set(row, start === undefined ? NO_BYTES : Uint8Array.from(spec.subarray(start)));
     this.setStatus(row, NO_BYTES);
   }
 

@@ -48,6 +48,7 @@ export interface AgentAnswer {
   readonly refused: Refusal | null;
   readonly secret: Uint8Array;
   readonly visible: Uint8Array;
+  readonly withoutRoot?: boolean;
 }
 
 const SUBJECT = { frameworkId: text, taskId: text, executorId: text };
@@ -77,4 +78,5 @@ export const agentAnswer: Codec<AgentAnswer> = struct<AgentAnswer>({
   refused: nestedOrNull(refusal),
   secret: bytes,
   visible: bytes,
+  withoutRoot: bool,
 });

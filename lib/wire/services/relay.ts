@@ -42,6 +42,7 @@ export interface ReadOutput {
 export interface AgentRequest {
   readonly agentId: string;
   readonly task: TaskTarget | null;
+  readonly withoutRoot?: boolean;
   readonly request:
     | { readonly kind: 'call'; readonly value: agent.Call }
     | { readonly kind: 'diagnose'; readonly value: string }
@@ -85,6 +86,7 @@ export const agentRequest: MessageCodec<AgentRequest> = messageCodec(
   'tepui.v1.AgentRequest',
   struct<AgentRequest>({
     agentId: text,
+    withoutRoot: bool,
     task: nestedOrNull(
       struct<TaskTarget>({
         frameworkId: text,

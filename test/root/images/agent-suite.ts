@@ -179,6 +179,24 @@ describe('an agent with images', () => {
       );
     });
 
+    it("gives a limited caller's task no group from the container's own /etc/group", async () => {
+      const container = docker(plain, {
+        volumes: [{ host_path: 'group', container_path: '/etc/group', mode: 'RO' }],
+      });
+      const group = { value: `data:;base64,${btoa('2:x:0:\n')}`, output_file: 'group' };
+      const command = {
+        value: 'echo $(id -G) $(grep NoNewPrivs /proc/self/status)',
+        user: 'bin',
+        uris: [group],
+      };
+      const launched = launch(rig.master, 'limited', {
+        task: { container, command, resources: resources('cpus:1;mem:64') },
+        authorized: { user: 'bin', privileged: false, grant: { root: false, privileged: false } },
+      });
+      assert.equal((await ending(rig, launched)).state, 'FINISHED');
+      assert.equal(await written(rig, 'limited'), '2 NoNewPrivs: 1');
+    });
+
     it("keeps a persistent volume between containers, for the image's user", async () => {
       const image = registry.push('keeper', '--config.user=app');
       const container = docker(image, {

@@ -1,7 +1,13 @@
 import { launchOf } from '../../../lib/agent/grpc/launch-of.js';
 import type { Launch } from '../../../lib/agent/link.js';
 import type { FrameworkId } from '../../../lib/base/index.js';
-import type { VolumeUse, mesos } from '../../../lib/wire/index.js';
+import {
+  mesosCodecs,
+  withAuthorizedLaunch,
+  type AuthorizedLaunch,
+  type VolumeUse,
+  type mesos,
+} from '../../../lib/wire/index.js';
 import type { MasterDouble } from './master-double.js';
 
 export interface LaunchOptions {
@@ -9,6 +15,7 @@ export interface LaunchOptions {
   readonly framework?: Partial<mesos.FrameworkInfo>;
   readonly volumes?: readonly VolumeUse[];
   readonly executorVolumes?: readonly VolumeUse[];
+  readonly authorized?: AuthorizedLaunch;
   readonly group?: string;
   readonly reportStarting?: boolean;
   /** Default: the revision of this launch, which begins a new run. */
@@ -19,10 +26,19 @@ export interface LaunchOptions {
 export function launch(master: MasterDouble, taskId: string, options: LaunchOptions = {}): Launch {
   const revision = ++master.revision;
   const command = options.task?.executor === undefined ? { command: { value: 'true' } } : {};
+  const task = {
+    name: 'n',
+    task_id: { value: taskId },
+    agent_id: { value: 'A1' },
+    ...command,
+    ...options.task,
+  };
+  const { authorized } = options;
+  const { taskInfo } = mesosCodecs;
   const order = launchOf({
     kind: 'launch',
     frameworkId: 'F1' as FrameworkId,
-    task: { name: 'n', task_id: { value: taskId }, agent_id: { value: 'A1' }, ...command, ...options.task },
+    task: authorized ? taskInfo.decode(withAuthorizedLaunch(taskInfo.encode(task), authorized)) : task,
     revision,
     frameworkUser: '',
     framework: { user: '', name: 'f', ...options.framework },

@@ -4,7 +4,17 @@ import type { Command, SpawnOrder } from '../port.js';
 /** What `main.ts` applies to itself before it executes the command. */
 export type Setup = Pick<
   SpawnOrder,
-  'file' | 'sandbox' | 'uid' | 'gid' | 'groups' | 'mark' | 'rlimits' | 'cgroups' | 'namespaces' | 'mounts'
+  | 'file'
+  | 'sandbox'
+  | 'uid'
+  | 'gid'
+  | 'groups'
+  | 'mark'
+  | 'rlimits'
+  | 'cgroups'
+  | 'namespaces'
+  | 'mounts'
+  | 'noNewPrivs'
 > & {
   /** Gets a failure as JSON, and is closed by a successful exec. Absent: a failure goes to stderr. */
   readonly reportFd?: number;
@@ -18,12 +28,42 @@ const MAIN = fileURLToPath(new URL('./main.js', import.meta.url));
 
 /** A command that enters the order's cgroups and namespaces, takes its user, and becomes the order's command. */
 export function throughHelper(order: SpawnOrder, reportFd?: number): Command {
-  const { file, sandbox, uid, gid, groups, mark, rlimits, cgroups, namespaces, mounts } = order;
-  const setup = { file, sandbox, uid, gid, groups, mark, rlimits, cgroups, namespaces, mounts, reportFd };
+  const { file, sandbox, uid, gid, groups, mark, rlimits, cgroups, namespaces, mounts, noNewPrivs } = order;
+  const setup = {
+    file,
+    sandbox,
+    uid,
+    gid,
+    groups,
+    mark,
+    rlimits,
+    cgroups,
+    namespaces,
+    mounts,
+    noNewPrivs,
+    reportFd,
+  };
   const hidden = Object.entries(order.env).map(([name, value]) => [VARIABLE_PREFIX + name, value] as const);
   return {
     file: process.execPath,
     argv: [process.execPath, '--v8-pool-size=1', MAIN, ...order.argv],
     env: { ...Object.fromEntries(hidden), [SETUP_VARIABLE]: JSON.stringify(setup), UV_THREADPOOL_SIZE: '1' },
+  };
+}
+
+/**
+ * The same order for a supervisor of an earlier release, which would ignore `noNewPrivs`. It starts this release's helper as
+ * its own user. A command that cannot be executed then exits with 126 or 127.
+ */
+export function withOwnHelper(order: SpawnOrder): SpawnOrder {
+  const { uid, gid, ...rest } = order;
+  return {
+    ...(uid === undefined || gid === undefined ? {} : { owner: { uid, gid } }),
+    ...rest,
+    ...throughHelper({ ...order, cgroups: [] }),
+    groups: [],
+    rlimits: [],
+    namespaces: [],
+    mounts: [],
   };
 }

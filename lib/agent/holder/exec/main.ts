@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import { constants } from 'node:os';
+import { RUN_VARIABLE } from '../../environment.js';
 import { entryOf } from '../../platform/cgroup-files.js';
 import { closeOnExec, libc } from '../../platform/libc.js';
 import { markProcess, setRlimit } from '../../platform/rlimits.js';
@@ -10,10 +11,12 @@ import { step } from './step.js';
 /** Does what a C program would do between fork and exec, then replaces itself with the command. */
 
 const SIG_DFL = 0;
+const PR_SET_NO_NEW_PRIVS = 38;
 
 function revealEnvironment(): void {
   const given = Object.entries(process.env);
-  for (const [name] of given) delete process.env[name];
+  // A supervisor that starts this helper as a task adds its variable without the prefix.
+  for (const [name] of given) if (name !== RUN_VARIABLE) delete process.env[name];
   for (const [name, value] of given)
     if (name.startsWith(VARIABLE_PREFIX)) process.env[name.slice(VARIABLE_PREFIX.length)] = value;
 }
@@ -35,14 +38,22 @@ function becomeUser({ uid, gid, groups = [] }: Setup): void {
   });
 }
 
+/** It holds for this thread, which is the one that executes the command. */
+function forbidNewPrivileges(): void {
+  const args = [1, 0, 0, 0].flatMap((value) => ['unsigned long', value]);
+  step('set no_new_privs', () => libc('prctl', PR_SET_NO_NEW_PRIVS, ...args));
+}
+
 function execute(setup: Setup): void {
-  revealEnvironment();
   // Node ignores these signals and closes these files on exec.
   for (const name of ['SIGPIPE', 'SIGXFSZ'] as const) libc('signal', constants.signals[name], SIG_DFL);
   for (const fd of [0, 1, 2]) closeOnExec(fd, false);
   isolate(setup);
   step('enter the sandbox', () => process.chdir(setup.sandbox));
   becomeUser(setup);
+  if (setup.noNewPrivs === true) forbidNewPrivileges();
+  // Only now: Node, libc and the modules above read variables such as TZ whenever they need them.
+  revealEnvironment();
   const argv = process.argv.slice(2);
   libc('execvp', setup.file, [...(argv.length > 0 ? argv : [setup.file]), null]);
 }

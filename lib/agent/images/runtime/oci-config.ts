@@ -39,7 +39,7 @@ const READ_ONLY = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sys
 
 export function ociProcess(
   command: Pick<OciProcess, 'args' | 'env' | 'cwd'>,
-  { uid = 0, gid = 0, groups = [] }: SpawnOrder,
+  { uid = 0, gid = 0, groups = [], limited }: SpawnOrder,
   capabilities: Capabilities,
   privileged: boolean,
 ): OciProcess {
@@ -49,7 +49,8 @@ export function ociProcess(
   const ambient = uid === 0 ? [] : effective;
   return {
     ...command,
-    user: { uid, gid, additionalGids: groups },
+    // runc looks further groups up in the container's /etc/group, where a group named `1` may have the gid 0.
+    user: { uid, gid, additionalGids: limited === true ? [] : groups },
     capabilities: { bounding, effective, permitted: effective, inheritable: ambient, ambient },
     noNewPrivileges: !privileged,
   };
