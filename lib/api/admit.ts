@@ -2,11 +2,15 @@
 import type { Action } from '../auth/index.js';
 import type { Admission, Authority } from '../master/index.js';
 import { asTepuiError, type Caller, type ServerStream } from '../net/index.js';
+import { inSlice } from '../offload/index.js';
 import { Undecoded, takingUndecoded, type Method, type Shape } from '../wire/index.js';
 import type { ServedService } from './services.js';
 
 type Stream = ServerStream<unknown, unknown>;
 type Admit = (caller: Caller) => Promise<Admission>;
+
+/** Larger requests that arrive together are decoded in different turns of the event loop. */
+const SMALL_REQUEST_BYTES = 16 << 10;
 
 export function withAdmission(served: ServedService, authority: Authority): ServedService {
   const handlers = Object.entries(served.service.methods).map(([key, method]) => {
@@ -43,21 +47,25 @@ function wrap(shape: Shape, admit: Admit, handler: unknown): unknown {
   const serve = handler as (...given: unknown[]) => void;
   if (shape === 'bidi') return (stream: Stream) => open(admit, stream, () => serve(stream));
   return takingUndecoded((request: unknown, stream: Stream) =>
-    open(admit, stream, (received) => serve(decoded(request, received), stream)),
+    open(admit, stream, async (received) => {
+      const message = await decoded(request, received);
+      if (!stream.closed) serve(message, stream);
+    }),
   );
 }
 
+/** The request, or a promise of it. */
 function decoded(request: unknown, received: Admission['received']): unknown {
   if (!(request instanceof Undecoded)) return request;
   received(request.sizeBytes);
-  return request.decode();
+  return request.sizeBytes > SMALL_REQUEST_BYTES ? inSlice(request.decode) : request.decode();
 }
 
 function unary(admit: Admit, handler: (request: unknown, caller: Caller) => Promise<unknown>) {
   return async (request: unknown, caller: Caller): Promise<unknown> => {
     const { received, finish } = await admit(caller);
     try {
-      const message = decoded(request, received);
+      const message = await decoded(request, received);
       const reply = await handler(message, caller);
       await finish({ error: null, reply, dryRun: (message as { dry_run?: boolean }).dry_run === true });
       return reply;
@@ -68,7 +76,7 @@ function unary(admit: Admit, handler: (request: unknown, caller: Caller) => Prom
   };
 }
 
-function open(admit: Admit, stream: Stream, serve: (received: Admission['received']) => void): void {
+function open(admit: Admit, stream: Stream, serve: (received: Admission['received']) => unknown): void {
   admit(stream.caller)
     .then(({ access, received, finish }) => {
       stream.meter = received;
@@ -77,7 +85,7 @@ function open(admit: Admit, stream: Stream, serve: (received: Admission['receive
         cancel();
         void finish({ error });
       });
-      if (!stream.closed) serve(received);
+      return stream.closed ? undefined : serve(received);
     })
     .catch((error: unknown) => stream.fail(asTepuiError(error)));
 }

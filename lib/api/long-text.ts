@@ -6,6 +6,8 @@ export type Text = string | Generator<string, void>;
 
 /** Of a turn of the loop. */
 const SLICE_LETTERS = 65_536;
+/** A short piece may take long to make. */
+const SLICE_MS = 5;
 /** An empty piece stands for work that gave no text, such as counting one task. */
 const EMPTY_PIECE_LETTERS = 128;
 
@@ -23,8 +25,9 @@ function writeSlice(stream: Writable, text: Generator<string, void>, failed: (er
   if (stream.destroyed) return;
   let slice = '';
   let letters = 0;
+  const endMs = performance.now() + SLICE_MS;
   try {
-    while (letters < SLICE_LETTERS) {
+    while (letters < SLICE_LETTERS && (letters === 0 || performance.now() < endMs)) {
       const piece = text.next();
       if (piece.done === true) return void stream.end(slice);
       slice += piece.value;

@@ -20,6 +20,7 @@ import {
   type Service,
   type Shape,
 } from '../wire/index.js';
+import { withFieldLimit } from './request-limits.js';
 
 type AnyMethods = Readonly<Record<string, Method<unknown, unknown, Shape>>>;
 
@@ -141,5 +142,10 @@ export const SERVICES: readonly ServiceRow[] = [
 export function serve<M>(service: Service<M>, handlers: Handlers<M>): ServedService {
   const found = SERVICES.find((one) => one.service.name === service.name);
   if (found === undefined) throw new TypeError(`${service.name} has no row in the table of services`);
-  return { ...found, handlers };
+  // An agent's registration lists all its tasks.
+  if (found.service.name === agentService.name) return { ...found, handlers };
+  const methods = Object.entries(found.service.methods).map(
+    ([key, one]) => [key, withFieldLimit(one)] as const,
+  );
+  return { ...found, service: { ...found.service, methods: Object.fromEntries(methods) }, handlers };
 }

@@ -1,6 +1,6 @@
 // Several requests of a framework as one gRPC message: `SchedulerRequest.batch`. grpc-js sends one message for each round of the
 // client's event loop, and a busy framework acknowledges thousands of updates a second.
-import { ByteReader, ByteWriter } from '../base/index.js';
+import { ByteReader, ByteWriter, TepuiError } from '../base/index.js';
 import { decodeError } from '../wire/index.js';
 
 /** The response header by which a master says that it takes batches. */
@@ -8,8 +8,11 @@ export const BATCH_HEADER = 'tepui-batches';
 /** Field 15, length-delimited. */
 const TAG = 0x7a;
 const BATCH_BYTES = 64 << 10;
+/** A batch is decoded in one turn of the event loop. */
+const MOST_BATCH_BYTES = 4 * BATCH_BYTES;
+const MOST_REQUESTS = 10_000;
 
-/** The requests in a message: itself, unless it is a batch. Throws MALFORMED. */
+/** The requests in a message: itself, unless it is a batch. Throws MALFORMED or TOO_LARGE. */
 export function unbatch(bytes: Buffer): Uint8Array[] {
   if (bytes[0] !== TAG) return [bytes];
   const reader = new ByteReader(bytes);
@@ -17,7 +20,12 @@ export function unbatch(bytes: Buffer): Uint8Array[] {
   try {
     while (reader.remaining > 0) {
       if (reader.uint() !== TAG) throw new Error('a batch has no other fields');
-      requests.push(reader.bytes());
+      const count = requests.push(reader.bytes());
+      if (count > MOST_REQUESTS || (count > 1 && bytes.length > MOST_BATCH_BYTES))
+        throw new TepuiError(
+          'TOO_LARGE',
+          `a batch takes ${MOST_REQUESTS} requests and ${MOST_BATCH_BYTES} bytes; split it`,
+        );
     }
   } catch (error) {
     throw decodeError('batch of requests', error);
@@ -36,7 +44,7 @@ export class BatchWriter {
   }
 
   add(request: Buffer): void {
-    if (this.bytes + request.length > BATCH_BYTES) this.flush();
+    if (this.bytes + request.length > BATCH_BYTES || this.gathered.length === MOST_REQUESTS) this.flush();
     this.bytes += request.length;
     if (this.gathered.push(request) === 1) setImmediate(() => this.flush());
   }

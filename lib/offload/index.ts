@@ -1,21 +1,26 @@
-/** Keeps work whose cost a caller chooses from stalling the event loop. A process has one loop, so it has one thread and one slice. */
-import { TaskThread } from './thread.js';
+/** Keeps work whose cost a caller chooses from stalling the event loop. A process has one loop, so all its listeners share these. */
+import { TaskThread, type ThreadLimits } from './thread.js';
 
-export { inSlice, mapInSlices } from './slices.js';
+export { filterInSlices, inSlice, mapInSlices } from './slices.js';
 export { serveTasks, type Task } from './task.js';
 
 const MIB = 1 << 20;
 
-/** Runs the tasks that `lib/node/parser-main.ts` lists. */
-export const parserThread: TaskThread = new TaskThread(
-  new URL('../../../bin/bundle/parser.js', import.meta.url),
-  {
-    requestsPerPrincipal: 2_000,
-    bytesPerPrincipal: 32 * MIB,
-    bytes: 256 * MIB,
-    inputMs: 15_000,
-    requestMs: 60_000,
-    heapMb: 512,
-    idleMs: 60_000,
-  },
-);
+/** It serves the tasks that `lib/node/parser-main.ts` lists. */
+const PROGRAM = new URL('../../../bin/bundle/parser.js', import.meta.url);
+
+const LIMITS: ThreadLimits = {
+  requestsPerPrincipal: 2_000,
+  bytesPerPrincipal: 64 * MIB,
+  bytes: 256 * MIB,
+  inputMs: 10_000,
+  requestMs: 60_000,
+  heapMb: 1_024,
+  idleMs: 60_000,
+};
+
+/** For specs, where a small input may take long. */
+export const parserThread: TaskThread = new TaskThread(PROGRAM, LIMITS);
+
+/** For work that takes time in proportion to its size. A framework's call must not wait for somebody's template. */
+export const converterThread: TaskThread = new TaskThread(PROGRAM, LIMITS);

@@ -24,6 +24,14 @@ export async function mapInSlices<Item, Result>(
   return results;
 }
 
+export async function filterInSlices<Item>(
+  items: readonly Item[],
+  keeps: (item: Item) => boolean,
+): Promise<Item[]> {
+  const kept = await mapInSlices(items, keeps);
+  return items.filter((_, i) => kept[i]);
+}
+
 function isSpent(): boolean {
   return spentMs >= SLICE_MS;
 }

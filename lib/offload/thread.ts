@@ -27,7 +27,12 @@ interface Request extends Queued {
 type State =
   | { readonly kind: 'stopped' }
   | { readonly kind: 'starting' | 'idle'; readonly worker: Worker }
-  | { readonly kind: 'busy'; readonly worker: Worker; readonly request: Request; readonly sinceMs: number };
+  | {
+      readonly kind: 'busy';
+      readonly worker: Worker;
+      readonly request: Request;
+      readonly usedMs: () => number;
+    };
 
 /** A worker thread that runs while there is work. It takes one input at a time, so requests interleave. */
 export class TaskThread {
@@ -65,18 +70,24 @@ export class TaskThread {
       this.timer = setTimeout(() => this.stop(), limits.idleMs).unref();
       return;
     }
-    this.state = { kind: 'busy', worker, request, sinceMs: performance.now() };
+    const usedMs = stopwatch();
+    this.state = { kind: 'busy', worker, request, usedMs };
     worker.ref();
-    this.timer = setTimeout(
-      () => this.abort(tooCostly(`${limits.inputMs / 1000} s`, 'simplify its templates and patterns')),
-      limits.inputMs,
-    );
+    this.watch(usedMs);
     try {
       const order: Order = { task: request.task, input: request.inputs[request.outputs.length] };
       worker.postMessage(order);
     } catch (error) {
       this.receive({ kind: 'failed', error });
     }
+  }
+
+  private watch(usedMs: () => number): void {
+    const { inputMs } = this.limits;
+    const leftMs = inputMs - usedMs();
+    if (leftMs > 0) this.timer = setTimeout(() => this.watch(usedMs), leftMs);
+    else
+      this.abort(tooCostly(`${inputMs / 1000} s`, 'make it smaller, or simplify its templates and patterns'));
   }
 
   private start(): void {
@@ -96,7 +107,7 @@ export class TaskThread {
     if (state.kind === 'stopped') return;
     this.state = { kind: 'idle', worker: state.worker };
     if (state.kind === 'busy') {
-      this.queue.charge(state.request, performance.now() - state.sinceMs);
+      this.queue.charge(state.request, state.usedMs());
       this.record(state.request, report);
     }
     this.advance();
@@ -117,7 +128,7 @@ export class TaskThread {
   private abort(error: Error): void {
     const { state } = this;
     const request = state.kind === 'busy' ? state.request : this.queue.next();
-    if (state.kind === 'busy') this.queue.charge(state.request, performance.now() - state.sinceMs);
+    if (state.kind === 'busy') this.queue.charge(state.request, state.usedMs());
     this.stop();
     if (request !== undefined) this.fail(request, error);
     this.advance();
@@ -132,6 +143,18 @@ export class TaskThread {
     this.queue.remove(request);
     request.reject(error);
   }
+}
+
+/**
+ * At least the processor time of the thread, which Node 20 does not report: that is neither more than the time that has passed, nor more
+ * than the process has used. A busy host therefore does not make a request too costly.
+ */
+function stopwatch(): () => number {
+  const [startMs, before] = [performance.now(), process.cpuUsage()];
+  return () => {
+    const { user, system } = process.cpuUsage(before);
+    return Math.min(performance.now() - startMs, (user + system) / 1000);
+  };
 }
 
 function tooCostly(limit: string, remedy: string): TepuiError {

@@ -61,7 +61,15 @@ export function ownCodec<T>(name: string, limitBytes: number = CLIENT_MESSAGE_LI
 export function generatedService<M>(name: string, outlines: Readonly<Record<keyof M, Outline>>): Service<M> {
   const methods = Object.entries<Outline>(outlines).map(([key, outline]) => {
     const request = ownCodec(outline.request);
-    return [key, { ...outline, request, response: ownCodec(outline.response, CLIENT_REPLY_LIMIT_BYTES) }];
+    return [
+      key,
+      {
+        ...outline,
+        generated: true,
+        request,
+        response: ownCodec(outline.response, CLIENT_REPLY_LIMIT_BYTES),
+      },
+    ];
   });
   return serviceOf<object>(name, Object.fromEntries(methods) as object) as Service<M>;
 }

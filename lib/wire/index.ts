@@ -48,6 +48,7 @@ export {
 } from './limits.js';
 export { mesosCodecs, mesosJson, type MesosCodecs, type MesosMessages } from './mesos/mesos-codecs.js';
 export {
+  decodeCall,
   decodeMesos,
   encodeMesos,
   negotiateRequest,
@@ -212,7 +213,7 @@ export { systemMetrics } from './mesos/system-metrics.js';
 export type * as api from './generated/tepui.js';
 export * from './generated/services.js';
 export { methodJson, ownCodec, type Given, type MethodJson } from './generated-service.js';
-export { Undecoded, requestFor, takingUndecoded } from './undecoded.js';
+export { Undecoded, requestFor, takingSameAs, takingUndecoded } from './undecoded.js';
 export { hostReport } from './services/host-report.js';
 export { FINDING_CODES } from './services/finding-codes.js';
 export { isServiceTask } from './mesos/service-label.js';
@@ -221,3 +222,5 @@ export { checkSize, decodeError } from './codec.js';
 export { HARD_LIMIT_FACTOR } from './limits.js';
 export { SERVICE_LABEL } from './mesos/service-label.js';
 export { SNAPSHOT_VERSION } from './services/peer.js';
+export { checkFieldCount } from './message/field-count.js';
+export { methodLayouts } from './protos.js';

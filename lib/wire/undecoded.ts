@@ -1,6 +1,7 @@
 /** A request that is decoded only once its caller is admitted: a stranger's large message must cost no time. */
 export class Undecoded {
   readonly sizeBytes: number;
+  /** May return a promise. */
   readonly decode: () => unknown;
 
   constructor(sizeBytes: number, decode: () => unknown) {
@@ -14,6 +15,11 @@ const handlers = new WeakSet<object>();
 export function takingUndecoded<Handler extends object>(handler: Handler): Handler {
   handlers.add(handler);
   return handler;
+}
+
+/** For a wrapper that passes the request on to `inner` as it is. */
+export function takingSameAs<Handler extends object>(inner: object, wrapper: Handler): Handler {
+  return handlers.has(inner) ? takingUndecoded(wrapper) : wrapper;
 }
 
 /** The request in the form that this handler takes. */

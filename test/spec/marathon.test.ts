@@ -10,7 +10,7 @@ import {
   toApp,
   toPod,
   withChanges,
-  withGroupsExpanded,
+  groupExpander,
   type Translated,
 } from '../../lib/spec/marathon/index.js';
 import { loadSpecs } from '../../lib/spec/read/index.js';
@@ -187,7 +187,7 @@ describe("Marathon's JSON", () => {
     const specs = readGroup(json).apps.map((app) => specOf(fromGroupApp(app)));
     const names = specs.map(({ name }) => name);
     assert.deepEqual(names, ['p/db/a', 'p/db/b', 'p/front/web']);
-    assert.deepEqual(withGroupsExpanded(specs[2]!, names).dependsOn, ['p/db/a', 'p/db/b']);
+    assert.deepEqual(groupExpander(names)(specs[2]!).dependsOn, ['p/db/a', 'p/db/b']);
     assert.deepEqual(fromGroupApp(readGroup({ id: '/p', apps: apps('/q') }).apps[0]!).problems?.map(keyed), [
       'apps.0.id: must be inside its group, /p',
     ]);

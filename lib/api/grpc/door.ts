@@ -25,6 +25,7 @@ import {
 } from '../../wire/index.js';
 import { withAdmission } from '../admit.js';
 import { serve, type ServedService } from '../services.js';
+import { withSlicedReplies } from '../sliced-replies.js';
 import { coordinationHandlers } from './coordination.js';
 import { operatorHandlers } from './operator.js';
 import { addReflection, reflectionGate, servedDescriptors } from './reflection.js';
@@ -94,7 +95,8 @@ export class GrpcDoor {
       serve(relayService, options.relay),
       ...(options.more ?? []),
     ].map((served) => (options.authority ? withAdmission(served, options.authority) : served));
-    for (const { service, handlers } of this.served) this.server.add(service, handlers);
+    for (const { service, handlers } of this.served.map(withSlicedReplies))
+      this.server.add(service, handlers);
     this.services = this.served.map(({ service }) => service.name);
     this.health = new HealthImplementation();
     this.health.addToServer(this.server.raw);

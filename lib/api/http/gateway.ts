@@ -3,10 +3,12 @@ import { Writable } from 'node:stream';
 import type { StatusObject } from '@grpc/grpc-js';
 import { TepuiError } from '../../base/index.js';
 import { EncodedMessage, ServerStream, asTepuiError, errorFromStatus, type Caller } from '../../net/index.js';
-import { methodJson, requestFor, type Method, type MethodJson, type Shape } from '../../wire/index.js';
+import { methodJson, requestFor, type Method, type Shape } from '../../wire/index.js';
 import type { ServedService } from '../services.js';
+import { encodeInSlices } from '../sliced-replies.js';
 import type { Exchange } from './exchange.js';
-import { errorJson, sendError, sendJsonText } from './json-answers.js';
+import { errorJson, sendError } from './json-answers.js';
+import { JSON_REPLY, JSON_REQUEST, convert } from './large-json.js';
 import type { HttpSource } from './route.js';
 
 type AnyMethod = Method<unknown, unknown, Shape>;
@@ -28,21 +30,27 @@ export async function serveGateway(exchange: Exchange, { services = [] }: HttpSo
   const body = await exchange.readBody();
   if (body === null) return;
   const { method, handler } = found;
+  const { caller } = exchange;
   exchange.takeTime();
   try {
-    const json = methodJson(method.path);
-    const request = requestFor(handler as object, body.length, () =>
-      method.request.decode(json.request(new TextDecoder().decode(body).trim() || '{}')),
+    // With an authority, the handler asks for the request once it has admitted the caller.
+    const request = await requestFor(handler as object, body.length, async () =>
+      method.request.decode(await convert(caller.access, JSON_REQUEST, { name: method.path, bytes: body })),
     );
     if (method.shape === 'server-stream')
-      return stream(exchange, method, json, request, handler as StreamHandler);
-    const reply = await (handler as UnaryHandler)(request, exchange.caller);
-    const bytes =
-      reply instanceof EncodedMessage ? Buffer.concat(reply.parts) : method.response.encode(reply);
-    sendJsonText(exchange, 200, json.response(bytes));
+      return stream(exchange, caller, method, request, handler as StreamHandler);
+    const reply = await (handler as UnaryHandler)(request, caller);
+    const bytes = await encodeReply(method, reply);
+    const line = await convert(caller.access, JSON_REPLY, { name: method.path, bytes });
+    exchange.sendParts({ 'content-type': 'application/json' }, [line]);
   } catch (error) {
     sendError(exchange, error);
   }
+}
+
+async function encodeReply(method: AnyMethod, reply: unknown): Promise<Buffer> {
+  const encoded = method.generated === true ? await encodeInSlices(method, reply) : reply;
+  return encoded instanceof EncodedMessage ? Buffer.concat(encoded.parts) : method.response.encode(encoded);
 }
 
 function findMethod(
@@ -61,11 +69,12 @@ function findMethod(
 /** One line of JSON for each message. An error before the first is an ordinary refusal. */
 function stream(
   exchange: Exchange,
+  caller: Caller,
   method: AnyMethod,
-  json: MethodJson,
   request: unknown,
   handler: StreamHandler,
 ): void {
+  const json = methodJson(method.path);
   let opened = false;
   let written = (): void => {};
   const lines = exchange.stream({ drained: () => written(), closed: () => sink.destroy() });
@@ -97,7 +106,7 @@ function stream(
     lines.end();
   });
   const raw = Object.assign(sink, { sendMetadata: open });
-  const call = new ServerStream<never, unknown>(raw, exchange.caller, null, method.response);
+  const call = new ServerStream<never, unknown>(raw, caller, null, method.response);
   try {
     handler(request, call);
   } catch (error) {

@@ -3,6 +3,7 @@ import { TepuiError } from '../../base/index.js';
 import type { AgentView } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { agentInfoOf } from '../mesos/index.js';
+import { compileCost } from './regex-cost.js';
 import type { Placement } from './types.js';
 
 type Admits = (placement: Placement) => boolean;
@@ -14,6 +15,8 @@ const MOST_REGEXES = 256;
 const LONGEST_REGEX = 1_024;
 /** Mesos's default. Matching takes time in proportion to this and to the length of the text. */
 const LARGEST_PROGRAM = 100;
+/** Of all expressions of a framework. It is above what `MOST_REGEXES` plain ones of the largest program cost. */
+const MOST_COMPILE_COST = 30_000;
 const REMEMBERED_MATCHES = 4_096;
 
 const placements = new WeakMap<AgentView, Placement>();
@@ -58,6 +61,7 @@ function invalid(message: string): never {
 /** Counts one framework's constraints against the limits. */
 class Compiler {
   private constraints = 0;
+  private cost = 0;
   private readonly regexes: Map<string, (text: string) => boolean> = new Map();
 
   constraint({ selector, predicate }: mesos.AttributeConstraint): Admits {
@@ -84,11 +88,22 @@ class Compiler {
   }
 
   private regex(source: string): (text: string) => boolean {
-    const matches = this.regexes.get(source) ?? matcherOf(source);
+    const matches = this.regexes.get(source) ?? this.compile(source);
     this.regexes.set(source, matches);
     if (this.regexes.size > MOST_REGEXES)
       invalid(`there are more than ${MOST_REGEXES} different regular expressions`);
     return matches;
+  }
+
+  private compile(source: string): (text: string) => boolean {
+    if (source.length > LONGEST_REGEX)
+      invalid(`a regular expression has ${source.length} characters; the limit is ${LONGEST_REGEX}`);
+    this.cost += compileCost(source);
+    if (this.cost > MOST_COMPILE_COST)
+      invalid(
+        `with ${JSON.stringify(source)}, the regular expressions take too long to compile; use fewer counted repetitions, Unicode classes, and wide ranges that ignore case`,
+      );
+    return matcherOf(source);
   }
 }
 
@@ -119,8 +134,6 @@ function matcherOf(source: string): (text: string) => boolean {
 }
 
 function compiled(source: string): RE2JS {
-  if (source.length > LONGEST_REGEX)
-    invalid(`a regular expression has ${source.length} characters; the limit is ${LONGEST_REGEX}`);
   try {
     return RE2JS.compile(source);
   } catch (error) {

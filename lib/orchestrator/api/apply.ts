@@ -16,7 +16,7 @@ import { hasReference, parentIdentities, referenceFaults, standing, type Proposa
 import { checkRun, checkWrite, mayWrite, renewedGrant } from './rights.js';
 import { volumeFaults } from './volume-faults.js';
 
-const FAULTS_SHOWN = 20;
+export const FAULTS_SHOWN = 20;
 
 export interface Application {
   readonly specs: readonly { readonly spec: Spec; readonly expectedVersion?: number | undefined }[];

@@ -3,6 +3,7 @@ import type { Access } from '../../auth/index.js';
 import { TepuiError, type Clock, type Timers } from '../../base/index.js';
 import { currentState, updateRecords, type Replica } from '../../replica/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
+import { inSlice, mapInSlices } from '../../offload/index.js';
 import type { OrchestratorMethods, api } from '../../wire/index.js';
 import type { Desired, Write } from '../engine/core.js';
 import { NAMESPACE, encodeRecord, ownerOf, type Owner } from '../engine/records.js';
@@ -65,16 +66,24 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
 
     async listServices(request, { access }) {
       const world = await changedWorld(parts, request);
-      const services = serviceNames(world)
-        .filter((name) => name.startsWith(request.prefix))
-        .map((name) => serviceView(world, name)!)
-        .filter(({ spec: { role, name } }) => access.allows('service.read', { role, name }))
-        .map(({ spec, status }) =>
-          request.details
-            ? { ...status, spec_json: jsonOf(spec) }
-            : { ...status, spec_json: '', instances: [] },
-        );
-      return { services, index: replica.machine.revision };
+      // What changes during the listing may be in it already, and is in the next one.
+      const index = replica.machine.revision;
+      const names = (await inSlice(() => serviceNames(world))).filter((name) =>
+        name.startsWith(request.prefix),
+      );
+      const services = await mapInSlices(names, (name) => {
+        const { spec, status } = serviceView(view.world(), name) ?? {};
+        if (
+          spec === undefined ||
+          status === undefined ||
+          !access.allows('service.read', { role: spec.role, name })
+        )
+          return [];
+        return request.details
+          ? { ...status, spec_json: jsonOf(spec) }
+          : { ...status, spec_json: '', instances: [] };
+      });
+      return { services: services.flat(), index };
     },
 
     async getService(request, { access }) {
@@ -89,16 +98,17 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
     async listVersions({ name }, { access }) {
       await currentState(replica);
       const { records } = findService(view.world(), access, 'service.read', name);
-      const versions = records
+      const stable = records.status()?.stable?.version;
+      const readable = records
         .versions()
-        .filter(({ spec }) => access.allows('service.read', { role: spec.role, name: spec.name }))
-        .map(({ version, spec, versionMs, cause }) => ({
-          version,
-          spec_json: jsonOf(spec),
-          created_ms: versionMs,
-          cause,
-          stable: records.status()?.stable?.version === version,
-        }));
+        .filter(({ spec }) => access.allows('service.read', { role: spec.role, name: spec.name }));
+      const versions = await mapInSlices(readable, ({ version, spec, versionMs, cause }) => ({
+        version,
+        spec_json: jsonOf(spec),
+        created_ms: versionMs,
+        cause,
+        stable: stable === version,
+      }));
       return { versions };
     },
 

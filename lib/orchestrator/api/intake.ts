@@ -7,8 +7,8 @@ import type { api } from '../../wire/index.js';
 import type { Desired } from '../engine/core.js';
 import { ownerOf, type Kind } from '../engine/records.js';
 import type { OrchestratorView } from '../host/view.js';
-import type { Application } from './apply.js';
-import { DIGEST_SPEC, adopt, jsonOf } from './digest.js';
+import { FAULTS_SHOWN, type Application } from './apply.js';
+import { DIGEST_SPEC, adopt, jsonOf, type Digest } from './digest.js';
 
 /** An update takes two records, and one commit takes 2,000. */
 const SPECS_PER_APPLY = 1_000;
@@ -41,6 +41,7 @@ export async function readApplication(
   }));
   const application = { specs, remove, prune, manager, abandonVolumes: request.abandon_volumes };
   await prepareStored(view, access, application);
+  refuseUnlaunchable(view, digests);
   return application;
 }
 
@@ -50,6 +51,16 @@ function checkRole(access: Access, text: string): void {
   if (identity === null) return;
   const { kind, role, name } = identity;
   if (!access.allows(`${kind}.write`, { role, name })) access.check(`${kind}.write`, { role, name });
+}
+
+/** Only a launch limits the number of a spec's secrets and resources, and planning takes time for each. */
+function refuseUnlaunchable(view: OrchestratorView, digests: readonly Digest[]): void {
+  const faults = digests.flatMap(({ spec: { kind, name }, json, launchFaults }) => {
+    const stored = view.world().record<Desired<Spec>>(ownerOf(kind, name))?.value.spec;
+    if (launchFaults.length === 0 || json === (stored && jsonOf(stored))) return [];
+    return launchFaults.map((fault) => `${kind} ${name}: ${fault}`);
+  });
+  if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
 }
 
 /** Works out the JSON of the stored specs that the application replaces or removes. */

@@ -3,6 +3,7 @@ import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import { currentState } from '../../replica/index.js';
 import type { Handlers } from '../../net/index.js';
+import { inSlice, mapInSlices } from '../../offload/index.js';
 import type { JobsMethods } from '../../wire/index.js';
 import { commitWrites, type ApiParts } from '../api/handlers.js';
 import { checkRun } from '../api/rights.js';
@@ -16,10 +17,9 @@ import { desiredOf } from './records.js';
 import { JobView, wasAdmitted } from './views.js';
 
 const LONGEST_ARGUMENTS = 4_096;
-const JOBS_PER_TURN = 50;
 
 export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
-  const { replica, view, timers } = parts;
+  const { replica, view } = parts;
   const read = async (access: Access, name: string): Promise<JobView> => {
     await currentState(replica);
     return new JobView(view.world(), findJob(view.world(), access, 'job.read', name));
@@ -36,15 +36,14 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
   return {
     async listJobs({ prefix, details }, { access }) {
       const { revision: index } = await currentState(replica);
-      const owners = view.world().owners().sort().map(splitOwner);
-      const jobs = [];
-      for (const { name } of owners.filter((one) => one.kind === 'job' && one.name.startsWith(prefix))) {
+      const owners = await inSlice(() => view.world().owners().sort().map(splitOwner));
+      const wanted = owners.filter(({ kind, name }) => kind === 'job' && name.startsWith(prefix));
+      const jobs = await mapInSlices(wanted, ({ name }) => {
         const desired = desiredOf(view.world(), name);
-        if (desired === null || !access.allows('job.read', { role: desired.spec.role, name })) continue;
-        if (jobs.push(new JobView(view.world(), desired).status(details)) % JOBS_PER_TURN === 0)
-          await new Promise<void>((resolve) => timers.soon(resolve));
-      }
-      return { jobs, index };
+        if (desired === null || !access.allows('job.read', { role: desired.spec.role, name })) return [];
+        return new JobView(view.world(), desired).status(details);
+      });
+      return { jobs: jobs.flat(), index };
     },
 
     getJob: async ({ name }, { access }) => (await read(access, name)).status(true),

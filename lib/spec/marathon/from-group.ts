@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { index } from '../../base/index.js';
 import type { KeyPath, Problem } from '../../documents/index.js';
 import type { ServiceSpec } from '../service.js';
 import { parsed, reported, resolveId, unsupported, type Translated } from './common.js';
@@ -88,13 +89,20 @@ export function fromGroupApp(
   return { spec: { ...spec, dependsOn: [...new Set([...spec.dependsOn, ...app.dependencies])] } };
 }
 
-/** Replaces each dependency on a group by dependencies on the group's services, out of `names`. */
-export function withGroupsExpanded(spec: ServiceSpec, names: readonly string[]): ServiceSpec {
-  const dependsOn = spec.dependsOn.flatMap((dependency) => {
-    const members = names.includes(dependency)
-      ? []
-      : names.filter((name) => isInGroup(name, dependency) && name !== spec.name);
-    return members.length > 0 ? members : [dependency];
-  });
-  return { ...spec, dependsOn: [...new Set(dependsOn)] };
+/** The result replaces each dependency of a spec on a group by dependencies on the group's services, out of `names`. */
+export function groupExpander(names: readonly string[]): (spec: ServiceSpec) => ServiceSpec {
+  const services = new Set(names);
+  const members = new Map<string, Set<string>>([['', services]]);
+  for (const name of services) {
+    for (let end = name.indexOf('/'); end >= 0; end = name.indexOf('/', end + 1))
+      index(members, name.slice(0, end), name);
+  }
+  return (spec) => {
+    const dependsOn = spec.dependsOn.flatMap((dependency) => {
+      const all = services.has(dependency) ? [] : [...(members.get(dependency) ?? [])];
+      const others = all.filter((name) => name !== spec.name);
+      return others.length > 0 ? others : [dependency];
+    });
+    return { ...spec, dependsOn: [...new Set(dependsOn)] };
+  };
 }

@@ -11,7 +11,7 @@ import {
   type SourceDocument,
 } from '../../documents/index.js';
 import { descriptorAt } from '../../documents/input/index.js';
-import { withGroupsExpanded } from '../marathon/index.js';
+import { groupExpander } from '../marathon/index.js';
 import type { Spec } from '../parse.js';
 import { specRefusals } from '../refusals.js';
 import { findCycle } from '../views.js';
@@ -117,7 +117,7 @@ export function loadSpecs(given: readonly string[]): LoadedSpec[] {
   const all = results.flatMap(({ loaded }) => loaded);
   const services = all.flatMap(({ spec }) => (spec.kind === 'service' ? [spec.name] : []));
   const loaded = all.map(({ spec, marathon, ...rest }) => ({
-    spec: marathon && spec.kind === 'service' ? withGroupsExpanded(spec, services) : spec,
+    spec: marathon && spec.kind === 'service' ? groupExpander(services)(spec) : spec,
     ...rest,
   }));
   const faults = [...results.flatMap((one) => one.faults), ...faultsBetween(loaded)];

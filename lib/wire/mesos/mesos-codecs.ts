@@ -7,7 +7,8 @@ import type * as maintenance from './generated/maintenance.js';
 import type * as master from './generated/master.js';
 import type * as quota from './generated/quota.js';
 import type * as mesos from './index.js';
-import type { SchemaFile } from '../protos.js';
+import type { MessageLayout } from '../message/layout.js';
+import { messageLayout, type SchemaFile } from '../protos.js';
 import { foreign, type Codec } from '../struct.js';
 
 /**
@@ -133,6 +134,11 @@ const DEFINITIONS: { readonly [K in keyof MesosMessages]: Definition<MesosMessag
     typed<executor.Event>(['UNKNOWN', 'HEARTBEAT', 'SHUTDOWN'], 'UNKNOWN'),
   ],
 };
+
+export function mesosLayout(key: keyof MesosMessages): MessageLayout {
+  const [file, name] = DEFINITIONS[key];
+  return messageLayout(file, `mesos.v1.${name}`);
+}
 
 function codecsBy(make: typeof messageCodec | typeof jsonCodec): object {
   const codecs = Object.entries<Definition<unknown>>(DEFINITIONS).map(([key, [file, name, codec]]) => [

@@ -1,5 +1,6 @@
 // Content negotiation of the Mesos v1 HTTP APIs, for masters and agents.
-import { mesosCodecs, mesosJson, type MesosMessages } from './mesos-codecs.js';
+import { checkFieldCount } from '../message/field-count.js';
+import { mesosCodecs, mesosJson, mesosLayout, type MesosMessages } from './mesos-codecs.js';
 
 const JSON_TYPE = 'application/json';
 const PROTOBUF_TYPE = 'application/x-protobuf';
@@ -49,6 +50,12 @@ export function decodeMesos<K extends keyof MesosMessages>(
   body: Uint8Array,
 ): MesosMessages[K] {
   return mediaType === JSON_TYPE ? mesosJson[name].decode(body) : mesosCodecs[name].decode(body);
+}
+
+/** As `decodeMesos`, for the protobuf of a client's call to a master. */
+export function decodeCall<K extends 'call' | 'masterCall'>(name: K, bytes: Uint8Array): MesosMessages[K] {
+  checkFieldCount(() => mesosLayout(name), bytes);
+  return mesosCodecs[name].decode(bytes);
 }
 
 export function encodeMesos<K extends keyof MesosMessages>(

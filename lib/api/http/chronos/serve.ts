@@ -1,15 +1,17 @@
 // Chronos's REST API, as calls of the services Jobs and Orchestrator. See docs/reference/chronos-api.md.
 import { STATUS_CODES } from 'node:http';
 import { TepuiError } from '../../../base/index.js';
-import { fromChronos } from '../../../spec/chronos/index.js';
 import { asTepuiError } from '../../../net/index.js';
+import { mapInSlices, parserThread } from '../../../offload/index.js';
 import { jobsService, orchestratorService, type api } from '../../../wire/index.js';
 import { localCaller, type LocalCall } from '../../local-calls.js';
 import type { Exchange } from '../exchange.js';
 import { httpStatusOf, sendJsonText } from '../json-answers.js';
+import { LazyList, piecesOf } from '../marathon/long-json.js';
 import type { HttpSource } from '../route.js';
 import { graphCsv, graphDot, jobJson, summaryJson } from './listings.js';
 import { PERCENTILES, histogramOf, taskStatsOf } from './stats.js';
+import { CHRONOS_JOB } from './translate.js';
 
 const MANAGER = 'chronos';
 const SEARCH_LIMIT = 10;
@@ -28,7 +30,7 @@ interface Request {
 type Handler = (request: Request) => Promise<object | string | void>;
 
 const HANDLERS: readonly (readonly [method: string, path: RegExp, handler: Handler])[] = [
-  ['GET', /^\/jobs$/, async ({ call }) => (await list(call, true)).map(jobJson)],
+  ['GET', /^\/jobs$/, async ({ call }) => mapInSlices(await list(call, true), jobJson)],
   ['GET', /^\/jobs\/summary$/, async ({ call }) => ({ jobs: (await list(call, false)).map(summaryJson) })],
   ['GET', /^\/jobs\/search$/, search],
   ['GET', /^\/graph\/csv$/, async ({ call }) => graphCsv(await list(call, false))],
@@ -63,6 +65,12 @@ export async function serveChronos(exchange: Exchange, { services = [] }: HttpSo
     if (reply === undefined) exchange.send(204);
     else if (typeof reply === 'string')
       exchange.send(200, { 'content-type': 'text/plain; charset=utf-8' }, reply);
+    else if (Array.isArray(reply))
+      exchange.send(
+        200,
+        { 'content-type': 'application/json' },
+        piecesOf(new LazyList(reply, (item) => item)),
+      );
     else sendJsonText(exchange, 200, JSON.stringify(reply));
   } catch (thrown) {
     const error = asTepuiError(thrown);
@@ -93,8 +101,7 @@ async function search({ exchange, call }: Request): Promise<object> {
     text.toLowerCase().includes(exchange.query.get(parameter)?.toLowerCase() ?? '');
   const offset = exchange.count('offset') ?? 0;
   const limit = exchange.count('limit') ?? SEARCH_LIMIT;
-  return (await list(call, true))
-    .map(jobJson)
+  return (await mapInSlices(await list(call, true), jobJson))
     .filter(
       ({ name, command }) =>
         has('name', name) && has('command', command) && (has('any', name) || has('any', command)),
@@ -121,22 +128,15 @@ async function ranking({ call, name: figure }: Request): Promise<object> {
   return times.sort((a, b) => b.time - a.time);
 }
 
-async function put({ call, name: endpoint, body }: Request): Promise<void> {
-  const job = fromChronos(jsonOf(body));
-  const [field, needed] = job.schedule === undefined ? ['parents', 'dependency'] : ['a schedule', 'iso8601'];
+async function put({ exchange, call, name: endpoint, body }: Request): Promise<void> {
+  const client = { principal: exchange.access.principal.name, sizeBytes: body.length };
+  const job = (await parserThread.map(client, CHRONOS_JOB, [new TextDecoder().decode(body)]))[0]!;
+  const [field, needed] = job.isScheduled ? ['a schedule', 'iso8601'] : ['parents', 'dependency'];
   if (endpoint !== needed)
     throw new TepuiError('INVALID_ARGUMENT', `a job with ${field} goes to /v1/scheduler/${needed}`);
-  await call(apply, { specs: [{ json: JSON.stringify(job) }], manager: MANAGER });
+  await call(apply, { specs: [{ json: job.json }], manager: MANAGER });
   // `disabled` also undoes `tepui jobs pause` and `resume`, which it shows.
-  await call(jobs.pauseJob, { name: job.name, paused: job.paused === true });
-}
-
-function jsonOf(body: Buffer): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(body));
-  } catch (cause) {
-    throw new TepuiError('INVALID_ARGUMENT', `the body is not JSON: ${(cause as Error).message}`, { cause });
-  }
+  await call(jobs.pauseJob, { name: job.name, paused: job.paused });
 }
 
 async function run({ exchange, call, name }: Request): Promise<void> {

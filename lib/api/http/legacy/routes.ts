@@ -1,5 +1,5 @@
 import type { Route } from '../route.js';
-import { agentAnd, bodyAs, change, frameworkInForm, roleInPath } from './changes.js';
+import { change } from './changes.js';
 import { jsonPage } from './json.js';
 import * as pages from './pages.js';
 import { stateSummary } from './state-summary.js';
@@ -39,15 +39,15 @@ export const LEGACY_ROUTES: readonly Route[] = [
     action: 'metrics.read',
     serve: jsonPage(pages.metrics),
   },
-  { ...POST, path: '/quota', ...change('SET_QUOTA', bodyAs('quota_request')) },
-  { ...GUARDED, methods: ['DELETE'], path: '/quota', ...change('REMOVE_QUOTA', roleInPath) },
-  { ...GUARDED, methods: ['PUT'], path: '/weights', ...change('UPDATE_WEIGHTS', bodyAs('weight_infos')) },
-  { ...POST, path: '/reserve', ...change('RESERVE_RESOURCES', agentAnd('resources')) },
-  { ...POST, path: '/unreserve', ...change('UNRESERVE_RESOURCES', agentAnd('resources')) },
-  { ...POST, path: '/create-volumes', ...change('CREATE_VOLUMES', agentAnd('volumes')) },
-  { ...POST, path: '/destroy-volumes', ...change('DESTROY_VOLUMES', agentAnd('volumes')) },
-  { ...POST, path: '/teardown', ...change('TEARDOWN', frameworkInForm) },
-  { ...POST, path: '/maintenance/schedule', ...change('UPDATE_MAINTENANCE_SCHEDULE', bodyAs('schedule')) },
-  { ...POST, path: '/machine/down', ...change('START_MAINTENANCE', bodyAs('machines')) },
-  { ...POST, path: '/machine/up', ...change('STOP_MAINTENANCE', bodyAs('machines')) },
+  { ...POST, path: '/quota', ...change('SET_QUOTA') },
+  { ...GUARDED, methods: ['DELETE'], path: '/quota', ...change('REMOVE_QUOTA') },
+  { ...GUARDED, methods: ['PUT'], path: '/weights', ...change('UPDATE_WEIGHTS') },
+  { ...POST, path: '/reserve', ...change('RESERVE_RESOURCES') },
+  { ...POST, path: '/unreserve', ...change('UNRESERVE_RESOURCES') },
+  { ...POST, path: '/create-volumes', ...change('CREATE_VOLUMES') },
+  { ...POST, path: '/destroy-volumes', ...change('DESTROY_VOLUMES') },
+  { ...POST, path: '/teardown', ...change('TEARDOWN') },
+  { ...POST, path: '/maintenance/schedule', ...change('UPDATE_MAINTENANCE_SCHEDULE') },
+  { ...POST, path: '/machine/down', ...change('START_MAINTENANCE') },
+  { ...POST, path: '/machine/up', ...change('STOP_MAINTENANCE') },
 ];

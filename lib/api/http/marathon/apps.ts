@@ -1,19 +1,12 @@
 // /v2/apps
-import { isRecord } from '../../../documents/index.js';
+import { mapInSlices } from '../../../offload/index.js';
 import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
-import { fromApp, isInGroup, isPod, resolveId, toApp } from '../../../spec/marathon/index.js';
-import {
-  checkUnlocked,
-  commit,
-  deployedFor,
-  deploymentAnswer,
-  inTurns,
-  updatedApp,
-  valid,
-} from './changes.js';
+import { isInGroup, isPod, toApp } from '../../../spec/marathon/index.js';
+import { checkUnlocked, commit, deployedFor, deploymentAnswer } from './changes.js';
 import { LazyList } from './long-json.js';
-import { Refusal, invalid, type Answer, type Entry, type MarathonRequest, type Sort } from './request.js';
+import { Refusal, type Answer, type Entry, type MarathonRequest, type Sort } from './request.js';
 import { labelSelector } from './selectors.js';
+import { NEW_APP, SPLIT_APPS, UPDATE_APP, currentOf, type AppText } from './translate.js';
 import { appInfoOf, embedsOf, timestamp, versionOf, versionTimes } from './views.js';
 
 async function infoMaker(
@@ -53,7 +46,7 @@ export async function showApp(request: MarathonRequest, name: string): Promise<A
 }
 
 export async function createApp(request: MarathonRequest): Promise<Answer> {
-  const spec = valid(fromApp(request.object()));
+  const spec = await request.translateOne(NEW_APP, request.text);
   const known = await request.all();
   if (known.some(({ name }) => name === spec.name))
     throw new Refusal(409, `An app with id [/${spec.name}] already exists.`);
@@ -66,7 +59,8 @@ export async function createApp(request: MarathonRequest): Promise<Answer> {
 /** The versions of a service by their times, newest first. Scaling gives the current one a later time too. */
 export async function versionsOf(request: MarathonRequest, entry: Entry): Promise<Map<string, ServiceSpec>> {
   const { versions } = await request.call('listVersions', { name: entry.name });
-  const earlier = versions.map(
+  const earlier = await mapInSlices(
+    versions,
     ({ created_ms, spec_json }) => [timestamp(created_ms), decodeSpec(spec_json) as ServiceSpec] as const,
   );
   return new Map([[versionOf(entry), entry.spec], ...earlier]);
@@ -88,27 +82,31 @@ export async function specAt(
 async function updated(
   request: MarathonRequest,
   known: readonly Entry[],
-  name: string,
-  update: Record<string, unknown>,
+  apps: readonly AppText[],
   isPatch: boolean,
-): Promise<ServiceSpec> {
-  const current = known.find((one) => one.name === name);
-  const { id: _, version, ...rest } = update;
-  const isRollback = typeof version === 'string' && Object.keys(rest).length === 0;
-  if (current === undefined && (isPatch || isRollback))
-    throw new Refusal(404, `App '/${name}' does not exist`);
-  if (current !== undefined && isRollback) return specAt(request, current, 'App', version);
-  return valid(
-    updatedApp(current, { ...rest, id: `/${name}` }, isPatch || request.flag('partialUpdate', true)),
-  );
+): Promise<ServiceSpec[]> {
+  const entries = new Map(known.map((one) => [one.name, one]));
+  const partial = isPatch || request.flag('partialUpdate', true);
+  const updates = apps.map((app) => ({
+    ...app,
+    current: currentOf(entries.get(app.name)),
+    isPatch,
+    partial,
+  }));
+  const specs: ServiceSpec[] = [];
+  for (const [i, one] of (await request.translate(UPDATE_APP, updates)).entries())
+    specs.push(
+      typeof one === 'string' ? await specAt(request, entries.get(apps[i]!.name)!, 'App', one) : one,
+    );
+  return specs;
 }
 
 export function updateApp(isPatch: boolean) {
   return async (request: MarathonRequest, name: string): Promise<Answer> => {
     const known = await request.all();
-    const spec = await updated(request, known, name, request.object(), isPatch);
+    const specs = await updated(request, known, [{ name, text: request.text }], isPatch);
     return deploymentAnswer(
-      await commit(request, known, [spec]),
+      await commit(request, known, specs),
       known.some((one) => one.name === name) ? 200 : 201,
     );
   };
@@ -116,14 +114,9 @@ export function updateApp(isPatch: boolean) {
 
 export function updateApps(isPatch: boolean) {
   return async (request: MarathonRequest): Promise<Answer> => {
-    const updates = request.json();
-    if (!Array.isArray(updates)) throw new Refusal(400, 'The body must be a JSON array of apps');
+    const apps = await request.translateOne(SPLIT_APPS, request.text);
     const known = await request.all();
-    const specs = await inTurns(updates, (update: unknown, i) => {
-      if (!isRecord(update) || typeof update['id'] !== 'string')
-        throw invalid([{ path: [i, 'id'], text: 'is required' }]);
-      return updated(request, known, resolveId(update['id'], ''), update, isPatch);
-    });
+    const specs = await updated(request, known, apps, isPatch);
     return deploymentAnswer(await commit(request, known, specs));
   };
 }

@@ -1,12 +1,13 @@
 // /v2/deployments and /v2/queue
 import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
 import { commit, deploymentAnswer } from './changes.js';
+import { LazyList } from './long-json.js';
 import { podOf } from './pod-views.js';
 import { Refusal, isLive, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';
 import { definitionOf, deploymentOf, deploymentsOf, timestamp } from './views.js';
 
 export async function listDeployments(request: MarathonRequest): Promise<Answer> {
-  return { body: [...deploymentsOf((await request.list()).entries).values()].map(deploymentOf) };
+  return { body: new LazyList([...deploymentsOf((await request.list()).entries).values()], deploymentOf) };
 }
 
 /** The spec before the deployment, or null if the deployment created the service. */
@@ -46,29 +47,27 @@ export async function cancelDeployment(request: MarathonRequest, id: string): Pr
 }
 
 export async function listQueue(request: MarathonRequest): Promise<Answer> {
-  const queue = (await request.all()).flatMap((entry) => {
+  const queue = new LazyList(await request.all(), (entry) => {
     const { waiting, backoff_until_ms, role, desired, instances } = entry;
     const missing =
       desired -
       instances.filter(({ current, state }) => current && (state === 'starting' || state === 'running'))
         .length;
-    if (missing <= 0) return [];
+    if (missing <= 0) return undefined;
     const timeLeftSeconds = Math.max(0, Math.ceil((backoff_until_ms - Date.now()) / 1000));
     const reasons = waiting.map(({ reason, count }) => ({ reason, declined: count, processed: count }));
-    return [
-      {
-        ...(sortOf(entry) === 'Pod' ? { pod: podOf(entry) } : { app: definitionOf(entry) }),
-        count: missing,
-        role,
-        delay: { timeLeftSeconds, overdue: timeLeftSeconds === 0 },
-        since: timestamp(waiting[0]?.since_ms || entry.updated_ms),
-        processedOffersSummary: {
-          processedOffersCount: 0,
-          unusedOffersCount: 0,
-          rejectSummaryLastOffers: reasons,
-        },
+    return {
+      ...(sortOf(entry) === 'Pod' ? { pod: podOf(entry) } : { app: definitionOf(entry) }),
+      count: missing,
+      role,
+      delay: { timeLeftSeconds, overdue: timeLeftSeconds === 0 },
+      since: timestamp(waiting[0]?.since_ms || entry.updated_ms),
+      processedOffersSummary: {
+        processedOffersCount: 0,
+        unusedOffersCount: 0,
+        rejectSummaryLastOffers: reasons,
       },
-    ];
+    };
   });
   return { body: { queue } };
 }

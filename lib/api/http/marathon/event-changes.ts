@@ -1,4 +1,5 @@
 /** Marathon's events, derived from two listings of the services. */
+import { mapInSlices } from '../../../offload/index.js';
 import type { api } from '../../../wire/index.js';
 import { sortOf, type Entry } from './request.js';
 import {
@@ -119,18 +120,19 @@ function stepOf(members: readonly Entry[]): object {
 }
 
 /** A deployment may begin and end between two listings. */
-function deploymentEvents(
+async function deploymentEvents(
   before: readonly Entry[],
   after: readonly Entry[],
-): [begun: MarathonEvent[], ended: MarathonEvent[]] {
+): Promise<[begun: MarathonEvent[], ended: MarathonEvent[]]> {
   const known = new Set(before.map(({ change_id }) => change_id));
   const fresh = deploymentsOf(
-    after
-      .filter(({ change_id }) => !known.has(change_id))
-      .map((one) => ({ ...one, state: one.state === 'deleting' ? one.state : 'deploying' })),
+    await mapInSlices(
+      after.filter(({ change_id }) => !known.has(change_id)),
+      (one) => ({ ...one, state: one.state === 'deleting' ? one.state : 'deploying' }),
+    ),
   );
   const [active, now] = [deploymentsOf(after), new Map(after.map((one) => [one.name, one]))];
-  const ended = [...deploymentsOf(before), ...fresh].flatMap(([id, members]): MarathonEvent[] => {
+  const ended = await mapInSlices([...deploymentsOf(before), ...fresh], ([id, members]): MarathonEvent[] => {
     if (active.has(id)) return [];
     const succeeded = members.every(({ name, state }) => {
       const last = now.get(name);
@@ -142,12 +144,15 @@ function deploymentEvents(
     ];
   });
   return [
-    [...fresh.values()].map((members) => ({ eventType: 'deployment_info', ...stepOf(members) })),
-    ended,
+    await mapInSlices(fresh.values(), (members) => ({ eventType: 'deployment_info', ...stepOf(members) })),
+    ended.flat(),
   ];
 }
 
-export function eventsBetween(before: readonly Entry[], after: readonly Entry[]): MarathonEvent[] {
+export async function eventsBetween(
+  before: readonly Entry[],
+  after: readonly Entry[],
+): Promise<MarathonEvent[]> {
   const [old, now] = [
     new Map(before.map((one) => [one.name, one])),
     new Map(after.map((one) => [one.name, one])),
@@ -155,14 +160,11 @@ export function eventsBetween(before: readonly Entry[], after: readonly Entry[])
   const pairs = [...new Set([...old.keys(), ...now.keys()])].map(
     (name) => [old.get(name), now.get(name)] as const,
   );
-  const [begun, ended] = deploymentEvents(before, after);
-  return [
-    ...pairs.flatMap(([a, b]) => (b === undefined ? [] : definitionEvents(a, b))),
-    ...begun,
-    ...pairs.flatMap(([a, b]) => [
-      ...instanceEvents(a, b),
-      ...(b === undefined ? definitionEvents(a, b) : []),
-    ]),
-    ...ended,
-  ];
+  const [begun, ended] = await deploymentEvents(before, after);
+  const defined = await mapInSlices(pairs, ([a, b]) => (b === undefined ? [] : definitionEvents(a, b)));
+  const changed = await mapInSlices(pairs, ([a, b]) => [
+    ...instanceEvents(a, b),
+    ...(b === undefined ? definitionEvents(a, b) : []),
+  ]);
+  return [...defined.flat(), ...begun, ...changed.flat(), ...ended];
 }

@@ -1,6 +1,7 @@
 // /v2/events, as server-sent events
 import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError } from '../../../base/index.js';
+import { mapInSlices } from '../../../offload/index.js';
 import type { Exchange } from '../exchange.js';
 import { eventsBetween, type MarathonEvent } from './event-changes.js';
 import type { MarathonRequest } from './request.js';
@@ -26,10 +27,12 @@ export async function serveEvents(request: MarathonRequest, exchange: Exchange):
   });
   const send = async (events: readonly MarathonEvent[]): Promise<void> => {
     const timestamp = new Date().toISOString();
-    const frames = events
-      .filter(({ eventType }) => wanted.length === 0 || wanted.includes(eventType))
-      .map((event) => `event: ${event.eventType}\ndata: ${JSON.stringify({ ...event, timestamp })}\n\n`);
-    if (!stream.write(Buffer.from(frames.join('') || '\n')) && state.open)
+    const frames = await mapInSlices(
+      events.filter(({ eventType }) => wanted.length === 0 || wanted.includes(eventType)),
+      (event) =>
+        Buffer.from(`event: ${event.eventType}\ndata: ${JSON.stringify({ ...event, timestamp })}\n\n`),
+    );
+    if (!stream.write(frames.length === 0 ? Buffer.from('\n') : Buffer.concat(frames)) && state.open)
       await new Promise<void>((resolve) => (state.resume = resolve));
   };
   stream.open({ 'content-type': 'text/event-stream' }, STUCK_MS);
@@ -39,7 +42,7 @@ export async function serveEvents(request: MarathonRequest, exchange: Exchange):
   while (state.open) {
     try {
       const next = await request.list({ after_index: last.index, wait_ms: HEARTBEAT_MS });
-      const events = eventsBetween(last.entries, next.entries);
+      const events = await eventsBetween(last.entries, next.entries);
       last = next;
       await send(events);
       // However many services there are, one subscriber takes a small share of the master's time.

@@ -1,17 +1,12 @@
 // /v2/groups. A group is the common prefix of its services' names, and exists as long as they do.
-import { isRecord } from '../../../documents/index.js';
+import { filterInSlices, mapInSlices } from '../../../offload/index.js';
 import type { ServiceSpec } from '../../../spec/index.js';
-import {
-  fromGroupApp,
-  isInGroup,
-  readGroup,
-  resolveId,
-  type GroupContent,
-} from '../../../spec/marathon/index.js';
-import { applyRequestOf, commit, deploymentAnswer, inTurns, updatedApp, valid } from './changes.js';
+import { isInGroup } from '../../../spec/marathon/index.js';
+import { applyRequestOf, commit, deploymentAnswer } from './changes.js';
 import { LazyList } from './long-json.js';
 import { podStatusOf } from './pod-views.js';
-import { Refusal, invalid, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';
+import { Refusal, sortOf, type Answer, type Entry, type MarathonRequest } from './request.js';
+import { GROUP_APP, SPLIT_GROUP, currentOf, type GroupBody } from './translate.js';
 import { appInfoOf, embedsOf, timestamp, versionTimes } from './views.js';
 
 function parentOf(name: string): string {
@@ -64,84 +59,57 @@ export async function listGroupVersions(request: MarathonRequest, name: string):
   return { body: [versionOfAll(membersOf(await request.all(), name))] };
 }
 
-/** The group that a request is about, and its JSON with an absolute id. */
-function targetOf(
+function specsOf(
   request: MarathonRequest,
-  path: string,
-  isCreation: boolean,
-): [string, Record<string, unknown>] {
-  const { id = '.', ...rest } = request.object();
-  if (typeof id !== 'string') throw invalid([{ path: ['id'], text: 'must be text' }]);
-  const name = isCreation || path === '' ? resolveId(id, path) : path;
-  return [name, { ...rest, id: `/${name}` }];
-}
-
-function contentOf(json: unknown): GroupContent {
-  const content = readGroup(json);
-  if (content.problems.length > 0) throw invalid(content.problems);
-  return content;
-}
-
-function specsOf({ apps }: GroupContent, known: readonly Entry[]): Promise<ServiceSpec[]> {
-  return inTurns(apps, (app) => {
-    const { json, group } = app;
-    if (!isRecord(json) || typeof json['id'] !== 'string') return valid(fromGroupApp(app));
-    const name = resolveId(json['id'], group);
-    return valid(
-      fromGroupApp(
-        app,
-        updatedApp(
-          known.find((one) => one.name === name),
-          json,
-          false,
-          group,
-        ),
-      ),
-    );
-  });
+  { apps }: GroupBody,
+  known: readonly Entry[],
+): Promise<ServiceSpec[]> {
+  const entries = new Map(known.map((one) => [one.name, one]));
+  return request.translate(
+    GROUP_APP,
+    apps.map(({ name, text }) => ({ text, current: currentOf(entries.get(name)) })),
+  );
 }
 
 export async function createGroup(request: MarathonRequest, path: string): Promise<Answer> {
-  const [name, json] = targetOf(request, path, true);
+  const body = await request.translateOne(SPLIT_GROUP, { text: request.text, path, isCreation: true });
+  const { name } = body;
   const known = await request.all();
   if (known.some((one) => isInGroup(one.name, name)))
     throw new Refusal(409, `Group /${name} is already created. Use PUT to change this group.`);
-  const specs = await specsOf(contentOf(json), known);
+  const specs = await specsOf(request, body, known);
   return deploymentAnswer(await commit(request, known, specs), 201);
 }
 
 /** A group's `apps` and `groups` replace those that it had. A list that is left out stays as it is, and so do pods. */
-function leftOut(known: readonly Entry[], { groups }: GroupContent, specs: readonly ServiceSpec[]): Entry[] {
+function leftOut(
+  known: readonly Entry[],
+  { groups }: GroupBody,
+  specs: readonly ServiceSpec[],
+): Promise<Entry[]> {
   const kept = new Set(specs.map(({ name }) => name));
-  return known.filter((one) => {
+  return filterInSlices(known, (one) => {
     const nearest = groups.findLast(({ name }) => isInGroup(one.name, name));
     if (nearest === undefined || kept.has(one.name) || sortOf(one) === 'Pod') return false;
     return parentOf(one.name) === nearest.name ? nearest.listsApps : nearest.listsGroups;
   });
 }
 
-function scaled(members: readonly Entry[], factor: unknown): ServiceSpec[] {
-  if (typeof factor !== 'number' || factor < 0)
-    throw invalid([{ path: ['scaleBy'], text: 'must be a number, at least 0' }]);
-  return members.flatMap(({ spec }) =>
+async function scaled(members: readonly Entry[], factor: number): Promise<ServiceSpec[]> {
+  const specs = await mapInSlices(members, ({ spec }) =>
     spec.instances === 'per-agent' ? [] : [{ ...spec, instances: Math.ceil(spec.instances * factor) }],
   );
+  return specs.flat();
 }
 
 export async function updateGroup(request: MarathonRequest, path: string): Promise<Answer> {
-  const [name, { scaleBy, ...json }] = targetOf(request, path, false);
+  const body = await request.translateOne(SPLIT_GROUP, { text: request.text, path, isCreation: false });
+  const { name, scaleBy } = body;
   const known = await request.all();
-  const others = Object.keys(json).filter((key) => key !== 'id');
-  if (scaleBy !== undefined && others.length > 0)
-    throw invalid([{ path: ['scaleBy'], text: `does not go with ${others.join(', ')}` }]);
-  if (others.join() === 'version')
-    throw invalid([
-      { path: ['version'], text: 'is not supported for groups: return each app to its version' },
-    ]);
-  const content = contentOf(json);
-  const specs =
-    scaleBy === undefined ? await specsOf(content, known) : scaled(membersOf(known, name), scaleBy);
-  const removed = leftOut(known, content, specs);
+  const specs = await (scaleBy === undefined
+    ? specsOf(request, body, known)
+    : scaled(membersOf(known, name), scaleBy));
+  const removed = await leftOut(known, body, specs);
   if (request.flag('dryRun'))
     return { body: { steps: [{ actions: await plannedActions(request, known, specs, removed) }] } };
   return deploymentAnswer(await commit(request, known, specs, removed));
@@ -161,7 +129,7 @@ async function plannedActions(
   removed: readonly Entry[],
 ): Promise<object[]> {
   const { changes } = await request.call('apply', {
-    ...applyRequestOf(known, specs, removed),
+    ...(await applyRequestOf(known, specs, removed)),
     dry_run: true,
     abandon_volumes: request.flag('abandonVolumes'),
   });

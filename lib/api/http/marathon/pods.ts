@@ -1,17 +1,19 @@
 // /v2/pods
-import { fromPod, toPod, withChanges } from '../../../spec/marathon/index.js';
+import { toPod } from '../../../spec/marathon/index.js';
 import { specAt, versionsOf } from './apps.js';
-import { commit, deploymentAnswer, valid } from './changes.js';
+import { commit, deploymentAnswer } from './changes.js';
+import { LazyList } from './long-json.js';
 import { podInstanceOf, podOf, podStatusOf } from './pod-views.js';
-import { Refusal, sortOf, type Answer, type MarathonRequest } from './request.js';
+import { Refusal, type Answer, type MarathonRequest } from './request.js';
 import { killMembers, membersOf } from './tasks.js';
+import { INSTANCE_IDS, NEW_POD, UPDATE_POD, currentOf } from './translate.js';
 
 export async function listPods(request: MarathonRequest): Promise<Answer> {
-  return { body: (await request.all('Pod')).map(podOf) };
+  return { body: new LazyList(await request.all('Pod'), podOf) };
 }
 
 export async function listPodStatuses(request: MarathonRequest): Promise<Answer> {
-  return { body: (await request.all('Pod')).map(podStatusOf) };
+  return { body: new LazyList(await request.all('Pod'), podStatusOf) };
 }
 
 export async function showPod(request: MarathonRequest, name: string): Promise<Answer> {
@@ -23,7 +25,7 @@ export async function showPodStatus(request: MarathonRequest, name: string): Pro
 }
 
 export async function createPod(request: MarathonRequest): Promise<Answer> {
-  const spec = valid(fromPod(request.object()));
+  const spec = await request.translateOne(NEW_POD, request.text);
   const known = await request.all();
   if (known.some(({ name }) => name === spec.name))
     throw new Refusal(409, `A pod or app with id [/${spec.name}] already exists.`);
@@ -32,14 +34,9 @@ export async function createPod(request: MarathonRequest): Promise<Answer> {
 }
 
 export async function updatePod(request: MarathonRequest, name: string): Promise<Answer> {
-  const sent = fromPod({ id: `/${name}`, ...request.object() });
-  if (valid(sent).name !== name)
-    throw new Refusal(400, `'/${name}' does not match the id of the definition, '/${sent.spec?.name}'`);
   const known = await request.all();
-  const current = known.find((one) => one.name === name);
-  if (current !== undefined && sortOf(current) === 'App')
-    throw new Refusal(409, `'/${name}' is an app: use /v2/apps`);
-  const spec = valid(current === undefined ? sent : withChanges(current.spec, fromPod(podOf(current)), sent));
+  const current = currentOf(known.find((one) => one.name === name));
+  const spec = await request.translateOne(UPDATE_POD, { name, text: request.text, current });
   const deployed = await commit(request, known, [spec]);
   return deploymentAnswer(deployed, 200, podOf(await request.get(name, 'Pod')));
 }
@@ -67,21 +64,20 @@ export async function showPodVersion(
 async function killInstances(
   request: MarathonRequest,
   name: string,
-  ids: readonly unknown[],
+  ids: ReadonlySet<string>,
 ): Promise<object[]> {
-  const members = membersOf([await request.get(name, 'Pod')]).filter(([, { id }]) => ids.includes(id));
+  const members = membersOf([await request.get(name, 'Pod')]).filter(([, { id }]) => ids.has(id));
   await killMembers(request, members);
   return members.map(([entry, instance]) => podInstanceOf(entry, instance));
 }
 
 export async function killPodInstance(request: MarathonRequest, name: string, id: string): Promise<Answer> {
-  const [body] = await killInstances(request, name, [id]);
+  const [body] = await killInstances(request, name, new Set([id]));
   if (body === undefined) throw new Refusal(404, `Instance '${id}' does not exist`);
   return { body };
 }
 
 export async function killPodInstances(request: MarathonRequest, name: string): Promise<Answer> {
-  const ids = request.json();
-  if (!Array.isArray(ids)) throw new Refusal(400, 'The body must be a JSON array of instance ids');
+  const ids = await request.translateOne(INSTANCE_IDS, request.text);
   return { body: await killInstances(request, name, ids) };
 }

@@ -1,7 +1,9 @@
 /** A request to Marathon's API, with the orchestrator's handlers as its caller sees them. */
-import { isRecord, keyed, type Problem } from '../../../documents/index.js';
+import { TepuiError } from '../../../base/index.js';
+import { keyed, type Problem } from '../../../documents/index.js';
+import { filterInSlices, mapInSlices, parserThread, type Task } from '../../../offload/index.js';
 import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
-import { isPod, withoutNulls } from '../../../spec/marathon/index.js';
+import { isPod } from '../../../spec/marathon/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../../../wire/index.js';
 import type { LocalCall } from '../../local-calls.js';
 
@@ -64,11 +66,14 @@ type ReplyOf<K extends keyof Methods> = Methods[K] extends Unary<infer _, infer 
 
 export class MarathonRequest {
   readonly query: URLSearchParams;
+  /** The body. Only the parser thread reads it. */
+  readonly text: string;
   private readonly local: LocalCall;
-  private readonly text: string;
+  private readonly principal: string;
 
-  constructor(local: LocalCall, query: URLSearchParams, text: string) {
+  constructor(local: LocalCall, principal: string, query: URLSearchParams, text: string) {
     this.local = local;
+    this.principal = principal;
     this.query = query;
     this.text = text;
   }
@@ -80,18 +85,21 @@ export class MarathonRequest {
     throw new Refusal(400, `The parameter ${name} must be true or false`);
   }
 
-  json(): unknown {
+  /** Runs a task of `translate.ts` for each input. */
+  async translate<Input, Output>(task: Task<Input, Output>, inputs: readonly Input[]): Promise<Output[]> {
     try {
-      return withoutNulls(JSON.parse(this.text));
+      return await parserThread.map({ principal: this.principal, sizeBytes: this.text.length }, task, inputs);
     } catch (error) {
-      throw new Refusal(400, `Invalid JSON: ${(error as Error).message}`);
+      const answer =
+        error instanceof TepuiError ? (error.fields['answer'] as Required<Answer> | undefined) : undefined;
+      throw answer === undefined
+        ? error
+        : new Refusal(answer.status, (error as Error).message, answer.body as object);
     }
   }
 
-  object(): Record<string, unknown> {
-    const json = this.json();
-    if (!isRecord(json)) throw new Refusal(400, 'The body must be a JSON object');
-    return json;
+  async translateOne<Input, Output>(task: Task<Input, Output>, input: Input): Promise<Output> {
+    return (await this.translate(task, [input]))[0]!;
   }
 
   call<K extends keyof Methods>(name: K, given: Given<RequestOf<K>>): Promise<ReplyOf<K>> {
@@ -103,13 +111,14 @@ export class MarathonRequest {
     const { index, services } = await this.call('listServices', { ...options, details: true });
     return {
       index,
-      entries: services.map(entryOf),
+      entries: await mapInSlices(services, entryOf),
     };
   }
 
   async all(sort?: Sort): Promise<Entry[]> {
     const { entries } = await this.list();
-    return entries.filter((one) => isLive(one) && (sort === undefined || sortOf(one) === sort));
+    const live = entries.filter(isLive);
+    return sort === undefined ? live : filterInSlices(live, (one) => sortOf(one) === sort);
   }
 
   async find(name: string): Promise<Entry | undefined> {

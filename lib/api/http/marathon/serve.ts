@@ -90,6 +90,7 @@ export async function serveMarathon(exchange: Exchange, { services = [] }: HttpS
   exchange.takeTime();
   const request = new MarathonRequest(
     localCaller(services, exchange.caller),
+    exchange.access.principal.name,
     exchange.query,
     new TextDecoder().decode(bytes),
   );

@@ -3,7 +3,8 @@ import { isInGroup } from '../../../spec/marathon/index.js';
 import type { api } from '../../../wire/index.js';
 import { checkUnlocked, deployedFor, deploymentAnswer } from './changes.js';
 import { LazyList } from './long-json.js';
-import { Refusal, invalid, type Answer, type Entry, type MarathonRequest } from './request.js';
+import { Refusal, type Answer, type Entry, type MarathonRequest } from './request.js';
+import { TASK_IDS } from './translate.js';
 import { taskOf, taskStateOf, versionTimes } from './views.js';
 
 export type Member = readonly [Entry, api.InstanceStatus];
@@ -80,9 +81,7 @@ export async function killAppTask(request: MarathonRequest, name: string, id: st
 }
 
 export async function killTasks(request: MarathonRequest): Promise<Answer> {
-  const { ids } = request.object();
-  if (!Array.isArray(ids)) throw invalid([{ path: ['ids'], text: 'must be a list of task ids' }]);
-  const wanted = new Set(ids);
+  const wanted = await request.translateOne(TASK_IDS, request.text);
   return kill(
     request,
     membersOf(await request.all()).filter(([, { task_ids }]) => task_ids.some((id) => wanted.has(id))),

@@ -1,7 +1,14 @@
 // What the scheduler API, the operator API and the legacy endpoints share.
 import { CATALOGUE, TepuiError, type ErrorCode } from '../../../base/index.js';
-import { decodeMesos, negotiateRequest, type master, type MesosMessages } from '../../../wire/index.js';
+import {
+  decodeCall,
+  decodeMesos,
+  negotiateRequest,
+  type master,
+  type MesosMessages,
+} from '../../../wire/index.js';
 import type { Exchange } from '../exchange.js';
+import { MESOS_JSON, SMALL_JSON_BYTES, convert } from '../large-json.js';
 
 /** Faults of the call itself. Every other refusal is about the cluster, and the call may be repeated. */
 const STATUSES: Partial<Readonly<Record<ErrorCode, number>>> = {
@@ -31,11 +38,15 @@ export async function readCall<K extends 'call' | 'masterCall'>(
     return null;
   }
   const body = await exchange.readBody();
+  if (body === null) return null;
   try {
-    return body === null ? null : decodeMesos(name, type.mediaType, body);
+    if (type.mediaType !== 'application/json') return decodeCall(name, body);
+    if (body.length <= SMALL_JSON_BYTES) return decodeMesos(name, type.mediaType, body);
+    exchange.takeTime();
+    return decodeCall(name, await convert(exchange.access, MESOS_JSON, { name, bytes: body }));
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
-    exchange.sendText(error.code === 'TOO_LARGE' ? 413 : 400, error.message);
+    exchange.sendText(error.code === 'TOO_LARGE' ? 413 : (STATUSES[error.code] ?? 503), error.message);
     return null;
   }
 }

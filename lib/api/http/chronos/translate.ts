@@ -1,0 +1,29 @@
+import { TepuiError } from '../../../base/index.js';
+import type { Task } from '../../../offload/index.js';
+import { fromChronos } from '../../../spec/chronos/index.js';
+
+interface TranslatedJob {
+  readonly name: string;
+  readonly isScheduled: boolean;
+  readonly paused: boolean;
+  /** The spec. */
+  readonly json: string;
+}
+
+/** From Chronos's JSON of a job. Throws INVALID_ARGUMENT. */
+export const CHRONOS_JOB: Task<string, TranslatedJob> = {
+  name: 'chronos-job',
+  run(text) {
+    const job = fromChronos(parseBody(text));
+    const { name, schedule, paused } = job;
+    return { name, isScheduled: schedule !== undefined, paused: paused === true, json: JSON.stringify(job) };
+  },
+};
+
+function parseBody(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    throw new TepuiError('INVALID_ARGUMENT', `the body is not JSON: ${(cause as Error).message}`, { cause });
+  }
+}

@@ -1,0 +1,231 @@
+// Reads the bodies of requests and translates them to specs. All of it runs in the parser thread.
+import { TepuiError } from '../../../base/index.js';
+import { isRecord } from '../../../documents/index.js';
+import type { Task } from '../../../offload/index.js';
+import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
+import {
+  fromApp,
+  fromGroupApp,
+  fromPod,
+  readGroup,
+  resolveId,
+  toApp,
+  toPod,
+  withChanges,
+  withoutNulls,
+  type GroupContent,
+  type Translated,
+} from '../../../spec/marathon/index.js';
+import { Refusal, invalid, sortOf, type Entry } from './request.js';
+
+const MAX_APPS = 1000;
+const MAX_IDS = 100_000;
+/** Of a group once each app and inner group has the names and dependencies of the groups around it. */
+const MAX_GROUP_CHARACTERS = 16 << 20;
+
+/** What translation needs to know of an existing service. */
+export type Current = Pick<Entry, 'name' | 'spec_json' | 'desired'>;
+
+export function currentOf(entry: Entry | undefined): Current | undefined {
+  return entry && { name: entry.name, spec_json: entry.spec_json, desired: entry.desired };
+}
+
+/** A Refusal leaves the thread as the field `answer` of an error. */
+function task<Input, Output>(name: string, run: (input: Input) => Output): Task<Input, Output> {
+  return {
+    name: `marathon-${name}`,
+    run(input) {
+      try {
+        return run(input);
+      } catch (error) {
+        if (!(error instanceof Refusal)) throw error;
+        throw new TepuiError('INVALID_ARGUMENT', error.message, { fields: { answer: error.answer } });
+      }
+    },
+  };
+}
+
+function parseBody(text: string): unknown {
+  try {
+    return withoutNulls(JSON.parse(text));
+  } catch (error) {
+    throw new Refusal(400, `Invalid JSON: ${(error as Error).message}`);
+  }
+}
+
+function parseObject(text: string): Record<string, unknown> {
+  const json = parseBody(text);
+  if (!isRecord(json)) throw new Refusal(400, 'The body must be a JSON object');
+  return json;
+}
+
+function valid({ spec, problems }: Translated): ServiceSpec {
+  if (spec === undefined) throw invalid(problems);
+  return spec;
+}
+
+function checkAppCount(apps: readonly unknown[]): void {
+  if (apps.length > MAX_APPS) throw new Refusal(413, `One request takes ${MAX_APPS} apps; split it`);
+}
+
+/** Fields that say the same in another way: whichever a request has replaces the others. */
+const ALTERNATIVES = [
+  ['cmd', 'args'],
+  ['uris', 'fetch'],
+] as const;
+
+function overlaid(shown: Record<string, unknown>, update: Record<string, unknown>): Record<string, unknown> {
+  const dropped: string[] = ALTERNATIVES.filter((keys) => keys.some((key) => key in update)).flat();
+  const { container } = update;
+  const docker = isRecord(container) ? container['docker'] : undefined;
+  const hasMappings = [container, docker].some(
+    (one) => isRecord(one) && Array.isArray(one['portMappings']) && one['portMappings'].length > 0,
+  );
+  if ('ipAddress' in update || (isRecord(docker) && 'network' in docker)) dropped.push('networks');
+  if ('ports' in update || hasMappings) dropped.push('portDefinitions');
+  return {
+    ...Object.fromEntries(Object.entries(shown).filter(([key]) => !dropped.includes(key))),
+    ...update,
+  };
+}
+
+/** The spec after an app's JSON was sent for it. With `partial`, fields that are left out keep their values. */
+function updatedApp(
+  current: Current | undefined,
+  update: Record<string, unknown>,
+  partial: boolean,
+  group = '',
+): Translated {
+  if (current === undefined) return fromApp(update, group);
+  const spec = decodeSpec(current.spec_json) as ServiceSpec;
+  if (sortOf({ spec }) === 'Pod') throw new Refusal(409, `'/${current.name}' is a pod: use /v2/pods`);
+  const shown = toApp(spec, current.desired);
+  return withChanges(spec, fromApp(shown), fromApp(partial ? overlaid(shown, update) : update, group));
+}
+
+export const NEW_APP = task('new-app', (text: string) => valid(fromApp(parseObject(text))));
+
+/** The JSON that a request has for one app. */
+export interface AppText {
+  readonly name: string;
+  readonly text: string;
+}
+
+export const SPLIT_APPS = task('split-apps', (text: string): AppText[] => {
+  const updates = parseBody(text);
+  if (!Array.isArray(updates)) throw new Refusal(400, 'The body must be a JSON array of apps');
+  checkAppCount(updates);
+  return updates.map((update: unknown, i) => {
+    if (!isRecord(update) || typeof update['id'] !== 'string')
+      throw invalid([{ path: [i, 'id'], text: 'is required' }]);
+    return { name: resolveId(update['id'], ''), text: JSON.stringify(update) };
+  });
+});
+
+interface AppUpdate extends AppText {
+  readonly current: Current | undefined;
+  readonly isPatch: boolean;
+  readonly partial: boolean;
+}
+
+/** Gives the new spec, or the version that the app is to return to. */
+export const UPDATE_APP = task('update-app', (update: AppUpdate): ServiceSpec | string => {
+  const { name, current, isPatch, partial } = update;
+  const { id: _, version, ...rest } = parseObject(update.text);
+  const isRollback = typeof version === 'string' && Object.keys(rest).length === 0;
+  if (current === undefined && (isPatch || isRollback))
+    throw new Refusal(404, `App '/${name}' does not exist`);
+  return isRollback ? version : valid(updatedApp(current, { ...rest, id: `/${name}` }, partial));
+});
+
+export const NEW_POD = task('new-pod', (text: string) => valid(fromPod(parseObject(text))));
+
+export const UPDATE_POD = task(
+  'update-pod',
+  ({ name, text, current }: AppText & { readonly current: Current | undefined }) => {
+    const sent = fromPod({ id: `/${name}`, ...parseObject(text) });
+    if (valid(sent).name !== name)
+      throw new Refusal(400, `'/${name}' does not match the id of the definition, '/${sent.spec?.name}'`);
+    if (current === undefined) return valid(sent);
+    const spec = decodeSpec(current.spec_json) as ServiceSpec;
+    if (sortOf({ spec }) === 'App') throw new Refusal(409, `'/${name}' is an app: use /v2/apps`);
+    return valid(withChanges(spec, fromPod(toPod(spec, current.desired)), sent));
+  },
+);
+
+export interface GroupBody {
+  readonly name: string;
+  readonly scaleBy: number | undefined;
+  readonly groups: GroupContent['groups'];
+  /** Each text is a `GroupApp`. */
+  readonly apps: readonly AppText[];
+}
+
+export const SPLIT_GROUP = task(
+  'split-group',
+  ({ text, path, isCreation }: { text: string; path: string; isCreation: boolean }): GroupBody => {
+    const { id = '.', ...fields } = parseObject(text);
+    if (typeof id !== 'string') throw invalid([{ path: ['id'], text: 'must be text' }]);
+    const name = isCreation || path === '' ? resolveId(id, path) : path;
+    const scaleBy = isCreation ? undefined : scaleFactor(fields);
+    const { apps, groups, problems } = readGroup({ ...(scaleBy === undefined && fields), id: `/${name}` });
+    if (problems.length > 0) throw invalid(problems);
+    checkAppCount(apps);
+    let size = 0;
+    const counted = (one: string): string => {
+      if ((size += one.length) <= MAX_GROUP_CHARACTERS) return one;
+      throw new Refusal(
+        413,
+        `With what its apps inherit, the group has over ${MAX_GROUP_CHARACTERS} characters; split it`,
+      );
+    };
+    for (const group of groups) counted(group.name);
+    const texts = apps.map((app) => ({
+      name: isNamed(app.json) ? counted(resolveId(app.json.id, app.group)) : '',
+      text: counted(JSON.stringify(app)),
+    }));
+    return { name, scaleBy, groups, apps: texts };
+  },
+);
+
+function isNamed(json: unknown): json is Record<string, unknown> & { id: string } {
+  return isRecord(json) && typeof json['id'] === 'string';
+}
+
+function scaleFactor({ scaleBy, ...rest }: Record<string, unknown>): number | undefined {
+  const others = Object.keys(rest).slice(0, 20);
+  if (scaleBy !== undefined && others.length > 0)
+    throw invalid([{ path: ['scaleBy'], text: `does not go with ${others.join(', ')}` }]);
+  if (others.join() === 'version')
+    throw invalid([
+      { path: ['version'], text: 'is not supported for groups: return each app to its version' },
+    ]);
+  if (scaleBy === undefined || (typeof scaleBy === 'number' && scaleBy >= 0)) return scaleBy;
+  throw invalid([{ path: ['scaleBy'], text: 'must be a number, at least 0' }]);
+}
+
+export const GROUP_APP = task(
+  'group-app',
+  ({ text, current }: { text: string; current: Current | undefined }) => {
+    const app = JSON.parse(text) as GroupContent['apps'][number];
+    const { json, group } = app;
+    return valid(fromGroupApp(app, isNamed(json) ? updatedApp(current, json, false, group) : undefined));
+  },
+);
+
+function idSet(ids: readonly unknown[]): Set<string> {
+  if (ids.length > MAX_IDS) throw new Refusal(413, `One request takes ${MAX_IDS} ids; split it`);
+  return new Set(ids.filter((id) => typeof id === 'string'));
+}
+
+export const INSTANCE_IDS = task('instance-ids', (text: string) => {
+  const ids = parseBody(text);
+  if (!Array.isArray(ids)) throw new Refusal(400, 'The body must be a JSON array of instance ids');
+  return idSet(ids);
+});
+
+export const TASK_IDS = task('task-ids', (text: string) => {
+  const { ids } = parseObject(text);
+  if (!Array.isArray(ids)) throw invalid([{ path: ['ids'], text: 'must be a list of task ids' }]);
+  return idSet(ids);
+});

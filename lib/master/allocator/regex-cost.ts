@@ -1,0 +1,51 @@
+// Compiling a regular expression cannot be interrupted, and a short one may take seconds. Its text tells beforehand.
+
+/** Flags, quoted text, an escape, a character class, a counted repetition, or one character. */
+const TOKEN =
+  /\(\?[a-zA-Z-]*\)|\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP]?.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]?|\{(\d+)(?:,(\d*))?\}|./gsu;
+const RANGE_END = /-(?:\\x\{([\da-f]+)\}|\\?(?=(.)))/gisu;
+const IGNORES_CASE = /\(\?[a-zA-Z-]*i/;
+
+/** A class such as `\pL` has hundreds of ranges. */
+const UNICODE_CLASS_COST = 100;
+/** To ignore case, RE2 looks at each character of a range. */
+const FOLDED_CHARACTERS_PER_UNIT = 80;
+
+/** About how much work it is to compile the expression, where a plain character counts 1. The syntax is not checked. */
+export function compileCost(source: string): number {
+  const ignoresCase = IGNORES_CASE.test(source);
+  const outer: number[] = [];
+  let cost = 0;
+  /** Of the item that a repetition would copy. */
+  let last = 0;
+  for (const [token, least, most] of source.matchAll(TOKEN)) {
+    // These are no items, so a repetition after them copies the item before.
+    if (token.startsWith('(?') || token === '\\Q\\E') continue;
+    if (token === '(') {
+      outer.push(cost);
+      cost = 0;
+    } else if (token === ')') {
+      last = cost;
+      cost += outer.pop() ?? 0;
+    } else if (least !== undefined) {
+      const copies = Math.min(Math.max(1, Number(least), Number(most ?? 0)), 1000);
+      cost += last * (copies - 1);
+      last *= copies;
+    } else {
+      last = itemCost(token, ignoresCase);
+      cost += last;
+    }
+  }
+  return outer.reduce((sum, one) => sum + one, cost);
+}
+
+function itemCost(token: string, ignoresCase: boolean): number {
+  if (token.startsWith('\\Q')) return token.length;
+  let cost = 1 + UNICODE_CLASS_COST * (token.match(/\\p/gi)?.length ?? 0);
+  if (!ignoresCase || !token.startsWith('[')) return cost;
+  for (const [, hex, character] of token.matchAll(RANGE_END)) {
+    const end = hex === undefined ? character!.codePointAt(0)! : parseInt(hex, 16);
+    cost += Math.floor(end / FOLDED_CHARACTERS_PER_UNIT);
+  }
+  return cost;
+}

@@ -1,0 +1,54 @@
+import protobuf, { type Reader } from 'protobufjs';
+import { TepuiError } from '../../base/index.js';
+import { REQUEST_FIELD_LIMIT } from '../limits.js';
+import type { FieldLayout, MessageLayout } from './layout.js';
+import { checkDepth } from './values.js';
+
+const LENGTH_DELIMITED = 2;
+
+/**
+ * Throws TOO_LARGE for a request with too many fields. Decoding makes an object or a string for each, and a field takes as little as one byte;
+ * counting them is far cheaper. Malformed bytes are left for the decoder to describe.
+ */
+export function checkFieldCount(layoutOf: () => MessageLayout, bytes: Uint8Array): void {
+  if (bytes.length <= REQUEST_FIELD_LIMIT) return;
+  const layout = layoutOf();
+  const reader = protobuf.Reader.create(bytes);
+  const counter = { fields: 0 };
+  try {
+    count(layout.byNumber, reader, reader.len, counter, 0);
+  } catch {
+    // The decoder stops at the same place.
+  }
+  if (counter.fields <= REQUEST_FIELD_LIMIT) return;
+  throw new TepuiError(
+    'TOO_LARGE',
+    `${layout.fullName} has more than ${REQUEST_FIELD_LIMIT} fields and list items; split it into several calls`,
+  );
+}
+
+function count(
+  fields: readonly (FieldLayout | undefined)[],
+  reader: Reader,
+  end: number,
+  counter: { fields: number },
+  depth: number,
+): void {
+  checkDepth(depth);
+  while (reader.pos < end && ++counter.fields <= REQUEST_FIELD_LIMIT) {
+    const tag = reader.uint32();
+    const field = fields[tag >>> 3];
+    if (field === undefined || (tag & 7) !== LENGTH_DELIMITED) {
+      reader.skipType(tag & 7);
+      continue;
+    }
+    const length = reader.uint32();
+    const next = reader.pos + length;
+    // A map's entry is a message of a key and a value.
+    if (field.label === 'map')
+      count([undefined, undefined, { ...field, label: 'optional' }], reader, next, counter, depth);
+    else if (field.message !== null) count(field.message.byNumber, reader, next, counter, depth + 1);
+    else if (field.wireType !== LENGTH_DELIMITED) counter.fields += length;
+    reader.pos = next;
+  }
+}
