@@ -9,7 +9,7 @@ import { containerPath, containersOf } from './views.js';
 type Mount = ContainerSpec['mounts'][number];
 
 const ARCHIVE = /\.(?:tar|tgz|tbz2|txz|zip|gz|bz2|xz)$/i;
-/** What a shell or Compose would look up on the author's machine. */
+/** What a shell or Compose would look up on the author's host. */
 const LOCAL_PATH = /^(?:\.\.?(?:\/|$)|[~$])/;
 const OPTIONS_AT_END = /(?:^|:)(?:ro|rw)(?:,\w+)*$|:(?:z|cached|delegated|consistent|nocopy)(?:,\w+)*$/i;
 
@@ -82,7 +82,7 @@ export function mountRefusals(spec: Spec): Problem[] {
       return `the path ${JSON.stringify(mount.path)} ends in a mount option: write SOURCE:PATH or SOURCE:PATH:ro`;
     if (contentOf(spec, one, mount) !== 'empty') return false;
     const cause = LOCAL_PATH.test(mount.source)
-      ? `${source} would be an empty directory on the agent, not what is on your machine`
+      ? `${source} would be an empty directory on the agent, not your local files`
       : `${source} is not a volume, so what is written there is lost at each restart`;
     return `${cause}. ${remedy(spec, mount)}`;
   });
