@@ -12,3 +12,4 @@ export { HostMonitor } from './host/monitor.js';
 export { rememberedAddress } from './api/address.js';
 export { FolderLock, acquireLock, lockOwner } from './lock.js';
 export { FORMER_SUPERVISOR, agentFolder } from './names.js';
+export { removeTree } from './confined/index.js';

@@ -14,6 +14,7 @@ import type { LogSettings, SandboxSettings } from './logs/settings.js';
 import type { Platform } from './platform/index.js';
 import type { Estimator } from './revocable/estimator.js';
 import { SESSION_TIMING, type SessionTiming } from './session/timing.js';
+import type { VolumeSettings } from './volumes/settings.js';
 
 export interface AgentLimits {
   /** Tasks at once; further launches fail. */
@@ -92,6 +93,7 @@ export interface AgentOptions {
   /** Absent: output is not rotated. */
   readonly logs?: LogSettings;
   readonly sandboxes?: Partial<SandboxSettings>;
+  readonly volumes?: Partial<VolumeSettings>;
   /** Absent: no HTTP listener, and so no executors. */
   readonly http?: {
     /** host:port. Port 0: any free one, the same after a restart. Undefined: 127.0.0.1:5051, or a free port. */

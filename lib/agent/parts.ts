@@ -11,6 +11,7 @@ import { HolderClient } from './holder/client.js';
 import { holderLauncher } from './holder/launcher.js';
 import type { Holder } from './holder/port.js';
 import { DrainingHolder } from './holder/upgrade.js';
+import type { AccessOptions } from './isolation/access.js';
 import { isolatorChain } from './isolation/chain.js';
 import { Containers } from './isolation/containers.js';
 import { ContainerRecords } from './isolation/records.js';
@@ -19,7 +20,14 @@ import { Locator } from './logs/locator.js';
 import { rotationIsolator } from './logs/rotation.js';
 import { SANDBOX_SETTINGS } from './logs/settings.js';
 import { NestedContainers } from './nested/containers.js';
-import { FORMER_SUPERVISOR, agentFolder, executorSandboxOf, sandboxOf, type AgentFolder } from './names.js';
+import {
+  FORMER_SUPERVISOR,
+  agentFolder,
+  executorSandboxOf,
+  listSandboxes,
+  sandboxOf,
+  type AgentFolder,
+} from './names.js';
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
 import { refuseCopy } from './origin.js';
 import { thisPlatform, type Platform } from './platform/index.js';
@@ -35,6 +43,7 @@ import { TaskTable } from './tasks/table.js';
 import { runOfTask, type TaskToRun } from './types.js';
 import { Outbox } from './updates/outbox.js';
 import { VolumeIsolator } from './volumes/isolator.js';
+import { VOLUME_SETTINGS } from './volumes/settings.js';
 import { VolumeStore } from './volumes/store.js';
 
 /** What a running agent consists of, besides its way to the masters. */
@@ -76,10 +85,16 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const listener = new AgentListener({ listen: options.http?.listen, folder, logger });
     const context = orderContext(options, { folder, platform, listener });
     const records = new ContainerRecords(checkpoint.model, context);
-    const volumes = new VolumeStore(folder.root, () => checkpoint.model.agentId, logger);
+    const volumes = new VolumeStore(
+      folder.root,
+      () => checkpoint.model.agentId,
+      { ...VOLUME_SETTINGS, ...options.volumes },
+      logger,
+    );
     const pods: PodIsolator = new PodIsolator({
       podOf: (container) => records.podOf(container),
       executorOf: ({ run }) => containers.get(executorProcess(run)),
+      volumeAt: (executor, containerPath) => volumeIsolator.writableAt(executor, containerPath),
       settled: ({ run }, signal) => table.executors.settled(run, signal),
     });
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
@@ -87,7 +102,11 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const containers = new Containers({
       isolators: [
         rotationIsolator(options.logs),
-        ...isolatorChain(options, folder, [volumeIsolator, pods], questions),
+        ...isolatorChain(options, folder, [volumeIsolator, pods], questions, {
+          ...privateDirectories(options, folder, volumes),
+          platform,
+          sharedWith: (one) => [...volumeIsolator.directoriesOf(one), ...pods.directoriesOf(one)],
+        }),
       ],
       records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
@@ -197,6 +216,23 @@ function loadSandboxes(options: AgentOptions, folder: AgentFolder, { model }: Ch
     ...[...model.executors.values()].map(({ executor }) => executorSandboxOf(folder, executor)),
   ]);
   return sandboxes;
+}
+
+function privateDirectories(
+  options: AgentOptions,
+  folder: AgentFolder,
+  volumes: VolumeStore,
+): Pick<AccessOptions, 'settings' | 'existing'> {
+  const settings = { ...SANDBOX_SETTINGS, ...options.sandboxes };
+  const disks = options.resources.flatMap(({ traits }) => traits?.disk?.source?.root ?? []);
+  return {
+    settings,
+    existing: () => [
+      folder.meta,
+      ...(settings.private ? listSandboxes(folder) : []),
+      ...volumes.privateDirectories(disks),
+    ],
+  };
 }
 
 function orderContext(

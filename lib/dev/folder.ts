@@ -1,10 +1,10 @@
-import { appendFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
-import { acquireLock, type FolderLock } from '../agent/index.js';
+import { acquireLock, removeTree, type FolderLock } from '../agent/index.js';
 import { thisPlatform } from '../agent/platform/index.js';
 import { TepuiError } from '../base/index.js';
-import { dataIn, keepDirectoriesSearchable } from '../node/index.js';
+import { dataIn, keepDirectoriesSearchable, openProcessFolder, withdraw } from '../node/index.js';
 import { checkGroupSize } from './group-size.js';
 import { checkVacant } from './owner.js';
 import { childSpecs, configFile, configFiles, outputFile, type DevOptions, type DevPlan } from './plan.js';
@@ -26,11 +26,13 @@ export async function prepareFolder(options: FolderOptions, plan: DevPlan): Prom
   try {
     lock = take(options.dir);
     await (options.fresh ? clear(options.dir) : checkResumable(options, plan));
+    for (const { folder } of plan.masters) openProcessFolder(folder, 0o700);
     for (const [file, value] of configFiles(plan)) {
       mkdirSync(path.dirname(file), { recursive: true });
       // Here already: the folder is known by it even if its process is never started.
       appendFileSync(outputFile(path.dirname(file)), '');
       writeFileSync(file, stringify(value));
+      for (const own of [file, outputFile(path.dirname(file))]) withdraw(own, 0o077);
     }
     if (plan.security !== undefined) await provision(plan, plan.security);
     return lock;
@@ -58,7 +60,7 @@ async function clear(dir: string): Promise<void> {
     if (!madeByDev(folder)) throw foreign(folder);
     await checkVacant(folder, true);
   }
-  for (const folder of former) rmSync(folder, { recursive: true, force: true });
+  for (const folder of former) await removeTree(folder);
 }
 
 async function checkResumable({ dir, sample }: FolderOptions, plan: DevPlan): Promise<void> {

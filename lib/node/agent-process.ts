@@ -69,6 +69,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     executors: config.executors,
     logs: config.logs,
     sandboxes: config.sandboxes,
+    volumes: config.volumes,
     isolation: config.isolation,
     containers: config.containers,
     ...(config.listen.http === OFF

@@ -6,5 +6,5 @@ export { issueMasterCertificate } from './master-certificate.js';
 export { keysDirOf } from './master-keys.js';
 export { completeExchange, dataIn, exchange, freeStamp } from './place.js';
 export { checkPortsFree } from './ports.js';
-export { keepDirectoriesSearchable, livingPid } from './process-folder.js';
+export { keepDirectoriesSearchable, livingPid, openProcessFolder, withdraw } from './process-folder.js';
 export { release } from './release.js';

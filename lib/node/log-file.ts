@@ -1,9 +1,12 @@
 import { close, existsSync, fstatSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import type { LogFileConfig } from './config/monitoring.js';
+import { withdraw } from './process-folder.js';
 
 /** Kept of lines that could not be written, as on a full disk: they go out with the next one that can. */
 const UNWRITTEN_BYTES = 1 << 20;
+/** Tasks of every user can enter an agent's data directory. The group is for a log shipper. */
+const MODE = 0o640;
 
 export function logFileOf(folder: string): string {
   return path.join(folder, 'log.jsonl');
@@ -20,7 +23,8 @@ export class LogFile {
   constructor(folder: string, config: LogFileConfig) {
     this.file = logFileOf(folder);
     this.config = config;
-    this.fd = openSync(this.file, 'a');
+    this.fd = openSync(this.file, 'a', MODE);
+    for (let n = 0; n < config.maxFiles; n++) withdraw(n === 0 ? this.file : `${this.file}.${n}`, 0o007);
     this.size = fstatSync(this.fd).size;
   }
 
@@ -59,7 +63,7 @@ export class LogFile {
     while (free < last && existsSync(name(free))) free++;
     rmSync(name(free), { force: true });
     for (let n = free; n > 0; n--) renameSync(name(n - 1), name(n));
-    const fd = openSync(this.file, 'a');
+    const fd = openSync(this.file, 'a', MODE);
     // Closing the last descriptor of a deleted file frees its blocks, which can be slow.
     close(this.fd, () => undefined);
     [this.fd, this.size] = [fd, 0];

@@ -1,13 +1,29 @@
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { TepuiError } from '../base/index.js';
 
-/** Creates the process's folder; `mode` is that of the folder itself, not of those above it. */
+const STICKY = 0o1000;
+
+/** Creates the process's folder; `mode` is the most that the folder itself allows, also if it exists. */
 export function openProcessFolder(folder: string, mode = 0o777): void {
   written(folder, () => {
     mkdirSync(path.dirname(folder), { recursive: true });
     mkdirSync(folder, { recursive: true, mode });
+    withdraw(folder, 0o777 & ~mode);
   });
+}
+
+/** Takes permissions off a file or directory, if it exists and this process may. */
+export function withdraw(file: string, permissions: number): void {
+  const stats = statSync(file, { throwIfNoEntry: false });
+  if (stats === undefined || (stats.mode & permissions) === 0) return;
+  // A sticky directory, such as /tmp, is everybody's, and a device is the host's.
+  if ((stats.mode & STICKY) !== 0 || !(stats.isFile() || stats.isDirectory())) return;
+  try {
+    chmodSync(file, stats.mode & ~permissions);
+  } catch {
+    // It belongs to another user, as a volume of Kubernetes does, who has then chosen its mode.
+  }
 }
 
 /** Tasks of other users must get through the directories that lead to their sandboxes. They still cannot list or read them. */

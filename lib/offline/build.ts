@@ -6,7 +6,7 @@ import { FolderSource } from '../storage/index.js';
 import { FolderBuilder, readFolder, type NewOwner } from '../storage/offline/index.js';
 import { loadFolder } from './load-folder.js';
 import type { NewHistory } from './new-history.js';
-import { exchange } from '../node/index.js';
+import { exchange, withdraw } from '../node/index.js';
 
 /** A folder that was built beside the data it replaces, proved by a trial load, and waits to be put in force. */
 export interface BuiltFolder {
@@ -32,6 +32,7 @@ export async function buildFolder(
   const built = path.join(folder, name);
   const abandon = (): Promise<void> => rm(built, { recursive: true, force: true });
   await mkdir(folder, { recursive: true, mode: 0o700 });
+  withdraw(folder, 0o077);
   // Of commands that were killed while they built: nobody goes on with those.
   for (const left of await readdir(folder)) {
     if (left.startsWith('building-')) await rm(path.join(folder, left), { recursive: true });

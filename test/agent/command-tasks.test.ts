@@ -93,7 +93,8 @@ describe('a command task', () => {
       await rig.states(first, ['RUNNING', 'FINISHED']);
       await rig.states(launch(rig.master, 't'), ['RUNNING']);
       assert.equal((await order(1)).sandbox, sandbox);
-      const [kept, ...others] = fs.readdirSync(path.dirname(sandbox));
+      assert.deepEqual(fs.readdirSync(sandbox), []);
+      const [, kept, ...others] = fs.readdirSync(path.dirname(sandbox)).sort();
       assert.match(kept!, /^t~/);
       assert.deepEqual(others, []);
       assert.equal(fs.readFileSync(path.join(sandbox, '..', kept!, 'stdout'), 'utf8'), 'first');

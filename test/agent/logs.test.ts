@@ -6,7 +6,7 @@ import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { emptyModel } from '../../lib/agent/checkpoint/model.js';
 import type { Containers } from '../../lib/agent/isolation/containers.js';
-import { openConfined, readAt, type Sandbox } from '../../lib/agent/logs/confined.js';
+import { openConfined, readAt, type Sandbox } from '../../lib/agent/confined/index.js';
 import { listFiles } from '../../lib/agent/logs/files.js';
 import { Locator } from '../../lib/agent/logs/locator.js';
 import { readOutput } from '../../lib/agent/logs/output.js';

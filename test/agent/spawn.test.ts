@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { statSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { SpawnOrder } from '../../lib/agent/holder/port.js';
@@ -12,7 +13,7 @@ import { collectGarbage } from '../support/garbage.js';
 const TASKS = 20;
 const ARGUMENT_BYTES = 120_000;
 
-it('a task whose sandbox holds a pipe for its output, of an earlier one of its id, does not start', () => {
+it('a task whose sandbox holds a pipe under the name of its output starts, and writes to a new file', () => {
   const folder = tempFolder();
   try {
     // In a process of its own: one that waits for a reader of the pipe does nothing else.
@@ -23,7 +24,8 @@ it('a task whose sandbox holds a pipe for its output, of an earlier one of its i
     const script = `import { spawnTask } from '${main}'; spawnTask(${JSON.stringify(order)}, ${events});`;
     const options = { encoding: 'utf8', timeout: 10_000, killSignal: 'SIGKILL' } as const;
     const said = execFileSync(process.execPath, ['--input-type=module', '-e', script], options);
-    assert.equal(said, 'ENXIO\n');
+    assert.equal(said, '');
+    assert.ok(statSync(path.join(folder.path, 'stdout')).isFile());
   } finally {
     folder.remove();
   }

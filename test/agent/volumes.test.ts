@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { addEntry } from '../../lib/agent/confined/index.js';
 import type { Launch } from '../../lib/agent/link.js';
-import { atSandboxEntry } from '../../lib/agent/volumes/sandbox-entry.js';
 import type { VolumeUse } from '../../lib/wire/index.js';
 import { statusOf } from '../support/agent/executor-client.js';
 import { ExecutorHarness, LIMIT_MS } from '../support/agent/executor-harness.js';
@@ -52,7 +52,7 @@ describe('a persistent volume', () => {
     try {
       fs.mkdirSync(path.join(folder.path, 'sandbox'));
       fs.symlinkSync(folder.path, path.join(folder.path, 'sandbox/out'));
-      const attach = (): void => atSandboxEntry(path.join(folder.path, 'sandbox'), 'out/data', fs.mkdirSync);
+      const attach = (): boolean => addEntry(path.join(folder.path, 'sandbox'), 'out/data', 'directory');
       assert.throws(attach, /out is not a directory/);
       assert.deepEqual(fs.readdirSync(folder.path), ['sandbox']);
     } finally {

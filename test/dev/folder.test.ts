@@ -1,5 +1,14 @@
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { acquireLock } from '../../lib/agent/lock.js';
 import { agentFolder } from '../../lib/agent/names.js';
@@ -42,6 +51,18 @@ describe('the folder of dev', () => {
       statSync(within(name)).isFile() ? readFileSync(within(name), 'utf8') : '',
     ]);
   }
+
+  it("closes a master's directory and an agent's configuration and output to other users, also those of an earlier release", async () => {
+    const own = ['m1', 'a1/config.yaml', 'a1/output.log'].map((name) => within(name));
+    for (let run = 0; run < 2; run++) {
+      await prepare();
+      assert.deepEqual(
+        own.map((file) => statSync(file).mode & 0o077),
+        [0, 0, 0],
+      );
+      for (const file of own) chmodSync(file, 0o755);
+    }
+  });
 
   /** And nothing has changed. */
   async function refused(change: Partial<DevOptions>, code: string, message: RegExp): Promise<void> {

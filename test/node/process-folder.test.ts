@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { LogFile } from '../../lib/node/log-file.js';
 import { livingPid, openProcessFolder, writePid } from '../../lib/node/process-folder.js';
 import { tempFolder } from '../support/temp-folder.js';
 
@@ -21,6 +22,28 @@ describe("a process's folder", () => {
     openProcessFolder(inner, 0o700);
     assert.equal(statSync(inner).mode & 0o777, 0o700);
     assert.notEqual(statSync(path.dirname(inner)).mode & 0o077, 0);
+  });
+
+  it('is closed to others also if it was there, unless it is a sticky directory of all users', () => {
+    const modes = [0o755, 0o1777].map((mode) => {
+      openProcessFolder(folder);
+      chmodSync(folder, mode);
+      openProcessFolder(folder, 0o700);
+      return statSync(folder).mode & 0o7777;
+    });
+    assert.deepEqual(modes, [0o700, 0o1777]);
+  });
+
+  it('has logs that other users cannot read, those of earlier releases included', () => {
+    const logs = path.join(temporary.path, 'logs');
+    openProcessFolder(logs);
+    for (const name of ['log.jsonl', 'log.jsonl.1'])
+      writeFileSync(path.join(logs, name), 'old\n', { mode: 0o644 });
+    new LogFile(logs, { maxFileMb: 0.01, maxFiles: 3 }).write('x'.repeat(20_000));
+    assert.deepEqual(
+      readdirSync(logs).map((name) => statSync(path.join(logs, name)).mode & 0o007),
+      [0, 0, 0],
+    );
   });
 
   it('tells the pid, over that of the process before, and nothing else is left in it', () => {

@@ -4,6 +4,7 @@
 /** .ci/run runs these too. Together they should take no more than ten minutes. */
 const SAMPLE = [
   'agent/agent-api',
+  'agent/confined-races',
   'agent/fetcher/download',
   'agent/fetcher/extract',
   'auth/credentials',

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import fs from 'node:fs/promises';
 import path from 'node:path';
 import type { Logger } from '../../base/index.js';
+import { removeTree } from '../confined/index.js';
 
 /** Bounds the cache's memory and inodes when its files are tiny. */
 const MAX_FILES = 10_000;
@@ -118,7 +119,7 @@ export class Cache {
 
   private async delete(file: string): Promise<void> {
     try {
-      await fs.rm(file, { recursive: true, force: true });
+      await removeTree(file);
     } catch (error) {
       this.logger.warn({ file, error: String(error) }, 'cannot delete from the fetcher cache');
     }

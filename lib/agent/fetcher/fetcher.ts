@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import fs from 'node:fs/promises';
 import type { Logger } from '../../base/index.js';
+import { makeRoot } from '../confined/index.js';
 import { Cache, type CachedFile } from './cache.js';
 import { fetchError, itemOf, type Item, type Uri } from './item.js';
 import { FIRST_CACHE_FD, type Placement, type User } from './job.js';
@@ -80,8 +80,7 @@ class ProcessFetcher implements Fetcher {
     onStarted: (label: string) => void,
   ): Promise<void> {
     const { limits } = this;
-    await fs.mkdir(sandbox, { recursive: true, mode: 0o755 });
-    if (user !== undefined) await fs.lchown(sandbox, user.uid, user.gid);
+    makeRoot(sandbox, user);
     const files: CachedFile[] = [];
     try {
       const placements: Placement[] = [];

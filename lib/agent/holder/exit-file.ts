@@ -1,6 +1,6 @@
-import { constants } from 'node:fs';
-import fs from 'node:fs/promises';
-import path from 'node:path';
+import fs from 'node:fs';
+import { promisify } from 'node:util';
+import { createFile, openConfined, readAt, renameEntry, statEntry } from '../confined/index.js';
 import { signalNumber } from '../platform/signal-names.js';
 import type { Exit } from '../types.js';
 
@@ -26,18 +26,16 @@ const LONGEST_BYTES = 4096;
 export async function writeExitFile(sandbox: string, run: string, recorded: RecordedExit): Promise<void> {
   const { atMs, ...how } = recorded.exit;
   const content: ExitFile = { ...how, time: new Date(atMs).toISOString(), killed: recorded.killed, run };
-  const temporary = path.join(sandbox, `.${NAME}.${run}`);
-  // The sandbox may belong to another user than this process: what a task put there is never written through.
-  await fs.rm(temporary, { force: true });
-  const file = await fs.open(temporary, 'wx', 0o644);
+  const temporary = `.${NAME}.${run}`;
+  const fd = createFile(sandbox, temporary);
   try {
-    await file.writeFile(`${JSON.stringify(content)}\n`);
-    await file.sync();
+    fs.writeFileSync(fd, `${JSON.stringify(content)}\n`);
+    await promisify(fs.fsync)(fd);
   } finally {
-    await file.close();
+    fs.closeSync(fd);
   }
-  await fs.rename(temporary, path.join(sandbox, NAME));
-  const folder = await fs.open(sandbox, 'r');
+  renameEntry(sandbox, temporary, NAME);
+  const folder = await fs.promises.open(sandbox, 'r');
   try {
     await folder.sync();
   } finally {
@@ -47,7 +45,7 @@ export async function writeExitFile(sandbox: string, run: string, recorded: Reco
 
 /** The recorded end of exactly this run; undefined when there is none. */
 export async function readExitFile(sandbox: string, run: string): Promise<RecordedExit | undefined> {
-  const content = await parseFile(path.join(sandbox, NAME));
+  const content = parseFile(sandbox);
   if (content?.run !== run) return undefined;
   const atMs = Date.parse(content.time);
   const { exitCode, signal, killed } = content;
@@ -61,23 +59,21 @@ export async function readExitFile(sandbox: string, run: string): Promise<Record
 }
 
 /** Neither waits for the writer of a pipe nor takes in more than this program writes. */
-async function readPlainFile(name: string): Promise<string> {
-  const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants;
-  const file = await fs.open(name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+function readPlainFile(sandbox: string): string {
+  if (statEntry(sandbox, NAME)?.isFile() !== true) return '';
+  const file = openConfined({ directory: fs.realpathSync(sandbox), volumes: [] }, NAME);
+  if (file === null) return '';
   try {
-    const stat = await file.stat();
-    return stat.isFile() && stat.size <= LONGEST_BYTES ? await file.readFile('utf8') : '';
+    return file.stats.size <= LONGEST_BYTES ? readAt(file, 0, LONGEST_BYTES).toString() : '';
   } finally {
-    await file.close();
+    fs.closeSync(file.fd);
   }
 }
 
 /** A task may have put anything there, so nothing about it is an error. */
-async function parseFile(
-  file: string,
-): Promise<(Partial<ExitFile> & { time: string; killed: boolean }) | undefined> {
+function parseFile(sandbox: string): (Partial<ExitFile> & { time: string; killed: boolean }) | undefined {
   try {
-    const content: unknown = JSON.parse(await readPlainFile(file));
+    const content: unknown = JSON.parse(readPlainFile(sandbox));
     if (typeof content !== 'object' || content === null) return undefined;
     const fields = content as Partial<ExitFile>;
     return { ...fields, time: String(fields.time), killed: fields.killed === true };

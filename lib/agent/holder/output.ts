@@ -1,35 +1,20 @@
 import fs from 'node:fs';
 import net from 'node:net';
-import path from 'node:path';
+import { createFile, renameEntry } from '../confined/index.js';
 import { closeOnExec, libc } from '../platform/libc.js';
 import type { Owner, Rotation } from './port.js';
 
-const { O_APPEND, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_WRONLY } = fs.constants;
-
 /** Opens what a task gets as its stdout or stderr. The caller closes it after the spawn. */
-export function openOutput(file: string, owner: Owner | undefined, rotation: Rotation | undefined): number {
-  const fd = openFile(file, owner, 0);
+export function openOutput(
+  sandbox: string,
+  name: string,
+  owner: Owner | undefined,
+  rotation: Rotation | undefined,
+): number {
+  const fd = createFile(sandbox, name, owner);
   if (rotation === undefined) return fd;
   try {
-    return pipeInto(new RotatingFile(file, fd, owner, rotation), owner);
-  } catch (error) {
-    fs.closeSync(fd);
-    throw error;
-  }
-}
-
-/** Never through a link. O_NONBLOCK: a pipe that a task left there would keep the supervisor waiting for a reader. */
-function openFile(file: string, owner: Owner | undefined, flags: number): number {
-  return owned(
-    fs.openSync(file, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | flags, 0o644),
-    owner,
-  );
-}
-
-function owned(fd: number, owner: Owner | undefined): number {
-  try {
-    if (owner !== undefined) fs.fchownSync(fd, owner.uid, owner.gid);
-    return fd;
+    return pipeInto(new RotatingFile(sandbox, name, fd, owner, rotation), owner);
   } catch (error) {
     fs.closeSync(fd);
     throw error;
@@ -52,18 +37,19 @@ function pipeInto(file: RotatingFile, owner: Owner | undefined): number {
 
 /** `stdout` is the newest file, `stdout.1` the one before it. Each older file has exactly `maxBytes`. */
 class RotatingFile {
-  private readonly file: string;
+  private readonly sandbox: string;
+  private readonly name: string;
   private readonly owner: Owner | undefined;
   private readonly rotation: Rotation;
   private fd: number;
-  private sizeBytes: number;
+  private sizeBytes = 0;
 
-  constructor(file: string, fd: number, owner: Owner | undefined, rotation: Rotation) {
-    this.file = file;
+  constructor(sandbox: string, name: string, fd: number, owner: Owner | undefined, rotation: Rotation) {
+    this.sandbox = sandbox;
+    this.name = name;
     this.fd = fd;
     this.owner = owner;
     this.rotation = rotation;
-    this.sizeBytes = fs.fstatSync(fd).size;
   }
 
   write(chunk: Buffer): void {
@@ -91,21 +77,21 @@ class RotatingFile {
 
   /** The new file is created first, so a failure shifts nothing. The task may have put anything under these names. */
   private rotate(): void {
-    const next = path.join(path.dirname(this.file), `.${path.basename(this.file)}.next`);
-    fs.rmSync(next, { force: true });
-    const fd = openFile(next, this.owner, O_EXCL);
-    const name = (age: number): string => (age === 0 ? this.file : `${this.file}.${age}`);
-    for (let age = this.rotation.maxFiles - 1; age > 0; age--) move(name(age - 1), name(age));
-    move(next, this.file);
+    const { sandbox, name } = this;
+    const next = `.${name}.next`;
+    const fd = createFile(sandbox, next, this.owner);
+    const nameAt = (age: number): string => (age === 0 ? name : `${name}.${age}`);
+    for (let age = this.rotation.maxFiles - 1; age > 0; age--) move(sandbox, nameAt(age - 1), nameAt(age));
+    move(sandbox, next, name);
     fs.closeSync(this.fd);
     this.fd = fd;
     this.sizeBytes = 0;
   }
 }
 
-function move(from: string, to: string): void {
+function move(sandbox: string, from: string, to: string): void {
   try {
-    fs.renameSync(from, to);
+    renameEntry(sandbox, from, to);
   } catch {
     // There is no file of that age yet, or the task has put a directory in the way.
   }

@@ -21,7 +21,10 @@ export interface Owner {
   readonly gid: number;
 }
 
-/** A bind mount. Both paths are absolute and must exist. Links in them are followed. A read-only one is also nodev and nosuid. */
+/**
+ * A bind mount. Both paths are absolute and must exist. No task may be able to replace the source. A link in
+ * the sandbox's part of the target fails the start. A read-only one is also nodev and nosuid.
+ */
 export interface Mount {
   readonly source: string;
   readonly target: string;

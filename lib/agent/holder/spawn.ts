@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
-import path from 'node:path';
 import type { Readable } from 'node:stream';
+import { giveRoot, makeRoot, removeFile } from '../confined/index.js';
 import { createCgroup, entryOf } from '../platform/cgroup-files.js';
 import { markProcess } from '../platform/rlimits.js';
 import { throughHelper } from './exec/command.js';
@@ -112,8 +112,8 @@ function userOf({ uid, gid }: SpawnOrder): Owner | undefined {
 /** Makes the sandbox, and adds stdout and stderr to `opened`. */
 function openSandbox(order: SpawnOrder, opened: number[]): void {
   const { sandbox, rotation, owner = userOf(order) } = order;
-  fs.mkdirSync(sandbox, { recursive: true, mode: 0o755 });
-  fs.rmSync(path.join(sandbox, 'exit.json'), { force: true });
-  for (const name of ['stdout', 'stderr']) opened.push(openOutput(path.join(sandbox, name), owner, rotation));
-  if (owner !== undefined) fs.chownSync(sandbox, owner.uid, owner.gid);
+  makeRoot(sandbox);
+  removeFile(sandbox, 'exit.json');
+  for (const name of ['stdout', 'stderr']) opened.push(openOutput(sandbox, name, owner, rotation));
+  if (owner !== undefined) giveRoot(sandbox, owner);
 }

@@ -5,10 +5,12 @@ import { hasImage } from '../../wire/index.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { AgentFolder } from '../names.js';
 import type { SecretIsolator } from '../secrets/isolator.js';
+import { serviceAccounts } from './accounts.js';
 import { Bundles } from './bundles.js';
 import { ImageIsolator, infoOf } from './image-isolator.js';
 import { NetworkIsolator } from './network-isolator.js';
 import { bridgeObstacle } from './network/networks.js';
+import { imageOfBundle } from './runtime/bundle.js';
 import { RuntimeIsolator } from './runtime-isolator.js';
 import { CONTAINER_SETTINGS, type ContainerSettings } from './settings.js';
 import { ImageStore } from './store/store.js';
@@ -21,6 +23,8 @@ export interface ImageIsolators {
   readonly last: readonly Isolator[];
   /** The directory with what a container has written over its image, if it has one. */
   readonly layersOf: (container: Container) => string[];
+  /** The uids of the service accounts of a container's image, if it has one. */
+  readonly accountsOf: (container: Container) => number[];
 }
 
 export function imageIsolators(
@@ -47,6 +51,10 @@ export function imageIsolators(
   return {
     image,
     last: [bundles, new NetworkIsolator(settings, bundles), runtime],
+    accountsOf: (container) => {
+      const rootfs = image.provisionOf(container)?.image.rootfs ?? imageOfBundle(bundles.pathOf(container));
+      return rootfs === undefined ? [] : serviceAccounts(rootfs);
+    },
     layersOf: (container) =>
       hasImage(infoOf(container)) ? [path.join(bundles.pathOf(container), 'upper')] : [],
   };

@@ -3,6 +3,7 @@ import { hostname as hostName } from 'node:os';
 import path from 'node:path';
 import { TepuiError, must } from '../../base/index.js';
 import { hasImage, type ContainerSpec } from '../../wire/index.js';
+import { makeRoot } from '../confined/index.js';
 import type { Command, Mount, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Bundles } from './bundles.js';
@@ -47,7 +48,7 @@ export class RuntimeIsolator implements Isolator {
     if (provision === undefined) return given;
     const bundle = bundles.pathOf(container);
     const owner = { uid: given.uid ?? 0, gid: given.gid ?? 0 };
-    fs.mkdirSync(given.sandbox, { recursive: true });
+    makeRoot(given.sandbox);
     const binds = bindsOf(provision.spec, given, owner, settings);
     const record = this.recordOf(container, given, provision, binds);
     const order = await bundles.open(container, given);

@@ -37,7 +37,7 @@ function idOf(text: string, what: string): number {
   return Number(text);
 }
 
-function rowsOf(rootfs: string, name: string): string[][] {
+export function rowsOf(rootfs: string, name: string): string[][] {
   const file = resolveIn(rootfs, name);
   const stats = fs.lstatSync(file, { throwIfNoEntry: false });
   if (stats?.isFile() !== true || stats.size > MOST_FILE_BYTES) return [];

@@ -5,6 +5,7 @@ import type { AgentOptions } from '../options.js';
 import type { Questions } from '../questions.js';
 import { SecretDirectories } from '../secrets/directories.js';
 import { SecretIsolator } from '../secrets/isolator.js';
+import { AccessIsolator, type AccessOptions } from './access.js';
 import { CgroupsIsolator, openParents } from './cgroups/isolator.js';
 import { DevicesIsolator } from './devices.js';
 import { DiskIsolator } from './disk.js';
@@ -19,6 +20,7 @@ export function isolatorChain(
   folder: AgentFolder,
   volumes: readonly Isolator[],
   questions: Questions,
+  access: Omit<AccessOptions, 'accountsOf' | 'logger'>,
 ): Isolator[] {
   const { clock, logger } = options;
   const settings = { ...ISOLATION_SETTINGS, ...options.isolation };
@@ -29,6 +31,7 @@ export function isolatorChain(
   return [
     images.image,
     ...volumes,
+    new AccessIsolator({ ...access, accountsOf: images.accountsOf, logger }),
     secrets,
     new UsageIsolator(clock, (container) => cgroups.contains(container)),
     cgroups,

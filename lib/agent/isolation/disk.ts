@@ -1,5 +1,5 @@
-import { execFile } from 'node:child_process';
 import type { Clock, Logger } from '../../base/index.js';
+import { measureTrees } from '../confined/index.js';
 import type { Limitation } from '../holder/port.js';
 import { requestOf } from './demand.js';
 import type { IsolationSettings } from './settings.js';
@@ -7,7 +7,6 @@ import type { Container, Isolator, Usage } from './types.js';
 
 const MEGABYTE = 2 ** 20;
 const SANDBOXES_PER_RUN = 200;
-const RUN_LIMIT_MS = 600_000;
 /** Measuring may take a tenth of the time. */
 const PAUSE_FACTOR = 10;
 
@@ -86,7 +85,7 @@ export class DiskIsolator implements Isolator {
     const waiting = [...this.used.keys()];
     while (waiting.length > 0 && !this.closed.signal.aborted) {
       const batch = waiting.splice(0, SANDBOXES_PER_RUN);
-      const sizes = await this.du(batch.flatMap(this.directoriesOf));
+      const sizes = await this.measure(batch.flatMap(this.directoriesOf));
       const sizeOf = (one: Container): number =>
         this.directoriesOf(one).reduce((sum, directory) => sum + (sizes.get(directory) ?? 0), 0);
       for (const one of batch)
@@ -96,15 +95,10 @@ export class DiskIsolator implements Isolator {
     this.nextMs = startedMs + Math.max(this.settings.diskCheckMs, PAUSE_FACTOR * tookMs);
   }
 
-  /** Follows no link and enters no other file system. A file that vanishes makes `du` fail, but it still prints the sums. */
-  private du(directories: readonly string[]): Promise<Map<string, number>> {
-    const options = { env: { PATH: '/usr/bin:/bin' }, timeout: RUN_LIMIT_MS, signal: this.closed.signal };
-    return new Promise((resolve) => {
-      execFile('du', ['-skx', ...directories], options, (error, stdout) => {
-        if (error?.code === 'ENOENT') this.logger.warn({}, 'disk limits are not enforced: install du');
-        const lines = [...stdout.matchAll(/^(\d+)\t(.*)$/gm)];
-        resolve(new Map(lines.map(([, kilobytes, directory]) => [directory!, 1024 * Number(kilobytes)])));
-      });
+  private measure(directories: readonly string[]): Promise<Map<string, number>> {
+    return measureTrees(directories, this.closed.signal).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') this.logger.warn({}, 'disk limits are not enforced: install du');
+      return new Map();
     });
   }
 }

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
 import { nanosecondsOf, type mesos } from '../../wire/index.js';
-import { mustOpen, readAt, type OpenFile, type Sandbox } from './confined.js';
+import { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from '../confined/index.js';
 
 /** A path in a sandbox. */
 export interface SandboxPath {
@@ -17,15 +17,15 @@ export async function listFiles(
   { sandbox, relative }: SandboxPath,
   shownAs: string,
 ): Promise<mesos.FileInfo[]> {
-  const { fd, stats, handle } = mustOpen(sandbox, relative);
+  const file = mustOpen(sandbox, relative);
+  const { fd, stats } = file;
   try {
     if (!stats.isDirectory()) return [fileInfo(shownAs, stats)];
     const infos: mesos.FileInfo[] = [];
-    for await (const { name } of await fs.promises.opendir(handle)) {
+    for await (const entry of entriesOf(file)) {
       if (infos.length === MAX_ENTRIES)
         throw new TepuiError('TOO_LARGE', `the directory has more than ${MAX_ENTRIES} entries`);
-      const entry = await fs.promises.lstat(`${handle}/${name}`).catch(() => null);
-      if (entry !== null) infos.push(fileInfo(path.join(shownAs, name), entry));
+      infos.push(fileInfo(path.join(shownAs, entry.name), entry.stats));
     }
     return infos.sort((a, b) => (a.path < b.path ? -1 : 1));
   } finally {
@@ -47,6 +47,16 @@ export function openRegular({ sandbox, relative }: SandboxPath): OpenFile {
   if (file.stats.isFile()) return file;
   fs.closeSync(file.fd);
   throw new TepuiError('INVALID_ARGUMENT', `${JSON.stringify(relative)} is a directory, not a file`);
+}
+
+/** As `openConfined`. Throws NO_FILE. */
+function mustOpen(sandbox: Sandbox, relative: string): OpenFile {
+  const file = openConfined(sandbox, relative);
+  if (file !== null) return file;
+  throw new TepuiError(
+    'NO_FILE',
+    `the sandbox has no file or directory ${JSON.stringify(relative.slice(0, 200))}`,
+  );
 }
 
 function fileInfo(shownAs: string, { nlink, size, mtimeMs, mode, uid, gid }: fs.Stats): mesos.FileInfo {

@@ -3,12 +3,12 @@ import path from 'node:path';
 import { TepuiError, type FrameworkId, type TaskId } from '../../base/index.js';
 import type { TaskTarget } from '../../wire/index.js';
 import type { AgentModel, TaskRecord } from '../checkpoint/model.js';
+import type { Sandbox } from '../confined/index.js';
 import type { Containers } from '../isolation/containers.js';
 import type { Container } from '../isolation/types.js';
 import { fileName, foldersIn, sandboxOf, type AgentFolder } from '../names.js';
 import { executorProcess, taskProcess } from '../processes/names.js';
 import { taskKey, type TaskRef } from '../types.js';
-import type { Sandbox } from './confined.js';
 import type { SandboxPath } from './files.js';
 
 /** The name that Mesos gives the newest sandbox of an executor or command task. */

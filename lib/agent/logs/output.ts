@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { TepuiError } from '../../base/index.js';
 import { RELAY_CHUNK_BYTES, type ReadOutput, type TaskOutput } from '../../wire/index.js';
-import { openConfined, readAt, type OpenFile, type Sandbox } from './confined.js';
+import { openConfined, readAt, statEntry, type OpenFile, type Sandbox } from '../confined/index.js';
 import { MAX_LOG_FILES } from './settings.js';
 
 const TAIL_LIMIT_BYTES = 1 << 20;
@@ -57,8 +57,7 @@ function openNewestFirst(
   isLast: (file: OpenFile) => boolean,
   files: OpenFile[],
 ): boolean {
-  const current = (): number | undefined =>
-    fs.lstatSync(`${sandbox.directory}/${name}`, { throwIfNoEntry: false })?.ino;
+  const current = (): number | undefined => statEntry(sandbox.directory, name)?.ino;
   const before = current();
   // A rotation that is under way leaves one name without a file.
   for (let age = 0, missing = 0; age < MAX_LOG_FILES && missing < 2; age++) {

@@ -8,8 +8,11 @@ export const LOG_SETTINGS: LogSettings = { maxFileMb: 50, maxFiles: 5 };
 
 export const MAX_LOG_FILES = 100;
 
-/** When the sandboxes of ended tasks are deleted. */
+/** Who may read sandboxes, and when those of ended tasks are deleted. */
 export interface SandboxSettings {
+  readonly private: boolean;
+  /** Unix users. */
+  readonly readers: readonly string[];
   readonly maxCount: number;
   readonly maxAgeMs: number;
   readonly minFreePercent: number;
@@ -17,6 +20,8 @@ export interface SandboxSettings {
 }
 
 export const SANDBOX_SETTINGS: SandboxSettings = {
+  private: true,
+  readers: [],
   maxCount: 1000,
   maxAgeMs: 7 * 86_400_000,
   minFreePercent: 10,

@@ -1,15 +1,17 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { addEntry, giveRoot, makeRoot, statEntry } from '../confined/index.js';
 import type { Mount, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import { fileName } from '../names.js';
 import type { Pod, SharedVolume } from '../types.js';
-import { atSandboxEntry } from '../volumes/sandbox-entry.js';
 
 export interface PodIsolatorOptions {
   readonly podOf: (container: Container) => Pod | undefined;
   /** The container of the pod's executor, once its process runs. */
   readonly executorOf: (pod: Pod) => Container | undefined;
+  /** The directory of the writable persistent volume that an executor has at this path. */
+  readonly volumeAt: (executor: Container, containerPath: string) => string | undefined;
   /** Resolves when the executor's process runs or is gone, or the signal is aborted. */
   readonly settled: (pod: Pod, signal: AbortSignal) => Promise<void>;
 }
@@ -28,7 +30,9 @@ export class PodIsolator implements Isolator {
     await this.options.settled(pod, signal);
     signal.throwIfAborted();
     const executor = this.executorOf(pod);
-    const mounts = pod.volumes.flatMap((volume) => share(container, executor, volume, order));
+    const mounts = pod.volumes.flatMap((volume) =>
+      share(container, this.sourceOf(executor, volume, order), volume),
+    );
     const joined = withNetworkOf(executor, order);
     return mounts.length === 0 ? joined : { ...joined, mounts: [...(order.mounts ?? []), ...mounts] };
   }
@@ -36,6 +40,25 @@ export class PodIsolator implements Isolator {
   enter(container: Container, order: SpawnOrder): SpawnOrder {
     const pod = this.options.podOf(container);
     return pod === undefined ? order : withNetworkOf(this.executorOf(pod), order);
+  }
+
+  /** What a task of a pod must be able to enter for its shared volumes. A mount needs no way to its source. */
+  directoriesOf(container: Container): string[] {
+    const pod = this.options.podOf(container);
+    const executor = pod && this.options.executorOf(pod);
+    if (pod === undefined || executor === undefined) return [];
+    return pod.volumes.flatMap(
+      (volume) => this.options.volumeAt(executor, volume.path) ?? (isMounted(volume) ? [] : executor.sandbox),
+    );
+  }
+
+  /** The executor's sandbox belongs to the agent's user, and no shared directory lies in another. So no task can replace one. */
+  private sourceOf(executor: Container, volume: SharedVolume, order: SpawnOrder): string {
+    const directory =
+      this.options.volumeAt(executor, volume.path) ?? makeShared(executor.sandbox, volume.path);
+    // The first task that uses it becomes its owner.
+    if (fs.statSync(directory).uid === 0) giveRoot(directory, order);
+    return directory;
   }
 
   private executorOf(pod: Pod): Container {
@@ -52,30 +75,25 @@ function withNetworkOf({ executor, pid }: Container, order: SpawnOrder): SpawnOr
 }
 
 /** As a link, or as a mount where a link would not do. */
-function share(container: Container, executor: Container, volume: SharedVolume, order: SpawnOrder): Mount[] {
+function share({ sandbox }: Container, source: string, volume: SharedVolume): Mount[] {
   const { containerPath, readOnly, inImage } = volume;
-  const source = sharedDirectory(executor.sandbox, volume.path, order);
-  if (path.isAbsolute(containerPath)) return [{ source, target: containerPath, readOnly }];
-  const mounted = inImage || readOnly;
-  fs.mkdirSync(container.sandbox, { recursive: true });
-  atSandboxEntry(container.sandbox, containerPath, (entry) =>
-    mounted ? fs.mkdirSync(entry) : fs.symlinkSync(source, entry),
-  );
-  return mounted ? [{ source, target: path.join(container.sandbox, containerPath), readOnly }] : [];
+  if (inImage && path.isAbsolute(containerPath)) return [{ source, target: containerPath, readOnly }];
+  const mounted = isMounted(volume);
+  makeRoot(sandbox);
+  if (!addEntry(sandbox, containerPath, mounted ? 'directory' : { linkTo: source }))
+    throw new Error(
+      `the sandbox already has ${containerPath}; give the shared volume another container_path`,
+    );
+  return mounted ? [{ source, target: path.join(sandbox, containerPath), readOnly }] : [];
 }
 
-/**
- * The executor's sandbox belongs to the agent's user, and no shared directory lies in another. So no task can put a link where
- * the agent looks, and a link that is there is the agent's own, to a persistent volume.
- */
-function sharedDirectory(sandbox: string, name: string, { uid, gid }: SpawnOrder): string {
-  const volume = path.join(sandbox, name);
-  const persistent =
-    !name.includes('/') && fs.lstatSync(volume, { throwIfNoEntry: false })?.isSymbolicLink() === true;
-  const directory = persistent ? fs.realpathSync(volume) : path.join(sandbox, `shared-${fileName(name)}`);
-  fs.mkdirSync(directory, { recursive: true });
-  // The first task that uses it becomes its owner.
-  if (uid !== undefined && gid !== undefined && process.getuid?.() === 0 && fs.statSync(directory).uid === 0)
-    fs.chownSync(directory, uid, gid);
-  return directory;
+function isMounted({ inImage, readOnly }: SharedVolume): boolean {
+  return inImage || readOnly;
+}
+
+function makeShared(sandbox: string, volumePath: string): string {
+  const name = `shared-${fileName(volumePath)}`;
+  if (!addEntry(sandbox, name, 'directory') && statEntry(sandbox, name)?.isDirectory() !== true)
+    throw new Error(`the executor's sandbox already has ${name}; give the shared volume another path`);
+  return path.join(sandbox, name);
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import path from 'node:path';
 import type { Clock, Logger, TimerHandle, Timers } from '../../base/index.js';
+import { removeTree } from '../confined/index.js';
 import type { SandboxSettings } from '../logs/settings.js';
 import { foldersIn, listSandboxes, type AgentFolder } from '../names.js';
 
@@ -34,7 +34,7 @@ export class Sandboxes {
   load(inUse: Iterable<string>): void {
     const used = new Set(inUse);
     for (const framework of foldersIn(this.folder.tasks))
-      if (foldersIn(framework).length === 0) fs.rmSync(framework, { recursive: true, force: true });
+      if (fs.readdirSync(framework).length === 0) fs.rmdirSync(framework);
     const found = listSandboxes(this.folder)
       .filter((sandbox) => !used.has(sandbox))
       .map((sandbox) => ({ sandbox, changedMs: fs.statSync(sandbox).mtimeMs }));
@@ -123,24 +123,5 @@ async function deleteSandbox(sandbox: string): Promise<void> {
   } catch {
     // A full disk may refuse the new name, and that is when deleting matters most.
   }
-  await deleteFolder(folder);
-}
-
-/** Also with folders in it that may not be written, as caches of packages have them; root deletes them anyway. */
-async function deleteFolder(folder: string): Promise<void> {
-  const remove = (): Promise<void> => fs.promises.rm(folder, { recursive: true, force: true });
-  try {
-    await remove();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
-    await makeWritable(folder);
-    await remove();
-  }
-}
-
-async function makeWritable(folder: string): Promise<void> {
-  await fs.promises.chmod(folder, 0o700);
-  for (const entry of await fs.promises.readdir(folder, { withFileTypes: true })) {
-    if (entry.isDirectory()) await makeWritable(path.join(folder, entry.name));
-  }
+  await removeTree(folder);
 }

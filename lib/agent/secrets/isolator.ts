@@ -1,10 +1,10 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { hasImage, secretUsesOf, type SecretUse } from '../../wire/index.js';
+import { addEntry, makeRoot, type Entry } from '../confined/index.js';
 import type { Mount, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Questions } from '../questions.js';
-import { atSandboxEntry } from '../volumes/sandbox-entry.js';
 import type { SecretDirectories } from './directories.js';
 import { secretReader, variableText } from './values.js';
 
@@ -98,8 +98,7 @@ function withVariables(order: SpawnOrder, variables: Variables): SpawnOrder {
 function asMount(order: SpawnOrder, file: string, value: Buffer, containerPath: string): Mount {
   fs.writeFileSync(file, value);
   fs.chmodSync(file, 0o444);
-  if (!path.isAbsolute(containerPath))
-    addToSandbox(order, containerPath, (entry) => fs.writeFileSync(entry, '', { flag: 'wx' }));
+  if (!path.isAbsolute(containerPath)) addToSandbox(order, containerPath, 'file');
   return { source: file, target: path.resolve(order.sandbox, containerPath), readOnly: true };
 }
 
@@ -108,17 +107,13 @@ function asLink(order: SpawnOrder, file: string, value: Buffer, containerPath: s
   fs.writeFileSync(file, value, { mode: 0o400 });
   giveToUser(order, file);
   fs.chmodSync(path.dirname(file), 0o711);
-  addToSandbox(order, containerPath, (entry) => fs.symlinkSync(file, entry));
+  addToSandbox(order, containerPath, { linkTo: file });
 }
 
-function addToSandbox(order: SpawnOrder, containerPath: string, make: (entry: string) => void): void {
-  fs.mkdirSync(order.sandbox, { recursive: true });
-  giveToUser(order, order.sandbox);
-  atSandboxEntry(order.sandbox, containerPath, (entry) => {
-    if (fs.lstatSync(entry, { throwIfNoEntry: false }) !== undefined)
-      throw new Error(`the sandbox already has ${containerPath}; give the secret another container_path`);
-    make(entry);
-  });
+function addToSandbox(order: SpawnOrder, containerPath: string, entry: Entry): void {
+  makeRoot(order.sandbox, order);
+  if (!addEntry(order.sandbox, containerPath, entry))
+    throw new Error(`the sandbox already has ${containerPath}; give the secret another container_path`);
 }
 
 function giveToUser({ uid, gid }: SpawnOrder, file: string): void {

@@ -13,3 +13,4 @@ export {
   type SandboxSettings,
 } from '../logs/settings.js';
 export { ESTIMATE_INTERVAL_MS } from '../revocable/oversubscription.js';
+export { VOLUME_SETTINGS, type VolumeSettings } from '../volumes/settings.js';

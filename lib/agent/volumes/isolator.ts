@@ -1,9 +1,9 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { hasImage, type VolumeUse } from '../../wire/index.js';
+import { addEntry, giveRoot, makeRoot, removeLink, statEntry } from '../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
-import { atSandboxEntry } from './sandbox-entry.js';
 import type { VolumeStore } from './store.js';
 
 /** The directory of each volume, by `container_path`. */
@@ -23,8 +23,8 @@ export class VolumeIsolator implements Isolator {
 
   recover(containers: readonly Container[]): void {
     for (const container of containers) {
-      const present = this.usesOf(container).filter(({ containerPath }) =>
-        fs.existsSync(path.join(container.sandbox, containerPath)),
+      const present = this.usesOf(container).filter(
+        ({ containerPath }) => statEntry(container.sandbox, containerPath) !== undefined,
       );
       for (const use of present) this.of(container).set(use.containerPath, this.store.pathOf(use.volume));
     }
@@ -35,8 +35,7 @@ export class VolumeIsolator implements Isolator {
     if (uses.length === 0) return order;
     const { uid, gid } = order.owner ?? order;
     const owner = uid === undefined || gid === undefined ? undefined : { uid, gid };
-    fs.mkdirSync(container.sandbox, { recursive: true });
-    if (owner !== undefined && isRoot()) fs.chownSync(container.sandbox, owner.uid, owner.gid);
+    makeRoot(container.sandbox, owner);
     const inImage = hasImage((container.task ?? container.executor)?.container);
     const mounts: Mount[] = [];
     for (const use of uses) {
@@ -81,27 +80,31 @@ export class VolumeIsolator implements Isolator {
     );
   }
 
+  directoriesOf(container: Container): string[] {
+    return [...(this.attached.get(container)?.values() ?? [])];
+  }
+
+  /** The directory of the volume that a container may write at this path. */
+  writableAt(container: Container, containerPath: string): string | undefined {
+    const use = this.usesOf(container).find(
+      (one) => !one.readOnly && path.relative(`/${one.containerPath}`, `/${containerPath}`) === '',
+    );
+    return use && this.store.pathOf(use.volume);
+  }
+
   /** Returns the volume's directory, or null if it is attached already. */
   private attach(container: Container, use: VolumeUse, mounted: boolean, owner?: Owner): string | null {
     const { volume, containerPath } = use;
     if (this.of(container).get(containerPath) === this.store.pathOf(volume)) return null;
     const directory = this.store.open(volume);
     // As in Mesos: only the directory itself changes hands, and not while another container shares it.
-    if (isRoot() && !use.readOnly && !this.inUse(directory)) {
-      const { uid, gid } = owner ?? fs.statSync(container.sandbox);
-      fs.chownSync(directory, uid, gid);
-    }
-    atSandboxEntry(container.sandbox, containerPath, (entry) => {
-      const found = fs.lstatSync(entry, { throwIfNoEntry: false });
-      // The task that it was made for may have finished while the agent was down.
-      if (found?.isSymbolicLink() === true && !this.of(container).has(containerPath)) fs.unlinkSync(entry);
-      else if (found !== undefined)
-        throw new Error(
-          `volume ${volume.id}: the sandbox already has ${containerPath}; use another container_path`,
-        );
-      if (mounted) fs.mkdirSync(entry);
-      else fs.symlinkSync(directory, entry);
-    });
+    if (!use.readOnly && !this.inUse(directory)) giveRoot(directory, owner ?? fs.statSync(container.sandbox));
+    // The task that a link was made for may have finished while the agent was down.
+    if (!this.of(container).has(containerPath)) removeLink(container.sandbox, containerPath);
+    if (!addEntry(container.sandbox, containerPath, mounted ? 'directory' : { linkTo: directory }))
+      throw new Error(
+        `volume ${volume.id}: the sandbox already has ${containerPath}; use another container_path`,
+      );
     this.of(container).set(containerPath, directory);
     return directory;
   }
@@ -109,10 +112,7 @@ export class VolumeIsolator implements Isolator {
   /** A mount ends with its container. */
   private detach(container: Container, containerPath: string): void {
     this.of(container).delete(containerPath);
-    if (!fs.existsSync(container.sandbox)) return;
-    atSandboxEntry(container.sandbox, containerPath, (entry) => {
-      if (fs.lstatSync(entry, { throwIfNoEntry: false })?.isSymbolicLink() === true) fs.unlinkSync(entry);
-    });
+    removeLink(container.sandbox, containerPath);
   }
 
   private inUse(directory: string): boolean {

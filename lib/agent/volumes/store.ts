@@ -2,18 +2,22 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { must, type AgentId, type Logger } from '../../base/index.js';
 import type { VolumeName } from '../../wire/index.js';
+import { makeRoot, openToAll, removeTree } from '../confined/index.js';
 import type { AgentMessage } from '../link.js';
-import { fileName } from '../names.js';
+import { fileName, foldersIn } from '../names.js';
+import type { VolumeSettings } from './settings.js';
 
 /** The directories of persistent volumes. One is made at its first use, and removed only when the masters ask for that. */
 export class VolumeStore {
   private readonly dataDir: string;
   private readonly agentId: () => AgentId | null;
+  private readonly settings: VolumeSettings;
   private readonly logger: Logger;
   private readonly deleting: Set<string> = new Set();
   private send: ((message: AgentMessage) => void) | null = null;
 
-  constructor(dataDir: string, agentId: () => AgentId | null, logger: Logger) {
+  constructor(dataDir: string, agentId: () => AgentId | null, settings: VolumeSettings, logger: Logger) {
+    this.settings = settings;
     this.dataDir = dataDir;
     this.agentId = agentId;
     this.logger = logger;
@@ -33,14 +37,24 @@ export class VolumeStore {
     return path.join(root || this.dataDir, 'volumes', fileName(agentId), `${fileName(id)}@${instance}`);
   }
 
+  /** Those that must be private: all in the data directory, and this agent's on `disks`, which other agents may use too. */
+  privateDirectories(disks: readonly string[]): string[] {
+    if (!this.settings.private) return [];
+    const agentId = this.agentId();
+    const onDisks =
+      agentId === null ? [] : disks.map((root) => path.join(root, 'volumes', fileName(agentId)));
+    return [...foldersIn(path.join(this.dataDir, 'volumes')), ...onDisks].flatMap(foldersIn);
+  }
+
   /** Returns its path. */
   open(volume: VolumeName): string {
     const directory = this.pathOf(volume);
     if (fs.existsSync(directory)) return directory;
     this.checkRoot(volume);
-    fs.mkdirSync(directory, { recursive: true });
+    makeRoot(directory);
     // Whatever the umask, tasks of other users must be able to reach it.
-    for (const made of ['.', '..', '../..']) fs.chmodSync(path.join(directory, made), 0o755);
+    for (const made of ['..', '../..']) openToAll(path.join(directory, made));
+    if (!this.settings.private) openToAll(directory);
     // What a task syncs inside the volume must not vanish with the volume's own entry.
     for (const parent of ['..', '../..', '../../..']) syncDirectory(path.join(directory, parent));
     return directory;
@@ -53,10 +67,7 @@ export class VolumeStore {
     this.deleting.add(directory);
     try {
       this.checkRoot(volume);
-      await fs.promises.rm(directory, { recursive: true, force: true }).catch(async () => {
-        await makeWritable(directory);
-        await fs.promises.rm(directory, { recursive: true, force: true });
-      });
+      await removeTree(directory);
       this.logger.info({ directory }, 'deleted a destroyed volume');
       this.send?.({ ...volume, kind: 'volumeDeleted' });
     } catch (error) {
@@ -69,15 +80,6 @@ export class VolumeStore {
   private checkRoot({ id, root }: VolumeName): void {
     if (root !== '' && !fs.existsSync(root)) throw new Error(`the disk ${root} of volume ${id} is missing`);
   }
-}
-
-/** An agent without root cannot empty a directory that a task made read-only. */
-async function makeWritable(directory: string): Promise<void> {
-  // Root never needs it, and must not follow a link that a task puts in the place of a directory.
-  if (process.getuid?.() === 0) return;
-  await fs.promises.chmod(directory, 0o700);
-  for (const entry of await fs.promises.readdir(directory, { withFileTypes: true }))
-    if (entry.isDirectory()) await makeWritable(path.join(directory, entry.name));
 }
 
 function syncDirectory(directory: string): void {

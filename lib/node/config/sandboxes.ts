@@ -24,6 +24,17 @@ export const logsSchema: z.ZodType<LogSettings, object> = z.strictObject({
 });
 
 export const sandboxesSchema: z.ZodType<SandboxSettings, object> = z.strictObject({
+  private: z
+    .boolean()
+    .default(SANDBOX_SETTINGS.private)
+    .describe(
+      "Only a task's user may enter its sandbox. `false` gives new sandboxes mode 0755, and leaves existing ones as they are.",
+    ),
+  readers: z
+    .array(z.string().min(1))
+    .max(16)
+    .default([])
+    .describe('Unix users that may also read the sandbox of every task, such as that of a log shipper.'),
   maxCount: z
     .number()
     .int()

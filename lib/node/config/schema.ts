@@ -4,6 +4,7 @@ import type {
   IsolationSettings,
   LogSettings,
   SandboxSettings,
+  VolumeSettings,
 } from '../../agent/settings/index.js';
 import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import { address, localPath, secret, target } from './fields.js';
@@ -18,6 +19,7 @@ import { agentHttpSchema, httpSchema, type HttpConfig } from './http.js';
 import { executorsSchema } from './executors.js';
 import { fetcherSchema } from './fetcher.js';
 import { logsSchema, sandboxesSchema } from './sandboxes.js';
+import { volumesSchema } from './volumes.js';
 import { isolationSchema } from './isolation.js';
 import { defaultBudgetMb, LEAST_BUDGET_MB } from './memory.js';
 import { mesosSchema, type MesosConfig } from './mesos.js';
@@ -121,6 +123,7 @@ export interface AgentConfig {
   readonly http: Omit<HttpConfig, 'jsonp'>;
   readonly logs: LogSettings;
   readonly sandboxes: SandboxSettings;
+  readonly volumes: VolumeSettings;
   readonly executors: ExecutorTiming;
   readonly fetcher: FetcherLimits;
   readonly isolation: IsolationSettings;
@@ -407,7 +410,8 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .describe('Rotation of the stdout and stderr of tasks. A change applies to tasks that start after it.'),
   sandboxes: sandboxesSchema
     .prefault({})
-    .describe('When the sandboxes of ended tasks are deleted. The oldest go first.'),
+    .describe('Who may read sandboxes, and when those of ended tasks are deleted. The oldest go first.'),
+  volumes: volumesSchema.prefault({}).describe('Who may read persistent volumes.'),
   executors: executorsSchema.prefault({}).describe('Time limits for the executors of frameworks.'),
   fetcher: fetcherSchema.prefault({}).describe('Limits on downloading and unpacking the `uris` of tasks.'),
   tls: agentTlsSchema.optional().describe('Turns TLS on for the connection to the masters.'),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { argsOf, environmentOf, hostVariables } from '../../../lib/agent/images/process.js';
-import { bindsOf, openExactly } from '../../../lib/agent/images/runtime/binds.js';
+import { bindsOf } from '../../../lib/agent/images/runtime/binds.js';
 import { CONTAINER_SETTINGS } from '../../../lib/agent/images/settings.js';
 import { SharedWork } from '../../../lib/agent/images/store/shared-work.js';
 import { sourceOf } from '../../../lib/agent/images/store/source.js';
@@ -157,6 +157,5 @@ describe('the files of an image and its sandbox', () => {
       /leads through a link/,
     );
     assert.deepEqual(fs.readdirSync(at('outside')), ['file']);
-    assert.throws(() => openExactly(at('sandbox/link/file')), /replaced by a link/);
   });
 });

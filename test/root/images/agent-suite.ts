@@ -197,6 +197,19 @@ describe('an agent with images', () => {
       assert.equal(await written(rig, 'limited'), '2 NoNewPrivs: 1');
     });
 
+    it("lets an image that starts as root switch to a service account, while the host's users stay out", async () => {
+      const volumes = [
+        { volume: { id: 'site', instance: 1, root: '' }, containerPath: 'data', readOnly: false },
+      ];
+      const value =
+        'cd $MESOS_SANDBOX; echo 1 > file; echo 2 > data/file; su web -c "cat $PWD/file $PWD/data/file"';
+      const task = { container: docker(plain), command: { value }, resources: resources('cpus:1;mem:64') };
+      await ending(rig, launch(rig.master, 'switches', { task, volumes }));
+      assert.equal(rig.read('switches', 'stdout'), '1\n2\n', rig.read('switches', 'stderr'));
+      for (const directory of [rig.sandbox('switches'), path.join(rig.folder, 'volumes/A1/site@1')])
+        assert.equal(fs.statSync(directory).mode & 0o007, 0);
+    });
+
     it("keeps a persistent volume between containers, for the image's user", async () => {
       const image = registry.push('keeper', '--config.user=app');
       const container = docker(image, {

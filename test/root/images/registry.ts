@@ -71,7 +71,7 @@ export class Registry {
       if (applet !== 'busybox') fs.symlinkSync('busybox', path.join(root, 'bin', applet));
     fs.writeFileSync(
       path.join(root, 'etc/passwd'),
-      'root:x:0:0::/root:/bin/sh\napp:x:1234:2345::/home/app:/bin/sh\n',
+      'root:x:0:0::/root:/bin/sh\napp:x:1234:2345::/home/app:/bin/sh\nweb:x:101:101::/:/bin/sh\n',
     );
     fs.writeFileSync(path.join(root, 'etc/group'), 'root:x:0:\napp:x:2345:\nextra:x:3456:app\n');
     fs.writeFileSync(path.join(root, 'www/index.html'), 'hello\n');

@@ -21,9 +21,9 @@ function revealEnvironment(): void {
     if (name.startsWith(VARIABLE_PREFIX)) process.env[name.slice(VARIABLE_PREFIX.length)] = value;
 }
 
-function isolate({ namespaces = [], mounts = [], cgroups = [], rlimits = [], mark }: Setup): void {
+function isolate({ namespaces = [], mounts = [], cgroups = [], rlimits = [], mark, sandbox }: Setup): void {
   for (const file of namespaces) step(`enter ${file}`, () => libc('setns', fs.openSync(file, 'r'), 0));
-  if (mounts.length > 0) bindAll(mounts);
+  if (mounts.length > 0) bindAll(mounts, sandbox);
   for (const cgroup of cgroups) step(`enter ${cgroup.path}`, () => fs.writeFileSync(entryOf(cgroup), '0'));
   markProcess(mark);
   for (const limit of rlimits) step(`set the rlimit ${limit.name}`, () => setRlimit(limit));

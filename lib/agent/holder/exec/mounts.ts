@@ -1,20 +1,19 @@
-import { libc } from '../../platform/libc.js';
+import fs from 'node:fs';
+import path from 'node:path';
+import { enterOwnMountNamespace, mountInto } from '../../confined/index.js';
 import type { Mount } from '../port.js';
 import { step } from './step.js';
 
-const CLONE_NEWNS = 0x20000;
-const MS = { RDONLY: 1, NOSUID: 2, NODEV: 4, REMOUNT: 32, BIND: 0x1000, REC: 0x4000, SLAVE: 0x80000 };
+export function bindAll(mounts: readonly Mount[], sandbox: string): void {
+  step('create a mount namespace', enterOwnMountNamespace);
+  for (const { source, target, readOnly } of mounts)
+    step(`mount ${source} at ${target}`, () => mountInto(source, resolveTarget(target, sandbox), readOnly));
+}
 
-export function bindAll(mounts: readonly Mount[]): void {
-  step('create a mount namespace', () => {
-    libc('unshare', CLONE_NEWNS);
-    libc('mount', null, '/', null, MS.REC | MS.SLAVE, null);
-  });
-  for (const { source, target, readOnly } of mounts) {
-    step(`mount ${source} at ${target}`, () => {
-      libc('mount', source, target, null, MS.BIND | MS.REC, null);
-      const flags = MS.REMOUNT | MS.BIND | MS.RDONLY | MS.NOSUID | MS.NODEV;
-      if (readOnly) libc('mount', null, target, null, flags, null);
-    });
-  }
+/** Resolves the host's own links, such as /etc/resolv.conf, and none in the sandbox. */
+function resolveTarget(target: string, sandbox: string): string {
+  const relative = path.relative(sandbox, target);
+  return relative.split('/')[0] === '..'
+    ? fs.realpathSync(target)
+    : path.join(fs.realpathSync(sandbox), relative);
 }

@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import type { ContainerSpec } from '../../../wire/index.js';
+import { makeDirectories, statEntry } from '../../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../../holder/port.js';
 import { SANDBOX } from '../process.js';
 import type { ContainerSettings } from '../settings.js';
@@ -58,40 +59,15 @@ function onHost(written: string, readOnly: boolean, settings: ContainerSettings)
 function inSandbox(written: string, readOnly: boolean, mounted: readonly Mount[], owner: Owner): Source {
   const inside = path.join(SANDBOX, written);
   const parent = mounted.findLast(({ target }) => contains(target, inside))!;
-  const parts = path.relative(parent.target, inside).split('/').filter(Boolean);
-  let source = parent.source;
-  for (const part of parts) {
-    makeEntry(source, part, parent.readOnly ? undefined : owner);
-    source = path.join(source, part);
-    if (fs.lstatSync(source, { throwIfNoEntry: false })?.isSymbolicLink() !== false)
+  const relative = path.relative(parent.target, inside);
+  if (relative !== '') {
+    if (!parent.readOnly) makeDirectories(parent.source, relative, owner);
+    if (statEntry(parent.source, relative)?.isSymbolicLink() !== false)
       throw new Error(
         `the volume ${written} is missing from the sandbox or leads through a link; name the real path`,
       );
   }
-  return { source, readOnly: readOnly || parent.readOnly };
-}
-
-/** Through an open directory, since a container that shares it could put a link in its place. */
-function makeEntry(directory: string, name: string, owner: Owner | undefined): void {
-  const fd = openExactly(directory);
-  try {
-    const entry = `/proc/self/fd/${fd}/${name}`;
-    if (owner === undefined || fs.lstatSync(entry, { throwIfNoEntry: false }) !== undefined) return;
-    fs.mkdirSync(entry);
-    fs.lchownSync(entry, owner.uid, owner.gid);
-  } finally {
-    fs.closeSync(fd);
-  }
-}
-
-const O_PATH = 0x200000;
-
-/** Opens a path that had no links when it was checked, and throws if it now leads elsewhere. */
-export function openExactly(file: string): number {
-  const fd = fs.openSync(file, O_PATH);
-  if (fs.readlinkSync(`/proc/self/fd/${fd}`) === file) return fd;
-  fs.closeSync(fd);
-  throw new Error(`${file} was replaced by a link`);
+  return { source: path.join(parent.source, relative), readOnly: readOnly || parent.readOnly };
 }
 
 function contains(directory: string, file: string): boolean {

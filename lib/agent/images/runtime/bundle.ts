@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { openToAll, removeTree } from '../../confined/index.js';
 import { detach, type Attachment } from '../network/cni.js';
 import { runTool } from '../tools.js';
 import type { OciProcess } from './oci-config.js';
@@ -58,7 +59,7 @@ export function makeLayers(bundle: string, rootfs: string): void {
   for (const name of ['upper', 'work', 'rootfs', 'binds', 'state'])
     fs.mkdirSync(path.join(bundle, name), { recursive: true, mode: 0o700 });
   // This becomes the container's root directory.
-  fs.chmodSync(path.join(bundle, 'upper'), 0o755);
+  openToAll(path.join(bundle, 'upper'));
   fs.symlinkSync(rootfs, path.join(bundle, 'lower'));
 }
 
@@ -78,7 +79,7 @@ export async function removeBundle(bundle: string): Promise<void> {
   }
   const attachment = readAttachment(bundle);
   if (attachment !== undefined) await detach(attachment);
-  await fs.promises.rm(bundle, { recursive: true, force: true });
+  await removeTree(bundle);
 }
 
 function write(file: string, value: object): void {

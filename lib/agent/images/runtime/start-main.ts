@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { constants } from 'node:os';
+import { enterOwnMountNamespace, mountFrom } from '../../confined/index.js';
 import { closeOnExec, libc } from '../../platform/libc.js';
-import { openExactly } from './binds.js';
 import { readRecord } from './bundle.js';
 
 /**
@@ -9,8 +9,7 @@ import { readRecord } from './bundle.js';
  * that process, so no crash can leave one on the host.
  */
 
-const CLONE_NEWNS = 0x20000;
-const MS = { NODEV: 4, BIND: 0x1000, REC: 0x4000, SLAVE: 0x80000 };
+const MS_NODEV = 4;
 const SIG_DFL = 0;
 /** As with `docker run`. */
 const NOT_STARTED = 125;
@@ -23,7 +22,7 @@ function mountLayers(): void {
       'overlay',
       'rootfs',
       'overlay',
-      MS.NODEV,
+      MS_NODEV,
       Buffer.from('lowerdir=lower,upperdir=upper,workdir=work\0'),
     );
   } catch (cause) {
@@ -33,22 +32,12 @@ function mountLayers(): void {
   }
 }
 
-/** Mounts the very file that the agent has checked, whatever happens to its path later. */
-function pin(source: string, mountPoint: string): void {
-  const fd = openExactly(source);
-  if (fs.fstatSync(fd).isDirectory()) fs.mkdirSync(mountPoint);
-  else fs.writeFileSync(mountPoint, '');
-  libc('mount', `/proc/self/fd/${fd}`, mountPoint, null, MS.BIND | MS.REC, null);
-  fs.closeSync(fd);
-}
-
 function start(bundle: string): void {
   const { id, runtime, runOptions, sources } = readRecord(bundle)!;
   process.chdir(bundle);
-  libc('unshare', CLONE_NEWNS);
-  libc('mount', null, '/', null, MS.REC | MS.SLAVE, null);
+  enterOwnMountNamespace();
   mountLayers();
-  sources.forEach((source, i) => pin(source, `binds/${i}`));
+  sources.forEach((source, i) => mountFrom(source, `binds/${i}`));
   // Node ignores these signals and closes these files on exec.
   for (const name of ['SIGPIPE', 'SIGXFSZ'] as const) libc('signal', constants.signals[name], SIG_DFL);
   for (const fd of [0, 1, 2]) closeOnExec(fd, false);

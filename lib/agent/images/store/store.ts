@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Logger } from '../../../base/index.js';
+import { removeTree } from '../../confined/index.js';
 import { Gate } from '../../holder/gate.js';
 import { foldersIn } from '../../names.js';
 import type { ContainerSettings } from '../settings.js';
@@ -172,11 +173,9 @@ export class ImageStore {
   }
 
   private discard(directory: string): void {
-    fs.promises
-      .rm(directory, { recursive: true, force: true })
-      .catch((error: unknown) =>
-        this.logger.warn({ directory, error: String(error) }, 'cannot remove a directory'),
-      );
+    removeTree(directory).catch((error: unknown) =>
+      this.logger.warn({ directory, error: String(error) }, 'cannot remove a directory'),
+    );
   }
 }
 

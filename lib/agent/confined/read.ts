@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { TepuiError } from '../../base/index.js';
+import { hasCode, isRoot, pathOfDescriptor, pin } from './directory.js';
 
 /** A sandbox, and the directories outside it that its links may lead to. No path has a link in it. */
 export interface Sandbox {
@@ -16,8 +16,7 @@ export interface OpenFile {
   readonly handle: string;
 }
 
-const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
-const LINUX_O_PATH = 0o10000000;
+const { O_RDONLY, O_NONBLOCK } = fs.constants;
 const MACOS_O_NOFOLLOW_ANY = 0x20000000;
 /** All get one answer, so that a link reveals nothing about the host. */
 const ABSENT = new Set([
@@ -39,21 +38,15 @@ export function openConfined({ directory, volumes }: Sandbox, relative: string):
     const real = fs.realpathSync.native(path.join(directory, relative));
     if (![directory, ...volumes].some((root) => real === root || real.startsWith(root + path.sep)))
       return null;
-    return process.platform === 'linux' ? openOnLinux(real) : openOnMacos(real);
+    const { uid, gid } = fs.statSync(directory);
+    const file = process.platform === 'linux' ? openOnLinux(real) : openOnMacos(real);
+    if (file === null || !mayBeForeign(file.stats, uid, gid)) return file;
+    fs.closeSync(file.fd);
+    return null;
   } catch (error) {
     if (ABSENT.has((error as NodeJS.ErrnoException).code ?? '')) return null;
     throw error;
   }
-}
-
-/** As `openConfined`. Throws NO_FILE. */
-export function mustOpen(sandbox: Sandbox, relative: string): OpenFile {
-  const file = openConfined(sandbox, relative);
-  if (file !== null) return file;
-  throw new TepuiError(
-    'NO_FILE',
-    `the sandbox has no file or directory ${JSON.stringify(relative.slice(0, 200))}`,
-  );
 }
 
 export function readAt({ fd, stats }: OpenFile, offset: number, maxBytes: number): Buffer {
@@ -62,22 +55,41 @@ export function readAt({ fd, stats }: OpenFile, offset: number, maxBytes: number
   return buffer.subarray(0, fs.readSync(fd, buffer, 0, buffer.length, offset));
 }
 
-/** O_PATH does not open a device or a named pipe, which could have effects. */
-function openOnLinux(real: string): OpenFile | null {
-  let at = fs.openSync('/', LINUX_O_PATH);
+/** The entries of an open directory, with links as links. */
+export async function* entriesOf({ handle }: OpenFile): AsyncGenerator<{ name: string; stats: fs.Stats }> {
+  for await (const { name } of await fs.promises.opendir(handle)) {
+    const stats = await fs.promises.lstat(`${handle}/${name}`).catch(() => null);
+    if (stats !== null) yield { name, stats };
+  }
+}
+
+/** Whether it could be a hard link to a file that the sandbox's user may not read. */
+function mayBeForeign(stats: fs.Stats, uid: number, gid: number): boolean {
+  if (!isRoot() || !stats.isFile() || uid === 0 || stats.uid === uid) return false;
+  if ((stats.mode & (stats.gid === gid ? 0o040 : 0o004)) !== 0) return false;
+  // Where anyone can make such a link, the count proves nothing: the task may have removed it since the open.
+  return stats.nlink > 1 || !protectsHardLinks();
+}
+
+function protectsHardLinks(): boolean {
   try {
-    for (const name of real.split('/').slice(1)) {
-      const next = fs.openSync(`/proc/self/fd/${at}/${name}`, LINUX_O_PATH | O_NOFOLLOW);
-      fs.closeSync(at);
-      at = next;
-    }
+    return fs.readFileSync('/proc/sys/fs/protected_hardlinks', 'latin1').trim() === '1';
+  } catch {
+    return false;
+  }
+}
+
+/** A device or a named pipe is never opened, which could have effects or block. */
+function openOnLinux(real: string): OpenFile | null {
+  const at = pin(real);
+  try {
     const stats = fs.fstatSync(at);
     if (!stats.isFile() && !stats.isDirectory()) return null;
-    const fd = fs.openSync(`/proc/self/fd/${at}`, O_RDONLY | O_NONBLOCK);
-    return { fd, stats, handle: `/proc/self/fd/${fd}` };
+    const fd = fs.openSync(pathOfDescriptor(at), O_RDONLY | O_NONBLOCK);
+    return { fd, stats, handle: pathOfDescriptor(fd) };
   } catch (error) {
     // The task holds a lease on the file.
-    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return null;
+    if (hasCode(error, 'EAGAIN')) return null;
     throw error;
   } finally {
     fs.closeSync(at);

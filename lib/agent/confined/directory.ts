@@ -1,0 +1,95 @@
+import fs from 'node:fs';
+
+const { O_DIRECTORY, O_NOFOLLOW, O_RDONLY } = fs.constants;
+/** Linux only. It names a file without opening it, so a device, a named pipe or a FUSE server notices nothing. */
+const O_PATH = 0o10000000;
+const LINUX = process.platform === 'linux';
+const AS_DIRECTORY = (LINUX ? O_PATH : O_RDONLY) | O_DIRECTORY;
+
+/** An open directory. A path that `entry` returns is safe for every call that does not follow its last part. */
+export class Directory {
+  /** On Linux it leads to this directory whatever has been renamed since, which makes each call on it an `*at` call. */
+  readonly path: Buffer;
+  private readonly fd: number;
+
+  private constructor(path: Buffer, flags: number) {
+    this.fd = fs.openSync(path, flags);
+    this.path = LINUX ? Buffer.from(pathOfDescriptor(this.fd)) : path;
+  }
+
+  /** `root` is a path that no task can change, so links in it are the operator's and are followed. */
+  static open(root: string): Directory {
+    return new Directory(Buffer.from(root), AS_DIRECTORY);
+  }
+
+  /** Throws ENOTDIR or ELOOP for a link. */
+  child(name: string | Buffer): Directory {
+    return new Directory(this.entry(name), AS_DIRECTORY | O_NOFOLLOW);
+  }
+
+  entry(name: string | Buffer): Buffer {
+    const bytes = Buffer.from(name);
+    if (/^\.{0,2}$|\//.test(bytes.toString('latin1')))
+      throw new Error(`${JSON.stringify(bytes.toString())} is not the name of a file`);
+    return Buffer.concat([this.path, Buffer.from('/'), bytes]);
+  }
+
+  stat(): fs.Stats {
+    return fs.fstatSync(this.fd);
+  }
+
+  /** Differs across a mount point. The device number would not, for a bind mount of the same file system. */
+  mountId(): string {
+    const info = LINUX ? fs.readFileSync(`/proc/self/fdinfo/${this.fd}`, 'latin1') : '';
+    return /^mnt_id:\s*(\d+)$/m.exec(info)?.[1] ?? String(this.stat().dev);
+  }
+
+  close(): void {
+    fs.closeSync(this.fd);
+  }
+}
+
+/** Calls `use`, which is synchronous, and closes the directory. */
+export function within<T>(directory: Directory, use: (directory: Directory) => T): T {
+  try {
+    return use(directory);
+  } finally {
+    directory.close();
+  }
+}
+
+/** Linux only. Returns an O_PATH descriptor for an absolute path, or throws ELOOP if any part of it is a link. */
+export function pin(file: string): number {
+  let at = fs.openSync('/', O_PATH);
+  try {
+    for (const name of partsOf(file)) {
+      const next = fs.openSync(`${pathOfDescriptor(at)}/${name}`, O_PATH | O_NOFOLLOW);
+      fs.closeSync(at);
+      at = next;
+      if (fs.fstatSync(at).isSymbolicLink())
+        throw Object.assign(new Error(`${name} was replaced by a link`), { code: 'ELOOP' });
+    }
+    return at;
+  } catch (error) {
+    fs.closeSync(at);
+    throw error;
+  }
+}
+
+export function pathOfDescriptor(fd: number): string {
+  return `/proc/self/fd/${fd}`;
+}
+
+export function partsOf(file: string): string[] {
+  const parts = file.split('/').filter((part) => part !== '' && part !== '.');
+  if (parts.includes('..')) throw new Error(`the path ${JSON.stringify(file)} must not contain ".."`);
+  return parts;
+}
+
+export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
+  return codes.includes((error as NodeJS.ErrnoException).code ?? '');
+}
+
+export function isRoot(): boolean {
+  return process.geteuid?.() === 0;
+}

@@ -1,0 +1,117 @@
+import fs from 'node:fs';
+import { Directory, hasCode, isRoot, partsOf, within } from './directory.js';
+import type { Owner } from './roots.js';
+
+/** A link, or an empty directory or file to mount something on. */
+export type Entry = 'directory' | 'file' | { readonly linkTo: string };
+
+const { O_APPEND, O_CREAT, O_EXCL, O_WRONLY } = fs.constants;
+
+/** Returns false if the name is taken. Missing directories before it are made for the owner of `root`. */
+export function addEntry(root: string, relative: string, entry: Entry): boolean {
+  return atEntry(root, relative, fs.statSync(root), (file) =>
+    succeeds(() => {
+      if (entry === 'directory') fs.mkdirSync(file);
+      else if (entry === 'file') fs.writeFileSync(file, '', { flag: 'wx' });
+      else fs.symlinkSync(entry.linkTo, file);
+    }, 'EEXIST'),
+  );
+}
+
+/** Of the entry itself, also if it is a link. Undefined if it is missing, or if the way to it is closed or has a link. */
+export function statEntry(root: string, relative: string): fs.Stats | undefined {
+  return ifPresent(root, relative, (file) => fs.lstatSync(file));
+}
+
+/** Leaves whatever is not a link. */
+export function removeLink(root: string, relative: string): void {
+  ifPresent(root, relative, (file) => fs.lstatSync(file).isSymbolicLink() && fs.unlinkSync(file));
+}
+
+/** Removes a file or a link, if there is one. Throws for a directory. */
+export function removeFile(root: string, relative: string): void {
+  ifPresent(root, relative, (file) => fs.unlinkSync(file));
+}
+
+/** Makes what is missing of a path, as directories of `owner`. Its last part may be a file that is there. */
+export function makeDirectories(root: string, relative: string, owner: Owner): void {
+  atEntry(root, relative, owner, (file, parent, name) => {
+    if (fs.lstatSync(file, { throwIfNoEntry: false }) === undefined) enter(parent, name, owner).close();
+  });
+}
+
+/** Opens a new file for appending. A file of that name is never reused: it could be a hard link to one of root's. */
+export function createFile(root: string, name: string, owner?: Owner): number {
+  removeFile(root, name);
+  const fd = atEntry(root, name, undefined, (file) =>
+    fs.openSync(file, O_WRONLY | O_APPEND | O_CREAT | O_EXCL, 0o644),
+  );
+  try {
+    if (owner !== undefined) fs.fchownSync(fd, owner.uid, owner.gid);
+    return fd;
+  } catch (error) {
+    fs.closeSync(fd);
+    throw error;
+  }
+}
+
+/** Both names are directly in `root`. */
+export function renameEntry(root: string, from: string, to: string): void {
+  within(Directory.open(root), (directory) => fs.renameSync(directory.entry(from), directory.entry(to)));
+}
+
+/** Without an owner, no directory is made. */
+function atEntry<T>(
+  root: string,
+  relative: string,
+  owner: Owner | undefined,
+  use: (file: Buffer, parent: Directory, name: string) => T,
+): T {
+  const parts = partsOf(relative);
+  const name = parts.pop() ?? '';
+  let parent = Directory.open(root);
+  try {
+    for (const part of parts) {
+      const child = enter(parent, part, owner);
+      parent.close();
+      parent = child;
+    }
+    return use(parent.entry(name), parent, name);
+  } finally {
+    parent.close();
+  }
+}
+
+function ifPresent<T>(root: string, relative: string, use: (file: Buffer) => T): T | undefined {
+  try {
+    return atEntry(root, relative, undefined, use);
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'EACCES', 'ENAMETOOLONG')) return undefined;
+    throw error;
+  }
+}
+
+function enter(parent: Directory, name: string, owner: Owner | undefined): Directory {
+  const made = owner !== undefined && succeeds(() => fs.mkdirSync(parent.entry(name)), 'EEXIST');
+  let child: Directory | undefined;
+  try {
+    child = parent.child(name);
+    if (made && isRoot()) fs.chownSync(child.path, owner.uid, owner.gid);
+    return child;
+  } catch (cause) {
+    child?.close();
+    if (!hasCode(cause, 'ENOTDIR', 'ELOOP')) throw cause;
+    const message = `${name} is not a directory: the path leads through a link or a file; name the real path`;
+    throw Object.assign(new Error(message, { cause }), { code: 'ENOTDIR' });
+  }
+}
+
+function succeeds(action: () => void, failure: string): boolean {
+  try {
+    action();
+    return true;
+  } catch (error) {
+    if (hasCode(error, failure)) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,16 @@
+export { admit, closeToOthers } from './acl.js';
+export {
+  addEntry,
+  createFile,
+  makeDirectories,
+  removeFile,
+  removeLink,
+  renameEntry,
+  statEntry,
+  type Entry,
+} from './entries.js';
+export { measureTrees } from './measure.js';
+export { enterOwnMountNamespace, mountFrom, mountInto } from './mount.js';
+export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
+export { removeTree } from './remove.js';
+export { giveRoot, makeRoot, openToAll } from './roots.js';

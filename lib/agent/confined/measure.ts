@@ -1,0 +1,38 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+
+const RUN_LIMIT_MS = 600_000;
+
+/**
+ * The bytes that each tree takes on its disk. GNU `du` walks by descriptor, follows no link and, with -x, enters no other
+ * file system. A tree is left out if it is missing, or if a rename in it made `du` give up. Rejects with ENOENT without `du`.
+ */
+export async function measureTrees(
+  roots: readonly string[],
+  signal: AbortSignal,
+): Promise<Map<string, number>> {
+  const sizes = new Map<string, number>();
+  // One task must not keep the trees after its own from being measured.
+  for (
+    let rest = roots;
+    rest.length > 0;
+    rest = rest.slice(rest.findLastIndex((root) => sizes.has(root)) + 2)
+  )
+    for (const [, kilobytes, root] of (await du(rest, signal)).matchAll(/^(\d+)\t(.*)$/gm))
+      sizes.set(root!, 1024 * Number(kilobytes));
+  return sizes;
+}
+
+/** Its exit code is ignored: a file that vanishes makes it fail, but it still prints the sums. */
+async function du(roots: readonly string[], signal: AbortSignal): Promise<string> {
+  const child = spawn('du', ['-skx', ...roots], {
+    env: { PATH: '/usr/bin:/bin' },
+    stdio: ['ignore', 'pipe', 'ignore'],
+    signal,
+  });
+  const timer = setTimeout(() => child.kill(), RUN_LIMIT_MS);
+  let output = '';
+  child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
+  await once(child, 'close').finally(() => clearTimeout(timer));
+  return output;
+}

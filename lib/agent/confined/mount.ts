@@ -1,0 +1,49 @@
+import fs from 'node:fs';
+import { libc } from '../platform/libc.js';
+import { pathOfDescriptor, pin } from './directory.js';
+
+// Linux only. Each path is absolute and had no link when the agent checked it; one that has a link now is refused.
+
+const CLONE_NEWNS = 0x20000;
+const MS = { RDONLY: 1, NOSUID: 2, NODEV: 4, REMOUNT: 32, BIND: 0x1000, REC: 0x4000, SLAVE: 0x80000 };
+const MNT_DETACH = 2;
+
+/** Later mounts of this process do not reach the host. */
+export function enterOwnMountNamespace(): void {
+  libc('unshare', CLONE_NEWNS);
+  libc('mount', null, '/', null, MS.REC | MS.SLAVE, null);
+}
+
+/** Mounts a `source` that no task can replace on a `target` that one can. A read-only mount is also nosuid and nodev. */
+export function mountInto(source: string, target: string, readOnly: boolean): void {
+  pinned(target, (onto) => {
+    if (!readOnly) return bind(source, onto);
+    // A mount is made read-only by its name, and a task could rename the target. A bind mount inherits its source's flags.
+    bind(source, source);
+    libc('mount', null, source, null, MS.REMOUNT | MS.BIND | MS.RDONLY | MS.NOSUID | MS.NODEV, null);
+    bind(source, onto);
+    libc('umount2', source, MNT_DETACH);
+  });
+}
+
+/** Mounts a `source` that a task can replace on a new `mountPoint`, in a directory of the agent's own. */
+export function mountFrom(source: string, mountPoint: string): void {
+  pinned(source, (from) => {
+    if (fs.statSync(from).isDirectory()) fs.mkdirSync(mountPoint);
+    else fs.writeFileSync(mountPoint, '');
+    bind(from, mountPoint);
+  });
+}
+
+function bind(source: string, target: string): void {
+  libc('mount', source, target, null, MS.BIND | MS.REC, null);
+}
+
+function pinned(file: string, use: (path: string) => void): void {
+  const fd = pin(file);
+  try {
+    use(pathOfDescriptor(fd));
+  } finally {
+    fs.closeSync(fd);
+  }
+}

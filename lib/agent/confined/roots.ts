@@ -1,0 +1,27 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import { isRoot } from './directory.js';
+
+// The top directory of a tree. Its parent is the agent's, so its own path can be trusted.
+
+export interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** Makes it, if it is missing, so that only its owner can enter. */
+export function makeRoot(root: string, owner?: Partial<Owner>): void {
+  fs.mkdirSync(path.dirname(root), { recursive: true });
+  fs.mkdirSync(root, { recursive: true, mode: 0o700 });
+  if (owner !== undefined) giveRoot(root, owner);
+}
+
+/** Changes the owner of the directory and of nothing in it. An agent without root keeps it. */
+export function giveRoot(root: string, { uid, gid }: Partial<Owner>): void {
+  if (uid !== undefined && gid !== undefined && isRoot()) fs.chownSync(root, uid, gid);
+}
+
+/** Lets every user of the host list and enter it. */
+export function openToAll(root: string): void {
+  fs.chmodSync(root, fs.statSync(root).mode | 0o055);
+}
