@@ -29,15 +29,6 @@ export function mostInstances({ stateful }: { readonly stateful: boolean }): num
 /** The shares of `update` with their defaults. Each has a key that takes a count in its place. */
 const SHARES = { minHealthy: 1, maxSurge: 0.25 } as const;
 
-function shareOfInstances(key: keyof typeof SHARES) {
-  return z
-    .number()
-    .min(0)
-    .max(1, `is a share of the instances, at most 100%. For a number of instances, use ${key}Count`)
-    .meta({ unit: 'share' })
-    .default(SHARES[key]);
-}
-
 const countOrAuto = z.union([count, z.literal('auto')]).default('auto');
 
 const update = z.strictObject({
@@ -47,15 +38,15 @@ const update = z.strictObject({
     .describe(
       '`rolling` replaces a few instances at a time. `canary` first starts `canaries` new ones, and `blue-green` a whole new set; both then wait for promotion.',
     ),
-  minHealthy: shareOfInstances('minHealthy').describe(
-    'The share of `instances` that stays healthy throughout, rounded up.',
-  ),
+  minHealthy: share
+    .default(SHARES.minHealthy)
+    .describe('The share of `instances` that stays healthy throughout, rounded up.'),
   minHealthyCount: countOrAuto.describe(
     'In place of `minHealthy`: how many instances stay healthy throughout, or all if there are fewer.',
   ),
-  maxSurge: shareOfInstances('maxSurge').describe(
-    'The share of `instances` that may run in addition, rounded up. `1` is 100%.',
-  ),
+  maxSurge: share
+    .default(SHARES.maxSurge)
+    .describe('The share of `instances` that may run in addition, rounded up. `1` is 100%.'),
   maxSurgeCount: countOrAuto.describe('In place of `maxSurge`: how many instances may run in addition.'),
   canaries: count.min(1).default(1).describe('How many instances a canary deployment starts first.'),
   autoPromote: z.boolean().default(false).describe('Promotes as soon as the new instances are ready.'),

@@ -1,4 +1,4 @@
-import type { Problem } from '../documents/index.js';
+import { Unquoted, isRecord, type Problem } from '../documents/index.js';
 import { commandWarnings, variableWarnings } from './commands.js';
 import { mountWarnings } from './mounts.js';
 import type { Spec } from './parse.js';
@@ -15,6 +15,21 @@ export function specWarnings(spec: Spec): Problem[] {
     ...variableWarnings(spec),
     ...mountWarnings(spec),
   ];
+}
+
+/**
+ * Shares of `update` that a file gives as a bare `1`. It takes the document as it was written: a normalized spec has the
+ * same value for `100%`, and for the defaults of `minHealthy` and of Marathon's apps.
+ */
+export function shareWarnings({ update }: Record<string, unknown>): Problem[] {
+  if (!isRecord(update)) return [];
+  return ['minHealthy', 'maxSurge'].flatMap((key) => {
+    const value = update[key];
+    const written = value instanceof Unquoted ? value.text : value;
+    if (written !== 1 && written !== '1') return [];
+    const text = `1 means 100% of the instances. Write \`${key}Count: 1\` for one instance, or \`${key}: 100%\``;
+    return [{ path: ['update', key], text }];
+  });
 }
 
 function scheduleWarnings(spec: Spec): Problem[] {

@@ -63,6 +63,25 @@ describe('deployments', () => {
     });
   }
 
+  for (const [update, most, fewest] of [
+    [{ maxSurge: 1 }, 16, 8],
+    [{ maxSurgeCount: 1 }, 9, 8],
+    [{ maxSurgeCount: 3, minHealthyCount: 20 }, 11, 8],
+    [{ maxSurgeCount: 0, minHealthyCount: 5 }, 8, 5],
+  ] as const) {
+    it(`with ${JSON.stringify(update)}, up to ${most} of 8 instances run and at least ${fewest} serve`, async () => {
+      const cluster = await running(web({ instances: 8 }));
+      const [alive, ready]: [number[], number[]] = [[], []];
+      cluster.observers.push(() => {
+        alive.push(cluster.live().length);
+        ready.push(serving(cluster).length);
+      });
+      cluster.apply(web({ instances: 8, env: { V: '2' }, update }));
+      await cluster.healthy(name);
+      assert.deepEqual([Math.max(...alive), Math.min(...ready)], [most, fewest]);
+    });
+  }
+
   it('without autoRollback a deployment that misses its deadline stops where it is', async () => {
     const cluster = await running(web());
     cluster.apply(web({ env: { FAULT: 'sick' }, update: { autoRollback: false, deadline: 30 } }));

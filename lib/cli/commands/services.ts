@@ -72,7 +72,10 @@ async function show(context: Context<ShowFlags>, services: Services, name: strin
     import('yaml'),
     import('../../spec/index.js'),
   ]);
-  context.print(spec, () => stringify(withoutDefaults(spec), { lineWidth: 0 }));
+  // Applied again, a bare 1 would be warned about.
+  const asShare = (key: unknown, value: unknown): unknown =>
+    key === 'maxSurge' && value === 1 ? '100%' : value;
+  context.print(spec, () => stringify(withoutDefaults(spec), asShare, { lineWidth: 0 }));
 }
 
 function addChanges(noun: Command, run: Run): void {

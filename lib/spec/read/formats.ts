@@ -23,6 +23,7 @@ import {
   readGroup,
 } from '../marathon/index.js';
 import { checkSpec, shapeOfKind, type Checked, type Spec } from '../parse.js';
+import { shareWarnings } from '../warnings.js';
 import { foreignDocument } from './foreign.js';
 import { readNative, type ReadIncluded } from './native.js';
 
@@ -158,7 +159,7 @@ function readOne(content: unknown, read: ReadIncluded): Contents {
   if (!isNative && isRecord(content['app'])) return under('app', readMarathon(content['app']));
   if (!isNative && (has('id') || has('apps') || has('groups'))) return readMarathon(content);
   const native = readNative(content, read);
-  return single(native, false, (path) => path, native.warnings);
+  return single(native, false, (path) => path, [...native.warnings, ...shareWarnings(content)]);
 }
 
 /** A document is one service, job, app, pod or group, or a list of them. */

@@ -83,6 +83,9 @@ export function withHint(problem: Problem, kind: Spec['kind'], content: Record<s
       ...problem,
       text: 'must be a section such as {path: data, size: 10G}. Write SOURCE:PATH under `mounts`',
     };
+  const isShare = top === 'update' && (below[0] === 'minHealthy' || below[0] === 'maxSurge');
+  if (isShare && problem.text.startsWith('must be at most'))
+    return { ...problem, text: `${problem.text}. For a number of instances, use ${below[0]}Count` };
   if (problem.text === 'has no value')
     return { ...problem, text: `has no value. Empty text, and text that begins with #, must be in quotes` };
   const key = problem.at?.at(-1);
