@@ -1,7 +1,8 @@
 import { TepuiError } from '../base/index.js';
 import type { Spec, JobInput, ServiceInput, ServiceSpec } from '../spec/index.js';
-import { decodeSpec, withoutLaterDefaults } from '../spec/stored/index.js';
+import { decodeSpec } from '../spec/stored/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../wire/index.js';
+import { explainLaterKeys, specsToApply, type ReadState } from './apply-request.js';
 import { camel, type Camel } from './camel.js';
 
 function specOf(json: string): Spec | null {
@@ -28,6 +29,8 @@ export interface ApplyOptions {
   readonly prune?: boolean | undefined;
   /** Who maintains these specs. Default: nobody in particular, as with `tepui apply`. */
   readonly manager?: string | undefined;
+  /** The services and jobs, as they were read, that specs were derived from. If one has changed since: BAD_VERSION. */
+  readonly basedOn?: readonly ReadState[] | undefined;
   /** Services and jobs to delete in the same commit. */
   readonly remove?: readonly { readonly kind: string; readonly name: string }[] | undefined;
   /** A warning refuses the call with INVALID_ARGUMENT. A master too old to look for warnings gives UNSUPPORTED. */
@@ -78,10 +81,10 @@ export class Services {
   /** Creates or updates services and jobs, all or none. Durations are in seconds, and sizes in megabytes. */
   async apply(
     specs: readonly (ServiceInput | JobInput)[],
-    { dryRun, prune, manager, remove, strict, abandonVolumes }: ApplyOptions = {},
+    { dryRun, prune, manager, remove, strict, abandonVolumes, basedOn = [] }: ApplyOptions = {},
   ): Promise<ApplyResult> {
     const request = {
-      specs: specs.map((spec) => ({ json: JSON.stringify(withoutLaterDefaults(spec)) })),
+      specs: specsToApply(specs, basedOn),
       prune,
       manager,
       remove: remove?.map(({ kind, name }) => ({ kind, name })),
@@ -89,7 +92,11 @@ export class Services {
       abandon_volumes: abandonVolumes,
     };
     const send = (isDry: boolean | undefined): Promise<api.ApplyReply> =>
-      this.invoke(methods.apply, { ...request, dry_run: isDry }, specs.length * MS_PER_SPEC);
+      this.invoke(methods.apply, { ...request, dry_run: isDry }, specs.length * MS_PER_SPEC).catch(
+        (error: unknown) => {
+          throw explainLaterKeys(error, specs);
+        },
+      );
     // An older master would ignore `strict`, and make the changes.
     if (strict === true && !(await send(true)).checked_warnings)
       throw new TepuiError(

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import type { TepuiError } from '../../lib/base/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import type { api } from '../../lib/wire/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
@@ -62,6 +63,39 @@ describe('services while masters and agents are killed', function () {
       return reached(service);
     });
   }
+
+  it('of changes that are based on one state and reach different masters at once, one succeeds and the rest are refused', async () => {
+    const clients = dev.grpcAddresses.map((address) => new ServiceClient([address]));
+    const { services } = client.operator;
+    const idle = { name: 'idle', command: 'true', instances: 0, constraints: ['hostname IS none'] };
+    try {
+      await services.apply([idle]);
+      for (let round = 1; round <= 5; round++) {
+        const read = await services.get('idle');
+        // Two scale it, which makes no version, and one updates it.
+        const specs = [
+          { instances: 2 * round },
+          { instances: 2 * round + 1 },
+          { env: { ROUND: `${round}` } },
+        ].map((change) => ({ ...read.spec!, ...change }));
+        const outcomes = await Promise.all(
+          clients.map(({ operator }, i) =>
+            operator.services.apply([specs[i]!], { basedOn: [read] }).then(
+              () => 'done',
+              (error: TepuiError) => error.code,
+            ),
+          ),
+        );
+        assert.deepEqual(outcomes.toSorted(), ['BAD_VERSION', 'BAD_VERSION', 'done']);
+        const winner = specs[outcomes.indexOf('done')]!;
+        assert.deepEqual((await services.get('idle')).spec, winner);
+        assert.equal((await services.apply([winner], { basedOn: [read] })).changes[0]!.action, 'none');
+      }
+      await client.remove('idle');
+    } finally {
+      for (const { operator } of clients) operator.close();
+    }
+  });
 
   it('ten instances are rolled across two leader kills, never below the minimum and each started once', async () => {
     await client.apply(web({ BODY: 'one' }));

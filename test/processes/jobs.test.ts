@@ -112,6 +112,19 @@ describe('jobs on a cluster', () => {
     await Promise.all([jobs.remove('batch'), client.remove('web')]);
   });
 
+  it("Chronos's API changes a job of another manager without taking it over", async () => {
+    const job = { name: 'theirs', command: 'true', schedule: 'R/2999-01-01T00:00:00Z/P1D' };
+    await client.operator.services.apply([{ kind: 'job', ...job }], { manager: 'files' });
+    const read = await jobs.get('theirs');
+    assert.equal((await chronos('POST', '/iso8601', { ...job, disk: 1 })).status, 204);
+    const { version, manager } = await jobs.get('theirs');
+    assert.deepEqual([version, manager], [2, 'files']);
+    await assert.rejects(client.operator.services.apply([read.spec!], { basedOn: [read] }), {
+      code: 'BAD_VERSION',
+    });
+    await jobs.remove('theirs');
+  });
+
   it("Chronos's API adds, runs and lists jobs, and refuses by name", async () => {
     const job = {
       name: 'Sum',

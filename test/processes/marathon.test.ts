@@ -112,6 +112,36 @@ describe("Marathon's API", () => {
     }
   });
 
+  it('leaves each service with its manager when one request changes those of several', async () => {
+    const idle = { command: 'exec sleep 600', instances: 0 };
+    await operator.services.apply([{ name: 'mixed/files', ...idle }]);
+    await operator.services.apply([{ name: 'mixed/package', ...idle }], { manager: 'package' });
+    const apps = ['files', 'new', 'package'].map((id) => sleeper(`/mixed/${id}`, { instances: 0 }));
+    await marathon.send(200, 'PUT', '/apps?force=true', apps);
+    const { items } = await operator.services.list({ prefix: 'mixed/' });
+    assert.deepEqual(
+      items.map(({ manager, version }) => [manager, version]),
+      [
+        ['', 2],
+        ['marathon', 1],
+        ['package', 2],
+      ],
+    );
+    await marathon.send(200, 'DELETE', '/groups/mixed?force=true');
+    await marathon.settled();
+  });
+
+  it('scales a group from the number that autoscaling chose', async () => {
+    const { services } = operator;
+    const autoscale = { min: 3, max: 9, cpu: 0.5 };
+    await services.apply([{ name: 'auto/a', command: 'true', autoscale, constraints: ['hostname IS none'] }]);
+    await eventually(async () => (await services.get('auto/a')).desired === 3, PATIENCE_MS);
+    await marathon.send(200, 'PUT', '/groups/auto?force=true', { scaleBy: 2 });
+    assert.equal((await services.get('auto/a')).spec!.instances, 6);
+    await marathon.send(200, 'DELETE', '/groups/auto?force=true');
+    await marathon.settled();
+  });
+
   it('filters apps by id, command and labels', async () => {
     assert.deepEqual(await ids('/?id=SHOP'), ['/shop/web']);
     assert.deepEqual(await ids('?cmd=sleep'), ['/own']);

@@ -8,7 +8,8 @@ import type { AgentFacts, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
-import { encodeSpec, keyed, newRefusals, type Spec } from '../../spec/index.js';
+import { keyed, newRefusals, type Spec } from '../../spec/index.js';
+import { checkExpected, isScaling, type Expectation } from './conflicts.js';
 import { hashOf, jsonOf, launchFaultsOf } from './digest.js';
 import { faultsOf } from './faults.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
@@ -18,8 +19,14 @@ import { volumeFaults } from './volume-faults.js';
 
 export const FAULTS_SHOWN = 20;
 
+interface Submitted extends Expectation {
+  readonly spec: Spec;
+  /** One that exists stays with its manager. */
+  readonly keepManager?: boolean;
+}
+
 export interface Application {
-  readonly specs: readonly { readonly spec: Spec; readonly expectedVersion?: number | undefined }[];
+  readonly specs: readonly Submitted[];
   readonly remove: readonly api.SpecName[];
   readonly prune: boolean;
   readonly manager: string;
@@ -45,7 +52,7 @@ export function planApply(situation: Situation, application: Application): Plann
   const given = new Map<Owner, Spec>();
   const grants = new Map<Spec, SpecGrant | undefined>();
   const faults: string[] = [];
-  for (const { spec, expectedVersion } of application.specs) {
+  for (const { spec, ...expectation } of application.specs) {
     const owner = ownerOf(spec.kind, spec.name);
     const before = standing(world, owner);
     if (given.has(owner)) faults.push(`${spec.kind} ${spec.name}: name: it is given twice`);
@@ -53,11 +60,7 @@ export function planApply(situation: Situation, application: Application): Plann
     const stored = world.record<Desired<Spec>>(owner)?.value;
     if (stored !== undefined) checkWrite(access, stored.spec);
     grants.set(spec, checkRun(access, spec));
-    if (expectedVersion !== undefined && expectedVersion !== (before?.version ?? 0))
-      throw new TepuiError(
-        'BAD_VERSION',
-        `${spec.kind} ${spec.name} has version ${before?.version ?? 0}, not ${expectedVersion}`,
-      );
+    checkExpected(spec, before, expectation);
     if (jsonOf(spec) === (before && jsonOf(before.spec))) continue;
     checkKeysKnown(spec, situation.mastersBelow);
     const refusals = newRefusals(spec, () => storedVersions(world, before)).map(keyed);
@@ -70,8 +73,8 @@ export function planApply(situation: Situation, application: Application): Plann
   faults.push(...referenceFaults(proposal));
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
   return [
-    ...[...given.values()].map((spec) =>
-      planSpec(situation, proposal, spec, application.manager, grants.get(spec)),
+    ...application.specs.map((one) =>
+      planSpec(situation, proposal, one, application.manager, grants.get(one.spec)),
     ),
     ...removed.map((owner) => planRemoval(situation, owner)),
   ];
@@ -122,14 +125,15 @@ function abandonments(world: World, given: ReadonlyMap<Owner, Spec>, removed: re
 function planSpec(
   { world, access, nowMs }: Situation,
   proposal: Proposal,
-  spec: Spec,
-  manager: string,
+  { spec, keepManager, expectedVersion, expectedChangeId }: Submitted,
+  applier: string,
   grant: SpecGrant | undefined,
 ): Planned {
   const { kind, name } = spec;
   const key = ownerOf(kind, name);
   const stored = world.record<Desired<Spec>>(key)?.value;
   const before = standing(world, key);
+  const manager = keepManager === true && before !== null ? before.manager : applier;
   const [before_json, after_json] = [before === null ? '' : jsonOf(before.spec), jsonOf(spec)];
   const planned = (action: string, version: number, writes: readonly Write[], restarts = false): Planned => ({
     change: { kind, name, action, version, before_json, after_json, restarts },
@@ -163,21 +167,18 @@ function planSpec(
     return planned(action, version, [{ key, value }]);
   }
   const records = new ServiceRecords(world, name);
+  const isConditional = (expectedVersion ?? expectedChangeId) !== undefined;
   if (before !== null && isScaling(before.spec, spec))
     return planned('scale', before.version, [
-      { key, value: { ...rescaled(records.desired()!, spec, nowMs), manager, grant: renewed } },
+      {
+        key,
+        value: { ...rescaled(records.desired()!, spec, nowMs, isConditional), manager, grant: renewed },
+      },
     ]);
   const restart = records.desired()?.restart ?? 0;
   const hash = hashOf(spec, restart);
   const writes = versionWrites(records, { spec, grant, hash, restart, cause: 'apply', manager }, nowMs);
   return planned(action, version, writes, before !== null && hash !== records.desired()?.hash);
-}
-
-function isScaling(before: Spec, after: Spec): boolean {
-  if (before.kind === 'job' || after.kind === 'job') return false;
-  if (before.instances === after.instances) return false;
-  if (typeof before.instances !== 'number' || typeof after.instances !== 'number') return false;
-  return encodeSpec({ ...before, instances: after.instances }) === jsonOf(after);
 }
 
 function planRemoval({ world, nowMs }: Situation, owner: Owner): Planned {

@@ -38,6 +38,8 @@ export async function readApplication(
   const specs = digests.map((digest, i) => ({
     spec: adopt(digest),
     expectedVersion: request.specs[i]!.expected_version,
+    expectedChangeId: request.specs[i]!.expected_change_id,
+    keepManager: request.specs[i]!.keep_manager,
   }));
   const application = { specs, remove, prune, manager, abandonVolumes: request.abandon_volumes };
   await prepareStored(view, access, application);

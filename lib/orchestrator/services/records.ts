@@ -19,6 +19,8 @@ export interface Version {
 
 export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly promoted?: true;
+  /** Present once this version was scaled: the numbers that it had since an apply with a condition last set one. */
+  readonly scaledFrom?: readonly ServiceSpec['instances'][];
   readonly rollback?: { readonly of: number; readonly reason: string };
 }
 

@@ -2,6 +2,7 @@ import type { Write } from '../engine/core.js';
 import type { DesiredService, ServiceRecords, Version } from './records.js';
 
 const VERSIONS_KEPT = 20;
+const COUNTS_KEPT = 20;
 
 export type NewVersion = Pick<Version, 'spec' | 'grant' | 'hash' | 'restart' | 'cause'> &
   Partial<Pick<DesiredService, 'manager' | 'rollback'>>;
@@ -53,7 +54,20 @@ export function revertedTo(
 }
 
 /** The same version with another number of instances. Its deployment is no longer a rollback. */
-export function rescaled(desired: DesiredService, spec: Version['spec'], nowMs: number): DesiredService {
+export function rescaled(
+  desired: DesiredService,
+  spec: Version['spec'],
+  nowMs: number,
+  isConditional = false,
+): DesiredService {
   const { rollback: _, ...kept } = desired;
-  return { ...kept, spec, updatedMs: nowMs };
+  const scaledFrom = isConditional
+    ? []
+    : [...(desired.scaledFrom ?? []), desired.spec.instances].slice(-COUNTS_KEPT);
+  return { ...kept, spec, updatedMs: nowMs, scaledFrom };
+}
+
+/** Differs after every change of the spec, scaling included. */
+export function changeIdOf({ changeId, spec, version }: DesiredService): string {
+  return changeId ?? `${spec.name.replaceAll('/', '_')}.${version}`;
 }

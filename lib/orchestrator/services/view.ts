@@ -7,6 +7,7 @@ import type { ServiceSpec } from '../../spec/index.js';
 import { conditionOf } from './condition.js';
 import { isOf } from './deployment.js';
 import { ServiceRecords, type DesiredService, type Instance, type Status } from './records.js';
+import { changeIdOf } from './versions.js';
 
 export interface ServiceView {
   readonly spec: ServiceSpec;
@@ -68,7 +69,7 @@ export function serviceView(world: World, name: string): ServiceView | null {
       created_ms: desired.createdMs,
       updated_ms: desired.updatedMs,
       version_ms: desired.versionMs,
-      change_id: desired.changeId ?? `${name.replaceAll('/', '_')}.${desired.version}`,
+      change_id: changeIdOf(desired),
     },
   };
 }

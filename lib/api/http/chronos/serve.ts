@@ -134,7 +134,7 @@ async function put({ exchange, call, name: endpoint, body }: Request): Promise<v
   const [field, needed] = job.isScheduled ? ['a schedule', 'iso8601'] : ['parents', 'dependency'];
   if (endpoint !== needed)
     throw new TepuiError('INVALID_ARGUMENT', `a job with ${field} goes to /v1/scheduler/${needed}`);
-  await call(apply, { specs: [{ json: job.json }], manager: MANAGER });
+  await call(apply, { specs: [{ json: job.json, keep_manager: true }], manager: MANAGER });
   // `disabled` also undoes `tepui jobs pause` and `resume`, which it shows.
   await call(jobs.pauseJob, { name: job.name, paused: job.paused });
 }

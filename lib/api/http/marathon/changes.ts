@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { mapInSlices } from '../../../offload/index.js';
 import { encodeSpec, type ServiceSpec } from '../../../spec/index.js';
 import { groupExpander } from '../../../spec/marathon/index.js';
-import { CLIENT_MESSAGE_LIMIT_BYTES } from '../../../wire/index.js';
+import { CLIENT_MESSAGE_LIMIT_BYTES, type Given, type api } from '../../../wire/index.js';
 import { Refusal, type Answer, type Entry, type MarathonRequest } from './request.js';
 import { deploymentIdOf, isDeploying, timestamp, versionOf } from './views.js';
 
@@ -43,7 +43,7 @@ export async function applyRequestOf(
   const before = new Map(known.map((one) => [one.name, one]));
   const gone = new Set(removed);
   const expand = groupExpander([...known.filter((one) => !gone.has(one)), ...specs].map(({ name }) => name));
-  const changed: { name: string; json: string; expected_version: number }[] = [];
+  const changed: (Given<api.SpecToApply> & { readonly name: string })[] = [];
   let size = 0;
   await mapInSlices(specs, (given) => {
     const [spec, old] = [expand(given), before.get(given.name)];
@@ -54,12 +54,16 @@ export async function applyRequestOf(
         413,
         `The changed apps have more than ${CLIENT_MESSAGE_LIMIT_BYTES} bytes; split the request`,
       );
-    changed.push({ name: spec.name, json, expected_version: old?.version ?? 0 });
+    changed.push({
+      name: spec.name,
+      json,
+      expected_version: old?.version ?? 0,
+      expected_change_id: old?.change_id,
+      keep_manager: true,
+    });
   });
-  // A service that another tool maintains stays that tool's.
-  const managers = new Set(changed.map(({ name }) => before.get(name)?.manager ?? 'marathon'));
   return {
-    manager: managers.size === 1 ? [...managers][0] : 'marathon',
+    manager: 'marathon',
     specs: changed,
     remove: removed.map(({ name }) => ({ kind: 'service', name })),
   };

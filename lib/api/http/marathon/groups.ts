@@ -96,8 +96,8 @@ function leftOut(
 }
 
 async function scaled(members: readonly Entry[], factor: number): Promise<ServiceSpec[]> {
-  const specs = await mapInSlices(members, ({ spec }) =>
-    spec.instances === 'per-agent' ? [] : [{ ...spec, instances: Math.ceil(spec.instances * factor) }],
+  const specs = await mapInSlices(members, ({ spec, desired }) =>
+    spec.instances === 'per-agent' ? [] : [{ ...spec, instances: Math.ceil(desired * factor) }],
   );
   return specs.flat();
 }

@@ -1,0 +1,51 @@
+// How specs are sent, so that masters of earlier releases understand them.
+import { TepuiError } from '../base/index.js';
+import type { JobInput, ServiceInput } from '../spec/index.js';
+import { laterKeysInUse, withoutLaterDefaults } from '../spec/stored/index.js';
+import type { api, Given } from '../wire/index.js';
+
+type Input = ServiceInput | JobInput;
+
+/** A service or job as `get` or `list` returned it. Only services have a `changeId`. */
+export interface ReadState {
+  readonly name: string;
+  readonly version: number;
+  readonly changeId?: string;
+}
+
+/** A master that is too old to know `expected_change_id` still compares the version. */
+export function specsToApply(
+  specs: readonly Input[],
+  basedOn: readonly ReadState[],
+): Given<api.SpecToApply>[] {
+  const states = new Map(
+    basedOn.map((one) => [`${one.changeId === undefined ? 'job' : 'service'} ${one.name}`, one]),
+  );
+  return specs.map((spec) => {
+    const state =
+      states.size === 0 ? undefined : states.get(`${spec.kind ?? 'service'} ${spec.name.replace(/^\//, '')}`);
+    return {
+      json: JSON.stringify(withoutLaterDefaults(spec)),
+      expected_version: state?.version,
+      expected_change_id: state?.changeId,
+    };
+  });
+}
+
+/** An older master calls a later key unknown, as it does a misspelt one. Other errors pass. */
+export function explainLaterKeys(error: unknown, specs: readonly Input[]): unknown {
+  if (!(error instanceof TepuiError) || error.code !== 'INVALID_ARGUMENT') return error;
+  for (const spec of specs) {
+    for (const { key, level } of laterKeysInUse(spec)) {
+      const steps = key.split('.');
+      const unknown = `unknown key "${steps.pop()}"`;
+      if (!error.message.includes(steps.length === 0 ? unknown : `${steps.join('.')}: ${unknown}`)) continue;
+      return new TepuiError(
+        'UNSUPPORTED',
+        `${spec.kind ?? 'service'} ${spec.name}: ${key}: needs command level ${level} on every master; upgrade the masters, or remove the key`,
+        { cause: error },
+      );
+    }
+  }
+  return error;
+}
