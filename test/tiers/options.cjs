@@ -12,6 +12,7 @@ const SEPARATE = [
   under('frameworks'),
   under('root'),
   built('upgrade/rolling'),
+  built('upgrade/rolling-services'),
 ];
 
 const common = {

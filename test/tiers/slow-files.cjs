@@ -55,6 +55,7 @@ const SAMPLE = [
   'storage/damage/batches',
   'storage/log-damage',
   'upgrade/fixture',
+  'upgrade/services-fixture',
 ];
 
 const NIGHTLY_ONLY = [

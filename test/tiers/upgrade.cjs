@@ -1,4 +1,9 @@
-// `npm run test:upgrade`: a rolling upgrade from the last release, which it builds from the git history.
+// `npm run test:upgrade`: rolling upgrades from each release, which it builds from the git history.
 const { built, common } = require('./options.cjs');
 
-module.exports = { ...common, spec: [built('upgrade/rolling')], timeout: 900_000, slow: 60_000 };
+module.exports = {
+  ...common,
+  spec: [built('upgrade/rolling'), built('upgrade/rolling-services')],
+  timeout: 900_000,
+  slow: 60_000,
+};

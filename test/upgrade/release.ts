@@ -3,26 +3,42 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+interface Release {
+  readonly commit: string;
+  /** The environment variable that names a directory in which it is built already. */
+  readonly variable: string;
+  /** The arguments with which Node builds it. */
+  readonly build: readonly string[];
+}
+
 /** Release 0.1.0. */
-const COMMIT = '2dc151c';
+const FIRST_RELEASE: Release = {
+  commit: '2dc151c',
+  variable: 'TEPUI_OLD_RELEASE',
+  build: ['node_modules/typescript/bin/tsc', '-b', 'tsconfig.lib.json'],
+};
+
+/** The first release with services and jobs. */
+const LAST_RELEASE: Release = {
+  commit: '5dbb4db2',
+  variable: 'TEPUI_LAST_RELEASE',
+  build: ['bin/build.js'],
+};
 
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
-/**
- * Builds release 0.1.0 from this repository's history into `directory`, with the dependencies of its own lock file,
- * and returns its `bin/tepui`. `TEPUI_OLD_RELEASE` names such a directory that is built already.
- */
-export function buildOldRelease(directory: string): string {
-  const built = process.env['TEPUI_OLD_RELEASE'];
+/** Builds a release from this repository's history into `directory`, with the dependencies of its own lock file, and returns its `bin/tepui`. */
+function buildRelease({ commit, variable, build }: Release, directory: string): string {
+  const built = process.env[variable];
   if (built !== undefined) return path.resolve(built, 'bin', 'tepui');
   const run = (cwd: string, command: string, ...args: string[]): void =>
     void execFileSync(command, args, { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
   fs.mkdirSync(directory, { recursive: true });
   const source = path.join(directory, 'source.tar');
   try {
-    run(ROOT, 'git', 'archive', '--output', source, COMMIT);
+    run(ROOT, 'git', 'archive', '--output', source, commit);
   } catch (cause) {
-    throw new Error(`This needs commit ${COMMIT}; in a shallow clone, run git fetch --unshallow.`, { cause });
+    throw new Error(`This needs commit ${commit}; in a shallow clone, run git fetch --unshallow.`, { cause });
   }
   run(directory, 'tar', '-xf', source);
   run(
@@ -35,6 +51,14 @@ export function buildOldRelease(directory: string): string {
     '--no-audit',
     '--no-fund',
   );
-  run(directory, process.execPath, 'node_modules/typescript/bin/tsc', '-b', 'tsconfig.lib.json');
+  run(directory, process.execPath, ...build);
   return path.join(directory, 'bin', 'tepui');
+}
+
+export function buildOldRelease(directory: string): string {
+  return buildRelease(FIRST_RELEASE, directory);
+}
+
+export function buildLastRelease(directory: string): string {
+  return buildRelease(LAST_RELEASE, directory);
 }
