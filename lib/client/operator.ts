@@ -75,7 +75,7 @@ export class Operator {
       this.askAgentOf(frameworkId, taskId, timeoutMs, endedOn),
   );
   readonly services: Services = new Services((method, request, waitMs = 0) =>
-    this.invoke(method, request, this.timeoutMs + waitMs),
+    this.invoke(method, request, this.timeoutMs + waitMs, Math.max(READ_TIMEOUT_MS, waitMs)),
   );
   private readonly ports: Ports;
   private readonly endpoints: Endpoints;
@@ -285,13 +285,23 @@ export class Operator {
     }
   }
 
-  /** Any unary method of a generated service, such as `discoveryService.methods.list`. Fields that are left out have their defaults. */
+  /**
+   * Any unary method of a generated service, such as `discoveryService.methods.list`. Fields that are left out have their defaults.
+   * A method that is safe to repeat goes to the next master after `attemptMs` without an answer.
+   */
   async invoke<Request, Reply>(
     method: Unary<Request, Reply>,
     request: Given<Request>,
     timeoutMs: number = this.timeoutMs,
+    attemptMs: number = READ_TIMEOUT_MS,
   ): Promise<Reply> {
-    return (await this.ask('generated', { method, request }, method.repeatable === true, timeoutMs)) as Reply;
+    return (await this.ask(
+      'generated',
+      { method, request },
+      method.repeatable === true,
+      timeoutMs,
+      attemptMs,
+    )) as Reply;
   }
 
   /** Any server stream of a generated service, opened anew at another master after every break, until the returned function is called. */
@@ -329,6 +339,7 @@ export class Operator {
     request: UnaryTypes[M]['request'],
     harmless: boolean,
     timeoutMs: number = this.timeoutMs,
+    attemptMs: number = READ_TIMEOUT_MS,
   ): Promise<UnaryTypes[M]['reply']> {
     const { clock } = this.ports.world;
     const deadlineAt = clock.monotonicMs() + timeoutMs;
@@ -337,7 +348,7 @@ export class Operator {
       const leftMs = Math.max(1, deadlineAt - clock.monotonicMs());
       try {
         await ready(door, Math.min(leftMs, this.endpoints.connectTimeoutMs()));
-        const reply = await door.call(method, request, harmless ? Math.min(leftMs, READ_TIMEOUT_MS) : leftMs);
+        const reply = await door.call(method, request, harmless ? Math.min(leftMs, attemptMs) : leftMs);
         this.endpoints.serving(door);
         return reply;
       } catch (cause) {

@@ -38,6 +38,24 @@ describe('the operator client', () => {
     assert.equal(group.network.doors.size, 0, 'a closed client leaves no connection');
   });
 
+  it('gives one master the time that a large apply needs, and so does not send it again and again', async () => {
+    const attemptsMs: number[] = [];
+    const dial: typeof group.network.dial = (address) =>
+      Object.assign(group.network.dial(address), {
+        call: (_method: unknown, _request: unknown, timeoutMs: number) => {
+          attemptsMs.push(timeoutMs);
+          return Promise.reject(new TepuiError('INVALID_ARGUMENT', 'refused'));
+        },
+      });
+    operator.close();
+    operator = new Operator({ addresses: ADDRESSES }, { dial, world });
+    for (const length of [1, 1000]) {
+      const specs = Array.from({ length }, (_, i) => ({ name: `web-${i}`, command: 'run' }));
+      await assert.rejects(operator.services.apply(specs), { code: 'INVALID_ARGUMENT' });
+    }
+    assert.deepEqual(attemptsMs, [3000, 50_000]);
+  });
+
   it('repeats a read of the operator API whose answer got lost, but never a change', async () => {
     let asked = 0;
     group.answers.set('call', () => {
