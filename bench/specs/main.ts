@@ -3,12 +3,12 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
+import { wholeNumber } from '../../lib/cli/index.js';
 import { DevCluster, TEPUI } from '../../test/support/dev-cluster.js';
 import { report } from '../support/report.js';
 import { percentile } from '../support/statistics.js';
 
 const SPECS = 1000;
-const ROUNDS = 3;
 const STEPS = ['create', 'unchanged', 'update'] as const;
 
 type Seconds = Record<(typeof STEPS)[number], number>;
@@ -43,7 +43,7 @@ async function round(program: string): Promise<Seconds> {
       '--masters',
       masters,
       '--timeout',
-      '120',
+      '300',
     ]);
   };
   try {
@@ -53,19 +53,23 @@ async function round(program: string): Promise<Seconds> {
   }
 }
 
-const { compare, json } = new Command('bench:specs')
+const {
+  compare,
+  rounds: count,
+  json,
+} = new Command('bench:specs')
   .description(`The CPU time of \`tepui apply\` for ${SPECS} small services`)
   .option('--compare <program>', 'also measure this bin/tepui of another release, in turns')
+  .option('--rounds <n>', 'fresh clusters for each program', (text) => wholeNumber('--rounds', text, 1), 3)
   .option('--json', 'one JSON line', false)
   .parse()
-  .opts<{ compare?: string; json: boolean }>();
+  .opts<{ compare?: string; rounds: number; json: boolean }>();
 
 const subjects = [TEPUI, ...(compare === undefined ? [] : [compare])].map((program) => ({
   program,
   rounds: [] as Seconds[],
 }));
-for (let i = 0; i < ROUNDS; i++)
-  for (const { program, rounds } of subjects) rounds.push(await round(program));
+for (let i = 0; i < count; i++) for (const { program, rounds } of subjects) rounds.push(await round(program));
 const lines = subjects.map(({ program, rounds }) => {
   const median = (step: keyof Seconds): string =>
     percentile(
@@ -74,4 +78,4 @@ const lines = subjects.map(({ program, rounds }) => {
     ).toFixed(2);
   return `${program}: ${STEPS.map((step) => `${step} ${median(step)} s`).join(', ')}`;
 });
-report([`medians of ${ROUNDS} rounds`, ...lines], { specs: SPECS, subjects }, json);
+report([`medians of ${count} rounds`, ...lines], { specs: SPECS, subjects }, json);

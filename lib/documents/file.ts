@@ -52,10 +52,8 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   const refusal = (offset: number, why: string): TepuiError =>
     new TepuiError(code, `${name}: line ${lineAt(offset)}: ${why}`);
-  // The parser's own excerpts could show a password.
-  const options = { lineCounter: lines, prettyErrors: false, merge: true, logLevel: 'error' } as const;
   const source = withoutJsonComments(name, withPlainSpacing(text));
-  const documents = parseAllDocuments(source, options);
+  const documents = parse(source, lines);
   const foreign = purpose.recognize?.(source);
   if (foreign !== undefined) throw refusal(foreign.offset, foreign.why);
   const [error] = documents.flatMap(({ errors }) => errors);
@@ -69,8 +67,8 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
       throw refusal(error.pos[0], `a value that begins with ${reserved} must be in quotes`);
     throw new TepuiError(code, `${name} is not YAML: line ${lineAt(error.pos[0])}: ${syntaxProblem(error)}`);
   }
-  const filled = documents.filter(({ contents }) => !isScalar(contents) || contents.value !== null);
-  return filled.map((document) => {
+  const lineFinder = lineFinders(source);
+  return documents.filter(isFilled).map((document, index) => {
     const warnings = findMisreadings(document, source, purpose.freeText).map(({ offset, text, certain }) => {
       if (certain && purpose.lenient !== true) throw refusal(offset, text);
       return `line ${lineAt(offset)}: ${text}`;
@@ -95,22 +93,38 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
         );
       },
     });
-    const lineOf = (path: KeyPath): number | undefined => {
-      const offset = offsetOf(document, path);
-      return offset === undefined ? undefined : lineAt(offset);
-    };
     try {
       return {
         name,
         firstLine: lineAt(document.range[0]),
         content: document.toJS() as unknown,
         warnings,
-        lineOf,
+        lineOf: lineFinder(index),
       };
     } catch (cause) {
       throw new TepuiError(code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
     }
   });
+}
+
+function parse(source: string, lineCounter: LineCounter): Document.Parsed[] {
+  // The parser's own excerpts could show a password.
+  return parseAllDocuments(source, { lineCounter, prettyErrors: false, merge: true, logLevel: 'error' });
+}
+
+function isFilled({ contents }: Document): boolean {
+  return !isScalar(contents) || contents.value !== null;
+}
+
+/** Parses the text again when a line is first asked for. Few are, and syntax trees that are kept slow down the collector. */
+function lineFinders(source: string): (index: number) => SourceDocument['lineOf'] {
+  const lines = new LineCounter();
+  let documents: Document[] | undefined;
+  return (index) => (path) => {
+    documents ??= parse(source, lines).filter(isFilled);
+    const offset = offsetOf(documents[index]!, path);
+    return offset === undefined ? undefined : lines.linePos(offset).line;
+  };
 }
 
 /** A text file in UTF-8 or UTF-16, with Unix line ends. */
@@ -172,7 +186,7 @@ function offsetOf(document: Document, path: KeyPath): number | undefined {
   let offset: number | undefined;
   for (const step of path) {
     if (isAlias(node)) node = node.resolve(document);
-    const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.value === step) : undefined;
+    const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.source === step) : undefined;
     const found: unknown = isSeq(node) ? node.items[Number(step)] : pair?.key;
     if (!isNode(found)) break;
     offset = found.range?.[0];

@@ -30,7 +30,10 @@ export function checkSpec(value: unknown): Checked {
   const result = SCHEMAS[kind].safeParse(value, { reportInput: true });
   if (!result.success)
     return { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)) };
-  const tooLarge = sizeProblem(JSON.stringify(withoutLaterDefaults(result.data)));
+  // The stored form is the smaller one, and takes longer to make.
+  const tooLarge =
+    sizeProblem(JSON.stringify(result.data)) &&
+    sizeProblem(JSON.stringify(withoutLaterDefaults(result.data)));
   return tooLarge === undefined ? { spec: result.data } : { problems: [tooLarge] };
 }
 

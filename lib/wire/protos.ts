@@ -79,9 +79,17 @@ export function ownLayout(name: string): MessageLayout {
 /** The request and the response of the method with this gRPC path. */
 export function methodLayouts(path: string): readonly [MessageLayout, MessageLayout] {
   const name = path.replaceAll('/', '.');
-  const method = (root.lookup(name) ?? root.loadSync(ownFiles(), { keepCase: true }).lookup(name)) as Method;
+  const method = (root.lookup(name) ??
+    root.loadSync(filesWith(name), { keepCase: true }).lookup(name)) as Method;
   method.resolve();
   return [layoutOf(method.resolvedRequestType!), layoutOf(method.resolvedResponseType!)];
+}
+
+/** A command calls few services, and most are in a file of their name. */
+function filesWith(method: string): string[] {
+  const named = `tepui/v1/${method.split('.').at(-2)!.toLowerCase()}.proto`;
+  const all = ownFiles();
+  return all.includes(named) ? [named] : all;
 }
 
 function ownFiles(): string[] {
