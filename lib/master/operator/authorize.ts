@@ -1,17 +1,27 @@
 // The targets of the calls that change the cluster.
 import type { Access } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
 import type { Machine, PlainCommand } from '../../state/index.js';
 import { checkConversion, type ConversionKind } from '../access/conversions.js';
 import { checkFramework } from '../access/targets.js';
 import { OPERATOR_ACTIONS } from './actions.js';
 import type { ChangeCall } from './commands.js';
 
+/** More than one commit takes. Each role costs a check and a line in the audit log. */
+const ROLES_PER_CALL = 2_000;
+
 /** What can be checked before the call is validated, whose errors may tell of the target. */
 export function checkChange(machine: Machine, access: Access, call: ChangeCall): void {
   const action = OPERATOR_ACTIONS[call.type];
   if (call.type === 'TEARDOWN')
     return checkFramework(machine, access, action, call.teardown.framework_id.value);
-  for (const role of rolesOf(call)) access.check(action, { role: role ?? '' });
+  const roles = rolesOf(call);
+  if (roles.length > ROLES_PER_CALL)
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `the call names ${roles.length} roles; split it into calls of 1000`,
+    );
+  for (const role of roles) access.check(action, { role: role ?? '' });
   const id = agentOf(call);
   if (id !== undefined) access.check(action, { id });
 }

@@ -18,6 +18,9 @@ import { frameworkInfoOf } from '../mesos/index.js';
 import { checkFacts, withPrincipal } from './authorize.js';
 import type { CallOf } from './job.js';
 
+/** Far above the roles that a framework may have, which are counted after sorting. */
+const LONGEST_ROLE_LIST = 10_000;
+
 const CAPABILITY_BITS: Readonly<Record<mesos.FrameworkCapabilityType, number>> = {
   UNKNOWN: 0,
   REVOCABLE_RESOURCES: FRAMEWORK_CAPABILITY.revocableResources,
@@ -108,6 +111,8 @@ function factsOf(
   call: mesos.CallSubscribe,
   overHttp: boolean,
 ): FrameworkFacts {
+  const named = Math.max(info.roles?.length ?? 0, call.suppressed_roles?.length ?? 0);
+  if (named > LONGEST_ROLE_LIST) invalid(`a list of roles has ${named} entries; name each role once`);
   const fault = offerFiltersFault(info);
   if (fault !== null) invalid(fault);
   const capabilities = capabilitiesOf(info);

@@ -120,6 +120,7 @@ class JsonReader {
         if (typeof json === 'number' && !Number.isFinite(json)) throw expected('a finite number', json);
         return asDouble(json);
       case 'int32':
+      case 'sint32':
       case 'uint32':
         return asInteger(field.kind, json);
       case 'int64':

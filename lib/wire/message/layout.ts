@@ -3,6 +3,7 @@ import { assert } from '../../base/index.js';
 
 const WIRE_TYPES = {
   int32: 0,
+  sint32: 0,
   int64: 0,
   uint32: 0,
   uint64: 0,

@@ -274,6 +274,7 @@ function writeValue(field: FieldLayout, value: unknown, writer: Writer, depth: n
     case 'float':
       return writer[field.kind](asDouble(value));
     case 'int32':
+    case 'sint32':
     case 'uint32':
       return writer[field.kind](asInteger(field.kind, value) as number);
     case 'int64':

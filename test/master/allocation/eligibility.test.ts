@@ -199,6 +199,12 @@ describe('offer constraints', () => {
     assert.deepEqual(new Team(world, 'F', 'web', { groups }).agents(), ['a1']);
   });
 
+  it('may have 256 expressions of the largest program', () => {
+    const world = cluster();
+    const groups = Array.from({ length: 256 }, (_, n) => [pseudo('ZONE', `(?i)[a-z]{90}-${n}`)]);
+    assert.doesNotMatch(JSON.stringify(new Team(world, 'F', 'web').update({ groups })), /offer_constraints/);
+  });
+
   it('that are invalid are refused with the cause, and the former ones stay', () => {
     const world = cluster();
     const team = new Team(world, 'F', 'web', { groups: [[rack({ not_exists: {} })]] });
@@ -209,6 +215,16 @@ describe('offer constraints', () => {
       [[[{ selector: {}, predicate: { exists: {} } }]], /a selector needs either/],
       [[[pseudo('ZONE', '(a)\\1')]], /is not in RE2 syntax/],
       [[[pseudo('ZONE', 'a{200}')]], /compiles to \d+ instructions/],
+      ...[
+        'a{1000}'.repeat(100),
+        `((${'a'.repeat(500)}){10})(?i){100}`,
+        `(?i)[${'B-\u{1e942}'.repeat(250)}]`,
+        `(?i)[${'B-\\x{1e942}'.repeat(80)}]`,
+        `[${'\\pL'.repeat(340)}]`,
+      ].map(
+        (regex) =>
+          [[[pseudo('ZONE', regex)]], /take too long to compile/] as [mesos.AttributeConstraint[][], RegExp],
+      ),
       [[[pseudo('ZONE', 'a'.repeat(2_000))]], /2000 characters; the limit is 1024/],
     ];
     for (const [groups, message] of invalid) assert.match(JSON.stringify(team.update({ groups })), message);
