@@ -178,6 +178,15 @@ describe('the credentials that a master takes', () => {
     for (const [what, token] of Object.entries(tokens)) assert.equal(await who({ token }), 401, what);
   });
 
+  it('still include the JWTs of known keys while the issuer is down, after a JWT with an unknown key', async () => {
+    issuerIsUp = false;
+    const unknown = await new SignJWT(claims())
+      .setProtectedHeader({ alg: 'ES256', kid: 'k9' })
+      .sign(keys.privateKey);
+    await eventually(async () => (await who({ token: unknown })) === 503, PATIENCE_MS);
+    assert.equal(await who({ token: await jwt(claims({ sub: 'otto' })) }), 'oidc:otto [bound]');
+  });
+
   it('include what the authenticator module accepts, and none while it fails', async () => {
     assert.deepEqual(
       [await who(header('Key good')), await who(header('Key bad')), await who(header('Key broken'))],
