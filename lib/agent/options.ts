@@ -1,4 +1,5 @@
 import type { BackoffOptions, Clock, Logger, Random, Timers } from '../base/index.js';
+import type { TlsFiles } from '../net/index.js';
 import type { MesosAttribute, Resources } from '../resources/index.js';
 import type { mesos } from '../wire/index.js';
 import type { AgentAccess } from './api/access.js';
@@ -98,6 +99,8 @@ export interface AgentOptions {
   readonly http?: {
     /** host:port. Port 0: any free one, the same after a restart. Undefined: 127.0.0.1:5051, or a free port. */
     readonly listen: string | undefined;
+    /** With it the listener takes TLS too, and takes credentials from other hosts only that way. */
+    readonly tls?: TlsFiles | undefined;
     /** The release of this package, for `/version`. */
     readonly release: string;
     /** Absent: only executors and status are served. */

@@ -82,7 +82,12 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const fetcher =
       options.uriFetcher ?? createFetcher({ cacheDir: folder.fetcherCache, limits: options.fetcher, logger });
     const supervisor = options.holder ?? makeHolder(options, folder, platform);
-    const listener = new AgentListener({ listen: options.http?.listen, folder, logger });
+    const listener = new AgentListener({
+      listen: options.http?.listen,
+      tls: options.http?.tls,
+      folder,
+      logger,
+    });
     const context = orderContext(options, { folder, platform, listener });
     const records = new ContainerRecords(checkpoint.model, context);
     const volumes = new VolumeStore(

@@ -57,3 +57,4 @@ export { index, unindex } from './set-index.js';
 export { scrubbedJson } from './scrub.js';
 export * from './text/index.js';
 export { findTrailer, withTrailer } from './trailer.js';
+export { Shares } from './shares.js';

@@ -6,10 +6,9 @@
 import { readSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { TLSSocket, type Server } from 'node:tls';
+import { HANDSHAKE_LIMIT_BYTES, handshakeLimitBytes } from './handshake-limit.js';
 import { HandshakeQueue } from './handshake-queue.js';
 
-/** All that a client may send before its handshake is complete. Four certificates with 4096-bit RSA keys take 8 KB. */
-const HANDSHAKE_LIMIT_BYTES = 12 * 1024;
 const HANDSHAKE_LIMIT_MS = 30_000;
 const LONGEST_POLL_MS = 1_000;
 
@@ -35,7 +34,7 @@ export function gateHandshakes<S extends Server>(server: S): S {
   // Node's own listener came first, and has made the TLS socket.
   return server.on('connection', (raw: Socket) => {
     const socket = known.get(raw);
-    if (socket !== undefined && !raw.destroyed) feed(socket, raw);
+    if (socket !== undefined && !raw.destroyed) feed(socket, raw, handshakeLimitBytes(server));
   });
 }
 
@@ -52,13 +51,13 @@ function recordWrappers(): WeakMap<object, TLSSocket> {
   return found;
 }
 
-function feed(socket: TLSSocket, raw: Socket): void {
+function feed(socket: TLSSocket, raw: Socket, limitBytes: number): void {
   const handle = (socket as unknown as Inside)._handle;
   if (typeof handle?.receive !== 'function' || !(handle.fd >= 0)) return;
   const source = `${raw.remoteAddress} ${raw.localPort}`;
   const acceptedMs = performance.now();
   let heardMs = acceptedMs;
-  let leftBytes = HANDSHAKE_LIMIT_BYTES;
+  let leftBytes = limitBytes;
   let secure = false;
   const isOver = (): boolean => secure || socket.destroyed || raw.destroyed;
   const poll = (): void => {
@@ -69,19 +68,26 @@ function feed(socket: TLSSocket, raw: Socket): void {
     if (bytes === 'ended') return void socket.destroy();
     if (bytes === 'nothing')
       return void setTimeout(poll, Math.min((nowMs - heardMs) / 4, LONGEST_POLL_MS)).unref();
+    pass(bytes);
+  };
+  const pass = (bytes: Buffer): void => {
     leftBytes -= bytes.length;
+    if (leftBytes < 0) return void socket.destroy();
     queue.add(source, () => {
       if (!isOver()) handle.receive(bytes);
       heardMs = performance.now();
       poll();
     });
   };
+  // What was read to tell TLS from another protocol.
+  const first = raw.readableLength > 0 ? (raw.read() as Buffer) : null;
   handle.readStop();
   socket.prependOnceListener('secure', () => {
     secure = true;
     handle.readStart();
   });
-  poll();
+  if (first === null) poll();
+  else pass(first);
 }
 
 /** The descriptor never blocks. */

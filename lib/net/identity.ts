@@ -10,6 +10,17 @@ export function identityUri({ kind, name }: CertificateIdentity): string {
   return `tepui://${kind}/${name}`;
 }
 
+const AGENT_DOMAIN = 'agent.tepui.internal';
+
+/**
+ * The host names in an agent's certificate: one that all agents share, and its own. They are never those of its host, which the
+ * agent could choose: a client that expects a master accepts any server certificate of the CA for the master's address.
+ */
+export function agentServerNames(name: string): string[] {
+  const isHostName = /^[\w-]+(\.[\w-]+)*$/.test(name);
+  return isHostName ? [AGENT_DOMAIN, `${name}.${AGENT_DOMAIN}`] : [AGENT_DOMAIN];
+}
+
 /** Node quotes a name that has a comma, and escapes the comma, so no name can pass for two. */
 const IDENTITY = /(?:^|, )URI:tepui:\/\/(master|agent|client)\/([^,\s]+)(?=, |$)/;
 

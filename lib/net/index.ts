@@ -18,6 +18,8 @@ export {
   type TlsMaterial,
 } from './tls.js';
 export { gateHandshakes } from './handshake-gate.js';
-export { identityOf, identityUri, type CertificateIdentity } from './identity.js';
-export { Places } from './places.js';
+export { agentServerNames, identityOf, identityUri, type CertificateIdentity } from './identity.js';
+export { acceptTlsToo } from './optional-tls.js';
+export { paceRequests } from './paced-requests.js';
+export { Places, peerOf } from './places.js';
 export { accessRefusal, isMemberOrigin, type HttpAccess } from './http-access.js';

@@ -2,10 +2,18 @@
 // refused. Some thousands would keep a leader from its heartbeats.
 import type { EventEmitter } from 'node:events';
 import type { Http2Session, ServerHttp2Stream } from 'node:http2';
+import { peerOf } from './places.js';
+
+/** Of a connection until it has authenticated. HTTP/2 makes a client wait with the others, or refuses them before Node sees them. */
+export const STRANGER_CALLS = 100;
+const ANY_NUMBER = 2 ** 32 - 1;
 
 const LIMITS = {
   startedPerTurn: 64,
-  /** Beyond so many waiting calls in all, a connection with more than `ofConnection` of them is closed. */
+  /**
+   * Beyond so many waiting calls in all, a connection with more than `ofConnection` of them is closed. The calls of strangers do
+   * not count against a connection that has authenticated.
+   */
   waiting: 2048,
   ofConnection: 16,
 } as const;
@@ -13,17 +21,24 @@ const LIMITS = {
 interface Waiting {
   readonly stream: ServerHttp2Stream;
   readonly start: () => void;
+  readonly ofStranger: boolean;
 }
 
 /** Starts a few calls in each turn. Connections take turns, so one client's flood delays another's call by little. */
 export class CallPacer {
   private readonly queues: Map<Http2Session, Waiting[]> = new Map();
   private readonly later: (callback: () => void) => void;
+  private readonly authenticated: WeakSet<Http2Session> = new WeakSet();
   private waiting = 0;
+  private ofStrangers = 0;
   private started = 0;
 
   constructor(later: (callback: () => void) => void = setImmediate) {
     this.later = later;
+  }
+
+  recognize(session: Http2Session): void {
+    this.authenticated.add(session);
   }
 
   arrived(stream: ServerHttp2Stream, start: () => void): void {
@@ -33,9 +48,13 @@ export class CallPacer {
     if (session === undefined) return;
     const queue = this.queues.get(session) ?? [];
     this.queues.set(session, queue);
-    queue.push({ stream, start });
+    const ofStranger = !this.authenticated.has(session);
+    queue.push({ stream, start, ofStranger });
+    this.waiting++;
+    if (ofStranger) this.ofStrangers++;
     // The count falls only in the next turn, so that one turn has a bounded number of calls to read.
-    if (++this.waiting > LIMITS.waiting && queue.length > LIMITS.ofConnection) session.destroy();
+    const counted = ofStranger ? this.waiting : this.waiting - this.ofStrangers;
+    if (counted > LIMITS.waiting && queue.length > LIMITS.ofConnection) session.destroy();
   }
 
   private start(start: () => void): void {
@@ -50,18 +69,33 @@ export class CallPacer {
       this.queues.delete(session);
       const taken = queue.splice(0, session.destroyed ? Infinity : 1);
       this.waiting -= taken.length;
+      for (const { ofStranger } of taken) if (ofStranger) this.ofStrangers--;
       if (queue.length > 0) this.queues.set(session, queue);
       for (const { stream, start } of taken) if (!session.destroyed && !stream.destroyed) this.start(start);
     }
   }
 }
 
-export function paceCalls(listener: EventEmitter): void {
+/** Returns what to call with the `Caller.peer` of a call that has authenticated. */
+export function paceCalls(listener: EventEmitter): (peer: string) => void {
   const pacer = new CallPacer();
+  const strangers = new Map<string, Http2Session>();
+  listener.on('session', (session: Http2Session) => {
+    const peer = peerOf(session.socket);
+    strangers.set(peer, session);
+    session.once('close', () => strangers.get(peer) === session && strangers.delete(peer));
+  });
   const emit = listener.emit.bind(listener);
   listener.emit = (event: string, ...rest: unknown[]): boolean => {
     if (event !== 'stream') return emit(event, ...rest);
     pacer.arrived(rest[0] as ServerHttp2Stream, () => emit(event, ...rest));
     return true;
+  };
+  return (peer) => {
+    const session = strangers.get(peer);
+    if (session === undefined || session.destroyed) return;
+    strangers.delete(peer);
+    pacer.recognize(session);
+    session.settings({ maxConcurrentStreams: ANY_NUMBER });
   };
 }

@@ -1,71 +1,93 @@
 import type { Socket } from 'node:net';
+import { Shares } from '../base/index.js';
+
+/** Strangers are left this part of the places, since every client is one at first. An owner with no more than it loses none. */
+const SAFE_PART = 1 / 8;
+
+interface Place {
+  readonly socket: Socket;
+  readonly release: () => void;
+}
 
 /**
- * The connections of a port that has room for few. Anybody can connect and say nothing, so a place is safe only once its holder is
- * `known`; until then it goes to who comes later. The address with most strangers loses its oldest: a flood displaces itself.
+ * The connections of a port that has room for few. Anybody can connect and say nothing, so a connection is a stranger until it is
+ * `claim`ed or `known`. The address with most strangers loses its oldest to a newcomer: a flood displaces itself.
  */
 export class Places {
   private readonly count: number;
-  /** Frees the place of each connection, by its far end. */
-  private readonly releases: Map<string, () => void> = new Map();
+  /** By the far end of the connection. */
+  private readonly places: Map<string, Place> = new Map();
   private taken = 0;
-  /** By their far end, in the order in which they came. */
-  private readonly strangers: Map<string, Socket> = new Map();
+  /** By address. */
+  private readonly strangers: Shares<Place> = new Shares();
+  private readonly claimed: Shares<Place> = new Shares();
 
   constructor(count: number) {
     this.count = count;
   }
 
-  /** For a socket that was just accepted. It is closed if all places are held by known ones. */
+  /** For a socket that was just accepted. It is closed if no other can be displaced. */
   take(socket: Socket): void {
     if (this.taken >= this.count && !this.displace()) return void socket.destroy();
-    const end = farEnd(socket);
-    this.taken++;
-    this.strangers.set(end, socket);
+    const peer = peerOf(socket);
     const release = (): void => {
       socket.off('close', release);
       this.taken--;
-      if (this.strangers.get(end) === socket) this.strangers.delete(end);
-      if (this.releases.get(end) === release) this.releases.delete(end);
+      this.protect(place);
+      if (this.places.get(peer) === place) this.places.delete(peer);
     };
-    this.releases.set(end, release);
+    const place = { socket, release };
+    this.taken++;
+    this.places.set(peer, place);
+    this.strangers.add(place, socket.remoteAddress ?? '');
     socket.once('close', release);
   }
 
   /** Frees the place of a socket that stays open. Returns false if it has none here. */
   release(socket: Socket): boolean {
-    const release = this.releases.get(farEnd(socket));
-    release?.();
-    return release !== undefined;
+    const place = this.places.get(peerOf(socket));
+    place?.release();
+    return place !== undefined;
   }
 
-  /** `socket`: one that was taken, or that of TLS around it. */
+  /** The connection from `peer` has authenticated. It is displaced only if its owner crowds out all others. */
+  claim(peer: string, owner: string): void {
+    const place = this.places.get(peer);
+    if (place !== undefined && this.strangers.delete(place)) this.claimed.add(place, owner);
+  }
+
+  ownerOf(socket: Socket): string | undefined {
+    const place = this.places.get(peerOf(socket));
+    return place && this.claimed.ownerOf(place);
+  }
+
+  /** The connection is never displaced. `socket`: one that was taken, or that of TLS around it. */
   known(socket: Socket): void {
-    this.strangers.delete(farEnd(socket));
+    const place = this.places.get(peerOf(socket));
+    if (place !== undefined) this.protect(place);
   }
 
+  /** Closes every connection that is not `known`. */
   closeStrangers(): void {
-    for (const socket of this.strangers.values()) socket.destroy();
+    for (const { socket } of [...this.strangers.items(), ...this.claimed.items()]) socket.destroy();
   }
 
-  /** False if there is no stranger. */
+  private protect(place: Place): void {
+    this.strangers.delete(place);
+    this.claimed.delete(place);
+  }
+
   private displace(): boolean {
-    const crowds = new Map<string | undefined, number>();
-    for (const { remoteAddress } of this.strangers.values()) {
-      crowds.set(remoteAddress, (crowds.get(remoteAddress) ?? 0) + 1);
-    }
-    const largest = Math.max(...crowds.values());
-    for (const [end, socket] of this.strangers) {
-      if (crowds.get(socket.remoteAddress) !== largest) continue;
-      this.strangers.delete(end);
-      socket.destroy();
-      return true;
-    }
-    return false;
+    const safe = this.count * SAFE_PART;
+    const owner = this.strangers.total < safe ? this.claimed.largest() : null;
+    const place = (owner !== null && owner.weight > safe ? owner : this.strangers.largest())?.oldest;
+    place?.release();
+    place?.socket.destroy();
+    return place !== undefined;
   }
 }
 
-/** A socket that was reset before anybody asked has none; it is about to close. */
-function farEnd({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`;
+/** The far end, as in `Caller.peer`. A socket that was reset before anybody asked has none; it is about to close. */
+export function peerOf({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress}:${remotePort}`;
 }

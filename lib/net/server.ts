@@ -28,7 +28,7 @@ import {
 } from '../wire/index.js';
 import { gateHandshakes } from './handshake-gate.js';
 import { batchWrites } from './batched-writes.js';
-import { paceCalls } from './paced-calls.js';
+import { STRANGER_CALLS, paceCalls } from './paced-calls.js';
 import { ServerStream, callerOf, type Caller } from './server-stream.js';
 import { asTepuiError, statusOf } from './status.js';
 
@@ -110,6 +110,7 @@ export class GrpcServer {
   /** For what registers itself on a server of grpc-js (health, reflection). */
   readonly raw: Server;
   private readonly credentials: ServerCredentials;
+  private readonly pacers: ((peer: string) => void)[] = [];
 
   constructor({ credentials, messageLimitBytes, windowBytes, silenceMs, crowd, paced }: GrpcServerOptions) {
     const options: ServerOptions = {
@@ -117,6 +118,7 @@ export class GrpcServer {
       'grpc.max_send_message_length': -1,
       'grpc-node.max_session_memory': Number.MAX_SAFE_INTEGER,
       interceptors: crowd === undefined ? [refuseCompressed] : [refuseCompressed, batchWrites],
+      ...(paced === true && { 'grpc.max_concurrent_streams': STRANGER_CALLS }),
       ...(windowBytes === undefined ? {} : { 'grpc-node.flow_control_window': windowBytes }),
       ...(silenceMs === undefined
         ? {}
@@ -129,9 +131,14 @@ export class GrpcServer {
     onListener(this.raw, (listener) => {
       if (listener instanceof TlsServer) gateHandshakes(listener);
       if (crowd !== undefined) listener.on('connection', crowd.accepted);
-      if (paced === true) paceCalls(listener);
+      if (paced === true) this.pacers.push(paceCalls(listener));
     });
     this.credentials = credentials;
+  }
+
+  /** A call from `peer` was admitted, so its connection is no longer limited as a stranger's. */
+  recognize(peer: string): void {
+    for (const recognize of this.pacers) recognize(peer);
   }
 
   add<M>(service: Service<M>, handlers: Handlers<M>): void {

@@ -77,6 +77,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
       : {
           http: {
             listen: config.listen.http,
+            tls: config.tls,
             release: release(),
             access: {
               ...config.http,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { ServerHttp2Stream } from 'node:http2';
+import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import { CallPacer } from '../../lib/net/paced-calls.js';
 
 class Connection {
@@ -39,6 +39,17 @@ describe('the pacing of gRPC calls', () => {
     assert.deepEqual([busy.started.length, other.started.length], [127, 1]);
     while (due.length > 0) turn();
     assert.deepEqual(busy.started, [...Array.from({ length: 1000 }).keys()]);
+  });
+
+  it("spares a busy connection that has authenticated during a stranger's flood, but not during its own", () => {
+    const [flood, framework] = [new Connection(), new Connection()];
+    pacer.recognize(framework as unknown as Http2Session);
+    flood.send(pacer, 100_000);
+    framework.send(pacer, 1000);
+    while (due.length > 0) turn();
+    assert.deepEqual([flood.destroyed, framework.destroyed, framework.started.length], [true, false, 1000]);
+    framework.send(pacer, 100_000);
+    assert.equal(framework.destroyed, true);
   });
 
   it('closes the connection of a flood, starts none of its waiting calls, and spares the others', () => {

@@ -5,20 +5,18 @@ import { slowChain } from '../support/certificates.js';
 import { eventually } from '../support/eventually.js';
 import { InitCluster, PATIENCE_MS } from '../support/init-cluster.js';
 
-/** Five times the default, so that a busy test host causes no election. Each flood is several times that much work. */
-const SETTINGS = ['--set', 'timing.electionMs=2s', '--set', 'zookeeper.minSessionTimeoutMs=8s'];
 const PORTS = [5060, 5070, 5050, 2181];
 
-describe('a flood of TLS handshakes at every port of the leader', function () {
+describe('a flood of TLS handshakes at every port of the leader, with the default timeouts', function () {
   this.timeout(240_000);
   let cluster: InitCluster;
 
   before(async () => {
     cluster = new InitCluster();
-    await cluster.init(...SETTINGS);
+    await cluster.init();
     cluster.start('master', 'm1');
     for (const id of ['m2', 'm3']) {
-      await cluster.join('master', id, ...SETTINGS);
+      await cluster.join('master', id);
       cluster.start('master', id);
     }
     await cluster.voters(3);
@@ -52,7 +50,8 @@ describe('a flood of TLS handshakes at every port of the leader', function () {
   for (const [what, chain, count, until] of [
     ['of ordinary handshakes', 0, 200, 800],
     ['of chains that are too long', 90, 20, 80],
-    ['of the slowest chains that fit', 24, 30, 45],
+    ['of chains that would fit with another CA', 24, 30, 45],
+    ['of the slowest chains that fit', 9, 30, 45],
   ] as const) {
     it(`${what} costs no election`, async () => {
       const operator = cluster.operator(['m1', 'm2', 'm3']);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import fs from 'node:fs';
+import { Agent } from 'node:http';
 import { userInfo } from 'node:os';
 import path from 'node:path';
 import { AGENT_ROUTES } from '../../lib/agent/api/routes.js';
@@ -105,6 +106,18 @@ describe("an agent's HTTP listener in a cluster with auth", function () {
   after(async () => {
     for (const run of runs) await run.end('SIGKILL');
     await cluster.stop();
+  });
+
+  it("serves a valid token in the midst of more strangers' requests than it asks its master about at once", async () => {
+    const keepAlive = new Agent({ keepAlive: true, maxFreeSockets: 1000 });
+    const each = (ask: (i: number) => Promise<number>) =>
+      Promise.all(Array.from({ length: 600 }, (_, i) => ask(i)));
+    await each(() => status('/health', { agent: keepAlive }));
+    const statuses = await each((i) =>
+      status('/state', { agent: keepAlive, token: i % 50 === 49 ? tokens.a : 'bad' }),
+    );
+    keepAlive.destroy();
+    assert.deepEqual(new Set(statuses.filter((_, i) => i % 50 === 49)), new Set([200]));
   });
 
   it('serves only its health and version without a token, or with an expired one', async () => {

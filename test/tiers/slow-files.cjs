@@ -8,6 +8,7 @@ const SAMPLE = [
   'agent/fetcher/download',
   'agent/fetcher/extract',
   'auth/credentials',
+  'net/paced-requests',
   'auth/routes',
   'auth/teams',
   'contracts/storage-state',

@@ -10,6 +10,7 @@ import { allSubjects, containerSubject } from '../calls/subjects.js';
 import type { AgentFolder } from '../names.js';
 import type { Questions } from '../questions.js';
 import { HttpRefusal } from './exchange.js';
+import { Slots } from './slots.js';
 
 export type AgentAccess = Omit<HttpAccess, 'members'>;
 
@@ -23,7 +24,7 @@ const CLOSED =
   "`files`, `exec` and `top`, which go through the masters, or set `http.open: true` in the agent's configuration.";
 
 const LIMITS = {
-  /** Requests that wait for the master's verdict. */
+  /** Questions at the master. Other requests wait for their turn, so that a flood locks nobody out. */
   waiting: 256,
   answerMs: 5000,
   /** A response that is still open, such as that of an exec session, is judged again this often. */
@@ -40,7 +41,7 @@ export class Gate {
   private readonly logger: Logger;
   /** The masters' `auth.mode`; empty if they have no `auth`. It is kept on disk, so that a restart opens nothing. */
   private mode: string;
-  private waiting = 0;
+  private readonly waiting: Slots = new Slots(LIMITS.waiting);
 
   constructor(rules: AgentAccess | undefined, questions: Questions, folder: AgentFolder, logger: Logger) {
     this.rules = rules;
@@ -88,7 +89,7 @@ export class Gate {
     };
     if (this.mode === 'log' && closed === null) {
       // Only so that the master logs what it would refuse.
-      this.ask(question).catch(() => {});
+      if (!this.waiting.isFull) this.ask(question).catch(() => {});
       return calls;
     }
     const { visible, withoutRoot } = await this.ask(question);
@@ -119,16 +120,16 @@ export class Gate {
   }
 
   private async ask(question: AccessQuestion): Promise<AgentAnswer> {
-    if (this.waiting >= LIMITS.waiting)
+    const signal = AbortSignal.timeout(LIMITS.answerMs);
+    if (!(await this.waiting.take(signal)))
       throw new HttpRefusal(503, 'Too many requests wait for the masters: try again');
-    this.waiting++;
     try {
-      return await this.questions.ask({ kind: 'access', ...question }, AbortSignal.timeout(LIMITS.answerMs));
+      return await this.questions.ask({ kind: 'access', ...question }, signal);
     } catch (error) {
       if (error instanceof TepuiError) throw error;
       throw new HttpRefusal(503, 'No master answers, so the credentials cannot be verified: try again');
     } finally {
-      this.waiting--;
+      this.waiting.release();
     }
   }
 

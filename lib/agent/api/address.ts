@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { isIPv6, type AddressInfo } from 'node:net';
+import { isIPv6, type AddressInfo, type Socket } from 'node:net';
 import { parseAddress } from '../../net/index.js';
 import type { AgentFolder } from '../names.js';
 
@@ -46,4 +46,9 @@ export function localAddress({ address, port }: AddressInfo): string {
   // A listener on :: accepts IPv4 too, and many executors cannot parse an IPv6 address.
   if (address === '0.0.0.0' || address === '::') return `${DEFAULT_HOST}:${port}`;
   return isIPv6(address) ? `[${address}]:${port}` : `${address}:${port}`;
+}
+
+/** A client on this host that dials one of the host's addresses has that address, or one of loopback, as its own. */
+export function isOnThisHost({ remoteAddress = '', localAddress: dialled }: Socket): boolean {
+  return remoteAddress === dialled || /^(::1$|(::ffff:)?127\.)/.test(remoteAddress);
 }

@@ -7,8 +7,8 @@ export interface Exchange {
   readonly request: IncomingMessage;
   readonly body: Buffer;
   readonly response: ServerResponse;
-  /** The client is authenticated: its connection is never closed to make room for another. */
-  keepConnection(): void;
+  /** The client is authenticated, so strangers cannot displace its connection. `owner` defaults to its credentials. */
+  keepConnection(owner?: string): void;
 }
 
 /** Thrown by a route to refuse a request. Nothing has changed. */

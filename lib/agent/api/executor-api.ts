@@ -70,7 +70,7 @@ function serveWhenKnown(exchange: Exchange, call: api.Call, context: ExecutorApi
 }
 
 function serve(exchange: Exchange, call: api.Call, executor: Executor, context: ExecutorApiContext): void {
-  exchange.keepConnection();
+  exchange.keepConnection(executor.record.token);
   if (call.type === 'SUBSCRIBE') return subscribe(exchange, call, executor, context);
   if (!executor.hasSubscribed) throw new HttpRefusal(403, 'Executor is not subscribed: send SUBSCRIBE first');
   if (call.type === 'UPDATE') return update(exchange, call, executor, context);

@@ -1,17 +1,19 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import type { Logger } from '../../base/index.js';
-import { Places, listenError } from '../../net/index.js';
+import { TLSSocket } from 'node:tls';
+import { Shares, TepuiError, type Logger } from '../../base/index.js';
+import { Places, acceptTlsToo, listenError, paceRequests, peerOf, type TlsFiles } from '../../net/index.js';
 import { pathSubject } from '../calls/subjects.js';
 import type { AgentFolder } from '../names.js';
-import { candidates, localAddress, rememberAddress, rememberedAddress } from './address.js';
-import { guarded, queryOf, respond, respondWithError } from './exchange.js';
+import { candidates, isOnThisHost, localAddress, rememberAddress, rememberedAddress } from './address.js';
+import { HttpRefusal, guarded, queryOf, respond, respondWithError } from './exchange.js';
 import { routeOf, type Route, type RouteContext } from './routes.js';
 
 export interface ListenerOptions {
   /** See `AgentOptions.http`. */
   readonly listen: string | undefined;
+  readonly tls: TlsFiles | undefined;
   readonly folder: AgentFolder;
   readonly logger: Logger;
 }
@@ -21,13 +23,14 @@ const LIMITS = {
   connections: 4096,
   /** A SUBSCRIBE repeats every task that is not acknowledged. */
   bodyBytes: 16 << 20,
-  /** Of all requests that are being read. */
+  /** Of all requests that are being read. Beyond it, whoever sends most is refused. */
   bufferedBytes: 64 << 20,
-  /** Pipelined requests of one connection that wait for their answers. */
-  pipelined: 1024,
   headersMs: 10_000,
   requestMs: 30_000,
 } as const;
+
+const NEEDS_TLS =
+  'This agent takes credentials from other hosts only over TLS. Use https:// with the same port.';
 
 /** The agent's HTTP listener. It serves `routes.ts`. */
 export class AgentListener {
@@ -43,17 +46,20 @@ export class AgentListener {
     keepAliveTimeout: 0,
   });
   private readonly places: Places = new Places(LIMITS.connections);
-  private readonly unanswered: WeakMap<Socket, number> = new WeakMap();
-  private bufferedBytes = 0;
+  /** The bodies that are being read, each with what refuses it. */
+  private readonly bodies: Shares<(status: number, message: string) => void> = new Shares();
   private closed = false;
 
   constructor(options: ListenerOptions) {
     this.options = options;
   }
 
-  /** Rejects with PORT_IN_USE or CONFIG. */
+  /** Rejects with PORT_IN_USE, TLS or CONFIG. */
   async start(context: RouteContext): Promise<void> {
-    const { listen, folder, logger } = this.options;
+    const { listen, tls, folder, logger } = this.options;
+    paceRequests(this.server);
+    // Executors speak plain HTTP, and those that are running know only this port.
+    if (tls !== undefined) acceptTlsToo(this.server, tls, LIMITS.headersMs);
     this.server.on('connection', (socket: Socket) => this.places.take(socket));
     this.server.on('request', (request, response) => this.accept(request, response, context));
     const remembered = rememberedAddress(folder);
@@ -81,6 +87,7 @@ export class AgentListener {
     this.closed = true;
     if (this.server.listening) this.server.close();
     this.server.closeAllConnections();
+    this.places.closeStrangers();
   }
 
   private async bind({ host, ports }: ReturnType<typeof candidates>): Promise<AddressInfo> {
@@ -95,14 +102,13 @@ export class AgentListener {
   }
 
   private accept(request: IncomingMessage, response: ServerResponse, context: RouteContext): void {
-    const { socket } = request;
-    if (this.countUnanswered(socket, 1) > LIMITS.pipelined) return void socket.destroy();
-    response.once('close', () => this.countUnanswered(socket, -1));
     // The rest of a body that is still coming after the answer gets a limited time.
     response.once('finish', () => limitTime(request));
     guarded(response, () => {
       const route = routeOf(request.method ?? '', request.url ?? '');
       if (route.action === 'executor.call') return this.serve(route, request, response, context);
+      const exposed = this.isExposed(request.socket);
+      if (exposed && request.headers.authorization !== undefined) throw new HttpRefusal(403, NEEDS_TLS);
       const path = queryOf(request).get('path') ?? '';
       const subject = route.action === 'sandbox.read' ? pathSubject(context.calls, path) : null;
       context.gate
@@ -115,8 +121,17 @@ export class AgentListener {
             route.action === 'agent.call' ? context : { ...context, calls },
           ),
         )
-        .catch((error: unknown) => respondWithError(response, error));
+        .catch((error: unknown) => {
+          // A challenge would make the client send its token in the clear.
+          const challenges = exposed && error instanceof TepuiError && error.code === 'UNAUTHENTICATED';
+          respondWithError(response, challenges ? new HttpRefusal(403, NEEDS_TLS) : error);
+        });
     });
+  }
+
+  /** Whether the connection crosses the network in the clear, though it could have TLS. */
+  private isExposed(socket: Socket): boolean {
+    return this.options.tls !== undefined && !(socket instanceof TLSSocket) && !isOnThisHost(socket);
   }
 
   private serve(
@@ -125,7 +140,8 @@ export class AgentListener {
     response: ServerResponse,
     context: RouteContext,
   ): void {
-    const keepConnection = (): void => this.places.known(request.socket);
+    const keepConnection = (owner = request.headers.authorization ?? ''): void =>
+      this.places.claim(peerOf(request.socket), owner);
     const serve = (body: Buffer): void =>
       guarded(response, () => {
         const serving = route.serve({ request, body, response, keepConnection }, context);
@@ -135,18 +151,13 @@ export class AgentListener {
     else this.readBody(request, response, serve);
   }
 
-  private countUnanswered(socket: Socket, more: number): number {
-    const count = (this.unanswered.get(socket) ?? 0) + more;
-    this.unanswered.set(socket, count);
-    return count;
-  }
-
   private readBody(request: IncomingMessage, response: ServerResponse, onBody: (body: Buffer) => void): void {
     limitTime(request);
     const chunks: Buffer[] = [];
+    const owner = this.places.ownerOf(request.socket) ?? request.socket.remoteAddress ?? '';
     let bytes = 0;
     const release = (): void => {
-      this.bufferedBytes -= bytes;
+      this.bodies.delete(refuse);
       bytes = chunks.length = 0;
     };
     const refuse = (status: number, message: string): void => {
@@ -158,12 +169,15 @@ export class AgentListener {
       if (response.headersSent) return;
       chunks.push(chunk);
       bytes += chunk.length;
-      this.bufferedBytes += chunk.length;
-      if (bytes > LIMITS.bodyBytes) refuse(413, `The body is larger than ${LIMITS.bodyBytes} bytes`);
-      else if (this.bufferedBytes > LIMITS.bufferedBytes) refuse(503, 'Too many large requests: try again');
+      if (bytes > LIMITS.bodyBytes) return refuse(413, `The body is larger than ${LIMITS.bodyBytes} bytes`);
+      this.bodies.add(refuse, owner, chunk.length);
+      for (const evict of this.bodies.trim(LIMITS.bufferedBytes))
+        evict(503, 'Too many large requests: try again');
     });
     request.once('end', () => {
-      if (!response.headersSent) onBody(Buffer.concat(chunks));
+      const body = Buffer.concat(chunks);
+      release();
+      if (!response.headersSent) onBody(body);
     });
     request.once('close', release);
   }

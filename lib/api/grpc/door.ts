@@ -1,4 +1,5 @@
 import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
+import { ACTIONS } from '../../auth/index.js';
 import type { CoordinationService } from '../../coordination/index.js';
 import type { TreeGuard } from '../../master/access/index.js';
 import type { Authority, ChangeRecord } from '../../master/index.js';
@@ -84,6 +85,10 @@ export class GrpcDoor {
       silenceMs: SILENCE_MS,
       paced: options.authority?.mode === 'enforce',
       crowd: { accepted: () => replica.giveWay() },
+    });
+    options.authority?.addHooks({
+      admitted: ({ action, peer }) =>
+        void (ACTIONS[action].grant !== 'public' && this.server.recognize(peer)),
     });
     const operator = operatorHandlers({ replica, changes: this.changes, backups, warnings, every });
     this.served = [

@@ -1,5 +1,7 @@
 import type { IncomingMessage } from 'node:http';
+import { Shares } from '../../base/index.js';
 import { inTurn } from '../turns.js';
+import type { Connections } from './connections.js';
 import type { HttpLimits } from './limits.js';
 
 export interface BodyRefusal {
@@ -10,12 +12,15 @@ export interface BodyRefusal {
 /** Decoding many larger bodies in one turn of the event loop would delay Raft's heartbeats. */
 const SMALL_BODY_BYTES = 65_536;
 
-/** Reads request bodies, within a limit for each and a limit for all together. */
+/** Reads request bodies, within a limit for each and a limit for all together. Beyond that, whoever sends most is refused. */
 export class Bodies {
+  private readonly connections: Connections;
   private readonly limits: HttpLimits;
-  private bufferedBytes = 0;
+  /** Each with what refuses it. Small calls, such as acknowledgements, are bounded by the number of connections instead. */
+  private readonly large: Shares<(refusal: BodyRefusal) => void> = new Shares();
 
-  constructor(limits: HttpLimits) {
+  constructor(connections: Connections, limits: HttpLimits) {
+    this.connections = connections;
     this.limits = limits;
   }
 
@@ -30,19 +35,23 @@ export class Bodies {
         void request.off('data', onData).off('end', onEnd).off('close', onClose);
       const finish = (result: Buffer | BodyRefusal): void => {
         stopReading();
-        this.bufferedBytes -= size;
+        this.large.delete(finish);
+        chunks.length = 0;
         resolve(result);
       };
       const onData = (chunk: Buffer): void => {
         chunks.push(chunk);
         size += chunk.length;
-        this.bufferedBytes += chunk.length;
         const tooMuch = this.checkSize(size);
-        if (tooMuch !== null) finish(tooMuch);
+        if (tooMuch !== null) return finish(tooMuch);
+        if (size <= SMALL_BODY_BYTES) return;
+        const uncounted = this.large.ownerOf(finish) === undefined ? size : chunk.length;
+        this.large.add(finish, this.connections.ownerOf(request.socket), uncounted);
+        this.makeRoom();
       };
       const onEnd = (): void => {
         stopReading();
-        const deliver = (): void => finish(Buffer.concat(chunks, size));
+        const deliver = (): void => finish(Buffer.concat(chunks));
         if (size <= SMALL_BODY_BYTES) deliver();
         else inTurn(deliver);
       };
@@ -59,14 +68,17 @@ export class Bodies {
   }
 
   private checkSize(size: number): BodyRefusal | null {
-    const { bodyBytes, bufferedBytes } = this.limits;
-    if (size > bodyBytes) {
-      const message = `The request body is larger than the limit of ${bodyBytes} bytes. Split it into several calls.`;
-      return { status: 413, message };
+    const { bodyBytes } = this.limits;
+    if (size <= bodyBytes) return null;
+    const message = `The request body is larger than the limit of ${bodyBytes} bytes. Split it into several calls.`;
+    return { status: 413, message };
+  }
+
+  private makeRoom(): void {
+    const { bufferedBytes } = this.limits;
+    for (const refuse of this.large.trim(bufferedBytes)) {
+      const message = `This master is receiving more than ${bufferedBytes} bytes of requests. Nothing was changed; try again.`;
+      refuse({ status: 503, message });
     }
-    // Small calls, such as acknowledgements, are bounded by the number of connections.
-    if (size <= SMALL_BODY_BYTES || this.bufferedBytes <= bufferedBytes) return null;
-    const message = `This master is receiving more than ${bufferedBytes} bytes of requests. Nothing was changed; try again.`;
-    return { status: 503, message };
   }
 }

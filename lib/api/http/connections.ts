@@ -8,18 +8,15 @@ const PROBE_AFTER_MS = 60_000;
 
 /**
  * The connections of the listener, in three pools so that one kind of client cannot displace another. A connection starts in
- * the pool of new ones, and its requests move it on. A full pool closes the oldest connection of the address that has most.
+ * the pool of new ones, and its requests move it on. `Places` says which connection a full pool closes.
  */
 export class Connections {
-  private readonly limits: HttpLimits;
   private readonly fresh: Places;
   private readonly visitors: Places;
   private readonly frameworks: Places;
   private readonly frameworkSockets: WeakSet<Socket> = new WeakSet();
-  private readonly waiting: WeakMap<Socket, number> = new WeakMap();
 
   constructor(limits: HttpLimits) {
-    this.limits = limits;
     this.fresh = new Places(limits.newConnections);
     this.visitors = new Places(limits.visitorConnections);
     this.frameworks = new Places(limits.frameworkConnections);
@@ -29,17 +26,16 @@ export class Connections {
     this.fresh.take(socket);
   }
 
-  /** Calls `serve` once the earlier responses of the connection are sent. Closes it if too many requests wait. */
-  inOrder(socket: Socket, response: ServerResponse, serve: () => void): void {
-    if (response.socket !== null) return serve();
-    const { frameworkPipeline, visitorPipeline } = this.limits;
-    const limit = this.frameworkSockets.has(socket) ? frameworkPipeline : visitorPipeline;
-    if (this.countWaiting(socket, 1) > limit) return void socket.destroy();
-    response.once('socket', () => {
-      this.countWaiting(socket, -1);
-      // Node.js is still finishing the previous response. Also, requests that are refused at once must not all run in one turn.
-      setImmediate(serve);
-    });
+  /** Keeps strangers from displacing the connection from `peer`, on which a principal has authenticated. */
+  claim(peer: string, principal: string): void {
+    this.visitors.claim(peer, principal);
+    this.frameworks.claim(peer, principal);
+  }
+
+  /** The principal that first authenticated on the connection, or else its address. */
+  ownerOf(socket: Socket): string {
+    const principal = this.frameworks.ownerOf(socket) ?? this.visitors.ownerOf(socket);
+    return principal === undefined ? `address ${socket.remoteAddress}` : `principal ${principal}`;
   }
 
   /** A connection that a framework has used stays a framework's. */
@@ -67,12 +63,6 @@ export class Connections {
   /** Closes every connection that is not pinned. */
   close(): void {
     for (const pool of [this.fresh, this.visitors, this.frameworks]) pool.closeStrangers();
-  }
-
-  private countWaiting(socket: Socket, more: number): number {
-    const count = (this.waiting.get(socket) ?? 0) + more;
-    this.waiting.set(socket, count);
-    return count;
   }
 }
 

@@ -3,7 +3,13 @@ import { createServer as createTlsServer, Server as TlsServer } from 'node:https
 import type { Socket } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
 import type { Logger } from '../../base/index.js';
-import { gateHandshakes, serverContext, type HttpAccess, type TlsMaterial } from '../../net/index.js';
+import {
+  gateHandshakes,
+  paceRequests,
+  serverContext,
+  type HttpAccess,
+  type TlsMaterial,
+} from '../../net/index.js';
 import { inTurn } from '../turns.js';
 import { admitRequest } from './admit.js';
 import { Bodies } from './bodies.js';
@@ -45,10 +51,10 @@ export class HttpDoor {
     const limits = { ...HTTP_LIMITS, ...options.limits };
     this.connections = new Connections(limits);
     const streams = new EventStreams(this.connections, limits);
-    this.context = { limits, logger, streams, bodies: new Bodies(limits) };
+    this.context = { limits, logger, streams, bodies: new Bodies(this.connections, limits) };
     this.access = { ...options.access, members: () => memberAddresses(options.replica) };
     const answer = (request: IncomingMessage, response: ServerResponse): void =>
-      this.connections.inOrder(request.socket, response, () => this.dispatch(request, response));
+      this.dispatch(request, response);
     const asksCertificates = this.authenticates ? { requestCert: true, rejectUnauthorized: false } : {};
     const plain = { connectionsCheckingInterval: limits.checkMs };
     const secured = {
@@ -59,6 +65,7 @@ export class HttpDoor {
     };
     this.server =
       tls === null ? createServer(plain, answer) : gateHandshakes(createTlsServer(secured, answer));
+    paceRequests(this.server);
     this.server.on('connection', (socket: Socket) => {
       this.connections.accept(socket);
       options.replica.giveWay();
@@ -76,6 +83,9 @@ export class HttpDoor {
   async start(): Promise<number> {
     const { host, port } = this.options;
     const { backlog } = this.context.limits;
+    this.options.authority?.addHooks({
+      authenticated: ({ credentials }, { name }) => this.connections.claim(credentials.peer, name),
+    });
     await new Promise<void>((resolve, reject) => {
       this.server.once('error', reject);
       this.server.listen({ port, host, backlog }, () => resolve());

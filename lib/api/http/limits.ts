@@ -9,9 +9,6 @@ export interface HttpLimits {
   readonly visitorConnections: number;
   /** Event streams and the keep-alive connections for calls. Most frameworks have one of each. */
   readonly frameworkConnections: number;
-  /** Pipelined requests that wait on one connection. Node.js would keep reading them without limit. */
-  readonly visitorPipeline: number;
-  readonly frameworkPipeline: number;
   readonly headersMs: number;
   readonly requestMs: number;
   /** A visitor's connection is closed after this long without a request. */
@@ -30,8 +27,6 @@ export const HTTP_LIMITS: HttpLimits = {
   newConnections: 4_096,
   visitorConnections: 256,
   frameworkConnections: 20_000,
-  visitorPipeline: 100,
-  frameworkPipeline: 1_000,
   headersMs: 5_000,
   requestMs: 10_000,
   idleMs: 5_000,

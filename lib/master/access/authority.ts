@@ -104,6 +104,8 @@ export class Authority implements AccessSource {
       const lapse = new CallerAccess(this, found, callOf(found, request), 'enforced').lapse();
       if (lapse !== null) throw lapse;
       identity = found;
+      if (found !== anonymous)
+        for (const hooks of this.hooks) hooks.authenticated?.(request, found.principal);
     } catch (refusal) {
       if (!(refusal instanceof TepuiError)) throw refusal;
       const enforced = this.strictnessOf(request) === 'enforced';

@@ -89,6 +89,8 @@ export interface AccessHooks {
   admitted?(call: Call): ((outcome: CallOutcome) => void | Promise<void>) | undefined;
   /** A request or a message of an admitted call has arrived. Throws a TepuiError to refuse it. */
   received?(call: Call, bytes: number): void;
+  /** The call has credentials, and they are valid. */
+  authenticated?(request: CallRequest, principal: Principal): void;
   /** The credentials were not valid. */
   unauthenticated?(request: CallRequest): void;
   /** Every `check`, and every failed authentication. */

@@ -1,5 +1,13 @@
-import { ANONYMOUS, hasHash, parseAuthorization, tokenIdOf, type Action } from '../../auth/index.js';
-import { TepuiError } from '../../base/index.js';
+import {
+  ANONYMOUS,
+  hasHash,
+  hashOf,
+  parseAuthorization,
+  tokenIdOf,
+  type Action,
+  type Principal,
+} from '../../auth/index.js';
+import { Shares, TepuiError } from '../../base/index.js';
 import { hostOf, storedToken, type AccessHooks, type Call, type CallRequest } from '../access/index.js';
 import type { MasterContext } from '../context.js';
 import { Buckets } from './buckets.js';
@@ -23,6 +31,8 @@ export interface ThrottleSettings extends PrincipalLimits {
 /** What keeps the cluster whole, or brings it back, is never held up. */
 const EXEMPT: ReadonlySet<Action> = new Set<Action>(['health.read', 'agent.register', 'snapshot.restore']);
 
+const REMEMBERED_CREDENTIALS = 10_000;
+
 /** Keeps one principal, or one address without valid credentials, from taking all of a master's time. */
 export class Throttle implements AccessHooks {
   private readonly context: Pick<MasterContext, 'replica' | 'clock'>;
@@ -34,6 +44,10 @@ export class Throttle implements AccessHooks {
     bytesPerSecond: new Buckets(),
   };
   private readonly failures: Buckets = new Buckets();
+  /** Wrong passwords from addresses that are beyond their limit, by address and user name. */
+  private readonly guesses: Buckets = new Buckets();
+  /** Hashes of the passwords, JWTs and modules' credentials that were valid here. */
+  private readonly proven: Shares<string> = new Shares();
   private readonly open: Map<string, number> = new Map();
 
   constructor(context: Throttle['context'], settings: ThrottleSettings, refused: Throttle['refused']) {
@@ -42,13 +56,13 @@ export class Throttle implements AccessHooks {
     this.refused = refused;
   }
 
-  /** Verifying may cost a signature or a round to the leader. The cluster's own tokens cost one hash, and always pass. */
+  /** Verifying may cost a signature or a round to the leader. Credentials that a hash shows to be good still pass. */
   arriving({ credentials: { authorization, peer }, action, route, stream }: CallRequest): void {
     if (authorization === null || EXEMPT.has(action)) return;
     const { badCredentialsPerSecond } = this.settings;
     if (!this.failures.isEmpty(hostOf(peer), badCredentialsPerSecond, this.context.clock.monotonicMs()))
       return;
-    if (this.isStoredToken(authorization)) return;
+    if (this.spares(authorization, hostOf(peer))) return;
     const error = new TepuiError(
       'RATE_LIMITED',
       `${hostOf(peer)} has sent more bad credentials than limits.badCredentialsPerSecond (${badCredentialsPerSecond}) allows`,
@@ -57,7 +71,17 @@ export class Throttle implements AccessHooks {
     throw error;
   }
 
+  authenticated({ credentials: { authorization } }: CallRequest, { kind, name }: Principal): void {
+    if (authorization === null || kind === 'token' || kind === 'system') return;
+    const digest = digestOf(authorization);
+    // Removed first, so that those in use are the newest.
+    this.proven.delete(digest);
+    this.proven.add(digest, name);
+    this.proven.trim(REMEMBERED_CREDENTIALS);
+  }
+
   unauthenticated({ credentials }: CallRequest): void {
+    if (credentials.authorization !== null) this.proven.delete(digestOf(credentials.authorization));
     this.failures.take(
       hostOf(credentials.peer),
       this.settings.badCredentialsPerSecond,
@@ -105,16 +129,32 @@ export class Throttle implements AccessHooks {
     throw error;
   }
 
-  private isStoredToken(authorization: string): boolean {
-    try {
-      const presented = parseAuthorization(authorization);
-      const token = presented.scheme === 'bearer' ? presented.token : presented.password;
-      const stored = storedToken(this.context.replica.machine, tokenIdOf(token) ?? '');
-      return stored !== null && hasHash(token, stored.sha256);
-    } catch {
-      return false;
-    }
+  /** A password can be guessed, so it passes only while the address has not sent too many wrong ones for its user. */
+  private spares(authorization: string, host: string): boolean {
+    const presented = parsed(authorization);
+    const token = presented?.scheme === 'basic' ? presented.password : (presented?.token ?? '');
+    const stored = storedToken(this.context.replica.machine, tokenIdOf(token) ?? '');
+    if (stored !== null && hasHash(token, stored.sha256)) return true;
+    const proven = this.proven.ownerOf(digestOf(authorization)) !== undefined;
+    if (presented?.scheme !== 'basic') return proven;
+    const key = digestOf(`${host} ${presented.user}`);
+    const [perSecond, nowMs] = [this.settings.badCredentialsPerSecond, this.context.clock.monotonicMs()];
+    if (proven) return !this.guesses.isEmpty(key, perSecond, nowMs);
+    this.guesses.take(key, perSecond, nowMs);
+    return false;
   }
+}
+
+function parsed(authorization: string): ReturnType<typeof parseAuthorization> | null {
+  try {
+    return parseAuthorization(authorization);
+  } catch {
+    return null;
+  }
+}
+
+function digestOf(text: string): string {
+  return Buffer.from(hashOf(text)).toString('base64');
 }
 
 function isExempt({ action, principal }: Call): boolean {

@@ -3,7 +3,7 @@ import 'reflect-metadata';
 import { createPrivateKey, randomBytes, webcrypto, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
-import { identityUri, type CertificateIdentity } from '../../net/index.js';
+import { agentServerNames, identityUri, type CertificateIdentity } from '../../net/index.js';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
@@ -26,21 +26,23 @@ export function signAuthority(commonName: string, signing: Signing): Promise<str
   ]);
 }
 
-/** Only a master's certificate is good for a server, so no other can pose as a master to a client. */
+/** Only a master's certificate names real hosts, so no other can pose as a master to a client. */
 export function signLeaf(
   identity: CertificateIdentity,
   hosts: readonly string[],
   signing: Signing,
 ): Promise<string> {
   const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
-  const names = hosts.map((value): x509.JsonGeneralName => ({
-    type: isIP(value) === 0 ? 'dns' : 'ip',
-    value,
-  }));
+  const names = (identity.kind === 'agent' ? agentServerNames(identity.name) : hosts).map(
+    (value): x509.JsonGeneralName => ({
+      type: isIP(value) === 0 ? 'dns' : 'ip',
+      value,
+    }),
+  );
   return sign([{ O: ['Tepui'] }, { OU: [identity.kind] }, { CN: [identity.name] }], signing, [
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-    new x509.ExtendedKeyUsageExtension(identity.kind === 'master' ? [serverAuth, clientAuth] : [clientAuth]),
+    new x509.ExtendedKeyUsageExtension(identity.kind === 'client' ? [clientAuth] : [serverAuth, clientAuth]),
     new x509.SubjectAlternativeNameExtension([{ type: 'url', value: identityUri(identity) }, ...names]),
   ]);
 }

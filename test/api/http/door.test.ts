@@ -5,7 +5,6 @@ import { text as textOf } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import type { Replica } from '../../../lib/replica/index.js';
 import { authority, certificate } from '../../support/certificates.js';
-import { eventually } from '../../support/eventually.js';
 import { DoorWorld } from '../zookeeper/door-world.js';
 import { HttpWorld } from './http-world.js';
 
@@ -119,21 +118,9 @@ describe('the door for HTTP', () => {
     assert.equal((await http.get('/livez')).status, 200);
   });
 
-  it('closes a connection on which more than a hundred requests wait, and none that asks as often in all', async () => {
-    world = await DoorWorld.open();
-    http = await HttpWorld.open(world);
-    const socket = connect(http.port, '127.0.0.1').on('error', () => {});
-    let answers = 0;
-    socket.on('data', (chunk) => (answers += String(chunk).split('\r\n\r\n').length - 1));
-    const ask = (times: number) =>
-      socket.write('GET /livez HTTP/1.0\r\nconnection: keep-alive\r\n\r\n'.repeat(times));
-    for (const all of [80, 160]) {
-      ask(80);
-      await eventually(() => answers === all, 20_000, `${all} answers`);
-    }
-    ask(150);
-    await new Promise((resolve) => socket.once('close', resolve));
-    assert.ok(answers <= 161, `${answers} answers`);
+  it('answers every request of a long pipeline', async () => {
+    await open(DoorWorld.open());
+    assert.equal((await http.askAtOnce('/livez', 500)).match(/^HTTP\/1.1 200/gm)?.length, 500);
   });
 
   for (const secured of [false, true]) {

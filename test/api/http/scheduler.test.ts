@@ -149,6 +149,16 @@ describe('POST /api/v1/scheduler', () => {
     await eventually(async () => (await world.post(large)).startsWith('400'), LIMIT_MS);
   });
 
+  it('refuses the large body that has been arriving for longest, not the one that comes next', async () => {
+    world = await SchedulerWorld.open({ limits: { bufferedBytes: 150_000 } });
+    const slow = world.connect();
+    slow.socket.write(rawPost(' '.repeat(140_000)).slice(0, -1));
+    await eventually(async () => {
+      assert.match(await world.post({ body: '{}'.padEnd(100_000), headers: JSON_TYPE }), /^400 /);
+      return slow.received.startsWith('HTTP/1.1 503');
+    }, LIMIT_MS);
+  });
+
   it('delivers every event to a client that stops reading for a while', async () => {
     world = await SchedulerWorld.open();
     const { connection, ...ids } = await subscribeRaw();
