@@ -1,6 +1,8 @@
 name: cassandra
 version: 1.0.0
 description: An Apache Cassandra ring, with scheduled repairs
+unauthenticated: true
+binds: { jmx: 127.0.0.1 }
 
 parameters:
   version: { default: 5.0.9, pattern: '5\.0\.\d+', description: The version of Cassandra. }

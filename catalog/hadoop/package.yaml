@@ -1,6 +1,8 @@
 name: hadoop
 version: 1.0.0
 description: Apache Hadoop's HDFS and YARN
+unauthenticated: true
+binds: { shuffle: 0.0.0.0 }
 
 parameters:
   dataNodes: { type: integer, default: 1, min: 1, change: grow, description: The number of DataNodes. }

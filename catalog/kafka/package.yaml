@@ -1,6 +1,7 @@
 name: kafka
 version: 1.0.0
 description: Apache Kafka brokers, with KRaft or on Tepui's ZooKeeper port
+unauthenticated: true
 
 parameters:
   version: { default: 3.9.1, pattern: '3\.9\.\d+', description: The version of Kafka. }

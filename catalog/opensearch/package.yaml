@@ -1,6 +1,7 @@
 name: opensearch
 version: 1.0.0
 description: An OpenSearch cluster
+unauthenticated: true
 
 parameters:
   version: { default: 2.19.1, pattern: '2\.\d+\.\d+', description: The version of OpenSearch. }

@@ -1,6 +1,7 @@
 name: spark
 version: 1.0.0
 description: The dispatcher and history server of Apache Spark 3.5
+unauthenticated: true
 
 parameters:
   masters:

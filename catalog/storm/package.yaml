@@ -1,6 +1,7 @@
 name: storm
 version: 1.0.0
 description: Apache Storm's Nimbus and supervisors, on Tepui's ZooKeeper port
+unauthenticated: true
 
 parameters:
   supervisors: { type: integer, default: 1, min: 1, description: The number of supervisors. }

@@ -22,3 +22,4 @@ export {
   withRecord,
 } from './render.js';
 export { NAME, type Needs, type Operations, type Step } from './schema.js';
+export { openPortsOf, type OpenPort } from './open-ports.js';

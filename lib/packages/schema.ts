@@ -28,6 +28,8 @@ export const headSchema = z.strictObject({
   name,
   version: z.string(),
   description: z.string(),
+  unauthenticated: z.boolean().default(false),
+  binds: z.record(z.string(), z.string()).default({}),
   parameters: z.record(z.string().regex(/^[a-z]\w*$/i, 'must be letters and digits'), parameter).default({}),
 });
 

@@ -10,6 +10,7 @@ import { tepui } from '../support/tepui-process.js';
 import { writePackage } from './support.js';
 
 const DEMO = `
+unauthenticated: true
 parameters:
   word: {default: hello, description: What it says.}
 software:
@@ -95,6 +96,17 @@ describe('the package commands', () => {
     const [, address] = /^db +(127\.0\.0\.1:\d+)$/m.exec(await output(install(DEMO))) ?? [];
     const said = await output(run('catalog', 'run', 'demo', 'say', '--', '$(id)'));
     assert.equal(said, `hello fetched ${address} $(id)\n`);
+  });
+
+  it('warn of servers without authentication, with their addresses, also in JSON', async () => {
+    const [, address] =
+      /have no authentication.*\n.*\ndemo\/store +db +(127\.0\.0\.1:\d+)\n/.exec(
+        await output(install(DEMO)),
+      ) ?? [];
+    const last = (await output(install(DEMO, '--json'))).trim().split('\n').at(-1)!;
+    assert.deepEqual((JSON.parse(last) as { unauthenticated: unknown }).unauthenticated, [
+      { service: 'demo/store', port: 'db', addresses: [address] },
+    ]);
   });
 
   it('upgrade only the services that change', async () => {

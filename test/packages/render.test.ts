@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import * as packages from '../../lib/packages/index.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { writePackage } from './support.js';
@@ -37,6 +38,22 @@ describe('a package', () => {
     const required: Record<string, Record<string, string>> = { samza: { jar: '/job.jar', class: 'Job' } };
     for (const name of packages.catalogNames())
       assert.match(render(name, required[name])[0]!.name, /^one\//, name);
+  });
+
+  it('of the catalogue that has ports declares them as unauthenticated, and its page says how to restrict access', () => {
+    for (const name of packages.catalogNames()) {
+      const specs = render(name, name === 'samza' ? { jar: '/job.jar', class: 'Job' } : {});
+      const ports = specs.flatMap((spec) => spec.ports.map((port) => port.name));
+      const { unauthenticated, binds } = packages.loadPackage(name);
+      assert.equal(unauthenticated, ports.length > 0, name);
+      assert.deepEqual(
+        Object.keys(binds).filter((port) => !ports.includes(port)),
+        [],
+        name,
+      );
+      const page = new URL(`../../../docs/catalog/${name}.md`, import.meta.url);
+      if (unauthenticated) assert.match(readFileSync(page, 'utf8'), /^## Access$/m, name);
+    }
   });
 
   it('renders its own expressions, and leaves those of the launch', () => {

@@ -184,7 +184,7 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
     context.io.err(`tepui: ${name} is not complete; ${remedy}\n`);
     return code;
   }
-  printInstallation(context, await allServices(operator), installation);
+  printInstallation(context, await allServices(operator), installation, found);
   return EXIT.done;
 }
 

@@ -5,8 +5,11 @@ import {
   installationsIn,
   loadPackage,
   managerOf,
+  openPortsOf,
   parametersOf,
   type Installation,
+  type OpenPort,
+  type Package,
 } from '../../packages/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { Context } from '../context.js';
@@ -52,11 +55,23 @@ function summaryOf(services: readonly Service[], installation: Installation) {
   return { name, package: installation.package, version, state, params, services: own };
 }
 
+function openPortsText({ name, origin }: Package, open: readonly OpenPort[]): string {
+  const rows = open.map(({ service, port, addresses }) => [service, port, addresses.join(',')]);
+  const page = origin === name ? `docs/catalog/${name}.md says` : "The package's documentation should say";
+  return (
+    'Warning: these servers have no authentication. Whoever reaches them can use them, whatever the policies say.\n' +
+    `${table(columns('SERVICE', 'PORT', 'LISTENS ON'), rows)}${page} how to restrict access.\n`
+  );
+}
+
+/** With `found`, the package that was just deployed, it also warns of servers without authentication. */
 export function printInstallation(
   context: Context,
   services: readonly Service[],
   installation: Installation,
+  found?: Package,
 ): void {
+  const unauthenticated = found && openPortsOf(found, installation.name, services);
   const summary = summaryOf(services, installation);
   const { endpoints, client, commands } = operationsIn(services, installation);
   const described = Object.entries(commands).map(([name, { description }]) => ({ name, description }));
@@ -76,8 +91,11 @@ export function printInstallation(
     ...(client === ''
       ? []
       : [`Try it:\n${client.trimEnd().replace(/^.*$/gm, (line) => `  ${printable(line)}`)}\n`]),
+    ...(found && unauthenticated?.length ? [openPortsText(found, unauthenticated)] : []),
   ];
-  context.print({ ...summary, endpoints, commands: described, client }, () => parts.join('\n'));
+  context.print({ ...summary, endpoints, commands: described, client, unauthenticated }, () =>
+    parts.join('\n'),
+  );
 }
 
 export function showInstalled(context: Context, name: string | undefined): Promise<number> {
