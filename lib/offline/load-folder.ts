@@ -47,6 +47,18 @@ export async function loadFolder(reading: FolderReading, options: LoadOptions = 
   return { machine, index, term, tables, cutIndex: from.index };
 }
 
+/** The last state that a folder can show: that of its newest cut if its log cannot be replayed. Null if it can show none. */
+export async function stateIn(reading: FolderReading): Promise<LoadedFolder | null> {
+  for (const options of [{}, { to: reading.state?.meta.index ?? 0 }]) {
+    try {
+      return await loadFolder(reading, options);
+    } catch (error) {
+      if (!(error instanceof TepuiError)) throw error;
+    }
+  }
+  return null;
+}
+
 /** The log of the folder, applied to a state that was taken elsewhere: proved to be of the same history by its chain. */
 async function loadFromBase(
   reading: FolderReading,

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import {
+  TepuiError,
   assert,
   memberOf,
   must,
@@ -20,11 +21,14 @@ import {
   laneBoot,
   type Command,
   type Machine,
+  type RecordWrite,
   type StateDeletion,
   type StateRecord,
 } from '../state/index.js';
 import type { CutMeta } from '../storage/index.js';
 import type { NewOwner } from '../storage/offline/index.js';
+
+const WRITES_PER_COMMAND = 1_000;
 
 export interface HistoryOptions {
   /** Who votes from the beginning. */
@@ -36,6 +40,8 @@ export interface HistoryOptions {
   /** The highest revision that the cluster is known to have given out elsewhere than in the origin; 0: none. */
   readonly knownRevision: number;
   readonly leaseMs: number;
+  /** Records that the new history changes. */
+  readonly writes?: readonly RecordWrite[];
   readonly random: Random;
 }
 
@@ -70,7 +76,10 @@ export function beginHistory(origin: Origin, options: HistoryOptions): NewHistor
   const voters = owners.map(({ memberId, instance }) => nodeId(memberId, instance)).sort();
   const learners = options.former.filter((node) => !members.includes(memberOf(node))).sort();
   const index = origin.index + 1;
-  runAlone(machine, index, origin.term, voters[0]!, options.knownRevision);
+  runAlone(machine, index, origin.term, voters[0]!, [
+    ...endings(machine, options.knownRevision),
+    ...recordCommands(options.writes ?? []),
+  ]);
   if (machine.cluster.clusterId !== null) machine.adopt(clusterId);
   const cut = machine.beginCut(index, origin.term);
   while (!cut.encodeSlice(Number.MAX_SAFE_INTEGER));
@@ -86,11 +95,9 @@ export function beginHistory(origin: Origin, options: HistoryOptions): NewHistor
   };
 }
 
-function runAlone(machine: Machine, index: number, term: number, lane: NodeId, knownRevision: number): void {
+function endings(machine: Machine, knownRevision: number): Command[] {
   const { cluster, sessions, coordination } = machine;
-  const commands: Command[] = [
-    // From here on there is one copy of the state. While the alarm stands, no session can be ended.
-    ...(machine.alarm === null ? [] : [{ kind: 'alarm-clear', index } as const]),
+  return [
     ...cluster.members().map(({ node }): Command => ({ kind: 'member-forget', node })),
     ...raises(Math.max(0, knownRevision - machine.revision) + REVISION_RAISE),
     // What a client did in its session may be lost, a lock that it believes to hold above all: it has to hear of that.
@@ -100,10 +107,42 @@ function runAlone(machine: Machine, index: number, term: number, lane: NodeId, k
       return { kind: 'coordination-expire', session, attachment };
     }),
   ];
+}
+
+export function recordCommands(writes: readonly RecordWrite[]): Command[] {
+  return Array.from({ length: Math.ceil(writes.length / WRITES_PER_COMMAND) }, (_, i) => {
+    return {
+      kind: 'records-write',
+      term: 0,
+      writes: writes.slice(i * WRITES_PER_COMMAND, (i + 1) * WRITES_PER_COMMAND),
+    };
+  });
+}
+
+/** Applies one more entry to a state that no cluster holds. */
+export function runAlone(
+  machine: Machine,
+  index: number,
+  term: number,
+  lane: NodeId,
+  given: readonly Command[],
+): void {
+  const commands: Command[] = [
+    // From here on there is one copy of the state. While the alarm stands, no session can be ended.
+    ...(machine.alarm === null ? [] : [{ kind: 'alarm-clear', index } as const]),
+    ...given,
+  ];
   const batch = encodeSubBatch(lane, laneBoot(machine.restores.history, 0), 1, commands.map(encodeCommand));
   const { batches } = machine.apply(index, term, encodeEntry(machine.clockMs, [batch]));
   const results = batches.flatMap((one) => one.results);
   const failed = results.find((result) => !result.ok);
+  if (failed?.ok === false && failed.code === 'GROWTH_REFUSED') {
+    const remedy = 'restore into empty data directories, and revoke them again';
+    throw new TepuiError(
+      failed.code,
+      `the state has no room to record the later revocations (${failed.message}): ${remedy}`,
+    );
+  }
   assert(results.length === commands.length && failed === undefined, () => {
     const why = failed === undefined ? `${results.length} of ${commands.length} ran` : JSON.stringify(failed);
     return `the first entry of the new history was refused: ${why}`;

@@ -14,6 +14,7 @@ import { ask } from './ask.js';
 import { aligned } from './describe.js';
 import type { LoadedArchive } from './load-archive.js';
 import { restoreOnline, type OnlineRestoredJson } from './online-restore.js';
+import { revocationsText, type RevocationsJson } from './revocations.js';
 
 export interface OnlineRestoreFlags extends ClientFlags {
   readonly forceCluster?: boolean;
@@ -43,8 +44,9 @@ export function restoreRunning(file: string, flags: OnlineRestoreFlags, io: CliI
       file,
       force: flags.forceCluster === true,
       random: SYSTEM.random,
-      confirm: async (archive, status) =>
-        flags.yes === true || (await ask(io, question(archive, status))) === 'yes',
+      wallMs: SYSTEM.clock.wallMs(),
+      confirm: async (archive, status, revocations) =>
+        flags.yes === true || (await ask(io, question(archive, status, revocations))) === 'yes',
       progress: (records, total) => bar.update(records, total, 'records sent'),
       staging: (abandon) => {
         unwatch = io.onInterrupt(() => {
@@ -68,20 +70,33 @@ export function restoreRunning(file: string, flags: OnlineRestoreFlags, io: CliI
   });
 }
 
-function question({ contents: { header } }: LoadedArchive, status: ClusterStatus): string {
+function question(
+  { contents: { header } }: LoadedArchive,
+  status: ClusterStatus,
+  revocations: RevocationsJson,
+): string {
   const taken = new Date(header.createdAtMs).toISOString();
   const lines: [string, string][] = [
     ['cluster', `${status.clusterId}, revision ${count(status.revision)}, led by ${status.leader}`],
     ['snapshot', `taken ${taken} at revision ${count(header.revision)}`],
   ];
-  return `${aligned(lines)}${CONSEQUENCES}Restore it? Type yes: `;
+  return `${aligned(lines)}${revocationsText(revocations)}${CONSEQUENCES}Restore it? Type yes: `;
 }
 
-function restoredText({ clusterId, restore, sha256, records, revision }: OnlineRestoredJson): string {
-  return aligned([
-    ['cluster', clusterId],
-    ['restored', `${count(records)} records, continuing at revision ${count(revision)}`],
-    ['sha256', sha256],
-    ['restore', restore],
-  ]);
+function restoredText({
+  clusterId,
+  restore,
+  sha256,
+  records,
+  revision,
+  revocations,
+}: OnlineRestoredJson): string {
+  return (
+    aligned([
+      ['cluster', clusterId],
+      ['restored', `${count(records)} records, continuing at revision ${count(revision)}`],
+      ['sha256', sha256],
+      ['restore', restore],
+    ]) + revocationsText(revocations)
+  );
 }

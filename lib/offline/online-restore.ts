@@ -1,8 +1,15 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { TepuiError, randomHex, type Random } from '../base/index.js';
-import type { ClusterStatus, Operator, RestoreStep, WireSnapshotFacts } from '../client/index.js';
+import type { ClusterStatus, Operator, RestoreStep } from '../client/index.js';
+import type { Machine } from '../state/index.js';
 import { readArchive } from '../storage/archive/index.js';
 import type { StateRecord } from '../storage/index.js';
+import { amendArchive, type AmendedArchive } from './amended-archive.js';
 import { loadArchive, type LoadedArchive } from './load-archive.js';
+import { revocationsFor, type RevocationsJson } from './revocations.js';
+import { saveSnapshot } from './save.js';
 
 export interface OnlineRestoreOptions {
   readonly operator: Operator;
@@ -10,8 +17,13 @@ export interface OnlineRestoreOptions {
   /** Also a snapshot of another cluster. */
   readonly force: boolean;
   readonly random: Random;
+  readonly wallMs: number;
   /** Everything is verified and nothing was changed; false ends it. */
-  readonly confirm: (archive: LoadedArchive, status: ClusterStatus) => Promise<boolean>;
+  readonly confirm: (
+    archive: LoadedArchive,
+    status: ClusterStatus,
+    revocations: RevocationsJson,
+  ) => Promise<boolean>;
   /** From here on an interruption has to abandon the restore. */
   readonly staging: (abandon: () => Promise<void>) => void;
   readonly progress?: (records: number, total: number) => void;
@@ -25,6 +37,7 @@ export interface OnlineRestoredJson {
   readonly records: number;
   /** Where the revision goes on. */
   readonly revision: number;
+  readonly revocations: RevocationsJson;
 }
 
 /** Encoded records that one step carries, about. */
@@ -36,12 +49,17 @@ const STEP_BYTES = 48 << 10;
  * changes; OUTCOME_UNKNOWN only when no answer to it came.
  */
 export async function restoreOnline(options: OnlineRestoreOptions): Promise<OnlineRestoredJson | null> {
-  const { operator, file, force, random, confirm, staging } = options;
+  const { operator, file, force, random, wallMs, confirm, staging } = options;
   const archive = await loadArchive(file);
-  const facts = factsOf(archive);
+  const { header, records } = archive.contents;
   const status = await operator.statusOnceLed();
-  const clusterId = checkCluster(facts, status, force);
-  if (!(await confirm(archive, status))) return null;
+  const clusterId = checkCluster(header.clusterId, status, force);
+  const comparedWith = (running: Machine | null) =>
+    revocationsFor(archive.machine, running === null ? [] : [running], running !== null, wallMs);
+  const revocations = comparedWith(header.clusterId === clusterId ? await runningState(operator) : null);
+  if (!(await confirm(archive, status, revocations.json))) return null;
+  const amended = await amendArchive(file, archive, revocations.writes, random);
+  const { facts } = amended;
   const restore = randomHex(random, 16);
   const step = (one: RestoreStep): Promise<{ readonly changed: boolean; readonly index: number }> =>
     operator.restoreStep(restore, one);
@@ -49,24 +67,52 @@ export async function restoreOnline(options: OnlineRestoreOptions): Promise<Onli
     await step({ kind: 'abandon', value: true }).catch(() => undefined);
   };
   staging(abandon);
+  let { complete } = revocations.json;
   try {
     await step({ kind: 'begin', snapshot: facts, anyCluster: force });
-    await stage(file, facts, step, options.progress);
+    await stage(file, amended, step, options.progress);
     while ((await step({ kind: 'settle', value: true })).changed);
+    // The archive's machine has the first ones by now, so these are new.
+    const latest = comparedWith(
+      complete && header.clusterId === clusterId ? await runningState(operator) : null,
+    ).json;
+    const { tokens, joinTokens, agents } = latest;
+    complete &&= latest.complete;
+    if (tokens.length + joinTokens.length + agents.length > 0)
+      throw new TepuiError(
+        'RESTORE_LOST',
+        'a credential was revoked during the restore; nothing was changed, so run it again',
+      );
   } catch (error) {
     await abandon();
     throw error;
   }
   const { index: revision } = await step({ kind: 'commit', value: true });
-  return { restore, clusterId, sha256: facts.file, records: facts.records, revision };
+  return {
+    restore,
+    clusterId,
+    sha256: facts.file,
+    records,
+    revision,
+    revocations: { ...revocations.json, complete },
+  };
 }
 
-function factsOf({ contents: { header, sum, records } }: LoadedArchive): WireSnapshotFacts {
-  const { clusterId, createdAtMs, index, revision, digest } = header;
-  return { file: sum, clusterId, createdAtMs, index, revision, digest, records };
+/** Null if the cluster gives this caller no snapshot, or has no sound one. A restore must work then too. */
+async function runningState(operator: Operator): Promise<Machine | null> {
+  const dir = await mkdtemp(path.join(tmpdir(), 'tepui-restore-')).catch(() => null);
+  if (dir === null) return null;
+  try {
+    return (await saveSnapshot(operator, path.join(dir, 'running'), 'LINEARIZABLE')).machine;
+  } catch (error) {
+    if (error instanceof TepuiError) return null;
+    throw error;
+  } finally {
+    await rm(dir, { recursive: true, force: true });
+  }
 }
 
-function checkCluster({ clusterId }: WireSnapshotFacts, status: ClusterStatus, force: boolean): string {
+function checkCluster(clusterId: string, status: ClusterStatus, force: boolean): string {
   if (status.leader === null || status.clusterId === null) {
     const why = status.trouble === '' ? 'no master leads' : status.trouble;
     const remedy = 'without a quorum, restore with --dir instead, or use tepui recover';
@@ -82,19 +128,21 @@ function checkCluster({ clusterId }: WireSnapshotFacts, status: ClusterStatus, f
 /** Sends all records, in pieces of bounded size. The file must still be the one that was verified. */
 async function stage(
   file: string,
-  facts: WireSnapshotFacts,
+  { facts, keeps, added }: AmendedArchive,
   step: (one: RestoreStep) => Promise<unknown>,
   progress: OnlineRestoreOptions['progress'],
 ): Promise<void> {
   let [number, sent] = [0, 0];
+  const send = async (records: readonly StateRecord[]): Promise<void> => {
+    for (const piece of pieces(records)) await step({ kind: 'chunk', number: number++, records: piece });
+    sent += records.length;
+    progress?.(sent, facts.records);
+  };
   const { sum } = await readArchive(file, {
     begin: () => undefined,
-    records: async (records) => {
-      for (const piece of pieces(records)) await step({ kind: 'chunk', number: number++, records: piece });
-      sent += records.length;
-      progress?.(sent, facts.records);
-    },
+    records: (records) => send(records.filter(keeps)),
   });
+  await send(added);
   if (sum === facts.file) return;
   throw new TepuiError('SNAPSHOT_DAMAGED', `${file} changed while it was read`);
 }

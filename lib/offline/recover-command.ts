@@ -16,6 +16,7 @@ import { SYSTEM } from '../client/internal/index.js';
 import { ask } from './ask.js';
 import { aligned, generationText } from './describe.js';
 import { recover, type Recovered, type RecoveryPlan } from './recover.js';
+import { revocationsText } from './revocations.js';
 import { print, type JsonFlag, type Runner } from './runner.js';
 import { lossText, type Survivor } from './survey.js';
 import { whoLeads } from './who-leads.js';
@@ -197,5 +198,5 @@ function recoveredText(recovered: Recovered): string {
     learners.length === 0
       ? ''
       : ` Then start ${others}, with their old or empty data directories: they join it.`;
-  return `\n${aligned(lines)}\nStart ${memberOf(node)}.${next}\n`;
+  return `\n${aligned(lines)}${revocationsText(recovered.revocations)}\nStart ${memberOf(node)}.${next}\n`;
 }

@@ -3,9 +3,10 @@ import { TepuiError, memberOf, nodeId, type ClusterId, type NodeId, type Random 
 import type { Machine } from '../state/index.js';
 import { readFolder, type FolderReading } from '../storage/offline/index.js';
 import { buildFolder } from './build.js';
-import { loadFolder } from './load-folder.js';
+import { loadFolder, stateIn } from './load-folder.js';
 import { beginHistory, nextGeneration } from './new-history.js';
 import { completeExchange, freeStamp } from '../node/index.js';
+import { revocationsFor, type RevocationsJson } from './revocations.js';
 import { bestOf, lossOf, surveyFolder, type Loss, type Survivor } from './survey.js';
 
 export interface RecoverOptions {
@@ -41,6 +42,7 @@ export interface Recovered {
   readonly index: number;
   readonly revision: number;
   readonly learners: readonly NodeId[];
+  readonly revocations: RevocationsJson;
 }
 
 /**
@@ -136,9 +138,9 @@ function clusterOf({ reading }: Survivor): ClusterId {
 }
 
 async function goOn(
-  { best, survivors }: RecoveryPlan,
+  { best, survivors, loss }: RecoveryPlan,
   loaded: { readonly machine: Machine; readonly index: number; readonly term: number },
-  { wallMs, random }: RecoverOptions,
+  { wallMs, random, skip }: RecoverOptions,
 ): Promise<Recovered> {
   const { reading } = best;
   const { memberId } = reading.identity;
@@ -146,6 +148,18 @@ async function goOn(
   const configuration = reading.log?.configuration ?? reading.state!.meta.configuration;
   const former = [...configuration.voters, ...configuration.outgoing, ...configuration.learners];
   const generations = survivors.map((one) => one.reading.identity.generation);
+  const others: Machine[] = [];
+  // A damaged directory may reach further than the best one.
+  for (const other of survivors.filter((one) => one !== best && one.reading.problems.length > 0)) {
+    const found = await stateIn(other.reading);
+    if (found !== null) others.push(found.machine);
+  }
+  const revocations = revocationsFor(
+    loaded.machine,
+    others,
+    !loss.atRisk && loss.known === null && skip.size === 0,
+    wallMs,
+  );
   const history = beginHistory(loaded, {
     members: [memberId],
     former: oneEach(former),
@@ -153,6 +167,7 @@ async function goOn(
     generation: nextGeneration(Math.max(...generations), wallMs),
     knownRevision: Math.max(...survivors.map((one) => one.reading.state?.meta.revision ?? 0)),
     leaseMs: configuration.leaseMs,
+    writes: revocations.writes,
     random,
   });
   const owner = history.owners[0]!;
@@ -170,6 +185,7 @@ async function goOn(
     index: history.meta.index,
     revision: history.meta.revision,
     learners: history.meta.configuration.learners,
+    revocations: revocations.json,
   };
 }
 

@@ -7,6 +7,7 @@ import { LAST_BEGINNING } from '../state/index.js';
 import { aligned, generationText } from './describe.js';
 import { restore, type RestoreTarget, type RestoredJson } from './restore.js';
 import { restoreRunning, type OnlineRestoreFlags } from './online-restore-command.js';
+import { revocationsText } from './revocations.js';
 import { print, type Runner } from './runner.js';
 
 interface RestoreFlags extends OnlineRestoreFlags {
@@ -112,5 +113,5 @@ function restoredText(restored: RestoredJson): string {
     ...learners.map((node): [string, string] => ['learner', `${node}, rejoins when it starts`]),
     ...setAside.map((folder): [string, string] => ['set aside', folder]),
   ];
-  return aligned(lines);
+  return aligned(lines) + revocationsText(restored.revocations);
 }

@@ -1,12 +1,14 @@
 import path from 'node:path';
 import { TepuiError, nodeId, randomHex, type ClusterId, type MemberId, type Random } from '../base/index.js';
+import type { Machine } from '../state/index.js';
 import { readArchive } from '../storage/archive/index.js';
 import { readFolder, type FolderReading } from '../storage/offline/index.js';
 import { livingPid, completeExchange, dataIn, freeStamp } from '../node/index.js';
 import { buildFolder, type BuiltFolder } from './build.js';
 import { loadArchive } from './load-archive.js';
-import { loadFolder } from './load-folder.js';
+import { stateIn, type LoadedFolder } from './load-folder.js';
 import { beginHistory, nextGeneration } from './new-history.js';
+import { revocationsFor, type RevocationsJson } from './revocations.js';
 
 export interface RestoreTarget {
   readonly memberId: MemberId;
@@ -38,6 +40,7 @@ export interface RestoredJson {
   readonly learners: readonly string[];
   /** Where the data went that was replaced; empty when there was none. */
   readonly setAside: readonly string[];
+  readonly revocations: RevocationsJson;
 }
 
 /** Makes the data folders of a cluster that goes on from a snapshot file. All are built and proved before one counts. */
@@ -63,7 +66,17 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
     }
     const generations = [header.generation, ...held.map(({ identity }) => identity.generation)];
     let knownRevision = options.aboveRevision;
-    for (const reading of held) knownRevision = Math.max(knownRevision, await revisionOf(reading));
+    const later: Machine[] = [];
+    let complete = false;
+    for (const reading of held) {
+      const found = await stateIn(reading);
+      // At the end of its log, where a restore may have raised it; of a folder that cannot be replayed, that of its newest cut.
+      knownRevision = Math.max(knownRevision, found?.machine.revision ?? reading.state?.meta.revision ?? 0);
+      if (found === null || reading.identity.clusterId !== header.clusterId) continue;
+      later.push(found.machine);
+      complete ||= isWhole(reading, found) && found.machine.revision >= header.revision;
+    }
+    const revocations = revocationsFor(machine, later, complete, options.wallMs);
     const clusterId = options.newCluster ? (randomHex(random, 16) as ClusterId) : header.clusterId;
     const history = beginHistory(
       { machine, index: header.index, term: header.term },
@@ -74,6 +87,7 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
         generation: nextGeneration(Math.max(...generations), options.wallMs),
         knownRevision,
         leaseMs: header.leaseMs,
+        writes: revocations.writes,
         random,
       },
     );
@@ -96,6 +110,7 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
       }),
       learners: configuration.learners,
       setAside,
+      revocations: revocations.json,
     };
   } catch (error) {
     // An exchange that has begun is completed from what was built.
@@ -141,14 +156,8 @@ async function replaceable(
   }
 }
 
-/** At the end of its log, where a restore may have raised it; of a folder that cannot be replayed, that of its newest cut. */
-async function revisionOf(reading: FolderReading): Promise<number> {
-  try {
-    return (await loadFolder(reading)).machine.revision;
-  } catch (error) {
-    if (!(error instanceof TepuiError)) throw error;
-    return reading.state?.meta.revision ?? 0;
-  }
+function isWhole({ problems, log }: FolderReading, { index }: LoadedFolder): boolean {
+  return problems.length === 0 && index >= (log?.table.last ?? 0);
 }
 
 function checkOwner(

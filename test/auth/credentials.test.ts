@@ -254,4 +254,15 @@ describe('the credentials that a master takes', () => {
       ['earlier [read-only]', 401],
     );
   });
+
+  it('stay revoked after a restore, which says so', async () => {
+    const leaked = await cluster.token('leaked', ['read-only']);
+    const file = `${cluster.write('before-the-leak', '')}.tepui`;
+    const admin = cluster.bootstrap.token;
+    assert.equal((await cluster.cli(admin, 'snapshot', 'save', file)).code, 0);
+    await cluster.admin.invoke(authService.methods.revokeToken, { principal: 'leaked' });
+    const { stdout, stderr } = await cluster.cli(admin, 'snapshot', 'restore', file, '--online', '--yes');
+    assert.match(stdout, new RegExp(`\nTokens that stay revoked: ${leaked.split('_')[1]}\n$`), stderr);
+    assert.deepEqual([await who({ token: leaked }), await who({ token: admin })], [401, 'admin [admin]']);
+  });
 });

@@ -94,7 +94,16 @@ export async function clusterArchive(
   const machine = new Machine(DEFAULT_LIMITS);
   const entries = sampleEntries(nodes);
   for (const [i, data] of entries.entries()) machine.apply(i + 2, 3, data);
-  const cut = machine.beginCut(entries.length + 1, 3);
+  return archiveOf(folder, machine, origin);
+}
+
+/** The snapshot file of a machine that wrote no cut yet. */
+export async function archiveOf(
+  folder: string,
+  machine: Machine,
+  origin: Partial<ArchiveOrigin> = {},
+): Promise<string> {
+  const cut = machine.beginCut(machine.appliedIndex, machine.appliedTerm);
   while (!cut.encodeSlice(1000));
   const { index, term, revision, digest } = cut;
   const disk = await openFormed(new MemoryDisk());

@@ -64,6 +64,16 @@ export function addToken(machine: Machine, token: StoredToken): RecordWrite[] {
   return [tokenWrite(token, 0), ...old.slice(0, WRITES_PER_CALL).map(drop)];
 }
 
+/**
+ * Whether `addToken` can have dropped a token that `tokens` lacks. If not, they never had it: their state is older than the
+ * token, or was restored from a snapshot that is.
+ */
+export function mayHaveDropped(tokens: readonly StoredToken[]): (token: StoredToken) => boolean {
+  const wasFull = tokens.length > MOST_TOKENS - WRITES_PER_CALL;
+  const newestMs = Math.max(...tokens.map(({ info }) => info.created_ms));
+  return ({ info, bootstrap }) => !bootstrap && info.created_ms <= newestMs - (wasFull ? 0 : KEPT_MS);
+}
+
 export function tokensToRevoke(machine: Machine, { id, principal }: api.RevokeTokenRequest): StoredToken[] {
   if ((id === '') === (principal === '')) invalid('give either the id of a token or a principal');
   const found = storedTokens(machine).filter(({ info }) => info.id === id || info.principal === principal);
@@ -115,7 +125,7 @@ export function deletePolicy(machine: Machine, name: string, nowMs: number): Rec
   return [policyWrite(name, null)];
 }
 
-function endOf({ expires_ms, revoked_ms }: api.TokenInfo): number {
+export function endOf({ expires_ms, revoked_ms }: api.TokenInfo): number {
   return Math.min(expires_ms || Infinity, revoked_ms || Infinity);
 }
 

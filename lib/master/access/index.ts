@@ -20,7 +20,8 @@ export {
   taskTarget,
 } from './targets.js';
 export { hostOf } from './host.js';
-export { storedToken } from './records.js';
+export { POLICY_NAMESPACE, TOKEN_NAMESPACE, storedToken } from './records.js';
+export { keepRevokedTokens } from './restored-tokens.js';
 export { judgeAgentClient } from './agent-clients.js';
 export { TreeGuard, type TreeAction, type TreeCaller } from './tree-guard.js';
 export { callOf } from './caller-access.js';

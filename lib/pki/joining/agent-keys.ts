@@ -3,10 +3,10 @@ import { createHash, type KeyObject } from 'node:crypto';
 import { TepuiError } from '../../base/index.js';
 import { updateRecords, type Replica } from '../../replica/index.js';
 import type { Machine, RecordWrite, StateEvent } from '../../state/index.js';
-import { ownCodec, type api } from '../../wire/index.js';
+import { ownCodec, type MessageCodec, type api } from '../../wire/index.js';
 
-const NAMESPACE = 'agent-keys';
-const STORED = ownCodec<api.StoredAgentKey>('tepui.v1.StoredAgentKey');
+export const AGENT_KEYS = 'agent-keys';
+export const STORED_AGENT_KEY: MessageCodec<api.StoredAgentKey> = ownCodec('tepui.v1.StoredAgentKey');
 
 export function keyHashOf(publicKey: KeyObject): string {
   return createHash('sha256')
@@ -15,13 +15,13 @@ export function keyHashOf(publicKey: KeyObject): string {
 }
 
 function stored({ store }: Machine, name: string): api.StoredAgentKey | null {
-  const record = store.get(NAMESPACE, name);
-  return record === null ? null : STORED.decode(record.value);
+  const record = store.get(AGENT_KEYS, name);
+  return record === null ? null : STORED_AGENT_KEY.decode(record.value);
 }
 
 function write({ store }: Machine, name: string, value: api.StoredAgentKey): RecordWrite[] {
-  const expectedVersion = store.get(NAMESPACE, name)?.version ?? 0;
-  return [{ namespace: NAMESPACE, key: name, expectedVersion, value: STORED.encode(value) }];
+  const expectedVersion = store.get(AGENT_KEYS, name)?.version ?? 0;
+  return [{ namespace: AGENT_KEYS, key: name, expectedVersion, value: STORED_AGENT_KEY.encode(value) }];
 }
 
 /** Null if the key may act as that agent. A name without a record is trusted: the state may come from an older backup. */
@@ -72,13 +72,13 @@ export async function revokeName(replica: Replica, name: string): Promise<void> 
 
 /** The names of the agents whose newest certificate is from that CA. */
 export function agentsOf({ store }: Machine, authority: string): string[] {
-  return store.list(NAMESPACE).flatMap(({ key, value }) => {
-    const one = STORED.decode(value);
+  return store.list(AGENT_KEYS).flatMap(({ key, value }) => {
+    const one = STORED_AGENT_KEY.decode(value);
     return one.authority === authority && !one.revoked ? [key] : [];
   });
 }
 
 /** The agent whose key an event is about. */
 export function changedAgent(event: StateEvent): string | null {
-  return event.kind === 'record-changed' && event.namespace === NAMESPACE ? event.key : null;
+  return event.kind === 'record-changed' && event.namespace === AGENT_KEYS ? event.key : null;
 }

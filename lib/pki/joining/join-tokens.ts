@@ -2,12 +2,13 @@ import { timingSafeEqual } from 'node:crypto';
 import { TepuiError, type Clock } from '../../base/index.js';
 import { currentState, updateRecords, type Replica } from '../../replica/index.js';
 import type { Machine, RecordWrite } from '../../state/index.js';
-import { ownCodec, type api } from '../../wire/index.js';
+import { ownCodec, type MessageCodec, type api } from '../../wire/index.js';
 import { parseJoinToken, type JoinToken } from './join-token.js';
 
-const NAMESPACE = 'join-tokens';
+export const JOIN_TOKENS = 'join-tokens';
 const MAX_TOKENS = 1000;
-const STORED = ownCodec<Required<api.StoredJoinToken>>('tepui.v1.StoredJoinToken');
+export const STORED_JOIN_TOKEN: MessageCodec<Required<api.StoredJoinToken>> =
+  ownCodec('tepui.v1.StoredJoinToken');
 
 export interface NewJoinToken {
   readonly token: string;
@@ -32,12 +33,12 @@ export class JoinTokens {
   async add(tokens: readonly NewJoinToken[]): Promise<void> {
     await updateRecords(this.replica, ({ store }) => {
       const nowMs = this.clock.wallMs();
-      const all = store.list(NAMESPACE);
-      const expired = all.filter(({ value }) => STORED.decode(value).info.expires_ms <= nowMs);
+      const all = store.list(JOIN_TOKENS);
+      const expired = all.filter(({ value }) => STORED_JOIN_TOKEN.decode(value).info.expires_ms <= nowMs);
       const added = tokens
         .filter(({ expiresMs }) => expiresMs > nowMs)
         .map(creation)
-        .filter(({ key }) => store.get(NAMESPACE, key) === null);
+        .filter(({ key }) => store.get(JOIN_TOKENS, key) === null);
       if (added.length > 0 && all.length - expired.length + added.length > MAX_TOKENS) {
         throw new TepuiError(
           'TOO_LARGE',
@@ -46,7 +47,7 @@ export class JoinTokens {
       }
       return [
         ...expired.map(({ key, version }) => ({
-          namespace: NAMESPACE,
+          namespace: JOIN_TOKENS,
           key,
           expectedVersion: version,
           value: null,
@@ -58,20 +59,22 @@ export class JoinTokens {
 
   async list(): Promise<api.JoinTokenInfo[]> {
     const { store } = await this.state();
-    const all = store.list(NAMESPACE).map(({ value }) => STORED.decode(value).info);
+    const all = store.list(JOIN_TOKENS).map(({ value }) => STORED_JOIN_TOKEN.decode(value).info);
     return all.filter(({ expires_ms }) => expires_ms > this.clock.wallMs());
   }
 
   async revoke(id: string): Promise<api.JoinTokenInfo> {
-    const record = (await this.state()).store.get(NAMESPACE, id);
+    const record = (await this.state()).store.get(JOIN_TOKENS, id);
     if (record === null) {
       throw new TepuiError('INVALID_ARGUMENT', 'no join token has that id: `tepui join-tokens` lists them');
     }
-    const { hash, info: before } = STORED.decode(record.value);
+    const { hash, info: before } = STORED_JOIN_TOKEN.decode(record.value);
     const info = { ...before, revoked: true };
     await updateRecords(this.replica, ({ store }) => {
-      const expectedVersion = store.get(NAMESPACE, id)?.version ?? 0;
-      return [{ namespace: NAMESPACE, key: id, expectedVersion, value: STORED.encode({ hash, info }) }];
+      const expectedVersion = store.get(JOIN_TOKENS, id)?.version ?? 0;
+      return [
+        { namespace: JOIN_TOKENS, key: id, expectedVersion, value: STORED_JOIN_TOKEN.encode({ hash, info }) },
+      ];
     });
     return info;
   }
@@ -79,8 +82,8 @@ export class JoinTokens {
   /** Throws TOKEN_REFUSED. */
   async verify(text: string): Promise<JoinToken> {
     const token = parseJoinToken(text);
-    const record = (await this.state()).store.get(NAMESPACE, token.id);
-    const stored = record === null ? null : STORED.decode(record.value);
+    const record = (await this.state()).store.get(JOIN_TOKENS, token.id);
+    const stored = record === null ? null : STORED_JOIN_TOKEN.decode(record.value);
     if (stored === null || !timingSafeEqual(stored.hash, token.hash))
       throw refused(token, 'is unknown, or has expired');
     if (stored.info.revoked) throw refused(token, 'was revoked');
@@ -105,10 +108,10 @@ export function infoOf({ token, description, expiresMs }: NewJoinToken): api.Joi
 function creation(one: NewJoinToken): RecordWrite {
   const { id, hash } = parseJoinToken(one.token);
   return {
-    namespace: NAMESPACE,
+    namespace: JOIN_TOKENS,
     key: id,
     expectedVersion: 0,
-    value: STORED.encode({ hash, info: infoOf(one) }),
+    value: STORED_JOIN_TOKEN.encode({ hash, info: infoOf(one) }),
   };
 }
 
