@@ -9,7 +9,7 @@ rule_files:
 scrape_configs:
   # The rules expect these two job names. The label `cluster` tells several clusters apart.
   - job_name: tepui-master
-    # With TLS and `auth`, add these. Agents serve plain HTTP, and need only the last.
+    # With TLS and `auth`, add these.
     #   scheme: https
     #   tls_config: { ca_file: /etc/prometheus/tepui-ca.pem }
     #   authorization: { credentials_file: /etc/prometheus/tepui-token }
@@ -17,6 +17,10 @@ scrape_configs:
       - targets: ['127.0.0.1:5050', '127.0.0.1:5150', '127.0.0.1:5250']
         labels: { cluster: main }
   - job_name: tepui-agent
+    # With TLS and `auth`, add these. The cluster's own CA gives every agent that server name.
+    #   scheme: https
+    #   tls_config: { ca_file: /etc/prometheus/tepui-ca.pem, server_name: agent.tepui.internal }
+    #   authorization: { credentials_file: /etc/prometheus/tepui-token }
     static_configs:
       - targets: ['127.0.0.1:5051']
         labels: { cluster: main }
