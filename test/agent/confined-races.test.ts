@@ -6,9 +6,11 @@ import { whileSwapping } from '../support/agent/link-swapper.js';
 import { MARKER_TEXT, markedDirectory } from '../support/agent/markers.js';
 import { tempFolder } from '../support/temp-folder.js';
 
-const ROUNDS = 500;
+const ROUNDS = 1000;
 const SWAPS = 5000;
 const NAMES = Array.from({ length: 20 }, (_, i) => `f${i}`);
+/** A deletion meets each directory only once, so it needs more of them. */
+const SPARE = Array.from({ length: 10 }, (_, i) => `d${i}`);
 const OWNER =
   process.getuid!() === 0 ? { uid: 1, gid: 1 } : { uid: process.getuid!(), gid: process.getgid!() };
 
@@ -31,7 +33,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
   /** Beside the tree, so that no swap misleads the test itself. */
   function fill(): void {
     const draft = `${tree}.new`;
-    fs.mkdirSync(`${draft}/dir`, { recursive: true });
+    for (const name of ['dir', ...SPARE]) fs.mkdirSync(`${draft}/${name}`, { recursive: true });
     for (const name of ['file', ...NAMES.map((one) => `dir/${one}`)])
       fs.writeFileSync(`${draft}/${name}`, 'own');
     fs.renameSync(draft, tree);
@@ -96,14 +98,15 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
     closeToOthers: () => confined.closeToOthers(tree),
     admit: () => confined.admit(tree, [2]),
   };
-  const rounds: Partial<Record<string, number>> = { measureTrees: 20, entriesOf: 50, removeTree: 30 };
+  const rounds: Partial<Record<string, number>> = { measureTrees: 20, entriesOf: 200, removeTree: 30 };
 
   for (const [name, operation] of Object.entries(races)) {
     it(name, async () => {
       const before = describeOutside();
       const pairs = [
         [`${tree}/dir`, outside],
-        [`${tree}/file`, `${outside}/f0`],
+        [`${tree}/file`, `${outside}/f0`, name === 'createFile'],
+        ...(name === 'removeTree' ? SPARE.map((one) => [`${tree}/${one}`, outside] as const) : []),
       ] as const;
       await whileSwapping(pairs, async (swaps) => {
         for (let round = 0; round < (rounds[name] ?? ROUNDS) || swaps() < SWAPS; round++) {

@@ -62,8 +62,9 @@ export class HolderClient implements Holder {
   }
 
   run(order: SpawnOrder): void {
-    const ignored = order.noNewPrivs === true && this.state.kind === 'connected' && !this.state.noNewPrivs;
-    this.send({ op: 'run', order: ignored ? withOwnHelper(order) : order });
+    const isOld = this.state.kind === 'connected' && !this.state.noNewPrivs;
+    const needsOwn = order.noNewPrivs === true || (order.mounts ?? []).length > 0;
+    this.send({ op: 'run', order: isOld && needsOwn ? withOwnHelper(order) : order });
   }
 
   kill(ref: TaskRef, graceMs: number, limitation?: Limitation): void {

@@ -9,18 +9,18 @@ const renameat2 = require(koffi).load(null).func('int renameat2(int, const char 
 const [AT_FDCWD, RENAME_EXCHANGE] = [-100, 2];
 parentPort.postMessage('ready');
 while (Atomics.load(stop, 0) === 0) {
-  for (const [entry, target] of pairs) {
+  for (const [entry, target, refills] of pairs) {
     if (renameat2(AT_FDCWD, entry, AT_FDCWD, entry + '.link', RENAME_EXCHANGE) === 0) Atomics.add(stop, 1, 1);
-    else try { fs.symlinkSync(target, entry + '.link'); } catch {}
+    else try { fs.symlinkSync(target, refills && !fs.existsSync(entry) ? entry : entry + '.link'); } catch {}
   }
 }`;
 
 /**
  * Runs `work` while another thread keeps exchanging each entry with a link to its target, as a task could. Linux only.
- * `work` gets the number of exchanges so far.
+ * With `refills`, a link also takes the place of an entry that was removed. `work` gets the number of exchanges so far.
  */
 export async function whileSwapping(
-  pairs: readonly (readonly [entry: string, target: string])[],
+  pairs: readonly (readonly [entry: string, target: string, refills?: boolean])[],
   work: (swaps: () => number) => void | Promise<void>,
 ): Promise<void> {
   const stop = new Int32Array(new SharedArrayBuffer(8));

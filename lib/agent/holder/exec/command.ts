@@ -52,8 +52,8 @@ export function throughHelper(order: SpawnOrder, reportFd?: number): Command {
 }
 
 /**
- * The same order for a supervisor of an earlier release, which would ignore `noNewPrivs`. It starts this release's helper as
- * its own user. A command that cannot be executed then exits with 126 or 127.
+ * The same order for a supervisor of an earlier release, which would ignore `noNewPrivs` and mount through links. It starts
+ * this release's helper as its own user. A command that cannot be executed then exits with 126 or 127.
  */
 export function withOwnHelper(order: SpawnOrder): SpawnOrder {
   const { uid, gid, ...rest } = order;
