@@ -140,7 +140,7 @@ export function runAlone(
     const remedy = 'restore into empty data directories, and revoke them again';
     throw new TepuiError(
       failed.code,
-      `the state has no room to record the later revocations (${failed.message}): ${remedy}`,
+      `the state has no space to record the later revocations (${failed.message}): ${remedy}`,
     );
   }
   assert(results.length === commands.length && failed === undefined, () => {

@@ -98,17 +98,6 @@ describe('the package commands', () => {
     assert.equal(said, `hello fetched ${address} $(id)\n`);
   });
 
-  it('warn of servers without authentication, with their addresses, also in JSON', async () => {
-    const [, address] =
-      /have no authentication.*\n.*\ndemo\/store +db +(127\.0\.0\.1:\d+)\n/.exec(
-        await output(install(DEMO)),
-      ) ?? [];
-    const last = (await output(install(DEMO, '--json'))).trim().split('\n').at(-1)!;
-    assert.deepEqual((JSON.parse(last) as { unauthenticated: unknown }).unauthenticated, [
-      { service: 'demo/store', port: 'db', addresses: [address] },
-    ]);
-  });
-
   it('upgrade only the services that change', async () => {
     const ids = async () => (await operator.services.get('demo/store')).instances.map(({ id }) => id);
     const before = await ids();
@@ -123,6 +112,17 @@ describe('the package commands', () => {
     assert.match(await output(run('catalog', 'status')), /no package is installed/);
     await output(install(DEMO));
     assert.equal(await output(run('catalog', 'run', 'demo', 'log')), 'installed\ninstalled\n');
+  });
+
+  it('warn of servers without authentication, with their addresses, also in JSON', async () => {
+    const [, address] =
+      /have no authentication.*\n.*\ndemo\/store +db +(127\.0\.0\.1:\d+)\n/.exec(
+        await output(install(DEMO)),
+      ) ?? [];
+    const last = (await output(install(DEMO, '--json'))).trim().split('\n').at(-1)!;
+    assert.deepEqual((JSON.parse(last) as { unauthenticated: unknown }).unauthenticated, [
+      { service: 'demo/store', port: 'db', addresses: [address] },
+    ]);
   });
 
   it('replace an instance with an empty one', async () => {
