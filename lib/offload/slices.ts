@@ -3,11 +3,13 @@ const SLICE_MS = 5;
 
 let spentMs = 0;
 let isRenewing = false;
-let waiting: (() => void)[] = [];
+/** Work that got nothing of this turn goes first in the next. */
+let passedOver: (() => void)[] = [];
+let served: (() => void)[] = [];
 
 /** Runs `step` as soon as a turn of the event loop has time left. */
 export async function inSlice<Result>(step: () => Result): Promise<Result> {
-  while (isSpent()) await nextSlice();
+  while (isSpent()) await nextSlice(passedOver);
   return timed(step);
 }
 
@@ -18,7 +20,8 @@ export async function mapInSlices<Item, Result>(
 ): Promise<Result[]> {
   const results: Result[] = [];
   for (const item of items) {
-    while (isSpent()) await nextSlice();
+    if (results.length > 0 && isSpent()) await nextSlice(served);
+    while (isSpent()) await nextSlice(passedOver);
     results.push(timed(() => step(item)));
   }
   return results;
@@ -36,8 +39,8 @@ function isSpent(): boolean {
   return spentMs >= SLICE_MS;
 }
 
-function nextSlice(): Promise<void> {
-  return new Promise((resolve) => waiting.push(resolve));
+function nextSlice(line: (() => void)[]): Promise<void> {
+  return new Promise((resolve) => line.push(resolve));
 }
 
 function timed<Result>(step: () => Result): Result {
@@ -51,9 +54,8 @@ function timed<Result>(step: () => Result): Result {
   }
 }
 
-/** The first in line has just had its turn, and goes last. */
 function renew(): void {
-  const line = [...waiting.slice(1), ...waiting.slice(0, 1)];
-  [spentMs, isRenewing, waiting] = [0, false, []];
+  const line = [...passedOver, ...served];
+  [spentMs, isRenewing, passedOver, served] = [0, false, [], []];
   for (const resume of line) resume();
 }

@@ -10,6 +10,7 @@ const IGNORES_CASE = /\(\?[a-zA-Z-]*i/;
 const UNICODE_CLASS_COST = 100;
 /** To ignore case, RE2 looks at each character of a range. */
 const FOLDED_CHARACTERS_PER_UNIT = 80;
+const LAST_ASCII = 127;
 
 /** About how much work it is to compile the expression, where a plain character counts 1. The syntax is not checked. */
 export function compileCost(source: string): number {
@@ -45,7 +46,7 @@ function itemCost(token: string, ignoresCase: boolean): number {
   if (!ignoresCase || !token.startsWith('[')) return cost;
   for (const [, hex, character] of token.matchAll(RANGE_END)) {
     const end = hex === undefined ? character!.codePointAt(0)! : parseInt(hex, 16);
-    cost += Math.floor(end / FOLDED_CHARACTERS_PER_UNIT);
+    cost += Math.floor(Math.max(0, end - LAST_ASCII) / FOLDED_CHARACTERS_PER_UNIT);
   }
   return cost;
 }
