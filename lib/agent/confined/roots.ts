@@ -11,9 +11,17 @@ export interface Owner {
 
 /** Makes it, if it is missing, so that only its owner can enter. */
 export function makeRoot(root: string, owner?: Partial<Owner>): void {
-  fs.mkdirSync(path.dirname(root), { recursive: true });
+  makeParent(path.dirname(root));
   fs.mkdirSync(root, { recursive: true, mode: 0o700 });
   if (owner !== undefined) giveRoot(root, owner);
+}
+
+/** Whatever the umask, tasks of other users must get through it. */
+function makeParent(directory: string): void {
+  if (fs.existsSync(directory)) return;
+  makeParent(path.dirname(directory));
+  fs.mkdirSync(directory, { recursive: true });
+  openToAll(directory);
 }
 
 /** Changes the owner of the directory and of nothing in it. An agent without root keeps it. */
