@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { FULL_ACCESS, Permissions, type Access } from '../../lib/auth/index.js';
 import { TepuiError } from '../../lib/base/index.js';
 import { planApply, type Application } from '../../lib/orchestrator/api/apply.js';
+import { undoWrites } from '../../lib/orchestrator/api/changes.js';
+import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
 import { parseSpec } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
@@ -93,6 +95,29 @@ describe('applying specs', () => {
       message: 'task.preempt',
     });
     assert.deepEqual(apply([{ ...urgent, preempt: true }], {}, accessOf([])), ['update urgent 2']);
+  });
+
+  it("a caller's limits are stored beside the spec, and come back with its version", () => {
+    const allows: Access['allows'] = (_action, { user, privileged } = {}) => user !== 'root' && !privileged;
+    const team = { ...FULL_ACCESS, principal: { ...FULL_ACCESS.principal, name: 'ann' }, allows };
+    const limits = { root: false, privileged: false, principal: 'ann' };
+    const stored = (): unknown[] => {
+      let found: unknown[] = [];
+      cluster.call(({ world }) => {
+        const { grant, hash } = new ServiceRecords(world, 'a').desired()!;
+        found = [grant, hash];
+        return [];
+      });
+      return found;
+    };
+    apply([{ name: 'a', user: 'me' }]);
+    const [, hash] = stored();
+    assert.deepEqual(apply([{ name: 'a', user: 'me' }], {}, team), ['none a 1']);
+    assert.deepEqual(stored(), [limits, hash]);
+    apply([{ name: 'a', user: 'me', mem: 64 }]);
+    assert.equal(stored()[0], undefined);
+    cluster.call((situation) => undoWrites(situation, { name: 'a', version: 1, abandon_volumes: false }));
+    assert.deepEqual(stored(), [limits, hash]);
   });
 
   it('a caller needs the old role, the new role, and the user, secrets and privileges of every container', () => {

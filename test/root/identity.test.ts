@@ -3,7 +3,14 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { taskInfos, type Operator, type TaskInfo } from '../../lib/client/index.js';
-import { jobsService, mesosCodecs, orchestratorService, type mesos } from '../../lib/wire/index.js';
+import {
+  jobsService,
+  mesosCodecs,
+  orchestratorService,
+  relayService,
+  type AgentRequest,
+  type mesos,
+} from '../../lib/wire/index.js';
 import { PATIENCE_MS, SecuredCluster } from '../auth/support/secured-cluster.js';
 import { TeamFramework } from '../auth/support/team.js';
 import { eventually } from '../support/eventually.js';
@@ -282,6 +289,30 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
       assert.match(await apply(tokens.bob, spec), /unchanged/);
       await cluster.admin.invoke(orchestratorService.methods.scaleService, { name: 'web', instances: 2 });
       assert.equal(await next(), '0');
+    });
+
+    it("keep a team out of an admin's session in a root sidecar of its pod", async () => {
+      const command = 'exec sleep 600';
+      const sidecars = [{ name: 'side', user: 'root', command }];
+      await apply(cluster.bootstrap.token, { kind: 'service', name: 'pod', user: 'bin', command, sidecars });
+      const [main, side] = [await taskOf('pod'), await taskOf('pod.side')];
+      const send = (as: Operator, taskId: string, request: AgentRequest['request']): Promise<unknown> => {
+        const task = {
+          frameworkId: ORCHESTRATOR,
+          taskId,
+          executorId: '',
+          launchRevision: 0,
+          terminal: false,
+        };
+        return as.invoke(relayService.methods.callAgent, { agentId: '', task, request });
+      };
+      const launch_nested_container_session = { container_id: { value: 's' }, command: { value: 'sh' } };
+      const value = { type: 'LAUNCH_NESTED_CONTAINER_SESSION', launch_nested_container_session } as const;
+      await send(cluster.admin, side.id, { kind: 'call', value });
+      const input = { type: 'DATA', data: { type: 'STDIN', data: Buffer.from('id\n') } } as const;
+      const write = { kind: 'writeSession', container: 's', sequence: 1, input } as const;
+      await assert.rejects(send(ann, main.id, write), { code: 'UNKNOWN_CONTAINER' });
+      await send(cluster.admin, side.id, write);
     });
 
     it("run a team's arguments to an admin's job with the team's rights", async () => {

@@ -2,6 +2,7 @@ import { TepuiError } from '../../base/index.js';
 import type { agent, mesos } from '../../wire/index.js';
 import type { NestedContainer } from '../nested/containers.js';
 import type { CallContext, CallScope } from './context.js';
+import { containerSubject } from './subjects.js';
 
 type Named = { readonly container_id: mesos.ContainerID };
 
@@ -24,15 +25,18 @@ export function launch(
   return null;
 }
 
-/** The parent of a task's nested container may have ended, so it is matched by its framework and executor. */
+/** The parent of a task's nested container may have ended, so it is matched by ids. Other tasks of a pod may have other users. */
 export function find(
   { container_id: id }: Named,
   { nested }: CallContext,
   { task }: CallScope,
 ): NestedContainer {
   if (task === null || id.parent !== undefined) return nested.get(id);
-  const isOfTask = ({ parent }: NestedContainer): boolean =>
-    parent.frameworkId === task.frameworkId && parent.executorId === (task.executorId || task.taskId);
+  const isOfTask = ({ parent }: NestedContainer): boolean => {
+    const { frameworkId, taskId, executorId } = containerSubject(parent);
+    if (frameworkId !== task.frameworkId || parent.executor?.type === 'DEFAULT') return false;
+    return parent.executor === undefined ? taskId === task.taskId : executorId === task.executorId;
+  };
   const found = nested.all().findLast((one) => one.id.value === id.value && isOfTask(one));
   if (found !== undefined) return found;
   throw new TepuiError(

@@ -8,6 +8,16 @@ describe('the runs of a job', () => {
   beforeEach(() => (rig = new JobRig()));
   const last = () => rig.runs('j').at(-1)!;
 
+  it("a restricted caller's arguments do not run in a later version of the job", () => {
+    rig.capacity = 0;
+    rig.apply({ name: 'j', schedule: '@yearly', user: 'ann' });
+    rig.change('j', (draft) => startRun(draft, '; id', { root: false, privileged: false }));
+    rig.capacity = 1;
+    rig.apply({ name: 'j', schedule: '@yearly', user: 'bob' });
+    assert.deepEqual([rig.started, last().state], [[], 'failed']);
+    assert.match(last().message, /the job has changed since the arguments/);
+  });
+
   it('a failed task is retried after the delay, as often as allowed', () => {
     rig.apply({ name: 'j', retries: 1, retryDelay: 30 });
     rig.finish(3);

@@ -179,22 +179,26 @@ describe('an agent with images', () => {
       );
     });
 
-    it("gives a limited caller's task no group from the container's own /etc/group", async () => {
-      const container = docker(plain, {
-        volumes: [{ host_path: 'group', container_path: '/etc/group', mode: 'RO' }],
+    it("gives a limited caller's task no id from the container's own /etc/passwd and /etc/group", async () => {
+      const files = Object.entries({
+        passwd: '2:x:0:0::/:/bin/sh\nbin:x:0:0::/:/bin/sh\n',
+        group: '2:x:0:bin\n',
       });
-      const group = { value: `data:;base64,${btoa('2:x:0:\n')}`, output_file: 'group' };
+      const volumes = files.map(
+        ([name]) => ({ host_path: name, container_path: `/etc/${name}`, mode: 'RO' }) as const,
+      );
+      const uris = files.map(([name, text]) => ({ value: `data:;base64,${btoa(text)}`, output_file: name }));
       const command = {
-        value: 'echo $(id -G) $(grep NoNewPrivs /proc/self/status)',
+        value: 'echo $(id -u) $(id -G) $(grep NoNewPrivs /proc/self/status)',
         user: 'bin',
-        uris: [group],
+        uris,
       };
       const launched = launch(rig.master, 'limited', {
-        task: { container, command, resources: resources('cpus:1;mem:64') },
+        task: { container: docker(plain, { volumes }), command, resources: resources('cpus:1;mem:64') },
         authorized: { user: 'bin', privileged: false, grant: { root: false, privileged: false } },
       });
       assert.equal((await ending(rig, launched)).state, 'FINISHED');
-      assert.equal(await written(rig, 'limited'), '2 NoNewPrivs: 1');
+      assert.equal(await written(rig, 'limited'), '2 2 NoNewPrivs: 1');
     });
 
     it("lets an image that starts as root switch to a service account, while the host's users stay out", async () => {
