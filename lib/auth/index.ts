@@ -15,5 +15,5 @@ export { TOKEN_DIGEST, hasHash, hashOf, newToken, tokenIdOf } from './tokens.js'
 export { checkPrincipalName, describeFault, policyFault } from './validate.js';
 export { matches } from './patterns.js';
 export { MESOS_ACL_KINDS, importMesosAcls, type MesosAcls, type MesosEntity } from './mesos-acls.js';
-export { FULL_GRANT, checkLaunch, commonGrant, isLimited, type LaunchGrant } from './launch.js';
+export { checkLaunch, commonGrant, isLimited, type LaunchGrant } from './launch.js';
 export { countsAsRoot, userFault, writtenUid } from './unix-users.js';

@@ -17,7 +17,7 @@ export interface LaunchGrant {
   readonly privileged: boolean;
 }
 
-export const FULL_GRANT: LaunchGrant = { root: true, privileged: true };
+const FULL_GRANT: LaunchGrant = { root: true, privileged: true };
 
 /** Throws unless the caller may run such code. */
 export function checkLaunch(access: Access, { role, user, privileged, secrets }: LaunchRights): LaunchGrant {

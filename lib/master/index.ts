@@ -17,4 +17,3 @@ export * from './access/index.js';
 export { PUSH_TOPICS, bootOfStream } from './numbers.js';
 export { groupTasksOf } from './scheduler/task-groups.js';
 export { acceptTaskOf } from './scheduler/task-specs.js';
-export type { DelegatedTask } from './scheduler/authorize.js';

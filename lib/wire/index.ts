@@ -207,6 +207,7 @@ export {
   findAuthorizedLaunch,
   withAuthorizedLaunch,
   type AuthorizedLaunch,
+  type DelegatedTask,
 } from './mesos/authorized-launch.js';
 export { splitPodTask } from './mesos/pod-volumes.js';
 export { systemMetrics } from './mesos/system-metrics.js';

@@ -54,7 +54,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
     command: { user, value: `${script}; exec sleep 600` },
   });
   const printed = async (team: TeamFramework, more: Partial<TaskInfo>): Promise<string> =>
-    stdout(team.framework.id!, await launch(team, more));
+    stdout(team.framework.id, await launch(team, more));
 
   async function exec(as: Operator, frameworkId: string, taskId: string, line: string): Promise<string> {
     const session = await as.exec(frameworkId, taskId, { command: ['sh', '-c', line] });
@@ -200,7 +200,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
     });
 
     it("cannot enter an admin's task whose user is root by another name", async () => {
-      const [frameworkId, taskId] = [ofAdmin.framework.id!, await launch(ofAdmin, idle('toor'))];
+      const [frameworkId, taskId] = [ofAdmin.framework.id, await launch(ofAdmin, idle('toor'))];
       await assert.rejects(exec(ann, frameworkId, taskId, 'id -u'), { code: 'PERMISSION_DENIED' });
       assert.equal(await exec(cluster.admin, frameworkId, taskId, 'id -u'), '0');
       const call = (token: string, body: object): Promise<Response> =>
@@ -235,7 +235,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
         ...idle('bin', suid),
         check: { type: 'COMMAND', command: { command: check }, delay_seconds: 0, interval_seconds: 0.5 },
       });
-      const frameworkId = ofAnn.framework.id!;
+      const frameworkId = ofAnn.framework.id;
       assert.equal(await stdout(frameworkId, taskId), '2');
       assert.equal(await stdout(frameworkId, taskId, 'checked'), '2');
       assert.equal(await exec(ann, frameworkId, taskId, suid), '2');

@@ -1,15 +1,14 @@
 // What a scheduler's principal may do. Checked on the master that has the connection, before anything is sent to the leader.
-import {
-  checkLaunch,
-  commonGrant,
-  countsAsRoot,
-  userFault,
-  type Access,
-  type LaunchGrant,
-} from '../../auth/index.js';
+import { checkLaunch, commonGrant, countsAsRoot, userFault, type Access } from '../../auth/index.js';
 import { TepuiError, type FrameworkId } from '../../base/index.js';
 import type { AcceptOperation, FrameworkFacts, FrameworkView, Machine } from '../../state/index.js';
-import { secretNamesOf, withAuthorizedLaunch, type AuthorizedLaunch, type mesos } from '../../wire/index.js';
+import {
+  secretNamesOf,
+  withAuthorizedLaunch,
+  type AuthorizedLaunch,
+  type DelegatedTask,
+  type mesos,
+} from '../../wire/index.js';
 import { checkConversion, checkNamed, type ConversionKind } from '../access/conversions.js';
 import { rightsOf } from '../access/launch-rights.js';
 import { frameworkTarget } from '../access/targets.js';
@@ -59,9 +58,6 @@ export function checkFacts(machine: Machine, access: Access, facts: FrameworkFac
   if (before.user !== user) access.check('task.launch', { role: target.role, user });
 }
 
-/** A task of the orchestrator has the grant of whoever applied its spec. No message of a client decodes to this field. */
-export type DelegatedTask = mesos.TaskInfo & { readonly grant?: LaunchGrant };
-
 /** Throws unless the caller may do the step. Returns its operation, with what was authorized in the spec of each task. */
 export function authorizeStep(
   access: Access,
@@ -81,7 +77,7 @@ export function authorizeStep(
     ...task,
     spec: withAuthorizedLaunch(task.spec, authorizeTask(access, framework, infos[i]!)),
   }));
-  return { type: operation.type, tasks } as AcceptOperation;
+  return { type: operation.type, tasks };
 }
 
 /** Only the leader knows the role of an offer, so a launch must be allowed in every role of the framework. */

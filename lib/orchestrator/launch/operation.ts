@@ -1,7 +1,6 @@
 import type { LaunchGrant } from '../../auth/index.js';
-import type { DelegatedTask } from '../../master/index.js';
 import { add, toMesos, type Resources } from '../../resources/index.js';
-import { nanosecondsOf, SERVICE_LABEL, type mesos } from '../../wire/index.js';
+import { nanosecondsOf, SERVICE_LABEL, type DelegatedTask, type mesos } from '../../wire/index.js';
 import type { Grant } from '../engine/core.js';
 import { renderSpec, containersOf, portVariable, type ContainerSpec, type Spec } from '../../spec/index.js';
 import { checksOf, commandOf } from './checks.js';

@@ -15,6 +15,9 @@ export interface AuthorizedLaunch {
   readonly grant: LaunchGrant;
 }
 
+/** A task of the orchestrator has the grant of whoever applied its spec. No message of a client decodes to this field. */
+export type DelegatedTask = mesos.TaskInfo & { readonly grant?: LaunchGrant };
+
 /** The bits of the first byte. The user follows. */
 const [PRIVILEGED, ROOT_GRANTED, PRIVILEGES_GRANTED] = [1, 2, 4];
 
