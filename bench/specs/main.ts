@@ -9,14 +9,14 @@ import { report } from '../support/report.js';
 import { percentile } from '../support/statistics.js';
 
 const SPECS = 1000;
-const STEPS = ['create', 'unchanged', 'update'] as const;
+const STEPS = ['create', 'unchanged'] as const;
 
 type Seconds = Record<(typeof STEPS)[number], number>;
 
-function writeSpecs(directory: string, memory: string): void {
+function writeSpecs(directory: string): void {
   mkdirSync(directory, { recursive: true });
   for (let i = 0; i < SPECS; i++) {
-    const keys = `instances: 0\nmem: ${memory}\nports: [http]\nhealth: /health\nenv: {SHARD: "${i}"}`;
+    const keys = `instances: 0\nmem: 64M\nports: [http]\nhealth: /health\nenv: {SHARD: "${i}"}`;
     writeFileSync(path.join(directory, `${i}.yaml`), `name: web-${i}\ncommand: ./serve ${i}\n${keys}\n`);
   }
 }
@@ -32,8 +32,7 @@ async function cpuSeconds(program: string, args: readonly string[]): Promise<num
 async function round(program: string): Promise<Seconds> {
   const cluster = await DevCluster.start({ masters: 1, agents: 0 });
   const directory = path.join(cluster.dir, 'specs');
-  const apply = (memory: string): Promise<number> => {
-    writeSpecs(directory, memory);
+  const apply = (): Promise<number> => {
     const masters = cluster.grpcAddresses.join();
     return cpuSeconds(program, [
       'apply',
@@ -47,7 +46,8 @@ async function round(program: string): Promise<Seconds> {
     ]);
   };
   try {
-    return { create: await apply('64M'), unchanged: await apply('64M'), update: await apply('96M') };
+    writeSpecs(directory);
+    return { create: await apply(), unchanged: await apply() };
   } finally {
     await cluster.stop();
   }

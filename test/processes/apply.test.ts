@@ -179,7 +179,7 @@ describe('tepui apply, services and rollout on a cluster', () => {
     rmSync(app);
     assert.match(
       await apply(),
-      /job report: unchanged\n- service shop\/app: delete\n(?:.*\n)*shop\/app: removed\n$/,
+      /job report: unchanged\n {4}schedule: every day .*\n- service shop\/app: delete\n(?:.*\n)*shop\/app: removed\n$/,
     );
     assert.deepEqual(await names(), ['web']);
     assert.match(await succeeds('explain', 'report'), /^job report:\n.*2099/);
