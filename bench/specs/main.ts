@@ -9,9 +9,9 @@ import { report } from '../support/report.js';
 import { percentile } from '../support/statistics.js';
 
 const SPECS = 1000;
-const STEPS = ['create', 'unchanged'] as const;
+const STEPS = ['dryRun', 'create'] as const;
 
-type Seconds = Record<(typeof STEPS)[number], number>;
+type Seconds = Partial<Record<(typeof STEPS)[number], number>>;
 
 function writeSpecs(directory: string): void {
   mkdirSync(directory, { recursive: true });
@@ -32,22 +32,15 @@ async function cpuSeconds(program: string, args: readonly string[]): Promise<num
 async function round(program: string): Promise<Seconds> {
   const cluster = await DevCluster.start({ masters: 1, agents: 0 });
   const directory = path.join(cluster.dir, 'specs');
-  const apply = (): Promise<number> => {
+  const apply = (flag: string): Promise<number> => {
     const masters = cluster.grpcAddresses.join();
-    return cpuSeconds(program, [
-      'apply',
-      '--detach',
-      '-f',
-      directory,
-      '--masters',
-      masters,
-      '--timeout',
-      '300',
-    ]);
+    return cpuSeconds(program, ['apply', flag, '-f', directory, '--masters', masters, '--timeout', '300']);
   };
   try {
     writeSpecs(directory);
-    return { create: await apply(), unchanged: await apply() };
+    const dryRun = await apply('--dry-run');
+    // An older command sends a slow apply again, and then has no changes to show.
+    return program === TEPUI ? { dryRun, create: await apply('--detach') } : { dryRun };
   } finally {
     await cluster.stop();
   }
@@ -59,7 +52,7 @@ const {
   json,
 } = new Command('bench:specs')
   .description(`The CPU time of \`tepui apply\` for ${SPECS} small services`)
-  .option('--compare <program>', 'also measure this bin/tepui of another release, in turns')
+  .option('--compare <program>', 'also measure the dry run of this bin/tepui of another release, in turns')
   .option('--rounds <n>', 'fresh clusters for each program', (text) => wholeNumber('--rounds', text, 1), 3)
   .option('--json', 'one JSON line', false)
   .parse()
@@ -73,9 +66,10 @@ for (let i = 0; i < count; i++) for (const { program, rounds } of subjects) roun
 const lines = subjects.map(({ program, rounds }) => {
   const median = (step: keyof Seconds): string =>
     percentile(
-      rounds.map((one) => one[step]),
+      rounds.map((one) => one[step]!),
       50,
     ).toFixed(2);
-  return `${program}: ${STEPS.map((step) => `${step} ${median(step)} s`).join(', ')}`;
+  const steps = STEPS.filter((step) => step in rounds[0]!);
+  return `${program}: ${steps.map((step) => `${step} ${median(step)} s`).join(', ')}`;
 });
 report([`medians of ${count} rounds`, ...lines], { specs: SPECS, subjects }, json);

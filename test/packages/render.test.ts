@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import * as packages from '../../lib/packages/index.js';
+import { specWarnings } from '../../lib/spec/index.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { writePackage } from './support.js';
 
@@ -54,6 +55,12 @@ describe('a package', () => {
       const page = new URL(`../../../docs/catalog/${name}.md`, import.meta.url);
       if (unauthenticated) assert.match(readFileSync(page, 'utf8'), /^## Access$/m, name);
     }
+  });
+
+  it('of the catalogue has no warnings with its defaults', () => {
+    const required: Record<string, Record<string, string>> = { samza: { jar: '/job.jar', class: 'Job' } };
+    for (const name of packages.catalogNames())
+      assert.deepEqual(render(name, required[name]).flatMap(specWarnings), [], name);
   });
 
   it('renders its own expressions, and leaves those of the launch', () => {

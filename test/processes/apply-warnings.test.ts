@@ -2,11 +2,16 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { main, type CliIo } from '../../lib/cli/index.js';
+import { installationWarnings } from '../../lib/cli/packages/warnings.js';
 import { systemPorts } from '../../lib/client/internal/index.js';
+import { parseSpec } from '../../lib/spec/index.js';
 import { Harness, type Finished } from '../cli/harness.js';
 import { writePackage } from '../packages/support.js';
-import { GuardedCluster } from '../protection/cluster.js';
+import { GuardedCluster, PATIENCE_MS } from '../protection/cluster.js';
+import { freeOffset } from '../support/dev-cluster.js';
+import { eventually } from '../support/eventually.js';
 import { tempFolder } from '../support/temp-folder.js';
+import { TepuiProcess } from '../support/tepui-process.js';
 
 /** Its spec shows a warning at line 4, and the cluster one at line 5. */
 const DOUBTFUL = `kind: job
@@ -51,7 +56,7 @@ describe("apply's warnings and guards on a cluster", () => {
     return tepui(['apply', '--detach', '-f', file, ...flags], more);
   }
   /** Each line of standard error up to its key. */
-  const heads = ({ err }: Finished): string[] =>
+  const heads = ({ err }: Pick<Finished, 'err'>): string[] =>
     [...err.replaceAll(file, 'FILE').matchAll(/^warning: FILE: line \d+(?:: [\w.]+(?=: ))?/gm)].map(String);
   const BOTH = ['warning: FILE: line 4: schedule', 'warning: FILE: line 5: secrets.PASSWORD'];
   const jobs = async (): Promise<string[]> => (await cluster.admin.jobs.list()).items.map(({ name }) => name);
@@ -206,6 +211,36 @@ describe("apply's warnings and guards on a cluster", () => {
     assert.equal(await put('data', ''), 201);
     assert.equal(await put('other', 'force=true'), 422);
     assert.equal(await put('other', 'force=true&abandonVolumes=true'), 200);
+  });
+
+  it('dev --apply shows the warnings of the files and of its master, each once', async () => {
+    writeFileSync(file, DOUBTFUL);
+    const place = ['--dir', path.join(folder.path, 'dev'), '--port-offset', String(await freeOffset(1))];
+    const dev = new TepuiProcess([
+      'dev',
+      '--json',
+      '--no-sample',
+      '--masters',
+      '1',
+      '--agents',
+      '0',
+      ...place,
+      '--apply',
+      file,
+    ]);
+    await eventually(() => dev.stdout !== '', PATIENCE_MS).finally(() => dev.child.kill('SIGINT'));
+    assert.deepEqual(heads({ err: (await dev.whenEnded).stderr }), BOTH);
+  });
+
+  it('install does not warn of the secrets that it is about to store', async () => {
+    const secrets = { A: 'packages/demo/zookeeper-token', B: 'absent' };
+    const specs = [parseSpec({ name: 'demo/zk', command: 'run', secrets })];
+    const { warnings } = await cluster.admin.services.apply(specs, { dryRun: true });
+    const shown = installationWarnings('demo', specs, warnings);
+    assert.deepEqual(
+      [warnings.length, shown.map(({ message }) => message.split(': ')[1])],
+      [2, ['secrets.B']],
+    );
   });
 
   it('install shows warnings, and upgrade changes the path of a volume only with --abandon-volumes', async () => {
