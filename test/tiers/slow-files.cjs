@@ -62,6 +62,7 @@ const SAMPLE = [
 const NIGHTLY_ONLY = [
   'packages/commands',
   'protection/audit',
+  'protection/costly-requests',
   'protection/flood',
   'auth/turning-on',
   'api/zookeeper/memory',

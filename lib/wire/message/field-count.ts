@@ -5,13 +5,17 @@ import type { FieldLayout, MessageLayout } from './layout.js';
 import { checkDepth } from './values.js';
 
 const LENGTH_DELIMITED = 2;
+/** A smaller request is cheap to decode, whatever it holds. */
+const SMALL_BYTES = 32 << 10;
+/** What a map's entry counts besides its key and value: an object with many keys is slow. */
+const MAP_ENTRY_FIELDS = 7;
 
 /**
  * Throws TOO_LARGE for a request with too many fields. Decoding makes an object or a string for each, and a field takes as little as one byte;
  * counting them is far cheaper. Malformed bytes are left for the decoder to describe.
  */
 export function checkFieldCount(layoutOf: () => MessageLayout, bytes: Uint8Array): void {
-  if (bytes.length <= REQUEST_FIELD_LIMIT) return;
+  if (bytes.length <= SMALL_BYTES) return;
   const layout = layoutOf();
   const reader = protobuf.Reader.create(bytes);
   const counter = { fields: 0 };
@@ -44,6 +48,10 @@ function count(
     }
     const length = reader.uint32();
     const next = reader.pos + length;
+    if (field.label === 'map') counter.fields += MAP_ENTRY_FIELDS;
+    // In our own messages, each list that is left out becomes an empty one.
+    if (field.message?.namesOneofs === true)
+      for (const { label } of field.message.fields) if (label === 'repeated') counter.fields++;
     // A map's entry is a message of a key and a value.
     if (field.label === 'map')
       count([undefined, undefined, { ...field, label: 'optional' }], reader, next, counter, depth);
