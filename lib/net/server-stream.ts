@@ -22,6 +22,8 @@ export interface Caller {
   access: Access;
   /** Refusals are enforced in the mode `log` too. */
   readonly strict?: boolean;
+  /** Whether the caller has stopped waiting for the answer. */
+  readonly isGone?: () => boolean;
   /** The request's metadata of that name, or null. */
   metadata(name: string): string | null;
 }
@@ -36,6 +38,7 @@ export function callerOf(call: GrpcStream | ServerUnaryCall<Buffer, Buffer>): Ca
     peer: call.getPeer(),
     certificate: call.getAuthContext().sslPeerCertificate ?? null,
     access: FULL_ACCESS,
+    isGone: () => call.cancelled,
     metadata(name) {
       const value = call.metadata.get(name)[0];
       return typeof value === 'string' ? value : null;

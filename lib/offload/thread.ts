@@ -14,9 +14,12 @@ export interface ThreadLimits extends QueueLimits {
 }
 
 /** Whose work it is, and how much memory it holds while it waits. */
-export type Client = Pick<Queued, 'principal' | 'sizeBytes'>;
+export interface Client extends Pick<Queued, 'principal' | 'sizeBytes'> {
+  /** The work of a client that has left is dropped, so that its next attempt does not share the thread with it. */
+  readonly isGone?: (() => boolean) | undefined;
+}
 
-interface Request extends Queued {
+interface Request extends Queued, Client {
   readonly task: string;
   readonly inputs: readonly unknown[];
   readonly outputs: unknown[];
@@ -62,7 +65,9 @@ export class TaskThread {
     const { state, limits } = this;
     if (state.kind === 'starting' || state.kind === 'busy') return;
     clearTimeout(this.timer);
-    const request = this.queue.next();
+    let request = this.queue.next();
+    for (; request?.isGone?.() === true; request = this.queue.next())
+      this.fail(request, new TepuiError('DEADLINE', 'the client left before its request was parsed'));
     if (state.kind === 'stopped') return request && this.start();
     const { worker } = state;
     if (request === undefined) {

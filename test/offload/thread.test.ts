@@ -39,6 +39,12 @@ describe('a thread for tasks', () => {
     await assert.rejects(thread({ requestMs: 50 }).map(A, SPIN, inputs), { message: /0.05 s; split it/ });
   });
 
+  it('drops the rest of a request whose client has left', async () => {
+    let asked = 0;
+    const client = { ...A, isGone: () => ++asked > 3 };
+    await assert.rejects(thread().map(client, SPIN, [0, 0, 0, 0, 0]), { code: 'DEADLINE' });
+  });
+
   it('refuses an input that takes too much memory', async () => {
     await assert.rejects(thread().map(A, HOARD, [null]), { code: 'TOO_LARGE', message: /32 MiB/ });
   });

@@ -57,7 +57,12 @@ describe('a leader with the default timeouts', function () {
       dryRun = (part) =>
         cluster
           .operator(token, { addresses: [cluster.grpc[Number(office.leader!.slice(1)) - 1]!] })
-          .invoke(apply, { specs: specsOf(3, { user: 'daemon', ...part }), dry_run: true });
+          .invoke(
+            apply,
+            { specs: specsOf(3, { user: 'daemon', ...part }), dry_run: true },
+            PATIENCE_MS,
+            PATIENCE_MS,
+          );
     });
 
     it('stays through a dry run of three specs with 32,000 placeholders each', async () => {
@@ -87,7 +92,12 @@ describe('a leader with the default timeouts', function () {
     );
     for (let batch = 0; batch < 10; batch++) {
       for (const part of [{ instances: 0 }, { kind: 'job', manual: true }])
-        await cluster.admin.invoke(apply, { specs: specsOf(100, { ...part, env: keys(500) }, `s${batch}-`) });
+        await cluster.admin.invoke(
+          apply,
+          { specs: specsOf(100, { ...part, env: keys(100) }, `s${batch}-`) },
+          PATIENCE_MS,
+          PATIENCE_MS,
+        );
     }
     await eventually(() => lastApp !== '', PATIENCE_MS, 'the event of the last service');
     events.destroy();

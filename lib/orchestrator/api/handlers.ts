@@ -56,7 +56,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
       return { version, index };
     };
   return {
-    apply: (request, { access }) => apply(parts, access, request),
+    apply: (request, caller) => apply(parts, caller, request),
     deleteService: change(deleteWrites),
     scaleService: change(scaleWrites),
     restartService: change(restartWrites),
@@ -161,8 +161,9 @@ export function commitWrites(
   });
 }
 
-async function apply(parts: ApiParts, access: Access, request: api.ApplyRequest): Promise<api.ApplyReply> {
-  const application = await readApplication(parts.view, access, request);
+async function apply(parts: ApiParts, caller: Caller, request: api.ApplyRequest): Promise<api.ApplyReply> {
+  const { access } = caller;
+  const application = await readApplication(parts.view, caller, request);
   let planned: Planned[] = [];
   let warnings: api.SpecWarning[] = [];
   const index = await commitWrites(parts, access, (situation) => {

@@ -1,6 +1,7 @@
 // The part of an apply that comes before planning: limits, the role check, and validation.
 import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
+import type { Caller } from '../../net/index.js';
 import { mapInSlices, parserThread } from '../../offload/index.js';
 import { identityOf, type Spec } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
@@ -18,7 +19,7 @@ const LONGEST_MANAGER = 200;
 /** Throws if the request is too large, names a role that the caller lacks, or has an invalid spec. */
 export async function readApplication(
   view: OrchestratorView,
-  access: Access,
+  { access, isGone }: Caller,
   request: api.ApplyRequest,
 ): Promise<Application> {
   const { remove, prune, manager } = request;
@@ -34,7 +35,11 @@ export async function readApplication(
   const texts = request.specs.map(({ json }) => json);
   await mapInSlices(texts, (text) => checkRole(access, text));
   const sizeBytes = texts.reduce((sum, text) => sum + text.length, 0);
-  const digests = await parserThread.map({ principal: access.principal.name, sizeBytes }, DIGEST_SPEC, texts);
+  const digests = await parserThread.map(
+    { principal: access.principal.name, sizeBytes, isGone },
+    DIGEST_SPEC,
+    texts,
+  );
   const specs = digests.map((digest, i) => ({
     spec: adopt(digest),
     expectedVersion: request.specs[i]!.expected_version,

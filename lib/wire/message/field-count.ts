@@ -39,7 +39,8 @@ function count(
   depth: number,
 ): void {
   checkDepth(depth);
-  while (reader.pos < end && ++counter.fields <= REQUEST_FIELD_LIMIT) {
+  while (reader.pos < end) {
+    if (++counter.fields > REQUEST_FIELD_LIMIT) return;
     const tag = reader.uint32();
     const field = fields[tag >>> 3];
     if (field === undefined || (tag & 7) !== LENGTH_DELIMITED) {
