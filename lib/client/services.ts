@@ -62,8 +62,9 @@ export type Invoke = <Request, Reply>(
 ) => Promise<Reply>;
 
 const WAIT_MS = 2000;
-/** What a busy master may take to check one spec. */
+/** What a busy master may take to check one spec, and each KiB of it. */
 const MS_PER_SPEC = 50;
+const MS_PER_KIB = 15;
 const { methods } = orchestratorService;
 
 function serviceOf({ spec_json, ...status }: api.ServiceStatus): Service {
@@ -91,12 +92,12 @@ export class Services {
       strict,
       abandon_volumes: abandonVolumes,
     };
+    const checkMs =
+      specs.length * MS_PER_SPEC + Math.ceil(JSON.stringify(request.specs).length / 1024) * MS_PER_KIB;
     const send = (isDry: boolean | undefined): Promise<api.ApplyReply> =>
-      this.invoke(methods.apply, { ...request, dry_run: isDry }, specs.length * MS_PER_SPEC).catch(
-        (error: unknown) => {
-          throw explainLaterKeys(error, specs);
-        },
-      );
+      this.invoke(methods.apply, { ...request, dry_run: isDry }, checkMs).catch((error: unknown) => {
+        throw explainLaterKeys(error, specs);
+      });
     // An older master would ignore `strict`, and make the changes.
     if (strict === true && !(await send(true)).checked_warnings)
       throw new TepuiError(
