@@ -14,6 +14,7 @@ export function specWarnings(spec: Spec): Problem[] {
     ...commandWarnings(spec),
     ...variableWarnings(spec),
     ...mountWarnings(spec),
+    ...sidecarUserWarnings(spec),
   ];
 }
 
@@ -30,6 +31,15 @@ export function shareWarnings({ update }: Record<string, unknown>): Problem[] {
     const text = `1 means 100% of the instances. Write \`${key}Count: 1\` for one instance, or \`${key}: 100%\``;
     return [{ path: ['update', key], text }];
   });
+}
+
+function sidecarUserWarnings(spec: Spec): Problem[] {
+  if (spec.kind !== 'service' || spec.user === undefined) return [];
+  const text =
+    "has no user of its own, so it runs as the agent's user, which may be root. Add `user` to the sidecar too";
+  return spec.sidecars.flatMap(({ user, image }, i) =>
+    user === undefined && image === undefined ? { path: ['sidecars', i], text } : [],
+  );
 }
 
 function scheduleWarnings(spec: Spec): Problem[] {

@@ -163,6 +163,10 @@ describe('a spec file', () => {
     it(`with ${lastLine(text)} is refused`, () => assert.match(refusal(text), fault));
 
   const DOUBTED: readonly (readonly [text: string, warning: RegExp])[] = [
+    [
+      'name: web\ncommand: serve\nuser: daemon\nsidecars: [{name: logs, command: ship}]',
+      /sidecars.0: has no user of its own/,
+    ],
     ['name: j\ncommand: x\nschedule: R//P1D', /^line 1: .* read as a Chronos job.* 2 retries.* `kind: job`/],
     [`${WEB}mem:`, /^line 3: mem: has no value, and counts as absent/],
     [`${WEB}ports:\n  - name: http\n    lb:`, /^line 5: ports.0.lb: .* `lb: \{\}`/],
