@@ -6,8 +6,11 @@ const MIB = 1 << 20;
 /** One message to or from a client: a znode's data is at most 1 MiB, the rest is room for names. */
 export const CLIENT_MESSAGE_LIMIT_BYTES: number = 4 * MIB;
 
-/** Fields and list items in one request of a client, at any depth. A RECONCILE of 4 MiB with UUIDs as task ids has 300,000. */
+/** Fields, list items included, in one request of a client, at any depth. A RECONCILE of 4 MiB with UUIDs as task ids has 300,000. */
 export const REQUEST_FIELD_LIMIT = 400_000;
+
+/** Items of all lists of such a request. */
+export const REQUEST_ITEM_LIMIT = 100_000;
 
 /** One answer to a client: listings of a large cluster are long. */
 export const CLIENT_REPLY_LIMIT_BYTES: number = 64 * MIB;

@@ -38,7 +38,7 @@ describe('the limit on the fields of a request', () => {
   });
 
   it('counts nested fields, and takes a RECONCILE of 4 MiB with ids of the length of a UUID', () => {
-    assert.throws(() => decodeCall('call', reconcile(140_000, String)), {
+    assert.throws(() => decodeCall('call', reconcile(100_001, String)), {
       message: /more than 400000 fields/,
     });
     const largest = reconcile(99_000, (n) => String(n).padStart(36));

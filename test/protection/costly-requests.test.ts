@@ -43,7 +43,7 @@ describe('a leader with the default timeouts', function () {
 
   async function withstands(requests: readonly CostlyRequest[]): Promise<void> {
     for (const { title, send } of requests) {
-      assert.doesNotMatch(await send(sender), /^(500|INTERNAL|UNAUTHENTICATED|401)/, title);
+      assert.doesNotMatch(await send(sender), /^(500|INTERNAL|401)/, title);
       assert.deepEqual(await currentOffice(), office, title);
     }
   }

@@ -1,6 +1,6 @@
 import protobuf, { type Reader } from 'protobufjs';
 import { TepuiError } from '../../base/index.js';
-import { REQUEST_FIELD_LIMIT } from '../limits.js';
+import { REQUEST_FIELD_LIMIT, REQUEST_ITEM_LIMIT } from '../limits.js';
 import type { FieldLayout, MessageLayout } from './layout.js';
 import { checkDepth } from './values.js';
 
@@ -18,16 +18,16 @@ export function checkFieldCount(layoutOf: () => MessageLayout, bytes: Uint8Array
   if (bytes.length <= SMALL_BYTES) return;
   const layout = layoutOf();
   const reader = protobuf.Reader.create(bytes);
-  const counter = { fields: 0 };
+  const counter = { fields: 0, items: 0 };
   try {
     count(layout.byNumber, reader, reader.len, counter, 0);
   } catch {
     // The decoder stops at the same place.
   }
-  if (counter.fields <= REQUEST_FIELD_LIMIT) return;
+  if (counter.fields <= REQUEST_FIELD_LIMIT && counter.items <= REQUEST_ITEM_LIMIT) return;
   throw new TepuiError(
     'TOO_LARGE',
-    `${layout.fullName} has more than ${REQUEST_FIELD_LIMIT} fields and list items; split it into several calls`,
+    `${layout.fullName} has more than ${REQUEST_FIELD_LIMIT} fields or ${REQUEST_ITEM_LIMIT} list items; split it into several calls`,
   );
 }
 
@@ -35,7 +35,7 @@ function count(
   fields: readonly (FieldLayout | undefined)[],
   reader: Reader,
   end: number,
-  counter: { fields: number },
+  counter: { fields: number; items: number },
   depth: number,
 ): void {
   checkDepth(depth);
@@ -43,6 +43,7 @@ function count(
     if (++counter.fields > REQUEST_FIELD_LIMIT) return;
     const tag = reader.uint32();
     const field = fields[tag >>> 3];
+    if (field?.label === 'repeated') counter.items++;
     if (field === undefined || (tag & 7) !== LENGTH_DELIMITED) {
       reader.skipType(tag & 7);
       continue;

@@ -1,5 +1,9 @@
 // The largest messages that a schema and the limits allow.
-import { CLIENT_MESSAGE_LIMIT_BYTES, REQUEST_FIELD_LIMIT } from '../../../lib/wire/limits.js';
+import {
+  CLIENT_MESSAGE_LIMIT_BYTES,
+  REQUEST_FIELD_LIMIT,
+  REQUEST_ITEM_LIMIT,
+} from '../../../lib/wire/limits.js';
 import type { FieldLayout, MessageLayout } from '../../../lib/wire/message/layout.js';
 import { encodeProtobuf } from '../../../lib/wire/message/protobuf.js';
 
@@ -76,7 +80,11 @@ export function costlyMessages(layout: MessageLayout, depth: number, more: Messa
         const item = sample(field, REQUEST_FIELD_LIMIT);
         const itemBytes = encode(path, [item, item]).length - encode(path, [item]).length + 6;
         const itemFields = fieldsIn(item) + (field.label === 'map' ? 9 : 0) + ownLists(field.message);
-        const length = Math.min(LARGE_BYTES / itemBytes, (REQUEST_FIELD_LIMIT - 100) / itemFields);
+        const length = Math.min(
+          LARGE_BYTES / itemBytes,
+          (REQUEST_FIELD_LIMIT - 100) / itemFields,
+          REQUEST_ITEM_LIMIT - 10,
+        );
         return encode(
           path,
           Array.from({ length }, (_, n) => sample(field, n)),
