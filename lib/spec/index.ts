@@ -14,7 +14,7 @@ export {
   withLaterDefaults,
   withoutLaterDefaults,
 } from './stored/index.js';
-export { newRefusals } from './refusals.js';
+export { specRefusals } from './refusals.js';
 export { describeSchedule, type ScheduleDescription } from './schedules/describe.js';
 export { specWarnings } from './warnings.js';
 export { describeSecretUsers, secretReferences, usesSecret } from './secrets.js';

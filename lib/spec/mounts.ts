@@ -4,6 +4,7 @@ import type { Problem } from '../documents/index.js';
 import type { ContainerSpec } from './container.js';
 import { MARATHON_ANNOTATION } from './marathon/environment.js';
 import type { Spec } from './parse.js';
+import { PathMarks } from './path-marks.js';
 import { containerPath, containersOf } from './views.js';
 
 type Mount = ContainerSpec['mounts'][number];
@@ -13,39 +14,47 @@ const ARCHIVE = /\.(?:tar|tgz|tbz2|txz|zip|gz|bz2|xz)$/i;
 const LOCAL_PATH = /^(?:\.\.?(?:\/|$)|[~$])/;
 const OPTIONS_AT_END = /(?:^|:)(?:ro|rw)(?:,\w+)*$|:(?:z|cached|delegated|consistent|nocopy)(?:,\w+)*$/i;
 
-/** Whether two paths in the sandbox are the same, or one is inside the other. */
-function overlap(a: string, b: string): boolean {
-  const [one, other] = [path.posix.join('/', a, '/'), path.posix.join('/', b, '/')];
-  return one.startsWith(other) || other.startsWith(one);
-}
+/** Below these, each of a pod's 16 containers has a bit for the sources that it mounts. */
+const MARK = { CONTAINERS: 0xffff, WRITTEN: 1 << 16, VOLUME: 1 << 17, FETCHED: 1 << 18 };
+
+/** `unknown` is a directory that an archive may hold, or one through which no container of a pod writes to another. */
+type Content = 'provided' | 'unknown' | 'empty';
 
 function fetchedName({ uri, path: given }: ContainerSpec['uris'][number]): string {
   return given ?? path.posix.basename(uri.replace(/[?#].*/s, ''));
 }
 
-/** `unknown` is a directory that an archive may hold, or one through which no container of a pod writes to another. */
-function contentOf(spec: Spec, one: ContainerSpec, { source }: Mount): 'provided' | 'unknown' | 'empty' {
-  if (source.startsWith('/')) return 'provided';
-  if (spec.kind === 'service') {
-    if (spec.volumes.some((volume) => overlap(volume.path, source))) return 'provided';
-    // Marathon's pods declare their ephemeral volumes.
-    if (spec.annotations[MARATHON_ANNOTATION] === 'pod') return 'provided';
-  }
+/** Returns what a mount of the spec will find at its source. */
+function contentFinder(spec: Spec): (mount: Mount) => Content {
   const containers = containersOf(spec);
-  if (containers.length > 1) {
-    const users = containers.filter(({ mounts }) => mounts.some((other) => overlap(other.source, source)));
-    const isWritten = users.some(({ mounts }) =>
-      mounts.some((other) => !other.readOnly && overlap(other.source, source)),
-    );
-    if (users.length > 1 && isWritten) return 'provided';
-    return LOCAL_PATH.test(source) ? 'empty' : 'unknown';
+  const isPod = containers.length > 1;
+  // Marathon's pods declare their ephemeral volumes. Without an image or sidecars the masters refuse every mount.
+  if (spec.kind === 'service' && spec.annotations[MARATHON_ANNOTATION] === 'pod') return () => 'provided';
+  if (!isPod && spec.image === undefined) return () => 'provided';
+  const marks = new PathMarks();
+  if (spec.kind === 'service') for (const volume of spec.volumes) marks.mark(volume.path, MARK.VOLUME);
+  if (isPod) {
+    for (const [i, { mounts }] of containers.entries())
+      for (const { source, readOnly } of mounts) marks.mark(source, (1 << i) | (readOnly ? 0 : MARK.WRITTEN));
+  } else {
+    const secretFiles = Object.keys(spec.secretFiles ?? {}).filter((name) => !name.startsWith('/'));
+    for (const name of [
+      ...spec.files.map((file) => file.path),
+      ...spec.uris.map(fetchedName),
+      ...secretFiles,
+    ])
+      marks.mark(name, MARK.FETCHED);
   }
-  // Without an image the masters refuse every mount.
-  if (one.image === undefined) return 'provided';
-  const secretFiles = Object.keys(one.secretFiles ?? {}).filter((name) => !name.startsWith('/'));
-  const written = [...one.files.map((file) => file.path), ...one.uris.map(fetchedName), ...secretFiles];
-  if (written.some((name) => overlap(name, source))) return 'provided';
-  return one.uris.some((uri) => uri.extract && ARCHIVE.test(fetchedName(uri))) ? 'unknown' : 'empty';
+  const hasArchive = spec.uris.some((uri) => uri.extract && ARCHIVE.test(fetchedName(uri)));
+  return ({ source }) => {
+    const found = marks.overlapping(source);
+    if (source.startsWith('/') || (found & (MARK.VOLUME | MARK.FETCHED)) !== 0) return 'provided';
+    if (!isPod) return hasArchive ? 'unknown' : 'empty';
+    const users = found & MARK.CONTAINERS;
+    const isShared = (users & (users - 1)) !== 0;
+    if (isShared && (found & MARK.WRITTEN) !== 0) return 'provided';
+    return LOCAL_PATH.test(source) ? 'empty' : 'unknown';
+  };
 }
 
 function remedy(spec: Spec, { source, path: target, readOnly }: Mount): string {
@@ -58,7 +67,7 @@ function remedy(spec: Spec, { source, path: target, readOnly }: Mount): string {
     spec.kind === 'job'
       ? 'Jobs have no volumes'
       : `To keep data, write \`volumes: [{path: ${name}, size: 10G}]\` and ${mounts}`;
-  if (!LOCAL_PATH.test(source) || containersOf(spec).length > 1)
+  if (!LOCAL_PATH.test(source) || hasSidecars(spec))
     return `${keep}. ${onAgent}. For scratch space, remove the mount`;
   if (path.posix.extname(name) !== '')
     return `To send the file along, write \`files: [{path: ${name}, from: ${source}}]\` and ${mounts}. For a file of the agent, write its absolute path`;
@@ -66,21 +75,26 @@ function remedy(spec: Spec, { source, path: target, readOnly }: Mount): string {
   return `To send files along, write ${files} and ${mounts}. ${keep}. ${onAgent}`;
 }
 
-function eachMount(spec: Spec, judge: (one: ContainerSpec, mount: Mount) => string | false): Problem[] {
-  return containersOf(spec).flatMap((one, index) =>
-    one.mounts.flatMap((mount, i) => {
-      const text = judge(one, mount);
+function hasSidecars(spec: Spec): boolean {
+  return spec.kind === 'service' && spec.sidecars.length > 0;
+}
+
+function eachMount(spec: Spec, judge: (mount: Mount, content: Content) => string | false): Problem[] {
+  let contentOf: ReturnType<typeof contentFinder> | undefined;
+  return containersOf(spec).flatMap(({ mounts }, index) =>
+    mounts.flatMap((mount, i) => {
+      const text = judge(mount, (contentOf ??= contentFinder(spec))(mount));
       return text === false ? [] : { path: [...containerPath(index), 'mounts', i], text };
     }),
   );
 }
 
 export function mountRefusals(spec: Spec): Problem[] {
-  return eachMount(spec, (one, mount) => {
+  return eachMount(spec, (mount, content) => {
     const source = JSON.stringify(mount.source);
     if (OPTIONS_AT_END.test(mount.path))
       return `the path ${JSON.stringify(mount.path)} ends in a mount option: write SOURCE:PATH or SOURCE:PATH:ro`;
-    if (contentOf(spec, one, mount) !== 'empty') return false;
+    if (content !== 'empty') return false;
     const cause = LOCAL_PATH.test(mount.source)
       ? `${source} would be an empty directory on the agent, not your local files`
       : `${source} is not a volume, so what is written there is lost at each restart`;
@@ -89,10 +103,10 @@ export function mountRefusals(spec: Spec): Problem[] {
 }
 
 export function mountWarnings(spec: Spec): Problem[] {
-  const unknown = eachMount(spec, (one, mount) => {
-    if (contentOf(spec, one, mount) !== 'unknown') return false;
+  const unknown = eachMount(spec, (mount, content) => {
+    if (content !== 'unknown') return false;
     const source = JSON.stringify(mount.source);
-    if (containersOf(spec).length > 1)
+    if (hasSidecars(spec))
       return `${source} is not a volume, and no other container shares data through it, so it is empty after each restart. To keep data, list it in \`volumes\`. A pod's \`files\` and \`uris\` are in each container's sandbox, and cannot be mounted`;
     const keep = spec.kind === 'job' ? '' : 'To keep data, list it in `volumes`. ';
     return (
@@ -107,14 +121,17 @@ export function mountWarnings(spec: Spec): Problem[] {
 function unusedVolumes(spec: Spec): Problem[] {
   const containers = containersOf(spec);
   if (spec.kind === 'job' || containers.some(({ image }) => image === undefined)) return [];
+  const mounted = new PathMarks();
+  for (const { source } of containers.flatMap(({ mounts }) => mounts))
+    if (!source.startsWith('/')) mounted.mark(source, 1);
   return spec.volumes.flatMap((volume, i) => {
-    const isUsed = containers.some(
-      ({ mounts, command = [], args = [], env, files }) =>
-        mounts.some(({ source }) => !source.startsWith('/') && overlap(source, volume.path)) ||
+    const isUsed =
+      mounted.overlapping(volume.path) !== 0 ||
+      containers.some(({ command = [], args = [], env, files }) =>
         [command, args, Object.values(env), files.map(({ content }) => content)]
           .flat()
           .some((text) => text.includes(volume.path)),
-    );
+      );
     const text = `nothing mounts or names the volume ${volume.path}, so the image's data is not kept in it. Write \`mounts: ["${volume.path}:/WHERE/THE/IMAGE/WRITES"]\``;
     return isUsed ? [] : { path: ['volumes', i], text };
   });

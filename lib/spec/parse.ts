@@ -3,7 +3,7 @@ import { isRecord, keyed, problemsOf, shapeOf, type Problem, type Shape } from '
 import { jobName, line, serviceName } from './fields.js';
 import { jobSchema, type JobSpec } from './job.js';
 import { defaultRole, serviceSchema, type ServiceSpec } from './service.js';
-import { withoutLaterDefaults } from './stored/index.js';
+import { withoutLaterDefaults } from './stored/defaults.js';
 
 export type Spec = ServiceSpec | JobSpec;
 

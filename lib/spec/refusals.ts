@@ -16,11 +16,3 @@ export function specRefusals(spec: Spec): Problem[] {
     ...mountRefusals(spec),
   ];
 }
-
-/** The refusals that no stored version of the spec has, so that what is stored can be scaled, updated and rolled back. */
-export function newRefusals(spec: Spec, storedVersions: () => readonly Spec[]): Problem[] {
-  const refusals = specRefusals(spec);
-  if (refusals.length === 0) return [];
-  const known = new Set(storedVersions().flatMap((one) => specRefusals(one).map(({ text }) => text)));
-  return refusals.filter(({ text }) => !known.has(text));
-}

@@ -8,9 +8,9 @@ import type { AgentFacts, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
-import { keyed, newRefusals, type Spec } from '../../spec/index.js';
+import { keyed, type Spec } from '../../spec/index.js';
 import { checkExpected, isScaling, type Expectation } from './conflicts.js';
-import { hashOf, jsonOf, launchFaultsOf } from './digest.js';
+import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
 import { faultsOf } from './faults.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
 import { hasReference, parentIdentities, referenceFaults, standing, type Proposal } from './references.js';
@@ -65,7 +65,8 @@ export function planApply(situation: Situation, application: Application): Plann
     checkKeysKnown(spec, situation.mastersBelow);
     const refusals = newRefusals(spec, () => storedVersions(world, before)).map(keyed);
     const own = [...refusals, ...faultsOf(spec, stored?.spec ?? null, agents), ...launchFaultsOf(spec)];
-    faults.push(...own.map((fault) => `${spec.kind} ${spec.name}: ${fault}`));
+    faults.push(...own.slice(0, FAULTS_SHOWN).map((fault) => `${spec.kind} ${spec.name}: ${fault}`));
+    if (faults.length >= FAULTS_SHOWN) break;
   }
   const removed = removals(situation, application, given);
   if (application.abandonVolumes !== true) faults.push(...abandonments(world, given, removed));

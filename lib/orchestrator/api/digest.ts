@@ -4,6 +4,7 @@ import {
   encodeSpec,
   instanceHash,
   parseSpec,
+  specRefusals,
   specWarnings,
   type Problem,
   type ServiceSpec,
@@ -14,6 +15,7 @@ import { launchFaults } from './faults.js';
 const jsons = new WeakMap<Spec, string>();
 const faults = new WeakMap<Spec, string[]>();
 const warnings = new WeakMap<Spec, Problem[]>();
+const refusals = new WeakMap<Spec, Problem[]>();
 const hashes = new WeakMap<ServiceSpec, string>();
 
 function remembered<S extends Spec, T>(results: WeakMap<S, T>, compute: (spec: S) => T): (spec: S) => T {
@@ -23,6 +25,7 @@ function remembered<S extends Spec, T>(results: WeakMap<S, T>, compute: (spec: S
 export const jsonOf = remembered<Spec, string>(jsons, encodeSpec);
 export const launchFaultsOf = remembered(faults, launchFaults);
 export const ownWarnings = remembered(warnings, specWarnings);
+const ownRefusals = remembered(refusals, specRefusals);
 const specHash = remembered(hashes, instanceHash);
 
 /** The hash of a service's instances. A restart changes it, although the spec stays. */
@@ -30,10 +33,19 @@ export function hashOf(spec: ServiceSpec, restart: number): string {
   return restart === 0 ? specHash(spec) : `${specHash(spec)}.${restart}`;
 }
 
+/** The refusals that no stored version of the spec has, so that what is stored can be scaled, updated and rolled back. */
+export function newRefusals(spec: Spec, storedVersions: () => readonly Spec[]): Problem[] {
+  const found = ownRefusals(spec);
+  if (found.length === 0) return [];
+  const known = new Set(storedVersions().flatMap((one) => ownRefusals(one).map(({ text }) => text)));
+  return found.filter(({ text }) => !known.has(text));
+}
+
 export interface Digest {
   readonly spec: Spec;
   readonly json: string;
   readonly launchFaults: string[];
+  readonly refused: Problem[];
   readonly doubts: Problem[];
   /** Empty for a job. */
   readonly hash: string;
@@ -49,6 +61,7 @@ export const DIGEST_SPEC: Task<string, Digest> = {
       spec,
       json: encodeSpec(spec),
       launchFaults: launchFaults(spec),
+      refused: specRefusals(spec),
       doubts: specWarnings(spec),
       hash,
     };
@@ -56,9 +69,10 @@ export const DIGEST_SPEC: Task<string, Digest> = {
 };
 
 /** The digest's spec, about which the functions above now answer at once. */
-export function adopt({ spec, json, launchFaults, doubts, hash }: Digest): Spec {
+export function adopt({ spec, json, launchFaults, refused, doubts, hash }: Digest): Spec {
   jsons.set(spec, json);
   faults.set(spec, launchFaults);
+  refusals.set(spec, refused);
   warnings.set(spec, doubts);
   if (spec.kind === 'service') hashes.set(spec, hash);
   return spec;

@@ -60,17 +60,16 @@ function pathFaults(spec: ServiceSpec, held: readonly string[]): string[] {
 function mountFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
   if (before.volumes.length === 0) return [];
   const plain = (path: string): string => posix.join(path, '.');
+  const held = pathsOf(before);
   const holdsData = (source: string): boolean =>
-    pathsOf(before).some(
-      (path) => `${plain(source)}/`.startsWith(`${path}/`) || path.startsWith(`${plain(source)}/`),
-    );
+    held.some((path) => `${source}/`.startsWith(`${path}/`) || path.startsWith(`${source}/`));
   const [main, ...sidecars] = containersOf(before);
   return containersOf(spec).flatMap(({ name, mounts }, index) => {
     const former = index === 0 ? main : sidecars.find((one) => one.name === name);
     const key = index === 0 ? 'mounts' : `sidecars.${index - 1}.mounts`;
+    const now = new Map(mounts.map(({ source, path }) => [plain(path), plain(source)]));
     return (former?.mounts ?? []).flatMap(({ source, path }) => {
-      const now = mounts.find((one) => plain(one.path) === plain(path));
-      if (!holdsData(source) || (now !== undefined && plain(now.source) === plain(source))) return [];
+      if (now.get(plain(path)) === plain(source) || !holdsData(plain(source))) return [];
       return `${key}: the instances would no longer find the data of the volume ${source} at ${path}`;
     });
   });

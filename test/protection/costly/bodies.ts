@@ -24,6 +24,8 @@ export function foldedRanges(n: number, ranges: number): string {
   return `(?i)[${'B-\u{1e942}'.repeat(ranges)}]${n}`;
 }
 
+const MOUNTS = many(64, (n) => `./d${n}:m${n}:ro`);
+
 /** Parts of valid specs, each of about the largest size, and how many such specs a request has. */
 export const SPEC_PARTS: Readonly<Record<string, readonly [count: number, part: object]>> = {
   templates: [2, { files: TEMPLATES }],
@@ -32,6 +34,10 @@ export const SPEC_PARTS: Readonly<Record<string, readonly [count: number, part: 
   resources: [2, { resources: keys(SPEC_BYTES / 11, 1) }],
   secrets: [16, { secrets: keys(SPEC_BYTES / 12, 's') }],
   words: [16, { command: `echo ${'"$a" '.repeat(19_000)}` }],
+  mounts: [
+    40,
+    { mounts: MOUNTS, sidecars: many(15, (n) => ({ name: `c${n}`, command: 'true', mounts: MOUNTS })) },
+  ],
   schedules: [1000, { kind: 'job', schedule: '0 0 29 2 1', timeZone: 'America/New_York' }],
 };
 
