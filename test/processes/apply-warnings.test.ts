@@ -171,6 +171,73 @@ describe("apply's warnings and guards on a cluster", () => {
     assert.equal((await tepui(['secrets', 'delete', 'unused'])).out, 'deleted secret unused\n');
   });
 
+  it('a change of manager is shown and is a warning that names both, which --strict refuses', async () => {
+    const both = `${idle('owned')}---\nkind: job\nname: owned\ncommand: run\nmanual: true\n`;
+    const shown = async (): Promise<string> =>
+      (await tepui(['services', 'show', 'owned'])).out + (await tepui(['jobs', 'show', 'owned'])).out;
+    assert.equal((await apply(both, ['--manager', 'teamA', '--strict'])).exitCode, 0);
+    for (const [text, flags, to] of [
+      [both, ['--manager', 'teamB'], 'manager "teamB"'],
+      [both, [], 'no manager'],
+      [both.replace('instances: 0', 'instances: 1').replace('manual', 'mem: 17\nmanual'), [], 'no manager'],
+    ] as const) {
+      const { exitCode, err } = await apply(text, [...flags, '--strict']);
+      assert.deepEqual([exitCode, err.split(`from manager "teamA" to ${to},`).length - 1], [2, 2], err);
+    }
+    assert.match(await shown(), /^Manager: teamA$.*^Manager +teamA$/ms);
+    const { out } = await apply(both, ['--manager', 'teamB']);
+    const lines = (kind: string): string =>
+      `~ ${kind} owned: change of manager\n    ~ manager: teamA → teamB\n`;
+    assert.equal(out, lines('service') + lines('job'));
+    const specs = [{ json: '{"name":"owned","command":"other","instances":0}', keep_manager: true }];
+    const kept = await http('/api/tepui/v1/Orchestrator/Apply', { specs, manager: 'marathon', strict: true });
+    assert.equal(kept.status, 200, kept.text);
+    assert.match(await shown(), /^Manager: teamB$.*^Manager +teamB$/ms);
+  });
+
+  const job = (name: string, more: string): string => `kind: job\nname: ${name}\ncommand: 'true'\n${more}\n`;
+  const YEARLY = "schedule: '0 2 1 1 *'";
+
+  it('a job that would run because it loses its schedule, parents or manual is a warning', async () => {
+    const flags = ['--manager', 'triggers'];
+    await apply(job('first', 'manual: true'), flags);
+    for (const trigger of [YEARLY, 'parents: [first]', 'manual: true']) {
+      assert.equal((await apply(job('loses', trigger), [...flags, '--strict'])).exitCode, 0);
+      const { exitCode, err } = await apply(job('loses', `# ${trigger}`), [...flags, '--strict']);
+      assert.equal(exitCode, 2);
+      assert.match(err, new RegExp(`: ${trigger.split(':')[0]}: without this key .* runs at once`));
+    }
+    assert.match((await apply(job('loses', ''), [...flags, '--dry-run'])).out, /4, which runs it now$/m);
+    await tepui(['jobs', 'pause', 'loses']);
+    const { out, err } = await apply(job('loses', ''), [...flags, '--dry-run']);
+    assert.match(out + err, /version 4$.*as soon as it is resumed/ms);
+  });
+
+  it('the plan says when a one-off job runs again', async () => {
+    const headline = async (more: string): Promise<string | undefined> =>
+      (await apply(job('once', more), ['--manager', 'once', '--strict'])).out.split('\n')[0];
+    await headline('mem: 16');
+    assert.equal(await headline('mem: 16\nretries: 7'), '~ job once: update to version 2');
+    assert.equal(await headline('mem: 17'), '~ job once: update to version 3, which runs it again');
+    assert.equal(await headline('mem: 18\npaused: true'), '~ job once: update to version 4');
+    assert.equal(await headline('mem: 18'), '~ job once: update to version 5, which runs it now');
+  });
+
+  it('a schedule is shown as paused if the job is, whatever its file says', async () => {
+    for (const [verb, more, paused] of [
+      ['pause', '', true],
+      ['resume', 'paused: true', false],
+    ] as const) {
+      const isPaused = async (...flags: string[]): Promise<boolean> =>
+        (await apply(job(verb, `${YEARLY}\n${more}`), ['--manager', verb, ...flags])).out.includes(
+          'schedule: paused;',
+        );
+      assert.equal(await isPaused(), !paused);
+      await tepui(['jobs', verb, verb]);
+      assert.deepEqual([await isPaused('--dry-run'), await isPaused()], [paused, paused]);
+    }
+  });
+
   it('--prune without --manager needs consent, and deletes only what it showed', async () => {
     await apply(idle('p/old'));
     for (const more of [{}, { ask: () => Promise.resolve('') }]) {

@@ -28,6 +28,7 @@ export function jobText(job: JobStatus, runs: readonly JobRun[], nowMs: number):
   const facts: [string, string | undefined][] = [
     ['Job', `${job.name} (version ${job.version}, role ${job.role})`],
     ['State', job.state],
+    ['Manager', job.manager || undefined],
     ['Starts', triggerOf(job)],
     ['Image', image],
     ['Command', Array.isArray(command) ? JSON.stringify(command) : command?.trim().replaceAll('\n', ' ⏎ ')],

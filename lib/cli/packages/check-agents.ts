@@ -60,6 +60,11 @@ async function refusal(
   );
 }
 
+/** The service that runs the checks, and is deleted afterwards. */
+export function agentCheckName(installation: string): string {
+  return `${installation}/agent-check`;
+}
+
 /** Throws USAGE for the first agent that fails a check. */
 export async function checkAgents(
   context: Context,
@@ -70,7 +75,7 @@ export async function checkAgents(
   const checks = checksOf(installation, needs);
   if (checks.length === 0) return EXIT.done;
   report(context, 'checking the agents');
-  const name = `${installation.name}/agent-check`;
+  const name = agentCheckName(installation.name);
   const { constraints, ...common } = commonKeys(installation.params);
   const lines = checks.map(({ test }, i) => `{ ${test}; } || exit ${FIRST_STATUS + i}`);
   const spec = {

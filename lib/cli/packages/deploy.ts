@@ -13,7 +13,7 @@ import { driverJar } from '../driver/jar.js';
 import { EXIT } from '../exit.js';
 import { follow } from '../services/follow.js';
 import { warningLines } from '../services/warnings.js';
-import { checkAgents } from './check-agents.js';
+import { agentCheckName, checkAgents } from './check-agents.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
 import { runSteps } from './steps.js';
 import { printInstallation } from './views.js';
@@ -133,7 +133,7 @@ async function checkOwnership(
   name: string,
 ) {
   const jobs = (await operator.jobs.list(`${name}/`)).items;
-  for (const spec of specs) {
+  for (const spec of [...specs, { kind: 'service', name: agentCheckName(name) }]) {
     const other = (spec.kind === 'job' ? jobs : services).find((one) => one.name === spec.name);
     if (other !== undefined && other.manager !== packages.managerOf(name))
       throw new TepuiError(

@@ -54,10 +54,14 @@ async function refreshJobs(operator: Operator, name: string): Promise<boolean> {
   const found = samePackage(installation);
   if (found === undefined) return false;
   const find = packages.endpointsIn(services, name, true);
+  const manager = packages.managerOf(name);
+  const stored = (await operator.jobs.list(`${name}/`)).items;
+  const foreign = new Set(stored.filter((job) => job.manager !== manager).map((job) => job.name));
   const jobs = packages
     .entriesOf(found)
-    .flatMap((entry) => (entry[0] === 'jobs' && packages.specOf(found, installation, entry, find)) || []);
-  if (jobs.length > 0) await operator.services.apply(jobs, { manager: packages.managerOf(name) });
+    .flatMap((entry) => (entry[0] === 'jobs' && packages.specOf(found, installation, entry, find)) || [])
+    .filter((job) => !foreign.has(job.name));
+  if (jobs.length > 0) await operator.services.apply(jobs, { manager });
   return true;
 }
 

@@ -43,7 +43,12 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
   }
   return withOperator(context, async (operator) => {
     const { index, changes } = await submit(context, operator, loaded, warnings);
-    const schedules = describeSchedules(specs, Date.now(), await runningIntervals(operator, changes));
+    const schedules = describeSchedules(
+      specs,
+      Date.now(),
+      await runningIntervals(operator, changes),
+      changes,
+    );
     print(
       context,
       { index, dryRun, changes, schedules },

@@ -71,15 +71,28 @@ function details({ before, after }: SpecChange): string[] {
     .flatMap((key) => keyDiff(key, old.get(key), fresh.get(key)));
 }
 
-function headline({ kind, name, action, version, restarts }: SpecChange): string {
+function managerLines({ managerBefore, managerAfter = '' }: SpecChange): string[] {
+  if (managerBefore === undefined) return [];
+  return [changed(`manager: ${managerBefore || '(none)'} → ${managerAfter || '(none)'}`)];
+}
+
+function consequence({ restarts, runs, before }: SpecChange): string {
+  if (restarts) return ', which replaces its instances';
+  if (!runs || before?.kind !== 'job') return '';
+  const ranOnce =
+    before.schedule === undefined && before.parents.length === 0 && !before.manual && !before.paused;
+  return ranOnce ? ', which runs it again' : ', which runs it now';
+}
+
+function headline(change: SpecChange): string {
+  const { kind, name, action, version, managerBefore } = change;
   const subject = `${kind} ${name}`;
   if (action === 'create') return added(`${subject}: create`);
   if (action === 'delete') return removed(`${subject}: delete`);
+  if (action === 'none' && managerBefore !== undefined) return changed(`${subject}: change of manager`);
   if (action === 'none') return paint('dim', printable(`  ${subject}: unchanged`));
   if (action === 'scale') return changed(`${subject}: scale`);
-  return changed(
-    `${subject}: update to version ${version}${restarts ? ', which replaces its instances' : ''}`,
-  );
+  return changed(`${subject}: update to version ${version}${consequence(change)}`);
 }
 
 /** Gives the line to show below a job that has a schedule. */
@@ -99,7 +112,9 @@ export function describeChanges(
   const below = scheduleLines(schedules);
   const lines = changes.flatMap((change) => [
     headline(change),
-    ...(change.action === 'none' ? [] : details(change).map((line) => `    ${line}`)),
+    ...[...managerLines(change), ...(change.action === 'none' ? [] : details(change))].map(
+      (line) => `    ${line}`,
+    ),
     ...below(change),
   ]);
   return lines.map((line) => `${line}\n`).join('');

@@ -10,12 +10,16 @@ export interface JobSchedule extends ScheduleDescription {
 /** An interval without a start counts from when it was first applied. */
 const WITHOUT_START = /^\s*R[\d-]*\/\//i;
 
-/** `running` are the jobs whose interval has begun already. */
+/** `running` are the jobs whose interval has begun already. `changes` say which jobs are paused in the cluster. */
 export function describeSchedules(
   specs: readonly Spec[],
   nowMs: number,
   running: readonly JobStatus[] = [],
+  changes: readonly SpecChange[] = [],
 ): JobSchedule[] {
+  const pauses = new Map(
+    changes.filter(({ kind }) => kind === 'job').map(({ name, paused }) => [name, paused]),
+  );
   const known = new Map<string, ScheduleDescription>();
   const describe = ({ name, timeZone }: JobSpec, schedule: string): ScheduleDescription => {
     const job = running.find((one) => one.name === name);
@@ -26,7 +30,8 @@ export function describeSchedules(
   return specs.flatMap((spec) => {
     if (spec.kind !== 'job' || spec.schedule === undefined) return [];
     const { text, ...rest } = describe(spec, spec.schedule);
-    return { name: spec.name, ...rest, text: spec.paused ? `paused; when resumed, ${text}` : text };
+    const paused = pauses.get(spec.name) ?? spec.paused;
+    return { name: spec.name, ...rest, text: paused ? `paused; when resumed, ${text}` : text };
   });
 }
 

@@ -62,6 +62,7 @@ function statusLines(service: Service, nowMs: number): string[] {
   const lines = [
     `Service ${name} is ${state}: ${ready} of ${desired} ready, version ${version}, role ${role}`,
   ];
+  if (service.manager !== '') lines.push(`Manager: ${service.manager}`);
   if (deployment !== undefined) {
     const { strategy, message, rollbackOf, rollbackReason } = deployment;
     lines.push(`Deployment: ${strategy}, ${deployment.state}${message === '' ? '' : `: ${message}`}`);

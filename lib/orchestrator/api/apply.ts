@@ -8,11 +8,13 @@ import type { AgentFacts, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
-import { keyed, type Spec } from '../../spec/index.js';
+import { keyed, type Problem, type Spec } from '../../spec/index.js';
 import { checkExpected, isScaling, type Expectation } from './conflicts.js';
 import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
 import { faultsOf } from './faults.js';
+import { jobEffects } from './job-changes.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
+import { takeoverWarning } from './managers.js';
 import { hasReference, parentIdentities, referenceFaults, standing, type Proposal } from './references.js';
 import { checkRun, checkWrite, mayWrite, renewedGrant } from './rights.js';
 import { volumeFaults } from './volume-faults.js';
@@ -36,6 +38,8 @@ export interface Application {
 export interface Planned {
   readonly change: api.SpecChange;
   readonly writes: readonly Write[];
+  /** About the change, as opposed to the spec. */
+  readonly warnings: readonly Problem[];
 }
 
 export interface Situation {
@@ -136,16 +140,29 @@ function planSpec(
   const before = standing(world, key);
   const manager = keepManager === true && before !== null ? before.manager : applier;
   const [before_json, after_json] = [before === null ? '' : jsonOf(before.spec), jsonOf(spec)];
+  const job =
+    spec.kind === 'job' ? jobEffects(world, spec, before_json === after_json ? null : before) : null;
+  const isTakeover = before !== null && before.manager !== manager;
+  const effects = {
+    runs: job?.runs ?? false,
+    ...(job && { paused: job.paused }),
+    ...(isTakeover && { manager_before: before.manager, manager_after: manager }),
+  };
+  const warnings = [
+    ...(isTakeover ? [takeoverWarning(before.manager, manager)] : []),
+    ...(job?.warnings ?? []),
+  ];
   const planned = (action: string, version: number, writes: readonly Write[], restarts = false): Planned => ({
-    change: { kind, name, action, version, before_json, after_json, restarts },
+    change: { kind, name, action, version, before_json, after_json, restarts, ...effects },
     writes,
+    warnings,
   });
   const parents = spec.kind === 'job' ? spec.parents : [];
   const identities = parents.length > 0 && { parents: parentIdentities(proposal, spec, nowMs) };
   const renewed = renewedGrant(access, before?.grant, grant);
   if (before_json === after_json) {
     const isCurrent =
-      before!.manager === manager &&
+      !isTakeover &&
       isDeepStrictEqual(before!.grant, renewed) &&
       parents.every((one) => hasReference(world, before, one));
     return planned(
@@ -193,7 +210,9 @@ function planRemoval({ world, nowMs }: Situation, owner: Owner): Planned {
       before_json: jsonOf(spec),
       after_json: '',
       restarts: false,
+      runs: false,
     },
+    warnings: [],
     writes: [{ key: owner, value: { ...before, deleted: true, updatedMs: nowMs } }],
   };
 }

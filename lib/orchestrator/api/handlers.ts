@@ -26,7 +26,7 @@ import { jsonOf } from './digest.js';
 import { readApplication } from './intake.js';
 import { mastersBelowIn } from './levels.js';
 import { findService } from './rights.js';
-import { refuseWarnings, warningFinder } from './warnings.js';
+import { refuseWarnings, toWarning, warningFinder } from './warnings.js';
 
 const DEFAULT_WAIT_MS = 5_000;
 const LONGEST_WAIT_MS = 60_000;
@@ -169,7 +169,10 @@ async function apply(parts: ApiParts, caller: Caller, request: api.ApplyRequest)
   const index = await commitWrites(parts, access, (situation) => {
     planned = planApply(situation, application);
     const find = warningFinder(parts.replica.machine, situation.agents, access);
-    warnings = application.specs.flatMap(({ spec }) => find(spec));
+    warnings = [
+      ...planned.flatMap((one) => one.warnings.map((problem) => toWarning(one.change, problem))),
+      ...application.specs.flatMap(({ spec }) => find(spec)),
+    ];
     if (request.strict) refuseWarnings(warnings);
     return request.dry_run ? [] : planned.flatMap(({ writes }) => writes);
   });

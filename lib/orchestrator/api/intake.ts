@@ -10,6 +10,7 @@ import { ownerOf, type Kind } from '../engine/records.js';
 import type { OrchestratorView } from '../host/view.js';
 import { FAULTS_SHOWN, type Application } from './apply.js';
 import { DIGEST_SPEC, adopt, jsonOf, type Digest } from './digest.js';
+import { prepareJobEffects } from './job-changes.js';
 
 /** An update takes two records, and one commit takes 2,000. */
 const SPECS_PER_APPLY = 1_000;
@@ -70,19 +71,20 @@ function refuseUnlaunchable(view: OrchestratorView, digests: readonly Digest[]):
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
 }
 
-/** Works out the JSON of the stored specs that the application replaces or removes. */
+/** Works out what planning asks about the stored specs that the application replaces or removes. */
 async function prepareStored(
   view: OrchestratorView,
   access: Access,
   { specs, remove, prune, manager }: Application,
 ): Promise<void> {
-  const named = new Set(
-    [...specs.map(({ spec }) => spec), ...remove].map(({ kind, name }) => ownerOf(kind as Kind, name)),
-  );
+  const given = new Map(specs.map(({ spec }) => [ownerOf(spec.kind, spec.name), spec]));
+  const named = new Set([...given.keys(), ...remove.map(({ kind, name }) => ownerOf(kind as Kind, name))]);
   await mapInSlices(prune ? view.world().owners() : named, (owner) => {
     const stored = owner.includes('#') ? undefined : view.world().record<Desired<Spec>>(owner)?.value;
     if (stored === undefined || (!named.has(owner) && stored.manager !== manager)) return;
     const { kind, role, name } = stored.spec;
-    if (access.allows(`${kind}.write`, { role, name })) jsonOf(stored.spec);
+    if (!access.allows(`${kind}.write`, { role, name })) return;
+    const [json, spec] = [jsonOf(stored.spec), given.get(owner)];
+    if (spec !== undefined && jsonOf(spec) !== json) prepareJobEffects(spec, stored);
   });
 }

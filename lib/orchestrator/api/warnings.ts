@@ -30,7 +30,14 @@ export function warningFinder(
   return (spec) =>
     [...ownWarnings(spec), ...secretWarnings(spec, machine, access), ...portWarnings(spec, offeredTo)]
       .slice(0, MOST_PER_SPEC)
-      .map(({ path, text }) => ({ kind: spec.kind, name: spec.name, key: path.join('.'), message: text }));
+      .map((problem) => toWarning(spec, problem));
+}
+
+export function toWarning(
+  { kind, name }: Pick<api.SpecWarning, 'kind' | 'name'>,
+  { path, text }: Problem,
+): api.SpecWarning {
+  return { kind, name, key: path.join('.'), message: text };
 }
 
 /** Its lines have the form of an apply's other faults. */

@@ -168,11 +168,16 @@ function followParents(draft: Draft, records: Records): void {
   if (isDue && !draft.isPaused) admit(draft, 'parents', [draft.nowMs]);
 }
 
+/** A one-off job runs whenever this differs from that of its last start. */
+export function hashWork(given: JobSpec, createdMs: number): string {
+  const spec = withoutLaterDefaults(given);
+  const work = [createdMs, ...WORK.map((key) => spec[key])];
+  return createHash('sha256').update(canonicalJson(work)).digest('hex').slice(0, 16);
+}
+
 function startOnce(draft: Draft): void {
   if (!isOneOff(draft.spec) || draft.isPaused) return;
-  const spec = withoutLaterDefaults(draft.spec);
-  const work = [draft.desired.createdMs, ...WORK.map((key) => spec[key])];
-  const onceHash = createHash('sha256').update(canonicalJson(work)).digest('hex').slice(0, 16);
+  const onceHash = hashWork(draft.spec, draft.desired.createdMs);
   if (onceHash === draft.state.onceHash) return;
   // An older run would go on with the new spec, and so do the same work twice.
   draft.stop(draft.openRuns(), `replaced by run ${draft.state.nextRun}`);
