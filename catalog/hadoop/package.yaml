@@ -128,7 +128,8 @@ services:
     spread: [hostname]
     ready: { command: sh hadoop.sh logged 'Registered with ResourceManager', interval: 3s }
     stopGrace: 30s
-    update: { minHealthy: 50%, maxSurge: 0% }
+    # A single NodeManager runs until its successor is ready.
+    update: { minHealthy: 50%, maxSurge: '${% if params.nodeManagers == 1 %}100%${% else %}0%${% endif %}' }
 
 commands:
   dfs:

@@ -31,6 +31,7 @@ export {
   type SessionId,
   type TaskId,
 } from './ids.js';
+export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from './image-reference.js';
 export { KeyedQueue } from './keyed-queue.js';
 export { pathFault } from './node-path.js';
 export { PathTrie } from './path-trie.js';

@@ -68,7 +68,8 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
     throw new TepuiError(code, `${name} is not YAML: line ${lineAt(error.pos[0])}: ${syntaxProblem(error)}`);
   }
   const lineFinder = lineFinders(source);
-  return documents.filter(isFilled).map((document, index) => {
+  const filled = documents.filter(isFilled);
+  return filled.map((document, index) => {
     const warnings = findMisreadings(document, source, purpose.freeText).map(({ offset, text, certain }) => {
       if (certain && purpose.lenient !== true) throw refusal(offset, text);
       return `line ${lineAt(offset)}: ${text}`;
@@ -89,7 +90,9 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
         if (alias.resolve(document) !== undefined) return;
         throw refusal(
           alias.range?.[0] ?? 0,
-          'a value that begins with * must be in quotes, or name an anchor',
+          filled.slice(0, index).some((earlier) => hasAnchor(earlier, alias.source))
+            ? 'this anchor is in an earlier document, and anchors end at ---. Repeat it here, or write the documents as one list'
+            : 'a value that begins with * must be in quotes, or name an anchor',
         );
       },
     });
@@ -102,6 +105,12 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
         lineOf: lineFinder(index),
       };
     } catch (cause) {
+      const offset = findBadMerge(document);
+      if (offset !== undefined)
+        throw refusal(
+          offset,
+          '<< merges sections only: write `<<: *name`, with the anchor &name on a section of `key: value` lines',
+        );
       throw new TepuiError(code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
     }
   });
@@ -110,6 +119,29 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
 function parse(source: string, lineCounter: LineCounter): Document.Parsed[] {
   // The parser's own excerpts could show a password.
   return parseAllDocuments(source, { lineCounter, prettyErrors: false, merge: true, logLevel: 'error' });
+}
+
+function hasAnchor(document: Document, anchor: string): boolean {
+  let found = false;
+  visit(document, { Value: (_, node) => void (found ||= node.anchor === anchor) });
+  return found;
+}
+
+/** The offset of the first `<<` whose value is neither a section nor a list of sections. */
+function findBadMerge(document: Document): number | undefined {
+  const anchored = new Map<string, unknown>();
+  const resolved = (node: unknown): unknown => (isAlias(node) ? anchored.get(node.source) : node);
+  let offset: number | undefined;
+  visit(document, {
+    Value: (_, node) => void (node.anchor !== undefined && anchored.set(node.anchor, node)),
+    Pair(_, { key, value }) {
+      if (!isScalar(key) || typeof key.value !== 'symbol') return;
+      const source = resolved(value);
+      if (!(isSeq(source) ? source.items : [source]).every((one) => isMap(resolved(one))))
+        offset ??= key.range?.[0];
+    },
+  });
+  return offset;
 }
 
 function isFilled({ contents }: Document): boolean {

@@ -20,8 +20,12 @@ const MARK = { CONTAINERS: 0xffff, WRITTEN: 1 << 16, VOLUME: 1 << 17, FETCHED: 1
 /** `unknown` is a directory that an archive may hold, or one through which no container of a pod writes to another. */
 type Content = 'provided' | 'unknown' | 'empty';
 
-function fetchedName({ uri, path: given }: ContainerSpec['uris'][number]): string {
+export function fetchedName({ uri, path: given }: ContainerSpec['uris'][number]): string {
   return given ?? path.posix.basename(uri.replace(/[?#].*/s, ''));
+}
+
+export function isArchive(uri: ContainerSpec['uris'][number]): boolean {
+  return uri.extract && ARCHIVE.test(fetchedName(uri));
 }
 
 /** Returns what a mount of the spec will find at its source. */
@@ -45,7 +49,7 @@ function contentFinder(spec: Spec): (mount: Mount) => Content {
     ])
       marks.mark(name, MARK.FETCHED);
   }
-  const hasArchive = spec.uris.some((uri) => uri.extract && ARCHIVE.test(fetchedName(uri)));
+  const hasArchive = spec.uris.some(isArchive);
   return ({ source }) => {
     const found = marks.overlapping(source);
     if (source.startsWith('/') || (found & (MARK.VOLUME | MARK.FETCHED)) !== 0) return 'provided';

@@ -2,10 +2,11 @@ import type { Problem } from '../documents/index.js';
 import { commandRefusals } from './commands.js';
 import { mountRefusals } from './mounts.js';
 import type { Spec } from './parse.js';
+import { sandboxRefusals } from './sandbox.js';
 import { cronAmbiguity } from './schedules/cron-doubts.js';
 
 /**
- * Why a valid spec is not accepted: it would run, but not as its author meant. These rules are not in the schema, because
+ * Why a valid spec is not accepted: it would not start, or not run as its author meant. These rules are not in the schema, because
  * a stored spec that breaks them must keep working.
  */
 export function specRefusals(spec: Spec): Problem[] {
@@ -14,5 +15,6 @@ export function specRefusals(spec: Spec): Problem[] {
     ...(ambiguity === null ? [] : [{ path: ['schedule'], text: ambiguity }]),
     ...commandRefusals(spec),
     ...mountRefusals(spec),
+    ...sandboxRefusals(spec),
   ];
 }

@@ -1,10 +1,12 @@
 import { Unquoted, isRecord, type Problem } from '../documents/index.js';
-import { commandWarnings, variableWarnings } from './commands.js';
+import { commandWarnings, shellWarnings, variableWarnings } from './commands.js';
 import { mountWarnings } from './mounts.js';
 import type { Spec } from './parse.js';
 import { specRefusals } from './refusals.js';
+import { sandboxWarnings } from './sandbox.js';
 import { cronDoubts } from './schedules/cron-doubts.js';
-import { timeZoneDoubts } from './schedules/time-zones.js';
+import { parseSchedule } from './schedules/schedule.js';
+import { normalizeTimeZone, timeZoneDoubts } from './schedules/time-zones.js';
 
 /** What is doubtful in a normalized spec. For a stored one that includes what would be refused in a new one. */
 export function specWarnings(spec: Spec): Problem[] {
@@ -13,7 +15,10 @@ export function specWarnings(spec: Spec): Problem[] {
     ...scheduleWarnings(spec),
     ...commandWarnings(spec),
     ...variableWarnings(spec),
+    ...shellWarnings(spec),
     ...mountWarnings(spec),
+    ...sandboxWarnings(spec),
+    ...surgeWarnings(spec),
     ...sidecarUserWarnings(spec),
   ];
 }
@@ -33,6 +38,27 @@ export function shareWarnings({ update }: Record<string, unknown>): Problem[] {
   });
 }
 
+/** A schedule with no run left. Only a file is warned of it, since a stored job may have had its runs. */
+export function pastScheduleWarnings(spec: Spec, nowMs: number): Problem[] {
+  if (spec.kind !== 'job' || spec.schedule === undefined) return [];
+  if (parseSchedule(spec.schedule, spec.timeZone, nowMs)(nowMs - 1) !== null) return [];
+  const text = `has no time left in the future (the time zone is ${spec.timeZone}), so it starts no run. Write a later time, or remove \`schedule\` to run the job once, now`;
+  return [{ path: ['schedule'], text }];
+}
+
+/** Stateful and per-agent services never surge, and blue-green ones always do. */
+function surgeWarnings(spec: Spec): Problem[] {
+  if (spec.kind !== 'service' || spec.stateful || spec.instances === 'per-agent') return [];
+  const { strategy, minHealthy, minHealthyCount, maxSurgeCount } = spec.update;
+  const key = maxSurgeCount === 'auto' ? 'maxSurge' : 'maxSurgeCount';
+  const count = spec.autoscale?.max ?? spec.instances;
+  const kept = minHealthyCount === 'auto' ? Math.ceil(minHealthy * count - 1e-9) : minHealthyCount;
+  if (strategy === 'blue-green' || spec.update[key] !== 0 || count === 0 || kept < count) return [];
+  const other = minHealthyCount === 'auto' ? 'minHealthy' : 'minHealthyCount';
+  const text = `is 0, but ${other} lets no instance stop first, so an update still starts one extra instance. To stop one first, write \`minHealthyCount: ${count - 1}\`${other === 'minHealthy' ? ' in place of minHealthy' : ''}; otherwise allow a surge`;
+  return [{ path: ['update', key], text }];
+}
+
 function sidecarUserWarnings(spec: Spec): Problem[] {
   if (spec.kind !== 'service' || spec.user === undefined) return [];
   const text =
@@ -44,7 +70,11 @@ function sidecarUserWarnings(spec: Spec): Problem[] {
 
 function scheduleWarnings(spec: Spec): Problem[] {
   if (spec.kind !== 'job' || spec.schedule === undefined) return [];
+  const zone = spec.env['CRON_TZ'];
+  const isIgnored = zone !== undefined && normalizeTimeZone(zone) !== spec.timeZone;
+  const ignored = `does not change the schedule, whose time zone is ${spec.timeZone}. Write the zone in the key \`timeZone\``;
   return [
+    ...(isIgnored ? [{ path: ['env', 'CRON_TZ'], text: ignored }] : []),
     ...cronDoubts(spec.schedule).map((text) => ({ path: ['schedule'], text })),
     ...timeZoneDoubts(spec.timeZone).map((text) => ({ path: ['timeZone'], text })),
   ];

@@ -179,12 +179,7 @@ export {
 } from './services/scheduler.js';
 export { MESOS_VERSION, mesosVersion } from './mesos/mesos-version.js';
 export { BRIDGE_NETWORK, networkOf, type NetworkSpec, type PortMapping } from './containers/network.js';
-export {
-  REGISTRY_NAME,
-  imageReferenceOf,
-  namesRegistry,
-  type ImageReference,
-} from './containers/reference.js';
+export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from '../base/index.js';
 export { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec } from './containers/spec.js';
 export {
   isSecretVolume,

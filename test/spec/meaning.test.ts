@@ -9,6 +9,9 @@ import { tempFolder } from '../support/temp-folder.js';
 const WEB = 'name: web\ncommand: serve\n';
 const DB = 'name: db\nimage: postgres\n';
 const JOB = 'kind: job\nname: j\ncommand: work\n';
+const DATA = 'volumes: [{path: data, size: 5M}]\n';
+const POD = 'sidecars: [{name: s, image: x}]\n';
+const NESTED = 'volumes: [{path: data, size: 5M}, {path: data/wal, size: 5M}]';
 
 describe('a spec file', () => {
   let dir: ReturnType<typeof tempFolder>;
@@ -87,7 +90,57 @@ describe('a spec file', () => {
     it(`may mount ${what}`, () => assert.deepEqual(warningsOf(text), []));
   }
 
+  for (const text of [
+    `${WEB}${DATA}files: [{path: database/f, content: x}]`,
+    `${DB}${DATA}mounts: [data:/db]\nsecretFiles: {data/key: s1}`,
+    `${DB}mounts: [data:/db]\n${NESTED}`,
+    `${DB}mounts: [/a:/x, /b:/x/y, /a:/x]`,
+    `${WEB}files: [{path: f, content: '{{ env | json }} {{ peers[0].name }}'}]`,
+    `${WEB}files: [{path: f, content: 'if (a === "[object Object]")'}]`,
+    `${JOB}schedule: 0 */6 * * * * *`,
+    `${JOB}schedule: 0 */30 * * * *`,
+    `${JOB}schedule: 2999-01-01T00:00:00`,
+    `${JOB}schedule: 0 2 * * *\ntimeZone: CET\nenv: {CRON_TZ: CET}`,
+    `name: web\ncommand: [sh, -c, 'a "$1" b', sh, '|']`,
+    `name: web\ncommand: [find, ., -exec, rm, '{}', ';']`,
+    `name: web\ncommand: [cut, -d, '|', f]`,
+    'name: web\nports: [http]\nenv: {PORT_B: 1}\ncommand: PORT_A=1; x $PORT_A $PORT_B ${PORT_C:-1} $PORT_HTTP $PORT0',
+    `${WEB}env: {A: x, PW: a$Ab}`,
+    'name: web\nenv: {A: x, B: $A/bin}\ncommand: eval "run $B"',
+    `${WEB}instances: 3\nupdate: {maxSurgeCount: 0, minHealthyCount: 2}`,
+    `${WEB}stateful: true\nupdate: {maxSurgeCount: 0}`,
+  ])
+    it(`with ${lastLine(text)} gets no warning`, () => assert.deepEqual(warningsOf(text), []));
+
   const REFUSED: readonly (readonly [text: string, fault: RegExp])[] = [
+    [
+      `${WEB}${DATA}files: [{path: data/f1, content: x}]`,
+      /^line 4: files.0.path: .* inside the volume "data".* such as "f1"/,
+    ],
+    [`${DB}${DATA}uris: [{uri: /srv/a, path: data/gg}]`, /^line 4: uris.0: "data\/gg" is inside the volume/],
+    [`${WEB}${DATA}uris: [/srv/data]`, /^line 4: uris.0: "data" is needed as a directory/],
+    [`${WEB}${DATA}secretFiles: {data/key: s1}`, /^line 4: secretFiles.*"data\/key" is inside the volume/],
+    [`${WEB}${NESTED}`, /^line 3: volumes.1.path: .* inside the volume "data".* such as "data-wal"/],
+    [`${DB}${NESTED}\n${POD}`, /^line 3: volumes.1.path: .* could not start/],
+    [
+      `${WEB}${DATA}sidecars: [{name: s, image: x, files: [{path: data/f, content: x}]}]`,
+      /^line 4: sidecars.0.files.0.path: .* inside the volume/,
+    ],
+    [`${WEB}${POD}mounts: [run:run]\nfiles: [{path: run/f, content: x}]`, /inside the mount "run"/],
+    [`${DB}${DATA}mounts: ['data:/x', '/data:/x/']`, /^line 4: mounts.1: "data" is already mounted at "\/x"/],
+    [`${WEB}files: [{path: f, content: 'x={{ env "X" }}'}]`, /^line 3: files.0: .*\{\{ env.X \}\}/],
+    [
+      `${WEB}sidecars: [{name: s, image: x, files: [{path: f, content: '{{ peers }}'}]}]`,
+      /^line 3: sidecars.0.files.0: prints a whole section/,
+    ],
+    [`${WEB}mounts: [/a:/b]`, /^line 3: mounts: need an image/],
+    ['name: web\nimage: app:${TAG}', /^line 2: image: .* No \$NAME in a spec is replaced/],
+    [`${WEB}sidecars: [{name: s, image: App}]`, /^line 3: sidecars.0.image: .* lower case/],
+    [`${WEB}network: none`, /^line 3: network: none needs an image/],
+    [`${WEB}ports: [http]\nready: https`, /^line 4: ready: .* cannot use https/],
+    [`${WEB}env: &e {A: b}\n---\n${DB}env: *e`, /^line 7: .* anchors end at ---/],
+    [`${WEB}x-a: &a [1]\nenv:\n  <<: *a`, /^line 5: << merges sections only/],
+    [`${WEB}env:\n  <<: defaults`, /^line 4: << merges sections only/],
     [
       `${DB}mounts: ["pgdata:/var/lib/db"]`,
       /^line 3: mounts.0: "pgdata" is not a volume.* `volumes: \[\{path: pgdata, size: 10G\}\]`/,
@@ -164,6 +217,32 @@ describe('a spec file', () => {
 
   const DOUBTED: readonly (readonly [text: string, warning: RegExp])[] = [
     [
+      `${DB}mounts: [a:/a]\nvolumes: [{path: a/b, size: 5M}, {path: a, size: 5M}]`,
+      /^line 4: volumes.0.path: .* inner one first/,
+    ],
+    [`${JOB}schedule: 0 */6 * * * *`, /^line 4: schedule: .* counts minutes.* write "0 \*\/6 \* \* \*"/],
+    [`${JOB}schedule: 0 9-17 * * * *`, /9-17 counts minutes/],
+    [`${JOB}schedule: 0 2 * * *\nenv: {CRON_TZ: Asia/Tokyo}`, /^line 5: env.CRON_TZ: .* `timeZone`/],
+    [`${JOB}schedule: 2020-01-01T18:00:00`, /^line 4: schedule: has no time left/],
+    [`${JOB}schedule: R2/2020-01-01T18:00:00/P1D`, /^line 4: schedule: has no time left/],
+    [
+      `name: web\ncommand: [echo, a, '&&', echo, '>', out.txt]`,
+      /^line 2: command: .* gets && as an argument/,
+    ],
+    [`${DB}args: [dump, '>', out.txt]`, /^line 3: args: .* gets > as an argument/],
+    [
+      'name: web\nports: [http]\ncommand: serve $PORT_http',
+      /^line 3: command: reads \$PORT_http.* \$PORT_HTTP$/,
+    ],
+    ['name: web\nports: [http]\ncommand: [sh, -c, "serve ${PORT_WEB}"]', /reads \$PORT_WEB/],
+    [`${WEB}env: {OTHER: /opt, BIN: $OTHER/bin}`, /^line 3: env.BIN: is set as it is written/],
+    ['name: web\ncommand: $BIN/run\nenv: {OTHER: /opt, BIN: $(OTHER)}', /^line 3: env.BIN: is set as/],
+    [
+      `${WEB}instances: 3\nupdate: {maxSurgeCount: 0}`,
+      /^line 4: update.maxSurgeCount: .* `minHealthyCount: 2`/,
+    ],
+    [`${WEB}update: {maxSurge: 0%, minHealthy: 50%}`, /^line 3: update.maxSurge: .* one extra instance/],
+    [
       'name: web\ncommand: serve\nuser: daemon\nsidecars: [{name: logs, command: ship}]',
       /sidecars.0: has no user of its own/,
     ],
@@ -226,6 +305,11 @@ describe('a spec file', () => {
 });
 
 describe('a spec from a program', () => {
+  it('gets no warning for a time that has passed', () => {
+    const job = parseSpec({ kind: 'job', name: 'j', command: 'x', schedule: '2020-01-01T18:00:00' });
+    assert.deepEqual(specWarnings(job), []);
+  });
+
   it('takes the same time zones, weekdays and mount options as a file', () => {
     const job = { kind: 'job', name: 'j', image: 'x' };
     assert.deepEqual(

@@ -5,7 +5,7 @@ import { add, quantityOf, scalars } from '../../resources/index.js';
 import { ORCHESTRATOR_ID } from '../../state/index.js';
 import type { AgentFacts } from '../engine/world.js';
 import { demandOf, launchOperation, requestOf } from '../launch/index.js';
-import { containersOf, type ServiceSpec, type Spec } from '../../spec/index.js';
+import { keyed, launchProblems, type ServiceSpec, type Spec } from '../../spec/index.js';
 
 const SAMPLE_AGENT: AgentFacts = {
   id: 'agent',
@@ -60,13 +60,8 @@ function sizeFaults(spec: Spec, before: Spec | null, agents: readonly AgentFacts
 
 /** Puts a launch of the spec through the masters' own validation. */
 export function launchFaults(spec: Spec): string[] {
-  const containers = containersOf(spec);
-  if (containers.some(({ ready }) => ready?.type === 'https'))
-    return ['ready: a readiness check cannot use https; use http, tcp or a command'];
-  if (containers.length === 1 && spec.image === undefined && spec.mounts.length > 0)
-    return ['mounts: need an image, or sidecars to share a directory with'];
-  if (spec.network === 'none' && (spec.image === undefined || containers.length > 1))
-    return ['network: none needs an image, and no sidecars'];
+  const problems = launchProblems(spec);
+  if (problems.length > 0) return problems.map(keyed);
   const ports = (requestOf(spec).ports ?? []).map((port, i) => port || 65_535 - i);
   const grant = { agent: SAMPLE_AGENT, role: spec.role, ports, take: <T>(wanted: T): T => wanted };
   // Templates were rendered when the spec was read; here they would only cost time.

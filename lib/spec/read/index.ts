@@ -11,10 +11,12 @@ import {
   type SourceDocument,
 } from '../../documents/index.js';
 import { descriptorAt } from '../../documents/input/index.js';
+import { launchProblems } from '../launch.js';
 import { groupExpander } from '../marathon/index.js';
 import type { Spec } from '../parse.js';
 import { specRefusals } from '../refusals.js';
 import { findCycle } from '../views.js';
+import { pastScheduleWarnings } from '../warnings.js';
 import { foreignText } from './foreign.js';
 import { readContents } from './formats.js';
 import { listFiles } from './list-files.js';
@@ -70,12 +72,13 @@ function readFile(name: string, included: Set<string>): FileResult {
       for (const { spec, marathon, placeOf, warnings } of found) {
         const locate = (key: KeyPath): string => placeIn(document, placeOf(key));
         const placed = (problem: Problem): string => `${locate(problem.path)}: ${keyed(problem)}`;
-        result.faults.push(...specRefusals(spec).map(placed));
+        result.faults.push(...[...specRefusals(spec), ...launchProblems(spec)].map(placed));
+        const doubts = [...warnings, ...pastScheduleWarnings(spec, Date.now())];
         result.loaded.push({
           spec,
           marathon,
           locate,
-          warnings: [...ofText.splice(0), ...warnings.map(placed)],
+          warnings: [...ofText.splice(0), ...doubts.map(placed)],
         });
       }
     }

@@ -3,6 +3,7 @@ import { TepuiError } from '../../base/index.js';
 import { Unquoted, coerce, isRecord, type KeyPath, type Problem } from '../../documents/index.js';
 import { checkSpec, shapeOfKind, type Checked, type Spec } from '../parse.js';
 import { renderSpec } from '../templates.js';
+import { containerPath, containersOf } from '../views.js';
 import { asCheck, asCommand, asVariables } from './docker-forms.js';
 import { checkEmptyKeys, type Remarks } from './empty-keys.js';
 import { withHint } from './hints.js';
@@ -42,6 +43,23 @@ function withFileForms(container: Section, at: KeyPath, read: ReadIncluded, rema
   return Object.fromEntries(Object.entries(resolved).filter(([, value]) => value !== undefined));
 }
 
+const PRINTED_OBJECT = '[object Object]';
+
+/** Liquid reads Go's `{{ env "X" }}` as `{{ env }}`, and prints that as JavaScript does. */
+function printedObjects(spec: Spec, rendered: Spec): Problem[] {
+  const results = containersOf(rendered);
+  const has = (text: string): boolean => text.includes(PRINTED_OBJECT);
+  const text = `prints a whole section as ${PRINTED_OBJECT}. Templates are Liquid, not Go's: name one value, such as {{ env.X }} for {{ env "X" }} or {{ ports.http }}, or add \`| json\`. If another program renders the file, set template: false`;
+  return containersOf(spec).flatMap(({ files, env }, index) => {
+    if ([...Object.values(env), ...Object.values(spec.labels)].some(has)) return [];
+    return files.flatMap(({ content }, i) =>
+      has(results[index]!.files[i]!.content) && !has(content)
+        ? { path: [...containerPath(index), 'files', i], text }
+        : [],
+    );
+  });
+}
+
 /** Renders the templates for an invented instance, which finds misspelt variables before an agent would. */
 function renderProblems(spec: Spec): Problem[] {
   const ports = Object.fromEntries(spec.ports.map(({ name }, i) => [name, 31_000 + i]));
@@ -56,8 +74,7 @@ function renderProblems(spec: Spec): Problem[] {
   const count = spec.kind === 'service' && spec.instances !== 'per-agent' ? spec.instances : 1;
   const peers = Array.from({ length: Math.min(Math.max(count, 1), 100) }, (_, i) => peer(i));
   try {
-    renderSpec(spec, { ordinal: 0, instance: name, host, ip, ports, peers });
-    return [];
+    return printedObjects(spec, renderSpec(spec, { ordinal: 0, instance: name, host, ip, ports, peers }));
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
     const index = spec.files.findIndex(({ path }) => path === error.fields['path']);

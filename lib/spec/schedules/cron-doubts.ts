@@ -43,6 +43,10 @@ export function cronDoubts(schedule: string): string[] {
     doubts.push(
       `has six fields, so the first is the second, and it runs every hour. For ${minute}:${second.padStart(2, '0')} write "${fields.slice(0, 5).join(' ')}"; if every hour is meant, add a seventh field, *, for the year`,
     );
+  if (fields.length === 6 && NUMBER.test(second) && couldBeHours(minute) && hour === '*' && weekday === '*')
+    doubts.push(
+      `has six fields, so the first is the second, and ${minute} counts minutes. For hours, as in Nomad, write "${fields.slice(0, 5).join(' ')}"; if minutes are meant, add a seventh field, *, for the year`,
+    );
   if (minute === '*' && /^(?:\d+|\*\/\d+)$/.test(hour) && hour !== '*/1')
     doubts.push(
       'runs every minute of its hours. For one run write 0 as the minute, or 0-59 if all are meant',
@@ -52,6 +56,12 @@ export function cronDoubts(schedule: string): string[] {
       `names a day and a weekday, so it runs when either matches. If both must match, write +${weekday} as the weekday`,
     );
   return doubts;
+}
+
+/** Whether a step, range or list would also be valid as hours. */
+function couldBeHours(field: string): boolean {
+  const numbers = field.match(/\d+/g) ?? [];
+  return /[/,-]/.test(field) && numbers.every((one) => Number(one) < 24);
 }
 
 function unevenStep(field: string, cycle: number, unit: string, letter: string): string[] {

@@ -1,7 +1,7 @@
 import type * as mesos from '../mesos/index.js';
 import { invalid, quoted, unsupported } from './faults.js';
 import { networkOf, type NetworkSpec } from './network.js';
-import { imageReferenceOf, type ImageReference } from './reference.js';
+import { imageReferenceOf, type ImageReference } from '../../base/index.js';
 import { volumesOf, type VolumeSpec } from './volumes.js';
 
 /** A ContainerInfo with an image, of either type, validated. */
