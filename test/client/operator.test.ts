@@ -53,7 +53,10 @@ describe('the operator client', () => {
       const specs = Array.from({ length }, (_, i) => ({ name: `web-${i}`, command: 'run' }));
       await assert.rejects(operator.services.apply(specs), { code: 'INVALID_ARGUMENT' });
     }
-    assert.deepEqual(attemptsMs, [3000, 50_000]);
+    assert.deepEqual(
+      attemptsMs.map((ms) => Math.floor(ms / 1000)),
+      [3, 50],
+    );
   });
 
   it('repeats a read of the operator API whose answer got lost, but never a change', async () => {

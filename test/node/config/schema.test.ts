@@ -180,6 +180,7 @@ describe("an agent's configuration", () => {
       http: { open: false, allowedHosts: [] },
       logs: LOG_SETTINGS,
       sandboxes: SANDBOX_SETTINGS,
+      volumes: { private: true },
       executors: EXECUTOR_TIMING,
       fetcher: FETCHER_LIMITS,
       isolation: ISOLATION_SETTINGS,
