@@ -1,5 +1,6 @@
 export {
   AGENT_PROTOCOL,
+  PROTOCOL_OF_EXECUTORS,
   agentInfoExtension,
   agentService,
   relayedCall,

@@ -116,7 +116,7 @@ describe('stream of an agent over gRPC', () => {
       incarnation,
       knownRevision,
       tasks,
-      protocol: 1,
+      protocol: 2,
       enforced: [],
       moreResources: [{ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: '80', end: '81' }] } }],
       executors: [],

@@ -40,6 +40,23 @@ describe('applying specs', () => {
     assert.deepEqual(apply([{ name: 'a' }], { prune: true }), ['none a 1', 'delete c 1', 'delete b 1']);
   });
 
+  it('an undo that would start tasks without their secret is refused', async () => {
+    const undo = (): void =>
+      cluster.call((situation) => undoWrites(situation, { name: 'a', version: 1, abandon_volumes: false }));
+    apply([{ name: 'a', secrets: { KEY: 'old' } }]);
+    await cluster.healthy('a');
+    apply([{ name: 'a' }]);
+    // The instance of version 1 still runs.
+    undo();
+    apply([{ name: 'a' }]);
+    await cluster.healthy('a');
+    assert.throws(undo, { message: /^service a: version 1: secrets.KEY: there is no secret old,/ });
+    assert.equal(cluster.service('a').version, 4);
+    cluster.secrets.add('old');
+    undo();
+    assert.equal(cluster.service('a').version, 5);
+  });
+
   it('a spec with an expected version is refused after another change', () => {
     apply([{ name: 'a' }]);
     const specs = [{ spec: parseSpec({ name: 'a', command: 'other' }), expectedVersion: 0 }];

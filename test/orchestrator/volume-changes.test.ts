@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { FULL_ACCESS } from '../../lib/auth/index.js';
 import { planApply, type Application } from '../../lib/orchestrator/api/apply.js';
-import { deleteWrites, undoWrites } from '../../lib/orchestrator/api/changes.js';
+import { deleteWrites, restartWrites, undoWrites } from '../../lib/orchestrator/api/changes.js';
+import { warningFinder } from '../../lib/orchestrator/api/warnings.js';
 import { parseSpec } from '../../lib/spec/index.js';
+import { AGENT_PROTOCOL } from '../../lib/wire/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 const volumes = (...paths: string[]): object[] => paths.map((path) => ({ path, size: 5 }));
@@ -90,6 +93,84 @@ describe('a change that would part a stateful instance from its data', () => {
     assert.throws(() => undo(false), refusal(/without the data in data2,/));
     undo(true);
     assert.equal(cluster.service('db').version, 3);
+  });
+
+  const sized = (path: string, size = 5): object => ({
+    name: 'db',
+    command: 'run',
+    volumes: [{ path, size }],
+  });
+
+  it('an undo to a volume that was kept says that its data returns, and how to go on', async () => {
+    for (const path of ['b', 'c']) {
+      apply(sized(path), { abandonVolumes: true });
+      await cluster.healthy('db');
+    }
+    const undo = (): void =>
+      cluster.call((situation) => undoWrites(situation, { name: 'db', version: 0, abandon_volumes: false }));
+    assert.throws(
+      undo,
+      refusal(
+        /earlier data in the volume b, without the data in c,.*`tepui rollout undo db --to 1 --abandon-volumes`/,
+      ),
+    );
+    apply({ ...sized('c'), instances: 2 });
+    await cluster.healthy('db');
+    assert.throws(undo, refusal(/volume b \(1 of 2 to an empty one\)/));
+    assert.throws(
+      () => apply(sized('b', 6), { abandonVolumes: true }),
+      refusal(/size: cannot change from 5 MB, .* another path$/),
+    );
+  });
+
+  it('a volume that a deleted service has kept keeps its size until it is deleted', async () => {
+    const remove = async (delete_volumes: boolean): Promise<void> => {
+      cluster.call((situation) => deleteWrites(situation, { name: 'db', delete_volumes }));
+      await cluster.until(() => cluster.truth.record('service/db') === null);
+    };
+    for (let round = 0; round < 2; round++) {
+      apply(sized('data', 10));
+      await cluster.healthy('db');
+      await remove(false);
+    }
+    assert.throws(
+      () => apply(sized('data', 20), { abandonVolumes: true }),
+      refusal(
+        /^service db: volumes\.0\.size: cannot change from 10 MB.*`tepui services remove db --volumes`$/,
+      ),
+    );
+    await remove(true);
+    apply(sized('data', 20));
+    await cluster.healthy('db');
+  });
+
+  it("a pod's volume with a slash is a warning while an earlier release's instance runs", async () => {
+    const pod = { ...sized('var/db'), sidecars: [{ name: 'side', command: 'run' }] };
+    const plain = { ...sized('var/db'), name: 'plain' };
+    const flat = { ...pod, name: 'flat', volumes: volumes('db') };
+    const warnings = (input: object): string[] => {
+      const find = warningFinder({
+        world: cluster.truth,
+        agents: [],
+        access: FULL_ACCESS,
+        hasSecret: () => true,
+      });
+      return find(parseSpec(input)).map(({ key, message }) => `${key}: ${message}`);
+    };
+    const restart = async (): Promise<void> => {
+      cluster.call((situation) => restartWrites(situation, { name: 'db' }));
+      await cluster.healthy('db');
+    };
+    cluster.changeAgent('a0', { protocol: 1 });
+    for (const one of [pod, plain, flat]) apply(one);
+    for (const name of ['db', 'plain', 'flat']) await cluster.healthy(name);
+    assert.deepEqual([plain, flat].flatMap(warnings), []);
+    await restart();
+    cluster.changeAgent('a0', { protocol: AGENT_PROTOCOL });
+    for (const edit of [pod, { ...pod, sidecars: [] }])
+      assert.match(warnings(edit).join(), /^volumes\.0\.path: .* db-0\.\w+ on a0\.test, .* shared-var%2Fdb,/);
+    await restart();
+    assert.deepEqual(warnings(pod), []);
   });
 
   it('the volumes that a deleted service has kept count until they are deleted', async () => {

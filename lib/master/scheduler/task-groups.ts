@@ -1,7 +1,7 @@
 import { TepuiError, type FrameworkId } from '../../base/index.js';
 import { containerPathFault, quantityOf } from '../../resources/index.js';
 import type { AcceptTask } from '../../state/index.js';
-import { AGENT_PROTOCOL, hasImage, mesosCodecs, splitPodTask, type mesos } from '../../wire/index.js';
+import { PROTOCOL_OF_EXECUTORS, hasImage, mesosCodecs, splitPodTask, type mesos } from '../../wire/index.js';
 import { checkImage } from './task-images.js';
 import { acceptExecutorOf, acceptTaskOf, withFramework } from './task-specs.js';
 
@@ -35,7 +35,7 @@ export function groupTasksOf(
       invalid(`${name} asks for a network; a group has the network of its executor`);
     for (const volume of shared) checkShared(name, volume, hasImage(task.container));
     const spec = mesosCodecs.taskInfo.encode({ ...member, executor: info });
-    return { ...acceptTaskOf(task, frameworkId), spec, executor, protocol: AGENT_PROTOCOL };
+    return { ...acceptTaskOf(task, frameworkId), spec, executor, protocol: PROTOCOL_OF_EXECUTORS };
   });
 }
 

@@ -14,7 +14,7 @@ import {
 } from '../../resources/index.js';
 import type { AcceptExecutor, AcceptTask } from '../../state/index.js';
 import {
-  AGENT_PROTOCOL,
+  PROTOCOL_OF_EXECUTORS,
   hasImage,
   isSecretVolume,
   millisecondsOf,
@@ -53,7 +53,9 @@ export function acceptTaskOf(given: mesos.TaskInfo, frameworkId: FrameworkId): A
     spec: mesosCodecs.taskInfo.encode(info),
     killGraceMs: killGraceMsOf(info.kill_policy) ?? DEFAULT_KILL_GRACE_MS,
     protocol:
-      plain && !hasLimits(info) && (info.check ?? info.health_check) === undefined ? 0 : AGENT_PROTOCOL,
+      plain && !hasLimits(info) && (info.check ?? info.health_check) === undefined
+        ? 0
+        : PROTOCOL_OF_EXECUTORS,
     executor: executor === undefined ? null : executorOf(executor),
   };
 }

@@ -17,7 +17,7 @@ import { checkKeysKnown, type MastersBelow } from './levels.js';
 import { takeoverWarning } from './managers.js';
 import { hasReference, parentIdentities, referenceFaults, standing, type Proposal } from './references.js';
 import { checkRun, checkWrite, mayWrite, renewedGrant } from './rights.js';
-import { volumeFaults } from './volume-faults.js';
+import { keptSizeFaults, volumeFaults } from './volume-faults.js';
 
 export const FAULTS_SHOWN = 20;
 
@@ -33,6 +33,8 @@ export interface Application {
   readonly prune: boolean;
   readonly manager: string;
   readonly abandonVolumes?: boolean;
+  /** The version that an undo goes back to. */
+  readonly undoTo?: number;
 }
 
 export interface Planned {
@@ -48,6 +50,7 @@ export interface Situation {
   readonly access: Access;
   readonly nowMs: number;
   readonly mastersBelow: MastersBelow;
+  readonly hasSecret: (name: string) => boolean;
 }
 
 /** What an apply would change. Throws if any part of it is not allowed or cannot work. */
@@ -68,12 +71,18 @@ export function planApply(situation: Situation, application: Application): Plann
     if (jsonOf(spec) === (before && jsonOf(before.spec))) continue;
     checkKeysKnown(spec, situation.mastersBelow);
     const refusals = newRefusals(spec, () => storedVersions(world, before)).map(keyed);
-    const own = [...refusals, ...faultsOf(spec, stored?.spec ?? null, agents), ...launchFaultsOf(spec)];
+    const own = [
+      ...refusals,
+      ...faultsOf(spec, stored?.spec ?? null, agents),
+      ...keptSizeFaults(world, spec, stored?.spec ?? null),
+      ...launchFaultsOf(spec),
+    ];
     faults.push(...own.slice(0, FAULTS_SHOWN).map((fault) => `${spec.kind} ${spec.name}: ${fault}`));
     if (faults.length >= FAULTS_SHOWN) break;
   }
   const removed = removals(situation, application, given);
-  if (application.abandonVolumes !== true) faults.push(...abandonments(world, given, removed));
+  if (application.abandonVolumes !== true)
+    faults.push(...abandonments(world, given, removed, application.undoTo));
   const proposal = { world, access, given, removed };
   faults.push(...referenceFaults(proposal));
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
@@ -116,12 +125,17 @@ function removals(
   return owners;
 }
 
-function abandonments(world: World, given: ReadonlyMap<Owner, Spec>, removed: readonly Owner[]): string[] {
+function abandonments(
+  world: World,
+  given: ReadonlyMap<Owner, Spec>,
+  removed: readonly Owner[],
+  undoTo?: number,
+): string[] {
   const leaving = removed
     .map((owner) => standing(world, owner)!.spec)
     .filter((spec) => spec.kind === 'service' && spec.volumes.length > 0);
   return [...given].flatMap(([owner, spec]) =>
-    volumeFaults(world, spec, standing(world, owner)?.spec ?? null, leaving).map(
+    volumeFaults(world, spec, standing(world, owner)?.spec ?? null, leaving, undoTo).map(
       (fault) => `service ${spec.name}: ${fault}`,
     ),
   );

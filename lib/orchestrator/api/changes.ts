@@ -12,9 +12,10 @@ import {
 } from '../services/records.js';
 import { rescaled, revertedTo, versionWrites } from '../services/versions.js';
 import { encodeSpec, mostInstances } from '../../spec/index.js';
-import { planApply, type Situation } from './apply.js';
+import { FAULTS_SHOWN, planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
 import { checkRun, findService, narrowedGrant, unknownService } from './rights.js';
+import { secretWarnings } from './warnings.js';
 
 function invalid(message: string): never {
   throw new TepuiError('INVALID_ARGUMENT', message);
@@ -101,8 +102,26 @@ export function undoWrites(situation: Situation, request: api.UndoServiceRequest
     prune: false,
     manager: desired.manager,
     abandonVolumes,
+    undoTo: target.version,
   });
+  if (target.version !== desired.version && !runsInFull(records, target))
+    checkSecretsExist(situation, target);
   return versionWrites(records, { ...next, grant, cause: 'undo' }, situation.nowMs);
+}
+
+/** Then going back to it starts no task. */
+function runsInFull(records: ServiceRecords, { hash }: Version): boolean {
+  const running = records
+    .instances()
+    .filter((one) => one.hash === hash && one.readyMs !== undefined && one.killAtMs === undefined);
+  return running.length >= Math.max(1, records.status()?.count ?? 0);
+}
+
+function checkSecretsExist(situation: Situation, { spec, version }: Version): void {
+  const lines = secretWarnings(spec, situation)
+    .slice(0, FAULTS_SHOWN)
+    .map(({ path, text }) => `service ${spec.name}: version ${version}: ${path.join('.')}: ${text}`);
+  if (lines.length > 0) invalid(lines.join('\n'));
 }
 
 function lastGood(records: ServiceRecords, desired: DesiredService): Version | null {

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Access } from '../../auth/index.js';
 import { TepuiError, type Clock, type Timers } from '../../base/index.js';
+import { hasSecret } from '../../master/secrets/index.js';
 import { currentState, updateRecords, type Replica } from '../../replica/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
 import { inSlice, mapInSlices } from '../../offload/index.js';
@@ -150,14 +151,19 @@ export function commitWrites(
       !key.includes('#') && 'updatedMs' in value && value.updatedMs === nowMs
         ? { ...value, changeId }
         : value;
-    return writesOf({ world, agents, access, nowMs, mastersBelow: mastersBelowIn(replica) }).map(
-      ({ key, value }) => ({
-        namespace: NAMESPACE,
-        key,
-        expectedVersion: world.record(key)?.version ?? 0,
-        value: value && encodeRecord(stamped(key, value)),
-      }),
-    );
+    return writesOf({
+      world,
+      agents,
+      access,
+      nowMs,
+      mastersBelow: mastersBelowIn(replica),
+      hasSecret: (name) => hasSecret(machine, name),
+    }).map(({ key, value }) => ({
+      namespace: NAMESPACE,
+      key,
+      expectedVersion: world.record(key)?.version ?? 0,
+      value: value && encodeRecord(stamped(key, value)),
+    }));
   });
 }
 
@@ -168,7 +174,7 @@ async function apply(parts: ApiParts, caller: Caller, request: api.ApplyRequest)
   let warnings: api.SpecWarning[] = [];
   const index = await commitWrites(parts, access, (situation) => {
     planned = planApply(situation, application);
-    const find = warningFinder(parts.replica.machine, situation.agents, access);
+    const find = warningFinder(situation);
     warnings = [
       ...planned.flatMap((one) => one.warnings.map((problem) => toWarning(one.change, problem))),
       ...application.specs.flatMap(({ spec }) => find(spec)),

@@ -2,37 +2,66 @@
 import { posix } from 'node:path';
 import { containersOf, type ServiceSpec, type Spec } from '../../spec/index.js';
 import type { World } from '../engine/world.js';
-import { ServiceRecords } from '../services/records.js';
+import { ServiceRecords, type Slot } from '../services/records.js';
+import { volumeSizes } from '../services/reservations.js';
 
 const CONSENT =
   "If that is meant, add --abandon-volumes (API: abandon_volumes; Marathon's: ?abandonVolumes=true)";
 
-/** `removed` are the specs that the same request deletes. Each fault reads `KEY: cause`. */
+/** `removed` are the specs that the same request deletes, and `undoTo` the version that it goes back to. Each fault reads `KEY: cause`. */
 export function volumeFaults(
   world: World,
   spec: Spec,
   before: Spec | null,
   removed: readonly Spec[],
+  undoTo?: number,
 ): string[] {
   if (spec.kind === 'job' || !spec.stateful) return [];
   const faults =
-    before?.kind === 'service' ? updateFaults(spec, before) : creationFaults(world, spec, removed);
-  return faults.map((fault) => `${fault}. ${CONSENT}`);
+    before?.kind === 'service' ? updateFaults(world, spec, before) : creationFaults(world, spec, removed);
+  const consent =
+    undoTo === undefined
+      ? CONSENT
+      : `To go back all the same, run \`tepui rollout undo ${spec.name} --to ${undoTo} --abandon-volumes\` (API: abandon_volumes)`;
+  return faults.map((fault) => `${fault}. ${consent}`);
+}
+
+/** A path that the spec takes up again gets the volume that was kept, whose size cannot change. */
+export function keptSizeFaults(world: World, spec: Spec, before: Spec | null): string[] {
+  if (spec.kind === 'job') return [];
+  const current = before?.kind === 'service' ? pathsOf(before) : [];
+  if (pathsOf(spec).every((path) => current.includes(path))) return [];
+  const kept = volumeSizes(world, slotsOf(world, spec));
+  const remedy =
+    before === null
+      ? `or delete all its kept volumes and their data with \`tepui services remove ${spec.name} --volumes\``
+      : 'or use another path';
+  return spec.volumes.flatMap(({ path, size }, i) => {
+    const sizes = kept.get(path);
+    // Earlier releases let the sizes of the ordinals differ, and then no spec would match them all.
+    if (sizes === undefined || sizes.includes(size) || current.includes(path)) return [];
+    return `volumes.${i}.size: cannot change from ${sizes[0]} MB, the size of the volume ${path} that the service has kept; use that size, ${remedy}`;
+  });
+}
+
+function slotsOf(world: World, spec: ServiceSpec): Slot[] {
+  return new ServiceRecords(world, spec.name).slots().filter(({ role }) => role === spec.role);
 }
 
 function pathsOf({ volumes }: ServiceSpec): string[] {
   return volumes.map(({ path }) => path);
 }
 
-function updateFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
-  const faults = pathFaults(spec, pathsOf(before));
+function updateFaults(world: World, spec: ServiceSpec, before: ServiceSpec): string[] {
+  const faults = pathFaults(world, spec, pathsOf(before));
   return faults.length > 0 ? faults : mountFaults(spec, before);
 }
 
 /** A deleted service keeps its volumes, under its name. For those of another role an instance waits, and says why. */
 function creationFaults(world: World, spec: ServiceSpec, removed: readonly Spec[]): string[] {
-  const slots = new ServiceRecords(world, spec.name).slots().filter(({ role }) => role === spec.role);
-  if (slots.length > 0) return pathFaults(spec, [...new Set(slots.flatMap(({ volumes = [] }) => volumes))]);
+  const slots = slotsOf(world, spec);
+  if (slots.length > 0)
+    return pathFaults(world, spec, [...new Set(slots.flatMap(({ volumes = [] }) => volumes))]);
   const paths = pathsOf(spec);
   const former = removed.find(
     (one) => one.kind === 'service' && one.volumes.some(({ path }) => paths.includes(path)),
@@ -44,7 +73,7 @@ function creationFaults(world: World, spec: ServiceSpec, removed: readonly Spec[
 }
 
 /** A volume is known by its path. */
-function pathFaults(spec: ServiceSpec, held: readonly string[]): string[] {
+function pathFaults(world: World, spec: ServiceSpec, held: readonly string[]): string[] {
   const paths = pathsOf(spec);
   const left = held.filter((path) => !paths.includes(path)).join(', ');
   if (left === '') return [];
@@ -52,8 +81,16 @@ function pathFaults(spec: ServiceSpec, held: readonly string[]): string[] {
   return [
     added < 0
       ? `volumes: the instances would start without the data in ${left}, which stays on their agents`
-      : `volumes.${added}.path: the instances would start on an empty volume ${paths[added]}, without the data in ${left}, which stays on their agents`,
+      : `volumes.${added}.path: the instances would ${describeStart(world, spec, paths[added]!)}, without the data in ${left}, which stays on their agents`,
   ];
+}
+
+function describeStart(world: World, spec: ServiceSpec, path: string): string {
+  const slots = slotsOf(world, spec);
+  const kept = volumeSizes(world, slots).get(path)?.length ?? 0;
+  if (kept === 0) return `start on an empty volume ${path}`;
+  const others = kept < slots.length ? ` (${slots.length - kept} of ${slots.length} to an empty one)` : '';
+  return `return to the earlier data in the volume ${path}${others}`;
 }
 
 /** A container that stays must find each volume where it found it. */

@@ -10,25 +10,31 @@ import type { api } from '../../wire/index.js';
 import type { Desired } from '../engine/core.js';
 import type { AgentFacts } from '../engine/world.js';
 import type { OrchestratorView } from '../host/view.js';
+import type { Situation } from './apply.js';
 import { ownWarnings } from './digest.js';
+import { sandboxDataWarnings } from './sandbox-data.js';
 
 const MOST_PER_SPEC = 20;
 const RANGES_SHOWN = 8;
 const STRICT_SHOWN = 20;
 
+type Cluster = Pick<Situation, 'world' | 'agents' | 'access' | 'hasSecret'>;
+
 /** Returns a function for one request, since it remembers the agents' ports. */
-export function warningFinder(
-  machine: Machine,
-  agents: readonly AgentFacts[],
-  access: Access,
-): (spec: Spec) => api.SpecWarning[] {
+export function warningFinder(cluster: Cluster): (spec: Spec) => api.SpecWarning[] {
+  const { world, agents } = cluster;
   let byRole: Map<string | null, Range[]> | undefined;
   const offeredTo = (role: string): Range[] => {
     const ports = (byRole ??= portsByRole(agents));
     return mergeRanges([null, ...roleAndAncestors(role)].flatMap((one) => ports.get(one) ?? []));
   };
   return (spec) =>
-    [...ownWarnings(spec), ...secretWarnings(spec, machine, access), ...portWarnings(spec, offeredTo)]
+    [
+      ...sandboxDataWarnings(world, spec),
+      ...ownWarnings(spec),
+      ...secretWarnings(spec, cluster),
+      ...portWarnings(spec, offeredTo),
+    ]
       .slice(0, MOST_PER_SPEC)
       .map((problem) => toWarning(spec, problem));
 }
@@ -56,7 +62,12 @@ export async function storedWarnings(
   access: Access,
 ): Promise<api.SpecWarning[]> {
   const world = view.world();
-  const find = warningFinder(machine, world.agents(), access);
+  const find = warningFinder({
+    world,
+    agents: world.agents(),
+    access,
+    hasSecret: (name) => hasSecret(machine, name),
+  });
   const each = await mapInSlices(world.owners().sort(), (owner) => {
     const desired = world.record<Desired<Spec>>(owner)?.value;
     if (desired === undefined || desired.deleted === true) return [];
@@ -67,9 +78,10 @@ export async function storedWarnings(
 }
 
 /** Only a caller who may use or list a secret learns whether it exists. */
-function secretWarnings(spec: Spec, machine: Machine, access: Access): Problem[] {
+export function secretWarnings(spec: Spec, cluster: Cluster): Problem[] {
+  const { access } = cluster;
   return secretReferences(spec)
-    .filter(({ secret }) => !hasSecret(machine, secret))
+    .filter(({ secret }) => !cluster.hasSecret(secret))
     .filter(
       ({ secret }) => access.allows('secret.use', { secret }) || access.allows('secret.list', { secret }),
     )

@@ -42,6 +42,8 @@ export interface AgentFacts {
   readonly resources: Resources;
   readonly status: 'connected' | 'disconnected' | 'unreachable';
   readonly mode: 'active' | 'deactivated' | 'draining';
+  /** See `Register.protocol` in agent.proto. */
+  readonly protocol?: number;
 }
 
 /** What a command task or a pod used between the last two samples. */

@@ -45,6 +45,7 @@ export function agentFacts(machine: Machine, id: string): AgentFacts | null {
     resources: agent.resources,
     status: agent.status.kind,
     mode: agent.mode.kind,
+    protocol: agent.protocol,
   };
 }
 

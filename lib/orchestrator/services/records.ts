@@ -41,6 +41,8 @@ export interface Instance {
   readonly ordinal?: number;
   /** The label of a stateful instance's reservation. */
   readonly reservation?: string;
+  /** The protocol of a stateful instance's agent at its launch. Absent from records that an earlier release wrote. */
+  readonly agentProtocol?: number;
   /** When it first passed its checks. */
   readonly readyMs?: number;
   /** When it last began to pass them, if it failed them in between. Null while it fails them. */

@@ -3,6 +3,7 @@ import {
   add,
   makeResource,
   normalize,
+  quantityOf,
   scalars,
   subtract,
   toMesos,
@@ -29,17 +30,31 @@ export interface Holding {
 
 /** What the agent has under the label. Nothing if the agent was removed. */
 export function holdingOf(world: World, { agentId, reservation }: Release): Holding {
-  const all = (world.agent(agentId)?.resources ?? []).filter(({ traits }) =>
-    traits?.reservations
-      .at(-1)
-      ?.labels.some(({ key, value }) => key === RESERVATION_LABEL && value === reservation),
-  );
+  const all = (world.agent(agentId)?.resources ?? []).filter((one) => reservationLabel(one) === reservation);
   const rest = all.filter((one) => volumeId(one) === null);
   return {
     all,
     volumes: all.filter((one) => volumeId(one) !== null),
     plain: normalize(rest.map(({ name, amount }) => makeResource(name, amount))),
   };
+}
+
+/** For each path, the sizes in MB of the slots' volumes, whether or not an instance uses them. */
+export function volumeSizes(world: World, slots: readonly Slot[]): Map<string, number[]> {
+  const labels = new Set(slots.map(({ reservation }) => reservation));
+  const sizes = new Map<string, number[]>();
+  for (const agentId of new Set(slots.map((slot) => slot.agentId)))
+    for (const resource of world.agent(agentId)?.resources ?? []) {
+      const path = volumePath(resource);
+      if (path === undefined || !labels.has(reservationLabel(resource) ?? '')) continue;
+      if (!sizes.has(path)) sizes.set(path, []);
+      sizes.get(path)!.push(quantityOf([resource], 'disk') / 1000);
+    }
+  return sizes;
+}
+
+function reservationLabel({ traits }: Resource): string | undefined {
+  return traits?.reservations.at(-1)?.labels.find(({ key }) => key === RESERVATION_LABEL)?.value ?? undefined;
 }
 
 export function reserved(resources: Resources, { role, reservation }: Release): Resources {

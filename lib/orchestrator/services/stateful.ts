@@ -153,6 +153,7 @@ function launchWant({ pass, desired }: Rollout, version: Version, slot: Slot, se
       const { writes, operations } = launchInstance(records, version, own, identity, {
         ordinal,
         reservation,
+        agentProtocol: grant.agent.protocol ?? 0,
       });
       // While the slot still runs an old version, the rest may be what the current one needs.
       const spare = version === desired ? unreserve(subtract(holding.plain, needed), slot) : [];

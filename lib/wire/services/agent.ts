@@ -28,7 +28,9 @@ import {
 } from '../struct.js';
 
 /** What agents of this release understand: see `Register.protocol` in agent.proto. */
-export const AGENT_PROTOCOL = 1;
+export const AGENT_PROTOCOL = 2;
+/** What a task that is more than a plain command needs of its agent. */
+export const PROTOCOL_OF_EXECUTORS = 1;
 
 /** One life of an executor on an agent. */
 export interface ExecutorRun {

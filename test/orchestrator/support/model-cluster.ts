@@ -41,6 +41,7 @@ export class ModelCluster {
   readonly records: Map<string, { readonly version: number; readonly value: Uint8Array }> = new Map();
   readonly tasks: Map<string, ModelTask> = new Map();
   readonly agents: Map<string, AgentFacts> = new Map();
+  readonly secrets: Set<string> = new Set();
   /** Called after each change of the state. */
   observers: (() => void)[] = [];
   /** Called before the engine makes a launch. */
@@ -95,6 +96,7 @@ export class ModelCluster {
       access: FULL_ACCESS,
       nowMs: this.time.wallMs(),
       mastersBelow: () => null,
+      hasSecret: (name: string) => this.secrets.has(name),
     };
     this.commit(writesOf(situation).map(({ key, value }) => ({ key, value: value && encodeRecord(value) })));
   }
