@@ -324,5 +324,10 @@ describe("apply's warnings and guards on a cluster", () => {
     demo('other');
     assert.match((await tepui(['upgrade', 'demo'])).err, /without the data in data,/);
     assert.equal((await tepui(['upgrade', 'demo', '--abandon-volumes'])).exitCode, 0);
+    const { spec } = await cluster.admin.services.get('demo/store');
+    const { warnings } = await cluster.admin.services.apply([spec!], { dryRun: true });
+    assert.match(warnings[0]!.message, /from manager "package:demo" to no manager.*`tepui upgrade`/);
+    await apply(idle('demo/agent-check'), ['--manager', 'theirs']);
+    assert.match((await tepui(['upgrade', 'demo'])).err, /agent-check exists and is not of this package/);
   });
 });

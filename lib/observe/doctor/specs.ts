@@ -18,7 +18,7 @@ export function specFindings(warnings: readonly api.SpecWarning[]): Finding[] {
       subject: name,
       summary: `The spec of ${subject} has ${counted(all.length, 'warning')}`,
       evidence: all.map(({ key, message }) => (key === '' ? message : `${key}: ${message}`)),
-      remedy: 'It stays as it is until you correct it and apply it again.',
+      remedy: 'Take the step that each warning names. A corrected spec takes effect when you apply it.',
       command: `tepui ${kind}s show ${argument(name)}`,
     };
   });
