@@ -1,4 +1,14 @@
-import { LineCounter, isAlias, isMap, isNode, isScalar, isSeq, parseAllDocuments, visit } from 'yaml';
+import {
+  LineCounter,
+  YAMLParseError,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  parseAllDocuments,
+  visit,
+} from 'yaml';
 import type { Document, YAMLError } from 'yaml';
 import { TepuiError, type ErrorCode } from '../base/index.js';
 import { withoutJsonComments } from './json-comments.js';
@@ -118,7 +128,33 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
 
 function parse(source: string, lineCounter: LineCounter): Document.Parsed[] {
   // The parser's own excerpts could show a password.
-  return parseAllDocuments(source, { lineCounter, prettyErrors: false, merge: true, logLevel: 'error' });
+  const options = {
+    lineCounter,
+    prettyErrors: false,
+    merge: true,
+    logLevel: 'error',
+    uniqueKeys: false,
+  } as const;
+  const documents = parseAllDocuments(source, options);
+  for (const document of documents) if (document.errors.length === 0) noteRepeatedKeys(document);
+  return documents;
+}
+
+/** The parser's own check compares each key of a section with all the others, which takes minutes for a long one. */
+function noteRepeatedKeys({ contents, errors }: Document.Parsed): void {
+  const pending: unknown[] = [contents];
+  for (const node of pending) {
+    if (isSeq(node)) for (const item of node.items) pending.push(item);
+    if (!isMap(node)) continue;
+    const seen = new Set<unknown>();
+    for (const { key, value } of node.items) {
+      pending.push(value);
+      if (!isScalar(key)) continue;
+      const [start = 0, end = 0] = key.range ?? [];
+      if (seen.has(key.value)) return void errors.push(new YAMLParseError([start, end], 'DUPLICATE_KEY', ''));
+      seen.add(key.value);
+    }
+  }
 }
 
 function hasAnchor(document: Document, anchor: string): boolean {

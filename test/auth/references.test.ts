@@ -141,4 +141,37 @@ describe("references to another team's services and jobs", () => {
     await cluster.admin.services.apply([api]);
     await a!.services.apply([{ ...api, mem: 64 }]);
   });
+
+  it("cannot take another team's port with the other mode", async () => {
+    await b!.services.apply([
+      routed('b', 'site', { port: 8080, hosts: ['site.example'] }),
+      routed('b', 'queue', { mode: 'tcp', port: 5672 }),
+    ]);
+    await a!.services.apply([routed('a', 'beside', { port: 8080, hosts: ['beside.example'] })]);
+    for (const lb of [
+      { mode: 'tcp', port: 8080 },
+      { port: 5672, hosts: ['beside.example'] },
+    ])
+      await assert.rejects(a!.services.apply([routed('a', 'beside', lb)]), /use another lb.port/);
+  });
+
+  it("cannot take the names of another team's instances, ports or kept volumes", async () => {
+    const store = service('b', 'store', {
+      instances: 1,
+      ports: ['sql'],
+      volumes: [{ path: 'data', size: 1 }],
+    });
+    await b!.services.apply([store]);
+    for (const name of ['0.store', 'store/7', 'store/sql'])
+      await assert.rejects(a!.services.apply([service('a', name)]), /in DNS it stands for/);
+    await a!.services.apply([service('a', 'store/other')]);
+    await eventually(async () => (await b!.services.get('store')).state === 'healthy', PATIENCE_MS);
+    await b!.services.remove('store');
+    await eventually(
+      async () => (await b!.services.list()).items.every(({ name }) => name !== 'store'),
+      PATIENCE_MS,
+    );
+    await assert.rejects(a!.services.apply([service('a', 'store')]), /keeps its volumes under it/);
+    await b!.services.apply([store]);
+  });
 });

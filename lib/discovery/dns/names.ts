@@ -1,5 +1,6 @@
 // How services, tasks and addresses are spelled in DNS.
 import { isIPv4, isIPv6 } from 'node:net';
+import { serviceLabels } from '../../spec/index.js';
 
 const LABEL_LIMIT = 63;
 
@@ -15,11 +16,6 @@ export function mesosLabel(name: string): string {
 /** A framework's name keeps its dots. */
 export function frameworkLabels(name: string): string {
   return name.split('.').map(mesosLabel).filter(Boolean).join('.');
-}
-
-/** `shop/web` is `web.shop`. */
-export function serviceLabels(name: string): string {
-  return name.split('/').reverse().join('.');
 }
 
 /** `shop/web` is `web-shop`, as a Marathon app is in Mesos-DNS. */

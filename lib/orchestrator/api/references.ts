@@ -1,4 +1,4 @@
-// What specs say of each other: `dependsOn`, `parents`, and routes of the load balancer.
+// What specs say of each other: `dependsOn`, `parents`, their names, and routes of the load balancer.
 import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import { findCycle, prerequisitesOf, type Spec } from '../../spec/index.js';
@@ -6,6 +6,7 @@ import type { Desired } from '../engine/core.js';
 import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { followedParent, type ParentIdentity } from '../jobs/records.js';
+import { checkNames } from './name-rights.js';
 import { mayWrite } from './rights.js';
 import { checkRoutes } from './route-rights.js';
 
@@ -32,6 +33,12 @@ export function referenceFaults(proposal: Proposal): string[] {
       checkRoutes(
         proposal.access,
         given.map((spec) => [spec, storedOf(spec)]),
+        all.values(),
+      );
+      checkNames(
+        proposal.world,
+        proposal.access,
+        given.filter((spec) => storedOf(spec) === undefined),
         all.values(),
       );
     }

@@ -8,6 +8,9 @@ interface Route {
   /** The host name, on whichever port: the masters do not know the balancer's shared port. Without one, the port. */
   readonly entrance: string | number;
   readonly path: string;
+  /** 0 for the shared port. */
+  readonly port: number;
+  readonly mode: 'http' | 'tcp';
 }
 
 /** `changes` pairs each given service with its stored spec. Throws PERMISSION_DENIED. */
@@ -17,26 +20,30 @@ export function checkRoutes(
   all: Iterable<Spec>,
 ): void {
   const added = changes.flatMap(([spec, stored]) => {
-    const had = new Set(stored === undefined ? [] : routesOf(stored).map(routeText));
-    return routesOf(spec).flatMap((route) =>
-      had.has(routeText(route)) ? [] : { ...route, name: spec.name },
-    );
+    const had = new Set(stored === undefined ? [] : routesOf(stored).map(routeKey));
+    return routesOf(spec).flatMap((route) => (had.has(routeKey(route)) ? [] : { ...route, name: spec.name }));
   });
   if (added.length === 0) return;
   const foreign = new Map<Route['entrance'], Set<string>>();
-  for (const spec of all)
-    if (!mayWrite(access, spec))
-      for (const { entrance, path } of routesOf(spec)) index(foreign, entrance, path);
+  const foreignModes = new Map<number, Set<string>>();
+  for (const spec of all) {
+    for (const { entrance, path, port, mode } of mayWrite(access, spec) ? [] : routesOf(spec)) {
+      index(foreign, entrance, path);
+      index(foreignModes, port, mode);
+    }
+  }
   for (const route of added) {
-    const { name, entrance, path } = route;
+    const { name, entrance, path, port, mode } = route;
     // A route for any host is a default, which others may refine.
     const takes = (other: string): boolean =>
       other === path || (typeof entrance === 'string' && path.startsWith(`${other}/`));
-    if ([...(foreign.get(entrance) ?? [])].some(takes))
+    // A port serves one mode.
+    const clashes = foreignModes.get(port)?.has(mode === 'tcp' ? 'http' : 'tcp') === true;
+    if (clashes || [...(foreign.get(entrance) ?? [])].some(takes))
       throw new TepuiError(
         'PERMISSION_DENIED',
         `service ${name}: ports: the route ${routeText(route)} would take requests from a service that you may not change; ` +
-          'use other lb.hosts, or have someone apply it who may change both',
+          `use ${clashes || mode === 'tcp' ? 'another lb.port' : 'other lb.hosts'}, or have someone apply it who may change both`,
       );
   }
 }
@@ -45,8 +52,13 @@ function routesOf({ ports }: Spec): Route[] {
   return ports.flatMap(({ lb }) => {
     if (lb === undefined) return [];
     const path = (lb.path ?? '').replace(/\/+$/, '');
-    return (lb.hosts.length === 0 ? [lb.port ?? 0] : lb.hosts).map((entrance) => ({ entrance, path }));
+    const { port = 0, mode } = lb;
+    return (lb.hosts.length === 0 ? [port] : lb.hosts).map((entrance) => ({ entrance, path, port, mode }));
   });
+}
+
+function routeKey({ entrance, path, port, mode }: Route): string {
+  return `${mode} ${port} ${entrance} ${path}`;
 }
 
 function routeText({ entrance, path }: Route): string {
