@@ -7,7 +7,7 @@ import {
   type FrameworkId,
   type TaskId,
 } from '../../base/index.js';
-import { checkTask, executorTarget, mayExecAsRoot, seesTask, taskTarget } from '../../master/index.js';
+import { checkTask, executorFilter, mayExecAsRoot, seesTask, taskTarget } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Machine } from '../../state/index.js';
 import {
@@ -68,6 +68,7 @@ export function filteredReply(
   const reply = agentReply.decode(bytes);
   const all =
     reply.response?.type === 'GET_CONTAINERS' ? (reply.response.get_containers?.containers ?? []) : [];
+  const seesExecutor = executorFilter(access, machine);
   const containers = all.filter(({ framework_id, executor_id }) => {
     const frameworkId = framework_id?.value as FrameworkId;
     const id = executor_id?.value ?? '';
@@ -76,7 +77,7 @@ export function filteredReply(
       frameworkId,
       executorId: id as ExecutorId,
     });
-    if (executor !== null) return access.allows('task.read', executorTarget(machine, executor));
+    if (executor !== null) return seesExecutor(executor);
     const task = machine.tasks.get(frameworkId, id as TaskId);
     return task !== null && seesTask(access, machine, task);
   });

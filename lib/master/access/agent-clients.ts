@@ -8,10 +8,10 @@ import {
   type TaskId,
 } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
-import type { Machine } from '../../state/index.js';
-import { mesosCodecs, type AccessQuestion, type AgentAnswer, type Subject } from '../../wire/index.js';
+import type { ExecutorView, Machine } from '../../state/index.js';
+import { type AccessQuestion, type AgentAnswer, type Subject } from '../../wire/index.js';
 import type { Authority } from './authority.js';
-import { executorTarget, frameworkTarget, mayExecAsRoot, taskTarget } from './targets.js';
+import { executorFilter, executorTarget, frameworkTarget, mayExecAsRoot, taskTarget } from './targets.js';
 
 /** Resolves with whether the client may see each of `listed`. Rejects with its refusal. */
 export async function judgeAgentClient(
@@ -38,9 +38,13 @@ export async function judgeAgentClient(
     const target = subject === null ? undefined : targetOf(replica.machine, agentId, subject);
     if (!again || !access.allows(action, target)) access.check(action, target);
     const seesAll = access.allowsAll('task.read');
-    const visible = Uint8Array.from(listed, (one) =>
-      Number(seesAll || access.allows('task.read', targetOf(replica.machine, agentId, one))),
-    );
+    const seesExecutor = executorFilter(access, replica.machine);
+    const sees = (one: Subject): boolean => {
+      const executor = findExecutor(replica.machine, agentId, one);
+      if (executor !== null) return seesExecutor(executor);
+      return access.allows('task.read', targetOf(replica.machine, agentId, one));
+    };
+    const visible = Uint8Array.from(listed, (one) => Number(seesAll || sees(one)));
     const withoutRoot = action === 'task.exec' && target !== undefined && !mayExecAsRoot(access, target);
     return { visible, ...(withoutRoot && { withoutRoot }) };
   } finally {
@@ -53,18 +57,18 @@ function targetOf(machine: Machine, agentId: AgentId, subject: Subject): Target 
   const frameworkId = subject.frameworkId as FrameworkId;
   const task = machine.tasks.get(frameworkId, subject.taskId as TaskId);
   if (task?.agentId === agentId) return taskTarget(machine, task);
-  const executor = machine.executors.get({
-    agentId,
-    frameworkId,
-    executorId: subject.executorId as ExecutorId,
-  });
-  if (executor !== null) {
-    // A pod's own process runs as the agent's user, whatever its framework's is.
-    const ofPod = mesosCodecs.executorInfo.decode(executor.spec).type === 'DEFAULT';
-    return { ...executorTarget(machine, executor), ...(ofPod && { user: '' }) };
-  }
+  const executor = findExecutor(machine, agentId, subject);
+  if (executor !== null) return executorTarget(machine, executor);
   const framework = machine.frameworks.get(frameworkId);
   const id = subject.taskId || subject.executorId || agentId;
   const known = framework && frameworkTarget(machine, framework);
   return { ...(known !== null && known.role.length > 0 && known), id, privileged: true };
+}
+
+function findExecutor(machine: Machine, agentId: AgentId, subject: Subject): ExecutorView | null {
+  return machine.executors.get({
+    agentId,
+    frameworkId: subject.frameworkId as FrameworkId,
+    executorId: subject.executorId as ExecutorId,
+  });
 }

@@ -13,7 +13,7 @@ export { authHandlers } from './service.js';
 export {
   checkFramework,
   checkTask,
-  executorTarget,
+  executorFilter,
   mayExecAsRoot,
   seesFramework,
   seesTask,

@@ -1,6 +1,6 @@
 // The targets of frameworks and tasks, as policies see them.
 import { countsAsRoot, type Access, type Action, type Target } from '../../auth/index.js';
-import { TepuiError, type FrameworkId, type TaskId } from '../../base/index.js';
+import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../base/index.js';
 import { currentState, type Replica } from '../../replica/index.js';
 import type { ExecutorView, FrameworkView, Machine, TaskView } from '../../state/index.js';
 import { decodeTaskSpec, findAuthorizedLaunch, mesosCodecs } from '../../wire/index.js';
@@ -41,13 +41,41 @@ export function taskTarget(machine: Machine, task: TaskView): Target {
 }
 
 export function executorTarget(machine: Machine, executor: ExecutorView): Target {
-  return processTarget(machine, executor, executor.executorId, (frameworkUser) =>
-    rightsOf(executor.spec.length === 0 ? {} : mesosCodecs.executorInfo.decode(executor.spec), frameworkUser),
-  );
+  return processTarget(machine, executor, executor.executorId, (frameworkUser) => ({
+    ...rightsOf(
+      executor.spec.length === 0 ? {} : mesosCodecs.executorInfo.decode(executor.spec),
+      frameworkUser,
+    ),
+    // A pod's own process runs as the agent's user, whatever its framework's is.
+    ...(isPod(executor) && { user: '' }),
+  }));
+}
+
+function isPod({ spec }: ExecutorView): boolean {
+  return spec.length > 0 && mesosCodecs.executorInfo.decode(spec).type === 'DEFAULT';
 }
 
 export function seesTask(access: Access, machine: Machine, task: TaskView): boolean {
   return access.allowsAll('task.read') || access.allows('task.read', taskTarget(machine, task));
+}
+
+/**
+ * Returns a filter for one listing. A pod's executor has no user of its own, and its usage is listed with that of its
+ * tasks, so it is visible to a caller who sees all of them.
+ */
+export function executorFilter(access: Access, machine: Machine): (executor: ExecutorView) => boolean {
+  const byAgent = new Map<AgentId, TaskView[]>();
+  const tasksOf = ({ agentId, frameworkId, executorId }: ExecutorView): TaskView[] => {
+    const onAgent = byAgent.get(agentId) ?? machine.tasks.ofAgent(agentId);
+    byAgent.set(agentId, onAgent);
+    return onAgent.filter((task) => task.executorId === executorId && task.frameworkId === frameworkId);
+  };
+  return (executor) => {
+    if (access.allowsAll('task.read')) return true;
+    const tasks = isPod(executor) ? tasksOf(executor) : [];
+    if (tasks.length === 0) return access.allows('task.read', executorTarget(machine, executor));
+    return tasks.every((task) => seesTask(access, machine, task));
+  };
 }
 
 /** Only its agent knows whether a task's user is another name for root. */

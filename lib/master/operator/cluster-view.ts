@@ -12,7 +12,7 @@ import {
   type TaskView,
 } from '../../state/index.js';
 import type { Listing, mesos } from '../../wire/index.js';
-import { executorTarget, seesFramework, seesTask } from '../access/targets.js';
+import { executorFilter, seesFramework, seesTask } from '../access/targets.js';
 import type { Offer } from '../offers/types.js';
 
 export interface Holding {
@@ -89,7 +89,7 @@ export class ClusterView {
     const { access, machine } = this;
     const executors = machine.executors.ofFramework(frameworkId);
     if (access.allowsAll('task.read')) return executors;
-    return executors.filter((executor) => access.allows('task.read', executorTarget(machine, executor)));
+    return executors.filter(executorFilter(access, machine));
   }
 
   seesFramework(framework: FrameworkView): boolean {
