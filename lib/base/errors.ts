@@ -379,8 +379,10 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   },
   NO_FILE: {
     certainty: 'not-done',
-    meaning: 'The sandbox or the file does not exist, or the path leads out of the sandbox.',
-    remedy: 'Check the path. Agents delete the sandboxes of ended tasks after a while.',
+    meaning:
+      'The sandbox or the file does not exist, or agents do not serve the file, such as a pipe, a secret file or a link out of the sandbox.',
+    remedy:
+      'If the task has a sandbox, check the path with `tepui files ls`. While it runs, `tepui exec` reads whatever the task can.',
   },
   // Identity and disk
   FOREIGN_CLUSTER: {

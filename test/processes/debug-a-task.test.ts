@@ -94,7 +94,7 @@ describe('logs, files, exec and top through a master that does not have the stre
     assert.match((await cli('files', 'ls', 'web-0')).stdout, /^-rw.* 3,145,728 .* copy\nlrwx.* out\n/m);
     assert.match(
       (await cli('files', 'cat', 'web-0', 'out/passwd')).stderr,
-      /no file or directory "out\/passwd" \[NO_FILE/,
+      /cannot read "out\/passwd": it is missing, or agents do not serve it .* \[NO_FILE/,
     );
   });
 

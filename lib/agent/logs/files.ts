@@ -49,13 +49,14 @@ export function openRegular({ sandbox, relative }: SandboxPath): OpenFile {
   throw new TepuiError('INVALID_ARGUMENT', `${JSON.stringify(relative)} is a directory, not a file`);
 }
 
-/** As `openConfined`. Throws NO_FILE. */
+/** As `openConfined`. Throws NO_FILE, with one text for every cause, so that it reveals nothing of the host. */
 function mustOpen(sandbox: Sandbox, relative: string): OpenFile {
   const file = openConfined(sandbox, relative);
   if (file !== null) return file;
   throw new TepuiError(
     'NO_FILE',
-    `the sandbox has no file or directory ${JSON.stringify(relative.slice(0, 200))}`,
+    `cannot read ${JSON.stringify(relative.slice(0, 200))}: it is missing, or agents do not serve it ` +
+      '(such as a pipe, a secret file, or a link that leads out of the sandbox and the volumes of a running task)',
   );
 }
 
