@@ -86,3 +86,8 @@ export function foldersIn(folder: string): string[] {
     .filter((entry) => entry.isDirectory())
     .map((entry) => path.join(folder, entry.name));
 }
+
+/** Of those that exist. Only for directories of the agent's, whose paths no task can change. */
+export function realPaths(directories: readonly string[]): string[] {
+  return directories.filter((one) => fs.existsSync(one)).map((one) => fs.realpathSync(one));
+}

@@ -25,6 +25,7 @@ import {
   agentFolder,
   executorSandboxOf,
   listSandboxes,
+  realPaths,
   sandboxOf,
   type AgentFolder,
 } from './names.js';
@@ -125,9 +126,12 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const table = makeTable(options, { context, checkpoint, holder, outbox, sandboxes, containers });
     load(options, platform, checkpoint, table);
     const nested = new NestedContainers(containers, options);
-    const locator = new Locator(folder, checkpoint.model, containers, (sandbox) =>
-      volumeIsolator.directoriesIn(sandbox),
-    );
+    const locator = new Locator(folder, checkpoint.model, containers, (sandbox) => [
+      ...realPaths(volumeIsolator.directoriesIn(sandbox)),
+      ...containers
+        .running()
+        .flatMap((one) => (one.sandbox === sandbox ? pods.linkedDirectoriesOf(one) : [])),
+    ]);
     return {
       folder,
       sandboxes,

@@ -342,4 +342,93 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
     assert.equal(logs.stdout, 'of cid\n', logs.stderr);
     await assert.rejects(bob.taskFiles(ORCHESTRATOR, id).read('stdout'), { code: 'PERMISSION_DENIED' });
   });
+
+  describe("a team's pod", () => {
+    const ids = { ofcid: '', ofbob: '' };
+    const inPod = (line: string, name: keyof typeof ids = 'ofcid'): Promise<string> =>
+      exec(cluster.admin, ORCHESTRATOR, ids[name], `${line} 2>&1`);
+    const cat = (file: string) => cluster.cli(tokens.cid, 'files', 'cat', ids.ofcid, file);
+    const read = async (file: string): Promise<string> =>
+      Buffer.from((await cluster.admin.taskFiles(ORCHESTRATOR, ids.ofcid).read(file)).data).toString();
+
+    before(async () => {
+      const command = 'exec sleep 600';
+      const mounts = [{ source: 'common', path: 'run/common' }];
+      const own = [{ source: 'own', path: 'own' }];
+      const pod = { kind: 'service', command, mounts, volumes: [{ path: 'var/db', size: '1M' }] };
+      for (const [name, user] of [
+        ['ofcid', 'daemon'],
+        ['ofbob', 'bin'],
+      ] as const) {
+        const sidecars = [{ name: 'side', user, command, mounts: [...mounts, ...own] }];
+        await apply(cluster.bootstrap.token, { ...pod, name, user, sidecars });
+        ids[name] = (await taskOf(name, [], /RUNNING/)).id;
+        await taskOf(`${name}.side`, [], /RUNNING/);
+        await inPod('echo volume > var/db/f; echo shared > run/common/f', name);
+      }
+    });
+
+    it('owns the directories above its volumes and shared directories', async () => {
+      assert.equal(await inPod('stat -c %U var run'), 'daemon\ndaemon');
+    });
+
+    it('is in `top` and GET_EXECUTORS for its team, and for no other in its role', async () => {
+      const listed = async (token: string): Promise<string[][]> => {
+        const top = await cluster.cli(token, 'top', '--interval', '0.01', '--json');
+        const response = await cluster.request('/api/v1', { token, body: { type: 'GET_EXECUTORS' } });
+        const endpoint = await inPod('echo $MESOS_AGENT_ENDPOINT');
+        const state = await fetch(`http://${endpoint}/state`, {
+          headers: { authorization: `Bearer ${token}` },
+        });
+        const { frameworks } = (await state.json()) as {
+          frameworks: { executors: { tasks: unknown[] }[] }[];
+        };
+        const tasks = frameworks.flatMap((one) => one.executors).flatMap((one) => one.tasks);
+        return [top.stdout, response.text, JSON.stringify(tasks)].map((text) =>
+          Object.keys(ids).filter((name) => text.includes(name)),
+        );
+      };
+      assert.deepEqual(await listed(tokens.cid), [['ofcid'], ['ofcid'], ['ofcid']]);
+      assert.deepEqual(await listed(tokens.bob), [['ofbob'], ['ofbob'], ['ofbob']]);
+    });
+
+    it("is hidden from a team that may not see one of its tasks, since its usage includes that task's", async () => {
+      const command = 'exec sleep 600';
+      const sidecars = [{ name: 'side', user: 'bin', command }];
+      await apply(cluster.bootstrap.token, {
+        kind: 'service',
+        name: 'mixed',
+        user: 'daemon',
+        command,
+        sidecars,
+      });
+      await taskOf('mixed.side', [], /RUNNING/);
+      const lists = async (token: string): Promise<boolean> =>
+        (await cluster.request('/api/v1', { token, body: { type: 'GET_EXECUTORS' } })).text.includes('mixed');
+      assert.deepEqual([await lists(cluster.bootstrap.token), await lists(tokens.cid)], [true, false]);
+    });
+
+    it('gives one answer for a missing file, a pipe, and links to what is not its own', async () => {
+      const others = await inPod('realpath var/db/f run/common/f', 'ofbob');
+      const executor = path.dirname(await inPod('realpath run/common'));
+      const targets = [...others.split('\n'), `${executor}/stdout`, `${executor}/shared-own`, '/etc/passwd'];
+      for (const target of targets) assert.ok(fs.existsSync(target), target);
+      await inPod(`mkfifo pipe; ${targets.map((to, i) => `ln -s ${to} link${i}`).join('; ')}`);
+      const why = 'it is missing, or agents do not serve it';
+      for (const file of ['missing', 'pipe', ...targets.map((_, i) => `link${i}`)])
+        await assert.rejects(read(file), { code: 'NO_FILE', message: new RegExp(`"${file}": ${why}`) });
+      assert.doesNotMatch((await cat('pipe')).stderr, /delete/);
+    });
+
+    it('shows its volumes and shared directories as files', async () => {
+      assert.equal((await cat('var/db/f')).stdout, 'volume\n');
+      assert.equal(await read('run/common/f'), 'shared\n');
+    });
+
+    it("does not show another pod's volume through a link in place of its own", async () => {
+      const other = await inPod('realpath var/db', 'ofbob');
+      assert.equal(await inPod(`ln -sfn ${other} var/db`), '');
+      await assert.rejects(read('var/db/f'), { code: 'NO_FILE' });
+    });
+  });
 });

@@ -198,6 +198,21 @@ describe('an agent that runs as root, and is told who else may read', () => {
   });
 });
 
+describe('an agent that runs as root, and has restarted', () => {
+  after(() => rig.stop());
+
+  it("still serves the files in a pod's volume", async () => {
+    const access = { loopback: true, open: true, allowedHosts: [] };
+    await startRig({ options: { http: { listen: '127.0.0.1:0', release: '0', access } } });
+    const write = 'echo x > view/file; echo $MESOS_AGENT_ENDPOINT; exec sleep 600';
+    start('t', 'bin', write, inPod('pod', 'data', 'RW', { executorVolumes: [use('v')] }));
+    const url = `http://${await written(rig, 't')}/files/download?path=${rig.sandbox('t', 'view/file')}`;
+    await rig.signal('SIGKILL');
+    await rig.start();
+    await eventually(async () => (await (await fetch(url)).text()) === 'x\n', WAIT_MS);
+  });
+});
+
 /** By setting the list that equals mode 0755. */
 function removeAcl(directory: string): void {
   const acl = Buffer.from('0200000001000700ffffffff04000500ffffffff20000500ffffffff', 'hex');

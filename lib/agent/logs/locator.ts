@@ -21,6 +21,7 @@ export class Locator {
   private readonly containers: Containers;
   private readonly volumesIn: (sandbox: string) => readonly string[];
 
+  /** `volumesIn`: the real paths of the directories outside a sandbox that its links may lead to. */
   constructor(
     folder: AgentFolder,
     model: AgentModel,
@@ -108,13 +109,14 @@ export class Locator {
       fs.realpathSync(this.folder.tasks),
       path.relative(this.folder.tasks, sandbox),
     );
-    const volumes = this.volumesIn(sandbox).filter((volume) => fs.existsSync(volume));
-    return { directory, volumes: volumes.map((volume) => fs.realpathSync(volume)) };
+    return { directory, volumes: this.volumesIn(sandbox) };
   }
 }
 
 export function noSandbox({ taskId, terminal }: TaskTarget): never {
-  const why = terminal ? 'it was deleted, or the task never started' : 'the task has not started yet';
+  const why = terminal
+    ? 'it was deleted some time after the task ended, or the task never started'
+    : 'the task has not started yet';
   throw new TepuiError('NO_FILE', `task ${taskId} has no sandbox: ${why}`);
 }
 

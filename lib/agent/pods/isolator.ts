@@ -3,7 +3,7 @@ import path from 'node:path';
 import { addEntry, giveRoot, makeRoot, statEntry } from '../confined/index.js';
 import type { Mount, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
-import { fileName } from '../names.js';
+import { fileName, realPaths } from '../names.js';
 import type { Pod, SharedVolume } from '../types.js';
 
 export interface PodIsolatorOptions {
@@ -30,6 +30,8 @@ export class PodIsolator implements Isolator {
     await this.options.settled(pod, signal);
     signal.throwIfAborted();
     const executor = this.executorOf(pod);
+    // Its owner gets the directories that lead to a nested volume.
+    makeRoot(container.sandbox, order);
     const mounts = pod.volumes.flatMap((volume) =>
       share(container, this.sourceOf(executor, volume, order), volume),
     );
@@ -50,6 +52,20 @@ export class PodIsolator implements Isolator {
     return pod.volumes.flatMap(
       (volume) => this.options.volumeAt(executor, volume.path) ?? (isMounted(volume) ? [] : executor.sandbox),
     );
+  }
+
+  /** The real paths of the directories that a task of a pod was given links to. No link in a sandbox has a say in them. */
+  linkedDirectoriesOf(container: Container): string[] {
+    const pod = this.options.podOf(container);
+    const executor = pod && this.options.executorOf(pod);
+    if (pod === undefined || executor === undefined) return [];
+    return pod.volumes
+      .filter((volume) => !isMounted(volume))
+      .flatMap((volume) => {
+        const persistent = this.options.volumeAt(executor, volume.path);
+        if (persistent !== undefined) return realPaths([persistent]);
+        return realPaths([executor.sandbox]).map((sandbox) => path.join(sandbox, sharedName(volume.path)));
+      });
   }
 
   /** The executor's sandbox belongs to the agent's user, and no shared directory lies in another. So no task can replace one. */
@@ -79,7 +95,6 @@ function share({ sandbox }: Container, source: string, volume: SharedVolume): Mo
   const { containerPath, readOnly, inImage } = volume;
   if (inImage && path.isAbsolute(containerPath)) return [{ source, target: containerPath, readOnly }];
   const mounted = isMounted(volume);
-  makeRoot(sandbox);
   if (!addEntry(sandbox, containerPath, mounted ? 'directory' : { linkTo: source }))
     throw new Error(
       `the sandbox already has ${containerPath}; give the shared volume another container_path`,
@@ -91,8 +106,12 @@ function isMounted({ inImage, readOnly }: SharedVolume): boolean {
   return inImage || readOnly;
 }
 
+function sharedName(volumePath: string): string {
+  return `shared-${fileName(volumePath)}`;
+}
+
 function makeShared(sandbox: string, volumePath: string): string {
-  const name = `shared-${fileName(volumePath)}`;
+  const name = sharedName(volumePath);
   if (!addEntry(sandbox, name, 'directory') && statEntry(sandbox, name)?.isDirectory() !== true)
     throw new Error(`the executor's sandbox already has ${name}; give the shared volume another path`);
   return path.join(sandbox, name);
