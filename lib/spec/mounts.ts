@@ -17,8 +17,11 @@ const OPTIONS_AT_END = /(?:^|:)(?:ro|rw)(?:,\w+)*$|:(?:z|cached|delegated|consis
 /** Below these, each of a pod's 16 containers has a bit for the sources that it mounts. */
 const MARK = { CONTAINERS: 0xffff, WRITTEN: 1 << 16, VOLUME: 1 << 17, FETCHED: 1 << 18 };
 
-/** `unknown` is a directory that an archive may hold, or one through which no container of a pod writes to another. */
-type Content = 'provided' | 'unknown' | 'empty';
+/**
+ * `unknown` is a directory that an archive may hold, or one through which no container of a pod writes to another.
+ * `part` is inside or above a volume of a pod, whose containers can mount only whole volumes.
+ */
+type Content = 'provided' | 'unknown' | 'empty' | 'part';
 
 export function fetchedName({ uri, path: given }: ContainerSpec['uris'][number]): string {
   return given ?? path.posix.basename(uri.replace(/[?#].*/s, ''));
@@ -49,10 +52,14 @@ function contentFinder(spec: Spec): (mount: Mount) => Content {
     ])
       marks.mark(name, MARK.FETCHED);
   }
+  const volumes = new Set(spec.kind === 'service' ? spec.volumes.map((volume) => `/${volume.path}`) : []);
   const hasArchive = spec.uris.some(isArchive);
   return ({ source }) => {
     const found = marks.overlapping(source);
-    if (source.startsWith('/') || (found & (MARK.VOLUME | MARK.FETCHED)) !== 0) return 'provided';
+    if (source.startsWith('/')) return 'provided';
+    if (isPod && (found & MARK.VOLUME) !== 0)
+      return volumes.has(path.posix.resolve('/', source)) ? 'provided' : 'part';
+    if ((found & (MARK.VOLUME | MARK.FETCHED)) !== 0) return 'provided';
     if (!isPod) return hasArchive ? 'unknown' : 'empty';
     const users = found & MARK.CONTAINERS;
     const isShared = (users & (users - 1)) !== 0;
@@ -98,6 +105,8 @@ export function mountRefusals(spec: Spec): Problem[] {
     const source = JSON.stringify(mount.source);
     if (OPTIONS_AT_END.test(mount.path))
       return `the path ${JSON.stringify(mount.path)} ends in a mount option: write SOURCE:PATH or SOURCE:PATH:ro`;
+    if (content === 'part')
+      return `a service with sidecars can mount only whole volumes, so what is written to ${source} is lost at each restart. Mount the volume by its own path, or make ${source} a volume`;
     if (content !== 'empty') return false;
     const cause = LOCAL_PATH.test(mount.source)
       ? `${source} would be an empty directory on the agent, not your local files`

@@ -113,6 +113,7 @@ describe('a spec file', () => {
     it(`with ${lastLine(text)} gets no warning`, () => assert.deepEqual(warningsOf(text), []));
 
   const REFUSED: readonly (readonly [text: string, fault: RegExp])[] = [
+    [`${DB}${DATA}${POD}mounts: [data/sub:/x]`, /mounts.0: .* only whole volumes/],
     [
       `${WEB}${DATA}files: [{path: data/f1, content: x}]`,
       /^line 4: files.0.path: .* inside the volume "data".* such as "f1"/,
