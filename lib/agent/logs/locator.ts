@@ -115,7 +115,7 @@ export class Locator {
 
 export function noSandbox({ taskId, terminal }: TaskTarget): never {
   const why = terminal
-    ? 'it was deleted some time after the task ended, or the task never started'
+    ? 'it was deleted some time after the task exited, or the task never started'
     : 'the task has not started yet';
   throw new TepuiError('NO_FILE', `task ${taskId} has no sandbox: ${why}`);
 }
