@@ -1,7 +1,8 @@
+import type { Access } from '../auth/index.js';
 import { memberOf, type MemberId } from '../base/index.js';
 import { healthWarnings, isTakenOut } from '../master/health/index.js';
 import { isDrained } from '../master/maintenance/index.js';
-import { bootOfStream } from '../master/index.js';
+import { bootOfStream, visibleShare } from '../master/index.js';
 import type { ReplicaStatus } from '../replica/index.js';
 import {
   NO_RESOURCES,
@@ -117,18 +118,21 @@ const FRAMEWORK_STATES = {
   completed: 'removed',
 } as const;
 
-export function summarizeFramework(machine: Machine, framework: FrameworkView): FrameworkSummary {
-  const { frameworkId, name, status, roles, failoverTimeoutMs } = framework;
-  const used = machine.frameworks
-    .allocated(frameworkId)
-    .reduce((sum, { allocated }) => add(sum, allocated), NO_RESOURCES);
+export function summarizeFramework(
+  machine: Machine,
+  framework: FrameworkView,
+  access: Access,
+): FrameworkSummary {
+  const { frameworkId, name, status, failoverTimeoutMs } = framework;
+  const { roles, allocated, tasks } = visibleShare(access, machine, framework);
+  const used = allocated.reduce((sum, one) => add(sum, one), NO_RESOURCES);
   return {
     id: frameworkId,
     name,
     state: FRAMEWORK_STATES[status.kind],
     roles,
     used: amounts(used),
-    activeTasks: machine.tasks.countOfFramework(frameworkId),
+    activeTasks: tasks,
     failoverTimeoutMs,
     master: status.kind === 'connected' ? memberOf(status.connection.member) : '',
   };

@@ -8,8 +8,10 @@ import { GrpcChannel, channelCredentials } from '../../lib/net/index.js';
 import {
   authService,
   jobsService,
+  operatorService,
   orchestratorService,
   schedulerService,
+  viewsService,
   type mesos,
 } from '../../lib/wire/index.js';
 import { eventually } from '../support/eventually.js';
@@ -389,6 +391,121 @@ describe('two teams on three masters', () => {
           ).length === 2,
         PATIENCE_MS,
       );
+    });
+
+    it("creates a job in its role through Chronos's API, where an update keeps the role", async () => {
+      const job = {
+        name: 'chronos-of-a',
+        command: 'true',
+        schedule: 'R/2099-01-01T00:00:00Z/P1D',
+        runAsUser: TASK_USER,
+      };
+      const post = async (token: string, more: object) =>
+        (await cluster.request('/v1/scheduler/iso8601', { token, body: { ...job, ...more }, at: follower }))
+          .status;
+      const listed = async () => {
+        const { text } = await cluster.request(`/v1/scheduler/job/${job.name}`, {
+          token: cluster.bootstrap.token,
+        });
+        const { role, command } = JSON.parse(text) as { role?: string; command: string };
+        return [role, command];
+      };
+      assert.equal(await post(tokenA, {}), 403);
+      assert.equal(await post(tokenA, { role: 'b' }), 403);
+      assert.equal(await post(cluster.bootstrap.token, { role: 'a b' }), 400);
+      assert.equal(await post(tokenA, { role: 'a' }), 204);
+      assert.equal(await post(tokenA, { command: 'date' }), 204);
+      assert.equal(await post(tokenB, {}), 403);
+      assert.equal(await post(tokenB, { role: 'b' }), 403);
+      assert.deepEqual(await listed(), ['a', 'date']);
+      await cluster.put({ name: 'writer', rules: [{ actions: ['job.write', 'task.launch'] }] });
+      const writer = await cluster.token('will', ['writer']);
+      assert.deepEqual(
+        await Promise.all(['id', 'pwd'].map((command) => post(writer, { command }))),
+        [204, 204],
+      );
+      assert.equal((await listed())[0], 'a');
+      assert.equal(await post(writer, { role: '*' }), 204);
+      assert.deepEqual(await listed(), [undefined, 'true']);
+      await cluster.admin.invoke(orchestratorService.methods.apply, {
+        remove: [{ kind: 'job', name: job.name }],
+      });
+      assert.equal(await post(writer, {}), 204);
+    });
+
+    it('sees only its own roles and totals of the orchestrator while B deploys', async () => {
+      const streams = ['', ''];
+      const note = (i: number) => (event: object) => void (streams[i] += JSON.stringify(event));
+      const ended = (error: TepuiError): never => assert.fail(error);
+      const stops = [asA.events(0, { event: note(0), ended }), asA.subscribe({ event: note(1), ended })];
+      await eventually(() => !streams.includes(''), PATIENCE_MS);
+      const orchestrator = async (operator: Operator) =>
+        (await operator.frameworks()).items.find(({ name }) => name === 'orchestrator')!;
+      // They need a whole agent and wait, so the orchestrator stays in both roles.
+      for (const role of ['b', 'a']) {
+        const json = JSON.stringify({
+          name: `large-of-${role}`,
+          role,
+          command: 'true',
+          user: TASK_USER,
+          cpus: 8,
+        });
+        await cluster.admin.invoke(orchestratorService.methods.apply, { specs: [{ json }] });
+        await eventually(async () => (await orchestrator(cluster.admin)).roles.includes(role), PATIENCE_MS);
+      }
+      await a.run('third-of-a');
+      await eventually(() => streams.every((text) => text.includes('third-of-a')), PATIENCE_MS);
+      for (const stop of stops) stop();
+      const roleB = /"b"|roles: (a, )?b/;
+      const leaks = streams.flatMap((text, i) => (roleB.test(text) ? [`stream ${i}`] : []));
+      const requests: [string, object?][] = [
+        ['/state'],
+        ['/frameworks'],
+        ['/api/v1', { type: 'GET_FRAMEWORKS' }],
+        ['/api/tepui/v1/Operator/ListFrameworks', {}],
+        ['/api/tepui/v1/Views/QueryFrameworks', {}],
+        ['/api/tepui/v1/Diagnostics/Timeline', {}],
+        ['/api/tepui/v1/Diagnostics/Timeline', { name: 'orchestrator' }],
+      ];
+      for (const [route, body] of requests) {
+        assert.match(
+          (await cluster.request(route, { token: cluster.bootstrap.token, body })).text,
+          roleB,
+          route,
+        );
+        const { text } = await cluster.request(route, { token: tokenA, body });
+        assert.match(text, /"a"|roles: a/, route);
+        if (roleB.test(text)) leaks.push(route);
+      }
+      assert.deepEqual(leaks, []);
+      const totals = async (operator: Operator) => {
+        const { id, roles, activeTasks, used } = await orchestrator(operator);
+        const [row] = (await operator.invoke(viewsService.methods.queryFrameworks, { framework_id: id }))
+          .items;
+        const cpus = used.find(({ name }) => name === 'cpus')!.value;
+        assert.deepEqual([row!.roles, row!.task_count, row!.allocated!.cpus], [roles, activeTasks, cpus]);
+        return [roles, activeTasks, cpus];
+      };
+      assert.deepEqual(await totals(asA), [['a'], 1, 0.1]);
+      assert.deepEqual(await totals(cluster.admin), [['a', 'b'], 2, 0.2]);
+      const remove = ['a', 'b'].map((role) => ({ kind: 'service', name: `large-of-${role}` }));
+      await cluster.admin.invoke(orchestratorService.methods.apply, { remove });
+    });
+
+    it('is told what to explain instead of the orchestrator, in a refusal that names no role of B', async () => {
+      const { code, stderr } = await cluster.cli(tokenA, 'explain', 'orchestrator');
+      assert.equal(code, 3);
+      assert.match(stderr, /`tepui explain NAME` for one of your services, jobs or roles/);
+      assert.doesNotMatch(stderr, /\bb"/);
+      const { id } = (await asA.frameworks()).items.find(({ name }) => name === 'orchestrator')!;
+      const withoutB = { ...DENIED, message: /^(?!.*\bb").*no policy/ };
+      await assert.rejects(
+        asA.invoke(operatorService.methods.teardownFramework, { frameworkId: id }),
+        withoutB,
+      );
+      await assert.rejects(asA.explain('framework', idB), withoutB);
+      await assert.rejects(framework(tokenA, 'x', { id: idB, roles: ['a'] }).framework.start(), withoutB);
+      await asA.explain('role', 'a');
     });
 
     it('finds nothing of B in the answer of any route or method that takes no arguments', async () => {

@@ -45,6 +45,12 @@ function checkAgents(machine: Machine, seen: Map<string, Seen>): number {
     seen.set(agentId, { attachment, short });
     held += tasks.length;
   }
+  for (const { frameworkId } of machine.frameworks.list()) {
+    const counts = new Map<string, number>();
+    for (const task of machine.tasks.listing(frameworkId, false))
+      counts.set(task!.role, (counts.get(task!.role) ?? 0) + 1);
+    assert.deepEqual(machine.tasks.countsByRole(frameworkId), counts);
+  }
   return held;
 }
 

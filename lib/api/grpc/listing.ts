@@ -62,7 +62,7 @@ export function encodeFrameworks(machine: () => Machine, access: Access): Promis
     const framework = machine().frameworks.get(frameworkId);
     return framework === null || !seesFramework(access, machine(), framework)
       ? null
-      : summarizeFramework(machine(), framework);
+      : summarizeFramework(machine(), framework, access);
   };
   return encodeInSlices(operatorService.methods.listFrameworks.response, revision, ids, item);
 }

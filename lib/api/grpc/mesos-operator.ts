@@ -8,6 +8,7 @@ import {
   type RoleSummary,
 } from '../../master/index.js';
 import { quantityOf, type Resources } from '../../resources/index.js';
+import type { Machine } from '../../state/index.js';
 import { EncodedMessage, asTepuiError, type Handlers, type ServerStream } from '../../net/index.js';
 import {
   CLIENT_REPLY_LIMIT_BYTES,
@@ -87,7 +88,20 @@ async function checkExplain(
   if (kind === 'role') access.check('role.read', { role: name });
   else if (kind === 'agent') access.check('agent.read');
   else if (!access.allowsAll('framework.read'))
-    checkFramework((await operator.cluster(access)).machine, access, 'framework.read', name);
+    checkExplainFramework((await operator.cluster(access)).machine, access, name);
+}
+
+/** The explanation covers all of the framework's roles, whereas one of them is enough to list it. */
+function checkExplainFramework(machine: Machine, access: Access, frameworkId: string): void {
+  try {
+    checkFramework(machine, access, 'framework.read', frameworkId);
+  } catch (error) {
+    if (!(error instanceof TepuiError) || error.code !== 'PERMISSION_DENIED') throw error;
+    throw new TepuiError(
+      'PERMISSION_DENIED',
+      `${error.message}. A framework's explanation covers all of its roles; run \`tepui explain NAME\` for one of your services, jobs or roles instead`,
+    );
+  }
 }
 
 function explain(source: Pick<Master, 'explain'>, request: ExplainRequest): Promise<ExplainReply> {

@@ -213,7 +213,7 @@ function describeChange(replica: Replica, access: Access, change: Change): Opera
       if (framework === null || framework.status.kind === 'completed') {
         return { kind: 'frameworkRemoved', value: change.frameworkId };
       }
-      return { kind: 'frameworkChanged', ...summarizeFramework(machine, framework) };
+      return { kind: 'frameworkChanged', ...summarizeFramework(machine, framework, access) };
     }
     case 'task': {
       const task = machine.tasks.get(change.frameworkId, change.taskId);

@@ -1,6 +1,6 @@
 import type { Access } from '../../auth/index.js';
 import { memberOf } from '../../base/index.js';
-import { isCompleted, seesFramework } from '../../master/index.js';
+import { isCompleted, seesFramework, visibleShare } from '../../master/index.js';
 import type { FrameworkView, Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import { inSlices } from '../operator-encoding.js';
@@ -36,7 +36,7 @@ export async function queryFrameworks(
     .list()
     .filter((framework) => (id === '' ? completed || !isCompleted(framework) : framework.frameworkId === id))
     .filter((framework) => seesFramework(access, machine, framework));
-  const all = await inSlices(mapped(frameworks, (framework) => frameworkRow(machine, framework)));
+  const all = await inSlices(mapped(frameworks, (framework) => frameworkRow(machine, framework, access)));
   const { page, rows } = await inSlices(
     sortedPage(all, wanted, (row) => wanted.matches(row.name, row.id, ...row.roles)),
   );
@@ -74,16 +74,17 @@ export async function queryOffers(
   return { page, items: rows };
 }
 
-function frameworkRow(machine: Machine, framework: FrameworkView): api.FrameworkRow {
+function frameworkRow(machine: Machine, framework: FrameworkView, access: Access): api.FrameworkRow {
   const { frameworkId, status } = framework;
+  const { roles, suppressed, allocated, tasks } = visibleShare(access, machine, framework);
   return {
     id: frameworkId,
     name: framework.name,
     state: isCompleted(framework) ? 'completed' : status.kind,
-    roles: framework.roles,
-    suppressed_roles: framework.suppressed,
-    allocated: amountsOf(...machine.frameworks.allocated(frameworkId).map(({ allocated }) => allocated)),
-    task_count: machine.tasks.countOfFramework(frameworkId),
+    roles,
+    suppressed_roles: suppressed,
+    allocated: amountsOf(...allocated),
+    task_count: tasks,
     user: framework.user,
     principal: framework.principal,
     master: status.kind === 'connected' ? memberOf(status.connection.member) : '',

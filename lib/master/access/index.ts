@@ -19,6 +19,7 @@ export {
   seesTask,
   taskTarget,
 } from './targets.js';
+export { seesFrameworkRole, visibleShare } from './framework-roles.js';
 export { hostOf } from './host.js';
 export { POLICY_NAMESPACE, TOKEN_NAMESPACE, storedToken } from './records.js';
 export { keepRevokedTokens } from './restored-tokens.js';

@@ -4,6 +4,7 @@ import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../b
 import { currentState, type Replica } from '../../replica/index.js';
 import type { ExecutorView, FrameworkView, Machine, TaskView } from '../../state/index.js';
 import { decodeTaskSpec, findAuthorizedLaunch, mesosCodecs } from '../../wire/index.js';
+import { checkInRoles } from './framework-roles.js';
 import { rightsOf, type Rights } from './launch-rights.js';
 
 /** With the roles that it has left but still holds resources in. */
@@ -102,7 +103,7 @@ export async function checkTask(
 /** `machine` must be current. Throws UNKNOWN_FRAMEWORK if the caller is restricted and there is no such framework. */
 export function checkFramework(machine: Machine, access: Access, action: Action, frameworkId: string): void {
   const framework = machine.frameworks.get(frameworkId as FrameworkId);
-  if (framework !== null) return access.check(action, frameworkTarget(machine, framework));
+  if (framework !== null) return checkInRoles(access, action, framework, frameworkTarget(machine, framework));
   if (!access.allowsAll(action))
     throw new TepuiError('UNKNOWN_FRAMEWORK', `framework ${frameworkId} is not known`);
   access.check(action, { id: frameworkId, frameworkId });

@@ -59,7 +59,10 @@ export function eventOf(cluster: ClusterView, event: StateEvent): master.Event |
     case 'framework-tearing-down': {
       const view = machine.frameworks.get(event.frameworkId);
       if (view === null || !cluster.seesFramework(view)) return null;
-      return { type: 'FRAMEWORK_REMOVED', framework_removed: { framework_info: frameworkInfo(view) } };
+      return {
+        type: 'FRAMEWORK_REMOVED',
+        framework_removed: { framework_info: frameworkInfo(cluster, view) },
+      };
     }
     default:
       return null;

@@ -2,6 +2,7 @@
 import { toMesos, type Resources } from '../../resources/index.js';
 import type { AgentView, ExecutorView, FeedbackView, FrameworkView, Machine } from '../../state/index.js';
 import { MESOS_VERSION, mesosCodecs, nanosecondsOf, type master, type mesos } from '../../wire/index.js';
+import { seesFrameworkRole } from '../access/framework-roles.js';
 import { inverseOffers, isDrained, mesosInverseOffer } from '../maintenance/index.js';
 import { agentInfoOf, frameworkInfoOf } from '../mesos/index.js';
 import { mesosOffer } from '../scheduler/offer-events.js';
@@ -65,13 +66,35 @@ function drainFields(machine: Machine, { agentId, mode }: AgentView): Partial<ma
   };
 }
 
-export function frameworkInfo(framework: FrameworkView): mesos.FrameworkInfo {
+/** Without the roles that the caller may not see. */
+export function frameworkInfo({ access }: ClusterView, framework: FrameworkView): mesos.FrameworkInfo {
   const { user, name, frameworkId } = framework;
-  return frameworkInfoOf(framework) ?? { user, name, id: { value: frameworkId } };
+  const info: mesos.FrameworkInfo = frameworkInfoOf(framework) ?? { user, name, id: { value: frameworkId } };
+  if (access.allowsAll('framework.read')) return info;
+  const sees = (role: string): boolean => seesFrameworkRole(access, framework, role);
+  const { role, roles, offer_filters, ...rest } = info;
+  return {
+    ...rest,
+    ...(role !== undefined && sees(role) && { role }),
+    ...(roles && { roles: roles.filter(sees) }),
+    ...(offer_filters && { offer_filters: pickRoles(offer_filters, sees) }),
+  };
 }
 
-export function offerConstraints({ constraints }: FrameworkView): mesos.OfferConstraints {
-  return constraints === undefined ? {} : mesosCodecs.offerConstraints.decode(constraints);
+/** Those of the roles that the caller may see. */
+export function offerConstraints({ access }: ClusterView, framework: FrameworkView): mesos.OfferConstraints {
+  if (framework.constraints === undefined) return {};
+  const all = mesosCodecs.offerConstraints.decode(framework.constraints);
+  if (all.role_constraints === undefined) return all;
+  const sees = (role: string): boolean => seesFrameworkRole(access, framework, role);
+  return { ...all, role_constraints: pickRoles(all.role_constraints, sees) };
+}
+
+function pickRoles<Value>(
+  byRoleName: Readonly<Record<string, Value>>,
+  wanted: (role: string) => boolean,
+): Record<string, Value> {
+  return Object.fromEntries(Object.entries(byRoleName).filter(([role]) => wanted(role)));
 }
 
 export function frameworkMessage(
@@ -83,7 +106,7 @@ export function frameworkMessage(
   const offers = cluster.offersOfFramework(framework.frameworkId);
   const ended = status.kind === 'tearing-down' || status.kind === 'completed';
   return {
-    framework_info: frameworkInfo(framework),
+    framework_info: frameworkInfo(cluster, framework),
     active: status.kind === 'connected',
     connected: status.kind === 'connected',
     recovered: false,
@@ -96,7 +119,7 @@ export function frameworkMessage(
     ),
     allocated_resources: heldResources(held),
     offered_resources: heldResources(byRole(offers)),
-    offer_constraints: offerConstraints(framework),
+    offer_constraints: offerConstraints(cluster, framework),
   };
 }
 

@@ -10,6 +10,7 @@ import {
   type mesos,
 } from '../../wire/index.js';
 import { checkConversion, checkNamed, type ConversionKind } from '../access/conversions.js';
+import { checkInRoles } from '../access/framework-roles.js';
 import { rightsOf } from '../access/launch-rights.js';
 import { frameworkTarget } from '../access/targets.js';
 import type { Step } from './step.js';
@@ -39,7 +40,12 @@ export function checkOwnFramework(machine: Machine, access: Access, frameworkId:
     throw new TepuiError('UNKNOWN_FRAMEWORK', `framework ${frameworkId} is not known`);
   }
   const { name, principal, roles } = framework;
-  access.check('framework.call', { frameworkId, framework: name, owner: principal, role: roles });
+  checkInRoles(access, 'framework.call', framework, {
+    frameworkId,
+    framework: name,
+    owner: principal,
+    role: roles,
+  });
   checkNamed(access, framework.principal);
 }
 
@@ -51,7 +57,7 @@ export function checkFacts(machine: Machine, access: Access, facts: FrameworkFac
   const before = machine.frameworks.get(frameworkId);
   if (before === null) return;
   const target = frameworkTarget(machine, before);
-  access.check('framework.call', target);
+  checkInRoles(access, 'framework.call', before, target);
   // One that has no principal, because it is older than `auth`, goes to the first caller that is allowed its roles.
   checkNamed(access, before.principal);
   // Tasks that are launched but have not reached their agent would start as the new user.

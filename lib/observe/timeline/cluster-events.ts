@@ -11,6 +11,7 @@ import {
 import type { AgentView, FrameworkView, Machine, StateEvent } from '../../state/index.js';
 import { agentName, frameworkName } from '../names.js';
 import { eventOf, type Event, type Happening, type Subject } from './event.js';
+import { rolesDetail } from './roles-detail.js';
 
 const CLUSTER: Subject = { kind: 'cluster', id: '', name: '' };
 
@@ -68,7 +69,7 @@ export class ClusterEvents {
       case 'framework-updated':
         return ofFramework(event.frameworkId, [
           'updated',
-          `roles: ${machine.frameworks.get(event.frameworkId)?.roles.join(', ')}`,
+          rolesDetail(machine.frameworks.get(event.frameworkId)?.roles ?? []),
         ]);
       case 'record-changed': {
         const [failing, out] = [changedAgent(event, FAILING), changedAgent(event, OUT)];

@@ -12,7 +12,7 @@ import { matches, type Query } from './query.js';
 import type { Recorder } from './recorder.js';
 import { SUBJECT_KINDS, lookUp, storedEventsOfTasksNamed, type SubjectKind } from './subjects.js';
 import { stateWord } from './task-events.js';
-import { visibleTo } from './visibility.js';
+import { visibleTo, withVisibleRoles } from './visibility.js';
 
 export interface Recollection {
   readonly events: readonly Event[];
@@ -59,7 +59,7 @@ export class Timeline {
       return { events: merged(events, older), completeSinceMs };
     };
     if (request.name === '')
-      return replyOf(machine, '', await find({ of: 'cluster', notable: request.notable }, []), limit);
+      return replyOf(machine, access, '', await find({ of: 'cluster', notable: request.notable }, []), limit);
     for (const kind of kinds) {
       const { query, stored } = lookUp(machine, kind, request);
       let found = await find(query, stored);
@@ -69,7 +69,7 @@ export class Timeline {
       if (!found.events.some((event) => event.kind === kind) && !stored.some(visible)) continue;
       const around =
         found.events.length === 0 ? [] : (await find(contextOf(kind, found.events.slice(-limit)), [])).events;
-      return replyOf(machine, kind, { ...found, events: merged(found.events, around) }, limit);
+      return replyOf(machine, access, kind, { ...found, events: merged(found.events, around) }, limit);
     }
     const what = kinds.length === 1 ? kinds[0] : 'task, service, job, agent or framework';
     throw new TepuiError(
@@ -165,6 +165,7 @@ function contextOf(kind: SubjectKind, events: readonly Event[]): Query {
 
 function replyOf(
   machine: Machine,
+  access: Access,
   kind: string,
   { events, completeSinceMs }: Recollection,
   limit: number,
@@ -177,7 +178,7 @@ function replyOf(
       const detail =
         event === 'launched'
           ? `on agent ${agentName(machine, agentId)}${by}, in role ${one.role}`
-          : one.detail;
+          : withVisibleRoles(access, machine, one).detail;
       return {
         time_ms: timeMs,
         revision,

@@ -1,8 +1,9 @@
 import type { Access } from '../../auth/index.js';
 import type { FrameworkId, TaskId } from '../../base/index.js';
-import { seesFramework, seesTask } from '../../master/index.js';
+import { seesFramework, seesFrameworkRole, seesTask } from '../../master/index.js';
 import type { Machine } from '../../state/index.js';
 import type { Event } from './event.js';
+import { parseRolesDetail, rolesDetail } from './roles-detail.js';
 
 type Subject = Pick<Event, 'kind' | 'id' | 'role' | 'frameworkId' | 'launchedMs'>;
 
@@ -40,4 +41,15 @@ export function visibleTo(access: Access, machine: Machine): (event: Subject) =>
     const framework = machine.frameworks.get(id as FrameworkId);
     return framework !== null && seesFramework(access, machine, framework);
   };
+}
+
+/** A visible event, without the roles of its framework that the caller may not see. */
+export function withVisibleRoles(access: Access, machine: Machine, event: Event): Event {
+  if (event.kind !== 'framework' || event.event !== 'updated' || access.allowsAll('framework.read'))
+    return event;
+  const framework = machine.frameworks.get(event.id as FrameworkId);
+  const roles = parseRolesDetail(event.detail).filter(
+    (role) => framework !== null && seesFrameworkRole(access, framework, role),
+  );
+  return { ...event, detail: roles.length === 0 ? '' : rolesDetail(roles) };
 }

@@ -24,6 +24,8 @@ export interface ChronosJob {
   readonly concurrent: boolean;
   readonly highPriority: boolean;
   readonly runAsUser: string;
+  /** An extension: Chronos runs all jobs in one role. */
+  readonly role: string;
   readonly uris: readonly string[];
   readonly fetch: readonly ChronosFetch[];
   readonly environmentVariables: readonly { readonly name: string; readonly value: string }[];
@@ -132,6 +134,7 @@ const job = z.strictObject({
   concurrent: flag.default(false),
   highPriority: flag.default(false),
   runAsUser: text,
+  role: text,
   uris: z.array(z.string()).default([]),
   fetch: z
     .array(

@@ -5,6 +5,7 @@ import { emptyList, RowLinks, type RowList } from '../store/row-list.js';
 interface TaskOwners {
   readonly frameworkId: FrameworkId;
   readonly agentId: AgentId;
+  readonly role: string;
 }
 
 /** `active` tasks have a framework to tell; `leaving` ones lost theirs to a teardown; `completed` are history. */
@@ -21,6 +22,8 @@ interface FrameworkTasks {
   readonly active: RowList;
   readonly leaving: RowList;
   readonly completed: RowList;
+  /** How many are outside the history, by role. */
+  readonly unfinishedByRole: Map<string, number>;
   /** How many are not terminal. */
   running: number;
 }
@@ -45,7 +48,7 @@ export class TaskLists {
     const framework = this.frameworkTasks(head.frameworkId);
     this.frameworkLinks.append(framework[place], row);
     if (place === 'completed') return;
-    this.unfinished++;
+    this.countUnfinishedTask(head, 1);
     const agent = this.agentTasks(head.agentId);
     this.agentLinks.append(agent.list, row);
     if (!holding) return;
@@ -64,10 +67,11 @@ export class TaskLists {
     this.frameworkLinks.append(framework[to], row);
   }
 
-  leaveAgent(row: number, agentId: AgentId): void {
+  leaveAgent(row: number, head: TaskOwners): void {
+    const { agentId } = head;
     const agent = must(this.byAgent.get(agentId), () => `agent ${agentId} has no tasks`);
     this.agentLinks.remove(agent.list, row);
-    this.unfinished--;
+    this.countUnfinishedTask(head, -1);
     if (agent.list.count === 0) this.byAgent.delete(agentId);
   }
 
@@ -129,6 +133,18 @@ export class TaskLists {
     return this.countOfFramework(frameworkId, 'active') + this.countOfFramework(frameworkId, 'leaving');
   }
 
+  unfinishedByRole(frameworkId: FrameworkId): ReadonlyMap<string, number> {
+    return this.byFramework.get(frameworkId)?.unfinishedByRole ?? new Map();
+  }
+
+  private countUnfinishedTask({ frameworkId, role }: TaskOwners, change: 1 | -1): void {
+    this.unfinished += change;
+    const counts = this.frameworkTasks(frameworkId).unfinishedByRole;
+    const count = (counts.get(role) ?? 0) + change;
+    if (count === 0) counts.delete(role);
+    else counts.set(role, count);
+  }
+
   private agentTasks(agentId: AgentId): AgentTasks {
     let tasks = this.byAgent.get(agentId);
     if (tasks === undefined) {
@@ -142,7 +158,7 @@ export class TaskLists {
     let tasks = this.byFramework.get(frameworkId);
     if (tasks === undefined) {
       const lists = { active: emptyList(), leaving: emptyList(), completed: emptyList() };
-      tasks = { ...lists, running: 0 };
+      tasks = { ...lists, unfinishedByRole: new Map(), running: 0 };
       this.byFramework.set(frameworkId, tasks);
     }
     return tasks;

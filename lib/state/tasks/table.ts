@@ -279,7 +279,7 @@ export class TaskTable {
     this.order.set(row, order);
     this.killRevision.set(row, 0);
     this.killOrderGraceMs.set(row, 0);
-    this.lists.leaveAgent(row, head.agentId);
+    this.lists.leaveAgent(row, head);
     this.lists.move(row, head.frameworkId, place, 'completed');
     const dropped = this.lists.dropCompleted(head.frameworkId, kept);
     for (const old of dropped) this.table.remove(old);

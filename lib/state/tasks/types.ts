@@ -245,6 +245,8 @@ export interface TasksView {
   countOfAgent(agentId: AgentId): number;
   /** How many tasks the framework has outside the history. */
   countOfFramework(frameworkId: FrameworkId): number;
+  /** The same by role. */
+  countsByRole(frameworkId: FrameworkId): ReadonlyMap<string, number>;
   /** Keys for `byKey` of the framework's tasks, or of its history: for listings too long for one turn. */
   keys(frameworkId: FrameworkId, completed: boolean): Uint8Array[];
   /**

@@ -43,6 +43,10 @@ export class TaskTableView implements TasksView {
     return lists.countOfFramework(frameworkId, 'leaving') + lists.countOfFramework(frameworkId, 'active');
   }
 
+  countsByRole(frameworkId: FrameworkId): ReadonlyMap<string, number> {
+    return this.tasks.lists.unfinishedByRole(frameworkId);
+  }
+
   keys(frameworkId: FrameworkId, completed: boolean): Uint8Array[] {
     const places = completed ? (['completed'] as const) : (['leaving', 'active'] as const);
     const rows = places.flatMap((place) => this.tasks.lists.ofFramework(frameworkId, place));

@@ -80,6 +80,19 @@ describe("Chronos's JSON", () => {
     }
   });
 
+  it('a job has the role that it names, and is listed with it unless that is the default', () => {
+    const specs = ['a', '*', '', null].map((role) => specOf({ ...SMALL, role }));
+    assert.deepEqual(
+      specs.map(({ role }) => role),
+      ['a', '*', '*', '*'],
+    );
+    assert.deepEqual(
+      specs.map((spec) => 'role' in toChronos(spec)),
+      [true, false, false, false],
+    );
+    assert.deepEqual(specOf(toChronos(specs[0]!)), specs[0]);
+  });
+
   it("the program's name is not passed twice", () => {
     const job = { ...SMALL, shell: false, command: '/bin/echo', arguments: ['echo', 'hello'] };
     assert.deepEqual(specOf(job).command, ['/bin/echo', 'hello']);

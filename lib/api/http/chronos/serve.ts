@@ -11,9 +11,9 @@ import { LazyList, piecesOf } from '../marathon/long-json.js';
 import type { HttpSource } from '../route.js';
 import { graphCsv, graphDot, jobJson, summaryJson } from './listings.js';
 import { PERCENTILES, histogramOf, taskStatsOf } from './stats.js';
+import { storeJob } from './store-job.js';
 import { CHRONOS_JOB } from './translate.js';
 
-const MANAGER = 'chronos';
 const SEARCH_LIMIT = 10;
 const { methods: jobs } = jobsService;
 const { apply } = orchestratorService.methods;
@@ -134,7 +134,7 @@ async function put({ exchange, call, name: endpoint, body }: Request): Promise<v
   const [field, needed] = job.isScheduled ? ['a schedule', 'iso8601'] : ['parents', 'dependency'];
   if (endpoint !== needed)
     throw new TepuiError('INVALID_ARGUMENT', `a job with ${field} goes to /v1/scheduler/${needed}`);
-  await call(apply, { specs: [{ json: job.json, keep_manager: true }], manager: MANAGER });
+  await storeJob(call, job);
   // `disabled` also undoes `tepui jobs pause` and `resume`, which it shows.
   await call(jobs.pauseJob, { name: job.name, paused: job.paused });
 }

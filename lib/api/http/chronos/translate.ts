@@ -2,10 +2,11 @@ import { TepuiError } from '../../../base/index.js';
 import type { Task } from '../../../offload/index.js';
 import { fromChronos } from '../../../spec/chronos/index.js';
 
-interface TranslatedJob {
+export interface TranslatedJob {
   readonly name: string;
   readonly isScheduled: boolean;
   readonly paused: boolean;
+  readonly hasRole: boolean;
   /** The spec. */
   readonly json: string;
 }
@@ -15,8 +16,14 @@ export const CHRONOS_JOB: Task<string, TranslatedJob> = {
   name: 'chronos-job',
   run(text) {
     const job = fromChronos(parseBody(text));
-    const { name, schedule, paused } = job;
-    return { name, isScheduled: schedule !== undefined, paused: paused === true, json: JSON.stringify(job) };
+    const { name, schedule, paused, role } = job;
+    return {
+      name,
+      isScheduled: schedule !== undefined,
+      paused: paused === true,
+      hasRole: role !== undefined,
+      json: JSON.stringify(job),
+    };
   },
 };
 

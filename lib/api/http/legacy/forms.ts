@@ -58,7 +58,7 @@ export function agentForm(cluster: ClusterView, agent: AgentView, held?: readonl
 }
 
 export function frameworkSummary(cluster: ClusterView, framework: FrameworkView, used: Resources): object {
-  const info = frameworkInfo(framework);
+  const info = frameworkInfo(cluster, framework);
   const connected = framework.status.kind === 'connected';
   return {
     id: framework.frameworkId,
@@ -81,7 +81,7 @@ export function* frameworkForms(cluster: ClusterView, frameworks: readonly Frame
 
 function frameworkForm(cluster: ClusterView, framework: FrameworkView, used: Resources): object {
   const { frameworkId, status, registeredMs, reregisteredMs, capabilities } = framework;
-  const info = frameworkInfo(framework);
+  const info = frameworkInfo(cluster, framework);
   const offers = cluster.offersOfFramework(frameworkId);
   const lists = cluster.tasksOf([frameworkId]);
   const multiRole = (capabilities & FRAMEWORK_CAPABILITY.multiRole) !== 0;
@@ -109,7 +109,7 @@ function frameworkForm(cluster: ClusterView, framework: FrameworkView, used: Res
     })),
     executors: mapListing(cluster.executorsOf(frameworkId), executorForm),
     labels: labelList(info.labels),
-    offer_constraints: offerConstraints(framework),
+    offer_constraints: offerConstraints(cluster, framework),
   };
 }
 

@@ -1,0 +1,12 @@
+// The detail of a framework's `updated` event. Masters of every release exchange it as this text. No role contains a space.
+const PREFIX = 'roles: ';
+const SEPARATOR = ', ';
+
+export function rolesDetail(roles: readonly string[]): string {
+  return PREFIX + roles.join(SEPARATOR);
+}
+
+/** The last role may be cut short, and then ends in an ellipsis. */
+export function parseRolesDetail(detail: string): string[] {
+  return detail === PREFIX ? [] : detail.slice(PREFIX.length).split(SEPARATOR);
+}
