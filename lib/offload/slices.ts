@@ -1,6 +1,12 @@
 /** What all sliced work together may take of one turn of the event loop. The step that crosses it is finished. */
 const SLICE_MS = 5;
 
+/**
+ * Consensus counts a late tick as one, so long turns in a row hold back a leader's heartbeats although none is long enough to.
+ * After a step that is longer than a tick, all sliced work therefore rests for twice as long, within a limit.
+ */
+const [LONG_STEP_MS, LONGEST_REST_MS] = [20, 200];
+
 let spentMs = 0;
 let isRenewing = false;
 /** Work that got nothing of this turn goes first in the next. */
@@ -44,7 +50,7 @@ function nextSlice(line: (() => void)[]): Promise<void> {
 }
 
 function timed<Result>(step: () => Result): Result {
-  if (!isRenewing) setImmediate(renew);
+  if (!isRenewing) setImmediate(endTurn);
   isRenewing = true;
   const startMs = performance.now();
   try {
@@ -52,6 +58,11 @@ function timed<Result>(step: () => Result): Result {
   } finally {
     spentMs += performance.now() - startMs;
   }
+}
+
+function endTurn(): void {
+  if (spentMs < LONG_STEP_MS) renew();
+  else setTimeout(renew, Math.min(2 * spentMs, LONGEST_REST_MS));
 }
 
 function renew(): void {

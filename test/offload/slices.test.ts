@@ -16,4 +16,15 @@ describe('work in slices', () => {
     assert.equal(steps.map(([request]) => request).join(''), 'abcabcabc');
     assert.equal(new Set(steps.map(([, one]) => one)).size, 9);
   });
+
+  it('lets timers run between long steps', async () => {
+    const order: string[] = [];
+    await mapInSlices([1, 2, 3], () => {
+      SPIN.run(30);
+      order.push('step');
+      // Timers fire in the order of their times, and the rest is longer.
+      setTimeout(() => order.push('timer'), 10);
+    });
+    assert.deepEqual(order, ['step', 'timer', 'step', 'timer', 'step']);
+  });
 });

@@ -83,6 +83,21 @@ describe('a leader with the default timeouts', function () {
   it('stays through the largest bodies on each route', () => withstands(httpRequests()));
   it('stays through the costliest specs', () => withstands(specRequests()));
 
+  it('stays through ten of the largest requests at once', async () => {
+    const costliest =
+      /(PutPolicies with a long list policies|api\/v1 with a long list create_volumes.volumes)$/;
+    const bursts = [...grpcRequests(DEPTH), ...mesosRequests(DEPTH)].filter(({ title }) =>
+      costliest.test(title),
+    );
+    assert.equal(bursts.length, 2);
+    await withstands(
+      bursts.map(({ title, send }) => ({
+        title,
+        send: async () => (await Promise.all(Array.from({ length: 10 }, () => send(sender)))).join(),
+      })),
+    );
+  });
+
   it('stays through listings and events of 1,000 services and 1,000 jobs', async () => {
     const events = await sender.open('GET', '/v2/events?event_type=api_post_event');
     let lastApp = '';

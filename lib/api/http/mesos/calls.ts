@@ -1,5 +1,6 @@
 // What the scheduler API, the operator API and the legacy endpoints share.
 import { CATALOGUE, TepuiError, type ErrorCode } from '../../../base/index.js';
+import { inSlice } from '../../../offload/index.js';
 import {
   decodeCall,
   decodeMesos,
@@ -40,10 +41,12 @@ export async function readCall<K extends 'call' | 'masterCall'>(
   const body = await exchange.readBody();
   if (body === null) return null;
   try {
-    if (type.mediaType !== 'application/json') return decodeCall(name, body);
-    if (body.length <= SMALL_JSON_BYTES) return decodeMesos(name, type.mediaType, body);
+    const isJson = type.mediaType === 'application/json';
+    if (body.length <= SMALL_JSON_BYTES)
+      return isJson ? decodeMesos(name, type.mediaType, body) : decodeCall(name, body);
     exchange.takeTime();
-    return decodeCall(name, await convert(exchange.access, MESOS_JSON, { name, bytes: body }));
+    const bytes = isJson ? await convert(exchange.access, MESOS_JSON, { name, bytes: body }) : body;
+    return await inSlice(() => decodeCall(name, bytes));
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
     exchange.sendText(error.code === 'TOO_LARGE' ? 413 : (STATUSES[error.code] ?? 503), error.message);
