@@ -51,7 +51,11 @@ describe('a change that would part a stateful instance from its data', () => {
     ['a mount less', { mounts: ['logs:/var/log'] }, /^service db: mounts: .* volume data at \/var\/db\./],
     ['a mount elsewhere', { mounts: ['data:/srv', 'logs:/var/log'] }, /volume data at \/var\/db\./],
     ['swapped mounts', { mounts: ['logs:/var/db', 'data:/var/log'] }, /volume data at \/var\/db\./],
-    ['a mount of a subdirectory', { mounts: ['data/v2:/var/db', 'logs:/var/log'] }, /volume data at/],
+    [
+      'a mount of a subdirectory',
+      { mounts: ['data/v2:/var/db', 'logs:/var/log'], sidecars: [] },
+      /volume data at/,
+    ],
     [
       'a new volume mounted over the old one',
       { ...MOVED, volumes: volumes('data', 'logs', 'data2') },
