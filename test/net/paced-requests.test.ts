@@ -78,7 +78,8 @@ for (const secured of [false, true]) {
       const [socket] = await open(1, (request) => request.on('data', () => chunks.count()));
       socket!.write(chunked(Array.from({ length: 10_000 }, () => 'x')));
       await eventually(() => chunks.all === 10_000, PATIENCE_MS);
-      assert.ok(chunks.most <= 1000, `${chunks.most} in one turn`);
+      // A turn has 32 steps of 64 chunks, and the counter's turn may overlap two.
+      assert.ok(chunks.most <= 4096, `${chunks.most} in one turn`);
     });
 
     it('stay unparsed behind a response that the client does not read', async () => {

@@ -159,7 +159,7 @@ describe('secrets', function () {
         );
       assert.deepEqual(filesContaining(cluster.dev.dir, VALUE), []);
       const read = await cli('files cat', 'server', 'conf/password');
-      assert.match(read.stderr, /the sandbox has no file/);
+      assert.match(read.stderr, /agents do not serve it/);
     });
 
     it('keep their value for exec after a change and a restart of the agent, and go with the task', async () => {
