@@ -164,7 +164,7 @@ describe('a cluster of `tepui init`', function () {
       });
     });
 
-    it('does not pass for a server', async () => {
+    it('does not pass for a server at its address, and so for no master', async () => {
       const agent = cluster.material('agent', 'a1');
       const server = createServer(agent).listen(0, '127.0.0.1');
       await once(server, 'listening');
@@ -172,10 +172,9 @@ describe('a cluster of `tepui init`', function () {
         host: '127.0.0.1',
         port: (server.address() as AddressInfo).port,
         ca: agent.ca,
-        checkServerIdentity: () => undefined,
       });
       await assert
-        .rejects(once(client, 'secureConnect'), { code: 'INVALID_PURPOSE' })
+        .rejects(once(client, 'secureConnect'), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' })
         .finally(() => void server.close());
     });
 
