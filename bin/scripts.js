@@ -32,6 +32,7 @@ const SCRIPTS = {
     ...Object.fromEntries(TIERS.map((tier) => [tier, [mocha(tier)]])),
     root: [[...OWN_MOUNTS, ...mocha('root')]],
     outages: [[...OWN_MOUNTS, '--net', ...mocha('outages')]],
+    stack: [mocha('stack')],
     'cgroups-v2': [built('test/root/guest/boot-main')],
     damage: [built('test/storage/damage/damage-main')],
     cuts: [built('test/replica/power-cuts-main')],

@@ -198,9 +198,9 @@ export const PLANTED: readonly PlantedBug[] = [
     patches: [
       {
         file: 'lib/agent/volumes/isolator.js',
-        find: 'this.store.open(volume);',
+        find: 'this.store.open(volume, mounts.length > 0);',
         replace:
-          '(fs.rmSync(this.store.pathOf(volume), { recursive: true, force: true }), this.store.open(volume));',
+          '(fs.rmSync(this.store.pathOf(volume), { recursive: true, force: true }), this.store.open(volume, false));',
       },
     ],
     faults: ['kill-leader'],

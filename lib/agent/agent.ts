@@ -83,7 +83,8 @@ export class Agent {
     const { parts, session } = state;
     if (mode === 'end-tasks') await this.endTasks(parts, session);
     letGo(parts, session);
-    await Promise.all([parts.checkpoint.close(), parts.dns?.close()]);
+    parts.dns?.close();
+    await Promise.all([parts.checkpoint.close(), parts.catalogue.close(), parts.network.stop(mode)]);
     parts.lock.release();
     this.options.connector.close();
     this.state = { kind: 'stopped' };
@@ -119,7 +120,9 @@ export class Agent {
     this.state = { kind: 'stopped' };
     if (state.kind === 'running' || state.kind === 'starting') {
       letGo(state.parts, state.session);
-      void state.parts.dns?.close();
+      state.parts.dns?.close();
+      void state.parts.catalogue.close();
+      void state.parts.network.stop('leave-tasks');
       state.parts.lock.release();
     }
     this.options.connector.close();
@@ -158,6 +161,8 @@ export class Agent {
       locator: parts.locator,
       transfers: parts.transfers,
       tunnels: parts.tunnels,
+      network: parts.network,
+      rewrites: parts.rewrites,
       monitor: this.options.monitor,
       clock: this.options.clock,
       startedAtMs: this.startedAtMs,
@@ -188,6 +193,7 @@ export class Agent {
     if (state.kind !== 'starting') return;
     this.state = { ...state, kind: 'running' };
     warnOfShortage(this.options, state.parts.containers.running());
+    void state.parts.network.start();
     state.parts.fitness.start();
     state.parts.oversubscription.start();
     state.session.start();
@@ -217,13 +223,15 @@ export class Agent {
             (reply) => new Promise((onSent) => send({ kind: 'relayed-reply', reply, onSent })),
           );
           onRegistered(parts, registered, send);
-          parts.dns?.connected(registered.servesNames === true);
+          parts.network.connected(registered.clusterId, registered.servesNetwork === true);
+          parts.catalogue.connected(registered.servesNames === true);
         },
         onDisconnected: () => {
           parts.outbox.disconnected();
           parts.volumes.disconnected();
           parts.questions.disconnected();
-          parts.dns?.disconnected();
+          parts.catalogue.disconnected();
+          parts.network.disconnected();
           parts.oversubscription.disconnected();
           parts.table.executors.disconnected();
         },
@@ -257,13 +265,14 @@ export class Agent {
   }
 
   /** Nothing of the old agent may use what the new one is going to offer: it registers when all tasks ended. */
-  private removed({ checkpoint, table }: AgentParts, code: string, message: string): void {
+  private removed({ checkpoint, table, network }: AgentParts, code: string, message: string): void {
     this.options.logger.warn(
       { code, message, tasks: table.size },
       'removed from the cluster: killing all tasks',
     );
     // The former one may be the id that was removed: then each registration whose answer is lost would leave an agent behind.
     this.incarnation = randomHex(this.options.random, 8);
+    void network.leave();
     table.abandonAll(() => {
       checkpoint.write({ op: 'identity', agentId: null, clusterId: checkpoint.model.clusterId });
       if (this.state.kind === 'running') this.state.session.start();

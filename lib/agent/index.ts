@@ -13,3 +13,4 @@ export { rememberedAddress } from './api/address.js';
 export { FolderLock, acquireLock, lockOwner } from './lock.js';
 export { FORMER_SUPERVISOR, agentFolder } from './names.js';
 export { removeTree } from './confined/index.js';
+export { removeNetworkOf } from './network/driver.js';

@@ -24,6 +24,7 @@ export interface Registered {
   readonly authMode?: string;
   /** The master answers questions about DNS names. */
   readonly servesNames?: boolean;
+  readonly servesNetwork?: boolean;
 }
 
 export interface Launch {

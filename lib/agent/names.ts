@@ -43,6 +43,7 @@ export interface AgentFolder {
   readonly holderPipes: string;
   readonly httpAddress: string;
   readonly catalogue: string;
+  readonly networkPlan: string;
   readonly fetcherCache: string;
   readonly tasks: string;
 }
@@ -64,6 +65,7 @@ export function agentFolder(root: string, supervisor = 'supervisor'): AgentFolde
     holderPipes: path.join(meta, `${supervisor}.pipes`),
     httpAddress: path.join(meta, 'http-address'),
     catalogue: path.join(meta, 'catalogue'),
+    networkPlan: path.join(meta, 'network.json'),
     fetcherCache: path.join(meta, 'fetcher-cache'),
     tasks: path.join(root, 'tasks'),
   };

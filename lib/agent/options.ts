@@ -3,7 +3,7 @@ import type { TlsFiles } from '../net/index.js';
 import type { MesosAttribute, Resources } from '../resources/index.js';
 import type { mesos } from '../wire/index.js';
 import type { AgentAccess } from './api/access.js';
-import type { AgentDnsOptions } from './dns/settings.js';
+import type { AgentDnsOptions, ResolverSettings } from './dns/settings.js';
 import type { HostEnvironment } from './environment.js';
 import type { ExecutorTiming } from './executors/types.js';
 import type { Fetcher, FetcherLimits } from './fetcher/index.js';
@@ -14,6 +14,7 @@ import type { ContainerSettings } from './images/settings.js';
 import type { IsolationSettings } from './isolation/settings.js';
 import type { MasterConnector } from './link.js';
 import type { LogSettings, SandboxSettings } from './logs/settings.js';
+import type { AgentNetworkSettings } from './network/settings.js';
 import type { Platform } from './platform/index.js';
 import type { Estimator } from './revocable/estimator.js';
 import { SESSION_TIMING, type SessionTiming } from './session/timing.js';
@@ -98,6 +99,7 @@ export interface AgentOptions {
   readonly fetcher?: Partial<FetcherLimits>;
   readonly isolation?: Partial<IsolationSettings>;
   readonly containers?: Partial<ContainerSettings>;
+  readonly network?: AgentNetworkSettings;
   readonly executors?: Partial<ExecutorTiming>;
   /** Absent: output is not rotated. */
   readonly logs?: LogSettings;
@@ -105,6 +107,8 @@ export interface AgentOptions {
   readonly diskPressure?: DiskPressureSettings;
   readonly startTimeoutMs?: number;
   readonly volumes?: Partial<VolumeSettings>;
+  /** For the name server of the cluster network. */
+  readonly resolver?: ResolverSettings;
   /** Absent: no DNS listener. */
   readonly dns?: AgentDnsOptions | undefined;
   /** Absent: no HTTP listener, and so no executors. */

@@ -1,10 +1,12 @@
 import fs from 'node:fs';
+import path from 'node:path';
 import { must, type TepuiError } from '../base/index.js';
 import type { mesos } from '../wire/index.js';
 import { Gate } from './api/access.js';
 import { AgentListener } from './api/listener.js';
 import { Checkpoint } from './checkpoint/checkpoint.js';
 import { AgentDns } from './dns/agent-dns.js';
+import { AgentCatalogue } from './dns/catalogue.js';
 import { hostEnvironment } from './environment.js';
 import { EXECUTOR_TIMING } from './executors/types.js';
 import { createFetcher } from './fetcher/index.js';
@@ -24,6 +26,9 @@ import { acquireLock, lockOwner, type FolderLock } from './lock.js';
 import { Locator } from './logs/locator.js';
 import { rotationIsolator } from './logs/rotation.js';
 import { SANDBOX_SETTINGS } from './logs/settings.js';
+import { ClusterNetwork } from './network/cluster-network.js';
+import { ClusterNames } from './network/names/cluster-names.js';
+import { AGENT_NETWORK_SETTINGS } from './network/settings.js';
 import { NestedContainers } from './nested/containers.js';
 import {
   FORMER_SUPERVISOR,
@@ -46,6 +51,9 @@ import { Sandboxes } from './processes/sandboxes.js';
 import { TimedHolder } from './processes/timed-holder.js';
 import { Questions } from './questions.js';
 import { ESTIMATE_INTERVAL_MS, Oversubscription } from './revocable/oversubscription.js';
+import { SecretDirectories } from './secrets/directories.js';
+import { SecretIsolator } from './secrets/isolator.js';
+import { Rewrites } from './tasks/rewrites.js';
 import { TaskTable } from './tasks/table.js';
 import { taskEndpoint } from './tunnels/endpoint.js';
 import { Tunnels } from './tunnels/tunnels.js';
@@ -69,6 +77,7 @@ export interface AgentParts {
   readonly volumeUsers: VolumeUsers;
   readonly transfers: VolumeTransfers;
   readonly tunnels: Tunnels;
+  readonly rewrites: Rewrites;
   readonly oversubscription: Oversubscription;
   readonly nested: NestedContainers;
   readonly locator: Locator;
@@ -76,7 +85,9 @@ export interface AgentParts {
   readonly folder: AgentFolder;
   readonly outbox: Outbox;
   readonly questions: Questions;
+  readonly catalogue: AgentCatalogue;
   readonly dns: AgentDns | undefined;
+  readonly network: ClusterNetwork;
   readonly gate: Gate;
   readonly table: TaskTable;
   /** Started only if the options ask for it. */
@@ -126,14 +137,23 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     });
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
     const questions = new Questions();
+    const catalogue = new AgentCatalogue(folder.catalogue, questions, logger);
+    const network = makeNetwork(options, folder, questions);
+    const secrets = new SecretIsolator(questions, new SecretDirectories(path.join(folder.meta, 'secrets')));
+    const rewrites = new Rewrites({ platform, secrets, orderOf: (one) => records.orderOf(one) });
+    network.use(
+      new ClusterNames(catalogue, options.resolver ?? { domains: ['tepui'], ttlSeconds: 1 }, logger),
+    );
     const containers = new Containers({
       isolators: [
+        network,
         rotationIsolator(options.logs),
+        rewrites,
         ...isolatorChain(
           options,
           folder,
           [volumeUsers, volumeIsolator, pods],
-          questions,
+          secrets,
           {
             ...privateDirectories(options, folder, volumes),
             platform,
@@ -146,6 +166,11 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
                 limitMb === undefined ? [] : { directory: volumes.pathOf(volume), containerPath, limitMb },
               ),
           (one) => pods.executorOfTask(one),
+          network,
+          (one) =>
+            records
+              .volumesOf(one)
+              .flatMap((use) => (use.readOnly ? [] : { ...use, directory: volumes.pathOf(use.volume) })),
         ),
       ],
       records,
@@ -189,10 +214,13 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
         logger,
       }),
       tunnels: new Tunnels((task, port) => taskEndpoint(locator.record(task), containers, port), timers),
+      rewrites,
       oversubscription,
       outbox,
       questions,
-      dns: makeDns(options, folder, questions),
+      catalogue,
+      dns: makeDns(options, catalogue),
+      network,
       gate: new Gate(options.http?.access, questions, folder, logger),
       table,
       listener,
@@ -261,13 +289,21 @@ function makeOversubscription(
   });
 }
 
-function makeDns(
-  { dns, containers, logger }: AgentOptions,
-  folder: AgentFolder,
-  questions: Questions,
-): AgentDns | undefined {
+function makeDns({ dns, containers, logger }: AgentOptions, catalogue: AgentCatalogue): AgentDns | undefined {
   const { bridgeSubnet } = { ...CONTAINER_SETTINGS, ...containers };
-  return dns && new AgentDns(dns, { file: folder.catalogue, bridgeSubnet, questions, logger });
+  return dns && new AgentDns(dns, { catalogue, bridgeSubnet, logger });
+}
+
+function makeNetwork(options: AgentOptions, folder: AgentFolder, questions: Questions): ClusterNetwork {
+  return new ClusterNetwork({
+    ...(options.network ?? AGENT_NETWORK_SETTINGS),
+    dataDir: folder.root,
+    file: folder.networkPlan,
+    pluginDirs: { ...CONTAINER_SETTINGS, ...options.containers }.cniPluginDirs,
+    questions,
+    onReport: (report) => options.monitor?.setNetwork(report),
+    logger: options.logger,
+  });
 }
 
 function makeOutbox(options: AgentOptions): Outbox {
@@ -366,6 +402,10 @@ function makeTable(
     taskOrder: (agentId, task) => taskOrder(context, agentId, task),
     executorOrder: (agentId, executor, token) => executorOrder(context, agentId, executor, token),
     networksOf,
+    imageDigestOf: (task) => {
+      const container = containers.get(taskProcess(task));
+      return container && containers.imageDigest(container);
+    },
     probeTarget: (task) => ({
       address: networksOf(task)[0]?.ip_addresses?.[0]?.ip_address ?? null,
       inside: (command) =>

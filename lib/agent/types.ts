@@ -200,6 +200,7 @@ export interface StatusUpdate extends TaskRef, Status {
   readonly launchRevision?: number;
   /** Absent in the host's network. */
   readonly networks?: readonly mesos.NetworkInfo[];
+  readonly imageDigest?: string;
   /** Absent for a command task. */
   readonly executorId?: ExecutorId;
   readonly restarts?: RestartReport;

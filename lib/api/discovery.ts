@@ -1,9 +1,10 @@
 import type { Access } from '../auth/index.js';
 import { TepuiError } from '../base/index.js';
-import type { ServiceDirectory } from '../discovery/index.js';
+import { normalizedPem, type ServiceDirectory } from '../discovery/index.js';
+import type { SecretStore } from '../master/secrets/index.js';
 import { currentState, type Replica } from '../replica/index.js';
 import { asTepuiError, type Handlers, type ServerStream } from '../net/index.js';
-import type { DiscoveryMethods, api } from '../wire/index.js';
+import { secretName, type DiscoveryMethods, type api } from '../wire/index.js';
 
 type Service = api.DiscoveredService;
 type Wanted = (service: Service) => boolean;
@@ -24,11 +25,27 @@ export function catalogueOf({ index, services }: ServiceDirectory, wanted: Wante
   return { index, complete: true, services: shown, removed: [] };
 }
 
-export function discoveryHandlers(replica: Replica, directory: ServiceDirectory): Handlers<DiscoveryMethods> {
+export function discoveryHandlers(
+  replica: Replica,
+  directory: ServiceDirectory,
+  secrets: SecretStore,
+): Handlers<DiscoveryMethods> {
   return {
     list: async ({ service }, { access }) => {
       await directory.refresh();
       return catalogueOf(directory, wantedBy(access, service));
+    },
+    getCertificate: async (request, { access }) => {
+      const name = secretName(request.name);
+      access.check('certificate.serve', { secret: name });
+      await currentState(replica);
+      await directory.refreshFully();
+      const ports = [...directory.services.values()]
+        .flatMap((one) => [one, ...one.earlier])
+        .flatMap((one) => one.ports);
+      if (!ports.some(({ lb }) => lb?.tls?.secret === name))
+        throw new TepuiError('PERMISSION_DENIED', `no service names the secret ${name} in lb.certificate`);
+      return { pem: normalizedPem((await secrets.valueOf(name)).toString()) };
     },
     watch: ({ service }, stream) => {
       watch(replica, directory, wantedBy(stream.caller.access, service), stream).catch((error: unknown) =>

@@ -157,7 +157,7 @@ export const SERVICES: readonly ServiceRow[] = [
     listMoves: 'service.read',
   }),
   row(relayService, { callAgent: 'agent.call' }),
-  row(discoveryService, { list: 'service.read', watch: 'service.read' }),
+  row(discoveryService, { list: 'service.read', watch: 'service.read', getCertificate: 'certificate.serve' }),
 ];
 
 /** Joins a service of the table with its handlers. Both listeners call handlers only through the result. */

@@ -110,6 +110,7 @@ const ROWS = {
   'certificate.renew': { grant: 'public', on: 'none', does: "Renew an agent's certificate with a request that its key signed, which the call itself verifies" },
   'certificate.revoke': { grant: 'admin', on: 'none', audited: true, does: "Revoke an agent's certificate" },
   'certificate.issue': { grant: 'admin', on: 'none', audited: true, does: 'Issue client certificates' },
+  'certificate.serve': { grant: 'admin', on: 'secret', audited: true, does: 'Read a certificate with its key that a service names in `lb.certificate`, as `tepui lb` does' },
   'token.read': { grant: 'admin', on: 'none', does: 'List tokens' },
   'token.write': { grant: 'admin', on: 'none', audited: true, does: 'Create and revoke tokens, with any policy' },
   'policy.read': { grant: 'admin', on: 'none', does: 'List policies' },

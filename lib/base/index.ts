@@ -33,6 +33,19 @@ export {
   type TaskId,
 } from './ids.js';
 export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from './image-reference.js';
+export { ipv4ToNumber, numberToIpv4, parseSubnet, subnetHas, subnetsOverlap } from './ipv4.js';
+export {
+  CONTAINER_HOSTNAME,
+  HOST_GATEWAY,
+  isOptionFault,
+  parseExtraHost,
+  parseSignal,
+  parseTmpfs,
+  sysctlNamespace,
+  type ExtraHost,
+  type OptionFault,
+  type Tmpfs,
+} from './docker-options.js';
 export { KeyedQueue } from './keyed-queue.js';
 export { pathFault } from './node-path.js';
 export { PathTrie } from './path-trie.js';

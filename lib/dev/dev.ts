@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { rememberedAddress, agentFolder } from '../agent/index.js';
+import { rememberedAddress, agentFolder, removeNetworkOf } from '../agent/index.js';
 import type { CliIo } from '../cli/index.js';
 import { EXIT, recordDevCluster } from '../cli/index.js';
 import { Operator } from '../client/index.js';
@@ -20,6 +20,7 @@ import {
   type DevOptions,
   type DevPlan,
 } from './plan.js';
+import { chooseNetwork } from './network.js';
 import { devSecurity } from './secure.js';
 import { shutDown } from './shutdown.js';
 import { Vacancy } from './vacancy.js';
@@ -36,7 +37,7 @@ const EARLY_ENDS = 5;
 
 /** Runs a local cluster as separate processes until it is interrupted; resolves with the exit code. */
 export async function runDev(options: DevOptions, io: CliIo): Promise<number> {
-  const open = makePlan(options);
+  const open = { ...makePlan(options), network: chooseNetwork(options.portOffset) };
   const plan = options.secure === true ? { ...open, security: devSecurity(open, options.fresh) } : open;
   const doors = plan.masters.flatMap(({ grpc, peer, zookeeper, http, dns }) =>
     [grpc, peer, zookeeper, http, dns].filter((door) => door !== undefined),
@@ -189,6 +190,12 @@ class Dev {
     await shutDown(this.plan, this.children);
     for (const { id, pid } of strangers(this.plan)) {
       this.view.close(`${id} (pid ${pid}) was not started by dev and keeps running`);
+    }
+    // An agent that was killed has not cleaned up.
+    for (const { id, folder } of this.plan.agents.filter((one) => livingPid(one.folder) === null)) {
+      await removeNetworkOf(folder).catch((error: Error) =>
+        this.view.close(`cannot remove the cluster network of ${id}: ${error.message}`),
+      );
     }
   }
 

@@ -4,6 +4,7 @@ import { literalPath, OFF } from '../node/config/index.js';
 import { TepuiError } from '../base/index.js';
 import type { TlsFiles } from '../net/index.js';
 import type { ChildSpec } from './children.js';
+import type { NetworkChoice } from './network.js';
 
 /** What `dev` is asked to run. */
 export interface DevOptions {
@@ -54,6 +55,7 @@ export interface DevSecurity {
 
 export interface DevPlan {
   readonly security?: DevSecurity;
+  readonly network?: NetworkChoice;
   readonly masters: readonly MasterPlan[];
   readonly agents: readonly AgentPlan[];
   readonly sampleFolder: string;
@@ -176,6 +178,7 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       members,
       zookeeper: LOCAL,
       mesos,
+      ...(plan.network && { network: plan.network }),
       ...(security && { tls: tls(folder), auth: { bootstrapToken: security.bootstrapToken } }),
     });
   }

@@ -2,49 +2,97 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ServiceRecords, serviceView, type ServiceView, type World } from '../orchestrator/index.js';
 import type { ServiceSpec } from '../spec/index.js';
-import type { api } from '../wire/index.js';
+import { CLUSTER_NETWORK, type api } from '../wire/index.js';
 
 export function describeService(world: World, name: string): api.DiscoveredService | null {
   const view = serviceView(world, name);
   if (view === null) return null;
   const { spec, status } = view;
   const records = new ServiceRecords(world, name);
-  const current = declaredIn(spec);
-  const { earlier, indexes } = earlierVersions(records, view, current);
+  const current = declaredIn(world, spec);
+  const { earlier, indexes } = earlierVersions(world, records, view, current);
+  const network = networkOf(records, view);
+  const earlierRole = ([taskId = '']: readonly string[]): { role?: string } => {
+    const role = world.task(taskId)?.role ?? spec.role;
+    return role === spec.role ? {} : { role };
+  };
   return {
     name,
     role: spec.role,
+    ...(network && { network }),
     ...current,
     created_ms: status.created_ms,
-    instances: status.instances.map(({ id, ordinal, agent_id, ip, ports, version, ready }) => ({
-      id,
-      ...(ordinal === undefined ? {} : { ordinal }),
-      agent_id,
-      address: ip,
-      ports: Object.fromEntries(ports.map((one) => [one.name, one.port])),
-      version,
-      ready,
-      ...(indexes.has(id) && { earlier: indexes.get(id)! }),
-    })),
+    instances: status.instances.map(
+      ({ id, ordinal, agent_id, ip, address, ports, version, ready, cluster_network, task_ids }) => ({
+        id,
+        ...(ordinal === undefined ? {} : { ordinal }),
+        agent_id,
+        address: cluster_network ? address : ip,
+        ports: Object.fromEntries(ports.map((one) => [one.name, one.port])),
+        version,
+        ready,
+        ...(cluster_network && { cluster_network, ...earlierRole(task_ids) }),
+        ...(indexes.has(id) && { earlier: indexes.get(id)! }),
+      }),
+    ),
     earlier,
     vacancies: spec.stateful ? vacancies(world, records, view) : [],
   };
 }
 
-function declaredIn({ labels, ports }: ServiceSpec): api.DiscoveredServiceEarlier {
+/** A service that leaves the cluster network keeps its address while instances are there. */
+function networkOf(
+  records: ServiceRecords,
+  { spec, status }: ServiceView,
+): api.DiscoveredServiceNetwork | null {
+  const number = records.desired()?.virtualNumber;
+  if (number === undefined) return null;
+  const isLeaving = spec.network !== CLUSTER_NETWORK;
+  if (isLeaving && !status.instances.some((one) => one.cluster_network)) return null;
+  const last =
+    (isLeaving && records.versions().find((one) => one.spec.network === CLUSTER_NETWORK)?.spec) || spec;
+  const { roles = [], anyRole = false, services } = last.allowFrom ?? {};
+  return {
+    virtual_number: number,
+    aliases: last.aliases ?? [],
+    roles,
+    any_role: anyRole,
+    only_clients: services !== undefined,
+    clients: services ?? [],
+  };
+}
+
+function declaredIn(world: World, { labels, ports }: ServiceSpec): api.DiscoveredServiceEarlier {
   return {
     labels,
     ports: ports.map(({ name, protocol, labels, lb }) => ({
       name,
       protocol,
       labels,
-      ...(lb && { lb: { mode: lb.mode, port: lb.port ?? 0, hosts: lb.hosts, path: lb.path ?? '' } }),
+      ...(lb && { lb: routeOf(world, lb) }),
     })),
+  };
+}
+
+function routeOf(
+  world: World,
+  lb: NonNullable<ServiceSpec['ports'][number]['lb']>,
+): api.DiscoveredServiceRoute {
+  const { mode, port = 0, hosts, path = '', allowHttp = false } = lb;
+  const secret = lb.certificate?.replace(/^\//, '');
+  if (secret === undefined) return { mode, port, hosts, path };
+  return {
+    mode,
+    port,
+    hosts,
+    path,
+    tls: { secret, version: world.secretVersion(secret) ?? 0, allow_http: allowHttp },
   };
 }
 
 /** `lb` changes without a restart, so an instance runs the newest version with its hash, whichever it was launched with. */
 function earlierVersions(
+  world: World,
   records: ServiceRecords,
   { status }: ServiceView,
   current: api.DiscoveredServiceEarlier,
@@ -56,7 +104,7 @@ function earlierVersions(
   const instances = records.instances();
   for (const { hash, spec } of records.versions()) {
     const own = instances.filter((one) => one.hash === hash && old.delete(one.id));
-    const declared = declaredIn(spec);
+    const declared = declaredIn(world, spec);
     if (own.length === 0 || isDeepStrictEqual(declared, current)) continue;
     for (const { id } of own) indexes.set(id, earlier.length);
     earlier.push(declared);

@@ -1,3 +1,4 @@
 export { ServiceDirectory, type DirectoryChange } from './directory.js';
 export { NameService } from './dns/index.js';
 export { prometheusTargets } from './prometheus.js';
+export { normalizedPem } from './balancer/pem.js';

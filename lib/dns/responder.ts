@@ -8,6 +8,8 @@ export interface ResponderOptions {
   readonly domains: readonly string[];
   readonly ttlSeconds: number;
   readonly lookup: Lookup;
+  /** For a name outside the domains, in lower case, as this IP address means it. Null: it is forwarded. */
+  readonly lookupShort?: (name: string, client: string) => readonly Endpoint[] | null;
   /** The IP addresses of a host name; none if it has none. */
   readonly resolve: (host: string) => Promise<readonly string[]>;
   /** The query for `name` is answered with SERVFAIL. */
@@ -94,6 +96,10 @@ export class Responder {
       const asked = question.name.toLowerCase();
       const domain = this.domains.find((one) => asked === one || asked.endsWith(`.${one}`));
       if (domain !== undefined) return reply(await this.find(question, domain));
+      const own = this.options.lookupShort?.(asked, client) ?? null;
+      // Other types get an empty answer at once. A resolver waits for AAAA even when it has an A record.
+      if (own !== null)
+        return reply({ rcode: RCODE.ok, ...(await this.addresses(question.name, question.type, own)) });
       const isTransfer = ['AXFR', 'IXFR'].includes(question.type);
       return forward === undefined || isTransfer
         ? reply({ rcode: RCODE.refused })

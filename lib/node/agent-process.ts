@@ -76,6 +76,8 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     volumes: config.volumes,
     isolation: config.isolation,
     containers: config.containers,
+    network: config.network,
+    resolver: config.dns,
     dns: config.listen.dns === undefined ? undefined : { ...config.dns, listen: config.listen.dns },
     ...(config.listen.http === OFF
       ? {}

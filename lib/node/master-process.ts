@@ -49,6 +49,8 @@ import { fileLogger, type FileLogger } from './logging.js';
 import { MasterRenewal, issueMasterCertificate } from './master-certificate.js';
 import { MasterKeys } from './master-keys.js';
 import { loadMasterModules } from './modules.js';
+import { NetworkFeed } from '../master/network/index.js';
+import { networkLoop } from './network.js';
 import { makeOrchestrator, type Orchestrator } from './orchestrator.js';
 import { masterObserver } from './monitoring.js';
 import { checkPortsFree } from './ports.js';
@@ -227,6 +229,8 @@ class MasterProcess {
     });
     this.protection = new Protection({ ...context, replica }, config, master.authority, this.keys.ring);
     const { protection } = this;
+    const network = new NetworkFeed(replica);
+    this.stops.push(network.start(), networkLoop({ ...context, replica }, config).start());
     const agents: AgentService = new AgentService(
       { ...context, replica },
       { ...AGENT_SERVICE_LIMITS, agentTimeoutMs, leaderSilenceMs: silenceMs(AGENT_SERVICE_LIMITS) },
@@ -235,10 +239,13 @@ class MasterProcess {
       {
         authMode: protection.authMode,
         servesNames: true,
+        servesNetwork: true,
         answer: async (agentId, question) =>
           question.kind === 'catalogue' || question.kind === 'name'
             ? { names: await names.answer(agentId, question) }
-            : protection.answer(agentId, question),
+            : question.kind === 'network'
+              ? { network: await network.planAfter(agentId, question.digest) }
+              : protection.answer(agentId, question),
       },
     );
     const orchestrator = makeOrchestrator(replica, master, agents, logger);

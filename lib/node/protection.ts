@@ -7,6 +7,7 @@ import { SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
 import { Throttle } from '../master/throttle/index.js';
 import { checkSecretIsUnused, type OrchestratorView } from '../orchestrator/index.js';
 import type { KeyRing } from '../pki/index.js';
+import { currentState } from '../replica/index.js';
 import {
   auditService,
   secretsService,
@@ -63,9 +64,13 @@ export class Protection {
     return this.config.auth?.mode ?? '';
   }
 
-  async answer(agentId: AgentId, question: Exclude<Question, NamesQuestion>): Promise<Partial<AgentAnswer>> {
+  async answer(
+    agentId: AgentId,
+    question: Exclude<Question, NamesQuestion | { kind: 'network' }>,
+  ): Promise<Partial<AgentAnswer>> {
     const { replica } = this.context;
     if (question.kind === 'access') return judgeAgentClient(this.authority, replica, agentId, question);
+    if (question.latest === true) await currentState(replica);
     checkSecretIsFor(replica.machine, agentId, question);
     return { secret: await this.secrets.valueOf(question.name) };
   }

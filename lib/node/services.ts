@@ -54,7 +54,10 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(volumesService, volumesHandlers({ ...source.orchestrator, relay: source.agents.relay })),
     serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
     serve(keysService, keysServiceOf(source)),
-    serve(discoveryService, discoveryHandlers(replica, source.orchestrator.directory)),
+    serve(
+      discoveryService,
+      discoveryHandlers(replica, source.orchestrator.directory, source.protection.secrets),
+    ),
     serve(diagnosticsService, source.observer.handlers()),
     ...source.protection.services(source.orchestrator.view),
   ];

@@ -10,6 +10,7 @@ export { OrchestratorHost } from './host/host.js';
 export { spawnWorker } from './host/thread.js';
 export { OrchestratorView } from './host/view.js';
 export { jobsHandlers } from './jobs/handlers.js';
+export { usesClusterNetwork } from './launch/network.js';
 export { serviceNames, serviceView, type ServiceView } from './services/view.js';
 export type { Desired, WaitingRecord } from './engine/core.js';
 export { NAMESPACE, decodeRecord, ownerOfKey } from './engine/records.js';

@@ -9,6 +9,7 @@ import {
   type CliIo,
   type SavedContext,
 } from '../cli/index.js';
+import { chooseNetwork } from '../dev/index.js';
 import {
   Authority,
   JOIN_TTL_MS,
@@ -113,7 +114,11 @@ async function create(flags: InitFlags, layout: Layout, io: CliIo): Promise<Mast
   const admin = newToken();
   const base = masterSettings(flags, layout);
   const given = withAssignments(
-    { ...base, auth: { mode: 'enforce', bootstrapToken: admin.digest } },
+    {
+      ...base,
+      network: chooseNetwork(flags.portOffset),
+      auth: { mode: 'enforce', bootstrapToken: admin.digest },
+    },
     flags.set,
   );
   const settings = { members: { [base.id]: (given['advertise'] as Settings)['peer'] }, ...given };

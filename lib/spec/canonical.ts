@@ -17,6 +17,8 @@ const CHANGED_IN_PLACE: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'description',
   'annotations',
   'dependsOn',
+  'aliases',
+  'allowFrom',
   'update',
   'restart',
   'unreachable',

@@ -71,7 +71,11 @@ function strayOperator(items: readonly string[]): string | false {
   );
 }
 
-function unsetPort(spec: Spec, { env, secrets, image }: ContainerSpec, line: string): string | false {
+function unsetPort(
+  spec: Spec,
+  { env, envTemplates, secrets, image }: ContainerSpec,
+  line: string,
+): string | false {
   // An image that is given no ports may well have such a variable of its own.
   if (image !== undefined && spec.ports.length === 0) return false;
   const named = spec.ports.map(({ name }) => portVariable(name));
@@ -79,7 +83,7 @@ function unsetPort(spec: Spec, { env, secrets, image }: ContainerSpec, line: str
   if (spec.annotations[MARATHON_ANNOTATION] !== undefined)
     for (const { containerPort, lb } of spec.ports) given.add(`PORT_${containerPort ?? lb?.port}`);
   const unset = portVariablesRead(line).find(
-    (name) => !given.has(name) && !Object.hasOwn(env, name) && !Object.hasOwn(secrets, name),
+    (name) => !given.has(name) && !Object.hasOwn({ ...env, ...envTemplates, ...secrets }, name),
   );
   if (unset === undefined) return false;
   const known = named.map((name) => `$${name}`).join(', ');
@@ -116,6 +120,13 @@ export function variableWarnings(spec: Spec): Problem[] {
         path: [...at, 'env', name],
         text: 'is set as it is written: no $NAME in it is replaced. Write the value itself, use `secrets`, or set it in the command line',
       }));
+    for (const [name, value] of Object.entries(env)) {
+      if (/\{\{-?\s*lookups\./.test(value))
+        inEnv.push({
+          path: [...at, 'env', name],
+          text: 'is set as it is written. To have the lookup filled in, move it to `envTemplates`',
+        });
+    }
     const key = args.length > 0 ? 'args' : 'command';
     const items = typeof command === 'string' ? [] : [...command, ...args];
     const variable = items.map((one) => OWN_VARIABLE.exec(one)?.[0]).find((one) => one !== undefined);

@@ -1,6 +1,7 @@
 /** What one process of an instance or a run is made of. */
 import { z } from 'zod';
 import { healthCheck, readinessCheck } from './checks.js';
+import { dockerFields } from './docker-options.js';
 import {
   command,
   cpus,
@@ -42,7 +43,7 @@ const file = z.strictObject({
   executable: z.boolean().default(false).describe('Whether the file is made executable.'),
 });
 
-/** Docker's. All but `ro` ask for what is so anyway, or for SELinux labels, which agents do not use. */
+/** Docker's. All but `ro` and `nocopy` ask for what is so anyway, or for SELinux labels, which agents do not use. */
 const MOUNT_OPTIONS = new Set([
   'ro',
   'rw',
@@ -62,6 +63,10 @@ const mount = withShortForm(
     ),
     path: line.describe('Where it appears in the container.'),
     readOnly: z.boolean().default(false).describe('Whether the container may only read it.'),
+    noCopy: z
+      .boolean()
+      .default(false)
+      .describe("Whether a new volume stays empty, instead of getting the image's files at `path`."),
   }),
   (short, refuse) => {
     const [source, path, written, ...more] = short.split(':');
@@ -79,7 +84,7 @@ const mount = withShortForm(
         `the option ${JSON.stringify(unknown)} is not supported: write SOURCE:PATH or SOURCE:PATH:ro. For a path with a colon, write {source: …, path: …}`,
       );
     if (options.includes('ro') && options.includes('rw')) return refuse('has both ro and rw: remove one');
-    return { source, path, readOnly: options.includes('ro') };
+    return { source, path, readOnly: options.includes('ro'), noCopy: options.includes('nocopy') };
   },
 );
 
@@ -101,7 +106,9 @@ export const processFields = {
   pull: z
     .enum(['missing', 'always'])
     .default('missing')
-    .describe('When the agent asks the registry for the image.'),
+    .describe(
+      'Whether each version of a service, or run of a job, asks the registry what the tag stands for.',
+    ),
   user: line.optional().describe("The Unix user. Default: the image's user, or the agent's."),
   workingDir: line
     .optional()
@@ -127,6 +134,10 @@ export const processFields = {
     .default({})
     .describe('How far it may burst above what is set aside.'),
   env: z.record(variableName, text).default({}).describe('Environment variables.'),
+  envTemplates: z
+    .record(variableName, text)
+    .optional()
+    .describe('Environment variables whose values are Liquid templates, such as `{{ lookups.db.address }}`.'),
   envFile: z
     .never({ error: 'must name files, which only `tepui apply` reads' })
     .optional()
@@ -162,7 +173,8 @@ export const processFields = {
     .max(64)
     .optional()
     .describe("Linux capabilities, in place of a container's default ones."),
-  stopGrace: seconds.default(10).describe('The time between SIGTERM and SIGKILL.'),
+  stopGrace: seconds.default(10).describe('The time between SIGTERM, or `stopSignal`, and SIGKILL.'),
+  ...dockerFields,
 };
 
 export const checkFields = {

@@ -6,6 +6,9 @@ export type { HealthCheck, ReadinessCheck } from './checks.js';
 export type { ContainerSpec } from './container.js';
 export type { JobInput, JobSpec } from './job.js';
 export { launchProblems } from './launch.js';
+export { keepsAddresses, onChangeOf } from './lookup-rules.js';
+export type { Lookup } from './lookups.js';
+export { groupOf, inGroup, instanceHostName, looksPublic } from './host-names.js';
 export { identityOf, parseSpec, shapeOfKind, type Spec } from './parse.js';
 export { mostInstances, type ServiceInput, type ServiceSpec } from './service.js';
 export {
@@ -18,10 +21,11 @@ export {
 export { specRefusals } from './refusals.js';
 export { describeSchedule, type ScheduleDescription } from './schedules/describe.js';
 export { specWarnings } from './warnings.js';
-export { describeSecretUsers, secretReferences, usesSecret } from './secrets.js';
-export { RENDER_LIMIT_MS, renderSpec } from './templates.js';
+export { certificateSecrets, describeSecretUsers, secretReferences, usesSecret } from './secrets.js';
+export { RENDER_LIMIT_MS, renderSpec, type Endpoint } from './templates.js';
 export { containersOf, findCycle, isOneOff, prerequisitesOf, requiredJobs, serviceLabels } from './views.js';
 export { JOB_PREFIX } from './fields.js';
 export { marathonVariables } from './marathon/environment.js';
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
 export { portVariable } from './views.js';
+export { dockerKeysInUse, ulimitRange } from './docker-options.js';

@@ -1,12 +1,13 @@
 import { imageReferenceOf } from '../base/index.js';
 import type { Problem } from '../documents/index.js';
+import { lookupProblems } from './lookup-rules.js';
 import type { Spec } from './parse.js';
 import { containerPath, containersOf } from './views.js';
 
 /** Why no cluster could launch a valid spec, as far as that shows without the masters' validation of tasks. */
 export function launchProblems(spec: Spec): Problem[] {
   const containers = containersOf(spec);
-  const problems: Problem[] = [];
+  const problems = lookupProblems(spec);
   for (const [i, { ready, image }] of containers.entries()) {
     if (ready?.type === 'https') {
       const text = 'a readiness check cannot use https; use http, tcp or a command';

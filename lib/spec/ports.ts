@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { label, labels, portNumber, withShortForm } from './fields.js';
+import { label, labels, line, portNumber, withShortForm } from './fields.js';
 
 const HOST_NAME = /^(?:\*\.)?[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z\d-]*[a-z\d])?)*$/;
 
@@ -26,11 +26,26 @@ const loadBalancer = z
       .regex(/^\/[\w.~%/@:+=-]*$/, 'must be a URL path such as /api')
       .optional()
       .describe('Only requests whose path begins with this are routed here.'),
+    certificate: line
+      .optional()
+      .describe(
+        'The secret with the certificate of `hosts`, its chain and its key, in PEM. They are then served over HTTPS.',
+      ),
+    allowHttp: z
+      .boolean()
+      .optional()
+      .describe('With `true`, plain HTTP is served too. Default: it is redirected to HTTPS.'),
   })
-  .superRefine(({ mode, port, hosts, path }, context) => {
-    if (mode !== 'tcp') return;
+  .superRefine(({ mode, port, hosts, path, certificate, allowHttp }, context) => {
     const refuse = (key: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [key], message });
+    if (certificate === undefined) {
+      if (allowHttp !== undefined) refuse('allowHttp', 'needs a certificate');
+    } else if (mode === 'tcp') refuse('certificate', 'needs mode http');
+    else if (port !== undefined)
+      refuse('certificate', "does not go with port: HTTPS is served on the load balancer's --https-port");
+    else if (hosts.length === 0) refuse('certificate', 'needs hosts, the names that it is served for');
+    if (mode !== 'tcp') return;
     if (port === undefined) refuse('port', 'is required with mode tcp');
     if (hosts.length > 0) refuse('hosts', 'needs mode http');
     if (path !== undefined) refuse('path', 'needs mode http');

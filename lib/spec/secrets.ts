@@ -9,6 +9,19 @@ export interface SecretReference {
 
 /** Every place where a spec names a secret. */
 export function secretReferences(spec: Spec): SecretReference[] {
+  return [...taskSecrets(spec), ...certificateSecrets(spec)];
+}
+
+/** Those that the load balancer is given. */
+export function certificateSecrets({ ports }: Spec): SecretReference[] {
+  return ports.flatMap(({ lb }, i) =>
+    lb?.certificate === undefined
+      ? []
+      : { secret: lb.certificate.replace(/^\//, ''), path: ['ports', i, 'lb', 'certificate'] },
+  );
+}
+
+function taskSecrets(spec: Spec): SecretReference[] {
   return [spec, ...(spec.kind === 'service' ? spec.sidecars : [])].flatMap((one, i) =>
     (['secrets', 'secretFiles'] as const).flatMap((section) =>
       Object.entries(one[section] ?? {}).map(([key, name]) => ({
@@ -31,5 +44,10 @@ export function describeSecretUsers(name: string, users: readonly Spec[], hidden
   if (users.length > USERS_NAMED) parts.push(`${users.length - USERS_NAMED} more`);
   if (hidden > 0)
     parts.push(`${hidden} ${hidden === 1 ? 'service or job' : 'services or jobs'} that you may not see`);
-  return `secret ${name} is used by ${parts.join(', ')}; without it no task of theirs can start`;
+  const isForTasks =
+    users.length === 0 || users.some((spec) => taskSecrets(spec).some(({ secret }) => secret === name));
+  const harm = isForTasks
+    ? 'no task of theirs can start'
+    : 'a new load balancer cannot serve them over HTTPS';
+  return `secret ${name} is used by ${parts.join(', ')}; without it ${harm}`;
 }

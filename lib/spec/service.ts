@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import { checkFields, container, type ContainerSpec } from './container.js';
 import { dependency, label, listOf, megabytes, sandboxPath, seconds, serviceName, share } from './fields.js';
+import { onChange } from './lookups.js';
+import { CLUSTER_NETWORK, checkNameFields, nameFields } from './names.js';
 import type { PortSpec } from './ports.js';
 import {
   checkProcess,
@@ -16,7 +18,7 @@ const MOST_INSTANCES = 100_000;
 const count = z.int().min(0).max(MOST_INSTANCES);
 const never = z.literal('never');
 
-/** Long enough for a load balancer to see that the instance is no longer ready. */
+/** Long enough for a load balancer, and each agent's virtual addresses, to see that the instance is no longer ready. */
 const BALANCED_DRAIN_SECONDS = 2;
 
 /** Each instance is told where all the others are. */
@@ -115,6 +117,7 @@ const fields = z.strictObject({
     .default(1)
     .describe('How many instances run, or `per-agent` for one on each agent that meets the constraints.'),
   ...workloadFields,
+  ...nameFields,
   ...checkFields,
   containerName: label.default('main').describe('The name of the first container of a pod.'),
   sidecars: listOf(container, 15)
@@ -127,13 +130,16 @@ const fields = z.strictObject({
     .describe(
       'Services that must be deployed before a version of this one starts, and jobs that then run once for that version, written as `job:NAME`.',
     ),
+  onChange: onChange
+    .optional()
+    .describe('What happens to running instances when a lookup or a secret changes.'),
   update: update.prefault({}).describe('How a new version replaces the old one.'),
   restart: restart.prefault({}).describe('The back-off after failures.'),
   unreachable: unreachable.prefault({}).describe("What happens when an instance's agent cannot be reached."),
   drainDelay: seconds
     .optional()
     .describe(
-      `How long an instance runs on after it left discovery, before it is stopped. Default: ${BALANCED_DRAIN_SECONDS}s if a port has \`lb\`, otherwise 0.`,
+      `How long an instance runs on after it left discovery, before it is stopped. Default: ${BALANCED_DRAIN_SECONDS}s if a port has \`lb\` or the network is \`cluster\`, otherwise 0.`,
     ),
   maxUnavailable: count
     .default(1)
@@ -210,6 +216,7 @@ export const serviceSchema = fields.transform((spec, context) => {
   const network = checkWorkload(spec, refuse);
   const stateful = spec.stateful ?? spec.volumes.length > 0;
   checkScaling(spec, stateful, refuse);
+  checkNameFields(spec, network, refuse);
   refuseRepeats(
     spec.volumes.map(({ path }) => path),
     (i) => ['volumes', i, 'path'],
@@ -228,8 +235,8 @@ export const serviceSchema = fields.transform((spec, context) => {
   const role = spec.role ?? defaultRole(stateful);
   if (stateful && role === '*')
     refuse(['role'], 'cannot be * for a stateful service, since nothing can be reserved for it');
-  const drainDelay =
-    spec.drainDelay ?? (spec.ports.some(({ lb }) => lb !== undefined) ? BALANCED_DRAIN_SECONDS : 0);
+  const isBalanced = network === CLUSTER_NETWORK || spec.ports.some(({ lb }) => lb !== undefined);
+  const drainDelay = spec.drainDelay ?? (isBalanced ? BALANCED_DRAIN_SECONDS : 0);
   return { ...withCheckPorts(spec, spec.ports, refuse), role, network, stateful, drainDelay, sidecars };
 });
 

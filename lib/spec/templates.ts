@@ -1,4 +1,4 @@
-/** The `files` of a spec are Liquid templates. docs/reference/spec.md lists what they see. */
+/** The `files` and `envTemplates` of a spec are Liquid templates. docs/reference/spec.md lists what they see. */
 import { createRequire } from 'node:module';
 import { Script, createContext } from 'node:vm';
 import type { Liquid } from 'liquidjs';
@@ -14,21 +14,34 @@ export interface TemplatePeer {
   readonly ports: Readonly<Record<string, number>>;
 }
 
+/** Where an instance of a service that is looked up listens. */
+export interface Endpoint {
+  readonly ip: string;
+  readonly port: number;
+  /** Of a stateful instance. */
+  readonly ordinal?: number;
+}
+
 /** What is known of an instance once it is placed. */
 export interface TemplateContext extends Omit<TemplatePeer, 'name'> {
   readonly instance: string;
   /** The service's instances by ordinal, this one included. */
   readonly peers: readonly TemplatePeer[];
+  /** By the names in the spec's `lookups`. */
+  readonly lookups?: Readonly<Record<string, readonly Endpoint[]>> | undefined;
 }
 
 interface Templated {
   readonly env: Readonly<Record<string, string>>;
+  readonly envTemplates?: Readonly<Record<string, string>> | undefined;
   readonly cpus: number;
   readonly mem: number;
   readonly files: readonly { readonly path: string; readonly content: string; readonly template: boolean }[];
 }
 
 const MAX_RENDERED_LENGTH = 256 * 1024;
+/** As for a value in `env`. */
+const MAX_VARIABLE_LENGTH = 100_000;
 
 /** For all files of one instance together. */
 export const RENDER_LIMIT_MS = 1000;
@@ -58,12 +71,12 @@ function causeOf(error: unknown): string {
 }
 
 /** Why the text is not a template, or null. */
-export function templateFault(text: string): string | null {
+export function templateFault(text: string, remedy = 'set template: false'): string | null {
   try {
     liquid().parse(text);
     return null;
   } catch (error) {
-    return `${causeOf(error)}. If it is not a Liquid template, set template: false`;
+    return `${causeOf(error)}. If it is not a Liquid template, ${remedy}`;
   }
 }
 
@@ -89,20 +102,43 @@ function renderError(path: string, why: string, cause?: unknown): TepuiError {
 }
 
 function rendered<T extends Templated>(one: T, shared: object, begin: (path: string) => void): T {
-  const scope = { ...shared, env: one.env, cpus: one.cpus, mem: one.mem };
-  const files = one.files.map((file) => {
-    if (!file.template) return file;
-    begin(file.path);
+  const render = (name: string, template: string, env: T['env'], limit: number): string => {
+    begin(name);
     try {
-      const content = String(liquid().parseAndRenderSync(file.content, scope));
-      if (content.length > MAX_RENDERED_LENGTH)
-        throw new Error(`it is longer than ${MAX_RENDERED_LENGTH} characters`);
-      return { ...file, content, template: false };
+      const scope = { ...shared, env, cpus: one.cpus, mem: one.mem };
+      const text = String(liquid().parseAndRenderSync(template, scope));
+      if (text.length > limit) throw new Error(`it is longer than ${limit} characters`);
+      return text;
     } catch (cause) {
-      throw renderError(file.path, causeOf(cause), cause);
+      throw renderError(name, causeOf(cause), cause);
     }
-  });
-  return { ...one, files };
+  };
+  const variables = Object.entries(one.envTemplates ?? {}).map(
+    ([name, template]) => [name, render(name, template, one.env, MAX_VARIABLE_LENGTH)] as const,
+  );
+  const env = { ...one.env, ...Object.fromEntries(variables) };
+  const files = one.files.map((file) =>
+    file.template
+      ? { ...file, content: render(file.path, file.content, env, MAX_RENDERED_LENGTH), template: false }
+      : file,
+  );
+  return { ...one, env, files };
+}
+
+/** `ip`, `port` and `address` are those of the first endpoint, and empty without one. */
+function lookupScope(found: readonly Endpoint[]): object {
+  const endpoints = found.map(({ ip, port, ordinal = null }) => ({
+    ip,
+    port,
+    ordinal,
+    address: `${ip.includes(':') ? `[${ip}]` : ip}:${port}`,
+  }));
+  const { ip = '', port = '', address = '' } = endpoints[0] ?? {};
+  return { ip, port, address, addresses: endpoints.map((one) => one.address), endpoints };
+}
+
+function hasTemplates({ files, envTemplates }: Templated): boolean {
+  return envTemplates !== undefined || files.some(({ template }) => template);
 }
 
 interface TemplatedSpec extends Templated {
@@ -113,7 +149,7 @@ interface TemplatedSpec extends Templated {
 }
 
 /**
- * The spec with the files of all its containers rendered for one instance. Throws INVALID_ARGUMENT, or DEADLINE if a
+ * The spec with the templates of all its containers rendered for one instance. Throws INVALID_ARGUMENT, or DEADLINE if a
  * `limitMs` below the usual limit was not enough.
  */
 export function renderSpec<T extends TemplatedSpec>(
@@ -121,10 +157,17 @@ export function renderSpec<T extends TemplatedSpec>(
   context: TemplateContext,
   limitMs = RENDER_LIMIT_MS,
 ): T {
-  if (![spec, ...(spec.sidecars ?? [])].some(({ files }) => files.some(({ template }) => template)))
-    return spec;
+  if (![spec, ...(spec.sidecars ?? [])].some(hasTemplates)) return spec;
   const instances = typeof spec.instances === 'number' ? spec.instances : context.peers.length;
-  const shared = { name: spec.name, labels: spec.labels, instances, ...context };
+  const { lookups: found = {}, ...own } = context;
+  const lookups = Object.entries(found).map(([name, endpoints]) => [name, lookupScope(endpoints)] as const);
+  const shared = {
+    name: spec.name,
+    labels: spec.labels,
+    instances,
+    ...own,
+    ...(lookups.length > 0 && { lookups: Object.fromEntries(lookups) }),
+  };
   let current = '';
   const begin = (path: string): void => void (current = path);
   // Loading the library must not be cut short.

@@ -1,6 +1,7 @@
 import { Unquoted, isRecord, type Problem } from '../documents/index.js';
 import { commandWarnings, shellWarnings, variableWarnings } from './commands.js';
 import { mountWarnings } from './mounts.js';
+import { nameWarnings } from './host-names.js';
 import type { Spec } from './parse.js';
 import { specRefusals } from './refusals.js';
 import { sandboxWarnings } from './sandbox.js';
@@ -17,6 +18,7 @@ export function specWarnings(spec: Spec): Problem[] {
     ...variableWarnings(spec),
     ...shellWarnings(spec),
     ...mountWarnings(spec),
+    ...nameWarnings(spec),
     ...sandboxWarnings(spec),
     ...surgeWarnings(spec),
     ...sidecarUserWarnings(spec),

@@ -3,7 +3,9 @@ import { z } from 'zod';
 import { containerPathFault } from '../resources/index.js';
 import { roleFault } from '../resources/index.js';
 import { processFields, type ContainerSpec } from './container.js';
+import { checkDockerOptions } from './docker-options.js';
 import { labels, line, text } from './fields.js';
+import { lookups } from './lookups.js';
 import { placement } from './placement.js';
 import { port } from './ports.js';
 import { templateFault } from './templates.js';
@@ -24,11 +26,16 @@ export const workloadFields = {
     .default({})
     .describe('Notes for tools. Tasks do not see them, and a change restarts nothing.'),
   ...processFields,
+  lookups: lookups
+    .optional()
+    .describe(
+      'Services whose endpoints templates see: a name for `lookups.NAME`, then `SERVICE`, `SERVICE:PORT` or `{service, port, optional}`.',
+    ),
   ports: z.array(port).max(64).default([]).describe('Named ports. A name alone asks for any free port.'),
   network: line
     .optional()
     .describe(
-      '`host`, `bridge`, `none`, or the name of a CNI network. Default: `bridge` if a port has a `containerPort`, otherwise `host`.',
+      '`host`, `cluster`, `bridge`, `none`, or the name of a CNI network. Default: `bridge` if a port has a `containerPort`, otherwise `host`.',
     ),
   ...placement,
 };
@@ -86,6 +93,11 @@ export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse:
   for (const name of Object.keys(one.secrets)) {
     if (Object.hasOwn(one.env, name)) refuse([...at, 'secrets', name], 'is also set in env: remove one');
   }
+  for (const [name, template] of Object.entries(one.envTemplates ?? {})) {
+    const rival = (['env', 'secrets'] as const).find((key) => Object.hasOwn(one[key], name));
+    const fault = rival ? `is also set in ${rival}: remove one` : templateFault(template, 'move it to env');
+    if (fault !== null) refuse([...at, 'envTemplates', name], fault);
+  }
   for (const path of Object.keys(one.secretFiles ?? {})) {
     if (containerPathFault(one.image === undefined ? path : path.replace(/^\/+/, '')) !== null)
       refuse([...at, 'secretFiles', path], 'must be a path in the sandbox, or with an image an absolute one');
@@ -102,7 +114,7 @@ export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse:
 }
 
 /** Checks the process and the ports, and returns the network with its default. */
-export function checkWorkload(spec: Workload, refuse: Refuse): string {
+export function checkWorkload(spec: Workload & { sidecars?: ContainerSpec[] }, refuse: Refuse): string {
   checkProcess(spec, [], refuse);
   const { ports } = spec;
   const network = spec.network ?? (ports.some((one) => one.containerPort !== undefined) ? 'bridge' : 'host');
@@ -121,6 +133,9 @@ export function checkWorkload(spec: Workload, refuse: Refuse): string {
       refuse(['ports', i, 'containerPort'], 'needs a network other than host');
     if (one.protocol === 'udp' && one.lb !== undefined) refuse(['ports', i, 'lb'], 'needs protocol tcp');
   }
+  checkDockerOptions(spec, network, [], refuse);
+  for (const [i, one] of (spec.sidecars ?? []).entries())
+    checkDockerOptions(one, network, ['sidecars', i], refuse);
   if (network === 'none' && ports.length > 0) refuse(['ports'], 'need a network other than none');
   return network;
 }

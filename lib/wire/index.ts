@@ -166,6 +166,8 @@ export {
   relayService,
   volumeAnswer,
   volumeCall,
+  rewriteCall,
+  PROTOCOL_OF_REWRITES,
   type AgentReply,
   type AgentRequest,
   type ReadOutput,
@@ -188,8 +190,23 @@ export {
   type SchedulerRequest,
 } from './services/scheduler.js';
 export { MESOS_VERSION, mesosVersion } from './mesos/mesos-version.js';
-export { BRIDGE_NETWORK, networkOf, type NetworkSpec, type PortMapping } from './containers/network.js';
+export { NETWORK_PLAN, NETWORK_PROBE, type NetworkProbe } from './services/network.js';
+export {
+  BRIDGE_NETWORK,
+  CLUSTER_NETWORK,
+  networkOf,
+  type NetworkSpec,
+  type PortMapping,
+} from './containers/network.js';
 export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from '../base/index.js';
+export { PROTOCOL_OF_DOCKER_OPTIONS } from './containers/parameters.js';
+export {
+  FILLED_MOUNT_LABEL,
+  filledMountLabel,
+  findFilledMounts,
+  findImageDigest,
+  imageDigestLabel,
+} from './mesos/image-labels.js';
 export { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec } from './containers/spec.js';
 export {
   isSecretVolume,
@@ -226,7 +243,7 @@ export { isServiceTask } from './mesos/service-label.js';
 export { checkPassed } from './mesos/check-status.js';
 export { checkSize, decodeError } from './codec.js';
 export { HARD_LIMIT_FACTOR } from './limits.js';
-export { SERVICE_LABEL } from './mesos/service-label.js';
+export { JOB_LABEL, SERVICE_LABEL } from './mesos/service-label.js';
 export { SNAPSHOT_VERSION } from './services/peer.js';
 export { checkFieldCount } from './message/field-count.js';
 export { methodLayouts } from './protos.js';

@@ -73,6 +73,11 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
       fs.writeSync(fd, 'output');
       fs.closeSync(fd);
     },
+    rewriteFile: (round) => {
+      const options = { owner: OWNER, mode: 0o644, inPlace: round % 2 === 0 };
+      for (const name of ['file', 'dir/f0'])
+        confined.rewriteFile(tree, name, Buffer.from(`${round}`), options);
+    },
     removeFile: () => confined.removeFile(tree, 'dir/only-outside'),
     removeLink: () => confined.removeLink(tree, 'dir/link'),
     renameEntry: () => {
@@ -104,6 +109,12 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
       await confined.removeTree(tree).catch((error: Error) => assert.match(error.message, /keeps writing/));
       if (!fs.existsSync(tree)) fill();
     },
+    moveEntries: () => {
+      const from = `${tree}.copy`;
+      fs.mkdirSync(`${from}/dir`, { recursive: true });
+      for (const name of ['file', 'dir/f0']) fs.writeFileSync(`${from}/${name}`, 'image');
+      confined.moveEntries(from, tree);
+    },
     makeRoot: () => confined.makeRoot(tree, OWNER),
     giveRoot: () => confined.giveRoot(tree, OWNER),
     openToAll: () => confined.openToAll(tree),
@@ -122,7 +133,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
       const before = describeOutside();
       const pairs = [
         [`${tree}/dir`, outside],
-        [`${tree}/file`, `${outside}/f0`, name === 'createFile'],
+        [`${tree}/file`, `${outside}/f0`, name === 'createFile' || name === 'rewriteFile'],
         ...(name === 'removeTree' ? SPARE.map((one) => [`${tree}/${one}`, outside] as const) : []),
       ] as const;
       await whileSwapping(pairs, async (swaps) => {

@@ -137,6 +137,7 @@ describe('stream of an agent over gRPC', () => {
       unknownTasks: [],
       authMode: '',
       servesNames: false,
+      servesNetwork: false,
     };
     assert.deepEqual(await tell(registered), registered);
     const ref = { frameworkId: 'F1' as FrameworkId, taskId: shellTask('t', '').taskId };

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import type { JobInput, Operator, ServiceInput } from '../../lib/client/index.js';
+import { discoveryService, secretsService } from '../../lib/wire/index.js';
+import { authority } from '../support/certificates.js';
 import { eventually } from '../support/eventually.js';
 import { PATIENCE_MS, SecuredCluster } from './support/secured-cluster.js';
 import { TASK_USER } from './support/team.js';
@@ -113,6 +115,61 @@ describe("references to another team's services and jobs", () => {
     await cluster.admin.services.apply([child]);
     await succeed(c!, 'b-job');
     await eventually(async () => (await r!.jobs.get('r-job')).successes >= 2, PATIENCE_MS);
+  });
+
+  it('need the right to read a service that they look up, at each apply', async () => {
+    await b!.services.apply([service('b', 'b-db', { ports: ['sql'] })]);
+    const looking = (role: string) => service(role, `${role}-looks`, { lookups: { db: 'b-db' } });
+    await r!.services.apply([looking('r')]);
+    await cluster.admin.services.apply([looking('a')]);
+    await assert.rejects(a!.services.apply([{ ...looking('a'), mem: 64 }]), {
+      code: 'PERMISSION_DENIED',
+      message: /service a-looks: lookups.db: a has no policy that allows service.read/,
+    });
+  });
+
+  it("cannot use another team's certificate, or share a host name that has one", async () => {
+    const uses = (role: string) => ({ actions: ['secret.use'], secrets: [`${role}/*`] });
+    const [x, y] = [await team('x', uses('x')), await team('y', uses('y'))];
+    await x.services.apply([
+      routed('x', 'x-site', { hosts: ['x.example', '*.apps.example'], path: '/x', certificate: 'x/tls' }),
+      routed('x', 'x-plain', { hosts: ['a.plain.example'], path: '/x' }),
+    ]);
+    const apply = (lb: object) => y.services.apply([routed('y', 'y-site', lb)]);
+    await assert.rejects(apply({ hosts: ['y.example'], certificate: '/x/tls' }), /allows secret.use/);
+    for (const lb of [
+      { hosts: ['x.example'], path: '/y' },
+      { hosts: ['y.apps.example'] },
+      { hosts: ['*.example'] },
+      { hosts: ['a.plain.example'], path: '/y', certificate: 'y/tls' },
+      { hosts: ['*.plain.example'], certificate: 'y/tls' },
+    ])
+      await assert.rejects(apply(lb), /would share a host name and a certificate/);
+    await apply({ hosts: ['y.example'], certificate: 'y/tls' });
+  });
+
+  it('give a key only to a load balancer, and only from a secret that a route names', async () => {
+    const { cert, key } = authority('site');
+    for (const [name, value] of [
+      ['k/tls', Buffer.concat([cert, key])],
+      ['k/unused', Buffer.concat([cert, key])],
+      ['k/password', Buffer.from('word')],
+    ] as const)
+      await cluster.admin.invoke(secretsService.methods.setSecret, { name, value });
+    await cluster.admin.services.apply(
+      ['tls', 'password'].map((name) =>
+        routed('k', `k-${name}`, { hosts: [`${name}.k.test`], certificate: `k/${name}` }),
+      ),
+    );
+    const user = await team('k', { actions: ['secret.*'], secrets: ['k/*'] });
+    const balancer = await team('lb', { actions: ['certificate.serve'], secrets: ['k/*'] });
+    const get = (caller: Operator, name: string) =>
+      caller.invoke(discoveryService.methods.getCertificate, { name });
+    assert.equal((await get(balancer, 'k/tls')).pem, `${key.toString()}${cert.toString()}`);
+    await assert.rejects(get(user, 'k/tls'), /allows certificate.serve/);
+    await assert.rejects(get(balancer, 'x/tls'), /allows certificate.serve/);
+    await assert.rejects(get(balancer, 'k/unused'), /no service names the secret/);
+    await assert.rejects(get(balancer, 'k/password'), /it has no certificate/);
   });
 
   it("cannot take the requests of another team's route", async () => {

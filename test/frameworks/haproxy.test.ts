@@ -71,7 +71,7 @@ describe('the load balancer with a real HAProxy', () => {
     await balancer.apply(await Promise.all(services));
     const answers = [
       get('/api/x', 'A.test:80'),
-      get('/api', 'a.test'),
+      get('/api', 'a.test.'),
       get('/apiary', 'a.test'),
       get('/', 'x.b.test'),
       get('/docs/'),

@@ -70,6 +70,8 @@ describe('a task with an image', () => {
       [{ type: 'MESOS', mesos: { image: { type: 'APPC' } } }, /of type APPC is not supported/],
       [{ type: 'MESOS', linux_info: { shm_size: 1 } }, /linux_info without an image/],
       [docker({ parameters: [{ key: 'cap-add', value: 'ALL' }] }), /parameters with the key "cap-add"/],
+      [docker({ parameters: [{ key: 'sysctl', value: 'vm.swappiness=0' }] }), /would change the whole host/],
+      [docker({ parameters: [{ key: 'tmpfs', value: '/a:suid' }] }), /has the option "suid"/],
       [docker({ port_mappings: mapping(31_000) }), /need a network/],
       [docker({ network: 'BRIDGE', port_mappings: mapping(22) }), /host port 22; add it/],
       [docker({ network: 'BRIDGE', port_mappings: mapping(31_000, 31_000) }), /twice/],

@@ -27,6 +27,11 @@ function render(given: string, settings: Record<string, string> = {}) {
   return packages.previewOf(found, installation, () => ['192.0.2.2:9092']);
 }
 
+const REQUIRED: Record<string, Record<string, string>> = {
+  samza: { jar: '/job.jar', class: 'Job' },
+  lb: { masters: 'm1:5060' },
+};
+
 describe('a package', () => {
   let folder: ReturnType<typeof tempFolder>;
   before(() => (folder = tempFolder()));
@@ -36,14 +41,13 @@ describe('a package', () => {
   const SERVICE = 'services:\n  - name: web\n    command: serve\n';
 
   it('of the catalogue makes valid specs with its defaults', () => {
-    const required: Record<string, Record<string, string>> = { samza: { jar: '/job.jar', class: 'Job' } };
     for (const name of packages.catalogNames())
-      assert.match(render(name, required[name])[0]!.name, /^one\//, name);
+      assert.match(render(name, REQUIRED[name])[0]!.name, /^one\//, name);
   });
 
   it('of the catalogue that has ports declares them as unauthenticated, and its page says how to restrict access', () => {
     for (const name of packages.catalogNames()) {
-      const specs = render(name, name === 'samza' ? { jar: '/job.jar', class: 'Job' } : {});
+      const specs = render(name, REQUIRED[name]);
       const ports = specs.flatMap((spec) => spec.ports.map((port) => port.name));
       const { unauthenticated, binds } = packages.loadPackage(name);
       assert.equal(unauthenticated, ports.length > 0, name);
@@ -60,9 +64,8 @@ describe('a package', () => {
   });
 
   it('of the catalogue has no warnings with its defaults', () => {
-    const required: Record<string, Record<string, string>> = { samza: { jar: '/job.jar', class: 'Job' } };
     for (const name of packages.catalogNames())
-      assert.deepEqual(render(name, required[name]).flatMap(specWarnings), [], name);
+      assert.deepEqual(render(name, REQUIRED[name]).flatMap(specWarnings), [], name);
   });
 
   it('renders its own expressions, and leaves those of the launch', () => {

@@ -11,7 +11,7 @@ describe('container images, in namespaces and cgroups of their own', function ()
 
   before(() => {
     const tools = ['runc', 'crun', 'skopeo', 'umoci', 'containernetworking-plugins', 'iptables'];
-    debianPackages(...tools, 'docker-registry', 'busybox-static', 'iproute2');
+    debianPackages(...tools, 'catatonit', 'docker-registry', 'busybox-static', 'iproute2');
   });
 
   for (const suite of ['agent', 'cluster']) {

@@ -103,7 +103,9 @@ describe("Marathon's JSON", () => {
         lb: { mode: 'tcp', port: 10_001, hosts: [] },
       },
     ]);
-    assert.deepEqual(spec.mounts, [{ source: '/srv/site', path: '/etc/site', readOnly: true }]);
+    assert.deepEqual(spec.mounts, [
+      { source: '/srv/site', path: '/etc/site', readOnly: true, noCopy: false },
+    ]);
     assert.deepEqual([spec.health?.path, spec.health?.port, spec.ready?.statuses], ['/up', 'port0', [204]]);
     assert.equal(spec.unreachable.replaceAfter, 'never');
   });

@@ -52,9 +52,13 @@ function extension(id: string, critical: boolean, value: Uint8Array): Buffer {
   return critical ? sequence(oid(id), yes, octets(value)) : sequence(oid(id), octets(value));
 }
 
-/** Subject alternative names: `localhost` and IPv4 addresses. */
+/** Subject alternative names: `localhost`, other host names and IPv4 addresses. */
 function alternativeNames(addresses: readonly string[]): Buffer {
-  const names = addresses.map((address) => der(0x87, Buffer.from(address.split('.').map(Number))));
+  const names = addresses.map((address) =>
+    /^[\d.]+$/.test(address)
+      ? der(0x87, Buffer.from(address.split('.').map(Number)))
+      : der(0x82, Buffer.from(address)),
+  );
   return sequence(der(0x82, Buffer.from('localhost')), ...names);
 }
 

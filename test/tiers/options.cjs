@@ -12,6 +12,7 @@ const SEPARATE = [
   under('frameworks'),
   under('outages'),
   under('root'),
+  under('stack'),
   built('upgrade/rolling'),
   built('upgrade/rolling-services'),
   built('upgrade/supervisor'),

@@ -20,6 +20,8 @@ const SAMPLE = [
   'orchestrator/fairness',
   'orchestrator/failover',
   'orchestrator/failovers.property',
+  'orchestrator/lookups',
+  'orchestrator/lookups-live',
   'orchestrator/services',
   'processes/agent-limits',
   'processes/agent-restarts',

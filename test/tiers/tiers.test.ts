@@ -40,6 +40,7 @@ describe('the test tiers', () => {
       'catalog',
       'deploy',
       'outages',
+      'stack',
       'upgrade',
       'ui',
     ].flatMap(filesOf);

@@ -244,6 +244,7 @@ describe('messages that carry Mesos', () => {
       unknownTasks: [{ frameworkId, taskId }],
       authMode: '',
       servesNames: false,
+      servesNetwork: false,
     };
     assert.deepEqual(codec.decode(codec.encode(registered)), registered);
   });

@@ -6,6 +6,8 @@ import type { Containers } from '../isolation/containers.js';
 import type { Locator } from '../logs/locator.js';
 import type { AgentFolder } from '../names.js';
 import type { NestedContainers } from '../nested/containers.js';
+import type { ClusterNetwork } from '../network/cluster-network.js';
+import type { Rewrites } from '../tasks/rewrites.js';
 import type { Tunnels } from '../tunnels/tunnels.js';
 import type { VolumeTransfers } from '../volumes/transfers.js';
 
@@ -18,6 +20,8 @@ export interface CallContext {
   readonly locator: Locator;
   readonly transfers: VolumeTransfers;
   readonly tunnels: Tunnels;
+  readonly network?: ClusterNetwork;
+  readonly rewrites: Rewrites;
   readonly monitor?: HostMonitor | undefined;
   readonly clock: Clock;
   readonly startedAtMs: number;

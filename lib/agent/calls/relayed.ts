@@ -1,9 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { TepuiError } from '../../base/index.js';
+import { ORCHESTRATOR_ID, TepuiError } from '../../base/index.js';
 import {
   agentReply,
   agentRequest,
   refusalOf,
+  NETWORK_PROBE,
+  rewriteCall,
   volumeAnswer,
   volumeCall,
   type AgentReply,
@@ -97,6 +99,15 @@ async function serve(
     const answer = await context.transfers.serve(volumeCall.decode(request.value), signal);
     return { output: wholeOutput(volumeAnswer.encode(answer as api.VolumeAnswer)) };
   }
+  if (request.kind === 'rewrite') {
+    const call = rewriteCall.decode(request.value);
+    const ids = { frameworkId: ORCHESTRATOR_ID, taskId: call.task_id, executorId: '' };
+    await context.rewrites.serve(
+      context.locator.container({ ...ids, launchRevision: 0, terminal: false }),
+      call,
+    );
+    return {};
+  }
   if (task === null) throw new TepuiError('INVALID_ARGUMENT', "this request needs 'task'");
   if (request.kind === 'tunnel') return { tunnel: await context.tunnels.serve(task, request, signal) };
   if (request.kind === 'readOutput') return { output: await awaitOutput(task, request, context, signal) };
@@ -109,6 +120,8 @@ async function serve(
 }
 
 async function diagnose(question: string, context: CallContext): Promise<TaskOutput> {
+  if (question === NETWORK_PROBE)
+    return wholeOutput(Buffer.from(JSON.stringify((await context.network?.probe()) ?? null)));
   if (context.monitor === undefined)
     throw new TepuiError('UNSUPPORTED', 'this agent does not watch its host');
   const answer = await context.monitor.diagnose(question, () => exposeAgent(context, null));

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import { Directory, hasCode, isRoot, partsOf, within } from './directory.js';
 import type { Owner } from './roots.js';
@@ -5,7 +6,7 @@ import type { Owner } from './roots.js';
 /** A link, or an empty directory or file to mount something on. */
 export type Entry = 'directory' | 'file' | { readonly linkTo: string };
 
-const { O_APPEND, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_WRONLY } = fs.constants;
+const { O_APPEND, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY } = fs.constants;
 
 /** Returns false if the name is taken. Missing directories before it are made for the owner of `root`. */
 export function addEntry(root: string, relative: string, entry: Entry): boolean {
@@ -74,6 +75,72 @@ export function continueFile(root: string, name: string, owner?: Owner): number 
     if (fd !== undefined) fs.closeSync(fd);
   }
   return createFile(root, name, owner);
+}
+
+export interface RewriteOptions {
+  readonly owner: Owner;
+  readonly mode: number;
+  /** Keeps the inode of a plain file that is the owner's and has no other name. A reader may then see a part of the change. */
+  readonly inPlace: boolean;
+}
+
+/** Gives a path this content, and returns false if it had it already. Whatever else has the name is replaced, not followed. */
+export function rewriteFile(
+  root: string,
+  relative: string,
+  content: Uint8Array,
+  { owner, mode, inPlace }: RewriteOptions,
+): boolean {
+  const fill = (fd: number): void => {
+    // First, so that no set-uid bit applies to the new content.
+    fs.fchmodSync(fd, mode);
+    for (let at = 0; at < content.length;) at += fs.writeSync(fd, content, at, content.length - at, at);
+    fs.ftruncateSync(fd, content.length);
+  };
+  return atEntry(root, relative, fs.statSync(root), (file, parent) => {
+    const old = openOwnFile(file, owner, inPlace ? O_RDWR : O_RDONLY);
+    if (old !== undefined) {
+      try {
+        const found = Buffer.alloc(content.length + 1);
+        if (found.subarray(0, fs.readSync(old, found, 0, found.length, 0)).equals(content)) return false;
+        if (inPlace) fill(old);
+        if (inPlace) return true;
+      } finally {
+        fs.closeSync(old);
+      }
+    }
+    const draft = parent.entry(`.tepui-${randomUUID()}`);
+    const fd = fs.openSync(draft, O_WRONLY | O_CREAT | O_EXCL, 0o600);
+    try {
+      if (isRoot()) fs.fchownSync(fd, owner.uid, owner.gid);
+      fill(fd);
+      fs.renameSync(draft, file);
+      return true;
+    } catch (error) {
+      succeeds(() => fs.unlinkSync(draft), 'ENOENT');
+      throw error;
+    } finally {
+      fs.closeSync(fd);
+    }
+  });
+}
+
+/** Undefined unless it is a plain file of `owner` without another name. */
+function openOwnFile(file: Buffer, owner: Owner, access: number): number | undefined {
+  const isOwn = (stats: fs.Stats | undefined): boolean =>
+    stats?.isFile() === true && stats.nlink === 1 && stats.uid === owner.uid;
+  if (!isOwn(fs.lstatSync(file, { throwIfNoEntry: false }))) return undefined;
+  let fd: number;
+  try {
+    fd = fs.openSync(file, access | O_NOFOLLOW | O_NONBLOCK);
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ELOOP', 'ENXIO', 'EACCES', 'ETXTBSY')) return undefined;
+    throw error;
+  }
+  // Whoever can write the directory may have swapped the file since.
+  if (isOwn(fs.fstatSync(fd))) return fd;
+  fs.closeSync(fd);
+  return undefined;
 }
 
 /** Both names are directly in `root`. */

@@ -7,6 +7,7 @@ export {
   removeFile,
   removeLink,
   renameEntry,
+  rewriteFile,
   statEntry,
   type Entry,
 } from './entries.js';
@@ -14,7 +15,7 @@ export { measureTrees } from './measure.js';
 export { enterOwnMountNamespace, mountFrom, mountInto } from './mount.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeTree } from './remove.js';
-export { giveRoot, makeRoot, openToAll } from './roots.js';
+export { giveRoot, makeRoot, moveEntries, openToAll } from './roots.js';
 export type { TreeEntry } from './tree.js';
 export { TreeReader } from './tree-reader.js';
 export { TreeWriter, type WriteOptions } from './tree-writer.js';

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { isRoot } from './directory.js';
+import { Directory, hasCode, isRoot, within } from './directory.js';
 
 // The top directory of a tree. Its parent is the agent's, so its own path can be trusted.
 
@@ -32,4 +32,22 @@ export function giveRoot(root: string, { uid, gid }: Partial<Owner>): void {
 /** Lets every user of the host list and enter it. */
 export function openToAll(root: string): void {
   fs.chmodSync(root, fs.statSync(root).mode | 0o055);
+}
+
+/** Moves what is in `from`, which no task can enter, into `root`, and gives that its mode. What `root` has already stays. */
+export function moveEntries(from: string, root: string): void {
+  within(Directory.open(from), (source) =>
+    within(Directory.open(root), (target) => {
+      for (const name of fs.readdirSync(source.path, 'buffer')) {
+        try {
+          if (fs.lstatSync(target.entry(name), { throwIfNoEntry: false }) === undefined)
+            fs.renameSync(source.entry(name), target.entry(name));
+        } catch (error) {
+          // A task has just taken the name.
+          if (!hasCode(error, 'EISDIR', 'ENOTDIR', 'ENOTEMPTY', 'EEXIST')) throw error;
+        }
+      }
+      fs.chmodSync(target.path, source.stat().mode & 0o7777);
+    }),
+  );
 }

@@ -1,5 +1,5 @@
 import type { ErrorCode, TepuiError } from '../../base/index.js';
-import { AGENT_PROTOCOL, mesosCodecs, restartReportLabels } from '../../wire/index.js';
+import { AGENT_PROTOCOL, imageDigestLabel, mesosCodecs, restartReportLabels } from '../../wire/index.js';
 import type * as wire from '../../wire/index.js';
 import type { AgentMessage, MasterMessage } from '../link.js';
 import { runOf, type Exit, type Registration, type StatusUpdate } from '../types.js';
@@ -73,6 +73,10 @@ function withNetworks(
 function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
   if (update.encoded !== undefined)
     return mesosCodecs.taskStatus.decode(Buffer.from(update.encoded, 'base64'));
+  const labels = [
+    ...((update.restarts && restartReportLabels(update.restarts).labels) ?? []),
+    ...(update.imageDigest === undefined ? [] : [imageDigestLabel(update.imageDigest)]),
+  ];
   return {
     task_id: { value: update.taskId },
     state: `TASK_${update.state}`,
@@ -83,7 +87,7 @@ function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
     uuid: Buffer.from(update.uuid, 'hex'),
     timestamp: update.timestampMs / 1000,
     ...update.results,
-    ...(update.restarts && { labels: restartReportLabels(update.restarts) }),
+    ...(labels.length > 0 && { labels: { labels } }),
     ...(update.reason === undefined ? {} : { reason: `REASON_${update.reason}` as const }),
   };
 }

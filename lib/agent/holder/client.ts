@@ -44,6 +44,7 @@ type State =
       readonly socket: net.Socket;
       readonly noNewPrivs: boolean;
       readonly appendsOutput: boolean;
+      readonly stop: boolean;
     }
   | { readonly kind: 'closed' };
 
@@ -77,6 +78,11 @@ export class HolderClient implements Holder {
   run(order: SpawnOrder): void {
     if (order.appendsOutput === true && this.state.kind === 'connected' && !this.state.appendsOutput)
       setOutputAside(order);
+    if (order.stop !== undefined && this.state.kind === 'connected' && !this.state.stop)
+      this.options.logger.warn(
+        { taskId: order.taskId },
+        "the task supervisor is of an earlier release, and will send SIGTERM in place of this container's stop signal; drain the agent to replace it",
+      );
     const isOld = this.state.kind === 'connected' && !this.state.noNewPrivs;
     const needsOwn =
       order.noNewPrivs === true || order.workingDir !== undefined || (order.mounts ?? []).length > 0;
@@ -244,6 +250,7 @@ export class HolderClient implements Holder {
           socket,
           noNewPrivs: message.noNewPrivs === true,
           appendsOutput: message.appendsOutput === true,
+          stop: message.stop === true,
         };
         events.onTasks(message.tasks);
         break;

@@ -2,7 +2,7 @@ import { RecordLog } from '../checkpoint/record-log.js';
 import type { Appended } from '../checkpoint/record-log.js';
 import { taskKey, type TaskRef } from '../types.js';
 import type { Piping } from './output.js';
-import type { Hook, Outcome } from './port.js';
+import type { Hook, Outcome, Stop } from './port.js';
 import type { Remains } from './teardown.js';
 
 /** The first process of a task. */
@@ -24,8 +24,9 @@ export interface JournalTask extends Remains {
   readonly afterStop?: readonly Hook[];
   readonly piping?: Piping;
   readonly relaysSignals?: boolean;
+  readonly stop?: Stop;
   readonly maxRunMs?: number;
-  /** Unix time. Records of earlier releases have neither this nor the three fields above. */
+  /** Unix time. Records of earlier releases have neither this nor the four fields above. */
   readonly orderedMs?: number;
   readonly started?: Leader;
   readonly outcome?: Outcome;

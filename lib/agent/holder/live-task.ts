@@ -1,7 +1,7 @@
 import { assert, type Clock, type TimerHandle, type Timers } from '../../base/index.js';
 import type { ProcessIdentity } from '../platform/index.js';
 import type { Groups } from './groups.js';
-import type { Limitation } from './port.js';
+import type { Limitation, Stop } from './port.js';
 import { killGroup, killProcess } from './signals.js';
 import type { Strays } from './strays.js';
 
@@ -30,6 +30,7 @@ export class LiveTask {
   limitation: Limitation | undefined;
   /** See `SpawnOrder.relaysSignals`. */
   relaysSignals = false;
+  stop: Stop | undefined;
   /** Whether its pid has gone to another process. That cannot happen to a child, which keeps it until it is collected. */
   isReplaced: () => boolean = () => false;
   private readonly clock: Clock;
@@ -133,7 +134,9 @@ export class LiveTask {
     earlier?.timer.cancel();
     const strays = earlier?.strays ?? (this.isReplaced() ? [] : this.strays.of(pid));
     if (earlier === undefined && graceMs > 0) {
-      if (this.relaysSignals && strays.length > 0) this.signalStrays(strays, 'SIGTERM');
+      // Not through the wrapper: runc keeps SIGWINCH, which stops Apache, to itself.
+      const asked = this.stop?.all === false ? this.strays.childrenAmong(pid, strays) : strays;
+      if (this.relaysSignals && asked.length > 0) this.signalStrays(asked, this.stop?.signal ?? 'SIGTERM');
       else this.signal(pid, strays, 'SIGTERM');
       // A stopped process would not notice the SIGTERM before its grace period is over.
       this.signal(pid, strays, 'SIGCONT');
@@ -149,7 +152,7 @@ export class LiveTask {
     this.signalStrays(strays, signal);
   }
 
-  private signalStrays(strays: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
+  private signalStrays(strays: readonly ProcessIdentity[], signal: NodeJS.Signals | number): void {
     for (const stray of strays) if (this.strays.lives(stray)) killProcess(stray.pid, signal);
   }
 }

@@ -38,6 +38,13 @@ export interface Rotation {
   readonly maxFiles: number;
 }
 
+/** How the container of a wrapper that relays signals is asked to stop. */
+export interface Stop {
+  readonly signal: number;
+  /** Whether all its processes get the signal, and not only the first. */
+  readonly all: boolean;
+}
+
 /** The limit, or the failed health check, for which a process was killed. */
 export interface Limitation {
   readonly reason: Reason;
@@ -71,6 +78,8 @@ export interface SpawnOrder extends TaskRef, Command {
   readonly mounts?: readonly Mount[];
   /** The process is a wrapper that passes SIGTERM on, so it gets one only if its descendants did not. */
   readonly relaysSignals?: boolean;
+  /** Absent: SIGTERM to all. */
+  readonly stop?: Stop;
   /** The process is killed this long after its start. */
   readonly maxRunMs?: number;
   /** Absent: stdout and stderr are plain files that grow. */

@@ -22,6 +22,7 @@ export type FromHolder =
       /** Whether it knows these fields of an order. */
       readonly noNewPrivs?: boolean;
       readonly appendsOutput?: boolean;
+      readonly stop?: boolean;
       readonly tasks: readonly HeldTask[];
     }
   | { readonly op: 'started'; readonly ref: TaskRef; readonly pid: number }

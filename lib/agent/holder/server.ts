@@ -87,6 +87,7 @@ export class HolderServer {
       pid: process.pid,
       noNewPrivs: true,
       appendsOutput: true,
+      stop: true,
       tasks,
     });
   }

@@ -1,7 +1,7 @@
 import { assert } from '../../base/index.js';
 
 /** Sends a signal; a process that is gone is no error. */
-export function killProcess(pid: number, signal: NodeJS.Signals): void {
+export function killProcess(pid: number, signal: NodeJS.Signals | number): void {
   send(pid, pid, signal);
 }
 
@@ -20,7 +20,7 @@ export function groupExists(leader: number): boolean {
   }
 }
 
-function send(pid: number, target: number, signal: NodeJS.Signals): void {
+function send(pid: number, target: number, signal: NodeJS.Signals | number): void {
   // kill(2) takes 0 for this very group, -1 for every process there is, and 1 is init.
   assert(Number.isInteger(pid) && pid > 1, () => `signal ${signal} to pid ${pid}: its record is damaged`);
   try {

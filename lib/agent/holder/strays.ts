@@ -30,6 +30,11 @@ export class Strays {
       .flatMap(({ pid }) => identityOf(this.platform, pid) ?? []);
   }
 
+  /** Those of `of(leader)`, called just before, whose parent it is. */
+  childrenAmong(leader: number, strays: readonly ProcessIdentity[]): ProcessIdentity[] {
+    return strays.filter((one) => this.children.get(leader)?.some(({ pid }) => pid === one.pid));
+  }
+
   lives({ pid, startTime }: ProcessIdentity): boolean {
     return this.platform.startTime(pid) === startTime;
   }

@@ -104,6 +104,7 @@ export class TaskHolder {
       orderedMs: clock.wallMs(),
       ...(rotation && { piping: { pipes: path.join(pipes, run), rotation, owner: ownerOf(order) } }),
       ...(relaysSignals === undefined ? {} : { relaysSignals }),
+      ...(order.stop === undefined ? {} : { stop: order.stop }),
       ...(maxRunMs === undefined ? {} : { maxRunMs }),
       ...(order.mark === undefined ? {} : { mark: order.mark }),
       ...(order.cgroups === undefined ? {} : { cgroups: order.cgroups.map(({ path }) => path) }),
@@ -149,6 +150,7 @@ export class TaskHolder {
     const task = new LiveTask(clock, timers, this.groups, this.strays);
     this.live.set(key, task);
     task.relaysSignals = record.relaysSignals === true;
+    task.stop = record.stop;
     task.isReplaced = () => this.adopted.isReplaced(leader);
     task.begin();
     task.running(leader.pid);
@@ -169,6 +171,7 @@ export class TaskHolder {
     const env = { ...order.env, [RUN_VARIABLE]: this.record(key).run };
     const { maxRunMs } = order;
     task.relaysSignals = order.relaysSignals === true;
+    task.stop = order.stop;
     this.options.spawn(
       { ...order, env },
       {

@@ -9,7 +9,7 @@ import {
   type HostFacts,
   type HostSource,
 } from '../../metrics/index.js';
-import { hostReport } from '../../wire/index.js';
+import { hostReport, type api } from '../../wire/index.js';
 import { HealthChecks, runCommand, type HostCheckSettings } from './health-checks.js';
 
 export interface HostMonitorOptions extends HostSource {
@@ -35,6 +35,7 @@ export class HostMonitor {
   private facts: HostFacts | null = null;
   /** Null until it is known, so that an agent at fault does not start as a sound one. */
   private fault: string | null = null;
+  private network: Pick<api.HostReport, 'network'> = {};
 
   constructor(options: HostMonitorOptions) {
     this.options = options;
@@ -54,6 +55,11 @@ export class HostMonitor {
     this.encode();
   }
 
+  setNetwork(network: api.NetworkReport | undefined): void {
+    this.network = network === undefined ? {} : { network };
+    this.encode();
+  }
+
   async families(): Promise<Family[]> {
     return hostFamilies('agent', await hostFacts(this.options), this.loopDelay);
   }
@@ -67,7 +73,12 @@ export class HostMonitor {
 
   private encode(): void {
     if (this.facts === null || this.fault === null) return;
-    const report = hostReport.encode({ ...this.facts, ...this.checks.report(), fault: this.fault });
+    const report = hostReport.encode({
+      ...this.facts,
+      ...this.checks.report(),
+      ...this.network,
+      fault: this.fault,
+    });
     if (this.report === undefined || Buffer.compare(report, this.report) !== 0) this.report = report;
   }
 }

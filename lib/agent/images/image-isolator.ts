@@ -1,5 +1,6 @@
 import { must } from '../../base/index.js';
 import {
+  CLUSTER_NETWORK,
   containerSpecOf,
   hasImage,
   registryAuthsOf,
@@ -10,8 +11,9 @@ import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { SecretIsolator } from '../secrets/isolator.js';
 import { networkFor } from './network/networks.js';
-import { imageOfBundle } from './runtime/bundle.js';
+import { imageOfBundle, readRecord } from './runtime/bundle.js';
 import { checkPrivileges } from './runtime/capabilities.js';
+import { findInit } from './runtime/options.js';
 import type { ContainerSettings } from './settings.js';
 import { sourceOf } from './store/source.js';
 import type { Image, ImageStore } from './store/store.js';
@@ -77,6 +79,11 @@ export class ImageIsolator implements Isolator {
     return keepsUser ? order : { ...order, ...imageUser(image.rootfs, image.config.user || '0') };
   }
 
+  imageDigest(container: Container): string | undefined {
+    if (!hasImage(infoOf(container))) return undefined;
+    return this.provisions.get(container)?.image.digest ?? readRecord(this.bundleOf(container))?.digest;
+  }
+
   isProgressing({ id }: Container): boolean {
     return this.store.isPulling(id);
   }
@@ -94,7 +101,9 @@ export class ImageIsolator implements Isolator {
     checkPrivileges(spec, this.settings);
     const obstacle = imageObstacle(this.settings);
     if (obstacle !== undefined) throw new Error(obstacle);
-    if (spec.network.kind === 'cni') networkFor(spec.network, this.settings);
+    if (spec.init) findInit();
+    if (spec.network.kind === 'cni' && spec.network.name !== CLUSTER_NETWORK)
+      networkFor(spec.network, this.settings);
   }
 }
 

@@ -1,8 +1,10 @@
+import fs from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { hasImage } from '../../wire/index.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { AgentFolder } from '../names.js';
+import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { AgentOptions } from '../options.js';
 import type { SecretIsolator } from '../secrets/isolator.js';
 import { serviceAccounts } from './accounts.js';
@@ -11,10 +13,12 @@ import { ImageIsolator, infoOf } from './image-isolator.js';
 import { NetworkIsolator } from './network-isolator.js';
 import { bridgeObstacle } from './network/networks.js';
 import { imageOfBundle } from './runtime/bundle.js';
+import { SANDBOX } from './process.js';
 import { RuntimeIsolator } from './runtime-isolator.js';
 import { CONTAINER_SETTINGS } from './settings.js';
 import { ImageStore } from './store/store.js';
 import { imageObstacle } from './tools.js';
+import { resolveIn } from './user.js';
 
 export interface ImageIsolators {
   /** Before the isolators that need to know the container's user. */
@@ -25,6 +29,8 @@ export interface ImageIsolators {
   readonly layersOf: (container: Container) => string[];
   /** The uids of the service accounts of a container's image, if it has one. */
   readonly accountsOf: (container: Container) => number[];
+  /** The host's path of a directory in the image of a container that is being prepared. */
+  readonly directoryOf: (container: Container, inside: string) => string | undefined;
 }
 
 export function imageIsolators(
@@ -33,6 +39,7 @@ export function imageIsolators(
   devicesOf: (container: Container) => readonly string[],
   secrets: SecretIsolator,
   podExecutorOf: (container: Container) => Container | undefined,
+  cluster: ClusterNetwork,
 ): ImageIsolators {
   const settings = { ...CONTAINER_SETTINGS, ...containers };
   const obstacle = imageObstacle(settings) ?? bridgeObstacle(settings);
@@ -42,12 +49,13 @@ export function imageIsolators(
   const bundles = new Bundles(path.join(folder.meta, 'containers'), logger);
   const store = new ImageStore(path.join(folder.meta, 'image-cache'), settings, logger);
   const image = new ImageIsolator(settings, store, (container) => bundles.pathOf(container), secrets);
-  const network = new NetworkIsolator(settings, bundles, dns, podExecutorOf);
+  const network = new NetworkIsolator(settings, bundles, dns, podExecutorOf, cluster);
   const runtime = new RuntimeIsolator({
     bundles,
     settings,
     provisionOf: image.provisionOf.bind(image),
     podAttachmentOf: (container) => network.podAttachmentOf(container),
+    podExecutorOf,
     devicesOf,
     memoryOf: (container) => secrets.directoryOf(container),
   });
@@ -57,6 +65,11 @@ export function imageIsolators(
     accountsOf: (container) => {
       const rootfs = image.provisionOf(container)?.image.rootfs ?? imageOfBundle(bundles.pathOf(container));
       return rootfs === undefined ? [] : serviceAccounts(rootfs);
+    },
+    directoryOf: (container, inside) => {
+      const rootfs = image.provisionOf(container)?.image.rootfs;
+      const found = rootfs && resolveIn(rootfs, path.resolve(SANDBOX, inside));
+      return found && fs.existsSync(found) && fs.lstatSync(found).isDirectory() ? found : undefined;
     },
     layersOf: (container) =>
       hasImage(infoOf(container)) ? [path.join(bundles.pathOf(container), 'upper')] : [],

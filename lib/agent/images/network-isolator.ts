@@ -1,11 +1,12 @@
 import fs from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { hasImage, networkOf, type mesos } from '../../wire/index.js';
+import { CLUSTER_NETWORK, hasImage, networkOf, type mesos } from '../../wire/index.js';
 import { nameserverFor } from '../dns/clients.js';
 import type { AgentDnsOptions } from '../dns/settings.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
+import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { Bundles } from './bundles.js';
 import { infoOf } from './image-isolator.js';
 import { addressesOf, attach, type Attachment } from './network/cni.js';
@@ -19,6 +20,7 @@ export class NetworkIsolator implements Isolator {
   private readonly settings: ContainerSettings;
   private readonly bundles: Bundles;
   private readonly dns: AgentDnsOptions | undefined;
+  private readonly cluster: ClusterNetwork;
   private readonly podExecutorOf: (container: Container) => Container | undefined;
 
   constructor(
@@ -26,11 +28,21 @@ export class NetworkIsolator implements Isolator {
     bundles: Bundles,
     dns: AgentDnsOptions | undefined,
     podExecutorOf: NetworkIsolator['podExecutorOf'],
+    cluster: ClusterNetwork,
   ) {
+    this.cluster = cluster;
     this.podExecutorOf = podExecutorOf;
     this.dns = dns;
     this.settings = settings;
     this.bundles = bundles;
+  }
+
+  recover(containers: readonly Container[]): void {
+    for (const container of containers) {
+      const attachment = this.attachmentOf(container);
+      const [address] = attachment?.router === undefined ? [] : addressesOf(attachment);
+      if (address !== undefined) this.cluster.found({ container, address });
+    }
   }
 
   async prepare(container: Container, given: SpawnOrder): Promise<SpawnOrder> {
@@ -42,8 +54,11 @@ export class NetworkIsolator implements Isolator {
     if (process.platform !== 'linux' || process.getuid?.() !== 0)
       throw new Error('a CNI network needs an agent that runs as root on Linux');
     const bundle = this.bundles.pathOf(container);
-    const network = networkFor(wanted, this.settings);
+    const isClusterWide = wanted.name === CLUSTER_NETWORK && this.cluster.isOn;
+    const joined = isClusterWide ? await this.cluster.admit(container, wanted.ports.length > 0) : undefined;
+    const network = joined?.network ?? networkFor(wanted, this.settings);
     const planned: Attachment = {
+      ...joined,
       containerId: container.id,
       name: wanted.name,
       netns: path.join(bundle, 'net'),
@@ -55,9 +70,12 @@ export class NetworkIsolator implements Isolator {
     const order = await this.bundles.open(container, given);
     writeAttachment(bundle, planned);
     const attached = await attach(planned);
-    const nameserver = nameserverFor(this.dns, this.settings.bridgeSubnet, attached.result ?? {});
+    const nameserver = joined
+      ? joined.nameserver
+      : nameserverFor(this.dns, this.settings.bridgeSubnet, attached.result ?? {});
     const attachment = { ...attached, nameserver };
     writeAttachment(bundle, attachment);
+    if (joined) await this.cluster.attached(container, addressesOf(attachment)[0]!);
     if (!hasImage(info)) writeNameFiles(bundle, hostname(), false, attachment);
     return this.enter(container, order);
   }

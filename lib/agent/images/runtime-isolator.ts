@@ -2,16 +2,17 @@ import fs from 'node:fs';
 import { hostname as hostName } from 'node:os';
 import path from 'node:path';
 import { TepuiError, must } from '../../base/index.js';
-import { hasImage, type ContainerSpec } from '../../wire/index.js';
+import { hasImage } from '../../wire/index.js';
 import { makeRoot } from '../confined/index.js';
 import type { Command, Mount, SpawnOrder } from '../holder/port.js';
+import { limitOf } from '../isolation/demand.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Bundles } from './bundles.js';
 import { infoOf, type Provision } from './image-isolator.js';
 import type { Attachment } from './network/cni.js';
-import { nameMounts, writeNameFiles } from './network/name-files.js';
+import { addExtraHosts, nameMounts, writeNameFiles } from './network/name-files.js';
 import { argsOf, environmentOf, hostVariables, workingDirOf } from './process.js';
-import { bindsOf } from './runtime/binds.js';
+import { bindsOf, parentsFirst } from './runtime/binds.js';
 import {
   keepInMemory,
   makeLayers,
@@ -23,7 +24,9 @@ import {
 } from './runtime/bundle.js';
 import { capabilitiesOf } from './runtime/capabilities.js';
 import { execCommand, runtimeCall, startCommand } from './runtime/commands.js';
-import { ociConfig, ociProcess, processJson, type OciProcess } from './runtime/oci-config.js';
+import { withLateQuota } from './runtime/late-quota.js';
+import { ociConfig, ociProcess, processJson, type OciInput } from './runtime/oci-config.js';
+import { INIT_PATH, checkSysctls, findInit, shmMbOf, stopOf, tmpfsData } from './runtime/options.js';
 import type { ContainerSettings } from './settings.js';
 import { findRuntime } from './tools.js';
 
@@ -32,6 +35,7 @@ export interface RuntimeOptions {
   readonly settings: ContainerSettings;
   readonly provisionOf: (container: Container) => Provision | undefined;
   readonly podAttachmentOf: (container: Container) => Attachment | undefined;
+  readonly podExecutorOf: (container: Container) => Container | undefined;
   readonly devicesOf: (container: Container) => readonly string[];
   /** The directory in memory of a container with secrets. */
   readonly memoryOf: (container: Container) => string | undefined;
@@ -54,14 +58,15 @@ export class RuntimeIsolator implements Isolator {
     makeRoot(given.sandbox);
     const binds = bindsOf(provision.spec, given, owner, settings);
     const record = this.recordOf(container, given, provision, binds);
-    const order = await bundles.open(container, given);
+    const { order, hooks } = withLateQuota(await bundles.open(container, given));
     const memory = this.options.memoryOf(container);
     if (memory !== undefined) keepInMemory(bundle, memory);
     makeLayers(bundle, provision.image.rootfs);
     // A further command brings its own environment.
     writeRecord(bundle, { ...record, process: { ...record.process, env: [] } });
-    this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds });
-    return { ...asRoot(order, startCommand(bundle)), owner };
+    this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds, hooks });
+    const stop = stopOf(provision.spec, provision.image.config.stopSignal, provision.command.shell ?? true);
+    return { ...asRoot(order, startCommand(bundle)), owner, ...(stop && { stop }) };
   }
 
   async restart(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
@@ -86,12 +91,12 @@ export class RuntimeIsolator implements Isolator {
   private recordOf(
     container: Container,
     order: SpawnOrder,
-    { spec, command, image: { config } }: Provision,
+    { spec, command, image: { config, digest } }: Provision,
     binds: readonly Mount[],
   ): BundleRecord {
     const ofHost = hostVariables(order.env, command);
     const program = {
-      args: argsOf(spec.type, command, config),
+      args: [...(spec.init ? [INIT_PATH, '--'] : []), ...argsOf(spec.type, command, config)],
       env: environmentOf(config.env, order.env, ofHost),
       cwd: workingDirOf(spec.type, order.workingDir ?? config.workingDir),
     };
@@ -100,6 +105,8 @@ export class RuntimeIsolator implements Isolator {
       id: container.id,
       ...runtimeCall(runtime, this.options.bundles.pathOf(container), order),
       sources: binds.map(({ source }) => source),
+      tmpfs: spec.tmpfs.map((one) => tmpfsData(one, limitOf(container, 'mem'))),
+      digest,
       process: ociProcess(program, order, capabilitiesOf(spec, order.uid ?? 0), spec.privileged),
       imageEnv: config.env,
       hostVariables: ofHost,
@@ -109,7 +116,7 @@ export class RuntimeIsolator implements Isolator {
   private writeConfig(
     container: Container,
     order: SpawnOrder,
-    { spec, process, binds }: { spec: ContainerSpec; process: OciProcess; binds: readonly Mount[] },
+    { spec, process, binds, hooks }: Pick<OciInput, 'spec' | 'process' | 'binds' | 'hooks'>,
   ): void {
     const bundle = this.options.bundles.pathOf(container);
     // Each file has the name that its kind has in /proc/PID/ns.
@@ -124,15 +131,32 @@ export class RuntimeIsolator implements Isolator {
       onHost,
       readAttachment(bundle) ?? this.options.podAttachmentOf(container),
     );
+    checkSysctls(spec, onHost, order);
+    const executor = this.options.podExecutorOf(container);
+    addExtraHosts(
+      bundle,
+      spec.extraHosts,
+      readAttachment(this.options.bundles.pathOf(executor ?? container)),
+    );
+    const tmpfs = spec.tmpfs.map((one) => ({
+      target: one.path,
+      readOnly: one.readOnly,
+      noExec: !one.executable,
+    }));
     const input = {
-      spec,
+      spec: { ...spec, shmMb: shmMbOf(spec, limitOf(container, 'mem'), order) },
+      hooks,
       process,
       capabilities: capabilitiesOf(spec, order.uid ?? 0),
       hostname,
       binds: [
         ...nameMounts(bundle),
-        ...binds.map((bind, i) => ({ ...bind, source: path.join(bundle, 'binds', String(i)) })),
-      ],
+        ...[...binds, ...tmpfs].map((bind, i) => ({
+          ...bind,
+          source: path.join(bundle, 'binds', String(i)),
+        })),
+        ...(spec.init ? [{ source: findInit(), target: INIT_PATH, readOnly: true }] : []),
+      ].sort(parentsFirst),
       joined,
       devices: this.options.devicesOf(container),
       // Relative, and so below the cgroups that have the container's limits.

@@ -49,7 +49,7 @@ export function rowsOf(rootfs: string, name: string): string[][] {
 }
 
 /** Follows links as the container would, so that none leads to a file of the host. */
-function resolveIn(rootfs: string, name: string): string {
+export function resolveIn(rootfs: string, name: string): string {
   const parts = name.split('/');
   let inside = '/';
   for (let links = 0; parts.length > 0;) {

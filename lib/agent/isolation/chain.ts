@@ -1,10 +1,11 @@
 import path from 'node:path';
 import { imageIsolators } from '../images/index.js';
 import type { AgentFolder } from '../names.js';
+import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { AgentOptions } from '../options.js';
-import type { Questions } from '../questions.js';
-import { SecretDirectories } from '../secrets/directories.js';
-import { SecretIsolator } from '../secrets/isolator.js';
+import type { SecretIsolator } from '../secrets/isolator.js';
+import { VolumeFiller, type FillerOptions } from '../volumes/filler.js';
+import { VOLUME_SETTINGS } from '../volumes/settings.js';
 import { AccessIsolator, type AccessOptions } from './access.js';
 import { CgroupsIsolator, openParents } from './cgroups/isolator.js';
 import { MemoryProtection } from './cgroups/protection.js';
@@ -21,10 +22,12 @@ export function isolatorChain(
   options: AgentOptions,
   folder: AgentFolder,
   volumes: readonly Isolator[],
-  questions: Questions,
+  secrets: SecretIsolator,
   access: Omit<AccessOptions, 'accountsOf' | 'logger'>,
   volumeLimits: (container: Container) => readonly VolumeLimit[],
   podExecutorOf: (container: Container) => Container | undefined,
+  network: ClusterNetwork,
+  writableVolumes: FillerOptions['volumesOf'],
 ): Isolator[] {
   const { clock, logger } = options;
   const settings = { ...ISOLATION_SETTINGS, ...options.isolation };
@@ -34,17 +37,23 @@ export function isolatorChain(
     new MemoryProtection(options.timers, logger),
   );
   const devices = new DevicesIsolator(settings, path.join(folder.meta, 'devices.json'));
-  const secrets = new SecretIsolator(questions, new SecretDirectories(path.join(folder.meta, 'secrets')));
   const images = imageIsolators(
     options,
     folder,
     (container) => devices.of(container),
     secrets,
     podExecutorOf,
+    network,
   );
   return [
     images.image,
     ...volumes,
+    new VolumeFiller({
+      volumesOf: writableVolumes,
+      podExecutorOf,
+      imageDirectory: images.directoryOf,
+      isPrivate: { ...VOLUME_SETTINGS, ...options.volumes }.private,
+    }),
     new AccessIsolator({ ...access, accountsOf: images.accountsOf, logger }),
     secrets,
     new UsageIsolator(clock, (container) => cgroups.contains(container)),

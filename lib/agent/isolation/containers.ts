@@ -62,6 +62,10 @@ export class Containers {
     return this.options.isolators.flatMap((isolator) => isolator.networks?.(container) ?? []);
   }
 
+  imageDigest(container: Container): string | undefined {
+    return this.options.isolators.flatMap((isolator) => isolator.imageDigest?.(container) ?? [])[0];
+  }
+
   /**
    * Returns what to spawn, as the agent's user, for `command` to run inside the container: in its cgroups, namespaces and
    * sandbox, as its user, and with its environment plus `command.env`. The process is killed with the container.

@@ -50,6 +50,8 @@ export interface Isolator {
   usage?(container: Container): Usage;
   /** The networks in which the container has an address of its own. */
   networks?(container: Container): mesos.NetworkInfo[];
+  /** The digest of the container's image. */
+  imageDigest?(container: Container): string | undefined;
   /** The container is gone or was never started. Not called if the agent dies first: see `recover` and `afterExit`. */
   destroy?(container: Container): void | Promise<void>;
   /** The agent process exits. */

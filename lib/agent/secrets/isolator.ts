@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { hasImage, secretUsesOf, type SecretUse } from '../../wire/index.js';
-import { addEntry, makeRoot, type Entry } from '../confined/index.js';
+import { addEntry, makeRoot, rewriteFile, type Entry } from '../confined/index.js';
 import type { Mount, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Questions } from '../questions.js';
@@ -70,6 +70,27 @@ export class SecretIsolator implements Isolator {
       ...(mounts.length === 0 ? {} : { mounts: [...(order.mounts ?? []), ...mounts] }),
       afterExit: [...(order.afterExit ?? []), removal],
     };
+  }
+
+  /** The present values of the secrets that it has as files, in their order. */
+  async readFiles(container: Container, signal: AbortSignal): Promise<Buffer[]> {
+    const read = secretReader(this.questions, container, signal, true);
+    const values: Buffer[] = [];
+    for (const { source, as } of usesOf(container)) if (as.kind === 'file') values.push(await read(source));
+    return values;
+  }
+
+  /** Takes what `readFiles` gave, and returns whether a file has changed. */
+  replaceFiles(container: Container, values: readonly Buffer[]): boolean {
+    const directory = this.directoryOf(container);
+    if (directory === undefined) return false;
+    const inPlace = hasImage(container.task?.container);
+    const changes = values.map((value, i) => {
+      const { uid, gid } = fs.lstatSync(path.join(directory, String(i)));
+      const mode = inPlace ? 0o444 : 0o400;
+      return rewriteFile(directory, String(i), value, { owner: { uid, gid }, mode, inPlace });
+    });
+    return changes.includes(true);
   }
 
   enter(container: Container, order: SpawnOrder): SpawnOrder {

@@ -10,6 +10,7 @@ export function secretReader(
   questions: Questions,
   { frameworkId, executorId, task }: Container,
   signal: AbortSignal,
+  latest = false,
 ): (source: SecretUse['source']) => Promise<Buffer> {
   const owner =
     task === undefined ? { taskId: '', executorId } : { taskId: task.task_id.value, executorId: '' };
@@ -19,7 +20,14 @@ export function secretReader(
     const { name } = source;
     const value =
       known.get(name) ??
-      Buffer.from((await questions.ask({ kind: 'secret', frameworkId, ...owner, name }, signal)).secret);
+      Buffer.from(
+        (
+          await questions.ask(
+            { kind: 'secret', frameworkId, ...owner, name, ...(latest && { latest }) },
+            signal,
+          )
+        ).secret,
+      );
     known.set(name, value);
     return partOf(value, source);
   };

@@ -12,6 +12,7 @@ export {
   type LogSettings,
   type SandboxSettings,
 } from '../logs/settings.js';
+export { AGENT_NETWORK_SETTINGS, type AgentNetworkSettings } from '../network/settings.js';
 export { ESTIMATE_INTERVAL_MS } from '../revocable/oversubscription.js';
 export { VOLUME_SETTINGS, type VolumeSettings } from '../volumes/settings.js';
 export { DISK_PRESSURE, START_TIMEOUT_MS, type DiskPressureSettings } from '../host/settings.js';

@@ -30,6 +30,8 @@ export interface AgentTask {
   phase: Phase;
   /** The group does not know the task: it ends without updates. */
   unwanted: boolean;
+  /** Kept for its last update, which comes after its container is gone. */
+  imageDigest?: string | undefined;
 }
 
 export interface LedgerOptions {
@@ -39,6 +41,7 @@ export interface LedgerOptions {
   readonly random: Random;
   /** The networks in which the task's container has an address. */
   readonly networksOf?: (task: TaskToRun) => readonly mesos.NetworkInfo[];
+  readonly imageDigestOf?: (task: TaskToRun) => string | undefined;
 }
 
 export interface LedgerHooks {
@@ -119,6 +122,7 @@ export class TaskLedger {
     const { restarts } = task.record;
     const run = runOfTask(task.record.task);
     const networks = this.options.networksOf?.(task.record.task) ?? [];
+    const imageDigest = (task.imageDigest ??= this.options.imageDigestOf?.(task.record.task));
     const update = {
       ...task.ref,
       ...status,
@@ -127,6 +131,7 @@ export class TaskLedger {
       timestampMs: clock.wallMs(),
       ...(launchRevision === undefined ? {} : { launchRevision }),
       ...(networks.length === 0 ? {} : { networks }),
+      ...(imageDigest === undefined ? {} : { imageDigest }),
       ...(run === undefined ? {} : { executorId: run.executorId }),
       ...(restarts && { restarts: restartReport(restarts) }),
     };

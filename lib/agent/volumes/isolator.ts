@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { hasImage, isUsedVolume, type VolumeUse } from '../../wire/index.js';
+import { findFilledMounts, hasImage, isUsedVolume, type VolumeUse } from '../../wire/index.js';
 import { addEntry, giveRoot, makeRoot, removeLink, statEntry } from '../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
@@ -100,7 +100,8 @@ export class VolumeIsolator implements Isolator {
       throw new Error(
         `volume ${containerPath} has held data, but ${this.store.pathOf(volume)} is missing; if \`tepui volumes orphans\` lists it, run \`tepui volumes adopt\`; otherwise put it back with \`tepui volumes import\`, or start empty with \`tepui services replace\``,
       );
-    const directory = this.store.open(volume);
+    const mounts = findFilledMounts(container.task ?? container.executor ?? {});
+    const directory = this.store.open(volume, mounts.length > 0);
     // As in Mesos: only the directory itself changes hands, and not while another container shares it.
     if (!use.readOnly && !this.inUse(directory)) giveRoot(directory, owner ?? fs.statSync(container.sandbox));
     // The task that a link was made for may have finished while the agent was down.

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { must, type AgentId, type Logger } from '../../base/index.js';
@@ -6,6 +5,15 @@ import type { VolumeName, api } from '../../wire/index.js';
 import { closeToOthers, makeRoot, openToAll, removeTree } from '../confined/index.js';
 import type { AgentMessage } from '../link.js';
 import { fileName, foldersIn } from '../names.js';
+import {
+  COPIED,
+  endFreshness,
+  finishFill,
+  hasEntries,
+  markFresh,
+  stagingOf,
+  syncDirectory,
+} from './first-content.js';
 import type { VolumeSettings } from './settings.js';
 
 /** Beside a volume: its former content while an import is swapped in, and what an import has unpacked. */
@@ -54,10 +62,14 @@ export class VolumeStore {
     return [...foldersIn(path.join(this.dataDir, 'volumes')), ...onDisks].flatMap(foldersIn);
   }
 
-  /** Undoes the imports that the previous agent process did not finish. */
+  /** Undoes the imports that the previous agent process did not finish, and completes its fills. */
   recover(disks: readonly string[]): void {
     for (const left of this.directories(disks)) {
       if (left.endsWith(REPLACED)) undoSwap(left.slice(0, -REPLACED.length));
+      if (left.endsWith(COPIED))
+        finishFill(left.slice(0, -COPIED.length)).catch((error: unknown) =>
+          this.logger.warn({ directory: left, error: String(error) }, 'cannot finish filling a volume'),
+        );
       if (left.endsWith(REPLACED) || STAGING.test(left))
         removeTree(left).catch((error: unknown) =>
           this.logger.warn({ directory: left, error: String(error) }, 'cannot delete what an import left'),
@@ -72,18 +84,12 @@ export class VolumeStore {
 
   isEmpty(volume: VolumeName): boolean {
     this.checkRoot(volume);
-    if (!this.exists(volume)) return true;
-    const entries = fs.opendirSync(this.pathOf(volume));
-    try {
-      return entries.readSync() === null;
-    } finally {
-      entries.closeSync();
-    }
+    return !this.exists(volume) || !hasEntries(this.pathOf(volume));
   }
 
   /** Makes a directory beside the volume that only the agent can enter, and returns its path. */
   stage(volume: VolumeName): string {
-    const staging = `${this.open(volume)}.import-${randomBytes(4).toString('hex')}`;
+    const staging = stagingOf(this.open(volume));
     makeRoot(staging);
     return staging;
   }
@@ -101,6 +107,7 @@ export class VolumeStore {
       undoSwap(directory);
     }
     syncDirectory(path.dirname(directory));
+    endFreshness(directory);
     fs.renameSync(directory + REPLACED, staging);
   }
 
@@ -125,15 +132,17 @@ export class VolumeStore {
     if (orphan === undefined && this.exists(volume)) return;
     if (orphan === undefined) throw new Error(`the agent has no orphaned volume ${directory}`);
     fs.renameSync(orphan.directory, this.open(volume));
+    for (const one of [this.pathOf(volume), orphan.directory]) endFreshness(one);
     for (const moved of [this.pathOf(volume), orphan.directory]) syncDirectory(path.dirname(moved));
     this.logger.info({ directory: orphan.directory }, 'adopted an orphaned volume');
   }
 
-  /** Returns its path. */
-  open(volume: VolumeName): string {
+  /** Returns its path. `mayBeFilled`: if it is new, an image may give it its first content. */
+  open(volume: VolumeName, mayBeFilled = false): string {
     const directory = this.pathOf(volume);
     if (this.exists(volume)) return directory;
     this.checkRoot(volume);
+    if (mayBeFilled) markFresh(directory);
     makeRoot(directory);
     // Whatever the umask, tasks of other users must be able to reach it.
     for (const made of ['..', '../..']) openToAll(path.join(directory, made));
@@ -150,6 +159,8 @@ export class VolumeStore {
     this.deleting.add(directory);
     try {
       this.checkRoot(volume);
+      endFreshness(directory);
+      await finishFill(directory);
       await removeTree(directory);
       this.logger.info({ directory }, 'deleted a destroyed volume');
       this.send?.({ ...volume, kind: 'volumeDeleted' });
@@ -168,13 +179,4 @@ export class VolumeStore {
 function undoSwap(directory: string): void {
   if (!fs.existsSync(directory) && fs.existsSync(directory + REPLACED))
     fs.renameSync(directory + REPLACED, directory);
-}
-
-function syncDirectory(directory: string): void {
-  const fd = fs.openSync(directory, 'r');
-  try {
-    fs.fsyncSync(fd);
-  } finally {
-    fs.closeSync(fd);
-  }
 }

@@ -30,6 +30,11 @@ export async function checkAgentRequest(
     throw new TepuiError('INVALID_ARGUMENT', 'use the Diagnostics service instead of `diagnose`');
   if (request.kind === 'volume')
     throw new TepuiError('INVALID_ARGUMENT', 'use the Volumes service instead of `volume`');
+  if (request.kind === 'rewrite')
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      "only masters send `rewrite`; use `onChange` in the service's spec",
+    );
   const call = request.kind === 'call' ? request.value : null;
   const action = actionOf(request);
   if (call?.type === 'GET_CONTAINERS') return access.check(action);

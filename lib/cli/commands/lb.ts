@@ -9,6 +9,7 @@ import type { Operator } from '../../client/index.js';
 import { CatalogueCopy } from '../../client/internal/index.js';
 import {
   Balancer,
+  Certificates,
   listenFault,
   renderConfig,
   newHaproxy,
@@ -27,6 +28,7 @@ import { withOperator } from './with-operator.js';
 
 interface LbFlags extends ClientFlags {
   readonly listen: string;
+  readonly httpsPort?: string;
   readonly haproxy?: string;
   readonly include?: readonly string[];
   readonly label?: readonly string[];
@@ -55,10 +57,14 @@ export function addLb(program: Command, run: Run): void {
       'the shared HTTP port; services with a port of their own get the same host',
       '127.0.0.1:8080',
     )
+    .option(
+      '--https-port <port>',
+      'also serve HTTPS on this port of the same host, with the secrets in `lb.certificate`',
+    )
     .option('--label <key=value>', 'only services with this label; may be repeated', collect)
     .option(
       '--include <file>',
-      'a file of further HAProxy sections, such as one that terminates TLS; may be repeated',
+      'a file of further HAProxy sections, such as a statistics page; may be repeated',
       collect,
     )
     .option(
@@ -67,7 +73,7 @@ export function addLb(program: Command, run: Run): void {
     )
     .option(
       '--state-file <file>',
-      'where the last routes are kept, to start from while no master answers (default: below ~/.local/state/tepui/lb)',
+      'where the last routes, and beside it the certificates, are kept, to start from while no master answers (default: below ~/.local/state/tepui/lb)',
     )
     .option('--print', "print HAProxy's configuration, and exit")
     .action((flags: LbFlags) => run(flags, lb));
@@ -82,6 +88,7 @@ function lb(context: Context<LbFlags>): Promise<number> {
     );
   }
   const { host, port } = parseAddress(listen);
+  const httpsPort = httpsPortOf(context.flags);
   const selected = selector(label);
   return withOperator(context, async (operator) => {
     if (print === true) {
@@ -97,8 +104,28 @@ function lb(context: Context<LbFlags>): Promise<number> {
         'PORT_IN_USE',
         `cannot listen on ${listen}: ${fault}; choose another with --listen`,
       );
+    const isOwn = httpsPort === undefined || leftover?.inheritedPorts.includes(httpsPort) === true;
+    const httpsFault = isOwn ? null : await listenFault(host, httpsPort);
+    if (httpsFault !== null)
+      throw new TepuiError(
+        'PORT_IN_USE',
+        `cannot listen on port ${httpsPort}: ${httpsFault}; choose another with --https-port`,
+      );
     return serve(context, operator, selected, leftover);
   });
+}
+
+function httpsPortOf({ httpsPort: text, listen, print }: LbFlags): number | undefined {
+  if (text === undefined) return undefined;
+  const port = Number(text);
+  if (!/^\d+$/.test(text) || port < 1 || port > 65_535 || port === parseAddress(listen).port)
+    throw new TepuiError(
+      'USAGE',
+      `--https-port must be a port other than that of --listen, such as 443, not ${JSON.stringify(text)}`,
+    );
+  if (print === true)
+    throw new TepuiError('USAGE', '--print writes no certificates, so it does not go with --https-port');
+  return port;
 }
 
 function settingsOf({ flags, io }: Context<LbFlags>): HaproxySettings {
@@ -155,9 +182,19 @@ async function serve(
   let isInCharge = leftover === null;
   if (leftover !== null)
     warn('taking over the HAProxy that a killed `tepui lb` left; its alerts are not shown');
-  const balancer = new Balancer({ haproxy, listen: flags.listen, onApplied: reporter(context, warn) });
   const state = { due: false, stopped: false, failure: null as TepuiError | null, wake: (): void => {} };
   const wake = (change: Partial<typeof state>): void => Object.assign(state, change).wake();
+  const port = httpsPortOf(flags);
+  const certificates = new Certificates({
+    file: `${savedRoutesFile(context)}.certificates`,
+    fetch: async (name) => (await operator.invoke(discoveryService.methods.getCertificate, { name })).pem,
+    check: (pem) => haproxy.certificateFault(pem),
+    warn,
+    onFetched: () => wake({ due: true }),
+  });
+  if (port !== undefined) await certificates.load();
+  const https = port === undefined ? undefined : { port, certificates };
+  const balancer = new Balancer({ haproxy, listen: flags.listen, https, onApplied: reporter(context, warn) });
   const stopInterrupts = io.onInterrupt(() => wake({ stopped: true }));
   const timer = setInterval(() => wake({ due: true }), RETRY_MS);
   // A list may be old, so only what a watch sent is saved.
@@ -215,7 +252,9 @@ function reporter(context: Context<LbFlags>, warn: (text: string) => void): (pla
     const lines = plan.backends
       .filter(({ name, servers }) => known.get(name) !== servers.join())
       .map(({ name, servers }) => `${name}: ${servers.length} ready\n`);
-    if (before === null) lines.unshift(`HAProxy listens on ${context.flags.listen}. Ctrl-C stops it.\n`);
+    const secure = plan.https === undefined ? '' : `, and for HTTPS on port ${plan.https.port}`;
+    if (before === null)
+      lines.unshift(`HAProxy listens on ${context.flags.listen}${secure}. Ctrl-C stops it.\n`);
     for (const conflict of plan.conflicts) if (before?.conflicts.includes(conflict) !== true) warn(conflict);
     context.io.out(context.flags.json === true ? `${JSON.stringify(plan)}\n` : lines.join(''));
     before = plan;

@@ -104,6 +104,7 @@ function logsCommand(taskId: string): string {
 function statusLines(service: Service, nowMs: number): string[] {
   const { manager, deployment, watched } = service;
   const lines = manager === '' ? [] : [`Manager: ${manager}`];
+  for (const image of service.pinnedImages) lines.push(`Image: ${image}`);
   if (service.stop !== undefined)
     lines.push(`Stopped ${formatAge(nowMs - service.stop.sinceMs)} ago; ${startHint(service)}`);
   else if (deployment !== undefined && service.state !== 'deleting') {
@@ -128,7 +129,7 @@ function statusLines(service: Service, nowMs: number): string[] {
 
 export function describeService(service: Service, nowMs: number): string {
   const rows = service.instances.map(
-    ({ id, ordinal, state, ready, healthy, restarts, version, host, ports, launchedMs }) => [
+    ({ id, ordinal, state, ready, healthy, restarts, version, host, ports, launchedMs, ...more }) => [
       id,
       ordinal === undefined ? '' : String(ordinal),
       healthy === false && state === 'running' ? 'unhealthy' : state,
@@ -136,7 +137,9 @@ export function describeService(service: Service, nowMs: number): string {
       restarts === 0 ? '' : count(restarts),
       String(version),
       host,
-      ports.map(({ name, port }) => `${name}=${port}`).join(' '),
+      ports
+        .map(({ name, port }) => `${name}=${more.clusterNetwork ? `${more.address}:` : ''}${port}`)
+        .join(' '),
       formatAge(nowMs - launchedMs),
     ],
   );

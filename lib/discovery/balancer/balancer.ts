@@ -1,7 +1,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
 import { parseAddress } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
+import type { Certificates } from './certificates.js';
 import { SERVER_OPTIONS, renderConfig, serverName } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
 import { planOf, type Plan } from './plan.js';
@@ -10,17 +12,21 @@ export interface BalancerOptions {
   readonly haproxy: Haproxy;
   /** The shared HTTP port, as `host:port`. Services with a port of their own get the same host. */
   readonly listen: string;
+  /** HTTPS, on the host of `listen`. */
+  readonly https?: { readonly port: number; readonly certificates: Certificates } | undefined;
   /** Called with each plan that has come into force and differs from the one before. */
   readonly onApplied: (plan: Plan) => void;
 }
 
 /**
  * Keeps HAProxy in step with the catalogue. Instances come and go through the runtime API, which touches no connection. Only a
- * change of routes reloads. Calls must not overlap.
+ * change of routes or certificates reloads. Calls must not overlap.
  */
 export class Balancer {
   private readonly options: BalancerOptions;
   private applied: Plan | null = null;
+  /** By host. */
+  private pems: ReadonlyMap<string, string> = new Map();
   /** Servers that get no new requests, and are deleted once their last connection has ended. */
   private readonly leaving: Set<string> = new Set();
 
@@ -29,23 +35,30 @@ export class Balancer {
   }
 
   async apply(services: readonly api.DiscoveredService[]): Promise<void> {
-    const { haproxy, listen, onApplied } = this.options;
+    const { haproxy, listen, https, onApplied } = this.options;
     if (!haproxy.running) this.applied = null;
-    const plan = planOf(services, parseAddress(listen).port, await this.obstacles(services));
+    const plan = planOf(services, parseAddress(listen).port, await this.obstacles(services), https?.port);
+    const pems = (await https?.certificates.select(plan.https!.claims)) ?? this.pems;
+    const hasSamePems = isDeepStrictEqual(pems, this.pems);
     const before = this.applied;
-    if (JSON.stringify(plan) === JSON.stringify(before)) return this.deleteLeaving();
+    if (hasSamePems && JSON.stringify(plan) === JSON.stringify(before)) return this.deleteLeaving();
     const inStep =
-      before !== null && routesOf(before) === routesOf(plan) && (await this.changeServers(before, plan));
-    if (!inStep) await this.reload(plan);
+      before !== null &&
+      hasSamePems &&
+      routesOf(before) === routesOf(plan) &&
+      (await this.changeServers(before, plan));
+    if (!inStep) await this.reload(plan, pems);
     this.applied = plan;
     onApplied(plan);
   }
 
   /** If HAProxy refuses the new routes, the old ones still follow their instances. */
-  private async reload(plan: Plan): Promise<void> {
+  private async reload(plan: Plan, pems: Balancer['pems']): Promise<void> {
     const { haproxy, listen } = this.options;
     try {
+      if (plan.https !== undefined) await haproxy.setCertificates(pems);
       await haproxy.load(renderConfig(plan, listen.replace(/:\d+$/, ''), haproxy.directory));
+      this.pems = pems;
       this.leaving.clear();
     } catch (error) {
       const before = this.applied;
@@ -61,7 +74,7 @@ export class Balancer {
   private async obstacles(services: readonly api.DiscoveredService[]): Promise<Map<number, string>> {
     const { host, port: shared } = parseAddress(this.options.listen);
     const bound = this.applied?.frontends.map(({ port }) => port) ?? this.options.haproxy.inheritedPorts;
-    const own = new Set([0, shared, ...bound]);
+    const own = new Set([0, shared, this.options.https?.port, ...bound]);
     const versions = services.flatMap((service) => [service, ...service.earlier]);
     const wanted = new Set(versions.flatMap(({ ports }) => ports.map(({ lb }) => lb?.port ?? 0)));
     const obstacles = new Map<number, string>();

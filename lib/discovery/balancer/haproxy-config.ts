@@ -1,5 +1,5 @@
 // HAProxy's configuration for a plan. It needs HAProxy 2.6 or later.
-import type { Backend, Frontend, Plan, Rule } from './plan.js';
+import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
 
 /** Finds an agent that died before the masters do. */
 export const SERVER_OPTIONS = 'check inter 2s fall 2 rise 1';
@@ -21,6 +21,17 @@ defaults
   option idle-close-on-response
 `;
 
+/** In HAProxy's private directory. Each line has a file of that directory, and the host that it is served for. */
+export const CERTIFICATE_LIST = 'certificates.list';
+
+const REDIRECT = 'tepui-https';
+/** Without its port, and without the dot that ends an absolute name. */
+const HOST = 'req.hdr(host),field(1,:),lower,rtrim(.)';
+
+export function quoted(text: string): string {
+  return `'${text.replaceAll("'", `'"'"'`)}'`;
+}
+
 export function serverName(server: string): string {
   return server.replaceAll(/[[\]]/g, '');
 }
@@ -35,24 +46,51 @@ export const REPLACED = 'tepui-worker/replaced';
  * `bind`: the host to listen on, an IPv6 address in brackets. `sockets`: a private directory, through which a replaced worker
  * passes requests to the current one; null for a configuration that `tepui lb` does not run.
  */
-export function renderConfig({ frontends, backends }: Plan, bind: string, sockets: string | null): string {
+export function renderConfig(
+  { frontends, backends, https }: Plan,
+  bind: string,
+  sockets: string | null,
+): string {
   const sections = [
-    ...frontends.flatMap((one) => frontendSections(one, bind, sockets)),
+    ...(https === undefined || sockets === null ? [] : httpsSections(https, bind, sockets)),
+    ...frontends.flatMap((one) => frontendSections(one, bind, sockets, https && 'http')),
     ...backends.map(backendLines),
     ...(sockets === null ? [] : [['backend tepui-worker', 'server replaced unix@/dev/null disabled']]),
   ];
   return [HEAD, ...sections.map((lines) => `${lines.join('\n  ')}\n`)].join('\n');
 }
 
+function httpsSections({ port, rules }: Https, bind: string, directory: string): string[][] {
+  const location = `https://%[${HOST}]${port === 443 ? '' : `:${port}`}%[pathq]`;
+  return [
+    ['global', `crt-base ${quoted(directory)}`],
+    ...frontendSections({ port, mode: 'http', rules: [...rules] }, bind, directory, 'https'),
+    // Unlike 301, it keeps a request's method and body.
+    [`backend ${REDIRECT}`, 'mode http', `http-request redirect location ${location} code 308`],
+  ];
+}
+
 /**
  * A replaced worker keeps its idle connections, but takes no more changes of servers. So it routes no further request by itself.
- * The PROXY protocol keeps the client's address.
+ * The PROXY protocol keeps the client's address. Without a `scheme`, what ends TLS in front of this one sets X-Forwarded-Proto.
  */
-function frontendSections({ port, mode, rules }: Frontend, bind: string, sockets: string | null): string[][] {
-  const head = [`frontend port-${port}`, `mode ${mode}`, `bind ${bind}:${port}`];
-  const routes = rules.map((rule) => `use_backend ${rule.backend}${conditionOf(rule)}`);
+function frontendSections(
+  { port, mode, rules }: Frontend,
+  bind: string,
+  sockets: string | null,
+  scheme?: 'http' | 'https',
+): string[][] {
+  const list = quoted(`${sockets}/${CERTIFICATE_LIST}`);
+  const tls =
+    scheme === 'https' ? ` ssl crt-list ${list} strict-sni ssl-min-ver TLSv1.2 alpn h2,http/1.1` : '';
+  const head = [`frontend port-${port}`, `mode ${mode}`, `bind ${bind}:${port}${tls}`];
+  if (scheme !== undefined && mode === 'http')
+    head.push(`http-request set-header X-Forwarded-Proto ${scheme}`);
+  const routes = rules.map(
+    (rule) => `use_backend ${rule.redirects ? REDIRECT : rule.backend}${conditionOf(rule)}`,
+  );
   if (sockets === null) return [[...head, ...routes]];
-  const socket = `'unix@${sockets.replaceAll("'", `'"'"'`)}/${port}'`;
+  const socket = quoted(`unix@${sockets}/${port}`);
   head.push(`bind ${socket} mode 600 accept-proxy`);
   if (mode === 'tcp') return [[...head, ...routes]];
   return [
@@ -74,7 +112,7 @@ export function portsOf(config: string): number[] {
 /** A path matches whole segments: `/api` matches `/api/users`, but not `/apiary`. */
 function conditionOf({ host, path }: Rule): string {
   const match = host.startsWith('*') ? `-m end ${host.slice(1)}` : `-m str ${host}`;
-  const byHost = host === '' ? '' : ` { req.hdr(host),field(1,:),lower ${match} }`;
+  const byHost = host === '' ? '' : ` { ${HOST} ${match} }`;
   if (path === '') return byHost && ` if${byHost}`;
   return ` if${byHost} { path -m str ${path} } ||${byHost} { path -m beg ${path}/ }`;
 }

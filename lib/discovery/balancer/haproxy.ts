@@ -1,11 +1,12 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
-import { rename, writeFile } from 'node:fs/promises';
+import { createHash } from 'node:crypto';
+import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { TepuiError } from '../../base/index.js';
-import { portsOf, REPLACED } from './haproxy-config.js';
+import { CERTIFICATE_LIST, portsOf, quoted, REPLACED } from './haproxy-config.js';
 import { argumentsOf, identityOf, lives, type ProcessIdentity } from './process-identity.js';
 
 export interface HaproxyOptions {
@@ -61,6 +62,35 @@ export class Haproxy {
   /** Takes charge of what `findMaster` found, which runs `config`. Its output went to its parent, and is lost. */
   adopt(master: ProcessIdentity, config: string): void {
     this.adopted = { master, ports: portsOf(config) };
+  }
+
+  /** Writes the certificates, by host, that the next `load` reads. A worker that runs has its own in memory. */
+  async setCertificates(pems: ReadonlyMap<string, string>): Promise<void> {
+    const { directory } = this;
+    const nameOf = (pem: string): string =>
+      `${createHash('sha256').update(pem).digest('hex').slice(0, 32)}.pem`;
+    const unwritten = new Map([...pems.values()].map((pem) => [nameOf(pem), pem]));
+    for (const name of await readdir(directory))
+      if (name.endsWith('.pem') && !unwritten.has(name)) await rm(path.join(directory, name));
+    for (const [name, pem] of unwritten) await writeFile(path.join(directory, name), pem, { mode: 0o600 });
+    const lines = [...pems].map(([host, pem]) => `${nameOf(pem)} ${host}\n`);
+    await writeFile(path.join(directory, CERTIFICATE_LIST), lines.join(''));
+  }
+
+  /** Why HAProxy cannot load a certificate, such as a key that is too short; null if it can. Calls must not overlap. */
+  async certificateFault(pem: string): Promise<string | null> {
+    const [file, config] = [path.join(this.directory, 'trial.crt'), path.join(this.directory, 'trial.cfg')];
+    await writeFile(file, pem, { mode: 0o600 });
+    await writeFile(config, `frontend trial\n  bind unix@/dev/null ssl crt ${quoted(file)}\n`);
+    try {
+      await promisify(execFile)(this.options.program, ['-c', '-f', config]);
+      return null;
+    } catch (error) {
+      if (typeof (error as { code?: unknown }).code !== 'number') throw error;
+      return 'HAProxy cannot load its certificate; OpenSSL refuses short keys and SHA-1 signatures';
+    } finally {
+      await rm(file, { force: true });
+    }
   }
 
   /** Has HAProxy check the configuration, then runs it. Rejects with CONFIG, and leaves the former one in force. */

@@ -18,6 +18,8 @@ export interface Rule {
   /** Empty for any. */
   readonly path: string;
   readonly backend: string;
+  /** Its requests are redirected to HTTPS. */
+  readonly redirects?: true;
 }
 
 export interface Frontend {
@@ -27,7 +29,25 @@ export interface Frontend {
   readonly rules: Rule[];
 }
 
+/** The secret that a host's certificate comes from. */
+export interface CertificateClaim {
+  readonly host: string;
+  readonly service: string;
+  /** Differs for a later service of the same name. */
+  readonly owner: string;
+  readonly secret: string;
+  readonly version: number;
+}
+
+export interface Https {
+  readonly port: number;
+  /** The rules of the shared port that name a host. One for any host would answer under another team's certificate. */
+  readonly rules: readonly Rule[];
+  readonly claims: readonly CertificateClaim[];
+}
+
 export interface Plan {
+  readonly https?: Https;
   readonly frontends: readonly Frontend[];
   readonly backends: readonly Backend[];
   /** Routes that were left out, and why. */
@@ -48,26 +68,60 @@ export function planOf(
   services: Iterable<api.DiscoveredService>,
   sharedPort: number,
   obstacles: ReadonlyMap<number, string>,
+  httpsPort?: number,
 ): Plan {
   const claimed = new Map<number, Claims>([[sharedPort, { mode: 'http', routes: [] }]]);
   const conflicts = new Set<string>();
+  const obstacleAt = (port: number): string | undefined =>
+    port === httpsPort
+      ? `port ${port} serves HTTPS; use lb.certificate, or choose another lb.port`
+      : obstacles.get(port);
   const oldestFirst = [...services].sort((a, b) => a.created_ms - b.created_ms || (a.name < b.name ? -1 : 1));
   for (const route of oldestFirst.flatMap((service) => routesOf(service, sharedPort))) {
     const { service, portName, port, mode } = route;
-    const claims = claimed.get(port) ?? { mode, routes: [] };
+    const taken = claimed.get(port) ?? { mode, routes: [] };
     const fault = route.isSafe
-      ? (obstacles.get(port) ?? conflictOf(claims, route))
+      ? (obstacleAt(port) ?? conflictOf(taken, route))
       : 'it has characters that are not allowed';
-    if (fault === null) claimed.set(port, claims).get(port)!.routes.push(route);
+    if (fault === null) claimed.set(port, taken).get(port)!.routes.push(route);
     else if (fault !== '') conflicts.add(`port ${portName} of ${service.name} is not routed: ${fault}`);
   }
+  const claims = claimsOf(claimed.get(sharedPort)!.routes, httpsPort !== undefined, conflicts);
   const backends = new Map<string, Backend>();
   const frontends = [...claimed].map(([port, { mode, routes }]) => ({
     port,
     mode,
-    rules: rulesOf(routes.sort(bySpecificity), backends),
+    rules: rulesOf(routes.sort(bySpecificity), backends, httpsPort !== undefined),
   }));
-  return { frontends, backends: [...backends.values()], conflicts: [...conflicts] };
+  const plan = { frontends, backends: [...backends.values()], conflicts: [...conflicts] };
+  if (httpsPort === undefined) return plan;
+  const rules = frontends[0]!.rules.flatMap(({ host, path, backend }) =>
+    host === '' ? [] : { host, path, backend },
+  );
+  return { ...plan, https: { port: httpsPort, rules, claims } };
+}
+
+/** One for each host. The routes come with the oldest service, and its current version, first. */
+function claimsOf(routes: readonly Route[], hasHttps: boolean, conflicts: Set<string>): CertificateClaim[] {
+  const claims = new Map<string, CertificateClaim>();
+  for (const {
+    service: { name, created_ms },
+    host,
+    tls,
+  } of routes) {
+    if (tls === undefined || host === '') continue;
+    const { secret, version } = tls;
+    const first = claims.get(host);
+    if (!hasHttps)
+      conflicts.add(`the certificate of ${name} is not served, and it gets plain HTTP: give --https-port`);
+    else if (first === undefined)
+      claims.set(host, { host, service: name, owner: `${name} ${created_ms}`, secret, version });
+    else if (first.secret !== secret && first.service !== name)
+      conflicts.add(
+        `the certificate of ${name} is not served for ${host}: the older ${first.service} has one`,
+      );
+  }
+  return [...claims.values()];
 }
 
 /** Null if the route is free. Empty if it only has to wait until another version of its service gives up the port. */
@@ -86,12 +140,13 @@ function conflictOf({ mode, routes }: Claims, route: Route): string | null {
  * A request goes to every version of the service that has a route for it, so a narrower route in a new version takes nothing
  * from the old instances.
  */
-function rulesOf(routes: readonly Route[], backends: Map<string, Backend>): Rule[] {
+function rulesOf(routes: readonly Route[], backends: Map<string, Backend>, hasHttps: boolean): Rule[] {
   const byService = new Map<api.DiscoveredService, Set<Route>>();
   for (const route of routes) index(byService, route.service, route);
   const rules = new Map<string, Rule>();
   for (const route of routes) {
-    const { service, host, mode } = route;
+    const { service, host, mode, tls } = route;
+    const redirects = hasHttps && tls?.allow_http === false;
     const own = [...byService.get(service)!];
     // Another version may serve only a part of this route: a longer path, for more hosts.
     const parts = own
@@ -104,7 +159,7 @@ function rulesOf(routes: readonly Route[], backends: Map<string, Backend>): Rule
       );
       const name = backendName(service, portNames);
       if (rules.has(`${host} ${path}`)) continue;
-      rules.set(`${host} ${path}`, { host, path, backend: name });
+      rules.set(`${host} ${path}`, { host, path, backend: name, ...(redirects && { redirects }) });
       if (!backends.has(name)) backends.set(name, { name, mode, servers: serversOf(service, portNames) });
     }
   }

@@ -16,6 +16,7 @@ export interface Route extends Match {
   /** The load balancer's port. */
   readonly port: number;
   readonly mode: 'http' | 'tcp';
+  readonly tls: api.DiscoveredServiceTls | undefined;
   readonly isSafe: boolean;
 }
 
@@ -37,7 +38,17 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
       const mode = lb.mode === 'tcp' ? 'tcp' : 'http';
       const [port, path] = [lb.port || sharedPort, lb.path.replace(/\/+$/, '')];
       const hosts = lb.hosts.length === 0 ? [''] : lb.hosts;
-      return hosts.map((host) => ({ service, version, portName, port, mode, host, path, isSafe }));
+      return hosts.map((host) => ({
+        service,
+        version,
+        portName,
+        port,
+        mode,
+        host,
+        path,
+        tls: lb.tls,
+        isSafe,
+      }));
     }),
   );
   if (service.earlier.length === 0) return routes;

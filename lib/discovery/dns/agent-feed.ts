@@ -18,7 +18,7 @@ const CATALOGUE_LIMIT_BYTES = 15 << 20;
 const DIGEST_BITS = 256;
 
 /**
- * The catalogue for agents that serve DNS. A copy is known by a digest of its content, which is the same on every master, so an
+ * The catalogue for agents that serve DNS or are in the cluster network. A copy is known by a digest of its content, which is the same on every master, so an
  * agent that returns unchanged costs one comparison.
  */
 export class AgentFeed {
@@ -111,27 +111,32 @@ function entryOf(service: Service): Entry {
   const bytes = CATALOGUE_CHANGE.encode({
     digest: '',
     complete: false,
-    services: [shownByDns(service)],
+    services: [neededByAgents(service)],
     removed: [],
   });
   return { bytes, hash: BigInt(`0x${createHash('sha256').update(bytes).digest('hex')}`) };
 }
 
-/** Without roles, labels, routes, ids and versions, and without the instances that no name leads to. */
-function shownByDns({ name, created_ms, ports, earlier, instances, vacancies }: Service): Service {
+/**
+ * Without labels, routes and versions. Outside the cluster network also without roles and ids, and without the instances
+ * that no name leads to.
+ */
+function neededByAgents(service: Service): Service {
+  const { name, role, network, created_ms, ports, earlier, instances, vacancies } = service;
   const bare = (all: Service['ports']): api.DiscoveredServiceEarlier => ({
     labels: {},
     ports: all.map(({ name, protocol }) => ({ name, protocol, labels: {} })),
   });
   return {
     name,
-    role: '',
+    role: network === undefined ? '' : role,
+    ...(network && { network }),
     created_ms,
     ...bare(ports),
     earlier: earlier.map((one) => bare(one.ports)),
     instances: instances
-      .filter(({ ready, ordinal }) => ready || ordinal !== undefined)
-      .map((one) => ({ ...one, id: '', agent_id: '', version: 0 })),
+      .filter((one) => one.ready || one.ordinal !== undefined || one.cluster_network)
+      .map((one) => ({ ...one, id: one.cluster_network ? one.id : '', agent_id: '', version: 0 })),
     vacancies,
   };
 }

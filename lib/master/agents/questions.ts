@@ -9,6 +9,7 @@ export interface AgentAnswers {
   readonly authMode: string;
   /** Whether it answers questions about DNS names. */
   readonly servesNames?: boolean;
+  readonly servesNetwork?: boolean;
   answer(agentId: AgentId, question: Question): Promise<Partial<AgentAnswer>>;
 }
 
@@ -17,6 +18,7 @@ const EMPTY: Omit<AgentAnswer, 'id'> = {
   secret: new Uint8Array(0),
   visible: new Uint8Array(0),
   names: new Uint8Array(0),
+  network: new Uint8Array(0),
 };
 
 export const NO_ANSWERS: AgentAnswers = {

@@ -285,6 +285,7 @@ export class AgentService {
       unknownTasks: unknown,
       authMode: this.answers.authMode,
       servesNames: this.answers.servesNames === true,
+      servesNetwork: this.answers.servesNetwork === true,
     });
     for (const update of committed)
       stream.write({ kind: 'updateCommitted', ...update, revision: machine.revision });

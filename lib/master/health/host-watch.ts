@@ -2,6 +2,7 @@ import { TepuiError, type AgentId } from '../../base/index.js';
 import { LEVEL_OF_ACCEPT, type RecordWrite } from '../../state/index.js';
 import { hostReport, type api } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
+import { reportWrites } from '../network/records.js';
 import { FAILING, FAULT, HEALTH_NAMESPACE, describeFailure, faultRecord, healthRecord } from './records.js';
 
 const OFFSETS_KEPT = 5;
@@ -43,6 +44,7 @@ export class HostWatch {
       ...(report.checked ? failureWrites(context, agentId, report.failing) : []),
       // Through UTF-8, as it is stored: the cut may split a character.
       ...faultWrites(context, agentId, Buffer.from(report.fault.slice(0, FAULT_LENGTH)).toString()),
+      ...reportWrites(context.replica.machine, agentId, report.network),
     ];
     const { replica } = context;
     if (writes.length === 0 || !replica.allKnow(LEVEL_OF_ACCEPT) || replica.machine.alarm !== null) return;

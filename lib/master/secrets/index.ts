@@ -1,2 +1,2 @@
 export { checkSecretIsFor } from './delivery.js';
-export { SecretStore, hasSecret } from './store.js';
+export { NAMESPACE as SECRETS_NAMESPACE, SecretStore, hasSecret, secretVersion } from './store.js';

@@ -4,7 +4,7 @@ import { commit, currentState, updateRecords, type Replica } from '../../replica
 import type { Machine, RecordView, RecordWrite } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
 
-const NAMESPACE = 'secrets';
+export const NAMESPACE = 'secrets';
 const LARGEST_BYTES = 512 * 1024;
 const STORED = ownCodec<api.StoredSecret>('tepui.v1.StoredSecret');
 
@@ -102,6 +102,12 @@ export class SecretStore {
 
 export function hasSecret({ store }: Machine, name: string): boolean {
   return store.get(NAMESPACE, name) !== null;
+}
+
+/** When it was last set. Unlike the version of its record, that stays when it is encrypted anew. */
+export function secretVersion({ store }: Machine, name: string): number | null {
+  const record = store.get(NAMESPACE, name);
+  return record && STORED.decode(record.value).updated_ms;
 }
 
 /** Authenticated with the value, so that a ciphertext is worthless under another name. */

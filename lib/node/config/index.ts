@@ -2,6 +2,7 @@
 export { listenOf } from './doors.js';
 export type { ProcessKind } from './inspect.js';
 export { loadConfig, surroundingsOf, type Overrides } from './load.js';
+export { NETWORK_DEFAULTS, type NetworkConfig } from './network.js';
 export { literalPath } from './paths.js';
 export { attributesFlag, resourcesFlag } from './resources.js';
 export { OFF, agentSchema, masterSchema, type AgentConfig, type MasterConfig } from './schema.js';

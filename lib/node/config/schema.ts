@@ -3,6 +3,7 @@ import {
   START_TIMEOUT_MS,
   type AgentDnsSettings,
   type DiskPressureSettings,
+  type AgentNetworkSettings,
   type ContainerSettings,
   type IsolationSettings,
   type LogSettings,
@@ -43,6 +44,7 @@ import {
   type LogFileConfig,
   type TracesConfig,
 } from './monitoring.js';
+import { agentNetworkSchema, networkSchema, type NetworkConfig } from './network.js';
 import { oversubscriptionSchema, type OversubscriptionConfig } from './oversubscription.js';
 import {
   attributesSchema,
@@ -106,6 +108,7 @@ export interface MasterConfig {
   /** Memory that the replicated state may take on this member. */
   readonly memoryBudgetMb: number;
   readonly hostHealth: HostHealthConfig;
+  readonly network?: NetworkConfig | undefined;
   readonly traces?: TracesConfig | undefined;
   readonly logRotation: LogFileConfig;
   readonly logLevel: LogLevel;
@@ -135,6 +138,7 @@ export interface AgentConfig {
   readonly fetcher: FetcherLimits;
   readonly isolation: IsolationSettings;
   readonly containers: ContainerSettings;
+  readonly network: AgentNetworkSettings;
   readonly tls?: AgentTlsConfig | undefined;
   readonly healthChecks: HealthChecksConfig;
   readonly logRotation: LogFileConfig;
@@ -309,6 +313,11 @@ const masterKeys = z.strictObject({
   hostHealth: hostHealthSchema
     .prefault({})
     .describe("What happens to agents that fail their hosts' health checks."),
+  network: networkSchema
+    .optional()
+    .describe(
+      'Turns the cluster network on. The leader records it, and a leader without this section changes nothing. A change waits until no agent has devices for the network.',
+    ),
   traces: tracesSchema.optional().describe('Turns OpenTelemetry traces on.'),
   logRotation,
   logLevel,
@@ -410,11 +419,18 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     })
     .default({})
     .describe('The addresses to listen on, as `host:port`.'),
-  dns: agentDnsSchema.prefault({}).describe('The names that `listen.dns` serves, and who may ask.'),
+  dns: agentDnsSchema
+    .prefault({})
+    .describe(
+      'The names that `listen.dns` and the name server of the cluster network serve, and who may ask the former.',
+    ),
   isolation: isolationSchema.prefault({}).describe('The enforcement of resource limits.'),
   containers: containersSchema
     .prefault({})
     .describe('Container images: registries, networks, and what containers may do.'),
+  network: agentNetworkSchema
+    .prefault({})
+    .describe("This agent's part in the cluster network, if the masters turn that on."),
   http: agentHttpSchema
     .prefault({})
     .describe('Who may read state and sandboxes, and run commands in tasks, through the HTTP listener.'),

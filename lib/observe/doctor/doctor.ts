@@ -19,6 +19,7 @@ import {
   skewFindings,
   versionFindings,
 } from './masters.js';
+import { networkFindings } from './network.js';
 import type { ObservedMaster } from '../source.js';
 import { observedServices } from '../services.js';
 import { serviceFindings } from './services.js';
@@ -36,7 +37,10 @@ export async function examine(
   access: Access,
 ): Promise<api.DoctorReply> {
   const { replica, clock, timing } = source;
-  const masters = await survey(source, peers);
+  const [masters, ofNetwork] = await Promise.all([
+    survey(source, peers),
+    networkFindings(replica.machine, source.agents.relay),
+  ]);
   const visible = visibleTo(access, replica.machine);
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
   const { events } = await timeline.gather({ of: 'cluster', notable: true }, EVENTS, visible, answering);
@@ -58,6 +62,7 @@ export async function examine(
     ...authFindings(masters),
     ...stateFindings(machine),
     ...agentFindings(machine, events, nowMs),
+    ...ofNetwork,
     ...drainFindings(machine, services, nowMs),
     ...ofServices,
     ...crashLoopFindings(machine, events, nowMs).filter(

@@ -15,6 +15,7 @@ import { faultsOf } from './faults.js';
 import { jobEffects, leftToService } from './job-changes.js';
 import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './job-dependencies.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
+import { lookupFaults, readableAfter } from './lookup-rights.js';
 import { takeoverWarning } from './managers.js';
 import {
   dependentsAmong,
@@ -92,7 +93,12 @@ export function planApply(situation: Situation, application: Application): Plann
   if (application.abandonVolumes !== true)
     faults.push(...abandonments(world, given, removed, application.undoTo));
   const proposal = { world, access, given, removed };
-  faults.push(...referenceFaults(proposal), ...borrowFaults(proposal), ...jobDependencyFaults(proposal));
+  faults.push(
+    ...referenceFaults(proposal),
+    ...borrowFaults(proposal),
+    ...jobDependencyFaults(proposal),
+    ...lookupFaults(proposal),
+  );
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
   const runForServices = new Set(
     [...given.values()].flatMap((spec) => (spec.kind === 'service' ? jobsRunFor(world, spec) : [])),
@@ -197,18 +203,25 @@ function planSpec(
   const parents = spec.kind === 'job' ? spec.parents : [];
   const identities = parents.length > 0 && { parents: parentIdentities(proposal, spec, nowMs) };
   const renewed = renewedGrant(access, before?.grant, grant);
+  const readable = readableAfter(proposal, spec);
   if (before_json === after_json) {
     const isCurrent =
       !isTakeover &&
       jobs === undefined &&
       isDeepStrictEqual(before!.grant, renewed) &&
+      isDeepStrictEqual(before!.readable, readable) &&
       parents.every((one) => hasReference(world, before, one));
     return planned(
       'none',
       before!.version,
       isCurrent
         ? []
-        : [{ key, value: { ...before, manager, grant: renewed, ...identities, ...(jobs && { jobs }) } }],
+        : [
+            {
+              key,
+              value: { ...before, manager, grant: renewed, readable, ...identities, ...(jobs && { jobs }) },
+            },
+          ],
     );
   }
   const [action, version] = [before === null ? 'create' : 'update', (stored?.version ?? 0) + 1];
@@ -217,6 +230,7 @@ function planSpec(
     const value: DesiredJob = {
       spec,
       grant,
+      readable,
       version,
       manager,
       createdMs,
@@ -235,13 +249,18 @@ function planSpec(
           ...rescaled(records.desired()!, spec, nowMs, isConditional),
           manager,
           grant: renewed,
+          readable,
           ...(jobs && { jobs }),
         },
       },
     ]);
   const restart = records.desired()?.restart ?? 0;
   const hash = hashOf(spec, restart);
-  const writes = versionWrites(records, { spec, grant, hash, restart, cause: 'apply', manager, jobs }, nowMs);
+  const writes = versionWrites(
+    records,
+    { spec, grant, hash, restart, cause: 'apply', manager, jobs, readable },
+    nowMs,
+  );
   return planned(action, version, writes, before !== null && !isStopped && hash !== records.desired()?.hash);
 }
 

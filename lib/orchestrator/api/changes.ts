@@ -159,6 +159,7 @@ function runsInFull(records: ServiceRecords, { hash }: Version): boolean {
 
 function checkSecretsExist(situation: Situation, { spec, version }: Version): void {
   const lines = secretWarnings(spec, situation)
+    .filter(({ path }) => path[0] !== 'ports')
     .slice(0, FAULTS_SHOWN)
     .map(({ path, text }) => `service ${spec.name}: version ${version}: ${path.join('.')}: ${text}`);
   if (lines.length > 0) invalid(lines.join('\n'));

@@ -63,7 +63,10 @@ export function launchFaults(spec: Spec): string[] {
   const plain = {
     ...spec,
     files: [],
-    ...(spec.kind === 'service' && { sidecars: spec.sidecars.map((one) => ({ ...one, files: [] })) }),
+    envTemplates: undefined,
+    ...(spec.kind === 'service' && {
+      sidecars: spec.sidecars.map((one) => ({ ...one, files: [], envTemplates: undefined })),
+    }),
   };
   try {
     const { launch, launch_group: group } = launchOperation(plain, grant, { id: 'sample' });

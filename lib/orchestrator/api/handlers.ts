@@ -29,6 +29,7 @@ import { withTargets } from './references.js';
 import { findService } from './rights.js';
 import { readServices } from './service-views.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
+import { withVirtualNumbers } from './virtual-numbers.js';
 import { refuseWarnings, toWarning, warningFinder } from './warnings.js';
 
 const DEFAULT_WAIT_MS = 5_000;
@@ -175,12 +176,14 @@ export function commitWrites(
       mastersBelow: mastersBelowIn(replica),
       hasSecret: (name) => hasSecret(machine, name),
     });
-    return withTargets(world, writes).map(({ key, value }) => ({
+    const numbered = withVirtualNumbers(machine, world, withTargets(world, writes));
+    const own = numbered.writes.map(({ key, value }) => ({
       namespace: NAMESPACE,
       key,
       expectedVersion: world.record(key)?.version ?? 0,
       value: value && encodeRecord(stamped(key, value)),
     }));
+    return [...own, ...numbered.cursor];
   };
   return updateRecords(replica, change, ATTEMPTS);
 }

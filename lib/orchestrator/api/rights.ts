@@ -4,7 +4,7 @@ import { secretName } from '../../wire/index.js';
 import type { SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
-import { containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
+import { certificateSecrets, containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
 
 export function checkWrite(access: Access, { kind, role, name }: Spec): void {
   access.check(`${kind}.write`, { role, name });
@@ -18,6 +18,8 @@ export function mayWrite(access: Access, { kind, role, name }: Spec): boolean {
 export function checkRun(access: Access, spec: Spec): SpecGrant | undefined {
   checkWrite(access, spec);
   if (spec.preempt) access.check('task.preempt');
+  for (const { secret } of certificateSecrets(spec))
+    access.check('secret.use', { secret: secretName(secret) });
   const grants = containersOf(spec).map((container) => checkContainer(access, spec, container));
   const root = grants.some((grant) => grant.root);
   const privileged = grants.some((grant) => grant.privileged);

@@ -11,6 +11,7 @@ interface Route {
   /** 0 for the shared port. */
   readonly port: number;
   readonly mode: 'http' | 'tcp';
+  readonly hasCertificate: boolean;
 }
 
 /** `changes` pairs each given service with its stored spec. Throws PERMISSION_DENIED. */
@@ -26,8 +27,13 @@ export function checkRoutes(
   if (added.length === 0) return;
   const foreign = new Map<Route['entrance'], Set<string>>();
   const foreignModes = new Map<number, Set<string>>();
+  const foreignHosts = { any: new Hosts(), certified: new Hosts() };
   for (const spec of all) {
-    for (const { entrance, path, port, mode } of mayWrite(access, spec) ? [] : routesOf(spec)) {
+    for (const { entrance, path, port, mode, hasCertificate } of mayWrite(access, spec)
+      ? []
+      : routesOf(spec)) {
+      if (typeof entrance === 'string') foreignHosts.any.add(entrance);
+      if (typeof entrance === 'string' && hasCertificate) foreignHosts.certified.add(entrance);
       index(foreign, entrance, path);
       index(foreignModes, port, mode);
     }
@@ -45,7 +51,38 @@ export function checkRoutes(
         `service ${name}: ports: the route ${routeText(route)} would take requests from a service that you may not change; ` +
           `use ${clashes || mode === 'tcp' ? 'another lb.port' : 'other lb.hosts'}, or have someone apply it who may change both`,
       );
+    // A certificate speaks for a whole host, whatever the path.
+    if (
+      typeof entrance === 'string' &&
+      foreignHosts[route.hasCertificate ? 'any' : 'certified'].overlaps(entrance)
+    )
+      throw new TepuiError(
+        'PERMISSION_DENIED',
+        `service ${name}: ports: ${entrance} would share a host name and a certificate with a service that you may not change; ` +
+          'use other lb.hosts, or have someone apply it who may change both',
+      );
   }
+}
+
+/** Host names and wildcards. */
+class Hosts {
+  private readonly hosts: Set<string> = new Set();
+  /** Every wildcard that would match one of them. */
+  private readonly above: Set<string> = new Set();
+
+  add(host: string): void {
+    this.hosts.add(host);
+    for (const wildcard of wildcardsAbove(host)) this.above.add(wildcard);
+  }
+
+  overlaps(host: string): boolean {
+    return this.above.has(host) || [host, ...wildcardsAbove(host)].some((one) => this.hosts.has(one));
+  }
+}
+
+function wildcardsAbove(host: string): string[] {
+  const labels = host.split('.');
+  return labels.slice(1).map((_, i) => ['*', ...labels.slice(i + 1)].join('.'));
 }
 
 function routesOf({ ports }: Spec): Route[] {
@@ -53,12 +90,19 @@ function routesOf({ ports }: Spec): Route[] {
     if (lb === undefined) return [];
     const path = (lb.path ?? '').replace(/\/+$/, '');
     const { port = 0, mode } = lb;
-    return (lb.hosts.length === 0 ? [port] : lb.hosts).map((entrance) => ({ entrance, path, port, mode }));
+    const hasCertificate = lb.certificate !== undefined;
+    return (lb.hosts.length === 0 ? [port] : lb.hosts).map((entrance) => ({
+      entrance,
+      path,
+      port,
+      mode,
+      hasCertificate,
+    }));
   });
 }
 
-function routeKey({ entrance, path, port, mode }: Route): string {
-  return `${mode} ${port} ${entrance} ${path}`;
+function routeKey({ entrance, path, port, mode, hasCertificate }: Route): string {
+  return `${mode} ${port} ${entrance} ${path} ${hasCertificate}`;
 }
 
 function routeText({ entrance, path }: Route): string {

@@ -87,7 +87,7 @@ export function secretWarnings(spec: Spec, cluster: Cluster): Problem[] {
     )
     .map(({ secret, path }) => ({
       path,
-      text: `there is no secret ${secret}, and no task can start without it. Store it with \`tepui secrets set ${secret}\``,
+      text: `there is no secret ${secret}, and ${path[0] === 'ports' ? 'there is no HTTPS' : 'no task can start'} without it. Store it with \`tepui secrets set ${secret}\``,
     }));
 }
 

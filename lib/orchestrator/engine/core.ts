@@ -2,7 +2,7 @@
 import type { LaunchGrant } from '../../auth/index.js';
 import type { PlacementRequest } from '../../client/placement/index.js';
 import type { Resources } from '../../resources/index.js';
-import type { mesos } from '../../wire/index.js';
+import type { api, mesos } from '../../wire/index.js';
 import type { Owner } from './records.js';
 import type { AgentFacts, World } from './world.js';
 
@@ -28,10 +28,22 @@ export interface Step {
   readonly watches?: readonly (Owner | 'agents')[];
   /** Agents whose usage the engine samples, stepping the owner after each sample. */
   readonly measures?: readonly string[];
+  /** They stand until the next step, and the owner is stepped after each attempt. See `World.delivery`. */
+  readonly deliveries?: readonly Delivery[];
   /** Keys of the owner's records that constraints and spreads do not count. */
   readonly uncounted?: ReadonlySet<string>;
   /** Tasks that have failed, or have run well, since the last step. They count once the writes are committed. */
   readonly outcomes?: readonly { readonly agentId: string; readonly ok: boolean }[];
+}
+
+/** New files for a running instance. It may arrive more than once. */
+export interface Delivery {
+  readonly instanceId: string;
+  /** Differs for other content. */
+  readonly id: string;
+  readonly agentId: string;
+  /** One for each task that has such files. It renders templates, and may throw. */
+  readonly rewrites: () => readonly api.RewriteCall[];
 }
 
 export interface Write {
@@ -45,6 +57,7 @@ export interface Want {
   /** The engine sets the group to the owner. */
   readonly request: Omit<PlacementRequest, 'id' | 'group' | 'role'> & {
     readonly role: string;
+    readonly clusterNetwork?: true;
     /** The agent protocol that a key of the spec needs. */
     readonly needs?: { readonly protocol: number; readonly key: string };
   };
@@ -85,11 +98,19 @@ export interface SpecGrant extends LaunchGrant {
   readonly principal: string;
 }
 
+/** A service as it was when a writer of the spec was last allowed to read it. */
+export interface Readable {
+  readonly name: string;
+  readonly role: string;
+}
+
 /** The main record of a service or job. The API writes it. */
 export interface Desired<Spec> {
   readonly spec: Spec;
   /** Absent: its tasks are not restricted. */
   readonly grant?: SpecGrant | undefined;
+  /** What its `lookups` may see. */
+  readonly readable?: readonly Readable[] | undefined;
   /** 1, 2, 3, … */
   readonly version: number;
   /** Who maintains the spec; empty for `tepui apply`. */

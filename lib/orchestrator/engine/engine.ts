@@ -2,6 +2,7 @@ import { hasEnded } from '../../client/internal/index.js';
 import type { mesos } from '../../wire/index.js';
 import { Agenda } from './agenda.js';
 import { WAITING_PART, type Core, type Step, type WaitingRecord, type Write } from './core.js';
+import { Deliveries } from './deliveries.js';
 import { acknowledge, carryOut, type Outcome, type Plan } from './effects.js';
 import { Failures, failuresKey } from './failures.js';
 import { Granter, type Granted } from './grants.js';
@@ -39,6 +40,7 @@ export class Engine {
   private readonly granter: Granter;
   private readonly pauses: Pauses;
   private readonly sampler: UsageSampler;
+  private readonly deliveries: Deliveries;
   /** Terminal updates are acknowledged only once their owner has recorded them: the history of tasks is bounded. */
   private readonly updates: Map<Owner, mesos.TaskStatus[]> = new Map();
   private readonly orphans: Set<string> = new Set();
@@ -60,6 +62,7 @@ export class Engine {
     );
     this.granter = new Granter(ports, this.world.stopwatch);
     this.pauses = new Pauses(ports.timers, (owner) => this.agenda.add(owner));
+    this.deliveries = new Deliveries(ports, this.world.deliveries, (owner) => this.agenda.add(owner));
     this.sampler = new UsageSampler(ports, (usages, owners) => {
       this.world.usages = usages;
       for (const owner of owners) this.agenda.add(owner);
@@ -176,6 +179,7 @@ export class Engine {
       const step = this.cores[kind]?.(name, this.world, nowMs) ?? {};
       this.agenda.stepped(owner, step);
       this.sampler.measure(owner, step.measures ?? []);
+      this.deliveries.want(owner, step.deliveries ?? []);
       return step;
     } catch (error) {
       // One service or job must not stop the others.

@@ -141,7 +141,7 @@ export class Placement {
       }
       const shape = want.reserved?.length
         ? request.id
-        : `${want.reserved === undefined}${want.request.needs?.key}${shapeOf(request)}`;
+        : `${want.reserved === undefined}${want.request.needs?.key}${want.request.clusterNetwork}${shapeOf(request)}`;
       let reason = failed.get(shape);
       if (reason === undefined) {
         beyondQuota = this.quotaTest(request);
@@ -177,11 +177,13 @@ export class Placement {
   }
 
   private ruledOut({ want }: Request, agentId: string): string | null {
-    const { priority = 0, needs } = want.request;
+    const { priority = 0, needs, clusterNetwork } = want.request;
     const { closed, left, facts } = this.pool(agentId)!;
     if (closed !== null) return closed;
     if (needs !== undefined && (facts.protocol ?? 0) < needs.protocol)
       return `needs an upgrade for ${needs.key}`;
+    if (clusterNetwork && facts.network?.joined === false)
+      return `not in the cluster network${facts.network.fault === '' ? ' yet' : ` (${facts.network.fault})`}`;
     if (priority < (this.cluster.floors.get(agentId) ?? priority))
       return 'kept for a task with a higher priority';
     return want.reserved === undefined || contains(left, want.reserved) ? null : 'its reservation is in use';

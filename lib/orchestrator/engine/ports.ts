@@ -1,6 +1,6 @@
 import type { Clock, Logger, Random, Timers } from '../../base/index.js';
 import type { RequestAnswer, ResourceRequest, Survey } from '../../resources/index.js';
-import type { agent, mesos } from '../../wire/index.js';
+import type { agent, api, mesos } from '../../wire/index.js';
 
 export interface EncodedWrite {
   readonly key: string;
@@ -27,5 +27,6 @@ export interface EnginePorts {
   /** As of the changes that the engine has been given. See `Requester`. Neither of these two rejects. */
   survey(waiting: readonly string[]): Promise<Survey | null>;
   obtain(waiting: readonly string[], requests: readonly ResourceRequest[]): Promise<readonly RequestAnswer[]>;
+  rewrite(agentId: string, call: api.RewriteCall): Promise<unknown>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
 }

@@ -1,6 +1,7 @@
 // What the cores and the views know of the cluster: a copy of the part of the replicated state that concerns them.
 import { index, unindex } from '../../base/index.js';
 import type { Resources } from '../../resources/index.js';
+import { secretReferences, type Spec } from '../../spec/index.js';
 import type { mesos } from '../../wire/index.js';
 import { decodeRecord, ownerOfKey, type Owner } from './records.js';
 import { Stopwatch } from './stopwatch.js';
@@ -29,6 +30,8 @@ export interface TaskFacts {
   readonly message: string;
   /** Absent or null unless its agent has had to restart its process in place. */
   readonly restarts?: Restarts | null;
+  /** Of the image that it runs, once its agent has said so. */
+  readonly imageDigest?: string;
 }
 
 export interface Restarts {
@@ -60,6 +63,8 @@ export interface AgentFacts {
   readonly protocol?: number;
   /** Why it cannot start tasks, such as a full disk. */
   readonly fault?: string | undefined;
+  /** Absent while the cluster network is off. `fault` is empty unless the agent has said why it cannot join. */
+  readonly network?: { readonly joined: boolean; readonly fault: string };
 }
 
 export function takesTasks(agent: AgentFacts | null): boolean {
@@ -70,6 +75,12 @@ export function takesTasks(agent: AgentFacts | null): boolean {
 export interface Usage {
   readonly cpus: number;
   readonly memMb: number;
+}
+
+/** How the last attempt at a `Delivery` ended. */
+export interface DeliveryOutcome {
+  readonly id: string;
+  readonly fault: string | null;
 }
 
 /** The fields of a record's value that the engine reads. */
@@ -114,6 +125,10 @@ export interface World {
   agents(): AgentFacts[];
   /** By task id, or by executor id for a pod. Null unless a step asked to measure its agent. */
   usage(id: string): Usage | null;
+  /** Null unless the last step asked for a delivery to this instance. */
+  delivery(instanceId: string): DeliveryOutcome | null;
+  /** Differs after each time that the secret is set, and not after a rotation of keys. */
+  secretVersion(name: string): number | null;
 }
 
 /** Changes of the replicated state. Null stands for what no longer exists. */
@@ -121,6 +136,7 @@ export interface Changes {
   readonly records: readonly (readonly [key: string, version: number, value: Uint8Array | null])[];
   readonly tasks: readonly (readonly [id: string, facts: TaskFacts | null])[];
   readonly agents: readonly (readonly [id: string, facts: AgentFacts | null])[];
+  readonly secrets?: readonly (readonly [name: string, version: number | null])[];
   readonly restoredMs?: number | undefined;
   readonly historyStart?: number | undefined;
 }
@@ -133,12 +149,14 @@ export class Mirror implements World {
   /** Keys of records, by task id and by agent id. */
   private readonly claims: Map<string, Set<string>> = new Map();
   private readonly residents: Map<string, Set<string>> = new Map();
+  private readonly secrets: Map<string, number> = new Map();
+  readonly deliveries: Map<string, DeliveryOutcome> = new Map();
   readonly stopwatch: Stopwatch = new Stopwatch(() => this.stamps());
   usages: ReadonlyMap<string, Usage> = new Map();
   restoredMs: number | undefined;
   historyStart = 0;
 
-  /** `owners`: those whose records, tasks or agents changed. `orphans`: live tasks that no record claims. */
+  /** `owners`: those whose records, tasks, agents or secrets changed. `orphans`: live tasks that no record claims. */
   apply(changes: Changes): { readonly owners: Set<Owner>; readonly orphans: string[] } {
     const { records, tasks, agents } = changes;
     this.restoredMs = changes.restoredMs ?? this.restoredMs;
@@ -161,6 +179,7 @@ export class Mirror implements World {
       else this.agentFacts.set(id, facts);
       for (const key of this.residents.get(id) ?? []) changed.add(ownerOfKey(key));
     }
+    for (const owner of this.putSecrets(changes.secrets ?? [])) changed.add(owner);
     const unclaimed = [...touched].flatMap((id) => (this.claims.has(id) ? [] : (this.task(id) ?? [])));
     for (const { id, terminal } of unclaimed) if (terminal) this.taskFacts.delete(id);
     const orphans = unclaimed.filter(({ terminal, killRequested }) => !terminal && !killRequested);
@@ -205,6 +224,14 @@ export class Mirror implements World {
     return this.usages.get(id) ?? null;
   }
 
+  delivery(instanceId: string): DeliveryOutcome | null {
+    return this.deliveries.get(instanceId) ?? null;
+  }
+
+  secretVersion(name: string): number | null {
+    return this.secrets.get(name) ?? null;
+  }
+
   tasks(): TaskFacts[] {
     return [...this.taskFacts.values()];
   }
@@ -213,6 +240,22 @@ export class Mirror implements World {
   claimOf(taskId: string): StoredRecord<Claim> | null {
     const [key] = this.claims.get(taskId) ?? [];
     return key === undefined ? null : this.record(key);
+  }
+
+  /** Returns the owners of which a version names a secret that changed. */
+  private putSecrets(secrets: NonNullable<Changes['secrets']>): Owner[] {
+    const changed = new Set<string>();
+    for (const [name, version] of secrets) {
+      if (version !== this.secretVersion(name)) changed.add(name);
+      if (version === null) this.secrets.delete(name);
+      else this.secrets.set(name, version);
+    }
+    if (changed.size === 0) return [];
+    const uses = ({ value: { spec } }: StoredRecord<{ readonly spec?: Spec }>): boolean =>
+      spec !== undefined && secretReferences(spec).some(({ secret }) => changed.has(secret));
+    return [...this.records].flatMap(([owner, all]) =>
+      ([...all.values()] as StoredRecord[]).some(uses) ? owner : [],
+    );
   }
 
   private stamps(): number[] {

@@ -2,8 +2,15 @@ import { TepuiError, type AgentId, type TaskId } from '../../base/index.js';
 import { agentAddressOf } from '../../master/agents/index.js';
 import { whyUnhealthy } from '../../master/health/index.js';
 import { agentInfoOf, reasonName, taskStateName } from '../../master/mesos/index.js';
+import { membershipOf } from '../../master/network/index.js';
 import { ORCHESTRATOR_ID, isTerminal, type Machine } from '../../state/index.js';
-import { checkPassed, findRestartReport, mesosCodecs, type mesos } from '../../wire/index.js';
+import {
+  checkPassed,
+  findImageDigest,
+  findRestartReport,
+  mesosCodecs,
+  type mesos,
+} from '../../wire/index.js';
 import type { AgentFacts, TaskFacts } from '../engine/world.js';
 
 export function taskFacts(machine: Machine, id: string): TaskFacts | null {
@@ -13,6 +20,7 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
   const { healthy = null, check_status: check, container_status: container } = status;
   const { agentId, role, resources, launchedMs, stateMs, exit, message } = task;
   const network = container?.network_infos?.find(({ name }) => name !== undefined);
+  const imageDigest = findImageDigest(status);
   return {
     id,
     agentId,
@@ -31,6 +39,7 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
     reason: reasonName(task.reason),
     message,
     restarts: findRestartReport(status),
+    ...(imageDigest !== undefined && { imageDigest }),
   };
 }
 
@@ -39,6 +48,7 @@ export function agentFacts(machine: Machine, id: string): AgentFacts | null {
   if (agent === null || agent.status.kind === 'removed') return null;
   const domain = agentInfoOf(agent)?.domain?.fault_domain;
   const fault = whyUnhealthy(machine, id);
+  const network = membershipOf(machine, id);
   return {
     id,
     hostname: agent.hostname,
@@ -51,6 +61,7 @@ export function agentFacts(machine: Machine, id: string): AgentFacts | null {
     mode: agent.mode.kind,
     protocol: agent.protocol,
     ...(fault === null ? {} : { fault }),
+    ...(network && { network }),
   };
 }
 

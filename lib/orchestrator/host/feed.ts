@@ -1,4 +1,6 @@
 import { changedHealth } from '../../master/health/index.js';
+import { changedMembership } from '../../master/network/index.js';
+import { SECRETS_NAMESPACE, secretVersion } from '../../master/secrets/index.js';
 import { ORCHESTRATOR_ID, REVISION_RAISE, type Machine, type StateEvent } from '../../state/index.js';
 import { NAMESPACE } from '../engine/records.js';
 import type { Changes } from '../engine/world.js';
@@ -12,19 +14,23 @@ export class Feed {
   private readonly records: Set<string>;
   private readonly tasks: Set<string>;
   private readonly agents: Set<string>;
+  private readonly allAgents: () => string[];
+  private readonly secrets: Set<string>;
 
   constructor(machine: Machine) {
     const records = machine.store.list(NAMESPACE);
     const live = machine.tasks.namesOf(ORCHESTRATOR_ID, () => true);
     const ended = machine.tasks.completedOf(ORCHESTRATOR_ID);
     this.records = new Set(records.map(({ key }) => key));
+    this.secrets = new Set(machine.store.list(SECRETS_NAMESPACE).map(({ key }) => key));
     this.tasks = new Set([...live, ...ended].map(({ taskId }) => taskId));
-    this.agents = new Set(machine.agents.list().map(({ agentId }) => agentId));
+    this.allAgents = () => machine.agents.list().map(({ agentId }) => agentId);
+    this.agents = new Set(this.allAgents());
   }
 
   /** While it is not, what has been taken is not a consistent state. */
   get isEmpty(): boolean {
-    return this.records.size + this.tasks.size + this.agents.size === 0;
+    return this.records.size + this.tasks.size + this.agents.size + this.secrets.size === 0;
   }
 
   note(events: readonly StateEvent[]): void {
@@ -32,8 +38,10 @@ export class Feed {
       switch (event.kind) {
         case 'record-changed': {
           if (event.namespace === NAMESPACE) this.records.add(event.key);
-          const agentId = changedHealth(event);
-          if (agentId !== null) this.agents.add(agentId);
+          const agentId = changedHealth(event) ?? changedMembership(event);
+          if (agentId === 'all') for (const id of this.allAgents()) this.agents.add(id);
+          else if (agentId !== null) this.agents.add(agentId);
+          if (event.namespace === SECRETS_NAMESPACE) this.secrets.add(event.key);
           break;
         }
         case 'task-launched':
@@ -53,7 +61,7 @@ export class Feed {
     }
   }
 
-  /** Records come first, so that no task is taken before the record that claims it. */
+  /** Records come before tasks, so that no task is taken before the record that claims it. */
   take(machine: Machine, limit: number): Changes {
     let left = limit;
     const drain = (ids: Set<string>): string[] => {
@@ -66,6 +74,7 @@ export class Feed {
       return taken;
     };
     return {
+      secrets: drain(this.secrets).map((name) => [name, secretVersion(machine, name)]),
       records: drain(this.records).map((key) => {
         const record = machine.store.get(NAMESPACE, key);
         return [key, record?.version ?? 0, record?.value ?? null];

@@ -1,14 +1,17 @@
 import { commonGrant } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { Desired, Want } from '../engine/core.js';
+import type { World } from '../engine/world.js';
+import { findEndpoints } from '../launch/endpoints.js';
 import { launchOperation, requestOf } from '../launch/index.js';
-import type { JobSpec } from '../../spec/index.js';
+import type { Endpoint, JobSpec } from '../../spec/index.js';
 import { chronosVariables } from '../../spec/chronos/index.js';
 import { taskKey, type Run, type TaskRecord } from './records.js';
 import type { Borrowed } from './volumes.js';
 
 /** The next attempt at one index of a run. */
 export function wantOf(
+  world: World,
   job: Desired<JobSpec>,
   run: Run,
   index: number,
@@ -20,6 +23,7 @@ export function wantOf(
     request: { ...requestOf(spec), ...(borrowed && 'agentId' in borrowed && { agentId: borrowed.agentId }) },
     isRetry: failures > 0,
     grant(grant) {
+      const lookups = lookupsOf(world, job);
       const id = `${spec.name.replaceAll('/', '_')}.${run.number}.${index}.${grant.unique}`;
       const record: TaskRecord = {
         run: run.number,
@@ -61,6 +65,7 @@ export function wantOf(
           id,
           env,
           allowed,
+          lookups,
           borrowed: borrowed?.ids,
         });
         return { writes: [{ key, value: record }], operations: [operation] };
@@ -70,6 +75,18 @@ export function wantOf(
       }
     },
   };
+}
+
+/** Throws if a required service is down. The engine then shows why, and tries again without using up an attempt. */
+function lookupsOf(world: World, job: Desired<JobSpec>): Record<string, readonly Endpoint[]> {
+  return Object.fromEntries(
+    Object.entries(job.spec.lookups ?? {}).map(([name, lookup]) => {
+      const { endpoints, fault } = findEndpoints(world, job, lookup);
+      if (fault !== null && !lookup.optional)
+        throw new TepuiError('UNKNOWN_SERVICE', `waiting for a lookup: ${fault}`);
+      return [name, endpoints];
+    }),
+  );
 }
 
 function withArguments(spec: JobSpec, text: string): JobSpec {

@@ -71,7 +71,14 @@ export class Progress {
       const ready = [...idle.filter((one) => this.retryAtMs(one) <= nowMs), ...untried(run, tasks, capacity)];
       for (const { index, failures } of ready.slice(0, Math.max(0, capacity)))
         this.wants.push(
-          wantOf(this.draft.desired, run, index, failures, borrowedVolumes(this.world, this.draft.spec)),
+          wantOf(
+            this.world,
+            this.draft.desired,
+            run,
+            index,
+            failures,
+            borrowedVolumes(this.world, this.draft.spec),
+          ),
         );
     }
   }

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import {
   canonicalJson,
+  dockerKeysInUse,
   isIsoSchedule,
   isOneOff,
   lastSlot,
@@ -225,6 +226,9 @@ function hashWork(given: JobSpec, createdMs: number): string {
     ...(spec.volumesFrom ? [spec.volumesFrom] : []),
   ];
   if (spec.workingDir !== undefined) work.push({ workingDir: spec.workingDir });
+  if (spec.envTemplates ?? spec.lookups)
+    work.push({ envTemplates: spec.envTemplates, lookups: spec.lookups });
+  for (const key of dockerKeysInUse(given)) if (key !== 'stopSignal') work.push({ [key]: given[key] });
   return createHash('sha256').update(canonicalJson(work)).digest('hex').slice(0, 16);
 }
 

@@ -1,7 +1,9 @@
 import type { mesos } from '../../wire/index.js';
-import type { ContainerSpec, Spec } from '../../spec/index.js';
+import { ulimitRange, type ContainerSpec, type Spec } from '../../spec/index.js';
 
 type Ports = Readonly<Record<string, number>>;
+type Mount = Omit<ContainerSpec['mounts'][number], 'noCopy'>;
+type Rlimit = NonNullable<mesos.RLimitInfo['rlimits']>[number];
 type Capability = NonNullable<mesos.CapabilityInfo['capabilities']>[number];
 
 /** The network of a task without an image, or of a pod. Null for the host's. */
@@ -46,15 +48,58 @@ function imageContainer(
   volumes: readonly mesos.Volume[],
 ): mesos.ContainerInfo {
   const capabilities = one.capabilities?.map((name) => name.replace(/^CAP_/, '') as Capability);
+  const linux = {
+    ...(capabilities && { effective_capabilities: { capabilities } }),
+    ...(one.shmSize !== undefined && { shm_size: Math.ceil(one.shmSize) }),
+  };
+  const parameters = parametersOf(one);
   return {
     type: 'DOCKER',
-    docker: { image, privileged: one.privileged, force_pull_image: one.pull === 'always' },
+    docker: {
+      image,
+      privileged: one.privileged,
+      force_pull_image: one.pull === 'always',
+      ...(parameters.length > 0 && { parameters }),
+    },
     volumes,
-    ...(capabilities && { linux_info: { effective_capabilities: { capabilities } } }),
+    ...(one.hostname !== undefined && { hostname: one.hostname }),
+    ...(Object.keys(linux).length > 0 && { linux_info: linux }),
   };
 }
 
-function hostVolume({ source, path, readOnly }: ContainerSpec['mounts'][number]): mesos.Volume {
+/** By the names of the options of `docker run`. */
+function parametersOf(one: ContainerSpec): mesos.Parameter[] {
+  const values = {
+    'stop-signal': one.stopSignal === undefined ? [] : [one.stopSignal],
+    init: one.init ? ['true'] : [],
+    'read-only': one.readOnlyRoot ? ['true'] : [],
+    'add-host': one.extraHosts,
+    tmpfs: one.tmpfs,
+    sysctl: Object.entries(one.sysctls).map(([name, value]) => `${name}=${value}`),
+  };
+  return Object.entries(values).flatMap(([key, all]) => all.map((value) => ({ key, value })));
+}
+
+export function withUlimits(
+  { ulimits }: ContainerSpec,
+  container: mesos.ContainerInfo | null,
+): mesos.ContainerInfo | null {
+  const written = (amount: number): string => String(amount === Infinity ? 2n ** 64n - 1n : amount);
+  const rlimits = Object.entries(ulimits).map(([name, limit]): Rlimit => {
+    const { soft, hard } = ulimitRange(limit);
+    const type = `RLMT_${name.toUpperCase()}` as NonNullable<Rlimit['type']>;
+    return { type, soft: written(soft), hard: written(hard) };
+  });
+  return rlimits.length === 0 ? container : { type: 'MESOS', ...container, rlimit_info: { rlimits } };
+}
+
+/** A digest needs no question to the registry. */
+export function pinned(one: ContainerSpec, digests: Readonly<Record<string, string>>): ContainerSpec {
+  if (one.image === undefined || !Object.hasOwn(digests, one.image)) return one;
+  return { ...one, image: `${one.image}@${digests[one.image]}`, pull: 'missing' };
+}
+
+function hostVolume({ source, path, readOnly }: Mount): mesos.Volume {
   return { host_path: source, container_path: path, mode: readOnly ? 'RO' : 'RW' };
 }
 

@@ -1,9 +1,20 @@
 import { add, scalars, type Resources } from '../../resources/index.js';
-import { PROTOCOL_OF_WORKING_DIRS } from '../../wire/index.js';
+import {
+  CLUSTER_NETWORK,
+  PROTOCOL_OF_DOCKER_OPTIONS,
+  PROTOCOL_OF_REWRITES,
+  PROTOCOL_OF_WORKING_DIRS,
+} from '../../wire/index.js';
 import type { Want } from '../engine/core.js';
 import { footprintOf } from '../engine/placement.js';
 import { ownerOf } from '../engine/records.js';
-import { containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
+import {
+  containersOf,
+  dockerKeysInUse,
+  onChangeOf,
+  type ContainerSpec,
+  type Spec,
+} from '../../spec/index.js';
 
 export { portResources } from '../engine/placement.js';
 
@@ -38,13 +49,23 @@ export function requestOf(spec: Spec): Want['request'] {
     spread: spec.spread.map((field) => ({ field })),
     strategy: spec.packing,
     ...agentNeeds(spec),
+    ...networkNeeds(spec),
   };
 }
 
-/** An older agent would start the command in the wrong directory. */
+/** An older agent would start the command in the wrong directory, refuse its container, or could not rewrite its files. */
 export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
+  const { lookups, secrets } = onChangeOf(spec);
+  if (lookups === 'signal' || secrets === 'signal')
+    return { needs: { protocol: PROTOCOL_OF_REWRITES, key: 'onChange' } };
+  const [key] = containersOf(spec).flatMap(dockerKeysInUse);
+  if (key !== undefined) return { needs: { protocol: PROTOCOL_OF_DOCKER_OPTIONS, key } };
   const isNeeded = containersOf(spec).some(({ workingDir }) => workingDir !== undefined);
   return isNeeded ? { needs: { protocol: PROTOCOL_OF_WORKING_DIRS, key: 'workingDir' } } : {};
+}
+
+export function networkNeeds({ network }: Spec): Pick<Want['request'], 'clusterNetwork'> {
+  return network === CLUSTER_NETWORK ? { clusterNetwork: true } : {};
 }
 
 /** The host port of each port of the spec, given the ports that were granted for its request. */

@@ -1,3 +1,4 @@
 /** From a spec to what the placer and the masters take. Services and jobs share it. */
-export { agentNeeds, demandOf, hostPortsOf, portResources, requestOf } from './demand.js';
-export { launchOperation, taskIdsOf, type Identity, type Peer } from './operation.js';
+export { isInClusterNetwork, reachablePeer, reachablePorts } from './network.js';
+export { agentNeeds, demandOf, hostPortsOf, networkNeeds, portResources, requestOf } from './demand.js';
+export { launchOperation, renderFor, taskIdsOf, type Identity, type Peer } from './operation.js';

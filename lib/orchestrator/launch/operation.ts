@@ -2,7 +2,10 @@ import type { LaunchGrant } from '../../auth/index.js';
 import { add, toMesos, type Resources } from '../../resources/index.js';
 import {
   BORROWED_VOLUME_LABEL,
+  FILLED_MOUNT_LABEL,
   USED_VOLUME_LABEL,
+  JOB_LABEL,
+  filledMountLabel,
   nanosecondsOf,
   PROTOCOL_OF_RESTARTS,
   RESTART_POLICY_LABEL,
@@ -13,10 +16,18 @@ import {
   type mesos,
 } from '../../wire/index.js';
 import type { Grant } from '../engine/core.js';
-import { renderSpec, containersOf, portVariable, type ContainerSpec, type Spec } from '../../spec/index.js';
+import {
+  renderSpec,
+  containersOf,
+  portVariable,
+  type ContainerSpec,
+  type Endpoint,
+  type Spec,
+} from '../../spec/index.js';
 import { checksOf, commandOf } from './checks.js';
-import { networkContainer, podContainer, taskContainer } from './container.js';
+import { networkContainer, pinned, podContainer, taskContainer, withUlimits } from './container.js';
 import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';
+import { isInClusterNetwork, publishedPorts, reachablePorts } from './network.js';
 
 export interface Peer {
   readonly ordinal: number;
@@ -35,11 +46,15 @@ export interface Identity {
   /** Of a stateful instance. Its ports are not those of the grant. */
   readonly self?: Peer;
   readonly peers?: readonly Peer[];
+  /** By the names in the spec's `lookups`. */
+  readonly lookups?: Readonly<Record<string, readonly Endpoint[]>>;
   readonly volumes?: Resources;
   /** The paths of those that an instance has run with. */
   readonly used?: readonly string[] | undefined;
   /** The ids of volumes that it reads without holding them. */
   readonly borrowed?: readonly string[] | undefined;
+  /** The digests to which tags are pinned, by the spec's name of the image. */
+  readonly pins?: Readonly<Record<string, string>> | undefined;
   /** What whoever wrote the spec may launch. Absent: everything. */
   readonly allowed?: LaunchGrant | undefined;
 }
@@ -52,38 +67,52 @@ export function taskIdsOf(spec: Spec, id: string): string[] {
   return containers.length === 1 ? [id] : containers.map(({ name }) => `${id}.${name}`);
 }
 
+/** The spec with its templates rendered. Throws as `renderSpec` does. */
+export function renderFor(
+  spec: Spec,
+  { hostname: host, ip }: Place['agent'],
+  ports: Readonly<Record<string, number>>,
+  { id, self, peers = [], lookups }: Identity,
+  limitMs?: number,
+): Spec {
+  const context = {
+    ordinal: self?.ordinal ?? 0,
+    instance: self?.name ?? id,
+    host,
+    ip,
+    ports,
+    peers,
+    lookups,
+  };
+  return renderSpec(spec, context, limitMs);
+}
+
 /** The LAUNCH of a task, or the LAUNCH_GROUP of a pod. Throws INVALID_ARGUMENT if a template cannot be rendered. */
 export function launchOperation(given: Spec, grant: Place, identity: Identity): mesos.OfferOperation {
   const { agent, role } = grant;
-  const { id, self, peers = [], volumes = [] } = identity;
-  const ports = self?.ports ?? hostPortsOf(given, grant.ports);
+  const { id, self, volumes = [] } = identity;
+  const hostPorts = self?.ports ?? hostPortsOf(given, grant.ports);
+  const ports = reachablePorts(given, agent, hostPorts);
   const { hostname: host, ip } = agent;
-  const spec = renderSpec(
-    given,
-    {
-      ordinal: self?.ordinal ?? 0,
-      instance: self?.name ?? id,
-      host,
-      ip,
-      ports,
-      peers,
-    },
-    grant.renderMs,
-  );
+  const spec = renderFor(given, agent, ports, identity, grant.renderMs);
   const allocated = (resources: Resources): mesos.Resource[] => toMesos(resources, { allocatedTo: role });
   const env = { HOST: host, TEPUI_HOST_IP: ip, ...portVariables(spec, ports), ...identity.env };
   const portOf = (name: string | undefined): number =>
     spec.ports.find((port) => port.name === name)?.containerPort ?? ports[name ?? '']!;
-  const containers = containersOf(spec);
+  const published = { ...spec, ports: publishedPorts(spec, agent) };
+  const containers = containersOf(spec).map((one) => pinned(one, identity.pins ?? {}));
   const isPod = containers.length > 1;
   const paths = volumes.map(({ traits }) => traits?.disk?.volume?.containerPath ?? '');
   const used = (identity.used ?? []).map((value) => ({ key: USED_VOLUME_LABEL, value }));
   const taskIds = taskIdsOf(spec, id);
   const tasks = containers.map((one, i): DelegatedTask => {
-    const own = add(containerDemand(one), i === 0 ? portResources([...new Set(Object.values(ports))]) : []);
+    const own = add(
+      containerDemand(one),
+      i === 0 ? portResources([...new Set(Object.values(hostPorts))]) : [],
+    );
     const container = withSecretFiles(
       one,
-      isPod ? podContainer(one, paths) : taskContainer(spec, one, ports),
+      withUlimits(one, isPod ? podContainer(one, paths) : taskContainer(published, one, hostPorts)),
     );
     return {
       name: i === 0 ? spec.name : `${spec.name}.${one.name}`,
@@ -97,6 +126,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
           ...labelsOf(spec, identity),
           ...restartLabels(spec, agent, i > 0),
           ...(isPod ? [] : used),
+          ...fillLabels(spec, one),
           ...(one.workingDir === undefined ? [] : [{ key: WORKING_DIR_LABEL, value: one.workingDir }]),
         ],
       },
@@ -108,12 +138,18 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
     };
   });
   if (!isPod) return { type: 'LAUNCH', launch: { task_infos: tasks } };
-  const container = networkContainer(spec, ports);
+  const container = networkContainer(published, hostPorts);
+  // The agent must know whose pod it is before the tasks start.
+  const labels = [
+    ...used,
+    ...(isInClusterNetwork(spec, agent) ? [ownerLabel(spec)] : []),
+    ...containers.flatMap((one) => fillLabels(spec, one)),
+  ];
   const executor: mesos.ExecutorInfo = {
     type: 'DEFAULT',
     executor_id: { value: id },
     resources: allocated(add(grant.take(POD_OVERHEAD), volumes)),
-    ...(used.length > 0 && { labels: { labels: used } }),
+    ...(labels.length > 0 && { labels: { labels } }),
     ...(container && { container }),
   };
   return { type: 'LAUNCH_GROUP', launch_group: { executor, task_group: { tasks } } };
@@ -181,23 +217,34 @@ function portVariables(spec: Spec, ports: Readonly<Record<string, number>>): Rec
     : { ...Object.fromEntries(entries), PORT: numbers[0], PORTS: numbers.join(',') };
 }
 
-function labelsOf({ kind, name, labels }: Spec, { borrowed = [] }: Identity): mesos.Label[] {
-  const own = Object.entries(labels).filter(
+function ownerLabel({ kind, name }: Spec): mesos.Label {
+  return { key: kind === 'service' ? SERVICE_LABEL : JOB_LABEL, value: name };
+}
+
+function labelsOf(spec: Spec, { borrowed = [] }: Identity): mesos.Label[] {
+  const own = Object.entries(spec.labels).filter(
     ([key]) =>
       ![
         SERVICE_LABEL,
         RESTART_POLICY_LABEL,
         BORROWED_VOLUME_LABEL,
+        FILLED_MOUNT_LABEL,
         USED_VOLUME_LABEL,
         WORKING_DIR_LABEL,
       ].includes(key),
   );
-  const all = [
-    ...own,
-    [kind === 'service' ? SERVICE_LABEL : 'tepui.job', name] as const,
-    ...borrowed.map((id) => [BORROWED_VOLUME_LABEL, id] as const),
+  return [
+    ...own.map(([key, value]) => ({ key, value })),
+    ownerLabel(spec),
+    ...borrowed.map((value) => ({ key: BORROWED_VOLUME_LABEL, value })),
   ];
-  return all.map(([key, value]) => ({ key, value }));
+}
+
+function fillLabels(spec: Spec, { image, mounts }: ContainerSpec): mesos.Label[] {
+  const mayFill = image !== undefined && spec.kind === 'service' && spec.volumes.length > 0;
+  return mounts
+    .filter(({ source, noCopy }) => mayFill && !noCopy && !source.startsWith('/'))
+    .map(filledMountLabel);
 }
 
 /** A job's task runs at most once. On an older agent, a service's task ends with its process and is replaced. */

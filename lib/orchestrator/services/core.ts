@@ -3,16 +3,20 @@ import type { World } from '../engine/world.js';
 import { autoscale } from './autoscale.js';
 import { withFailures } from './blame.js';
 import { advance, begin } from './deployment.js';
+import { Inputs } from './inputs.js';
 import { stepMoves } from './moves.js';
 import { observe } from './observe.js';
+import { stopOtherBuilds } from './other-builds.js';
 import { Pass, isActive } from './pass.js';
 import { agentsFor, stepPerAgent } from './per-agent.js';
+import { withPins } from './pins.js';
 import type { DesiredService, Status } from './records.js';
 import { stepReplicas } from './replicas.js';
 import { holdingOf } from './reservations.js';
 import { Retries, retriesAfter } from './retries.js';
 import { Rollout } from './rollout.js';
 import { awaitedTurn } from './sequence.js';
+import { stepSignals } from './signals.js';
 import { releaseUnused, stepStateful } from './stateful.js';
 import { markSteady } from './trial.js';
 
@@ -39,19 +43,33 @@ export function stepService(name: string, world: World, nowMs: number): Step {
 
   const { spec } = desired;
   const before = pass.records.status();
+  const inputs = new Inputs(pass, desired).follow();
   const retries = new Retries(
     pass,
     retriesAfter(pass, spec, failed),
-    before?.deployment.version !== desired.version,
+    before?.deployment.version !== desired.version || inputs.isRepair,
   );
-  const begun = counted(pass, desired, withFailures(pass, desired, begin(pass, desired, before), failed));
-  markSteady(pass, spec, begun);
-  const rollout = new Rollout(pass, desired, begun, retries);
+  const pinned = withPins(pass, desired, before, begin(pass, desired, before));
+  const begun = counted(pass, desired, withFailures(pass, desired, pinned, failed));
+  markSteady(pass, spec, begun, inputs);
+  const rollout = new Rollout(pass, desired, begun, retries, inputs);
+  for (const member of pass.members) {
+    // It may be waiting for what has changed.
+    if (inputs.isStale(member) && !member.passing && member.instance.readyMs === undefined)
+      rollout.stop(member);
+  }
   if (spec.stateful) stepStateful(rollout);
   else if (spec.instances === 'per-agent') stepPerAgent(rollout);
   else stepReplicas(rollout);
+  stopOtherBuilds(rollout);
   releaseUnused(pass, spec.stateful ? rollout.count : 0);
-  const status = { ...advance(rollout), backoff: retries.finish(), notes: pass.notes.slice(0, NOTES_KEPT) };
+  const { deliveries, signalled } = stepSignals(rollout);
+  const status = {
+    ...advance(rollout),
+    signalled,
+    backoff: retries.finish(),
+    notes: pass.notes.slice(0, NOTES_KEPT),
+  };
   if (JSON.stringify(status) !== JSON.stringify(before))
     pass.write({ key: pass.records.statusKey, value: status });
   const active = pass.members.filter(isActive);
@@ -59,6 +77,7 @@ export function stepService(name: string, world: World, nowMs: number): Step {
     if (!spec.stateful && member.instance.priority !== spec.priority)
       pass.update(member, { priority: spec.priority });
   return pass.finish({
+    deliveries,
     measures: status.autoscale === null ? [] : active.map(({ instance }) => instance.agentId),
   });
 }
@@ -94,6 +113,7 @@ function remove(pass: Pass, desired: DesiredService | null): Step {
     const keys = [
       records.key,
       records.statusKey,
+      ...(records.inputs() === null ? [] : [records.inputsKey]),
       ...records.versions().map(({ version }) => records.keyOf('version', version)),
     ];
     // The next service of this name starts with its own versions.

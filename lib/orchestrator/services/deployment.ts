@@ -112,7 +112,7 @@ function underWay(rollout: Rollout, status: Status): Status {
     (hasPassed && (rollout.gated || !old.some(isActive))) || awaitsReplacement(pass, spec, deployment);
   const wasAhead = deployment.state === 'awaiting-promotion' || deployment.message === '';
   const hasProgressed = available > deployment.best || (wasAhead && !isAhead);
-  const counts = `${available} of ${rollout.quota} instances are ready`;
+  const counts = `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances are ready`;
   const crashes = tooManyFailures(desired, status, deployment.failures);
   const { deadline } = spec.update;
   const sinceProgress = hasProgressed ? { progressMs: nowMs, stalledMs: 0 } : deployment;

@@ -1,7 +1,16 @@
 import type { Grant, Want } from '../engine/core.js';
-import { hostPortsOf, launchOperation, requestOf, taskIdsOf, type Identity } from '../launch/index.js';
+import {
+  hostPortsOf,
+  isInClusterNetwork,
+  launchOperation,
+  reachablePorts,
+  requestOf,
+  taskIdsOf,
+  type Identity,
+} from '../launch/index.js';
 import { marathonVariables, containersOf } from '../../spec/index.js';
-import type { Instance, ServiceRecords, Version } from './records.js';
+import type { Instance, Version } from './records.js';
+import type { Rollout } from './rollout.js';
 
 /** The name as a part of task ids and labels. No service has an underscore in its own name. */
 export function flatName(name: string): string {
@@ -10,7 +19,7 @@ export function flatName(name: string): string {
 
 /** One more instance of a stateless service, on any agent or on a given one. */
 export function instanceWant(
-  records: ServiceRecords,
+  rollout: Rollout,
   version: Version,
   more: Partial<Instance>,
   agentId?: string,
@@ -20,24 +29,26 @@ export function instanceWant(
     hash: version.hash,
     grant: (grant) =>
       launchInstance(
-        records,
+        rollout,
         version,
         grant,
-        { id: `${flatName(records.name)}.${grant.unique}` },
+        { id: `${flatName(version.spec.name)}.${grant.unique}` },
         { priority: version.spec.priority, ...more },
       ),
   };
 }
 
 export function launchInstance(
-  records: ServiceRecords,
-  { spec, grant: allowed, version, hash, versionMs }: Version,
+  { pass: { records }, inputs }: Rollout,
+  launched: Version,
   grant: Grant,
   identity: Identity,
   more: Partial<Instance>,
 ): ReturnType<Want['grant']> {
+  const { spec, grant: allowed, version, hash, versionMs } = launched;
   const { id } = identity;
-  const ports = identity.self?.ports ?? hostPortsOf(spec, grant.ports);
+  const ports = reachablePorts(spec, grant.agent, identity.self?.ports ?? hostPortsOf(spec, grant.ports));
+  const digests = inputs.digests(launched);
   const instance: Instance = {
     id,
     taskIds: taskIdsOf(spec, id),
@@ -48,9 +59,11 @@ export function launchInstance(
     agentId: grant.agent.id,
     host: grant.agent.hostname,
     ports: spec.ports.map(({ name, protocol }) => ({ name, port: ports[name]!, protocol })),
+    ...(isInClusterNetwork(spec, grant.agent) && { clusterNetwork: true }),
     version,
     hash,
     launchedMs: grant.nowMs,
+    ...(digests && { inputs: digests }),
     ...more,
   };
   const env = {
@@ -60,8 +73,11 @@ export function launchInstance(
     ...marathonVariables(spec, versionMs, ports),
     ...identity.env,
   };
+  const pins = records.status()?.pins?.[hash];
   return {
     writes: [{ key: records.keyOf('instance', id), value: instance }],
-    operations: [launchOperation(spec, grant, { ...identity, env, allowed })],
+    operations: [
+      launchOperation(spec, grant, { ...identity, env, allowed, pins, lookups: inputs.lookups(launched) }),
+    ],
   };
 }

@@ -1,6 +1,6 @@
 // Which instance of a stateful service is updated next.
 import { lacksRoom } from './absent.js';
-import type { Member } from './pass.js';
+import { isActive, type Member } from './pass.js';
 import { takesTasks } from '../engine/world.js';
 import type { Slot } from './records.js';
 import type { Rollout } from './rollout.js';
@@ -19,7 +19,13 @@ export interface Seat {
 export function updateInOrder(rollout: Rollout, seats: readonly Seat[], unprepared: readonly Seat[]): void {
   const { pass, desired, spec } = rollout;
   const started = seats.filter(({ slot }) => slot?.target !== undefined);
-  const outdated = started.filter(({ slot }) => slot!.target!.hash !== desired.hash).reverse();
+  const outdated = started
+    .filter(
+      ({ slot, member }) =>
+        slot!.target!.hash !== desired.hash ||
+        (member?.instance.hash === desired.hash && isActive(member) && !rollout.isCurrent(member)),
+    )
+    .reverse();
   const updated = started.filter((seat) => !outdated.includes(seat));
   const isUp = ({ member }: Seat): boolean => member !== null && rollout.isAvailable(member);
   const neverReady = ({ member }: Seat): boolean => member?.instance.readyMs === undefined;

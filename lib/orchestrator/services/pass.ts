@@ -45,6 +45,10 @@ export class Pass {
     for (const { key, value } of writes) this.writes.set(key, value);
   }
 
+  isWritten(key: string): boolean {
+    return this.writes.has(key);
+  }
+
   /** Whether `durationMs` have passed since `stampMs`. If not, the service is stepped again when they have. */
   hasAged(stampMs: number, durationMs: number): boolean {
     const leftMs = durationMs - this.world.ageMs(stampMs, this.nowMs);

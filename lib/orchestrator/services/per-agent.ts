@@ -35,9 +35,9 @@ export function stepPerAgent(rollout: Rollout): void {
   const occupied = new Set(pass.members.map(({ instance }) => instance.agentId));
   for (const agentId of vacant) {
     const version = places-- > 0 ? rollout.desired : fallback;
-    if (version === null || occupied.has(agentId)) continue;
-    const launch = (more: Partial<Instance>): Want => instanceWant(pass.records, version, more, agentId);
-    pass.wants.push(...rollout.retries.wants(version.hash, agentId, 1, launch));
+    if (version === null || occupied.has(agentId) || rollout.inputs.obstacle(version) !== null) continue;
+    const launch = (more: Partial<Instance>): Want => instanceWant(rollout, version, more, agentId);
+    pass.wants.push(...rollout.pins.admit(version, rollout.retries.wants(version.hash, agentId, 1, launch)));
   }
   const available = placed.filter((one) => rollout.isAvailable(one)).length;
   const replaceable = old

@@ -3,7 +3,7 @@ import type { Desired, SpecGrant } from '../engine/core.js';
 import { ownerOf, partKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobIdentity } from '../jobs/records.js';
-import type { ServiceSpec } from '../../spec/index.js';
+import type { Endpoint, ServiceSpec } from '../../spec/index.js';
 
 /** A spec as it was deployed. The current one is in the main record, and earlier ones are `#version/N`. */
 export interface Version {
@@ -20,6 +20,8 @@ export interface Version {
 
 export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly promoted?: true;
+  /** Its virtual address is this far into the virtual range. It keeps the number until its records are deleted. */
+  readonly virtualNumber?: number;
   /** It runs no instance, whatever the spec says. */
   readonly stopped?: { readonly sinceMs: number };
   /** What the same call stopped, deleted or started, and goes first. See `sequence.ts`. */
@@ -40,6 +42,8 @@ export interface Instance {
   readonly agentId: string;
   readonly host: string;
   readonly ports: readonly { readonly name: string; readonly port: number; readonly protocol: string }[];
+  /** Then `ports` are at its own address. */
+  readonly clusterNetwork?: true;
   readonly version: number;
   readonly hash: string;
   readonly launchedMs: number;
@@ -69,10 +73,38 @@ export interface Instance {
   readonly replacedMs?: number | undefined;
   /** When its agent was first seen draining. */
   readonly evictedMs?: number | undefined;
+  /** Absent if its version follows no lookup and no secret. */
+  readonly inputs?: InputDigests | undefined;
+  /** When it was given new files while it got traffic. Absent again once it has taken them well. */
+  readonly signalledMs?: number | undefined;
   /** It has left discovery for good, and is killed at this time. */
   readonly killAtMs?: number;
   /** When `killAtMs` was set. Absent from records that an earlier release wrote. */
   readonly stoppedMs?: number;
+}
+
+/** Of the values that an instance has, by what a change of them causes. */
+export interface InputDigests {
+  readonly restart: string;
+  /** The part of `restart` that is secrets. */
+  readonly secrets: string;
+  /** Null while new files are on their way to it. */
+  readonly signal: string | null;
+}
+
+export interface InputValues {
+  readonly endpoints: readonly { readonly key: string; readonly list: readonly Endpoint[] }[];
+  readonly secrets: readonly { readonly name: string; readonly version: number }[];
+}
+
+/** `#inputs`: what instances are started with, and brought in line with. */
+export interface InputsRecord {
+  readonly values: InputValues;
+  readonly adoptedMs: number;
+  /** How many changes have come soon after the one before. */
+  readonly streak: number;
+  /** The cluster has had other values since `firstMs`, and those with this digest since `sinceMs`. */
+  readonly pending?: { readonly digest: string; readonly sinceMs: number; readonly firstMs: number };
 }
 
 /** `#retry/ID`: the place of the failed instance ID. Its successor starts after the delay, and deletes the record. */
@@ -161,6 +193,9 @@ export interface Failure {
   readonly timeMs: number;
 }
 
+/** By the spec's name of an image. */
+export type Digests = Readonly<Record<string, string>>;
+
 /** `#status`. */
 export interface Status {
   readonly deployment: Deployment;
@@ -170,6 +205,8 @@ export interface Status {
   readonly watch?: Watch | undefined;
   /** By hash. Read it with `verdictsOf`, since an earlier release wrote none. */
   readonly verdicts?: Readonly<Record<string, Verdict>>;
+  /** By hash: the builds that its instances run. See `pins.ts`. */
+  readonly pins?: Readonly<Record<string, Digests>> | undefined;
   /** How often instances have failed since the current hash was applied. */
   readonly restarts?: number;
   /** When a failure on each agent last counted against a version. */
@@ -185,6 +222,8 @@ export interface Status {
   readonly backoff: { readonly failures: number; readonly sinceMs: number; readonly untilMs: number } | null;
   readonly lastFailure: Failure | null;
   readonly autoscale: Scaling | null;
+  /** The `signal` digest that a ready instance was last given. */
+  readonly signalled?: string | undefined;
   /** Why instances wait, other than for room on an agent. */
   readonly notes: readonly string[];
 }
@@ -245,6 +284,10 @@ export class ServiceRecords {
     return partKey(this.key, 'status');
   }
 
+  get inputsKey(): string {
+    return partKey(this.key, 'inputs');
+  }
+
   keyOf(part: 'version' | 'instance' | 'slot' | 'release' | 'retry', id: string | number): string {
     return partKey(this.key, `${part}/${id}`);
   }
@@ -255,6 +298,10 @@ export class ServiceRecords {
 
   status(): Status | null {
     return this.world.record<Status>(this.statusKey)?.value ?? null;
+  }
+
+  inputs(): InputsRecord | null {
+    return this.world.record<InputsRecord>(this.inputsKey)?.value ?? null;
   }
 
   version(version: number): Version | null {

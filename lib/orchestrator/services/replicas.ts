@@ -105,15 +105,17 @@ function headroom(rollout: Rollout): number {
 }
 
 /** Starts at most `most` instances for `vacant` places. */
-function spawn({ pass, retries, fallback }: Rollout, version: Version, vacant: number, most: number): void {
+function spawn(rollout: Rollout, version: Version, vacant: number, most: number): void {
+  const { pass, retries, fallback, inputs, pins } = rollout;
+  if (inputs.obstacle(version) !== null) return;
   // The back-off of one that is failing begins when it has ended.
   const failing = pass.members.filter((one) => one.instance.hash === version.hash && isFailing(one));
   const launch = (more: Partial<Instance>): Want => ({
-    ...instanceWant(pass.records, version, more),
+    ...instanceWant(rollout, version, more),
     amongEquals: fallback !== null,
   });
   const wants = retries.wants(version.hash, null, vacant - failing.length, launch);
-  for (const want of wants.slice(0, Math.max(0, most))) pass.wants.push(want);
+  for (const want of pins.admit(version, wants.slice(0, Math.max(0, most)))) pass.wants.push(want);
 }
 
 function isFailing({ instance, phase, tasks, culprit }: Member): boolean {

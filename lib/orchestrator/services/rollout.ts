@@ -1,6 +1,8 @@
 import type { ServiceSpec } from '../../spec/index.js';
 import { absentCount } from './absent.js';
+import type { Inputs } from './inputs.js';
 import { isActive, type Member, type Pass } from './pass.js';
+import { PinGate } from './pins.js';
 import { isHeld, type DesiredService, type Status, type Version } from './records.js';
 import type { Retries } from './retries.js';
 import { ranWell } from './verdicts.js';
@@ -21,8 +23,14 @@ export class Rollout {
   /** How many instances the deployment does without, because the cluster has lost their place. */
   readonly absent: number;
   readonly retries: Retries;
+  readonly inputs: Inputs;
+  /** Why no instance of the current version can start, other than `dependsOn`. */
+  readonly obstacle: string | null;
+  /** Instances that have outdated inputs are replaced as if they were of an old version, but only between deployments. */
+  private readonly replacesStale: boolean;
+  readonly pins: PinGate;
 
-  constructor(pass: Pass, desired: DesiredService, status: Status, retries: Retries) {
+  constructor(pass: Pass, desired: DesiredService, status: Status, retries: Retries, inputs: Inputs) {
     const { spec, hash, cause, promoted } = desired;
     const { deployment, stable, count, idle } = status;
     const { strategy, canaries } = spec.update;
@@ -32,13 +40,18 @@ export class Rollout {
     this.status = status;
     this.count = count;
     this.retries = retries;
+    this.inputs = inputs;
+    this.obstacle = count > 0 && !isHeld(deployment) ? inputs.obstacle(desired) : null;
+    if (this.obstacle !== null) pass.notes.push(this.obstacle);
+    this.pins = new PinGate(pass, status);
     this.absent = absentCount(pass, spec, status);
     const previous = stable !== null && stable.hash !== hash ? pass.records.version(stable.version) : null;
     const asked = cause === 'apply' || cause === 'restart';
     const holds = strategy === 'canary' ? asked && promoted !== true : idle.includes(hash);
-    const hasOld = pass.members.some((one) => isActive(one) && !this.isCurrent(one));
-    const frozen = isHeld(deployment) || (deployment.state === 'failed' && hasOld);
+    const hasOld = pass.members.some((one) => isActive(one) && one.instance.hash !== hash);
+    const frozen = isHeld(deployment) || this.obstacle !== null || (deployment.state === 'failed' && hasOld);
     this.gated = previous !== null && holds && count > 0;
+    this.replacesStale = !frozen && !this.gated && deployment.finishedMs !== 0;
     this.fallback = frozen || this.gated ? previous : null;
     if (frozen)
       this.quota = Math.min(count, pass.members.filter((one) => isActive(one) && this.isCurrent(one)).length);
@@ -64,8 +77,8 @@ export class Rollout {
     return maxSurgeCount === 'auto' ? shareOf(maxSurge, this.count) : maxSurgeCount;
   }
 
-  isCurrent({ instance }: Member): boolean {
-    return instance.hash === this.desired.hash;
+  isCurrent(member: Member): boolean {
+    return member.instance.hash === this.desired.hash && !(this.replacesStale && this.inputs.isStale(member));
   }
 
   ranWell(hash: string): boolean {

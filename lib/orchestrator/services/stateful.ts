@@ -2,7 +2,14 @@
 import { add, subtract } from '../../resources/index.js';
 import type { Want } from '../engine/core.js';
 import { taker } from '../engine/placement.js';
-import { agentNeeds, demandOf, portResources, type Peer } from '../launch/index.js';
+import {
+  agentNeeds,
+  demandOf,
+  networkNeeds,
+  portResources,
+  reachablePeer,
+  type Peer,
+} from '../launch/index.js';
 import { portVariable, type ServiceSpec } from '../../spec/index.js';
 import { whyUnusable } from './absent.js';
 import { grow, spaceToGrow } from './growth.js';
@@ -60,7 +67,7 @@ export function stepStateful(rollout: Rollout): void {
       !moves.held.has(seat.ordinal) &&
       (slot.target !== undefined || inTurn)
     )
-      start(rollout, slot, seats);
+      start(rollout, slot);
     if (rollout.spec.startOrder === 'ordered' && (member === null || !hasStarted(rollout, member)))
       awaited ??= seat.ordinal;
   }
@@ -86,10 +93,14 @@ function hasStarted(rollout: Rollout, member: Member): boolean {
   return rollout.spec.update.stableFor > 0 ? rollout.isAvailable(member) : member.passing && isActive(member);
 }
 
+function isKept({ world }: Pass, slot: Slot): boolean {
+  return slot.target !== undefined || holdingOf(world, slot).all.length > 0;
+}
+
 /** Drops the slots whose reservation was never made. */
 function keptSlots(pass: Pass): Slot[] {
   return pass.records.slots().filter((slot) => {
-    if (slot.target !== undefined || holdingOf(pass.world, slot).all.length > 0) return true;
+    if (isKept(pass, slot)) return true;
     pass.write({ key: pass.records.keyOf('slot', slot.ordinal), value: null });
     return false;
   });
@@ -152,43 +163,54 @@ function evict(rollout: Rollout, seats: readonly Seat[], moving: ReadonlySet<num
   );
 }
 
-function start(rollout: Rollout, slot: Slot, seats: readonly Seat[]): void {
+function start(rollout: Rollout, slot: Slot): void {
   const { pass, desired, fallback } = rollout;
   const { target = fallback ?? desired } = slot;
   const version = target.hash === desired.hash ? desired : (pass.records.version(target.version) ?? desired);
   const agent = pass.world.agent(slot.agentId);
   if (agent === null || slotFault(pass, version.spec, slot) !== null) return;
   if (slot.target === undefined && isHeld(rollout.status.deployment)) return;
+  if (rollout.inputs.obstacle(version) !== null) return;
   if (!takesTasks(agent)) {
     pass.notes.push(awaitedAgent(slot, agent));
   } else {
     const missing = reserveWant(pass.world, pass.records, version.spec, slot.ordinal, slot);
-    const launch = (more: Partial<Instance>): Want => launchWant(rollout, version, slot, seats, more);
-    if (missing === null) pass.wants.push(...rollout.retries.wants(version.hash, slot.ordinal, 1, launch));
+    const launch = (more: Partial<Instance>): Want => launchWant(rollout, version, slot, more);
+    if (missing === null)
+      pass.wants.push(
+        ...rollout.pins.admit(version, rollout.retries.wants(version.hash, slot.ordinal, 1, launch)),
+      );
     // The current spec's needs are asked for already, and an ordinal gets one want in a step.
     else if (reserveWant(pass.world, pass.records, desired.spec, slot.ordinal, slot) === null)
       pass.wants.push(missing);
   }
 }
 
-function launchWant(
-  { pass, desired }: Rollout,
-  version: Version,
-  slot: Slot,
-  seats: readonly Seat[],
-  more: Partial<Instance>,
-): Want {
+function peerOf({ world, records }: Pass, spec: ServiceSpec, slot: Slot): Peer {
+  return {
+    ordinal: slot.ordinal,
+    name: `${records.name.split('/').at(-1)}-${slot.ordinal}`,
+    host: slot.host,
+    ip: slot.ip,
+    ports: portsOf(spec, slot, holdingOf(world, slot)),
+  };
+}
+
+/** The ordinals that have a place, as an instance on `agent` reaches them. */
+export function peersOf({ pass, count }: Rollout, spec: ServiceSpec, agent: AgentFacts): Peer[] {
+  return pass.records
+    .slots()
+    .filter((slot) => slot.ordinal < count && isKept(pass, slot))
+    .map((slot) => peerOf(pass, spec, slot))
+    .map((peer) => reachablePeer(spec, agent, peer));
+}
+
+function launchWant(rollout: Rollout, version: Version, slot: Slot, more: Partial<Instance>): Want {
+  const { pass, desired } = rollout;
   const { world, records } = pass;
   const { spec } = version;
   const { ordinal, reservation } = slot;
   const holding = holdingOf(world, slot);
-  const peerOf = (one: Slot): Peer => ({
-    ordinal: one.ordinal,
-    name: `${records.name.split('/').at(-1)}-${one.ordinal}`,
-    host: one.host,
-    ip: one.ip,
-    ports: portsOf(spec, one, holdingOf(world, one)),
-  });
   return {
     request: {
       role: slot.role,
@@ -197,11 +219,12 @@ function launchWant(
       cpus: 0,
       memMb: 0,
       ...agentNeeds(spec),
+      ...networkNeeds(spec),
     },
     reserved: holding.all,
     grant(grant) {
-      const self = peerOf(slot);
-      const peers = seats.flatMap((seat) => (seat.slot === null ? [] : peerOf(seat.slot)));
+      const self = peerOf(pass, spec, slot);
+      const peers = peersOf(rollout, spec, grant.agent);
       const grown = grow(spec, holding.volumes, slot.role);
       const plain = subtract(holding.plain, spaceToGrow(spec, holding.volumes));
       const volumes = grown.volumes.filter((one) =>
@@ -211,7 +234,7 @@ function launchWant(
       const id = `${flatName(records.name)}-${ordinal}.${grant.unique}`;
       const identity = { id, self, peers, volumes, used: slot.used, env: peerVariables(spec, self, peers) };
       const own = { ...grant, take: taker(reserved(plain, slot)) };
-      const { writes, operations } = launchInstance(records, version, own, identity, {
+      const { writes, operations } = launchInstance(rollout, version, own, identity, {
         ordinal,
         reservation,
         agentProtocol: grant.agent.protocol ?? 0,

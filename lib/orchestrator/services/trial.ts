@@ -1,5 +1,6 @@
 // How long an instance must be ready before it counts as healthy.
 import type { ServiceSpec } from '../../spec/index.js';
+import type { Inputs } from './inputs.js';
 import { SETTLED_MS, upSince } from './observe.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import type { Status } from './records.js';
@@ -11,10 +12,15 @@ const TRIAL_MS = { checked: 1_000, unchecked: 5_000 } as const;
 const SHORT_TRIAL_MS = { checked: 0, unchecked: 1_000 } as const;
 
 /** Marks the instances whose trial is over. */
-export function markSteady(pass: Pass, spec: ServiceSpec, { deployment, verdicts }: Status): void {
+export function markSteady(
+  pass: Pass,
+  spec: ServiceSpec,
+  { deployment, verdicts }: Status,
+  inputs: Inputs,
+): void {
   const active = pass.members.filter(isActive);
   const isDraining = active.some(({ instance }) => instance.evictedMs !== undefined);
-  const hasOld = active.some(({ instance }) => instance.hash !== deployment.hash);
+  const hasOld = active.some((one) => one.instance.hash !== deployment.hash || inputs.isStale(one));
   const trialMs = ({ instance }: Member): number => {
     const { hash, checks, recoveredMs, streak = 0, lastUpMs = 0 } = instance;
     const kind = checks.some(({ health, ready }) => health || ready !== false) ? 'checked' : 'unchecked';

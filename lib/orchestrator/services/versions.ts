@@ -6,12 +6,21 @@ const VERSIONS_KEPT = 20;
 const COUNTS_KEPT = 20;
 
 export type NewVersion = Pick<Version, 'spec' | 'grant' | 'hash' | 'restart' | 'cause'> &
-  Partial<Pick<DesiredService, 'manager' | 'rollback' | 'jobs'>>;
+  Partial<Pick<DesiredService, 'manager' | 'rollback' | 'jobs' | 'readable'>>;
 
 /** The writes that make a spec the service's current version. The first is that of the main record. */
 export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: number): Write[] {
   const before = records.desired();
-  const { spec, grant, hash, restart, cause, rollback, jobs = before?.jobs } = next;
+  const {
+    spec,
+    grant,
+    hash,
+    restart,
+    cause,
+    rollback,
+    jobs = before?.jobs,
+    readable = before?.readable,
+  } = next;
   const desired: DesiredService = {
     spec,
     ...(grant && { grant }),
@@ -25,8 +34,10 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     createdMs: before?.createdMs ?? nowMs,
     ...(before?.promoted === true && before.hash === hash && { promoted: true }),
     ...(before?.stopped && before.deleted !== true && { stopped: before.stopped }),
+    ...(before?.virtualNumber !== undefined && { virtualNumber: before.virtualNumber }),
     ...(rollback && { rollback }),
     ...(jobs && { jobs }),
+    ...(readable && { readable }),
   };
   const status = records.status();
   const verdicts = verdictsOf(records, status);

@@ -86,6 +86,7 @@ export function serviceView(
     updated_ms: desired.updatedMs,
     version_ms: desired.versionMs,
     change_id: changeIdOf(desired),
+    pinned_images: Object.entries(status?.pins?.[desired.hash] ?? {}).map((pin) => pin.join('@')),
   };
   const problems = serviceProblems(world, {
     spec,
@@ -225,6 +226,7 @@ function instanceView(
     agent_id: instance.agentId,
     host: instance.host,
     ip: agent?.ip ?? '',
+    ...(instance.clusterNetwork && { cluster_network: true }),
     address: tasks[0]?.address ?? '',
     ports: instance.ports,
     version: instance.version,

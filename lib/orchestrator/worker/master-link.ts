@@ -28,6 +28,7 @@ export class MasterLink {
         records: all.flatMap(({ records }) => records),
         tasks: all.flatMap(({ tasks }) => tasks),
         agents: all.flatMap(({ agents }) => agents),
+        secrets: all.flatMap(({ secrets = [] }) => secrets),
         restoredMs: changes.restoredMs,
         historyStart: changes.historyStart,
       });

@@ -1,13 +1,14 @@
 // What a master and its orchestrator thread say to each other.
 import type { ErrorCode } from '../../base/index.js';
 import type { RequestAnswer, ResourceRequest, Survey } from '../../resources/index.js';
-import type { SchedulerReply, SchedulerRequest, agent } from '../../wire/index.js';
+import type { SchedulerReply, SchedulerRequest, agent, api } from '../../wire/index.js';
 import type { EncodedWrite } from '../engine/ports.js';
 import type { Changes } from '../engine/world.js';
 
 export interface Calls {
   write(writes: readonly EncodedWrite[]): Promise<number>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
+  rewrite(request: { readonly agentId: string; readonly call: api.RewriteCall }): Promise<object>;
   survey(waiting: readonly string[]): Promise<Survey | null>;
   obtain(call: {
     readonly waiting: readonly string[];

@@ -26,6 +26,7 @@ export async function runOrchestrator(
       logger: link.logger(),
       write: (writes) => link.call('write', writes),
       containers: (agentId) => link.call('containers', agentId),
+      rewrite: (agentId, call) => link.call('rewrite', { agentId, call }),
       accept: (offerIds, operations) =>
         framework.acceptOperations(offerIds, operations, { refuse_seconds: 0 }),
       decline: (offerIds) => framework.decline(offerIds, { refuse_seconds: 0 }),

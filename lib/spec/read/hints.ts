@@ -24,6 +24,10 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   timeZone: 'tz',
   timeLimit: 'timeout',
   stopGrace: 'stopgraceperiod killtimeout',
+  stopSignal: 'killsignal',
+  readOnlyRoot: 'readonly readonlyrootfs readonlyrootfilesystem',
+  extraHosts: 'addhost hostaliases',
+  ulimits: 'ulimit rlimits',
   failures: 'retries',
   grace: 'startperiod',
   name: 'id service job',
@@ -75,6 +79,12 @@ export function withHint(problem: Problem, kind: Spec['kind'], content: Record<s
       ...problem,
       text: 'must be a section such as {path: data, size: 10G}. Write SOURCE:PATH under `mounts`',
     };
+  const isNoSection = below.length === 0 && problem.text.startsWith('must be a section');
+  if (isNoSection && top === 'lookups') return { ...problem, text: `${problem.text}, such as {db: shop/db}` };
+  if (isNoSection && top === 'onChange')
+    return { ...problem, text: `${problem.text}, such as {lookups: signal, secrets: restart}` };
+  if (problem.path.at(-2) === 'envTemplates' && problem.text.endsWith('not a section'))
+    return { ...problem, text: 'begins with {, so it must be in quotes' };
   const isShare = top === 'update' && (below[0] === 'minHealthy' || below[0] === 'maxSurge');
   if (isShare && problem.text.startsWith('must be at most'))
     return { ...problem, text: `${problem.text}. For a number of instances, use ${below[0]}Count` };

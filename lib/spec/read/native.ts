@@ -61,8 +61,14 @@ function printedObjects(spec: Spec, rendered: Spec): Problem[] {
   const results = containersOf(rendered);
   const has = (text: string): boolean => text.includes(PRINTED_OBJECT);
   const text = `prints a whole section as ${PRINTED_OBJECT}. Templates are Liquid, not Go's: name one value, such as {{ env.X }} for {{ env "X" }} or {{ ports.http }}, or add \`| json\`. If another program renders the file, set template: false`;
-  return containersOf(spec).flatMap(({ files, env }, index) => {
+  return containersOf(spec).flatMap(({ files, env, envTemplates = {} }, index) => {
     if ([...Object.values(env), ...Object.values(spec.labels)].some(has)) return [];
+    const variable = Object.keys(envTemplates).find((name) => has(results[index]!.env[name]!));
+    if (variable !== undefined)
+      return {
+        path: [...containerPath(index), 'envTemplates', variable],
+        text: `prints a whole section as ${PRINTED_OBJECT}. Name one value, such as {{ lookups.db.address }}, or add \`| json\``,
+      };
     return files.flatMap(({ content }, i) =>
       has(results[index]!.files[i]!.content) && !has(content)
         ? { path: [...containerPath(index), 'files', i], text }
@@ -84,10 +90,16 @@ function renderProblems(spec: Spec): Problem[] {
   const { name, host, ip } = peer(0);
   const count = spec.kind === 'service' && spec.instances !== 'per-agent' ? spec.instances : 1;
   const peers = Array.from({ length: Math.min(Math.max(count, 1), 100) }, (_, i) => peer(i));
+  // Enough for a template that names the members of a quorum by their index.
+  const endpoints = Array.from({ length: 9 }, (_, ordinal) => ({ ip, port: 32_000 + ordinal, ordinal }));
+  const lookups = Object.fromEntries(Object.keys(spec.lookups ?? {}).map((key) => [key, endpoints]));
   try {
-    return printedObjects(spec, renderSpec(spec, { ordinal: 0, instance: name, host, ip, ports, peers }));
+    const context = { ordinal: 0, instance: name, host, ip, ports, peers, lookups };
+    return printedObjects(spec, renderSpec(spec, context));
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
+    const variable = Object.keys(spec.envTemplates ?? {}).find((key) => key === error.fields['path']);
+    if (variable !== undefined) return [{ path: ['envTemplates', variable], text: error.message }];
     const index = spec.files.findIndex(({ path }) => path === error.fields['path']);
     return [{ path: index < 0 ? ['sidecars'] : ['files', index], text: error.message }];
   }

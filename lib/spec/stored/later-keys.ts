@@ -9,6 +9,15 @@ export interface LaterKey {
   readonly level: number;
 }
 
+/** A key of containers, which services, their sidecars and jobs have. */
+function ofContainers(path: readonly string[], rest: Omit<LaterKey, 'kind' | 'path'>): LaterKey[] {
+  return [
+    { kind: 'service', path, ...rest },
+    { kind: 'service', path: ['sidecars', '*', ...path], ...rest },
+    { kind: 'job', path, ...rest },
+  ];
+}
+
 /** Append only. A section comes before its keys. */
 export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['update', 'minHealthyCount'], default: 'auto', level: 13 },
@@ -23,4 +32,33 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['envFile'], level: 13 },
   { kind: 'service', path: ['sidecars', '*', 'envFile'], level: 13 },
   { kind: 'job', path: ['envFile'], level: 13 },
+  { kind: 'service', path: ['envTemplates'], level: 13 },
+  { kind: 'service', path: ['sidecars', '*', 'envTemplates'], level: 13 },
+  { kind: 'job', path: ['envTemplates'], level: 13 },
+  { kind: 'service', path: ['lookups'], level: 13 },
+  { kind: 'job', path: ['lookups'], level: 13 },
+  { kind: 'service', path: ['onChange'], level: 13 },
+  { kind: 'service', path: ['onChange', 'lookups'], default: 'restart', level: 13 },
+  { kind: 'service', path: ['onChange', 'secrets'], default: 'ignore', level: 13 },
+  { kind: 'service', path: ['onChange', 'signal'], default: 'SIGHUP', level: 13 },
+  { kind: 'service', path: ['onChange', 'delay'], default: 5, level: 13 },
+  { kind: 'service', path: ['ports', '*', 'lb', 'certificate'], level: 13 },
+  { kind: 'service', path: ['ports', '*', 'lb', 'allowHttp'], level: 13 },
+  { kind: 'job', path: ['ports', '*', 'lb', 'certificate'], level: 13 },
+  { kind: 'job', path: ['ports', '*', 'lb', 'allowHttp'], level: 13 },
+  { kind: 'service', path: ['aliases'], level: 13 },
+  { kind: 'service', path: ['allowFrom'], level: 13 },
+  { kind: 'service', path: ['allowFrom', 'roles'], level: 13 },
+  { kind: 'service', path: ['allowFrom', 'anyRole'], level: 13 },
+  { kind: 'service', path: ['allowFrom', 'services'], level: 13 },
+  ...ofContainers(['stopSignal'], { level: 13 }),
+  ...ofContainers(['init'], { default: false, level: 13 }),
+  ...ofContainers(['hostname'], { level: 13 }),
+  ...ofContainers(['extraHosts'], { default: [], level: 13 }),
+  ...ofContainers(['tmpfs'], { default: [], level: 13 }),
+  ...ofContainers(['shmSize'], { level: 13 }),
+  ...ofContainers(['readOnlyRoot'], { default: false, level: 13 }),
+  ...ofContainers(['ulimits'], { default: {}, level: 13 }),
+  ...ofContainers(['sysctls'], { default: {}, level: 13 }),
+  ...ofContainers(['mounts', '*', 'noCopy'], { default: false, level: 13 }),
 ];

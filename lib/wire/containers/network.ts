@@ -12,6 +12,9 @@ export type NetworkSpec =
 /** The CNI network that every agent has. */
 export const BRIDGE_NETWORK = 'bridge';
 
+/** The network that spans all agents. While it is off, this is the name of a CNI network like any other. */
+export const CLUSTER_NETWORK = 'cluster';
+
 const MOST_PORTS = 256;
 
 export function networkOf(container: mesos.ContainerInfo, path: string): NetworkSpec {

@@ -1,11 +1,12 @@
 import type * as mesos from '../mesos/index.js';
 import { invalid, quoted, unsupported } from './faults.js';
 import { networkOf, type NetworkSpec } from './network.js';
-import { imageReferenceOf, type ImageReference } from '../../base/index.js';
+import { dockerOptionsOf, type DockerOptions } from './parameters.js';
+import { CONTAINER_HOSTNAME, imageReferenceOf, type ImageReference } from '../../base/index.js';
 import { volumesOf, type VolumeSpec } from './volumes.js';
 
 /** A ContainerInfo with an image, of either type, validated. */
-export interface ContainerSpec {
+export interface ContainerSpec extends DockerOptions {
   /** The two types differ in how a command combines with the image. */
   readonly type: 'MESOS' | 'DOCKER';
   readonly image: ImageReference;
@@ -40,11 +41,12 @@ export function containerSpecOf(container: mesos.ContainerInfo, path = 'containe
   if (container.tty_info !== undefined) unsupported(`${path}.tty_info`);
   if (linux.seccomp?.profile_name !== undefined) unsupported(`${path}.linux_info.seccomp.profile_name`);
   const network = networkOf(container, path);
-  if (hostname !== undefined && !/^[A-Za-z0-9][A-Za-z0-9.-]{0,63}$/.test(hostname))
+  if (hostname !== undefined && !CONTAINER_HOSTNAME.test(hostname))
     invalid(`${path}.hostname is ${quoted(hostname)}; use up to 64 letters, digits, dots and hyphens`);
   return {
     type,
     ...(type === 'DOCKER' ? dockerSource(container, path) : mesosSource(container, path)),
+    ...dockerOptionsOf(container.docker?.parameters ?? [], `${path}.docker.parameters`),
     network,
     ...(hostname === undefined ? {} : { hostname }),
     volumes: volumesOf(container.volumes ?? [], `${path}.volumes`),
@@ -60,9 +62,6 @@ function dockerSource({ docker, mesos: other }: mesos.ContainerInfo, path: strin
   if (docker === undefined || other !== undefined)
     invalid(`${path} of type DOCKER needs docker, and no mesos`);
   if (docker.volume_driver !== undefined) unsupported(`${path}.docker.volume_driver`);
-  // Marathon gives each task a label. Labels change nothing in a container.
-  const option = docker.parameters?.find(({ key }) => key !== 'label');
-  if (option !== undefined) unsupported(`${path}.docker.parameters with the key ${quoted(option.key)}`);
   return {
     image: referenceOf(docker.image, `${path}.docker.image`),
     forcePull: docker.force_pull_image ?? false,

@@ -22,6 +22,7 @@ export interface Subject {
 
 export interface SecretQuestion extends Subject {
   readonly name: string;
+  readonly latest?: boolean;
 }
 
 export interface AccessQuestion {
@@ -40,6 +41,7 @@ export type NamesQuestion =
 
 export type Question =
   | NamesQuestion
+  | { readonly kind: 'network'; readonly digest: string }
   | ({ readonly kind: 'secret' } & SecretQuestion)
   | ({ readonly kind: 'access' } & AccessQuestion);
 
@@ -55,6 +57,7 @@ export interface AgentAnswer {
   readonly visible: Uint8Array;
   readonly withoutRoot?: boolean;
   readonly names?: Uint8Array;
+  readonly network?: Uint8Array;
 }
 
 const SUBJECT = { frameworkId: text, taskId: text, executorId: text };
@@ -74,9 +77,10 @@ const access = struct<AccessQuestion>({
 export const agentQuestion: Codec<AgentQuestion> = struct<AgentQuestion>({
   id: uint64,
   question: embedded<Question>({
-    secret: nested(struct<SecretQuestion>({ ...SUBJECT, name: text })),
+    secret: nested(struct<SecretQuestion>({ ...SUBJECT, name: text, latest: bool })),
     access: nested(access),
     catalogue: nested(struct<{ readonly digest: string }>({ digest: text })),
+    network: nested(struct<{ readonly digest: string }>({ digest: text })),
     name: nested(struct<{ readonly name: string }>({ name: text })),
   }),
 });
@@ -88,4 +92,5 @@ export const agentAnswer: Codec<AgentAnswer> = struct<AgentAnswer>({
   visible: bytes,
   withoutRoot: bool,
   names: bytes,
+  network: bytes,
 });

@@ -147,6 +147,7 @@ export interface AgentRegistered {
   /** Empty if the master has no `auth`. */
   readonly authMode: string;
   readonly servesNames?: boolean;
+  readonly servesNetwork?: boolean;
 }
 
 /** `graceMs` of a kill is null when the task's own kill policy holds. */
@@ -297,6 +298,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       timeoutMs: uint64,
       authMode: text,
       servesNames: bool,
+      servesNetwork: bool,
       unknownTasks: repeated(struct<TaskRef>({ frameworkId: branded(), taskId: branded() })),
     }),
   ),

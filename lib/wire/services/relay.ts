@@ -80,6 +80,7 @@ export interface TunnelCall {
 }
 
 export const PROTOCOL_OF_TUNNELS = 2;
+export const PROTOCOL_OF_REWRITES = 2;
 
 export interface AgentRequest {
   readonly agentId: string;
@@ -89,6 +90,7 @@ export interface AgentRequest {
     | { readonly kind: 'call'; readonly value: agent.Call }
     | { readonly kind: 'diagnose'; readonly value: string }
     | { readonly kind: 'volume'; readonly value: Uint8Array }
+    | { readonly kind: 'rewrite'; readonly value: Uint8Array }
     | ({ readonly kind: 'tunnel' } & TunnelCall)
     | ({ readonly kind: 'readOutput' } & ReadOutput)
     | { readonly kind: 'readSession'; readonly container: string; readonly position: number }
@@ -166,6 +168,7 @@ export const agentRequest: MessageCodec<AgentRequest> = messageCodec(
       call: bare(nested(agentCall)),
       diagnose: bare(text),
       volume: bare(bytes),
+      rewrite: bare(bytes),
       readOutput: nested(
         struct<ReadOutput>({
           stderr: bool,
@@ -223,6 +226,7 @@ export const agentReply: MessageCodec<AgentReply> = messageCodec(
   CLIENT_MESSAGE_LIMIT_BYTES,
 );
 
+export const rewriteCall: MessageCodec<api.RewriteCall> = ownCodec('tepui.v1.RewriteCall');
 export const volumeCall: MessageCodec<api.VolumeCall> = ownCodec('tepui.v1.VolumeCall');
 export const volumeAnswer: MessageCodec<api.VolumeAnswer> = ownCodec('tepui.v1.VolumeAnswer');
 

@@ -11,6 +11,7 @@ import { DoorWorld } from '../door-world.js';
 /** Echoes its request, and ends its stream with an error after one message. */
 const echo = serve(discoveryService, {
   list: async ({ service }) => ({ index: 2 ** 40, services: [], removed: [], complete: service === '' }),
+  getCertificate: async ({ name }) => ({ pem: name }),
   watch: ({ service }, stream) => {
     if (service !== 'refused') stream.write({ index: 1, services: [], removed: [], complete: false });
     setImmediate(() => stream.fail(new TepuiError('OUT_OF_RANGE', 'too far')));

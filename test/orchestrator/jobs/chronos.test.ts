@@ -68,7 +68,7 @@ describe("Chronos's JSON", () => {
       constraints: [{ field: 'rack', operator: 'IS', value: 'r1' }],
       image: 'debian',
       network: 'bridge',
-      mounts: [{ source: '/srv', path: '/data', readOnly: true }],
+      mounts: [{ source: '/srv', path: '/data', readOnly: true, noCopy: false }],
     });
   });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { FULL_ACCESS } from '../../../lib/auth/index.js';
-import { SeededRandom, between } from '../../../lib/base/index.js';
+import { SeededRandom, between, type TepuiError } from '../../../lib/base/index.js';
 import { planApply, type Situation } from '../../../lib/orchestrator/api/apply.js';
 import type { Grant, Write } from '../../../lib/orchestrator/engine/core.js';
 import type { EncodedWrite } from '../../../lib/orchestrator/engine/ports.js';
@@ -42,6 +42,9 @@ export class ModelCluster {
   readonly tasks: Map<string, ModelTask> = new Map();
   readonly agents: Map<string, AgentFacts> = new Map();
   readonly secrets: Set<string> = new Set();
+  readonly secretVersions: Map<string, number> = new Map();
+  /** An agent is asked to rewrite a task's files. */
+  rewrite: (call: api.RewriteCall) => TepuiError | void = () => {};
   /** Called after each change of the state. */
   observers: (() => void)[] = [];
   /** Called before the engine makes a launch. */
@@ -94,6 +97,12 @@ export class ModelCluster {
     this.historyStart = ++this.revision;
     this.publish({ historyStart: this.historyStart });
     this.failOver();
+  }
+
+  setSecret(name: string): void {
+    this.secrets.add(name);
+    this.secretVersions.set(name, ++this.revision);
+    this.publish({ secrets: [[name, this.revision]] });
   }
 
   /** Makes a call of the API. */

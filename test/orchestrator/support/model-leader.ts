@@ -110,6 +110,7 @@ export class ModelLeader {
       records: [...records].map(([key, { version, value }]) => [key, version, value]),
       tasks: known.map(({ facts }) => [facts.id, facts]),
       agents: [...agents],
+      secrets: [...this.cluster.secretVersions],
       historyStart,
     });
     this.engine.connected();
@@ -145,6 +146,7 @@ export class ModelLeader {
             resolve(requests.map((request) => this.obtain(request)));
           }),
         ),
+      rewrite: (_, call) => this.remote(() => cluster.rewrite(call)),
       containers: async (agentId) => this.containers(agentId),
     };
   }
@@ -166,6 +168,7 @@ export class ModelLeader {
         records: all.flatMap(({ records }) => records),
         tasks: all.flatMap(({ tasks }) => tasks),
         agents: all.flatMap(({ agents }) => agents),
+        secrets: all.flatMap(({ secrets = [] }) => secrets),
       });
       then();
     });

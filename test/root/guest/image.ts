@@ -22,6 +22,7 @@ export const PACKAGES = [
   'skopeo',
   'golang-github-containers-common',
   'umoci',
+  'catatonit',
   'docker-registry',
   'busybox-static',
   'containernetworking-plugins',

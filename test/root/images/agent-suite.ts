@@ -4,11 +4,12 @@ import http from 'node:http';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { agentMessage } from '../../../lib/agent/grpc/messages.js';
-import type { ContainerSettings } from '../../../lib/agent/images/settings.js';
+import { CONTAINER_SETTINGS, type ContainerSettings } from '../../../lib/agent/images/settings.js';
 import type { Launch } from '../../../lib/agent/link.js';
 import { LOG_SETTINGS } from '../../../lib/agent/logs/settings.js';
+import { readControl, readCounters } from '../../../lib/agent/platform/cgroup-files.js';
 import type { StatusUpdate } from '../../../lib/agent/types.js';
-import type { mesos } from '../../../lib/wire/index.js';
+import { filledMountLabel, type mesos } from '../../../lib/wire/index.js';
 import { runTool } from '../../frameworks/install.js';
 import { AgentRig } from '../../support/agent/agent-process.js';
 import { launch } from '../../support/agent/launches.js';
@@ -40,6 +41,10 @@ function docker(
 
 function unified(name: string, more: More = {}, options: Partial<mesos.Image> = {}): mesos.ContainerInfo {
   return { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name }, ...options } }, ...more };
+}
+
+function parameters(...options: string[]): { parameters: mesos.Parameter[] } {
+  return { parameters: options.map((one) => ({ key: one.split(' ')[0]!, value: one.split(' ')[1] ?? '' })) };
 }
 
 describe('an agent with images', () => {
@@ -122,6 +127,75 @@ describe('an agent with images', () => {
     });
   }
 
+  function takesDockerOptions(): void {
+    it('applies the options of docker run', async () => {
+      const options = parameters(
+        'read-only',
+        'init',
+        'add-host db=10.1.2.3',
+        'add-host up:host-gateway',
+        'tmpfs /www:size=2m,mode=750,uid=101',
+        'tmpfs /run/a:exec',
+        'sysctl net.core.somaxconn=777',
+        'sysctl kernel.msgmni=55',
+      );
+      const script = [
+        'touch /new || echo read-only',
+        "tr '\\0' '\\n' < /proc/1/cmdline | head -1",
+        "grep -E ' (db|up)$' /etc/hosts",
+        'stat -c "%a %u" /www /run/a',
+        "df -k /www /run/a /dev/shm | awk 'NR > 1 {print $2}'",
+        'for d in /www /run/a; do printf "#!/bin/sh\\necho ran" > $d/x; chmod +x $d/x; $d/x || echo noexec; done',
+        'cat /proc/sys/net/core/somaxconn /proc/sys/kernel/msgmni',
+      ].join('; ');
+      const container = docker(plain, { linux_info: { shm_size: 8 } }, { network: 'BRIDGE', ...options });
+      assert.equal(
+        (await output(container, script)).join(),
+        'read-only,/dev/init,10.1.2.3 db,172.27.64.1 up,750 101,1777 0,2048,65536,8192,noexec,ran,777,55',
+      );
+      assert.notEqual(fs.readFileSync('/proc/sys/net/core/somaxconn', 'utf8'), '777\n');
+    });
+
+    it("sends the image's stop signal, or the task's, to process 1 alone", async () => {
+      const image = registry.push('winch', '--config.stopsignal=SIGWINCH');
+      const traps = 'for s in WINCH USR2 TERM; do trap "echo $s; sleep 0.1; exit" $s; done';
+      const child = `sh -c 'trap "echo child" WINCH USR2 TERM; echo up; while :; do sleep 0.02; done'`;
+      const command = { shell: false, value: 'sh', arguments: ['-c', `${traps}; ${child} & wait`] };
+      for (const [options, expected] of [
+        [[], 'WINCH'],
+        [['stop-signal usr2', 'init'], 'USR2'],
+      ] as const) {
+        const launched = start(docker(image, {}, parameters(...options)), command);
+        await written(rig, launched.task.taskId);
+        rig.master.kill(launched.task, WAIT_MS);
+        await ending(rig, launched);
+        assert.equal(rig.read(launched.task.taskId, 'stdout'), `up\n${expected}\n`);
+      }
+    });
+
+    it('sets the CPU quota after the runtime has done its work, and before the program starts', async () => {
+      const task = {
+        container: docker(plain),
+        command: { value: IDLE },
+        resources: resources('cpus:0.1;mem:64'),
+      };
+      const launched = launch(rig.master, `t${++launches}`, {
+        task: { ...task, limits: { cpus: { value: 0.1 } } },
+      });
+      await written(rig, launched.task.taskId);
+      const files = ['cpu.cfs_quota_us', 'cpu.max'];
+      const cgroup = traces()['cgroups']!.find((one) =>
+        files.some((file) => readControl(one, file) !== undefined),
+      )!;
+      assert.match(files.map((file) => readControl(cgroup, file) ?? '').join(''), /^10000\b/);
+      // Each throttled period stands for 10 ms of CPU time, whatever the host's load. The runtime takes about 100.
+      const throttled = readCounters(cgroup, 'cpu.stat')['nr_throttled']!;
+      assert.ok(throttled <= 5, `it was throttled ${throttled} times`);
+      rig.master.kill(launched.task, 0);
+      await ending(rig, launched);
+    });
+  }
+
   function withAgent(containers: Partial<ContainerSettings>, enforce = true, options: object = {}): void {
     before(async () => {
       const env = { CONTAINERS: JSON.stringify({ registries, cniConfigDir: at('cni'), ...containers }) };
@@ -145,7 +219,7 @@ describe('an agent with images', () => {
   }
 
   before(async () => {
-    for (const name of ['open', 'shown', 'cni']) fs.mkdirSync(at(name));
+    for (const name of ['open', 'shown', 'cni', 'plugins']) fs.mkdirSync(at(name));
     await registry.start();
     plain = registry.push('plain');
   });
@@ -168,6 +242,7 @@ describe('an agent with images', () => {
       hostPaths: [at('open')],
       readOnlyHostPaths: [at('shown'), ...host],
       allowedCapabilities: ['NET_RAW'],
+      cniPluginDirs: [...CONTAINER_SETTINGS.cniPluginDirs, at('plugins')],
     });
 
     it('pulls once for concurrent tasks, and gives each a writable layer of its own', async () => {
@@ -450,6 +525,116 @@ describe('an agent with images', () => {
     });
 
     keepsContainers();
+    takesDockerOptions();
+
+    it('reaps orphans only with an init process', async () => {
+      const orphan = '(sleep 0.2 & echo $! > /orphan); read p < /orphan';
+      const watch = 'while grep -q "^State:.[^Z]" /proc/$p/status; do :; done';
+      const reaped = 'for i in 1 2 3 4 5 6 7 8 9 10; do [ -e /proc/$p ] && sleep 0.1; done';
+      const script = `${orphan}; ${watch}; ${reaped}; [ -e /proc/$p ] && echo zombie || echo reaped`;
+      for (const [options, expected] of [
+        [[], 'zombie'],
+        [['init'], 'reaped'],
+      ] as const) {
+        const launched = start(docker(plain, {}, parameters(...options)), `(${script}) & exec sleep 600`);
+        assert.equal(await written(rig, launched.task.taskId), expected);
+        rig.master.kill(launched.task, 0);
+        await ending(rig, launched);
+      }
+    });
+
+    it("gives a limited caller no more memory than it has, and nobody the host's sysctls", async () => {
+      const limited = (container: mesos.ContainerInfo): Launch =>
+        launch(rig.master, `t${++launches}`, {
+          task: {
+            container,
+            command: { value: "df -k /big /dev/shm | awk 'NR > 1 {print $2}'", user: 'bin' },
+            resources: resources('cpus:1;mem:80'),
+          },
+          authorized: { user: 'bin', privileged: false, grant: { root: false, privileged: false } },
+        });
+      const greedy = docker(plain, { linux_info: { shm_size: 9000 } }, parameters('tmpfs /big:size=9g'));
+      await ending(rig, limited(greedy));
+      assert.equal(rig.read(`t${launches}`, 'stdout'), '81920\n81920\n');
+      const buffers = docker(plain, {}, { network: 'NONE', ...parameters('sysctl net.ipv4.tcp_rmem=9') });
+      assert.match((await ending(rig, limited(buffers))).message, /tcp_rmem needs `privileged`/);
+      assert.match(
+        await refusal(docker(plain, {}, parameters('sysctl net.core.somaxconn=9'))),
+        /would change the host, whose network namespace/,
+      );
+      const hog = start(
+        docker(plain, {}, parameters('tmpfs /a', 'tmpfs /b')),
+        'for d in a b; do dd if=/dev/zero of=/$d/f bs=1M count=40; done',
+      );
+      assert.equal((await ending(rig, hog)).reason, 'CONTAINER_LIMITATION_MEMORY');
+    });
+
+    it("fills a new volume once from the image's directory, and follows no link to the host's", async () => {
+      const run = async (id: string, target: string, value: string): Promise<string> => {
+        const mounts = [{ host_path: 'data', container_path: target, mode: 'RW' as const }];
+        const task = {
+          container: docker(plain, { volumes: mounts }),
+          command: { value: `cd $MESOS_SANDBOX/data; ${value}` },
+          labels: { labels: [filledMountLabel({ source: 'data', path: target })] },
+          resources: resources('cpus:1;mem:64'),
+        };
+        const volumes = [{ volume: { id, instance: 1, root: '' }, containerPath: 'data', readOnly: false }];
+        const { state, message } = await ending(rig, launch(rig.master, `t${++launches}`, { task, volumes }));
+        assert.equal(state, 'FINISHED', message);
+        return rig.read(`t${launches}`, 'stdout');
+      };
+      assert.equal(
+        await run(
+          'seeded',
+          '/seed',
+          'stat -c "%u:%g" .; stat -c "%u:%g %a" sub/file; cat sub/file; readlink link; rm -r *',
+        ),
+        '101:102\n101:102 750\nseed\n/etc/passwd\n',
+      );
+      assert.equal(await run('seeded', '/seed', 'stat -c %u .; ls'), '101\n');
+      assert.equal(fs.statSync(path.join(rig.folder, 'volumes/A1/seeded@1')).mode & 0o007, 0);
+      assert.equal(await run('escaping', '/escape', 'ls'), '');
+    });
+
+    it('learns the digest and stop signal of an image that an earlier release pulled, without a download', async () => {
+      const image = registry.push('older', '--config.stopsignal=SIGQUIT', '--config.env=V=older');
+      await output(docker(image), 'true');
+      const images = path.join(rig.folder, 'meta/image-cache/images');
+      const files = fs.readdirSync(images).map((name) => path.join(images, name, 'facts.json'));
+      const file = files.find((one) => fs.readFileSync(one, 'utf8').includes('V=older'))!;
+      const facts = (): unknown => JSON.parse(fs.readFileSync(file, 'utf8'));
+      const present = facts();
+      fs.writeFileSync(
+        file,
+        JSON.stringify(present, (key, one: unknown) => (/^(digest|stopSignal)$/.test(key) ? undefined : one)),
+      );
+      await output(docker(image), 'true');
+      assert.deepEqual(facts(), present);
+      const asked = registry.requests('older', 'sha256');
+      await output(docker(`${image}@${(present as { digest: string }).digest}`), 'true');
+      assert.equal(registry.requests('older', 'sha256'), asked);
+    });
+
+    it("joins a network despite other networks' bad files, and passes a plug-in no `capabilities`", async () => {
+      const plugins = [{ type: 'spy', capabilities: { portMappings: true } }];
+      fs.writeFileSync(at('plugins/spy'), `#!/bin/sh\ncat > ${at('told')}; echo {}`, { mode: 0o755 });
+      const files = {
+        '0-torn.conf': '{"name": ',
+        '1-typeless.conf': '{"name": "typeless"}',
+        'spied.conflist': JSON.stringify({ name: 'spied', cniVersion: '1.0.0', plugins }),
+      };
+      for (const [name, text] of Object.entries(files)) fs.writeFileSync(at(`cni/${name}`), text);
+      const on = (name: string): mesos.ContainerInfo => unified(plain, { network_infos: [{ name }] });
+      try {
+        for (const name of ['bridge', 'spied']) await output(on(name), 'true');
+        assert.match(await refusal(on('typeless')), /1-typeless.conf must be JSON with/);
+        assert.match(await refusal(on('torn')), /no network torn, unless it is in .*0-torn.conf/);
+      } finally {
+        for (const name of Object.keys(files)) fs.rmSync(at(`cni/${name}`));
+      }
+      const told = JSON.parse(fs.readFileSync(at('told'), 'utf8')) as Record<string, unknown>;
+      assert.deepEqual([told['capabilities'], told['runtimeConfig']], [undefined, { portMappings: [] }]);
+    });
 
     it('runs a custom executor in an image', async () => {
       const volumes = host.map((one) => ({ host_path: one, container_path: one, mode: 'RO' as const }));
@@ -509,6 +694,7 @@ describe('an agent with images', () => {
   describe('and crun', () => {
     withAgent({ runtime: 'crun' });
     keepsContainers();
+    takesDockerOptions();
 
     it('holds a container to its memory limit and its seccomp profile', async () => {
       assert.deepEqual(await output(docker(plain), 'unshare -U true || echo refused'), ['refused']);

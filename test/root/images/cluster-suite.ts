@@ -12,7 +12,7 @@ import {
   type TaskInfo,
   type TaskStatus,
 } from '../../../lib/client/index.js';
-import { secretsService } from '../../../lib/wire/index.js';
+import { secretsService, type api } from '../../../lib/wire/index.js';
 import { ServiceClient } from '../../orchestrator/support/service-client.js';
 import { eventually } from '../../support/eventually.js';
 import { filesContaining } from '../../support/file-search.js';
@@ -107,6 +107,34 @@ describe('a cluster with an image in a local registry', () => {
     client.operator.close();
   });
 
+  it('rewrites a mounted file and a secret of a container that runs, and signals it', async () => {
+    const client = new ServiceClient([master.address]);
+    const setKey = (value: string) =>
+      client.operator.invoke(secretsService.methods.setSecret, { name: 'reload', value: Buffer.from(value) });
+    await setKey('one');
+    await client.apply({
+      name: 'reload',
+      image: web,
+      cpus: 0.5,
+      command: `show() { cat /etc/peers /run/key > /www/index.html; }; trap show HUP; show; httpd -p 80 -h /www; while :; do sleep 0.1; done`,
+      lookups: { own: { service: 'reload', optional: true } },
+      files: [{ path: 'peers', content: '{{ lookups.own.endpoints | size }} ' }],
+      mounts: ['peers:/etc/peers:ro'],
+      secretFiles: { '/run/key': 'reload' },
+      onChange: { lookups: 'signal', secrets: 'signal', delay: 0.1 },
+      ports: [{ name: 'http', containerPort: 80 }],
+      ready: '/',
+      stopGrace: 0,
+    });
+    const [instance] = (await client.healthy('reload')).instances;
+    await eventually(async () => (await page(instance!.address)) === '1 one', WAIT_MS);
+    await setKey('two');
+    await eventually(async () => (await page(instance!.address)) === '1 two', WAIT_MS);
+    assert.equal((await client.healthy('reload')).restarts, 0);
+    await client.remove('reload');
+    client.operator.close();
+  });
+
   it("starts a container, its checks and exec in its working directory, and follows no link to the host's", async () => {
     const client = new ServiceClient([master.address]);
     const common = { image: web, cpus: 0.5, stopGrace: 0 };
@@ -127,6 +155,90 @@ describe('a cluster with an image in a local registry', () => {
     assert.notEqual((await tepui('exec', side!, '--', 'pwd')).code, 0);
     assert.deepEqual(fs.readdirSync(outside), []);
     await client.remove('placed');
+    client.operator.close();
+  });
+
+  it('keeps a version on its build when the tag moves, and takes the new build at a restart', async () => {
+    const client = new ServiceClient([master.address]);
+    const image = registry.push('moving', '--config.env=BUILD=1');
+    const builds = async (version: number, count: number): Promise<string> => {
+      const isDone = (one: api.ServiceStatus): boolean =>
+        one.state === 'healthy' && one.version === version && one.ready === count;
+      const { instances } = await client.until('pinned', isDone);
+      const pages = instances.map(({ ports }) =>
+        eventually(() => page(`127.0.0.1:${ports[0]!.port}`), WAIT_MS),
+      );
+      return (await Promise.all(pages)).join('');
+    };
+    await client.apply({
+      name: 'pinned',
+      image,
+      pull: 'always',
+      instances: 2,
+      command: 'printf $BUILD > /www/index.html; exec httpd -f -p $PORT -h /www',
+      ports: ['http'],
+      ready: { type: 'tcp', interval: 0.2 },
+      stopGrace: 0,
+    });
+    assert.equal(await builds(1, 2), '11');
+    registry.push('moving', '--config.env=BUILD=2');
+    await client.call('scaleService', { name: 'pinned', instances: 3 });
+    assert.equal(await builds(1, 3), '111');
+    assert.equal(registry.requests('moving', '1'), 1);
+    assert.match((await tepui('services', 'show', 'pinned')).stdout, /moving:1@sha256:[0-9a-f]{64}/);
+    await client.call('scaleService', { name: 'pinned', instances: 1 });
+    await client.call('restartService', { name: 'pinned' });
+    assert.equal(await builds(2, 1), '2');
+    await client.call('undoService', { name: 'pinned', version: 1 });
+    assert.equal(await builds(3, 1), '1');
+    await client.remove('pinned');
+    client.operator.close();
+  });
+
+  it("gives each container of a pod its own options of docker run, and fills the pod's volumes unless it says nocopy", async () => {
+    const client = new ServiceClient([master.address]);
+    const common = { image: web, command: 'exec sleep 600', stopGrace: 0 };
+    await client.apply({
+      ...common,
+      name: 'options',
+      network: 'bridge',
+      init: true,
+      hostname: 'main-1',
+      shmSize: 16,
+      ulimits: { nofile: { soft: 100, hard: 200 }, core: 0 },
+      sysctls: { 'net.core.somaxconn': '777' },
+      volumes: ['full', 'bare'].map((one) => ({ path: one, size: 1 })),
+      mounts: ['full:/www', 'bare:/srv/seed:nocopy'],
+      sidecars: [
+        {
+          ...common,
+          name: 'side',
+          readOnlyRoot: true,
+          tmpfs: ['/tmp'],
+          extraHosts: ['up=host-gateway'],
+          mounts: ['full:/shared'],
+        },
+      ],
+      update: { stableFor: 0.1 },
+    });
+    const [main, side] = (await client.healthy('options')).instances[0]!.task_ids;
+    const inside = async (task: string, script: string): Promise<string> =>
+      (await tepui('exec', task, '--', 'sh', '-c', `echo $(${script})`)).stdout;
+    assert.equal(
+      await inside(
+        main!,
+        "hostname; awk '/open files/ {print $4, $5}' /proc/1/limits; df -k /dev/shm | awk 'NR > 1 {print $2}'; ls /srv/seed",
+      ),
+      'main-1 100 200 16384\n',
+    );
+    assert.equal(
+      await inside(
+        side!,
+        'touch /a || touch /tmp/a; ls /tmp; cat /shared/* /proc/sys/net/core/somaxconn; tail -1 /etc/hosts',
+      ),
+      'a hello 777 172.27.64.1 up\n',
+    );
+    await client.remove('options');
     client.operator.close();
   });
 

@@ -75,7 +75,16 @@ export class Registry {
     );
     fs.writeFileSync(path.join(root, 'etc/group'), 'root:x:0:\napp:x:2345:\nextra:x:3456:app\n');
     fs.writeFileSync(path.join(root, 'www/index.html'), 'hello\n');
+    fs.mkdirSync(path.join(root, 'srv/seed/sub'), { recursive: true });
+    fs.writeFileSync(path.join(root, 'srv/seed/sub/file'), 'seed\n');
+    fs.symlinkSync('/etc/passwd', path.join(root, 'srv/seed/link'));
+    // On the host these lead to its own /srv/seed and /usr.
+    fs.symlinkSync('/srv/seed', path.join(root, 'seed'));
+    fs.symlinkSync('../../../../../../../../../../usr', path.join(root, 'escape'));
     runTool('chmod', ['-R', 'a+rX', root]);
+    runTool('chown', ['-hR', '101:102', path.join(root, 'srv/seed')]);
+    fs.chmodSync(path.join(root, 'srv/seed'), 0o700);
+    fs.chmodSync(path.join(root, 'srv/seed/sub/file'), 0o4750);
     const base = `${this.path('layout')}:base`;
     runTool('umoci', ['init', '--layout', this.path('layout')]);
     runTool('umoci', ['new', '--image', base]);

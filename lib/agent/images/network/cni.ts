@@ -29,6 +29,8 @@ export interface Attachment {
   /** The file at which its network namespace is mounted. */
   readonly netns: string;
   readonly network: Network;
+  /** In the cluster network: the file of the namespace that has the other end of the container's link. */
+  readonly router?: string;
   readonly pluginDirs: readonly string[];
   readonly ports: readonly PortMapping[];
   /** Absent until every plug-in has succeeded. */
@@ -59,7 +61,7 @@ export async function detach(attachment: Attachment): Promise<void> {
     await call('DEL', plugin, mounted ? attachment : { ...attachment, netns: '' }).catch((error: Error) =>
       failures.push(error),
     );
-  if (mounted) libc('umount2', netns, MNT_DETACH);
+  unmountNamespace(netns);
   if (failures.length > 0) throw failures[0]!;
 }
 
@@ -68,12 +70,19 @@ export function addressesOf({ result }: Attachment): string[] {
   return (result?.ips ?? []).map(({ address }) => address.split('/')[0]!);
 }
 
-function isNamespace(file: string): boolean {
+export function unmountNamespace(file: string): void {
+  if (isNamespace(file)) libc('umount2', file, MNT_DETACH);
+}
+
+export function isNamespace(file: string): boolean {
   return fs.statSync(file, { throwIfNoEntry: false })?.dev === fs.statSync('/proc/self/ns/net').dev;
 }
 
 async function call(command: 'ADD' | 'DEL', plugin: Plugin, attachment: Attachment): Promise<string> {
-  const { containerId, netns, network, pluginDirs, ports, result } = attachment;
+  const { containerId, netns, network, pluginDirs, ports, result, router } = attachment;
+  const isInRouter = router !== undefined && plugin.type === 'ptp';
+  // The link and the record of its address went with the router.
+  if (isInRouter && command === 'DEL' && !isNamespace(router)) return '';
   const file = findTool(plugin.type, pluginDirs);
   if (file === undefined)
     throw new Error(`the CNI plug-in ${plugin.type} is not in ${pluginDirs.join(', ')}`);
@@ -82,12 +91,14 @@ async function call(command: 'ADD' | 'DEL', plugin: Plugin, attachment: Attachme
     containerPort: one.container_port,
     protocol: one.protocol,
   }));
+  // The specification has the runtime turn `capabilities` into `runtimeConfig`, and not pass it on.
+  const { capabilities, ...own } = plugin;
   const input = JSON.stringify({
-    ...plugin,
+    ...own,
     name: network.name,
     cniVersion: network.cniVersion,
     prevResult: result,
-    ...(plugin.capabilities?.['portMappings'] === true ? { runtimeConfig: { portMappings } } : {}),
+    ...(capabilities?.['portMappings'] === true ? { runtimeConfig: { portMappings } } : {}),
   });
   const env = {
     CNI_COMMAND: command,
@@ -96,5 +107,6 @@ async function call(command: 'ADD' | 'DEL', plugin: Plugin, attachment: Attachme
     CNI_IFNAME: 'eth0',
     CNI_PATH: pluginDirs.join(':'),
   };
-  return (await runTool(file, [], { env, input, timeoutMs: PLUGIN_LIMIT_MS })).toString();
+  const [program = file, ...args] = isInRouter ? ['nsenter', `--net=${router}`, file] : [];
+  return (await runTool(program, args, { env, input, timeoutMs: PLUGIN_LIMIT_MS })).toString();
 }

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { HOST_GATEWAY, type ExtraHost } from '../../../base/index.js';
 import type { Mount } from '../../holder/port.js';
 import { addressesOf, type Attachment } from './cni.js';
 
@@ -28,6 +29,13 @@ export function writeNameFiles(
   }
 }
 
+/** Adds to the file that `writeNameFiles` wrote. Without a gateway, the host is on loopback or out of reach. */
+export function addExtraHosts(bundle: string, hosts: readonly ExtraHost[], attachment?: Attachment): void {
+  const gateway = attachment?.result?.ips?.[0]?.gateway ?? '127.0.0.1';
+  const lines = hosts.map(({ name, address }) => `${address === HOST_GATEWAY ? gateway : address} ${name}\n`);
+  fs.appendFileSync(path.join(bundle, 'hosts'), lines.join(''));
+}
+
 export function nameMounts(bundle: string): Mount[] {
   return NAMES.map((name) => ({ source: path.join(bundle, name), target: `/etc/${name}`, readOnly: true }));
 }
@@ -40,8 +48,11 @@ function resolverOf(attachment: Attachment | undefined): string {
   ];
   if (nameservers.length > 0) return lines.join('');
   // No second server: musl asks all at once, and would take another's NXDOMAIN for a name of the cluster.
-  if (attachment?.nameserver !== undefined)
-    return `nameserver ${attachment.nameserver}\n${read('/etc/resolv.conf').replaceAll(ANY_SERVER, '')}`;
+  if (attachment?.nameserver !== undefined) {
+    // In the cluster network, `db` is asked as it is before any search domain is tried.
+    const options = attachment.router === undefined ? '' : '\noptions ndots:0\n';
+    return `nameserver ${attachment.nameserver}\n${read('/etc/resolv.conf').replaceAll(ANY_SERVER, '')}${options}`;
+  }
   const reachable = read('/etc/resolv.conf').replaceAll(LOOPBACK_SERVER, '');
   return /^\s*nameserver/m.test(reachable) ? reachable : read(UPSTREAM_SERVERS) || reachable;
 }

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
-import { BRIDGE_NETWORK, type NetworkSpec } from '../../../wire/index.js';
+import { BRIDGE_NETWORK, CLUSTER_NETWORK, type NetworkSpec } from '../../../wire/index.js';
 import type { ContainerSettings } from '../settings.js';
 import { findTool } from '../tools.js';
 import type { Network } from './cni.js';
@@ -22,6 +22,8 @@ export function networkFor(
   settings: ContainerSettings,
 ): Network {
   const configured = configuredNetwork(name, settings);
+  if (configured === undefined && name === CLUSTER_NETWORK)
+    throw new Error("the cluster network is off; add `network: {}` to the masters' configuration");
   if (configured === undefined && !BRIDGE_NAMES.includes(name))
     throw new Error(
       `this agent has no network ${name}; use ${BRIDGE_NETWORK}, or add it to containers.cniConfigDir`,
@@ -72,23 +74,35 @@ function bridge({ bridgeSubnet }: ContainerSettings): Network {
   };
 }
 
+/** A file that cannot be read fails only the network that it names. If it names none, it is blamed for a missing one. */
 function configuredNetwork(name: string, { cniConfigDir }: ContainerSettings): Network | undefined {
-  if (cniConfigDir === undefined) return undefined;
-  return fs
+  if (cniConfigDir === undefined || !fs.existsSync(cniConfigDir)) return undefined;
+  const files = fs
     .readdirSync(cniConfigDir)
     .filter((file) => /\.(conf|conflist|json)$/.test(file))
     .sort()
-    .map((file) => readNetwork(path.join(cniConfigDir, file)))
-    .find((network) => network.name === name);
+    .map((file) => readNetworkFile(path.join(cniConfigDir, file)));
+  const own = files.filter((one) => one.name === name);
+  const network = own.find((one) => one.network !== undefined)?.network;
+  if (network !== undefined) return network;
+  const fault = 'must be JSON with name, cniVersion, and either type or plugins';
+  if (own.length > 0) throw new Error(`${own[0]!.file} ${fault}`);
+  const nameless = files.find((one) => one.name === undefined);
+  if (nameless !== undefined && !BRIDGE_NAMES.includes(name))
+    throw new Error(`this agent has no network ${name}, unless it is in ${nameless.file}, which ${fault}`);
+  return undefined;
 }
 
-function readNetwork(file: string): Network {
+function readNetworkFile(file: string): { file: string; name?: string | undefined; network?: Network } {
+  let json: unknown;
   try {
-    const parsed = fileSchema.parse(JSON.parse(fs.readFileSync(file, 'utf8')));
-    return 'type' in parsed
-      ? { name: parsed.name, cniVersion: parsed.cniVersion, plugins: [parsed] }
-      : parsed;
-  } catch (cause) {
-    throw new Error(`${file} must be JSON with name, cniVersion, and either type or plugins`, { cause });
+    // Reading a named pipe would stop the agent.
+    if (fs.statSync(file).isFile()) json = JSON.parse(fs.readFileSync(file, 'utf8'));
+  } catch {
+    return { file };
   }
+  const { data } = fileSchema.safeParse(json);
+  if (data === undefined) return { file, name: z.object({ name: z.string() }).safeParse(json).data?.name };
+  const { name, cniVersion } = data;
+  return { file, name, network: 'type' in data ? { name, cniVersion, plugins: [data] } : data };
 }

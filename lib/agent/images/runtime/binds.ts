@@ -74,6 +74,6 @@ function contains(directory: string, file: string): boolean {
   return path.relative(directory, file).split('/')[0] !== '..';
 }
 
-function parentsFirst(a: Mount, b: Mount): number {
+export function parentsFirst(a: Mount, b: Mount): number {
   return a.target.split('/').length - b.target.split('/').length;
 }

@@ -24,6 +24,10 @@ export interface BundleRecord {
   readonly runOptions: readonly string[];
   /** What is mounted at `binds/0`, `binds/1`, …. */
   readonly sources: readonly string[];
+  /** The options of each tmpfs. They are mounted at the `binds` after those. */
+  readonly tmpfs?: readonly string[];
+  /** Of the image. */
+  readonly digest?: string | undefined;
   readonly process: OciProcess;
   readonly imageEnv: readonly string[];
   readonly hostVariables: Readonly<Record<string, string>>;

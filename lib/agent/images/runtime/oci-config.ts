@@ -4,6 +4,7 @@ import type { ContainerSpec } from '../../../wire/index.js';
 import type { Mount, SpawnOrder } from '../../holder/port.js';
 import type { Rlimit } from '../../platform/rlimits.js';
 import type { Capabilities } from './capabilities.js';
+import type { OciHook } from './late-quota.js';
 import { seccompProfile } from './seccomp.js';
 
 /** The `config.json` of the OCI runtime specification. */
@@ -22,8 +23,10 @@ export interface OciInput {
   readonly process: OciProcess;
   readonly capabilities: Capabilities;
   readonly hostname: string;
-  /** Their sources are in the bundle. */
-  readonly binds: readonly Mount[];
+  /** No task can replace their sources. */
+  readonly binds: readonly (Mount & { readonly noExec?: boolean })[];
+  /** They run on the host, before any code of the container. */
+  readonly hooks: readonly OciHook[];
   /** Files of namespaces to join, by OCI type. */
   readonly joined: Readonly<Partial<Record<string, string>>>;
   readonly devices: readonly string[];
@@ -72,12 +75,14 @@ export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefine
   const rules = devices.map(({ type, major, minor }) => ({ allow: true, type, major, minor, access: 'rw' }));
   const rest = JSON.stringify({
     ociVersion: '1.0.2',
-    root: { path: 'rootfs' },
+    root: { path: 'rootfs', readonly: spec.readOnlyRoot },
+    hooks: { createRuntime: input.hooks },
     ...(joined['uts'] === undefined ? { hostname } : {}),
     mounts: mountsOf(input),
     linux: {
       namespaces: namespacesOf(input),
       cgroupsPath,
+      sysctl: Object.fromEntries(spec.sysctls.map(({ name, value }) => [name, value])),
       devices,
       resources: { devices: [{ allow: spec.privileged, access: 'rwm' }, ...(spec.privileged ? [] : rules)] },
       ...(spec.privileged ? {} : { maskedPaths: MASKED, readonlyPaths: READ_ONLY }),
@@ -120,11 +125,11 @@ function mountsOf({ spec, binds }: OciInput): object[] {
     mount('/sys', 'sysfs', system),
     mount('/sys/fs/cgroup', 'cgroup', system),
     // Not recursive: a mount below a read-only one would stay writable.
-    ...binds.map(({ source, target, readOnly }) =>
+    ...binds.map(({ source, target, readOnly, noExec = false }) =>
       mount(
         target,
         'bind',
-        [...(readOnly ? ['bind', 'ro'] : ['rbind']), 'rprivate', 'nosuid', 'nodev'],
+        [...(readOnly ? ['bind', 'ro'] : ['rbind']), 'rprivate', ...(noExec ? SAFE : ['nosuid', 'nodev'])],
         source,
       ),
     ),

@@ -32,12 +32,19 @@ function mountLayers(): void {
   }
 }
 
+/** Not left to the runtime: runc 1.1.5 replaces the mode with that of the image's directory. */
+function mountTmpfs(mountPoint: string, options: string): void {
+  fs.mkdirSync(mountPoint);
+  libc('mount', 'tmpfs', mountPoint, 'tmpfs', MS_NODEV, Buffer.from(`${options}\0`));
+}
+
 function start(bundle: string): void {
-  const { id, runtime, runOptions, sources } = readRecord(bundle)!;
+  const { id, runtime, runOptions, sources, tmpfs = [] } = readRecord(bundle)!;
   process.chdir(bundle);
   enterOwnMountNamespace();
   mountLayers();
   sources.forEach((source, i) => mountFrom(source, `binds/${i}`));
+  tmpfs.forEach((options, i) => mountTmpfs(`binds/${sources.length + i}`, options));
   // Node ignores these signals and closes these files on exec.
   for (const name of ['SIGPIPE', 'SIGXFSZ'] as const) libc('signal', constants.signals[name], SIG_DFL);
   for (const fd of [0, 1, 2]) closeOnExec(fd, false);

@@ -11,12 +11,15 @@ export interface ImageConfig {
   readonly entrypoint: readonly string[];
   readonly cmd: readonly string[];
   readonly workingDir: string;
+  readonly stopSignal?: string | undefined;
 }
 
 export interface ImageFacts {
   readonly config: ImageConfig;
   /** Unpacked. */
   readonly bytes: number;
+  /** An earlier release recorded neither this nor the stop signal. */
+  readonly digest?: string;
 }
 
 const MOST_JSON_BYTES = 4 << 20;
@@ -30,6 +33,7 @@ const configSchema = z.object({
       Entrypoint: strings,
       Cmd: strings,
       WorkingDir: z.string().nullish(),
+      StopSignal: z.string().nullish(),
     })
     .nullish(),
 });
@@ -48,14 +52,24 @@ export class Pull {
 
   /** Asks the registry which manifest the name stands for now. */
   async digest(): Promise<string> {
-    const { registry, name, auth, insecure } = this.source;
+    const { registry, name, auth } = this.source;
     // In a file, since every user of the host can read the arguments of a process.
     const auths = auth === undefined ? {} : { [registry]: { auth } };
     fs.writeFileSync(path.join(this.cwd, 'auth.json'), JSON.stringify({ auths }), { mode: 0o600 });
     const pinned = name.split('@')[1];
-    const options = ['--raw', '--authfile=auth.json', ...(insecure ? ['--tls-verify=false'] : [])];
-    const manifest = await this.run('skopeo', 'inspect', ...options, `docker://${name}`);
+    const manifest = await this.inspect('--raw', name);
     return pinned ?? `sha256:${sha256(manifest)}`;
+  }
+
+  /** Asks for the configuration alone, for an image whose files are there. */
+  async describe(digest: string): Promise<ImageConfig> {
+    const json = await this.inspect('--config', `${this.source.repository}@${digest}`);
+    return imageConfig(configSchema.parse(JSON.parse(json.toString())));
+  }
+
+  private inspect(option: string, name: string): Promise<Buffer> {
+    const access = ['--authfile=auth.json', ...(this.source.insecure ? ['--tls-verify=false'] : [])];
+    return this.run('skopeo', 'inspect', option, ...access, `docker://${name}`);
   }
 
   /** Leaves the image's files in `image/rootfs`. */
@@ -68,22 +82,14 @@ export class Pull {
     fs.mkdirSync(path.join(this.cwd, 'image'));
     await this.run('umoci', 'raw', 'unpack', '--image', 'layout:pulled', 'image/rootfs');
     const kilobytes = Number.parseInt((await this.run('du', '-sk', 'image')).toString(), 10);
-    return { config, bytes: kilobytes * 1024 };
+    return { config, bytes: kilobytes * 1024, digest };
   }
 
   private config(): ImageConfig {
     const blob = ({ digest }: { digest: string }): string => `blobs/${digest.replace(':', '/')}`;
     const index = this.read('index.json', z.object({ manifests: z.tuple([descriptor]) }));
     const manifest = this.read(blob(index.manifests[0]), z.object({ config: descriptor }));
-    const { User, Env, Entrypoint, Cmd, WorkingDir } =
-      this.read(blob(manifest.config), configSchema).config ?? {};
-    return {
-      user: User ?? '',
-      env: Env ?? [],
-      entrypoint: Entrypoint ?? [],
-      cmd: Cmd ?? [],
-      workingDir: WorkingDir ?? '',
-    };
+    return imageConfig(this.read(blob(manifest.config), configSchema));
   }
 
   private read<T>(name: string, schema: z.ZodType<T>): T {
@@ -97,4 +103,16 @@ export class Pull {
   private run(tool: string, ...args: string[]): Promise<Buffer> {
     return runTool(tool, args, { cwd: this.cwd, signal: this.signal });
   }
+}
+
+function imageConfig({ config }: z.output<typeof configSchema>): ImageConfig {
+  const { User, Env, Entrypoint, Cmd, WorkingDir, StopSignal } = config ?? {};
+  return {
+    user: User ?? '',
+    env: Env ?? [],
+    entrypoint: Entrypoint ?? [],
+    cmd: Cmd ?? [],
+    workingDir: WorkingDir ?? '',
+    stopSignal: StopSignal ?? undefined,
+  };
 }

@@ -14,6 +14,10 @@ export interface ImageSource {
   readonly insecure: boolean;
   /** Its key in the cache. What one framework's password pulled is not found without that password. */
   readonly key: string;
+  /** Its key, had it been named by this digest. */
+  keyOf(digest: string): string;
+  /** For a name with a digest: that, and the key of its tag, which may have brought the same image. */
+  readonly pinned?: { readonly digest: string; readonly tagKey: string };
 }
 
 const DOCKER_HUB = 'docker.io';
@@ -31,13 +35,17 @@ export function sourceOf({ image, auths }: ContainerSpec, settings: ContainerSet
   const own = Object.entries(auths).find(([key]) => canonical(key) === registry)?.[1];
   const configured =
     username === undefined ? undefined : Buffer.from(`${username}:${password}`).toString('base64');
+  const keyOfName = (one: string): string => sha256(`${one}\0${own ?? ''}`);
+  const tagKey = keyOfName(`${repository}:${image.tag}`);
   return {
     registry,
     repository,
     name,
     auth: own ?? configured,
     insecure,
-    key: sha256(`${name}\0${own ?? ''}`),
+    key: keyOfName(name),
+    keyOf: (digest) => keyOfName(`${repository}@${digest}`),
+    ...(image.digest !== undefined && { pinned: { digest: image.digest, tagKey } }),
   };
 }
 

@@ -39,6 +39,8 @@ export class ImageStore {
   private readonly waiting: Set<string> = new Set();
   /** Of the pulls under way. */
   private readonly deadlines: Set<AbortSignal> = new Set();
+  /** The images of an earlier release that this process has asked the registry about. */
+  private readonly askedAbout: Set<string> = new Set();
   private recovered = false;
 
   constructor(root: string, settings: ContainerSettings, logger: Logger) {
@@ -62,13 +64,16 @@ export class ImageStore {
     force: boolean,
     signal: AbortSignal,
   ): Promise<Image> {
-    const cached = force ? undefined : this.lookUp(source.key);
-    if (cached === undefined) this.waiting.add(containerId);
-    const directory =
-      cached ??
-      (await this.pulls
-        .run(source.key, signal, (own) => this.pullInTurn(source, own))
-        .finally(() => this.waiting.delete(containerId)));
+    let directory = force ? undefined : this.cached(source);
+    if (directory === undefined) directory = await this.awaitPull(containerId, source, signal);
+    else if (factsOf(directory).digest === undefined && !this.askedAbout.has(directory)) {
+      // Only the registry knows its digest and stop signal. If that does not answer, the image runs without them.
+      const known = directory;
+      this.used.set(containerId, path.join(known, 'rootfs'));
+      directory = await this.awaitPull(containerId, source, signal).catch(() => known);
+      signal.throwIfAborted();
+      this.askedAbout.add(known);
+    }
     const rootfs = path.join(directory, 'rootfs');
     this.used.set(containerId, rootfs);
     fs.utimesSync(factsFile(directory), new Date(), new Date());
@@ -93,6 +98,24 @@ export class ImageStore {
     return true;
   }
 
+  private cached(source: ImageSource): string | undefined {
+    const found = this.lookUp(source.key);
+    if (found !== undefined || source.pinned === undefined) return found;
+    const byTag = this.lookUp(source.pinned.tagKey);
+    return byTag === this.directoryOf(source, source.pinned.digest) ? byTag : undefined;
+  }
+
+  private directoryOf({ repository }: ImageSource, digest: string): string {
+    return path.join(this.root, 'images', sha256(`${repository}@${digest}`));
+  }
+
+  private awaitPull(containerId: string, source: ImageSource, signal: AbortSignal): Promise<string> {
+    this.waiting.add(containerId);
+    return this.pulls
+      .run(source.key, signal, (own) => this.pullInTurn(source, own))
+      .finally(() => this.waiting.delete(containerId));
+  }
+
   private lookUp(key: string): string | undefined {
     const link = path.join(this.root, 'names', key);
     return fs.existsSync(link) ? path.resolve(path.dirname(link), fs.readlinkSync(link)) : undefined;
@@ -114,13 +137,20 @@ export class ImageStore {
     try {
       const pull = new Pull(source, scratch, AbortSignal.any([signal, deadline]));
       const digest = await pull.digest();
-      const directory = path.join(this.root, 'images', sha256(`${source.repository}@${digest}`));
+      const directory = this.directoryOf(source, digest);
       if (!fs.existsSync(directory)) {
         this.add(path.join(scratch, 'image'), await pull.unpack(digest), directory);
         this.logger.info({ image: source.name, digest }, 'pulled an image');
+      } else if (factsOf(directory).digest === undefined) {
+        const facts = { ...factsOf(directory), config: await pull.describe(digest), digest };
+        fs.writeFileSync(factsFile(scratch), JSON.stringify(facts), { flush: true });
+        fs.renameSync(factsFile(scratch), factsFile(directory));
       }
-      fs.symlinkSync(path.join('../images', path.basename(directory)), path.join(scratch, 'link'));
-      fs.renameSync(path.join(scratch, 'link'), path.join(this.root, 'names', source.key));
+      // Later instances of a service name the digest, and must find the image even after its tag has moved on.
+      for (const key of [source.key, source.keyOf(digest)]) {
+        fs.symlinkSync(path.join('../images', path.basename(directory)), path.join(scratch, 'link'));
+        fs.renameSync(path.join(scratch, 'link'), path.join(this.root, 'names', key));
+      }
       return directory;
     } catch (cause) {
       const why = deadline.aborted

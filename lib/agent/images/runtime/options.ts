@@ -1,0 +1,67 @@
+// What the options of `docker run` make of a container.
+import { isOptionFault, parseSignal, type Tmpfs } from '../../../base/index.js';
+import type { ContainerSpec } from '../../../wire/index.js';
+import type { SpawnOrder } from '../../holder/port.js';
+import { findTool } from '../tools.js';
+
+/** Where a container sees its init. `/dev` is its own, so the image gets no mount point. */
+export const INIT_PATH = '/dev/init';
+
+/** Each is linked statically, and so runs in any image. */
+const INITS = ['catatonit', 'tini-static', 'docker-init'];
+const SIGTERM = 15;
+const MEGABYTE = 2 ** 20;
+/** Every container may have so much of /dev/shm. */
+const LEAST_SHM_MB = 64;
+/** Others, such as the sizes of socket buffers, can take kernel memory that no limit counts. */
+const HARMLESS_NETWORK_SYSCTL =
+  /^net\.(?:core\.somaxconn|ipv4\.(?:ip_local_port_range|ip_local_reserved_ports|ip_unprivileged_port_start|ping_group_range|tcp_(?:syncookies|fin_timeout|tw_reuse|keepalive_(?:time|intvl|probes)))|ipv6\.conf\.\w+\.disable_ipv6)$/;
+
+/** Throws if the host has none. */
+export function findInit(): string {
+  const file = INITS.map((name) => findTool(name)).find((one) => one !== undefined);
+  if (file === undefined)
+    throw new Error(
+      "a container with an init process needs catatonit or tini; install one on the agent's host",
+    );
+  return file;
+}
+
+/** Throws if a sysctl would reach beyond the container. */
+export function checkSysctls(spec: ContainerSpec, onHostNetwork: boolean, { limited }: SpawnOrder): void {
+  for (const { name, namespace } of spec.sysctls) {
+    if ((namespace === 'network' && onHostNetwork) || (namespace === 'ipc' && spec.hostIpc))
+      throw new Error(
+        `the sysctl ${name} would change the host, whose ${namespace} namespace the container shares`,
+      );
+    if (namespace === 'network' && limited === true && !HARMLESS_NETWORK_SYSCTL.test(name))
+      throw new Error(
+        `the sysctl ${name} needs \`privileged\` in the policy of whoever launches it; docs/reference/containers.md lists those that do not`,
+      );
+  }
+}
+
+/**
+ * How the supervisor stops the container, if not by SIGTERM to all its processes. As under Docker only process 1 gets the
+ * signal, unless that is the shell of a command line, which would not pass it on.
+ */
+export function stopOf(
+  spec: ContainerSpec,
+  ofImage: string | undefined,
+  isShell: boolean,
+): SpawnOrder['stop'] {
+  const parsed = parseSignal(ofImage ?? '');
+  const signal = spec.stopSignal ?? (isOptionFault(parsed) ? undefined : parsed);
+  if (signal === undefined && !spec.init) return undefined;
+  return { signal: signal ?? SIGTERM, all: isShell && !spec.init };
+}
+
+/** The data of its mount(2). No tmpfs is larger than the memory limit, which counts its files where limits are enforced. */
+export function tmpfsData({ bytes = Infinity, options }: Tmpfs, memoryMb: number): string {
+  const size = Math.min(bytes, Math.max(1, Math.ceil(memoryMb)) * MEGABYTE);
+  return ['mode=1777', ...options, ...(Number.isSafeInteger(size) ? [`size=${size}`] : [])].join();
+}
+
+export function shmMbOf({ shmMb }: ContainerSpec, memoryMb: number, { limited }: SpawnOrder): number {
+  return limited === true ? Math.min(shmMb, Math.max(LEAST_SHM_MB, Math.ceil(memoryMb))) : shmMb;
+}

@@ -1,0 +1,127 @@
+// The commands that turn what a host has into a layout. Each is a line for `ip -batch` or `bridge -batch`.
+import type { Link, Namespace, Route, RouterNamespace } from './host.js';
+import { TUNNEL, UPLINK, routeMetric, type Layout } from './layout.js';
+
+/** In the order in which they run. */
+export interface Commands {
+  readonly host: readonly string[];
+  readonly router: readonly string[];
+}
+
+/** `routerFile`: where the router's namespace is mounted. Devices take their routes and neighbours with them when they go. */
+export function deviceChanges(
+  { name, own, settings, mtu, label }: Layout,
+  routerFile: string,
+  host: Namespace,
+  router: Namespace,
+): Commands {
+  const find = ({ links }: Namespace, wanted: string): Link | undefined =>
+    links.find(({ ifname }) => ifname === wanted);
+  const [outer, inner, tunnel] = [find(host, name), find(router, UPLINK), find(router, TUNNEL)];
+  const keepsUplink = outer !== undefined && inner !== undefined;
+  const hasTunnel = settings.mode === 'vxlan';
+  const keepsTunnel = hasTunnel && tunnel?.ifalias === label;
+  const when = (condition: boolean, ...commands: string[]): string[] => (condition ? commands : []);
+  const adjust = (device: string, link: Link | undefined | false, address?: string): string[] => [
+    ...when(
+      !link || link.mtu !== mtu || link.ifalias !== label || !link.flags.includes('UP'),
+      `link set ${device} mtu ${mtu} alias "${label}" up`,
+    ),
+    ...when(
+      address !== undefined && !(link && link.addr_info.some(({ local }) => local === address)),
+      `address add ${address}/32 dev ${device}`,
+    ),
+  ];
+  if (tunnel !== undefined && !keepsTunnel) return { host: [], router: [`link delete ${TUNNEL}`] };
+  return {
+    host: [
+      ...when(outer !== undefined && !keepsUplink, `link delete ${name}`),
+      // With an address of our choice, udev does not change it later.
+      ...when(
+        !keepsUplink,
+        `link add ${name} address ${own.mac.replace(/^02/, '06')} type veth peer name ${UPLINK} netns ${routerFile}`,
+      ),
+      // The device is the router's, but its socket stays in the namespace of the command that made it.
+      ...when(
+        hasTunnel && !keepsTunnel,
+        `link add ${TUNNEL} address ${own.mac} netns ${routerFile} type vxlan id ${own.vni} local ${own.address} dstport ${settings.port} nolearning`,
+      ),
+      ...adjust(name, keepsUplink && outer, own.hostAddress),
+    ],
+    router: [
+      ...when(find(router, 'lo')?.flags.includes('UP') !== true, 'link set lo up'),
+      ...adjust(UPLINK, keepsUplink && inner, own.gateway),
+      ...(hasTunnel ? adjust(TUNNEL, keepsTunnel && tunnel) : []),
+    ],
+  };
+}
+
+/** For devices that are as they should be. */
+export function routeChanges(
+  { name, tunnelled, hostRoutes, routerRoutes }: Layout,
+  host: Namespace,
+  router: RouterNamespace,
+): Commands & { readonly bridge: readonly string[] } {
+  const neighbours = difference(
+    new Map(router.neighbours.map(({ dst, lladdr = '' }) => [dst, lladdr])),
+    tunnelled,
+    ({ gateway, mac }) => [gateway, mac],
+  );
+  const forwarding = difference(
+    new Map(router.forwarding.map(({ mac, dst = '' }) => [mac, dst])),
+    tunnelled,
+    ({ mac, address }) => [mac, address],
+  );
+  // The CNI plug-in has the routes to instances.
+  const inRouter = router.routes.filter(({ dev, type }) => dev === UPLINK || dev === TUNNEL || type);
+  return {
+    bridge: [
+      ...forwarding.gone.map((mac) => `fdb del ${mac} dev ${TUNNEL}`),
+      ...forwarding.changed.map(
+        (one) => `fdb replace ${one.mac} dev ${TUNNEL} dst ${one.address} vni ${one.vni}`,
+      ),
+    ],
+    router: [
+      ...neighbours.gone.map((address) => `neigh del ${address} dev ${TUNNEL}`),
+      ...neighbours.changed.map(
+        (one) => `neigh replace ${one.gateway} lladdr ${one.mac} dev ${TUNNEL} nud permanent`,
+      ),
+      ...routeCommands(inRouter, routerRoutes),
+    ],
+    host: routeCommands(ownRoutes(name, host), hostRoutes),
+  };
+}
+
+/** What removes all of an agent's devices and routes from the host. */
+export function hostRemovals(name: string, host: Namespace): string[] {
+  const links = host.links.filter(({ ifname }) => ifname === name);
+  return [...routeCommands(ownRoutes(name, host), []), ...links.map(() => `link delete ${name}`)];
+}
+
+function ownRoutes(name: string, { routes }: Namespace): Route[] {
+  return routes.filter(({ metric }) => metric === routeMetric(name));
+}
+
+function routeCommands(present: readonly Route[], wanted: readonly Route[]): string[] {
+  const identity = ({ dst, metric }: Route): string => (metric ? `${dst} metric ${metric}` : dst);
+  const way = ({ type, gateway, dev, prefsrc }: Route): string =>
+    type ? '' : ` dev ${dev}${gateway ? ` via ${gateway} onlink` : ''}${prefsrc ? ` src ${prefsrc}` : ''}`;
+  const entry = (route: Route): [string, string] => [identity(route), way(route)];
+  const { gone, changed } = difference(new Map(present.map(entry)), wanted, entry);
+  return [
+    ...gone.map((key) => `route del ${key}`),
+    ...changed.map((route) => `route replace ${route.type ?? 'unicast'} ${identity(route)}${way(route)}`),
+  ];
+}
+
+function difference<T>(
+  present: ReadonlyMap<string, string>,
+  wanted: readonly T[],
+  entry: (one: T) => [key: string, value: string],
+): { readonly gone: string[]; readonly changed: T[] } {
+  const keys = new Set(wanted.map((one) => entry(one)[0]));
+  return {
+    gone: [...present.keys()].filter((key) => !keys.has(key)),
+    changed: wanted.filter((one) => present.get(entry(one)[0]) !== entry(one)[1]),
+  };
+}

@@ -1,0 +1,310 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import type { Logger } from '../../base/index.js';
+import { NETWORK_PLAN, type NetworkProbe, type api } from '../../wire/index.js';
+import type { Attachment } from '../images/network/cni.js';
+import type { Container, Isolator } from '../isolation/types.js';
+import type { Questions } from '../questions.js';
+import { NetworkDriver } from './driver.js';
+import { RESOLVER_PORT, deviceName, layoutOf, type Layout } from './layout.js';
+import { addressObstacle, overlapObstacle, toolObstacle } from './obstacles.js';
+import { cniNetwork } from './plugins.js';
+import { probePeers } from './probe.js';
+import { NO_PLAN, readPlan, writePlan, type SavedPlan } from './saved-plan.js';
+import type { AgentNetworkSettings } from './settings.js';
+import type { Attached, NetworkUser, Router } from './types.js';
+
+export interface ClusterNetworkOptions extends AgentNetworkSettings {
+  readonly dataDir: string;
+  readonly file: string;
+  readonly pluginDirs: readonly string[];
+  readonly questions: Pick<Questions, 'ask'>;
+  readonly onReport: (report: api.NetworkReport | undefined) => void;
+  readonly logger: Logger;
+}
+
+/** How often the host is compared with the plan, since a firewall's reload may remove rules. */
+const REVIEW_MS = 10_000;
+const RETRY_MS = 2000;
+/** The changes of this time come in one plan. */
+const GATHER_MS = 100;
+
+/**
+ * The agent's part in the cluster network. It has devices while the masters want the network, or a container uses it.
+ * As an isolator it is the first of the chain, so that it hears last of a container's end.
+ */
+export class ClusterNetwork implements Isolator {
+  private readonly options: ClusterNetworkOptions;
+  private readonly driver: NetworkDriver;
+  private readonly users: NetworkUser[] = [];
+  /** The containers that are attached or about to be, by id. */
+  private readonly containers: Map<string, { readonly container: Container; address?: string }> = new Map();
+  /** The masters' last word, and the plan in force. They differ while containers use a subnet that the newer one lacks. */
+  private offered: Omit<SavedPlan, 'released'>;
+  private saved: SavedPlan;
+  private written: SavedPlan;
+  /** The last layout that was applied. */
+  private layout: Layout | undefined;
+  /** The namespace for which `users` are up. */
+  private servedRouter: number | undefined;
+  private report: api.NetworkReport | undefined;
+  private phase: 'recovering' | 'running' | 'closed' = 'recovering';
+  private stream: AbortController | undefined;
+  private timer: NodeJS.Timeout | undefined;
+  private work: Promise<void> = Promise.resolve();
+  private queued: Promise<void> | undefined;
+  private probing: Promise<NetworkProbe> | undefined;
+
+  constructor(options: ClusterNetworkOptions) {
+    this.options = options;
+    this.driver = new NetworkDriver(deviceName(options.dataDir));
+    this.offered = this.written = this.saved = readPlan(options.file) ?? NO_PLAN;
+  }
+
+  /** Whether `cluster` means this network, and not a CNI network of that name. */
+  get isOn(): boolean {
+    return this.saved.plan.settings !== undefined;
+  }
+
+  use(user: NetworkUser): void {
+    this.users.push(user);
+  }
+
+  /** A container that outlived the last agent process. */
+  found(one: Attached): void {
+    this.containers.set(one.container.id, { ...one });
+  }
+
+  /** Once all such containers are found. Never rejects. */
+  start(): Promise<void> {
+    this.phase = 'running';
+    this.publish('');
+    return this.review();
+  }
+
+  /** An older master would end the stream at a question that it does not know. */
+  connected(clusterId: string, servesNetwork: boolean): void {
+    this.disconnected();
+    this.stream = new AbortController();
+    if (servesNetwork) void this.follow(clusterId, this.stream.signal);
+  }
+
+  disconnected(): void {
+    this.stream?.abort();
+  }
+
+  /** The agent was removed. What it has on the host goes with the last container. */
+  leave(): Promise<void> {
+    this.disconnected();
+    this.offered = NO_PLAN;
+    return this.review();
+  }
+
+  /** With `leave-tasks`, devices and rules stay, so that traffic goes on. Never rejects. */
+  async stop(mode: 'leave-tasks' | 'end-tasks'): Promise<void> {
+    this.phase = 'closed';
+    this.disconnected();
+    clearTimeout(this.timer);
+    await this.work;
+    await (mode === 'end-tasks' ? this.remove() : this.usersDown()).catch((error: Error) =>
+      this.options.logger.warn({ error: error.message }, 'cannot leave the cluster network'),
+    );
+  }
+
+  /** How to attach the container. Throws if the agent has not joined. */
+  async admit(
+    container: Container,
+    publishesPorts: boolean,
+  ): Promise<Pick<Attachment, 'network' | 'router' | 'nameserver'>> {
+    this.containers.set(container.id, { container });
+    // A review that is under way may be removing the router.
+    await (this.report?.joined === true ? this.work : undefined);
+    if (this.report?.joined !== true) await this.review();
+    const { layout, report, driver } = this;
+    if (layout === undefined || report?.joined !== true)
+      throw new Error(`this agent is not in the cluster network: ${report?.fault || 'it has no subnet yet'}`);
+    return {
+      network: cniNetwork(layout, driver.directory, publishesPorts),
+      router: driver.routerFile,
+      nameserver: this.users.length > 0 ? layout.own.gateway : undefined,
+    };
+  }
+
+  async attached(container: Container, address: string): Promise<void> {
+    const entry = this.containers.get(container.id);
+    if (entry === undefined) return;
+    entry.address = address;
+    for (const user of this.users) await user.attached?.(container, address);
+  }
+
+  async destroy({ id }: Container): Promise<void> {
+    const entry = this.containers.get(id);
+    if (entry === undefined) return;
+    this.containers.delete(id);
+    if (this.containers.size === 0) void this.review();
+    if (entry.address !== undefined) for (const user of this.users) await user.detached?.(entry.address);
+  }
+
+  /** Null unless it has joined. Callers share a probe that is under way. */
+  probe(): Promise<NetworkProbe | null> {
+    const { layout } = this;
+    if (layout === undefined) return Promise.resolve(null);
+    return (this.probing ??= Promise.all([probePeers(layout), this.driver.droppingChains()])
+      .then(([peers, droppingChains]) => ({
+        mtu: layout.mtu,
+        linkMtu: layout.linkMtu,
+        peers,
+        droppingChains,
+      }))
+      .finally(() => (this.probing = undefined)));
+  }
+
+  private async follow(clusterId: string, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        const question = { kind: 'network', digest: this.offered.plan.digest } as const;
+        const { network = new Uint8Array(0) } = await this.options.questions.ask(question, signal);
+        signal.throwIfAborted();
+        this.offered = { plan: NETWORK_PLAN.decode(network), clusterId };
+        await this.review();
+        await pause(GATHER_MS, undefined, { ref: false });
+      } catch {
+        await pause(RETRY_MS, undefined, { ref: false });
+      }
+    }
+  }
+
+  /** Resolves after a review that began after the call. Reviews never overlap. */
+  private review(): Promise<void> {
+    return (this.queued ??= this.work.then(() => {
+      this.queued = undefined;
+      if (this.phase === 'running') this.work = this.reviewNow();
+      return this.work;
+    }));
+  }
+
+  private async reviewNow(): Promise<void> {
+    clearTimeout(this.timer);
+    const fault = await this.reconcile().catch((error: Error) => error.message);
+    this.publish(fault ?? '');
+    const isIdle = fault === undefined && this.layout === undefined && this.written === this.saved;
+    if (isIdle || this.phase === 'closed') return;
+    this.timer = setTimeout(() => void this.review(), fault === undefined ? REVIEW_MS : RETRY_MS).unref();
+  }
+
+  /** Returns why the agent cannot join. */
+  private async reconcile(): Promise<string | undefined> {
+    const isCurrent = await this.adopt();
+    const { plan, clusterId } = this.saved;
+    const { settings, members } = plan;
+    const { enabled, pluginDirs, mtu, logger } = this.options;
+    const isUsed = this.containers.size > 0;
+    if (!isUsed && (!plan.wanted || !enabled)) await this.remove();
+    if (settings === undefined || (!plan.wanted && !isUsed)) return undefined;
+    const disabled = enabled ? undefined : '`network.enabled` is false in its configuration';
+    const lack = (isUsed ? undefined : disabled) ?? toolObstacle(pluginDirs);
+    if (lack !== undefined) return lack;
+    const { address } = this;
+    const { name } = this.driver;
+    const host = await this.driver.read('host');
+    const overlap = overlapObstacle(settings, { address, name, clusterId }, host);
+    // Instances that run must go on learning of their peers.
+    const obstacle = addressObstacle(address, plan, host) ?? (isUsed ? undefined : overlap);
+    if (obstacle !== undefined && !isUsed) await this.remove();
+    const own = members.find(({ agent_id }) => agent_id === plan.agent_id);
+    if (obstacle !== undefined || own === undefined) return obstacle;
+    const layout = layoutOf({ name, clusterId, settings, own: { ...own, address }, members, mtu }, host);
+    const changes = await this.driver.apply(layout, host);
+    if (changes > 0) logger.debug({ changes, peers: layout.peers.length }, 'changed the cluster network');
+    this.layout = layout;
+    await this.usersUp(layout);
+    return isCurrent
+      ? (disabled ?? overlap)
+      : `its instances still use ${own.subnet}, which the masters have changed; stop them`;
+  }
+
+  /** Puts the masters' plan in force, unless containers depend on the old one. */
+  private async adopt(): Promise<boolean> {
+    const { plan, clusterId } = this.offered;
+    const before = this.saved;
+    if (plan.digest !== before.plan.digest) {
+      const isCompatible =
+        subnetIn(before.plan) === '' || isDeepStrictEqual(basisOf(plan), basisOf(before.plan));
+      if (!isCompatible && this.containers.size > 0) return false;
+      if (!isCompatible) await this.remove();
+      const former = [before.plan.agent_id, before.released].find((id) => id !== '' && id !== plan.agent_id);
+      this.saved = { plan, clusterId, released: former ?? '' };
+    }
+    const { saved } = this;
+    if (this.written !== saved)
+      await writePlan(this.options.file, saved).then(
+        () => (this.written = saved),
+        (error: Error) =>
+          this.options.logger.warn({ error: error.message }, "cannot save the cluster network's plan"),
+      );
+    return true;
+  }
+
+  private get address(): string {
+    return this.options.address ?? (this.offered.plan.address || this.saved.plan.address);
+  }
+
+  private async remove(): Promise<void> {
+    this.layout = undefined;
+    await this.usersDown();
+    await this.driver.remove();
+  }
+
+  private async usersUp({ settings, own }: Layout): Promise<void> {
+    const { driver } = this;
+    if (this.servedRouter === driver.routerId) return;
+    await this.usersDown();
+    const router: Router = {
+      settings,
+      subnet: own.subnet,
+      gateway: own.gateway,
+      hostAddress: own.hostAddress,
+      resolver: { host: own.hostAddress, port: RESOLVER_PORT },
+      nft: async (script) => void (await driver.run('router', 'nft', ['-f', '-'], script)),
+      run: (tool, args) => driver.run('router', tool, args),
+    };
+    const attached = [...this.containers.values()].flatMap(({ container, address }) =>
+      address === undefined ? [] : { container, address },
+    );
+    // No namespace has this number, so after a failure the users go down before the next try.
+    this.servedRouter = -1;
+    for (const user of this.users) await user.up(router, attached);
+    this.servedRouter = driver.routerId;
+  }
+
+  private async usersDown(): Promise<void> {
+    if (this.servedRouter === undefined) return;
+    this.servedRouter = undefined;
+    for (const user of this.users) await user.down();
+  }
+
+  private publish(fault: string): void {
+    const { plan, released } = this.saved;
+    const subnet = this.driver.exists ? subnetIn(plan) : '';
+    const joined = fault === '' && this.layout !== undefined;
+    const isSilent = !plan.wanted && subnet === '' && released === '' && fault === '';
+    const report = isSilent ? undefined : { address: this.address, subnet, joined, fault, released };
+    if (isDeepStrictEqual(report, this.report)) return;
+    const { logger, onReport } = this.options;
+    if (fault !== '' && fault !== this.report?.fault)
+      logger.warn({}, `cannot join the cluster network: ${fault}`);
+    if (joined && this.report?.joined !== true) logger.info({ subnet }, 'joined the cluster network');
+    this.report = report;
+    onReport(report);
+  }
+}
+
+/** Empty if the plan has none for the agent. */
+function subnetIn({ members, agent_id: own }: api.NetworkPlan): string {
+  return members.find(({ agent_id }) => agent_id === own)?.subnet ?? '';
+}
+
+/** What cannot change under a container. */
+function basisOf(plan: api.NetworkPlan): unknown[] {
+  return [plan.agent_id, subnetIn(plan), plan.settings];
+}

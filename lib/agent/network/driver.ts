@@ -1,0 +1,181 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import { removeTree } from '../confined/index.js';
+import { isNamespace, unmountNamespace } from '../images/network/cni.js';
+import { findTool, runTool } from '../images/tools.js';
+import { deviceChanges, hostRemovals, routeChanges } from './changes.js';
+import type { Link, Namespace, Route, RouterNamespace } from './host.js';
+import { TUNNEL, deviceName, type Layout } from './layout.js';
+import { ROUTER_TABLE, hostRules, iptablesRules, routerRules, withoutTable } from './rules.js';
+
+type Place = 'host' | 'router';
+
+/** A reboot empties it, as it removes all that it describes. */
+const RUN_DIR = '/run/tepui/network';
+const TOOL_LIMIT_MS = 20_000;
+const FORWARDING = '/proc/sys/net/ipv4/ip_forward';
+/** A new namespace inherits some of the host's values. `fib` rules do the work of rp_filter, and `tepui doctor` counts on every ICMP error. */
+const ROUTER_SYSCTLS = {
+  'ipv4/ip_forward': 1,
+  'ipv4/icmp_ratelimit': 0,
+  'ipv4/conf/all/rp_filter': 0,
+  'ipv4/conf/default/rp_filter': 0,
+  'ipv4/conf/all/send_redirects': 0,
+  'ipv4/conf/default/send_redirects': 0,
+  'ipv4/conf/all/route_localnet': 0,
+  'ipv4/conf/default/route_localnet': 0,
+  'ipv6/conf/default/disable_ipv6': 1,
+};
+
+/** Reads the host's network, and runs the commands that change it. It decides nothing. */
+export class NetworkDriver {
+  readonly name: string;
+  /** Made first and removed last. It holds the mount of the router's namespace, and the addresses in use. */
+  readonly directory: string;
+  readonly routerFile: string;
+  /** The last script for each table, and how nft listed the result. */
+  private readonly tables: Map<Place, { readonly script: string; readonly listed: string }> = new Map();
+
+  constructor(name: string) {
+    this.name = name;
+    this.directory = path.join(RUN_DIR, name);
+    this.routerFile = path.join(this.directory, 'router');
+  }
+
+  get exists(): boolean {
+    return fs.existsSync(this.directory);
+  }
+
+  /** Another number for each namespace of the router; undefined without one. */
+  get routerId(): number | undefined {
+    return isNamespace(this.routerFile) ? fs.statSync(this.routerFile).ino : undefined;
+  }
+
+  async run(place: Place, tool: string, args: readonly string[], input = ''): Promise<string> {
+    const [file = tool, ...entry] = place === 'host' ? [] : ['nsenter', `--net=${this.routerFile}`, tool];
+    return (await runTool(file, [...entry, ...args], { input, timeoutMs: TOOL_LIMIT_MS })).toString();
+  }
+
+  async read(place: Place): Promise<Namespace> {
+    // Routes first: an agent of the same host that is just joining has its device before its routes.
+    const routes = await this.list<Route>(place, 'ip', '-4 route show');
+    return { routes, links: await this.list<Link>(place, 'ip', '-details address show') };
+  }
+
+  /** Rules come before the devices whose traffic they filter. Returns the number of changes. */
+  async apply(layout: Layout, found: Namespace): Promise<number> {
+    if (this.routerId === undefined) await this.makeRouter();
+    let changes = await this.setTable('host', this.name, hostRules(layout));
+    changes += await this.setTable('router', ROUTER_TABLE, routerRules(layout));
+    changes += await this.setIptables(iptablesRules(this.name));
+    if (fs.readFileSync(FORWARDING, 'utf8').trim() !== '1') fs.writeFileSync(FORWARDING, '1');
+    let [host, router] = [found, await this.read('router')];
+    // A tunnel that has to be replaced takes two passes.
+    for (let pass = 0; pass < 2; pass++) {
+      const devices = deviceChanges(layout, this.routerFile, host, router);
+      const count =
+        (await this.batch('host', 'ip', devices.host)) + (await this.batch('router', 'ip', devices.router));
+      if (count === 0) break;
+      changes += count;
+      [host, router] = [await this.read('host'), await this.read('router')];
+    }
+    const routes = routeChanges(layout, host, await this.withTunnel(router));
+    changes += await this.batch('router', 'bridge', routes.bridge);
+    changes += await this.batch('router', 'ip', routes.router);
+    return changes + (await this.batch('host', 'ip', routes.host));
+  }
+
+  /** May be repeated. It leaves the host's forwarding on, which others may need. */
+  async remove(): Promise<void> {
+    if (!this.exists) return;
+    // The kernel would remove it with the namespace, but only some time later.
+    if (this.routerId !== undefined && hasTunnel(await this.read('router')))
+      await this.batch('router', 'ip', [`link delete ${TUNNEL}`]);
+    await this.batch('host', 'ip', hostRemovals(this.name, await this.read('host')));
+    await this.setIptables([]);
+    await this.run('host', 'nft', ['-f', '-'], withoutTable(this.name));
+    this.tables.clear();
+    unmountNamespace(this.routerFile);
+    await removeTree(this.directory);
+  }
+
+  /** The host's chains that drop forwarded packets by default, apart from iptables'. */
+  async droppingChains(): Promise<string[]> {
+    const { nftables } = JSON.parse(await this.run('host', 'nft', ['-j', 'list', 'chains'])) as {
+      nftables: { chain?: Record<'family' | 'table' | 'name' | 'hook' | 'policy', string> }[];
+    };
+    return nftables
+      .flatMap(({ chain }) => (chain?.hook === 'forward' && chain.policy === 'drop' ? chain : []))
+      .map(({ family, table, name }) => `${family} ${table} ${name}`)
+      .filter((chain) => /^(ip|inet) /.test(chain) && chain !== 'ip filter FORWARD');
+  }
+
+  private async makeRouter(): Promise<void> {
+    await removeTree(this.directory);
+    fs.mkdirSync(path.dirname(RUN_DIR), { recursive: true, mode: 0o755 });
+    fs.mkdirSync(this.directory, { recursive: true, mode: 0o700 });
+    fs.writeFileSync(this.routerFile, '');
+    const script = Object.entries(ROUTER_SYSCTLS)
+      .map(([key, value]) => `[ ! -e /proc/sys/net/${key} ] || echo ${value} > /proc/sys/net/${key}`)
+      .join('\n');
+    await this.run('host', 'unshare', [`--net=${this.routerFile}`, 'sh', '-ec', script]).catch(
+      (error: unknown) => {
+        unmountNamespace(this.routerFile);
+        throw error;
+      },
+    );
+  }
+
+  private async withTunnel(router: Namespace): Promise<RouterNamespace> {
+    if (!hasTunnel(router)) return { ...router, neighbours: [], forwarding: [] };
+    return {
+      ...router,
+      neighbours: await this.list('router', 'ip', `-4 neigh show dev ${TUNNEL} nud permanent`),
+      forwarding: await this.list('router', 'bridge', `fdb show dev ${TUNNEL}`),
+    };
+  }
+
+  /** Also where a firewall's reload has removed or emptied it. */
+  private async setTable(place: Place, name: string, script: string): Promise<number> {
+    const list = (): Promise<string> => this.run(place, 'nft', ['list', 'table', 'ip', name]).catch(() => '');
+    const last = this.tables.get(place);
+    if (last?.script === script && last.listed !== '' && last.listed === (await list())) return 0;
+    await this.run(place, 'nft', ['-f', '-'], script);
+    this.tables.set(place, { script, listed: await list() });
+    return 1;
+  }
+
+  private async setIptables(wanted: readonly string[]): Promise<number> {
+    if (findTool('iptables') === undefined) return 0;
+    const iptables = (line: string): Promise<string> =>
+      this.run('host', 'iptables', ['-w', ...line.split(' ')]);
+    const present = `${await iptables('-S FORWARD')}${await iptables('-S INPUT')}`
+      .split('\n')
+      .map((line) => line.slice('-A '.length))
+      .filter((rule) => iptablesRules(this.name).includes(rule));
+    const commands = [
+      ...present.filter((rule) => !wanted.includes(rule)).map((rule) => `-D ${rule}`),
+      ...wanted.filter((rule) => !present.includes(rule)).map((rule) => `-I ${rule}`),
+    ];
+    for (const command of commands) await iptables(command);
+    return commands.length;
+  }
+
+  private async list<T>(place: Place, tool: string, args: string): Promise<T[]> {
+    return JSON.parse((await this.run(place, tool, ['-json', ...args.split(' ')])).trim() || '[]') as T[];
+  }
+
+  private async batch(place: Place, tool: string, lines: readonly string[]): Promise<number> {
+    if (lines.length > 0) await this.run(place, tool, ['-batch', '-'], `${lines.join('\n')}\n`);
+    return lines.length;
+  }
+}
+
+/** Removes what the agent of this data directory has left on the host. That agent must not run. */
+export async function removeNetworkOf(dataDir: string): Promise<void> {
+  if (fs.existsSync(dataDir)) await new NetworkDriver(deviceName(fs.realpathSync(dataDir))).remove();
+}
+
+function hasTunnel({ links }: Namespace): boolean {
+  return links.some(({ ifname }) => ifname === TUNNEL);
+}

@@ -1,0 +1,34 @@
+// What `ip`, `bridge` and `iptables` say about a network namespace.
+
+export interface Link {
+  readonly ifname: string;
+  readonly mtu: number;
+  readonly flags: readonly string[];
+  readonly ifalias?: string;
+  readonly addr_info: readonly { readonly local?: string; readonly prefixlen?: number }[];
+}
+
+export interface Route {
+  /** `default`, an address or a subnet. */
+  readonly dst: string;
+  readonly type?: string;
+  readonly gateway?: string;
+  readonly dev?: string;
+  readonly prefsrc?: string;
+  readonly metric?: number;
+}
+
+export interface Namespace {
+  readonly links: readonly Link[];
+  readonly routes: readonly Route[];
+}
+
+export interface RouterNamespace extends Namespace {
+  /** Of the tunnel. */
+  readonly neighbours: readonly { readonly dst: string; readonly lladdr?: string }[];
+  readonly forwarding: readonly { readonly mac: string; readonly dst?: string }[];
+}
+
+export function linkWith({ links }: Namespace, address: string): Link | undefined {
+  return links.find((link) => link.addr_info.some(({ local }) => local === address));
+}

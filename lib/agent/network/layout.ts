@@ -1,0 +1,155 @@
+// The devices and routes that an agent should have for a plan. DESIGN.md has the picture.
+import { createHash } from 'node:crypto';
+import { numberToIpv4, parseSubnet, subnetHas } from '../../base/index.js';
+import type { api } from '../../wire/index.js';
+import { linkWith, type Namespace, type Route } from './host.js';
+
+/** The router's devices. */
+export const UPLINK = 'uplink';
+export const TUNNEL = 'tunnel';
+export const RESOLVER_PORT = 5055;
+export const DEVICE_PREFIX = 'tepui-';
+
+const VXLAN_BYTES = 50;
+const ETHERNET_MTU = 1500;
+
+/** An agent in the network. All of it follows from its subnet and address, so agents need not exchange anything. */
+export interface Member {
+  readonly agentId: string;
+  readonly address: string;
+  readonly subnet: string;
+  readonly gateway: string;
+  readonly hostAddress: string;
+  /** Of its tunnel device. The agents of one host share the UDP port, and are told apart by the VNI. */
+  readonly mac: string;
+  readonly vni: number;
+}
+
+export interface Layout {
+  /** Of the host's end of the uplink, and of the host's nftables table. */
+  readonly name: string;
+  readonly settings: api.NetworkSettings;
+  readonly own: Member;
+  readonly peers: readonly Member[];
+  /** The peers that are reached through the tunnel. */
+  readonly tunnelled: readonly Member[];
+  readonly mtu: number;
+  /** The most that the host's link can carry for instances. */
+  readonly linkMtu: number;
+  /** The alias of the uplink: the cluster, and all that its devices were made from. */
+  readonly label: string;
+  readonly hostRoutes: readonly Route[];
+  readonly routerRoutes: readonly Route[];
+}
+
+export interface Site {
+  readonly name: string;
+  readonly clusterId: string;
+  readonly settings: api.NetworkSettings;
+  readonly own: api.NetworkMember;
+  readonly members: readonly api.NetworkMember[];
+  readonly mtu: number | undefined;
+}
+
+/** The same for an agent with an emptied data directory, so that it finds what its predecessor left. */
+export function deviceName(dataDir: string): string {
+  return DEVICE_PREFIX + createHash('sha256').update(dataDir).digest('hex').slice(0, 7);
+}
+
+/** Marks the host's routes of one agent, and lets several agents have a route to the same range. */
+export function routeMetric(name: string): number {
+  return 2 ** 28 + Number.parseInt(name.slice(DEVICE_PREFIX.length), 16);
+}
+
+export function isLoopback(address: string): boolean {
+  return address.startsWith('127.');
+}
+
+export function memberOf({ agent_id: agentId, address, subnet }: api.NetworkMember): Member {
+  const { first } = parseSubnet(subnet);
+  const bytes = numberToIpv4(first).split('.');
+  return {
+    agentId,
+    address,
+    subnet,
+    gateway: numberToIpv4(first + 1),
+    hostAddress: numberToIpv4(first + 2),
+    mac: ['02', '54', ...bytes.map((one) => Number(one).toString(16).padStart(2, '0'))].join(':'),
+    // A range has at most 2^24 addresses, and a subnet at least 16.
+    vni: (first % 2 ** 24) / 16 + 1,
+  };
+}
+
+/** The host must have the agent's address. */
+export function layoutOf({ name, clusterId, settings, ...site }: Site, host: Namespace): Layout {
+  const own = memberOf(site.own);
+  const peers = site.members
+    .filter(({ agent_id }) => agent_id !== own.agentId)
+    .filter(({ address }) => isLoopback(address) === isLoopback(own.address))
+    .map(memberOf);
+  // The kernel's shortcut between two VXLAN devices of one host loses packets that change namespaces, so those go through the host.
+  const remote = peers.filter(({ address }) => linkWith(host, address) === undefined);
+  const siblings = peers.filter((peer) => !remote.includes(peer));
+  const outwards = (dst: string): Route => ({ dst, gateway: own.hostAddress, dev: UPLINK });
+  const link = linkWith(host, own.address)!;
+  const carried = link.flags.includes('LOOPBACK') ? ETHERNET_MTU : link.mtu;
+  const linkMtu = carried - (settings.mode === 'vxlan' ? VXLAN_BYTES : 0);
+  const metric = routeMetric(name);
+  const inwards = (dst: string): Route => ({
+    dst,
+    gateway: own.gateway,
+    dev: name,
+    prefsrc: own.hostAddress,
+  });
+  const across =
+    settings.mode === 'vxlan'
+      ? {
+          host: [inwards(settings.range)],
+          router: [
+            unreachable(settings.range),
+            ...remote.map(throughTunnel),
+            ...siblings.map(({ subnet }) => outwards(subnet)),
+          ],
+        }
+      : {
+          host: [unreachable(settings.range), ...remote.flatMap((peer) => overLink(own, peer, host))],
+          router: [unreachable(own.subnet)],
+        };
+  return {
+    name,
+    settings,
+    own,
+    peers,
+    tunnelled: settings.mode === 'vxlan' ? remote : [],
+    mtu: site.mtu ?? linkMtu,
+    linkMtu,
+    label: [clusterId, own.subnet, settings.mode, settings.port, own.address].join(' '),
+    hostRoutes: [inwards(own.subnet), inwards(settings.virtual_range), ...across.host].map((route) => ({
+      ...route,
+      metric,
+    })),
+    routerRoutes: [
+      { dst: own.hostAddress, dev: UPLINK },
+      outwards('default'),
+      unreachable(settings.virtual_range),
+      ...across.router,
+    ],
+  };
+}
+
+function unreachable(dst: string): Route {
+  return { dst, type: 'unreachable' };
+}
+
+function throughTunnel({ subnet, gateway }: Member): Route {
+  return { dst: subnet, gateway, dev: TUNNEL };
+}
+
+/** None for a peer that is on none of the host's links. */
+function overLink(own: Member, peer: Member, host: Namespace): Route[] {
+  const direct = host.routes.find(
+    ({ dst, gateway, type }) => dst !== 'default' && !gateway && !type && subnetHas(dst, peer.address),
+  );
+  if (direct?.dev === undefined) return [];
+  return [{ dst: peer.subnet, gateway: peer.address, dev: direct.dev, prefsrc: own.hostAddress }];
+}

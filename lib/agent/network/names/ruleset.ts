@@ -1,0 +1,59 @@
+// An nftables table as data, and the script that turns one into another.
+
+export interface NamedSet {
+  readonly kind: 'set' | 'map';
+  /** Such as `type ipv4_addr`. It never changes under one name. */
+  readonly type: string;
+  /** From each key to its value, which is empty in a set. */
+  readonly elements: Map<string, string>;
+}
+
+export interface Ruleset {
+  readonly sets: Map<string, NamedSet>;
+  /** The lines of each chain. They never change under one name. A chain comes after those that it jumps to. */
+  readonly chains: Map<string, readonly string[]>;
+}
+
+const TABLE = 'ip names';
+const EMPTY: Ruleset = { sets: new Map(), chains: new Map() };
+
+/** For `nft -f`, which applies it as one transaction. Empty if nothing differs. Without `before`, it replaces the table. */
+export function scriptFor(before: Ruleset | null, after: Ruleset): string {
+  const { sets, chains } = before ?? EMPTY;
+  const newChains = missingFrom(chains, after.chains);
+  const oldChains = missingFrom(after.chains, chains).reverse();
+  return [
+    ...(before === null ? ['add', 'delete', 'add'].map((verb) => `${verb} table ${TABLE}`) : []),
+    ...missingFrom(sets, after.sets).map(
+      ([name, set]) => `add ${set.kind} ${TABLE} ${name} { ${set.type}; }`,
+    ),
+    ...newChains.flatMap(([name, lines]) => chainCommands(name, lines)),
+    ...[...after.sets].flatMap(([name, set]) => elementCommands(name, sets.get(name), set)),
+    ...oldChains.flatMap(([name]) => [`flush chain ${TABLE} ${name}`, `delete chain ${TABLE} ${name}`]),
+    ...missingFrom(after.sets, sets).map(([name, { kind }]) => `delete ${kind} ${TABLE} ${name}`),
+  ].join('\n');
+}
+
+function missingFrom<T>(known: ReadonlyMap<string, T>, all: ReadonlyMap<string, T>): [string, T][] {
+  return [...all].filter(([name]) => !known.has(name));
+}
+
+function chainCommands(name: string, lines: readonly string[]): string[] {
+  const hook = lines[0]?.startsWith('type ') === true ? lines[0] : undefined;
+  return [
+    `add chain ${TABLE} ${name}${hook === undefined ? '' : ` { ${hook}; }`}`,
+    ...lines.slice(hook === undefined ? 0 : 1).map((rule) => `add rule ${TABLE} ${name} ${rule}`),
+  ];
+}
+
+function elementCommands(name: string, before: NamedSet | undefined, { elements }: NamedSet): string[] {
+  const gone: string[] = [];
+  const added: string[] = [];
+  for (const [key, value] of before?.elements ?? []) if (elements.get(key) !== value) gone.push(key);
+  for (const [key, value] of elements)
+    if (before?.elements.get(key) !== value) added.push(value === '' ? key : `${key} : ${value}`);
+  return [
+    ...(gone.length === 0 ? [] : [`delete element ${TABLE} ${name} { ${gone.join(', ')} }`]),
+    ...(added.length === 0 ? [] : [`add element ${TABLE} ${name} { ${added.join(', ')} }`]),
+  ];
+}

@@ -1,0 +1,60 @@
+import {
+  groupOf,
+  inGroup,
+  instanceHostName,
+  looksPublic,
+  serviceLabels,
+  type Endpoint,
+} from '../../../dns/index.js';
+import type { Identity, Service } from './view.js';
+
+interface Entry {
+  readonly role: string;
+  readonly endpoints: readonly Endpoint[];
+}
+
+/** The names of the cluster network, such as `db` and `db.shop`, in one state of the catalogue. */
+export class ShortNames {
+  /** By the name from anywhere. Services come before instances, those before aliases, and older ones first. */
+  private readonly entries: Map<string, Entry[]> = new Map();
+
+  constructor(services: readonly Service[]) {
+    const oldestFirst = services.toSorted((a, b) => a.createdMs - b.createdMs || (a.name < b.name ? -1 : 1));
+    for (const one of oldestFirst) this.add(serviceLabels(one.name), one, one.virtualAddress);
+    for (const one of oldestFirst) this.addInstances(one);
+    for (const one of oldestFirst)
+      for (const alias of one.aliases) this.add(inGroup(alias, groupOf(one.name)), one, one.virtualAddress);
+  }
+
+  /** Null: the name is for the resolvers outside. Another role's service never takes a name that looks public. */
+  lookup(host: string, client: Identity | undefined): readonly Endpoint[] | null {
+    const group = groupOf(client?.name.replace(/^job:/, '').toLowerCase() ?? '');
+    for (const name of [inGroup(host, group), host]) {
+      const entries = this.entries.get(name) ?? [];
+      const found =
+        entries.find(({ role }) => role === client?.role) ?? (looksPublic(host) ? undefined : entries[0]);
+      if (found !== undefined) return found.endpoints;
+    }
+    return null;
+  }
+
+  /** For the long form, which cannot be mistaken for another name. */
+  lookupInFull(host: string): readonly Endpoint[] | null {
+    return this.entries.get(host)?.[0]?.endpoints ?? null;
+  }
+
+  /** Peers need each other's addresses before they are ready. Between two runs the name exists, and has no address. */
+  private addInstances(service: Service): void {
+    const vacant = service.vacancies.map((ordinal) => ({ ordinal, address: '' }));
+    for (const { ordinal, address } of [...service.instances.toReversed(), ...vacant]) {
+      if (ordinal === undefined) continue;
+      this.add(instanceHostName(service.name, ordinal), service, address);
+      this.add(`${ordinal}.${serviceLabels(service.name)}`, service, address);
+    }
+  }
+
+  private add(name: string, { role }: Service, host: string): void {
+    const entry = { role, endpoints: host === '' ? [] : [{ host }] };
+    if (this.entries.get(name)?.push(entry) === undefined) this.entries.set(name, [entry]);
+  }
+}

@@ -1,0 +1,22 @@
+import { ipv4ToNumber, numberToIpv4 } from '../../base/index.js';
+import type { Network } from '../images/network/cni.js';
+import type { Layout } from './layout.js';
+
+/** `ptp` gives each container a link of its own to the router, so that all its packets pass the router's rules. */
+export function cniNetwork({ own, mtu }: Layout, dataDir: string, publishesPorts: boolean): Network {
+  const { subnet, gateway, hostAddress } = own;
+  const ipam = {
+    type: 'host-local',
+    ranges: [[{ subnet, gateway, rangeStart: numberToIpv4(ipv4ToNumber(hostAddress) + 1) }]],
+    routes: [{ dst: '0.0.0.0/0' }],
+    dataDir,
+  };
+  return {
+    name: 'addresses',
+    cniVersion: '0.4.0',
+    plugins: [
+      { type: 'ptp', mtu, ipam },
+      ...(publishesPorts ? [{ type: 'portmap', capabilities: { portMappings: true } }] : []),
+    ],
+  };
+}

@@ -1,0 +1,42 @@
+// How `tepui doctor` tries the way to other agents. A peer's router refuses a datagram with an ICMP error, so no process of the peer has to answer.
+import { createSocket } from 'node:dgram';
+import type { NetworkProbe } from '../../wire/index.js';
+import type { Layout } from './layout.js';
+
+const MOST_PEERS = 16;
+const DISCARD_PORT = 9;
+const HEADER_BYTES = 28;
+const TRIES = 4;
+const TRY_MS = 300;
+
+/** In a large cluster, each agent tries those that follow it. */
+export function probePeers({ own, peers, mtu }: Layout): Promise<NetworkProbe['peers']> {
+  const later = peers.filter(({ agentId }) => agentId > own.agentId);
+  const chosen = [...later, ...peers.filter(({ agentId }) => agentId < own.agentId)].slice(0, MOST_PEERS);
+  return Promise.all(
+    chosen.map(async ({ agentId, gateway }) => {
+      const [small, full] = await Promise.all([1, mtu - HEADER_BYTES].map((size) => arrives(gateway, size)));
+      return { agentId, passes: full ? 'all' : small ? 'small' : 'none' } as const;
+    }),
+  );
+}
+
+function arrives(address: string, bytes: number): Promise<boolean> {
+  const socket = createSocket('udp4');
+  let timer: NodeJS.Timeout | undefined;
+  return new Promise<boolean>((resolve) => {
+    const failed = (error: NodeJS.ErrnoException | null): void => {
+      if (error?.code === 'ECONNREFUSED') resolve(true);
+    };
+    const send = (left: number): void => {
+      if (left === 0) return resolve(false);
+      socket.send(Buffer.alloc(bytes), failed);
+      timer = setTimeout(send, TRY_MS, left - 1);
+    };
+    socket.on('error', failed);
+    socket.connect(DISCARD_PORT, address, (error?: Error) => (error ? resolve(false) : send(TRIES)));
+  }).finally(() => {
+    clearTimeout(timer);
+    socket.close();
+  });
+}

@@ -1,0 +1,38 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import type { api } from '../../wire/index.js';
+
+/** What lets an agent build its part of the network without a master. */
+export interface SavedPlan {
+  readonly plan: api.NetworkPlan;
+  readonly clusterId: string;
+  /** See `NetworkReport.released`. */
+  readonly released: string;
+}
+
+export const NO_PLAN: SavedPlan = {
+  plan: { digest: '', wanted: false, members: [], agent_id: '', address: '' },
+  clusterId: '',
+  released: '',
+};
+
+/** Undefined if the file cannot be read. The masters then send the plan again. */
+export function readPlan(file: string): SavedPlan | undefined {
+  try {
+    const saved = JSON.parse(fs.readFileSync(file, 'utf8')) as SavedPlan;
+    return Array.isArray(saved.plan.members) ? saved : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export async function writePlan(file: string, saved: SavedPlan): Promise<void> {
+  await fs.promises.writeFile(`${file}.new`, JSON.stringify(saved), { flush: true });
+  await fs.promises.rename(`${file}.new`, file);
+  const directory = await fs.promises.open(path.dirname(file));
+  try {
+    await directory.sync();
+  } finally {
+    await directory.close();
+  }
+}

@@ -1,0 +1,9 @@
+export interface AgentNetworkSettings {
+  readonly enabled: boolean;
+  /** Absent: the address that the masters know the agent by. */
+  readonly address?: string | undefined;
+  /** Of instances. Absent: the most that the link with that address can carry. */
+  readonly mtu?: number | undefined;
+}
+
+export const AGENT_NETWORK_SETTINGS: AgentNetworkSettings = { enabled: true };

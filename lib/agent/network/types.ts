@@ -1,0 +1,36 @@
+import type { api } from '../../wire/index.js';
+import type { Container } from '../isolation/types.js';
+
+/** This agent's part of the cluster network, while it is up. */
+export interface Router {
+  readonly settings: api.NetworkSettings;
+  readonly subnet: string;
+  /** The router's address, which instances have as their gateway and name server. */
+  readonly gateway: string;
+  /** The host's address in the subnet. */
+  readonly hostAddress: string;
+  /** Where queries for port 53 of the gateway arrive, in the host's network namespace. */
+  readonly resolver: { readonly host: string; readonly port: number };
+  /** Runs an nftables script in the router's namespace, as one transaction. */
+  nft(script: string): Promise<void>;
+  /** Runs a tool there, and resolves with its output. */
+  run(tool: string, args: readonly string[]): Promise<string>;
+}
+
+/** A command task or a pod's executor, with its address. */
+export interface Attached {
+  readonly container: Container;
+  readonly address: string;
+}
+
+/** What builds on the network. Calls of `up` and `down` never overlap. */
+export interface NetworkUser {
+  /** At the agent's start, and whenever the router is new. The agent has not joined until it succeeds. */
+  up(router: Router, attached: readonly Attached[]): Promise<void>;
+  /** Before the router is removed or replaced, and when the agent process ends. */
+  down(): void | Promise<void>;
+  /** Before the container's process starts. */
+  attached?(container: Container, address: string): Promise<void>;
+  /** The container's network is gone. */
+  detached?(address: string): void | Promise<void>;
+}

@@ -1,0 +1,85 @@
+import { constants } from 'node:os';
+import { ORCHESTRATOR_ID, TepuiError } from '../../base/index.js';
+import { hasImage, type api } from '../../wire/index.js';
+import { rewriteFile } from '../confined/index.js';
+import type { SpawnOrder } from '../holder/port.js';
+import { killProcess } from '../holder/signals.js';
+import type { Container, Isolator } from '../isolation/types.js';
+import { identityOf, isAlive, type Platform, type ProcessIdentity } from '../platform/index.js';
+import type { SecretIsolator } from '../secrets/isolator.js';
+
+const SECRETS_LIMIT_MS = 5_000;
+
+export interface RewritesOptions {
+  readonly platform: Platform;
+  readonly secrets: SecretIsolator;
+  /** Its user has fetched the container's files. */
+  readonly orderOf: (container: Container) => SpawnOrder | undefined;
+}
+
+interface Running {
+  /** The pid alone may be another's by now, if the supervisor could not report an exit. */
+  process: ProcessIdentity | undefined;
+  revision: number;
+  /** A file has changed, and the signal has not been sent. */
+  isOwed: boolean;
+}
+
+/** Gives a running instance of a service new files, and signals it if any differs. So a repeated call does nothing. */
+export class Rewrites implements Isolator {
+  private readonly options: RewritesOptions;
+  private readonly running: WeakMap<Container, Running> = new WeakMap();
+
+  constructor(options: RewritesOptions) {
+    this.options = options;
+  }
+
+  recover(containers: readonly Container[]): void {
+    for (const container of containers) this.update(container);
+  }
+
+  update(container: Container): void {
+    const { frameworkId, pid } = container;
+    if (frameworkId !== ORCHESTRATOR_ID) return;
+    const process = pid === null ? undefined : identityOf(this.options.platform, pid);
+    this.running.set(container, Object.assign(this.stateOf(container), { process }));
+  }
+
+  async serve(container: Container | undefined, call: api.RewriteCall): Promise<void> {
+    const { platform, secrets, orderOf } = this.options;
+    const state = container && this.running.get(container);
+    const order = container && orderOf(container);
+    if (container === undefined || state === undefined || order === undefined)
+      throw new TepuiError('UNKNOWN_TASK', `task ${call.task_id} has not started yet`);
+    if (!Object.hasOwn(constants.signals, call.signal))
+      throw new TepuiError('UNSUPPORTED', `this agent does not know the signal ${call.signal}`);
+    const values = call.secrets
+      ? await secrets.readFiles(container, AbortSignal.timeout(SECRETS_LIMIT_MS))
+      : [];
+    // The call of a former leader may come late.
+    if (call.revision < state.revision) return;
+    state.revision = call.revision;
+    const { uid = process.getuid!(), gid = process.getgid!() } = order;
+    // A file that is mounted in the container must keep its inode.
+    const inPlace = hasImage(container.task?.container);
+    for (const { path, content, executable } of call.files) {
+      const options = { owner: { uid, gid }, mode: executable ? 0o755 : 0o644, inPlace };
+      try {
+        if (rewriteFile(container.sandbox, path, content, options)) state.isOwed = true;
+      } catch (cause) {
+        const { code, message } = cause as NodeJS.ErrnoException;
+        const why = code === 'ENOTDIR' ? message : (code ?? message);
+        throw new TepuiError('INVALID_ARGUMENT', `${path} cannot be written: ${why}`, { cause });
+      }
+    }
+    if (secrets.replaceFiles(container, values)) state.isOwed = true;
+    // Between two processes there is nobody to tell: the next one reads the new files.
+    if (state.isOwed && state.process !== undefined && isAlive(platform, state.process))
+      killProcess(state.process.pid, call.signal as NodeJS.Signals);
+    state.isOwed = false;
+  }
+
+  private stateOf(container: Container): Running {
+    return this.running.get(container) ?? { process: undefined, revision: 0, isOwed: false };
+  }
+}

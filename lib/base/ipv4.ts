@@ -1,0 +1,33 @@
+// Arithmetic on IPv4 addresses and subnets that are known to be well-formed.
+
+export interface Subnet {
+  /** Its lowest address. */
+  readonly first: number;
+  readonly size: number;
+  readonly prefix: number;
+}
+
+export function ipv4ToNumber(address: string): number {
+  return address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
+}
+
+export function numberToIpv4(value: number): string {
+  return [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join('.');
+}
+
+/** An address without a prefix length is a subnet of one. Host bits are ignored. */
+export function parseSubnet(text: string): Subnet {
+  const [address = '', prefix = '32'] = text.split('/');
+  const size = 2 ** (32 - Number(prefix));
+  return { first: Math.floor(ipv4ToNumber(address) / size) * size, size, prefix: Number(prefix) };
+}
+
+export function subnetsOverlap(a: string, b: string): boolean {
+  return subnetHas(a, b) || subnetHas(b, a);
+}
+
+/** `part` is an address or a subnet. */
+export function subnetHas(subnet: string, part: string): boolean {
+  const [outer, inner] = [parseSubnet(subnet), parseSubnet(part)];
+  return outer.first <= inner.first && inner.first + inner.size <= outer.first + outer.size;
+}

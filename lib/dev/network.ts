@@ -1,0 +1,31 @@
+import { networkInterfaces } from 'node:os';
+import { subnetsOverlap } from '../base/index.js';
+import { NETWORK_DEFAULTS, type NetworkConfig } from '../node/config/index.js';
+
+export type NetworkChoice = Pick<NetworkConfig, 'range' | 'virtualRange' | 'port'>;
+
+const PAIRS = 23;
+/** For hosts that are in all of 10.0.0.0/8. */
+const LAST_RESORTS = [
+  ['172.30', '172.31'],
+  ['198.18', '198.19'],
+];
+const PORTS = 27_000;
+
+/** The `network` section that `init` and `dev` write: ranges that this host does not use, and others for each port offset. */
+export function chooseNetwork(portOffset: number, taken: readonly string[] = hostNetworks()): NetworkChoice {
+  const usual = Array.from({ length: PAIRS }, (_, i) => 208 + 2 * ((i + portOffset) % PAIRS));
+  const pairs = [...usual.map((n) => [`10.${n}`, `10.${n + 1}`]), ...LAST_RESORTS].map((pair) =>
+    pair.map((start) => `${start}.0.0/16`),
+  );
+  const isFree = (range: string): boolean => !taken.some((one) => subnetsOverlap(one, range));
+  const [range, virtualRange] = (pairs.find((pair) => pair.every(isFree)) ?? pairs[0]) as [string, string];
+  return { range, virtualRange, port: NETWORK_DEFAULTS.port + (portOffset % PORTS) };
+}
+
+/** Without those of the cluster network, which an earlier run may have left. */
+function hostNetworks(): string[] {
+  return Object.entries(networkInterfaces()).flatMap(([name, list = []]) =>
+    list.flatMap(({ family, cidr }) => (family === 'IPv4' && cidr && !name.startsWith('tepui-') ? cidr : [])),
+  );
+}

@@ -1,0 +1,78 @@
+import { createHash } from 'node:crypto';
+import { TepuiError, type AgentId } from '../../base/index.js';
+import { currentState, type Replica } from '../../replica/index.js';
+import type { StateEvent } from '../../state/index.js';
+import { NETWORK_PLAN, type api } from '../../wire/index.js';
+import { agentAddressOf } from '../agents/address.js';
+import { NETWORK_NAMESPACE, SETTINGS, SUBNET, WANTED, networkState } from './records.js';
+
+const OFF: api.NetworkPlan = { digest: '', wanted: false, members: [], agent_id: '', address: '' };
+
+/** Answers the agents' question `network`. An agent whose plan is current costs one comparison. */
+export class NetworkFeed {
+  private readonly replica: Replica;
+  private readonly waiting: Map<AgentId, (isChanged: boolean) => void> = new Map();
+  /** What the plans of all agents share. Null after a change. */
+  private common: api.NetworkPlan | null = null;
+
+  constructor(replica: Replica) {
+    this.replica = replica;
+  }
+
+  /** Returns its stop. */
+  start(): () => void {
+    return this.replica.listen({ applied: (events) => this.applied(events), reset: () => this.changed() });
+  }
+
+  /** Resolves with a `NetworkPlan` once the agent's has another digest. Each agent can wait with one call. */
+  async planAfter(agentId: AgentId, digest: string): Promise<Uint8Array> {
+    for (;;) {
+      // An agent that comes from another master must not go back in time.
+      if (this.planFor(agentId).digest !== digest) await currentState(this.replica);
+      const plan = this.planFor(agentId);
+      if (plan.digest !== digest) return NETWORK_PLAN.encode(plan);
+      this.waiting.get(agentId)?.(false);
+      if (!(await new Promise<boolean>((resolve) => this.waiting.set(agentId, resolve))))
+        throw new TepuiError('INVALID_ARGUMENT', 'the agent has asked for the network again, or was removed');
+    }
+  }
+
+  private applied(events: readonly StateEvent[]): void {
+    for (const event of events) {
+      if (event.kind !== 'agent-removed') continue;
+      this.waiting.get(event.agentId)?.(false);
+      this.waiting.delete(event.agentId);
+    }
+    if (events.some(concernsPlans)) this.changed();
+  }
+
+  private changed(): void {
+    this.common = null;
+    for (const wake of this.waiting.values()) wake(true);
+    this.waiting.clear();
+  }
+
+  private planFor(agentId: AgentId): api.NetworkPlan {
+    const common = (this.common ??= this.read());
+    const agent = this.replica.machine.agents.get(agentId);
+    if (common === OFF || agent === null) return OFF;
+    const address = agentAddressOf(agent);
+    return { ...common, digest: `${common.digest} ${agentId} ${address}`, agent_id: agentId, address };
+  }
+
+  private read(): api.NetworkPlan {
+    const { settings, wanted, subnets } = networkState(this.replica.machine);
+    if (settings === null) return OFF;
+    const members = [...subnets]
+      .filter(([, one]) => one.retired_ms === 0)
+      .map(([agent_id, { subnet, address }]) => ({ agent_id, subnet, address }));
+    const plan = { ...OFF, settings, wanted, members };
+    return { ...plan, digest: createHash('sha256').update(NETWORK_PLAN.encode(plan)).digest('base64') };
+  }
+}
+
+function concernsPlans(event: StateEvent): boolean {
+  if (event.kind === 'restored') return true;
+  if (event.kind !== 'record-changed' || event.namespace !== NETWORK_NAMESPACE) return false;
+  return event.key === WANTED || event.key === SETTINGS || event.key.startsWith(SUBNET);
+}

@@ -1,0 +1,121 @@
+import { TepuiError, utf8Decode, type AgentId } from '../../base/index.js';
+import type { AgentService } from '../../master/agents/index.js';
+import { freeSubnets, networkState, type NetworkState } from '../../master/network/index.js';
+import type { Machine } from '../../state/index.js';
+import { NETWORK_PROBE, agentReply, type NetworkProbe } from '../../wire/index.js';
+import { agentName } from '../names.js';
+import type { Finding } from './finding.js';
+
+const MOST_PROBED = 100;
+const PROBE_MS = 2500;
+const PEERS_SHOWN = 5;
+
+/** Has the agents try each other. Nothing is wrong while nothing uses the cluster network. */
+export async function networkFindings(machine: Machine, relay: AgentService['relay']): Promise<Finding[]> {
+  const state = networkState(machine);
+  if (!state.wanted) return [];
+  const connected = machine.agents
+    .list()
+    .flatMap((one) => (one.status.kind === 'connected' ? one.agentId : []));
+  const joined = new Set<string>(connected.filter((id) => state.reports.get(id)?.joined));
+  const probed = await Promise.all(
+    [...joined].slice(0, MOST_PROBED).map(async (id) => {
+      const probe = await probeOf(relay, id);
+      const peers = probe?.peers.filter(({ agentId }) => joined.has(agentId)) ?? [];
+      return probe === null ? [] : trafficFindings(machine, state, id, { ...probe, peers });
+    }),
+  );
+  const isFull =
+    freeSubnets(
+      state.settings!,
+      [...state.subnets.values()].map((one) => one.subnet),
+    ).length === 0;
+  const outsiders = connected.filter((id) => !joined.has(id));
+  return [...outsiders.flatMap((id) => outsiderFindings(machine, state, id, isFull)), ...probed.flat()];
+}
+
+function about(id: string): Pick<Finding, 'subject_kind' | 'subject' | 'command'> {
+  return { subject_kind: 'agent', subject: id, command: '' };
+}
+
+function outsiderFindings(machine: Machine, state: NetworkState, id: AgentId, isFull: boolean): Finding[] {
+  const report = state.reports.get(id);
+  const finding = (why: string, remedy: string): Finding[] => [
+    {
+      code: 'network-not-joined',
+      severity: 'warning',
+      ...about(id),
+      summary: `Agent ${agentName(machine, id)} is not in the cluster network, and gets no instances that use it`,
+      evidence: [why],
+      remedy,
+    },
+  ];
+  if (report === undefined)
+    return finding('it has not reported on the network', 'If this lasts, upgrade the agent.');
+  if (report.fault !== '') return finding(report.fault, 'The agent joins by itself once that is fixed.');
+  if (!isFull || state.subnets.has(id)) return [];
+  return finding(
+    `all subnets of ${state.settings!.range} are taken`,
+    'Remove agents that are gone, or use a larger `network.range`. See docs/guides/network.md#subnets.',
+  );
+}
+
+function trafficFindings(machine: Machine, state: NetworkState, id: string, probe: NetworkProbe): Finding[] {
+  const { mode, port } = state.settings!;
+  const name = agentName(machine, id);
+  const peersWith = (passes: string): string[] =>
+    probe.peers
+      .filter((one) => one.passes === passes)
+      .slice(0, PEERS_SHOWN)
+      .map(({ agentId }) => `${agentName(machine, agentId)} (${state.reports.get(agentId)!.address})`);
+  const { mtu, linkMtu } = probe;
+  const findings: Finding[] = [
+    {
+      code: 'network-blocked',
+      severity: 'critical',
+      ...about(id),
+      summary: `Agent ${name} cannot reach other agents over the cluster network`,
+      evidence: peersWith('none').map((peer) => `no answer from ${peer}`),
+      remedy:
+        mode === 'vxlan'
+          ? `Open UDP port ${port} between the agents' hosts, in both directions.`
+          : '`network.mode: routes` needs all hosts on one link that passes any source address. Otherwise use `vxlan`.',
+    },
+    {
+      code: 'network-mtu',
+      severity: 'critical',
+      ...about(id),
+      summary: `The MTU of agent ${name} in the cluster network is too large`,
+      evidence: [
+        ...(mtu > linkMtu
+          ? [`it is ${mtu}, and the host's link carries ${linkMtu} bytes for instances`]
+          : []),
+        ...peersWith('small').map((peer) => `small packets reach ${peer}, but those of ${mtu} bytes do not`),
+      ],
+      remedy: "Set a lower `network.mtu` in the agents' configuration, restart them, and then the services.",
+    },
+    {
+      code: 'network-blocked',
+      severity: 'warning',
+      ...about(id),
+      summary: `The firewall of agent ${name} may stop instances from reaching other networks`,
+      evidence: probe.droppingChains.map(
+        (chain) => `the nftables chain ${chain} drops what it does not accept`,
+      ),
+      remedy: 'Accept `iifname "tepui-*"` and `oifname "tepui-*"` in that chain.',
+    },
+  ];
+  return findings.filter(({ evidence }) => evidence.length > 0);
+}
+
+/** Null if the agent does not answer in time. */
+function probeOf(relay: AgentService['relay'], agentId: string): Promise<NetworkProbe | null> {
+  return new Promise<Uint8Array | TepuiError | null>((resolve) => {
+    setTimeout(resolve, PROBE_MS, null).unref();
+    relay.call({ agentId, task: null, request: { kind: 'diagnose', value: NETWORK_PROBE } }, resolve);
+  }).then((answer) =>
+    answer === null || answer instanceof TepuiError
+      ? null
+      : (JSON.parse(utf8Decode(agentReply.decode(answer).output!.data)) as NetworkProbe | null),
+  );
+}

@@ -1,0 +1,69 @@
+// Gives each service in the cluster network the number of its virtual address.
+import { TepuiError, parseSubnet } from '../../base/index.js';
+import { networkSettings } from '../../master/network/index.js';
+import type { Machine, RecordWrite } from '../../state/index.js';
+import { CLUSTER_NETWORK } from '../../wire/index.js';
+import type { Write } from '../engine/core.js';
+import type { World } from '../engine/world.js';
+import type { DesiredService } from '../services/records.js';
+
+/** Holds the number that was given out last, in decimal. Two calls that give out numbers conflict on it. */
+const LAST = { namespace: 'network', key: 'virtual/last' } as const;
+/** Of the default range, for a service that is stored before the network is on. */
+const DEFAULT_SIZE = 2 ** 16;
+
+/** `writes` with a number in each main record that lacks one, and the write that must be committed with them. */
+export function withVirtualNumbers(
+  machine: Machine,
+  world: World,
+  writes: readonly Write[],
+): { writes: readonly Write[]; cursor: RecordWrite[] } {
+  if (!writes.some((write) => clusterServiceIn(write) !== null)) return { writes, cursor: [] };
+  const range = networkSettings(machine)?.virtual_range;
+  const highest = (range === undefined ? DEFAULT_SIZE : parseSubnet(range).size) - 2;
+  const stored = machine.store.get(LAST.namespace, LAST.key);
+  const last = stored === null ? 0 : Number(Buffer.from(stored.value).toString());
+  const numbered = assignNumbers(world, writes, last, highest);
+  if (numbered.last === null) return { writes, cursor: [] };
+  const value = Buffer.from(String(numbered.last));
+  return { writes: numbered.writes, cursor: [{ ...LAST, expectedVersion: stored?.version ?? 0, value }] };
+}
+
+/** Numbers go round from 1 to `highest`, so a client that has kept a removed service's address does not reach the next one. */
+export function assignNumbers(
+  world: Pick<World, 'owners' | 'record'>,
+  writes: readonly Write[],
+  after: number,
+  highest: number,
+): { writes: Write[]; last: number | null } {
+  let taken: Set<number | undefined> | undefined;
+  let last: number | null = null;
+  const numbered = writes.map((write) => {
+    const desired = clusterServiceIn(write);
+    if (desired === null || (desired.virtualNumber ?? Infinity) <= highest) return write;
+    taken ??= new Set(world.owners().map((one) => world.record<DesiredService>(one)?.value.virtualNumber));
+    const virtualNumber = nextFree(taken, last ?? after, highest);
+    if (virtualNumber === null)
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        `service ${desired.spec.name}: network: all ${highest} virtual addresses are in use; delete a service that has one`,
+      );
+    taken.add((last = virtualNumber));
+    return { key: write.key, value: { ...desired, virtualNumber } };
+  });
+  return { writes: numbered, last };
+}
+
+function nextFree(taken: ReadonlySet<number | undefined>, after: number, highest: number): number | null {
+  for (let step = 0; step < highest; step++) {
+    const number = ((after + step) % highest) + 1;
+    if (!taken.has(number)) return number;
+  }
+  return null;
+}
+
+function clusterServiceIn({ key, value }: Write): DesiredService | null {
+  if (value === null || !key.startsWith('service/') || key.includes('#')) return null;
+  const desired = value as DesiredService;
+  return desired.spec.network === CLUSTER_NETWORK && desired.deleted !== true ? desired : null;
+}

@@ -1,0 +1,17 @@
+import { isActive } from './pass.js';
+import { reportsOf } from './pins.js';
+import type { Rollout } from './rollout.js';
+
+/** Replaces, within the disruption budget, instances that run another build: their agent was not heard while the pin was made. */
+export function stopOtherBuilds(rollout: Rollout): void {
+  const { pass, status, count } = rollout;
+  const pins = status.pins?.[rollout.desired.hash];
+  if (pins === undefined) return;
+  const current = pass.members.filter((one) => isActive(one) && rollout.isCurrent(one));
+  const others = current.filter((one) =>
+    reportsOf(pass, one).some(([image, digest]) => pins[image] !== digest),
+  );
+  if (others.length === 0) return;
+  const serving = pass.members.filter((one) => rollout.isServing(one)).length;
+  rollout.stopWithin(others, serving - count + rollout.drainBudget);
+}

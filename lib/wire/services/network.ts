@@ -1,0 +1,20 @@
+// What masters and agents share about the cluster network. See network.proto.
+import type { MessageCodec } from '../codec.js';
+import { ownCodec } from '../generated-service.js';
+import type { NetworkPlan } from '../generated/tepui.js';
+
+export const NETWORK_PLAN: MessageCodec<NetworkPlan> = ownCodec('tepui.v1.NetworkPlan', 4 << 20);
+
+/** The `diagnose` call with which `tepui doctor` has an agent try its peers. The answer is a `NetworkProbe` as JSON. */
+export const NETWORK_PROBE = '{"kind":"network"}';
+
+export interface NetworkProbe {
+  /** Of its instances. */
+  readonly mtu: number;
+  /** The most that its host's link can carry for them. */
+  readonly linkMtu: number;
+  /** `small`: only small packets got through. */
+  readonly peers: readonly { readonly agentId: string; readonly passes: 'all' | 'small' | 'none' }[];
+  /** The host's nftables chains that drop forwarded packets by default, as `FAMILY TABLE CHAIN`. */
+  readonly droppingChains: readonly string[];
+}

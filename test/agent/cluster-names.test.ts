@@ -1,0 +1,133 @@
+import assert from 'node:assert/strict';
+import packets from 'dns-packet';
+import type { Container } from '../../lib/agent/isolation/types.js';
+import { localTask } from '../../lib/agent/network/names/local-task.js';
+import { ShortNames } from '../../lib/agent/network/names/short-names.js';
+import { NamesTable } from '../../lib/agent/network/names/table.js';
+import { clusterServices, type LocalTask } from '../../lib/agent/network/names/view.js';
+import { ORCHESTRATOR_ID } from '../../lib/base/index.js';
+import { Responder } from '../../lib/dns/responder.js';
+import type { api } from '../../lib/wire/index.js';
+import { RANGES, inNetwork, manyServices, member, routerWith } from '../support/cluster-catalogue.js';
+import { quiet } from '../support/quiet.js';
+
+const WEB = { role: 'shop', name: 'shop/web' };
+const STRANGER = { role: 'blog', name: 'blog/web' };
+
+function resolver(services: readonly api.DiscoveredService[], tasks: readonly LocalTask[] = []) {
+  const names = new ShortNames(clusterServices(services, tasks, RANGES));
+  return (host: string, client = WEB) =>
+    names
+      .lookup(host, client)
+      ?.map((one) => one.host)
+      .join() ?? 'upstream';
+}
+
+describe('names in the cluster network', () => {
+  it('mean the own group first, and need the group from elsewhere', () => {
+    const resolve = resolver([inNetwork('db', 1), inNetwork('shop/db', 2), inNetwork('shop/cache', 3)]);
+    assert.equal(resolve('db'), '10.209.0.2');
+    assert.equal(resolve('db', { role: 'shop', name: 'job:shop/Migrate' }), '10.209.0.2');
+    assert.equal(resolve('db', STRANGER), '10.209.0.1');
+    assert.equal(resolve('db.shop', STRANGER), '10.209.0.2');
+    assert.equal(resolve('cache', STRANGER), 'upstream');
+    assert.equal(resolve('example.shop'), 'upstream');
+  });
+
+  it('include aliases, which take no name from a service', () => {
+    const resolve = resolver([
+      inNetwork('shop/db', 1, [], { aliases: ['db_1', 'cache'] }),
+      inNetwork('shop/cache', 2),
+    ]);
+    assert.deepEqual(
+      [resolve('db_1'), resolve('db_1.shop', STRANGER), resolve('cache')],
+      ['10.209.0.1', '10.209.0.1', '10.209.0.2'],
+    );
+  });
+
+  it("let no other role take a public name, or a name of the client's own role", () => {
+    const foreign = [inNetwork('com/github', 1), inNetwork('shop/de/heise', 2), inNetwork('shop/pg', 3)];
+    const resolve = resolver([
+      ...foreign.map((one) => ({ ...one, role: 'blog' })),
+      inNetwork('shop/db', 4, [], { aliases: ['pg'] }),
+    ]);
+    assert.deepEqual(
+      [resolve('github.com'), resolve('heise.de'), resolve('pg'), resolve('github.com', STRANGER)],
+      ['upstream', 'upstream', '10.209.0.4', '10.209.0.1'],
+    );
+  });
+
+  it('lead to a stateful instance before it is ready, and to its own address before the masters know that', () => {
+    const instances = [
+      member('a', '10.208.2.3', { ordinal: 0, ready: false }),
+      member('b', '', { ordinal: 1, ready: false }),
+    ];
+    const db = { ...inNetwork('shop/db', 1, instances), vacancies: [{ ordinal: 2, address: '', ports: {} }] };
+    const resolve = resolver([db], [{ id: 'b', address: '10.208.1.3', role: 'shop', name: 'shop/db' }]);
+    assert.deepEqual(
+      ['db-0', '0.db', 'db-0.shop', 'db-1', 'db-2', 'db-3'].map((host) => resolve(host)),
+      ['10.208.2.3', '10.208.2.3', '10.208.2.3', '10.208.1.3', '', 'upstream'],
+    );
+  });
+
+  it('answer AAAA at once and empty, without asking upstream', async () => {
+    const responder = new Responder({
+      domains: ['tepui'],
+      ttlSeconds: 1,
+      lookup: () => null,
+      lookupShort: (name) => (name === 'db' ? [{ host: '10.209.0.1' }] : null),
+      resolve: async () => [],
+      onError: () => {},
+      forward: () => Promise.reject(new Error('no resolver')),
+    });
+    const ask = async (type: 'A' | 'AAAA', name: string) => {
+      const query = packets.encode({ type: 'query', id: 1, questions: [{ type, name }] });
+      const reply = (await responder.answer(query, 'udp', '10.208.1.3'))!;
+      return [reply[3]! & 15, packets.decode(reply).answers!.length];
+    };
+    assert.deepEqual(await ask('A', 'DB'), [0, 1]);
+    assert.deepEqual(await ask('AAAA', 'db'), [0, 0]);
+    assert.deepEqual(await ask('A', 'other'), [2, 0]);
+  });
+});
+
+describe('the identity of a task in the cluster network', () => {
+  const identity = (frameworkId: string, ...labels: [string, string][]) => {
+    const resources = [{ name: 'cpus', allocation_info: { role: 'shop' } }];
+    const task = { resources, labels: { labels: labels.map(([key, value]) => ({ key, value })) } };
+    const container = { frameworkId, executorId: 'i', task, tasks: () => [] } as unknown as Container;
+    const { role, name } = localTask(container, '10.208.1.3');
+    return `${role} ${name}`;
+  };
+
+  it('cannot be chosen with labels', () => {
+    assert.equal(identity(ORCHESTRATOR_ID, ['tepui.job', 'x'], ['tepui.service', 'web']), 'shop web');
+    assert.equal(identity(ORCHESTRATOR_ID, ['tepui.job', 'x'], ['tepui.job', 'backup']), 'shop job:backup');
+    assert.equal(identity('spark', ['tepui.service', 'web']), 'shop ');
+  });
+});
+
+describe('the rules for 1,000 services', () => {
+  it('change by the elements of one instance, and not at all when nothing changed', async () => {
+    const { catalogue, tasks } = manyServices(1000);
+    const scripts: string[] = [];
+    const router = routerWith({ nft: async (script) => void scripts.push(script), run: async () => '' });
+    const input = () => ({ services: clusterServices(catalogue, tasks, RANGES), tasks });
+    const table = new NamesTable(router, input, quiet);
+    await table.update();
+    await table.update();
+    assert.equal(scripts.length, 1);
+    const [first, ...rest] = catalogue[500]!.instances;
+    catalogue[500] = { ...catalogue[500]!, instances: [...rest, member('new', '10.208.200.3')] };
+    await table.update();
+    const lines = scripts[1]!.trim().split('\n');
+    assert.ok(lines.length <= 8, scripts[1]);
+    for (const line of lines) {
+      assert.match(line, /^(add|delete) element [^,]+$/);
+      assert.ok(
+        ['10.208.200.3', first!.address, '10.209.1.245 . '].some((one) => line.includes(one)),
+        line,
+      );
+    }
+  });
+});

@@ -1,0 +1,216 @@
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
+import path from 'node:path';
+import type { TLSSocket } from 'node:tls';
+import { secretsService } from '../../lib/wire/index.js';
+import { ServiceClient } from '../orchestrator/support/service-client.js';
+import { authority, certificate, type Years } from '../support/certificates.js';
+import { debianPackages } from '../support/debian-packages.js';
+import { DevCluster, TEPUI, freeOffset } from '../support/dev-cluster.js';
+import { eventually } from '../support/eventually.js';
+import { TepuiProcess, tepui } from '../support/tepui-process.js';
+import { runTool } from './install.js';
+
+const PATIENCE_MS = 120_000;
+const CA = authority('ca');
+
+/** Answers with its name and the scheme. A request for /hold ends at the next for /release. */
+const SERVER = `const held = [];
+require('http').createServer((request, response) => {
+  if (request.url === '/hold') return response.write('held ', () => held.push(response));
+  if (request.url === '/release') for (const one of held.splice(0)) one.end('released');
+  response.end(process.env.TEPUI_SERVICE + ' ' + request.headers['x-forwarded-proto']);
+}).listen(process.env.PORT, '127.0.0.1');`;
+
+function pem(name: string, hosts: readonly string[], years?: Years): string {
+  const { cert, key } = certificate(name, hosts, CA, 'ca', years);
+  return `${cert.toString()}${CA.cert.toString()}${key.toString()}`;
+}
+
+describe('HTTPS with a real HAProxy', () => {
+  let cluster: DevCluster;
+  let client: ServiceClient;
+  let lb: TepuiProcess;
+  let [httpPort, httpsPort] = [0, 0];
+  let temporary: string;
+
+  const setSecret = (name: string, value: string) =>
+    client.operator.invoke(secretsService.methods.setSecret, { name, value: Buffer.from(value) });
+  const routed = (name: string, route: object) => ({
+    name,
+    cpus: 0.01,
+    command: [process.execPath, '-e', SERVER],
+    ports: [{ name: 'http', lb: route }],
+    ready: { path: '/', interval: 0.1 },
+  });
+
+  function startLb(masters: readonly string[] = cluster.grpcAddresses): void {
+    const ports = ['--listen', `127.0.0.1:${httpPort}`, '--https-port', String(httpsPort)];
+    const flags = ['--masters', masters.join(), '--state-file', path.join(temporary, 'state/routes')];
+    lb = new TepuiProcess(['lb', ...ports, ...flags], { env: { TMPDIR: temporary } });
+  }
+
+  async function open(host: string, options: https.RequestOptions = {}): Promise<http.IncomingMessage> {
+    const own = { host: '127.0.0.1', port: httpsPort, servername: host, ca: CA.cert, agent: false };
+    const [response] = await once(https.get({ ...own, headers: { host }, ...options }), 'response');
+    return response as http.IncomingMessage;
+  }
+
+  /** The name of the certificate, and the body. */
+  async function secure(host: string, options: https.RequestOptions = {}): Promise<string> {
+    const response = await open(host, options);
+    const { subject } = new X509Certificate((response.socket as TLSSocket).getPeerCertificate().raw);
+    return `${subject} ${(await response.toArray()).join('')}`;
+  }
+
+  async function plain(host: string, url = '/'): Promise<string> {
+    const headers = { host, 'x-forwarded-proto': 'https' };
+    const request = http.get({ host: '127.0.0.1', port: httpPort, path: url, headers, agent: false });
+    const [response] = (await once(request, 'response')) as [http.IncomingMessage];
+    return `${response.statusCode} ${response.headers.location ?? ''}${(await response.toArray()).join('')}`;
+  }
+
+  const serves = (host: string, expected: string, options: https.RequestOptions = {}) =>
+    eventually(async () => (await secure(host, options).catch(() => '')) === expected, PATIENCE_MS, expected);
+  const warns = (text: RegExp) => eventually(() => text.test(lb.stderr), PATIENCE_MS, String(text));
+
+  before(async () => {
+    debianPackages('haproxy', 'openssl');
+    cluster = await DevCluster.start({ masters: 1, agents: 1 });
+    client = new ServiceClient(cluster.grpcAddresses);
+    temporary = path.join(cluster.dir, 'lb');
+    fs.mkdirSync(temporary);
+    const offset = await freeOffset(1);
+    [httpPort, httpsPort] = [offset + 5050, offset + 5060];
+    startLb();
+    await eventually(
+      () => lb.stdout.includes('and for HTTPS') || assert.ok(!lb.hasEnded, lb.stderr),
+      PATIENCE_MS,
+    );
+    await setSecret('shop', pem('shop-1', ['shop.test', 'x.apps.test']));
+    await setSecret('apps', pem('apps-1', ['*.apps.test']));
+    await client.apply(
+      routed('shop', { hosts: ['shop.test'], certificate: 'shop' }),
+      routed('apps', { hosts: ['*.apps.test'], certificate: 'apps', allowHttp: true }),
+      routed('other', {}),
+    );
+    await serves('shop.test', 'CN=shop-1 shop https');
+    await serves('y.apps.test', 'CN=apps-1 apps https');
+    await eventually(async () => (await plain('any.test')) === '200 other http', PATIENCE_MS);
+  });
+
+  after(async () => {
+    await lb.end();
+    client.operator.close();
+    await cluster.stop();
+  });
+
+  it("serves a certificate only for its route's hosts, whatever other names it has", async () => {
+    assert.equal(await secure('x.apps.test'), 'CN=apps-1 apps https');
+    await assert.rejects(secure('unknown.test'), { code: 'EPROTO' });
+    assert.equal((await open('shop.test', { headers: { host: 'any.test' } })).resume().statusCode, 503);
+  });
+
+  it('redirects to HTTPS unless the route allows HTTP, and matches a host that ends in a dot', async () => {
+    assert.equal(await plain('Shop.test.:80', '/a%20b?c=d'), `308 https://shop.test:${httpsPort}/a%20b?c=d`);
+    assert.equal(await plain('y.apps.test.'), '200 apps http');
+    assert.equal(await secure('shop.test', { headers: { host: 'shop.test.' } }), 'CN=shop-1 shop https');
+  });
+
+  it('takes a new certificate without dropping a request, an idle connection or a new one', async () => {
+    const agent = new https.Agent({ keepAlive: true });
+    await secure('shop.test', { agent });
+    const held = await open('shop.test', { path: '/hold' });
+    await setSecret('shop', pem('shop-2', ['shop.test']));
+    while ((await secure('shop.test')) !== 'CN=shop-2 shop https');
+    assert.equal(await secure('shop.test', { agent, path: '/release' }), 'CN=shop-1 shop https');
+    assert.equal((await held.toArray()).join(''), 'held released');
+    agent.destroy();
+  });
+
+  function weakPem(): string {
+    const names = ['-subj', '/CN=weak', '-addext', 'subjectAltName=DNS:shop.test'];
+    const file = path.join(cluster.dir, 'weak.pem');
+    runTool('openssl', [
+      'req',
+      '-x509',
+      '-newkey',
+      'rsa:512',
+      '-nodes',
+      ...names,
+      '-keyout',
+      file,
+      '-out',
+      file,
+    ]);
+    return fs.readFileSync(file, 'utf8');
+  }
+
+  for (const [value, why] of [
+    [() => 'a password', /it has no certificate/],
+    [() => CA.cert.toString(), /it has no key/],
+    [() => `${CA.cert.toString()}${authority('x').key.toString()}`, /its key belongs to none/],
+    [() => pem('wrong', ['else.test']), /its certificate is not for shop.test/],
+    [() => pem('old', ['shop.test'], [2000, 2001]), /its certificate expired at 2001/],
+    [weakPem, /HAProxy cannot load/],
+  ] as const) {
+    it(`keeps the last good certificate, and says ${String(why)}`, async () => {
+      await setSecret('shop', value());
+      await warns(new RegExp(`shop.test of shop keeps its last certificate.*${why.source}`));
+      assert.equal(await secure('shop.test'), 'CN=shop-2 shop https');
+    });
+  }
+
+  it('renews the others while one secret is bad, and keeps the keys private', async () => {
+    await setSecret('apps', pem('apps-2', ['*.apps.test']));
+    await serves('y.apps.test', 'CN=apps-2 apps https');
+    const withKeys = fs
+      .readdirSync(temporary, { recursive: true, encoding: 'utf8' })
+      .map((name) => path.join(temporary, name))
+      .filter((file) => fs.statSync(file).isFile() && fs.readFileSync(file, 'utf8').includes('PRIVATE KEY'));
+    const modes = withKeys.map((file) =>
+      [file, path.dirname(file)].map((one) => fs.statSync(one).mode & 0o777),
+    );
+    assert.deepEqual(
+      modes,
+      [0, 1, 2].map(() => [0o600, 0o700]),
+    );
+    assert.doesNotMatch(lb.stdout + lb.stderr, /BEGIN|a password/);
+  });
+
+  it('runs on each agent as the package lb', async () => {
+    const settings = {
+      masters: cluster.grpcAddresses.join(),
+      address: '127.0.0.1',
+      httpPort: 0,
+      httpsPort: 0,
+      program: TEPUI,
+      stateFile: path.join(cluster.dir, 'package/routes'),
+    };
+    const flags = Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]);
+    const { code, stderr } = await tepui([
+      'install',
+      'lb',
+      '--masters',
+      cluster.grpcAddresses.join(),
+      ...flags,
+    ]);
+    assert.equal(code, 0, stderr);
+    const { ports } = (await client.healthy('lb/proxy')).instances[0]!;
+    await serves('y.apps.test', 'CN=apps-2 apps https', { port: ports[1]!.port });
+    await client.remove('lb/proxy');
+  });
+
+  it('starts with its last routes and certificates while no master answers', async () => {
+    await lb.end();
+    // The peer port of the block of ports that this test has reserved: nothing listens there.
+    startLb([`127.0.0.1:${httpPort + 20}`]);
+    await serves('shop.test', 'CN=shop-2 shop https');
+    await serves('y.apps.test', 'CN=apps-2 apps https');
+    assert.match(lb.stderr, /no master answers yet/);
+  });
+});

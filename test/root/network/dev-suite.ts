@@ -1,0 +1,100 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { stringify } from 'yaml';
+import { Operator } from '../../../lib/client/index.js';
+import { tempFolder } from '../../support/temp-folder.js';
+import { TepuiProcess } from '../../support/tepui-process.js';
+import { REGISTRY, Registry, ACCOUNT } from '../images/registry.js';
+import { until } from './site.js';
+import { TRACES } from './traces.js';
+
+const MASTER = '127.0.0.1:5060';
+
+function sh(script: string): string {
+  return execFileSync('sh', ['-ec', script], { encoding: 'utf8', stdio: 'pipe' }).trim();
+}
+
+describe('the cluster network under tepui dev', () => {
+  const scratch = tempFolder();
+  const registry = new Registry(path.join(scratch.path, 'registry'));
+  const env = { HOME: scratch.path, XDG_CONFIG_HOME: '', XDG_STATE_HOME: '', TEPUI_TIMEOUT: '60' };
+  const operator = new Operator({ addresses: [MASTER], timeoutMs: 30_000 });
+  const dir = path.join(scratch.path, 'dev');
+  let dev: TepuiProcess;
+
+  async function apply(...specs: object[]): Promise<void> {
+    const file = path.join(scratch.path, 'specs.yaml');
+    fs.writeFileSync(file, specs.map((spec) => stringify({ network: 'cluster', ...spec })).join('---\n'));
+    const { code, stdout, stderr } = await new TepuiProcess(['apply', '--masters', MASTER, '-f', file], {
+      env,
+    }).whenEnded;
+    assert.equal(code, 0, stdout + stderr);
+  }
+
+  async function instanceOf(name: string): Promise<{ address: string; agentId: string }> {
+    return (await operator.services.get(name)).instances[0]!;
+  }
+
+  before(async () => {
+    await registry.start();
+    dev = new TepuiProcess(
+      ['dev', '--dir', dir, '--masters', '1', '--agents', '2', '--no-sample', '--respawn'],
+      { env },
+    );
+    await until('two agents are registered', async () => (await operator.agents()).items.length === 2);
+  });
+
+  after(() => {
+    operator.close();
+    registry.stop();
+    dev.child.kill('SIGKILL');
+  });
+
+  it('changes nothing on the host while no spec asks for it', () => {
+    assert.equal(sh(TRACES), '');
+  });
+
+  it('connects a pod with an image and a command on two agents of one host', async () => {
+    const image = registry.push('web');
+    // The agents of `dev` take no settings, so the image comes from a registry that they are told about afterwards.
+    const config = path.join(dir, 'a1', 'config.yaml');
+    fs.appendFileSync(
+      config,
+      stringify({ containers: { registries: [{ host: REGISTRY, insecure: true, ...ACCOUNT }] } }),
+    );
+    const pidFile = path.join(dir, 'a1', 'pid');
+    const pid = fs.readFileSync(pidFile, 'utf8');
+    process.kill(parseInt(pid, 10), 'SIGKILL');
+    await until('dev has restarted the agent', () => fs.readFileSync(pidFile, 'utf8') !== pid);
+    await apply({
+      name: 'web',
+      image,
+      command: 'exec httpd -f -p $PORT_HTTP -h /www',
+      constraints: ['name IS a1'],
+      ports: [{ name: 'http', containerPort: 80 }],
+      health: { type: 'http', interval: 1 },
+      sidecars: [{ name: 'side', command: 'exec sleep 1000' }],
+    });
+    const web = await instanceOf('web');
+    await apply({
+      name: 'client',
+      command: 'exec sleep 1000',
+      constraints: ['name IS a2'],
+      health: { command: `curl -fsS --noproxy '*' http://${web.address}/ | grep hello`, interval: 1 },
+    });
+    const client = await instanceOf('client');
+    assert.deepEqual(
+      [web.address, client.address].map((one) => /^10\.208\.[01]\.3$/.test(one)),
+      [true, true],
+    );
+    assert.notEqual(web.address, client.address);
+  });
+
+  it('leaves nothing when dev stops', async () => {
+    dev.child.kill('SIGINT');
+    await dev.whenEnded;
+    await until('the host is clean', () => sh(TRACES) === '');
+  });
+});
