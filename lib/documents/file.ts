@@ -16,7 +16,7 @@ import { findMisreadings } from './misreadings.js';
 import { readInput } from './input/index.js';
 import type { KeyPath } from './shape.js';
 
-const MAX_FILE_BYTES = 1 << 20;
+export const MAX_FILE_BYTES: number = 1 << 20;
 
 /** A scalar that YAML reads as a number, a boolean or null, with its spelling: `id: 007` is the name "007". */
 export class Unquoted {
@@ -62,7 +62,7 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
 /** As `readDocuments`, for the content of a file. */
 export function parseDocuments(name: string, bytes: Buffer, purpose: Purpose): SourceDocument[] {
   const { code } = purpose;
-  const { text, lossy } = decode(name, bytes, purpose);
+  const { text, lossy } = decodeText(name, bytes, purpose);
   const lines = new LineCounter();
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   const refusal = (offset: number, why: string): TepuiError =>
@@ -129,6 +129,16 @@ export function parseDocuments(name: string, bytes: Buffer, purpose: Purpose): S
       throw new TepuiError(code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
     }
   });
+}
+
+/** The first document's own keys, each with an empty list or section, to see what kind of file this is. It may have faults. */
+export function parseLoosely(text: string): unknown {
+  const source = withoutJsonComments('', withPlainSpacing(text));
+  const { contents } = parse(source, new LineCounter()).find(isFilled) ?? {};
+  if (!isMap(contents)) return undefined;
+  return Object.fromEntries(
+    contents.items.map(({ key, value }) => [isScalar(key) ? key.source : '', isSeq(value) ? [] : {}]),
+  );
 }
 
 function parse(source: string, lineCounter: LineCounter): Document.Parsed[] {
@@ -202,7 +212,7 @@ function lineFinders(source: string): (index: number) => SourceDocument['lineOf'
 
 /** A text file in UTF-8 or UTF-16, with Unix line ends. */
 export function readText(name: string, purpose: Purpose): string {
-  const { text, lossy } = decode(name, readBytes(name, purpose), purpose);
+  const { text, lossy } = decodeText(name, readBytes(name, purpose), purpose);
   if (lossy)
     throw new TepuiError(purpose.code, `${name} is not UTF-8 (Latin-1 or Windows-1252?): save it as UTF-8`);
   return text.replaceAll('\r\n', '\n');
@@ -220,7 +230,7 @@ function readBytes(name: string, { code }: Purpose): Buffer {
  * Finds the encoding as YAML 1.2 does, by the byte order mark or the zero byte of the first character. Single-byte
  * encodings cannot be told apart, so their characters are not guessed: `lossy` says that some became U+FFFD.
  */
-function decode(
+export function decodeText(
   name: string,
   bytes: Buffer,
   { code, noun }: Purpose,

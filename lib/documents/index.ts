@@ -1,7 +1,16 @@
 /** Reads YAML and JSON as people write them, for the configuration and for specs. */
 export { coerce, isBlank, type Remark } from './coerce.js';
 export { parseEnvFile } from './env-file.js';
-export { Unquoted, parseDocuments, readDocuments, readText, type SourceDocument } from './file.js';
+export {
+  MAX_FILE_BYTES,
+  Unquoted,
+  decodeText,
+  parseLoosely,
+  parseDocuments,
+  readDocuments,
+  readText,
+  type SourceDocument,
+} from './file.js';
 export { keyed, problemsOf, type Problem } from './problems.js';
 export {
   alternativeOf,
