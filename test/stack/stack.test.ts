@@ -1,19 +1,13 @@
-import assert from 'node:assert/strict';
-import { fileURLToPath } from 'node:url';
-import { runInBox } from '../root/images/box.js';
-import { debianPackages } from '../support/debian-packages.js';
+import { runNetworkSuite } from '../root/network/run-suite.js';
 import { buildImages } from './support/images.js';
 
-const MOCHA = fileURLToPath(new URL('../../../node_modules/.bin/mocha', import.meta.url));
-const SUITE = fileURLToPath(new URL('./support/stack-suite.js', import.meta.url));
+const suite = (name: string): URL => new URL(`./support/${name}-suite.js`, import.meta.url);
 
-describe('nginx, an application and PostgreSQL on three hosts', function () {
+describe('the cluster network on three hosts, in namespaces of their own', function () {
   this.timeout(2_400_000);
 
-  it('pass the tests of support/stack-suite.ts, in namespaces of their own', async () => {
-    const network = ['containernetworking-plugins', 'iproute2', 'nftables', 'iptables', 'conntrack'];
-    debianPackages(...network, 'runc', 'skopeo', 'umoci', 'docker-registry');
-    const mocha = [MOCHA, '--no-config', '--exit', '--forbid-only', '--bail', '--timeout', '900000', SUITE];
-    assert.equal(await runInBox(['env', `IMAGES=${buildImages()}`, process.execPath, ...mocha]), 0);
-  });
+  it('passes the tests of support/stack-suite.ts', () =>
+    runNetworkSuite(suite('stack'), [`IMAGES=${buildImages()}`]));
+
+  it('passes the tests of support/hosts-suite.ts', () => runNetworkSuite(suite('hosts')));
 });

@@ -4,8 +4,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { diagnosticsService, type api } from '../../../lib/wire/index.js';
 import type { Host } from '../../outages/support/host.js';
-import { NetworkSite, until } from './site.js';
-import { TRACES } from './traces.js';
+import { NetworkSite, until } from '../../root/network/site.js';
+import { TRACES } from '../../root/network/traces.js';
 
 const CURL = 'curl -fsS --noproxy "*" --connect-timeout 2';
 const TUNNEL_PORT = 5089;
