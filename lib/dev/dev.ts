@@ -149,6 +149,7 @@ class Dev {
       ? new Workloads(
           options.apply,
           this.operator,
+          plan.masters.map(({ grpc }) => grpc).join(','),
           (text) => this.view.note(text),
           (lines) => this.warn(lines),
         )

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import type { Spec, SpecWarning } from '../client/index.js';
+import type { Operator, Spec, SpecWarning } from '../client/index.js';
 import { literalPath, OFF } from '../node/config/index.js';
 import { TepuiError } from '../base/index.js';
 import type { TlsFiles } from '../net/index.js';
@@ -26,6 +26,11 @@ export interface DevSpecs {
   readonly specs: readonly Spec[];
   /** The lines for a master's warnings, except those that were shown when the files were read. */
   readonly describe: (warnings: readonly SpecWarning[]) => string;
+  /** For a Compose project: does what must come first, and gives the specs as they are then. `warnings` are lines. */
+  readonly takeSteps?: (
+    operator: Operator,
+    masters: string,
+  ) => Promise<{ readonly specs: readonly Spec[]; readonly manager: string; readonly warnings: string }>;
 }
 
 export interface MasterPlan {

@@ -1,10 +1,12 @@
 /** The services and jobs of `tepui dev --apply`. */
 import { TepuiError } from '../base/index.js';
-import type { JobStatus, Operator, Service, Spec, SpecWarning } from '../client/index.js';
+import type { JobStatus, Operator, Service, Spec } from '../client/index.js';
 import type { DevSpecs } from './plan.js';
 
 const MAX_LINES = 4;
 const MAX_ADDRESSES = 2;
+/** Asking again would not help. */
+const REFUSALS: readonly string[] = ['INVALID_ARGUMENT', 'BAD_SPEC', 'USAGE', 'TOO_LARGE'];
 
 function serviceLine({ name, ready, desired, instances, spec }: Service): string {
   const scheme = (spec?.health ?? spec?.ready)?.type === 'http' ? 'http://' : '';
@@ -26,15 +28,20 @@ export class Workloads {
   private asking = false;
   private readonly operator: Operator;
   private readonly report: (text: string) => void;
-  private readonly warn: (warnings: readonly SpecWarning[]) => void;
+  private readonly submit: () => Promise<void>;
 
   constructor(
-    { specs, describe }: DevSpecs,
+    { specs, describe, takeSteps }: DevSpecs,
     operator: Operator,
+    masters: string,
     report: (text: string) => void,
     warn: (lines: string) => void,
   ) {
-    this.warn = (warnings) => warn(describe(warnings));
+    this.submit = async () => {
+      const ready = (await takeSteps?.(operator, masters)) ?? { specs, manager: 'dev', warnings: '' };
+      const { warnings } = await operator.services.apply(ready.specs, { manager: ready.manager });
+      warn(ready.warnings + describe(warnings));
+    };
     this.pending = specs;
     this.operator = operator;
     this.report = report;
@@ -56,9 +63,9 @@ export class Workloads {
 
   private async apply(): Promise<void> {
     try {
-      this.warn((await this.operator.services.apply(this.pending, { manager: 'dev' })).warnings);
+      await this.submit();
     } catch (error) {
-      if (!(error instanceof TepuiError) || error.code !== 'INVALID_ARGUMENT') throw error;
+      if (!(error instanceof TepuiError) || !REFUSALS.includes(error.code)) throw error;
       this.report(`--apply: ${error.message.replaceAll('\n', '; ')}`);
     }
     this.pending = [];

@@ -144,12 +144,8 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
 }
 
 async function specsIn(name: string, flags: DevFlags, io: CliIo): Promise<{ apply: DevSpecs }> {
-  const { Warnings, warningLines } = await import('../cli/services/index.js');
-  const { loaded, warnings: general } = (await import('../spec/read/index.js')).loadSpecFiles([name], flags);
-  const warnings = new Warnings(loaded, general);
-  io.err(warningLines(warnings.all));
-  const specs = loaded.map(({ spec }) => spec);
-  return { apply: { specs, describe: (more) => warningLines(warnings.add(more)) } };
+  const { devSpecs } = await import('../cli/services/index.js');
+  return { apply: devSpecs(name, flags, io) };
 }
 
 function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => void): void {

@@ -1,8 +1,8 @@
 import { Option, type Command } from 'commander';
 import { addClientFlags, type Run } from '../context.js';
-import type { ApplyFlags } from '../services/apply.js';
+import type { ApplyFlags } from '../services/apply-flags.js';
 import { ABANDON_HELP } from './change-service.js';
-import { FILE_HELP, addVariableFlags } from './spec-flags.js';
+import { DEFAULT_FILE_HELP, ROLE_HELP, addVariableFlags } from './spec-flags.js';
 
 export function addApply(program: Command, run: Run): void {
   const command = program
@@ -10,8 +10,9 @@ export function addApply(program: Command, run: Run): void {
     .description(
       'Create or update services and jobs from files, show the changes, and follow deployments and one-off jobs',
     )
-    .requiredOption('-f, --file <path...>', FILE_HELP);
+    .option('-f, --file <path...>', DEFAULT_FILE_HELP);
   addVariableFlags(command)
+    .option('--role <role>', ROLE_HELP)
     .option('--dry-run', 'show the changes, and make none')
     .option('--strict', 'make warnings errors, which change nothing')
     .option('--prune', 'also delete the services and jobs of the same --manager that the files do not define')

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { addClientFlags, type Run } from '../context.js';
 import { EXIT, describeError, errorJson, exitCodeOf } from '../exit.js';
-import type { ApplyFlags } from '../services/apply.js';
+import type { ApplyFlags } from '../services/apply-flags.js';
 import { ABANDON_HELP } from './change-service.js';
-import { FILE_HELP, addVariableFlags } from './spec-flags.js';
+import { DEFAULT_FILE_HELP, ROLE_HELP, addVariableFlags } from './spec-flags.js';
 
 export function addDiff(program: Command, run: Run): void {
   const command = program
@@ -11,8 +11,9 @@ export function addDiff(program: Command, run: Run): void {
     .description(
       'Show what `apply` would change. Exits with 0 if nothing differs, 1 if something does, and above 1 on an error',
     )
-    .requiredOption('-f, --file <path...>', FILE_HELP);
+    .option('-f, --file <path...>', DEFAULT_FILE_HELP);
   addVariableFlags(command)
+    .option('--role <role>', ROLE_HELP)
     .option('--prune', 'also show the services and jobs of the same --manager that the files do not define')
     .option('--manager <name>', 'the name that `apply` is given for this set of files')
     .option('--strict', 'make warnings errors')

@@ -1,7 +1,11 @@
 import type { Command } from 'commander';
 
 export const FILE_HELP =
-  "YAML or JSON files in Tepui's, Marathon's or Chronos's format, directories of them, or - for standard input";
+  "YAML or JSON files in Tepui's, Compose's, Marathon's or Chronos's format, directories of them, or - for standard input";
+
+export const DEFAULT_FILE_HELP = `${FILE_HELP} (default: the Compose file in this directory)`;
+
+export const ROLE_HELP = "Compose: the project's role (default: the one that it has, or else services)";
 
 const collect = (value: string, earlier: readonly string[] = []): string[] => [...earlier, value];
 
@@ -13,5 +17,12 @@ export function addVariableFlags(command: Command): Command {
       '--var-file <file>',
       'variables as NAME=value lines, or as YAML or JSON; may be repeated',
       collect,
-    );
+    )
+    .option('-p, --project-name <name>', "Compose: the project's name, which is its group")
+    .option(
+      '--project-directory <dir>',
+      "Compose: where relative paths start (default: the first file's directory)",
+    )
+    .option('--profile <name>', 'Compose: a profile to turn on; may be repeated', collect)
+    .option('--env-file <file>', 'Compose: variables in place of .env; may be repeated', collect);
 }

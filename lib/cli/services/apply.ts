@@ -1,33 +1,29 @@
 import { TepuiError } from '../../base/index.js';
 import type { ApplyOptions, ApplyResult, Operator } from '../../client/index.js';
 import { isOneOff } from '../../spec/index.js';
-import { loadSpecFiles, withPlaces, type LoadedSpec, type VariableSources } from '../../spec/read/index.js';
+import {
+  loadSpecFiles,
+  withPlaces,
+  type LoadedSpec,
+  type SpecFiles,
+} from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
-import type { ClientFlags, Context } from '../context.js';
+import { perform, prepare } from '../compose/prepare.js';
+import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
-import { describeChanges, isDifference, scheduleLines } from './diff.js';
+import type { ApplyFlags } from './apply-flags.js';
+import { describeChanges, describeSteps, isDifference, scheduleLines } from './diff.js';
 import { follow } from './follow.js';
 import { confirmPrune } from './prune.js';
 import { describeSchedules, runningIntervals } from './schedules.js';
 import { Warnings, warningLines, type Warning } from './warnings.js';
 
-export interface ApplyFlags extends ClientFlags, VariableSources {
-  readonly file: readonly string[];
-  readonly validate?: boolean;
-  readonly dryRun?: boolean;
-  readonly strict?: boolean;
-  readonly prune?: boolean;
-  readonly yes?: boolean;
-  readonly manager?: string;
-  readonly abandonVolumes?: boolean;
-  readonly detach?: boolean;
-}
 
 export async function apply(context: Context<ApplyFlags>): Promise<number> {
   const { validate, dryRun = false, detach } = context.flags;
-  const { loaded, warnings } = load(context);
-  const specs = loaded.map(({ spec }) => spec);
+  const { files, warnings } = load(context);
+  const specs = files.loaded.map(({ spec }) => spec);
   if (validate === true) {
     checkStrict(context, warnings.all);
     const schedules = describeSchedules(specs, Date.now());
@@ -41,7 +37,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     return EXIT.done;
   }
   return withOperator(context, async (operator) => {
-    const { index, changes } = await submit(context, operator, loaded, warnings, dryRun);
+    const { index, changes, steps } = await submitFiles(context, operator, files, warnings, dryRun);
     const schedules = describeSchedules(
       specs,
       Date.now(),
@@ -50,9 +46,10 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     );
     print(
       context,
-      { index, dryRun, changes, schedules },
+      { index, dryRun, changes, schedules, ...(steps && { steps }) },
       warnings.all,
       () =>
+        describeSteps(dryRun ? steps : []) +
         (describeChanges(changes, schedules) || 'There is nothing to apply or prune.\n') +
         (dryRun ? 'Dry run: nothing was changed.\n' : ''),
     );
@@ -67,22 +64,54 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
 
 /** Resolves with 0 if an apply would change nothing, and otherwise with 1. */
 export function diff(context: Context<ApplyFlags>): Promise<number> {
-  const { loaded, warnings } = load(context);
+  const { files, warnings } = load(context);
   return withOperator(context, async (operator) => {
-    const { index, changes: all } = await submit(context, operator, loaded, warnings, true);
+    const { index, changes: all, steps } = await submitFiles(context, operator, files, warnings, true);
     const changes = all.filter(isDifference);
-    const differs = changes.length > 0;
-    print(context, { index, differs, changes }, warnings.all, () => describeChanges(changes));
+    const differs = changes.length + (steps?.length ?? 0) > 0;
+    print(
+      context,
+      { index, differs, changes, ...(steps && { steps }) },
+      warnings.all,
+      () => describeSteps(steps) + describeChanges(changes),
+    );
     return differs ? EXIT.endedBadly : EXIT.done;
   });
 }
 
-function load(context: Context<ApplyFlags>): { loaded: LoadedSpec[]; warnings: Warnings } {
+function load(context: Context<ApplyFlags>): { files: SpecFiles; warnings: Warnings } {
   const { flags } = context;
-  const files = loadSpecFiles(flags.file, { ...flags, allowEmpty: flags.prune === true });
+  const files = loadSpecFiles(flags.file ?? [], {
+    ...flags,
+    environment: context.io.env,
+    allowEmpty: flags.prune === true,
+  });
   const warnings = new Warnings(files.loaded, files.warnings);
   warn(context, warnings.all);
-  return { loaded: files.loaded, warnings };
+  return { files, warnings };
+}
+
+/** `steps` describes what a Compose project needs besides its specs. */
+async function submitFiles(
+  context: Context<ApplyFlags>,
+  operator: Operator,
+  { loaded, compose }: SpecFiles,
+  warnings: Warnings,
+  dryRun: boolean,
+): Promise<ApplyResult & { readonly steps?: readonly string[] }> {
+  if (compose === undefined) return submit(context, operator, loaded, warnings, dryRun);
+  const prepared = await prepare({ context, operator, project: compose, performs: !dryRun });
+  warn(context, warnings.addGeneral(prepared.warnings));
+  const steps = prepared.actions.map(({ description }) => description);
+  const { manager = compose.manager } = context.flags;
+  if (dryRun || steps.length > 0) {
+    const preview = await submit(context, operator, prepared.project.loaded, warnings, true, manager);
+    if (dryRun) return { ...preview, steps };
+  }
+  const project = await perform(prepared, ({ description }) => {
+    if (!context.json) context.print(null, () => describeSteps([description]));
+  });
+  return { ...(await submit(context, operator, project.loaded, warnings, false, manager)), steps };
 }
 
 /** Makes a dry run first if its answer decides whether to go on. */
@@ -92,8 +121,9 @@ async function submit(
   loaded: readonly LoadedSpec[],
   warnings: Warnings,
   dryRun: boolean,
+  manager = context.flags.manager ?? '',
 ): Promise<ApplyResult> {
-  const { strict = false, prune = false, yes = false, manager = '', abandonVolumes } = context.flags;
+  const { strict = false, prune = false, yes = false, abandonVolumes } = context.flags;
   const send = async (options: ApplyOptions): Promise<ApplyResult> => {
     const specs = loaded.map(({ spec }) => spec);
     const result = await operator.services

@@ -2,7 +2,12 @@
 import { existsSync } from 'node:fs';
 import { TepuiError } from '../../base/index.js';
 import type { Operator, SpecChange } from '../../client/index.js';
-import { loadSpecFiles, type VariableSources } from '../../spec/read/index.js';
+import {
+  hasComposeFile,
+  loadSpecFiles,
+  type ComposeOptions,
+  type VariableSources,
+} from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -14,13 +19,14 @@ import { findNamed, isGroup, type Named } from './names.js';
 import { removeAll, type RemoveFlags } from './remove.js';
 import { Warnings, warningLines } from './warnings.js';
 
-export interface DeleteFlags extends RemoveFlags, VariableSources {
+export interface DeleteFlags extends RemoveFlags, VariableSources, ComposeOptions {
   readonly file?: readonly string[];
 }
 
 export function deleteCommand(context: Context<DeleteFlags>, names: readonly string[]): Promise<number> {
   const { flags } = context;
-  if ((flags.file === undefined) === (names.length === 0))
+  const hasFiles = flags.file !== undefined || (names.length === 0 && hasComposeFile(context.io.env));
+  if (hasFiles !== (names.length === 0))
     throw new TepuiError(
       'USAGE',
       'give either names, as in `tepui delete web shop/`, or files, as in `tepui delete -f shop/`',
@@ -31,14 +37,16 @@ export function deleteCommand(context: Context<DeleteFlags>, names: readonly str
       'USAGE',
       `${printable(file)} is a file: write -f before it to delete what it defines`,
     );
-  if (flags.file === undefined) {
+  if (!hasFiles) {
+    if ((flags.projectName ?? flags.projectDirectory ?? flags.profile ?? flags.envFile) !== undefined)
+      throw new TepuiError('USAGE', 'the flags for Compose files do not go with names');
     if ((flags.var ?? flags.varFile) !== undefined)
       throw new TepuiError('USAGE', '--var and --var-file need --file');
     return withOperator(context, async (operator) =>
       deleteAll(context, operator, await findNamed(operator, ['service', 'job'], names), names.some(isGroup)),
     );
   }
-  const { loaded, warnings } = loadSpecFiles(flags.file, flags);
+  const { loaded, warnings } = loadSpecFiles(flags.file ?? [], { ...flags, environment: context.io.env });
   // What is doubtful in a spec no longer matters, but a variable may decide which names are deleted.
   context.io.err(warningLines(new Warnings([], warnings).all));
   const defined = loaded.map(({ spec: { kind, name } }) => ({ kind, name }));

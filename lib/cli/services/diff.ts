@@ -112,6 +112,10 @@ export function scheduleLines(
   return ({ kind, name }) => lines.get(`${kind} ${name}`) ?? [];
 }
 
+export function describeSteps(steps: readonly string[] = []): string {
+  return steps.map((step) => `${changed(step)}\n`).join('');
+}
+
 export function describeChanges(
   changes: readonly SpecChange[],
   schedules: readonly JobSchedule[] = [],

@@ -24,7 +24,7 @@ export class Warnings {
 
   /** `general`: those that belong to no spec. */
   constructor(loaded: readonly LoadedSpec[] = [], general: readonly string[] = []) {
-    this.keep(general.map((message) => ({ kind: '', name: '', message })));
+    this.addGeneral(general);
     this.sources = new Map(loaded.map((one) => [`${one.spec.kind} ${one.spec.name}`, one]));
     for (const { spec, warnings } of loaded) {
       const { kind, name } = spec;
@@ -36,11 +36,18 @@ export class Warnings {
   }
 
   /** Returns those that are new. */
+  addGeneral(messages: readonly string[]): Warning[] {
+    return this.keep(messages.map((message) => ({ kind: '', name: '', message })));
+  }
+
+  /** Returns those that are new. */
   add(warnings: readonly SpecWarning[]): Warning[] {
     return this.keep(
-      warnings.map(({ kind, name, key, message }) => {
+      warnings.flatMap(({ kind, name, key, message }) => {
         const subject = `${kind} ${name}`;
-        const place = this.sources.get(subject)?.locate(keyPathOf(key)) ?? subject;
+        const source = this.sources.get(subject);
+        if (source?.isExempt?.(keyPathOf(key)) === true) return [];
+        const place = source?.locate(keyPathOf(key)) ?? subject;
         return { kind, name, message: [place, key, message].filter((part) => part !== '').join(': ') };
       }),
     );

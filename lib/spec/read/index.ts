@@ -12,28 +12,36 @@ import {
   type SourceDocument,
 } from '../../documents/index.js';
 import { descriptorAt } from '../../documents/input/index.js';
+import { LOCAL_FILES, defaultFiles, loadProject } from '../compose/load/index.js';
 import { launchProblems } from '../launch.js';
 import { groupExpander } from '../marathon/index.js';
-import type { Spec } from '../parse.js';
 import { specRefusals } from '../refusals.js';
 import { findCycle } from '../views.js';
 import { pastScheduleWarnings } from '../warnings.js';
+import { namesComposeProject } from './compose-paths.js';
+import { composeSpecs, type ComposeSpecs } from './compose.js';
 import { foreignText } from './foreign.js';
 import { readContents } from './formats.js';
 import { isDirectory, listFiles } from './list-files.js';
+import type { LoadedSpec } from './loaded.js';
 import type { ReadIncluded } from './native.js';
+import { refusal } from './refusal.js';
 import { readVariables, type VariableSources } from './variable-sources.js';
 import { Variables } from './variables.js';
 
-export interface LoadedSpec {
-  readonly spec: Spec;
-  /** `web.yaml: line 7`, for a key of the spec. */
-  readonly locate: (key: KeyPath) => string;
-  /** What only the file shows, each as `web.yaml: line 7: key: text`. `specWarnings` finds the rest. */
-  readonly warnings: readonly string[];
+/** The flags of Compose itself. */
+export interface ComposeOptions {
+  readonly projectName?: string;
+  readonly projectDirectory?: string;
+  readonly profile?: readonly string[];
+  readonly envFile?: readonly string[];
+  /** In place of the default role. */
+  readonly role?: string;
 }
 
-export interface LoadOptions extends VariableSources {
+export interface LoadOptions extends VariableSources, ComposeOptions {
+  /** The variables that a Compose file sees. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
   /** Directories may be without a spec. An empty file or pipe is more likely the output of a program that failed. */
   readonly allowEmpty?: boolean;
 }
@@ -42,6 +50,8 @@ export interface SpecFiles {
   readonly loaded: LoadedSpec[];
   /** About the variables, which belong to no spec. */
   readonly warnings: readonly string[];
+  /** Set if the files are Compose's. */
+  readonly compose?: ComposeSpecs;
 }
 
 interface FileResult {
@@ -55,13 +65,6 @@ const PURPOSE = {
   freeText: /^(?:command|cmd|args|env|labels|annotations|description|content|uris)$/,
   recognize: foreignText,
 } as const;
-const MAX_FAULTS_SHOWN = 20;
-
-function refusal(faults: readonly string[]): TepuiError {
-  const shown = faults.slice(0, MAX_FAULTS_SHOWN);
-  if (faults.length > shown.length) shown.push(`and ${faults.length - shown.length} more`);
-  return new TepuiError('BAD_SPEC', shown.join('\n       '));
-}
 
 function placeIn(document: SourceDocument, key: KeyPath): string {
   return `${document.name}: line ${document.lineOf(key) ?? document.firstLine}`;
@@ -135,10 +138,69 @@ function faultsBetween(loaded: readonly LoadedSpec[]): string[] {
   });
 }
 
-/** Throws BAD_SPEC with every fault that it finds, also if there is no spec at all. `-` is standard input. */
+/** Throws BAD_SPEC with every fault that it finds, also if there is no spec at all. `-` is standard input, and no name at all the working directory's Compose file. */
 export function loadSpecFiles(given: readonly string[], options: LoadOptions = {}): SpecFiles {
-  const { variables, warnings } = readVariables(options);
   const names = given.map((name) => (name === '-' ? '/dev/stdin' : name));
+  if (names.length === 0 && !hasComposeFile(options.environment))
+    throw new TepuiError(
+      'USAGE',
+      'there is no compose.yaml in this directory: name the files with -f, --file',
+    );
+  if (names.length === 0) return loadCompose(['.'], options);
+  if (namesComposeProject(names, (directory) => readsAsSpecs(directory, options)))
+    return loadCompose(names, options);
+  const { projectName, projectDirectory, profile, envFile, role } = options;
+  if ((projectName ?? projectDirectory ?? profile ?? envFile ?? role) !== undefined)
+    throw new TepuiError(
+      'USAGE',
+      `--project-name, --project-directory, --profile, --env-file and --role are for Compose files, and ${given[0]} is none. Specs take --var and --var-file`,
+    );
+  return loadNative(names, options);
+}
+
+/** Whether a command without `-f` has a project to work on. */
+export function hasComposeFile(environment: LoadOptions['environment'] = {}): boolean {
+  return Boolean(environment['COMPOSE_FILE']) || defaultFiles('.', LOCAL_FILES).length > 0;
+}
+
+function loadCompose(paths: readonly string[], options: LoadOptions): SpecFiles {
+  const { environment = {}, projectName, projectDirectory, envFile, profile, role } = options;
+  if ((options.var ?? options.varFile) !== undefined)
+    throw new TepuiError(
+      'USAGE',
+      '--var and --var-file are for specs. A Compose file takes its variables from the environment, .env and --env-file',
+    );
+  const source = loadProject(
+    {
+      paths,
+      workingDirectory: path.resolve(),
+      environment,
+      projectName,
+      projectDirectory,
+      envFiles: envFile,
+      profiles: profile,
+    },
+    LOCAL_FILES,
+  );
+  const compose = composeSpecs(source, role === undefined ? {} : { role });
+  if (compose.loaded.length === 0) {
+    const remedy = source.inactiveServices.length > 0 ? '; choose a profile with --profile' : '';
+    throw refusal([`${paths.join(', ')}: the project has no active service${remedy}`]);
+  }
+  return { loaded: compose.loaded, warnings: compose.warnings, compose };
+}
+
+function readsAsSpecs(directory: string, options: LoadOptions): boolean {
+  try {
+    return loadNative([directory], options).loaded.length > 0;
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    return false;
+  }
+}
+
+function loadNative(names: readonly string[], options: LoadOptions): SpecFiles {
+  const { variables, warnings } = readVariables(options);
   const included = new Set(options.varFile?.map((name) => path.resolve(name)));
   const results = listFiles(names)
     .map((name) => ({ name, ...readFile(name, included, variables) }))
@@ -197,6 +259,9 @@ export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unkno
   });
   return placed.some((line, i) => line !== lines[i]) ? refusal(placed) : error;
 }
+export type { Answers } from '../compose/map/index.js';
+export { composeLines, composeSpecs, type ComposeSpecs } from './compose.js';
+export type { LoadedSpec } from './loaded.js';
 export { readNative } from './native.js';
 export type { VariableSources } from './variable-sources.js';
 export { escapeVariables } from './variables.js';

@@ -1,0 +1,40 @@
+/** Takes a Compose project through its steps. */
+import { composeSpecs, type Answers, type ComposeSpecs } from '../../spec/read/index.js';
+import type { Action, Step, StepRun } from './steps.js';
+
+/** Actions are performed in this order too, so what is most likely to fail comes first. */
+const STEPS: readonly Step[] = [];
+
+export interface Prepared {
+  readonly project: ComposeSpecs;
+  readonly actions: readonly Action[];
+  readonly warnings: readonly string[];
+}
+
+function answered(project: ComposeSpecs, answers: Answers | undefined): ComposeSpecs {
+  return answers === undefined ? project : composeSpecs(project.source, { ...project.answers, ...answers });
+}
+
+/** Changes nothing. */
+export async function prepare(run: StepRun): Promise<Prepared> {
+  let { project } = run;
+  const actions: Action[] = [];
+  const warnings: string[] = [];
+  for (const step of STEPS) {
+    const found = await step({ ...run, project });
+    project = answered(project, found.answers);
+    actions.push(...(found.actions ?? []));
+    warnings.push(...(found.warnings ?? []));
+  }
+  return { project, actions, warnings: [...project.warnings, ...warnings] };
+}
+
+/** Resolves with the project as it is to be sent. */
+export async function perform(prepared: Prepared, announce: (action: Action) => void): Promise<ComposeSpecs> {
+  let { project } = prepared;
+  for (const action of prepared.actions) {
+    announce(action);
+    project = answered(project, await action.perform());
+  }
+  return project;
+}

@@ -1,0 +1,14 @@
+import type { ComposeOptions, VariableSources } from '../../spec/read/index.js';
+import type { ClientFlags } from '../context.js';
+
+export interface ApplyFlags extends ClientFlags, VariableSources, ComposeOptions {
+  readonly file?: readonly string[];
+  readonly validate?: boolean;
+  readonly dryRun?: boolean;
+  readonly strict?: boolean;
+  readonly prune?: boolean;
+  readonly yes?: boolean;
+  readonly manager?: string;
+  readonly abandonVolumes?: boolean;
+  readonly detach?: boolean;
+}

@@ -1,0 +1,28 @@
+/** What `tepui dev --apply` applies. */
+import type { Operator, SpecWarning } from '../../client/index.js';
+import { loadSpecFiles, type ComposeOptions, type VariableSources } from '../../spec/read/index.js';
+import { perform, prepare } from '../compose/prepare.js';
+import { Context } from '../context.js';
+import type { CliIo } from '../io.js';
+import { Warnings, warningLines } from './warnings.js';
+
+/** Reads the files at once, so that their faults come before the cluster starts. */
+export function devSpecs(name: string, flags: VariableSources & ComposeOptions, io: CliIo) {
+  const { loaded, warnings: general, compose } = loadSpecFiles([name], { ...flags, environment: io.env });
+  const warnings = new Warnings(loaded, general);
+  io.err(warningLines(warnings.all));
+  const describe = (more: readonly SpecWarning[]): string => warningLines(warnings.add(more));
+  const specs = loaded.map(({ spec }) => spec);
+  if (compose === undefined) return { specs, describe };
+  const takeSteps = async (operator: Operator, masters: string) => {
+    const context = new Context(io, { masters });
+    const prepared = await prepare({ context, operator, project: compose, performs: true });
+    const project = await perform(prepared, () => undefined);
+    return {
+      specs: project.loaded.map(({ spec }) => spec),
+      manager: project.manager,
+      warnings: warningLines(warnings.addGeneral(prepared.warnings)),
+    };
+  };
+  return { specs, describe, takeSteps };
+}

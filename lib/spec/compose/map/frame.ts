@@ -1,0 +1,62 @@
+/** What the passes of the mapper share. A pass is a function that takes a `Frame`, and fills in the drafts. */
+import type { KeyPath } from '../../../documents/index.js';
+import type { LoadedProject, Project, Service } from '../load/index.js';
+import type { Draft } from './draft.js';
+
+/** What `apply` has learnt from the cluster and from its steps. It maps the project again with each. `--validate` has none. */
+export interface Answers {
+  /** For services without `x-tepui.role`. */
+  readonly role?: string;
+  /** When each secret was last set, by its name in the cluster. */
+  readonly secretVersions?: Readonly<Record<string, number>>;
+}
+
+/** What the steps of `apply` must find out or do before it sends the specs. See `lib/cli/compose/steps.ts`. */
+export interface Needs {
+  readonly secrets: SecretNeed[];
+}
+
+export function noNeeds(): Needs {
+  return { secrets: [] };
+}
+
+export interface SecretNeed {
+  /** In the cluster. */
+  readonly name: string;
+  readonly at: KeyPath;
+  /** Null for an external secret. */
+  readonly value: Buffer | null;
+}
+
+/** One service of the project, which becomes a service or a job. */
+export interface Workload {
+  /** Its name in the file. */
+  readonly key: string;
+  /** `['services', key]` */
+  readonly at: KeyPath;
+  readonly service: Service;
+  readonly kind: 'service' | 'job';
+  /** Its name in the cluster, such as `shop/web`. */
+  readonly name: string;
+  /** For a job, the tasks of a run. */
+  readonly instances: number | 'per-agent';
+  /** Its `x-tepui` over the project's, which are laid over the draft after the last pass. */
+  readonly overrides: Readonly<Record<string, unknown>>;
+  readonly draft: Draft;
+}
+
+export interface Frame {
+  readonly loaded: LoadedProject;
+  readonly project: Project;
+  /** The project's name in the cluster. */
+  readonly group: string;
+  /** By `key`, and sorted by it. */
+  readonly workloads: ReadonlyMap<string, Workload>;
+  readonly answers: Answers;
+  readonly needs: Needs;
+  /** The file is refused. `at` is a key of the project; `text` is one line, and says what to do. */
+  error(at: KeyPath, text: string): void;
+  warn(at: KeyPath, text: string): void;
+  /** Runs what reads `loaded.files`. A TepuiError becomes an error at the key, and the result undefined. */
+  attempt<T>(at: KeyPath, action: () => T): T | undefined;
+}

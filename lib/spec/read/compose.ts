@@ -1,0 +1,87 @@
+/** The specs of a Compose project, with their faults by the lines of its files. */
+import path from 'node:path';
+import { MAX_FILE_BYTES, decodeText, keyed, type KeyPath, type Problem } from '../../documents/index.js';
+import type { LoadedProject } from '../compose/load/index.js';
+import { mapProject, type Answers, type MappedWorkload, type Needs } from '../compose/map/index.js';
+import { launchProblems } from '../launch.js';
+import { specRefusals } from '../refusals.js';
+import { pastScheduleWarnings } from '../warnings.js';
+import type { LoadedSpec } from './loaded.js';
+import { readNative } from './native.js';
+import { refusal } from './refusal.js';
+
+export interface ComposeSpecs {
+  readonly source: LoadedProject;
+  /** The project's name in the cluster. */
+  readonly group: string;
+  /** Keeps a prune within the project. */
+  readonly manager: string;
+  readonly answers: Answers;
+  readonly needs: Needs;
+  readonly loaded: LoadedSpec[];
+  /** Each as `compose.yaml: line 7: key: text`. */
+  readonly warnings: readonly string[];
+}
+
+/** The warnings about these keys are for those who write Compose's forms in a spec. */
+const AS_IN_COMPOSE = new Set<unknown>(['command', 'args', 'env']);
+
+function placeIn(source: LoadedProject, key: KeyPath): string {
+  const { file, line } = source.locate(key);
+  return `${file}: line ${line}`;
+}
+
+/** `compose.yaml: line 7: key: text` for each, once, in the order of the files. */
+export function composeLines(source: LoadedProject, problems: readonly Problem[]): string[] {
+  const placed = problems.map((one) => ({ ...source.locate(one.at ?? one.path), text: keyed(one) }));
+  placed.sort((a, b) => (a.file === b.file ? a.line - b.line : a.file < b.file ? -1 : 1));
+  return [...new Set(placed.map(({ file, line, text }) => `${file}: line ${line}: ${text}`))];
+}
+
+/** Words a fault of the spec as one of the key that it comes from. */
+function inProject({ originOf }: MappedWorkload, { path, at, text }: Problem): Problem {
+  const origin = originOf(at ?? path);
+  const isSameKey = origin.includes('x-tepui') || path.length === 0 || origin.includes(path[0]!);
+  return { path: origin, text: isSameKey ? text : `as the spec's ${keyed({ path, text })}` };
+}
+
+/** Throws BAD_SPEC with every fault. */
+export function composeSpecs(source: LoadedProject, answers: Answers = {}): ComposeSpecs {
+  const { group, workloads, needs, ...mapped } = mapProject(source, answers);
+  const [errors, warnings] = [[...mapped.errors], [...mapped.warnings]];
+  const loaded = workloads.flatMap((workload): LoadedSpec[] => {
+    const { at, content, originOf } = workload;
+    // What the mapper has refused is missing from the spec, whose faults would only repeat that.
+    if (mapped.errors.some(({ path }) => at.every((step, i) => path[i] === step))) return [];
+    const read = (name: string): string => {
+      const file = path.resolve(source.directoryAt([...at, 'x-tepui']), name);
+      const bytes = source.files.read(file, MAX_FILE_BYTES);
+      return decodeText(name, bytes, { code: 'BAD_SPEC', noun: 'spec' }).text.replaceAll('\r\n', '\n');
+    };
+    const { spec, problems, warnings: doubts } = readNative(content, read);
+    const faults = spec === undefined ? problems : [...specRefusals(spec), ...launchProblems(spec)];
+    errors.push(...faults.map((one) => inProject(workload, one)));
+    if (spec === undefined) return [];
+    warnings.push(
+      ...[...doubts, ...pastScheduleWarnings(spec, Date.now())].map((one) => inProject(workload, one)),
+    );
+    return [
+      {
+        spec,
+        locate: (key) => placeIn(source, originOf(key)),
+        warnings: [],
+        isExempt: (key) => AS_IN_COMPOSE.has(key[0]) && !originOf(key).includes('x-tepui'),
+      },
+    ];
+  });
+  if (errors.length > 0) throw refusal(composeLines(source, errors));
+  return {
+    source,
+    group,
+    manager: `compose:${source.project.name}`,
+    answers,
+    needs,
+    loaded,
+    warnings: [...source.warnings, ...composeLines(source, warnings)],
+  };
+}
