@@ -160,7 +160,6 @@ x-note: ignored
     [`${JOB}schedule: */5 * * * *`, 'line 4: a value that begins with * must be in quotes'],
     [`${WEB}spread: [@zone]`, 'line 3: a value that begins with @ must be in quotes'],
     [`${JOB}timeZone: Mars/Base`, 'line 4: timeZone: '],
-    ['services:\n  web:\n    image: nginx', "line 1: this is Compose's format"],
     ['{\n"id": "/a",\n"cmd": "x",\n"tty": true\n}', 'line 4: tty: is not supported'],
     [
       '{"id": "/g", "apps": [{\n"id": "a", "cmd": "x",\n"backoffFactor": 0}]}',

@@ -1,12 +1,7 @@
 import { TepuiError } from '../../base/index.js';
 import type { ApplyOptions, ApplyResult, Operator } from '../../client/index.js';
 import { isOneOff } from '../../spec/index.js';
-import {
-  loadSpecFiles,
-  withPlaces,
-  type LoadedSpec,
-  type SpecFiles,
-} from '../../spec/read/index.js';
+import { loadSpecFiles, withPlaces, type LoadedSpec, type SpecFiles } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { perform, prepare } from '../compose/prepare.js';
 import type { Context } from '../context.js';
@@ -18,7 +13,6 @@ import { follow } from './follow.js';
 import { confirmPrune } from './prune.js';
 import { describeSchedules, runningIntervals } from './schedules.js';
 import { Warnings, warningLines, type Warning } from './warnings.js';
-
 
 export async function apply(context: Context<ApplyFlags>): Promise<number> {
   const { validate, dryRun = false, detach } = context.flags;

@@ -43,7 +43,7 @@ export function foreignDocument(content: Record<string, unknown>): string | unde
     return 'this is the configuration of a master or an agent: give it to `tepui master` or `tepui agent` with --config';
   if (!has('services')) return undefined;
   if (!Array.isArray(content['services']))
-    return `this is Compose's format: write each service as a document with its \`name\` and \`image\`, and \`---\` between them. ${GUIDE}`;
+    return "this is Compose's format, which does not mix with specs: apply the file by itself. See docs/guides/compose.md";
   return has('name')
     ? 'this is a package: install it with `tepui install`'
     : 'specs have no `services` key: write the list at the top of the file';
