@@ -203,7 +203,7 @@ describe('a spec file', () => {
     [`${WEB}restart: always`, /^line 3: restart: a service is always restarted, so remove this line/],
     [`${WEB}restart: no`, /^line 3: restart: .* write `kind: job`/],
     [`${JOB}restartPolicy: OnFailure`, /^line 4: restartPolicy: a job is not restarted. Write `retries/],
-    [`${WEB}---\nservices:\n  web: {image: nginx}`, /^line 4: this is Compose's format, which does not mix/],
+    [`${WEB}---\nservices:\n  web: {image: nginx}`, /^line 3: this is Compose's format, which does not mix/],
     ['# web\njob "web" {\n  group "g" { count = 2 }\n}', /^line 2: this is a Nomad job.* Write each group/],
     ['{"Job": {"ID": "web", "TaskGroups": []}}', /^line 1: this is a Nomad job/],
     ['MAILTO=me\n# m h\n30 2 * * 1\t/bin/backup', /^line 3: this is a crontab.* schedule: "30 2 \* \* 1"/],
