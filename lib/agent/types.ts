@@ -73,6 +73,10 @@ export interface SharedVolume {
 export interface AttachedVolume extends VolumeUse {
   /** Others may use it at the same time. */
   readonly shared?: true;
+  /** Of a shared volume: tasks with the same lock take turns all the same. */
+  readonly lock?: string;
+  /** Its users have equal rights, so a launch does not make its task's user the owner. */
+  readonly keepsOwner?: true;
   /** Absent if an earlier release launched the task, which then keeps running as it did. */
   readonly limitMb?: number;
 }

@@ -29,3 +29,5 @@ export { marathonVariables } from './marathon/environment.js';
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
 export { portVariable } from './views.js';
 export { dockerKeysInUse, ulimitRange } from './docker-options.js';
+export { writesSharedVolume } from './shared-volumes.js';
+export { BUNDLE_DIRECTORY } from './bundle.js';

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
 import { jobName, line, seconds, serviceName } from './fields.js';
-import { checkWorkload, refuseRepeats, refusing, workloadFields } from './workload.js';
+import { checkWorkload, defaultRole, refuseRepeats, refusing, workloadFields } from './workload.js';
 
 const fields = z.strictObject({
   kind: z.literal('job').describe('What the document describes.'),
@@ -83,7 +83,10 @@ export const jobSchema = fields.transform((spec, context) => {
     refuse(['manual'], 'does not go with a schedule or parents: use paused');
   if (spec.parents.includes(spec.name)) refuse(['parents'], 'name the job itself');
   refuseRepeats(spec.parents, (i) => ['parents', i], refuse);
-  return { ...spec, role: spec.role ?? '*', network: checkWorkload(spec, refuse) };
+  const hasShared = spec.sharedVolumes.length > 0;
+  if (hasShared && spec.volumesFrom !== undefined)
+    refuse(['volumesFrom'], 'does not go with sharedVolumes: remove one');
+  return { ...spec, role: spec.role ?? defaultRole(hasShared), network: checkWorkload(spec, refuse) };
 });
 
 /** A job with its defaults filled in. Durations are in seconds, sizes in megabytes. */

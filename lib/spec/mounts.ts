@@ -1,10 +1,12 @@
 /** Finds the mounts that would not hold what their author expects. */
 import path from 'node:path';
 import type { Problem } from '../documents/index.js';
+import { BUNDLE_DIRECTORY } from './bundle.js';
 import type { ContainerSpec } from './container.js';
 import { MARATHON_ANNOTATION } from './marathon/environment.js';
 import type { Spec } from './parse.js';
 import { PathMarks } from './path-marks.js';
+import { volumePaths } from './shared-volumes.js';
 import { containerPath, containersOf } from './views.js';
 
 type Mount = ContainerSpec['mounts'][number];
@@ -41,7 +43,7 @@ function contentFinder(spec: Spec): (mount: Mount) => Content {
   // The paths of another spec's volumes are not known here.
   if (spec.kind === 'job' && spec.volumesFrom !== undefined) return () => 'provided';
   const marks = new PathMarks();
-  if (spec.kind === 'service') for (const volume of spec.volumes) marks.mark(volume.path, MARK.VOLUME);
+  for (const volume of volumePaths(spec)) marks.mark(volume, MARK.VOLUME);
   if (isPod) {
     for (const [i, { mounts }] of containers.entries())
       for (const { source, readOnly } of mounts) marks.mark(source, (1 << i) | (readOnly ? 0 : MARK.WRITTEN));
@@ -51,6 +53,7 @@ function contentFinder(spec: Spec): (mount: Mount) => Content {
       ...spec.files.map((file) => file.path),
       ...spec.uris.map(fetchedName),
       ...secretFiles,
+      ...(spec.bundle ? [BUNDLE_DIRECTORY] : []),
     ])
       marks.mark(name, MARK.FETCHED);
   }
@@ -78,7 +81,7 @@ function remedy(spec: Spec, { source, path: target, readOnly }: Mount): string {
     return `To keep data, add the volume {"containerPath": "${name}", "mode": "RW", "persistent": {"size": 10240}}, and write "hostPath": "${name}". ${onAgent}`;
   const keep =
     spec.kind === 'job'
-      ? "Jobs have no volumes, but can read a service's with `volumesFrom`"
+      ? "Jobs have no volumes, but can read a service's with `volumesFrom`, or use `sharedVolumes`"
       : `To keep data, write \`volumes: [{path: ${name}, size: 10G}]\` and ${mounts}`;
   if (!LOCAL_PATH.test(source) || hasSidecars(spec))
     return `${keep}. ${onAgent}. For scratch space, remove the mount`;

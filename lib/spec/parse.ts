@@ -2,8 +2,9 @@ import { TepuiError } from '../base/index.js';
 import { isRecord, keyed, problemsOf, shapeOf, type Problem, type Shape } from '../documents/index.js';
 import { jobName, line, serviceName } from './fields.js';
 import { jobSchema, type JobSpec } from './job.js';
-import { defaultRole, serviceSchema, type ServiceSpec } from './service.js';
+import { serviceSchema, type ServiceSpec } from './service.js';
 import { withoutLaterDefaults } from './stored/defaults.js';
+import { defaultRole } from './workload.js';
 
 export type Spec = ServiceSpec | JobSpec;
 
@@ -74,7 +75,8 @@ export function identityOf(text: string): Pick<Spec, 'kind' | 'name' | 'role'> |
   const { kind = 'service', volumes, stateful = Array.isArray(volumes) && volumes.length > 0 } = value;
   if (kind !== 'service' && kind !== 'job') return null;
   const name = (kind === 'job' ? jobName : serviceName).safeParse(value['name']).data;
-  const role = line.safeParse(value['role'] ?? defaultRole(kind === 'service' && stateful === true)).data;
+  const hasShared = Array.isArray(value['sharedVolumes']) && value['sharedVolumes'].length > 0;
+  const role = line.safeParse(value['role'] ?? defaultRole(hasShared || (kind === 'service' && stateful === true))).data;
   return name === undefined || role === undefined ? null : { kind, name, role };
 }
 

@@ -7,6 +7,7 @@ import type { KeyPath, Problem } from '../documents/index.js';
 import type { ContainerSpec } from './container.js';
 import { fetchedName, isArchive } from './mounts.js';
 import type { Spec } from './parse.js';
+import { volumePaths } from './shared-volumes.js';
 import { containerPath, containersOf } from './views.js';
 
 /** A directory that the agent adds to a sandbox. A container has at most 80, so each path is compared with all. */
@@ -23,10 +24,6 @@ function isInside(inner: string, outer: string): boolean {
 
 function plainPath(written: string): string {
   return path.posix.normalize(written).replace(/(?<=.)\/$/, '');
-}
-
-function volumePaths(spec: Spec): string[] {
-  return spec.kind === 'service' ? spec.volumes.map((volume) => volume.path) : [];
 }
 
 function attachedTo({ image, mounts }: ContainerSpec, volumes: string[], isPod: boolean): Attached[] {
@@ -93,7 +90,7 @@ function eachNestedVolume(spec: Spec, judge: (isFirst: boolean) => string | fals
     if (outcome === false) return [];
     const beside = JSON.stringify(inner.replaceAll('/', '-'));
     const text = `${JSON.stringify(inner)} is inside the volume ${JSON.stringify(volumes[outer])}, ${outcome}. Write a path beside it, such as ${beside}`;
-    return { path: ['volumes', i, 'path'], text };
+    return { path: [spec.sharedVolumes.length > 0 ? 'sharedVolumes' : 'volumes', i, 'path'], text };
   });
 }
 

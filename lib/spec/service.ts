@@ -4,9 +4,11 @@ import { dependency, label, listOf, megabytes, sandboxPath, seconds, serviceName
 import { onChange } from './lookups.js';
 import { CLUSTER_NETWORK, checkNameFields, nameFields } from './names.js';
 import type { PortSpec } from './ports.js';
+import { writesSharedVolume } from './shared-volumes.js';
 import {
   checkProcess,
   checkWorkload,
+  defaultRole,
   refuseRepeats,
   refusing,
   workloadFields,
@@ -107,6 +109,7 @@ const autoscale = z.strictObject({
 const volume = z.strictObject({
   path: sandboxPath.describe('Where the volume appears in the sandbox, such as `data`.'),
   size: megabytes.min(1).describe('The disk space that is reserved.'),
+  unlimited: z.boolean().default(false).describe('With `shared`: the volume may hold more than its size.'),
 });
 
 const fields = z.strictObject({
@@ -160,6 +163,10 @@ const fields = z.strictObject({
   volumes: listOf(volume, 16)
     .default([])
     .describe('Persistent volumes. Each instance has its own, and returns to them.'),
+  shared: z
+    .boolean()
+    .default(false)
+    .describe('The service runs nothing, and keeps its one volume for the services and jobs that list it in `sharedVolumes`.'),
 });
 
 type Fields = z.output<typeof fields>;
@@ -207,8 +214,24 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
     refuse(['autoscale'], 'needs a target such as cpu: 70%');
 }
 
-export function defaultRole(stateful: boolean): string {
-  return stateful ? 'services' : '*';
+function checkSharing(spec: Fields, stateful: boolean, refuse: Refuse): void {
+  if (spec.shared) {
+    if (spec.volumes.length !== 1) refuse(['volumes'], 'must have exactly one volume with shared: true');
+    const lists = (['sidecars', 'ports', 'sharedVolumes', 'dependsOn'] as const).filter((key) => spec[key].length > 0);
+    const others = (['command', 'image', 'autoscale'] as const).filter((key) => spec[key] !== undefined);
+    for (const key of [...others, ...lists, ...(spec.instances === 0 || spec.instances === 1 ? [] : ['instances'])])
+      refuse([key], 'does not go with shared: true, which runs nothing. Move it to a service that lists this one in sharedVolumes');
+    return;
+  }
+  for (const [i, { unlimited }] of spec.volumes.entries())
+    if (unlimited) refuse(['volumes', i, 'unlimited'], 'needs shared: true');
+  if (spec.sharedVolumes.length === 0) return;
+  if (stateful) refuse(['sharedVolumes'], 'do not go with volumes or stateful: make each volume a shared one');
+  if (spec.sidecars.length > 0) refuse(['sharedVolumes'], 'do not go with sidecars: make each container a service');
+  if (spec.instances === 'per-agent')
+    refuse(['sharedVolumes'], 'are on one agent, so they do not go with instances: per-agent');
+  if (writesSharedVolume(spec) && spec.update.strategy !== 'rolling')
+    refuse(['update', 'strategy'], 'must be rolling, since two versions must not write to a shared volume side by side');
 }
 
 export const serviceSchema = fields.transform((spec, context) => {
@@ -216,6 +239,7 @@ export const serviceSchema = fields.transform((spec, context) => {
   const network = checkWorkload(spec, refuse);
   const stateful = spec.stateful ?? spec.volumes.length > 0;
   checkScaling(spec, stateful, refuse);
+  checkSharing(spec, stateful, refuse);
   checkNameFields(spec, network, refuse);
   refuseRepeats(
     spec.volumes.map(({ path }) => path),
@@ -232,12 +256,13 @@ export const serviceSchema = fields.transform((spec, context) => {
     checkProcess(one, ['sidecars', i], refuse);
     return withCheckPorts(one, spec.ports, (path, message) => refuse(['sidecars', i, ...path], message));
   });
-  const role = spec.role ?? defaultRole(stateful);
+  const role = spec.role ?? defaultRole(stateful || spec.sharedVolumes.length > 0);
   if (stateful && role === '*')
     refuse(['role'], 'cannot be * for a stateful service, since nothing can be reserved for it');
   const isBalanced = network === CLUSTER_NETWORK || spec.ports.some(({ lb }) => lb !== undefined);
   const drainDelay = spec.drainDelay ?? (isBalanced ? BALANCED_DRAIN_SECONDS : 0);
-  return { ...withCheckPorts(spec, spec.ports, refuse), role, network, stateful, drainDelay, sidecars };
+  const instances = spec.shared ? 0 : spec.instances;
+  return { ...withCheckPorts(spec, spec.ports, refuse), instances, role, network, stateful, drainDelay, sidecars };
 });
 
 /** A service with its defaults filled in. Durations are in seconds, sizes in megabytes, shares from 0 to 1. */

@@ -2,12 +2,14 @@
 import { z } from 'zod';
 import { containerPathFault } from '../resources/index.js';
 import { roleFault } from '../resources/index.js';
+import { bundle } from './bundle.js';
 import { processFields, type ContainerSpec } from './container.js';
 import { checkDockerOptions } from './docker-options.js';
 import { labels, line, text } from './fields.js';
 import { lookups } from './lookups.js';
 import { placement } from './placement.js';
 import { port } from './ports.js';
+import { sharedVolumes } from './shared-volumes.js';
 import { templateFault } from './templates.js';
 
 export const workloadFields = {
@@ -19,13 +21,15 @@ export const workloadFields = {
     })
     .optional()
     .describe(
-      'The role whose quota and reservations it uses. Default: `*`, or `services` for a stateful service.',
+      'The role whose quota and reservations it uses. Default: `*`, or `services` for a stateful service and with `sharedVolumes`.',
     ),
   labels: labels.default({}).describe('Labels, which its tasks carry too.'),
   annotations: labels
     .default({})
     .describe('Notes for tools. Tasks do not see them, and a change restarts nothing.'),
   ...processFields,
+  bundle,
+  sharedVolumes,
   lookups: lookups
     .optional()
     .describe(
@@ -43,6 +47,10 @@ export const workloadFields = {
 type Workload = z.output<z.ZodObject<typeof workloadFields>>;
 type Path = readonly (string | number)[];
 export type Refuse = (path: Path, message: string) => void;
+
+export function defaultRole(hasVolumes: boolean): string {
+  return hasVolumes ? 'services' : '*';
+}
 
 export function refusing(context: z.RefinementCtx): Refuse {
   return (path, message) => context.addIssue({ code: 'custom', path: [...path], message });
@@ -114,8 +122,10 @@ export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse:
 }
 
 /** Checks the process and the ports, and returns the network with its default. */
-export function checkWorkload(spec: Workload & { sidecars?: ContainerSpec[] }, refuse: Refuse): string {
-  checkProcess(spec, [], refuse);
+export function checkWorkload(spec: Workload & { sidecars?: ContainerSpec[]; shared?: boolean }, refuse: Refuse): string {
+  if (spec.shared !== true) checkProcess(spec, [], refuse);
+  for (const key of ['from', 'path'] as const)
+    refuseRepeats(spec.sharedVolumes.map((one) => one[key]), (i) => ['sharedVolumes', i, key], refuse);
   const { ports } = spec;
   const network = spec.network ?? (ports.some((one) => one.containerPort !== undefined) ? 'bridge' : 'host');
   refuseRepeats(

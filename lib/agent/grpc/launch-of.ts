@@ -3,6 +3,7 @@ import {
   decodeTaskSpec,
   findAuthorizedLaunch,
   findRestartPolicy,
+  findSharedVolumes,
   findWorkingDir,
   hasImage,
   isSecretVolume,
@@ -10,6 +11,7 @@ import {
   millisecondsOf,
   splitPodTask,
   type MasterMessage,
+  type SharedVolumeUse,
   type VolumeUse,
   type mesos,
 } from '../../wire/index.js';
@@ -97,14 +99,17 @@ function podLaunchOf(message: WireLaunch, given: ExecutorToRun): Launch {
 function taskOf(message: WireLaunch): TaskToRun {
   const { task: info, framework } = message;
   const grace = info.kill_policy?.grace_period;
+  const shared = message.frameworkId === ORCHESTRATOR_ID ? findSharedVolumes(info) : [];
+  // Its mount would otherwise be an empty directory of the sandbox.
+  const missing = shared.find(({ id }) => !message.volumes.some(({ volume }) => volume.id === id));
   return {
     ...frameworkPart(message),
     taskId: info.task_id.value as TaskId,
     name: info.name,
-    command: commandOf(info, 'task'),
+    command: missing ? { problem: `the shared volume ${missing.id} no longer exists` } : commandOf(info, 'task'),
     resources: amountsOf(info.resources ?? []),
     killGraceMs: grace === undefined ? KILL_GRACE_MS : clampGrace(millisecondsOf(grace)),
-    ...(message.volumes.length === 0 ? {} : { volumes: attachedVolumes(message.volumes, info.resources) }),
+    ...(message.volumes.length === 0 ? {} : { volumes: attachedVolumes(message.volumes, info.resources, shared) }),
     launchRevision: message.revision,
     reportsStarting: message.reportStarting,
     reportsKilling: framework?.capabilities?.some(({ type }) => type === 'TASK_KILLING_STATE') ?? false,
@@ -136,8 +141,15 @@ function executorOf(
 function attachedVolumes(
   uses: readonly VolumeUse[],
   resources: readonly mesos.Resource[] = [],
+  shared: readonly SharedVolumeUse[] = [],
 ): AttachedVolume[] {
-  return uses.map((use) => {
+  return uses.map((use): AttachedVolume => {
+    const sharing = shared.find(({ id }) => id === use.volume.id);
+    if (sharing !== undefined) {
+      const { lock, limitMb } = sharing;
+      const limit = !use.readOnly && limitMb !== undefined && { limitMb };
+      return { ...use, shared: true, keepsOwner: true, ...(lock !== undefined && { lock }), ...limit };
+    }
     const held = resources.find(({ disk }) => disk?.persistence?.id === use.volume.id);
     const isShared = held === undefined ? use.readOnly : held.shared !== undefined;
     // A whole file system keeps to its size by itself.

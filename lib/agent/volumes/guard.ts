@@ -31,6 +31,7 @@ interface User {
 
 interface Claim {
   readonly volume: VolumeName;
+  readonly lock: string | undefined;
   readonly user: User;
 }
 
@@ -129,9 +130,9 @@ export class VolumeGuard {
   }
 
   private conflictOf(task: TaskToRun, claims: ReadonlyMap<string, readonly User[]>): Claim | undefined {
-    for (const { volume, user } of this.claimsOf(task)) {
-      const other = claims.get(keyOf(volume))?.find(({ owner }) => owner !== user.owner);
-      if (other !== undefined || this.hooks.hasUnrecorded()) return { volume, user: other ?? UNRECORDED };
+    for (const { volume, lock, user } of this.claimsOf(task)) {
+      const other = claims.get(keyOf(volume, lock))?.find(({ owner }) => owner !== user.owner);
+      if (other !== undefined || this.hooks.hasUnrecorded()) return { volume, lock, user: other ?? UNRECORDED };
     }
     return undefined;
   }
@@ -166,14 +167,14 @@ export class VolumeGuard {
 }
 
 function unshared(uses: readonly AttachedVolume[] = [], user: User): Claim[] {
-  return uses.filter(({ shared }) => shared !== true).map(({ volume }) => ({ volume, user }));
+  return uses.filter(({ shared, lock }) => shared !== true || lock !== undefined).map(({ volume, lock }) => ({ volume, lock, user }));
 }
 
 function addClaims(claims: Map<string, User[]>, added: readonly Claim[]): void {
-  for (const { volume, user } of added)
-    claims.set(keyOf(volume), [...(claims.get(keyOf(volume)) ?? []), user]);
+  for (const { volume, lock, user } of added)
+    claims.set(keyOf(volume, lock), [...(claims.get(keyOf(volume, lock)) ?? []), user]);
 }
 
-function keyOf({ id, instance, root }: VolumeName): string {
-  return `${root}\0${id}\0${instance}`;
+function keyOf({ id, instance, root }: VolumeName, lock = ''): string {
+  return `${root}\0${id}\0${instance}\0${lock}`;
 }

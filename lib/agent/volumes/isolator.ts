@@ -1,9 +1,10 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { findFilledMounts, hasImage, isUsedVolume, type VolumeUse } from '../../wire/index.js';
+import { findFilledMounts, hasImage, isUsedVolume } from '../../wire/index.js';
 import { addEntry, giveRoot, makeRoot, removeLink, statEntry } from '../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
+import type { AttachedVolume } from '../types.js';
 import type { VolumeStore } from './store.js';
 
 /** The directory of each volume, by `container_path`. */
@@ -12,11 +13,11 @@ type Attached = Map<string, string>;
 /** Shows persistent volumes in sandboxes: as links, or as mounts where a link would not do. */
 export class VolumeIsolator implements Isolator {
   private readonly store: VolumeStore;
-  private readonly usesOf: (container: Container) => readonly VolumeUse[];
+  private readonly usesOf: (container: Container) => readonly AttachedVolume[];
   private readonly attached: Map<Container, Attached> = new Map();
 
   /** `usesOf`: the volumes of a container and of its tasks that are not terminal. */
-  constructor(store: VolumeStore, usesOf: (container: Container) => readonly VolumeUse[]) {
+  constructor(store: VolumeStore, usesOf: (container: Container) => readonly AttachedVolume[]) {
     this.store = store;
     this.usesOf = usesOf;
   }
@@ -93,7 +94,7 @@ export class VolumeIsolator implements Isolator {
   }
 
   /** Returns the volume's directory, or null if it is attached already. */
-  private attach(container: Container, use: VolumeUse, mounted: boolean, owner?: Owner): string | null {
+  private attach(container: Container, use: AttachedVolume, mounted: boolean, owner?: Owner): string | null {
     const { volume, containerPath } = use;
     if (this.of(container).get(containerPath) === this.store.pathOf(volume)) return null;
     if (isUsedVolume(container.task ?? container.executor ?? {}, containerPath) && !this.store.exists(volume))
@@ -101,9 +102,14 @@ export class VolumeIsolator implements Isolator {
         `volume ${containerPath} has held data, but ${this.store.pathOf(volume)} is missing; if \`tepui volumes orphans\` lists it, run \`tepui volumes adopt\`; otherwise put it back with \`tepui volumes import\`, or start empty with \`tepui services replace\``,
       );
     const mounts = findFilledMounts(container.task ?? container.executor ?? {});
-    const directory = this.store.open(volume, mounts.length > 0);
+    // The first user of a shared volume may be one that fills nothing.
+    const isShared = use.keepsOwner === true;
+    const directory = this.store.open(volume, isShared || mounts.length > 0);
     // As in Mesos: only the directory itself changes hands, and not while another container shares it.
-    if (!use.readOnly && !this.inUse(directory)) giveRoot(directory, owner ?? fs.statSync(container.sandbox));
+    // A shared volume keeps the owner that a task has set, and that of its files.
+    const isFree = isShared ? fs.statSync(directory).uid === 0 && this.store.isEmpty(volume) : !this.inUse(directory);
+    if (!use.readOnly && isFree)
+      giveRoot(directory, owner ?? fs.statSync(container.sandbox));
     // The task that a link was made for may have finished while the agent was down.
     if (!this.of(container).has(containerPath)) removeLink(container.sandbox, containerPath);
     if (!addEntry(container.sandbox, containerPath, mounted ? 'directory' : { linkTo: directory }))

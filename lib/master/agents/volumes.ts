@@ -1,7 +1,7 @@
 import type { AgentId, TimerHandle } from '../../base/index.js';
 import { reservedRole, volumeId, type Resources } from '../../resources/index.js';
 import { ORCHESTRATOR_ID, isVolume, type AgentView, type TaskView } from '../../state/index.js';
-import { borrowedVolumeIds, type VolumeUse, type mesos } from '../../wire/index.js';
+import { borrowedVolumeIds, findSharedVolumes, type VolumeUse, type mesos } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import type { AgentStream } from './stream.js';
 
@@ -20,18 +20,21 @@ export function volumeUses(agent: AgentView | null, resources: Resources): Volum
   });
 }
 
-/** The volumes of a service that a job reads beside the instance that holds them. */
+/** The volumes that a task has without holding them: shared ones, and those that a job reads beside their instance. */
 export function borrowedUses(
   agent: AgentView | null,
   { frameworkId, role }: Pick<TaskView, 'frameworkId' | 'role'>,
   task: mesos.TaskInfo,
 ): VolumeUse[] {
-  const ids = frameworkId === ORCHESTRATOR_ID ? borrowedVolumeIds(task) : [];
-  if (agent === null || ids.length === 0) return [];
-  const borrowed = agent.resources.filter(
-    (one) => ids.includes(volumeId(one) ?? '') && reservedRole(one) === role,
-  );
-  return volumeUses(agent, borrowed).map((use) => ({ ...use, readOnly: true }));
+  if (agent === null || frameworkId !== ORCHESTRATOR_ID) return [];
+  const usesOf = (id: string): VolumeUse[] =>
+    volumeUses(agent, agent.resources.filter((one) => volumeId(one) === id && reservedRole(one) === role));
+  return [
+    ...borrowedVolumeIds(task).flatMap(usesOf).map((use) => ({ ...use, readOnly: true })),
+    ...findSharedVolumes(task).flatMap(({ id, path, readOnly }) =>
+      usesOf(id).map(({ volume }) => ({ volume, containerPath: path, readOnly })),
+    ),
+  ];
 }
 
 /** Asks agents to delete the directories of destroyed volumes, until their answers are committed. */

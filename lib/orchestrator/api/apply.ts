@@ -26,6 +26,7 @@ import {
   type Proposal,
 } from './references.js';
 import { checkRun, checkWrite, mayWrite, renewedGrant } from './rights.js';
+import { sharingFaults } from './sharing-faults.js';
 import { borrowFaults, resizeFaults, volumeFaults } from './volume-faults.js';
 
 export const FAULTS_SHOWN = 20;
@@ -96,6 +97,7 @@ export function planApply(situation: Situation, application: Application): Plann
   faults.push(
     ...referenceFaults(proposal),
     ...borrowFaults(proposal),
+    ...sharingFaults(proposal, application.abandonVolumes === true),
     ...jobDependencyFaults(proposal),
     ...lookupFaults(proposal),
   );

@@ -18,6 +18,7 @@ import { FAULTS_SHOWN, planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
 import { authorizeJobs } from './job-dependencies.js';
 import { checkRun, findService, narrowedGrant, unknownService } from './rights.js';
+import { checkNoSharers } from './sharing-faults.js';
 import { secretWarnings } from './warnings.js';
 
 function invalid(message: string): never {
@@ -34,6 +35,7 @@ export function deleteWrites(situation: Situation, request: api.DeleteServiceReq
   if (desired === null && slots.length + held.length === 0) throw unknownService(name);
   for (const { role } of [...slots, ...held, ...(desired === null ? [] : [desired.spec])])
     access.check('service.write', { role, name });
+  if (request.delete_volumes) checkNoSharers(world, name);
   const removal = planApply(situation, {
     specs: [],
     remove: [{ kind: 'service', name }],
@@ -66,6 +68,7 @@ function refuseIfStopped({ spec: { name }, stopped }: DesiredService): void {
 function scaled(records: ServiceRecords, desired: DesiredService, instances: number, nowMs: number): Write[] {
   refuseIfStopped(desired);
   const { autoscale, name } = desired.spec;
+  if (desired.spec.shared) invalid(`service ${name} is a shared volume, and has no instances`);
   if (desired.spec.instances === 'per-agent')
     invalid(`service ${name} runs one instance per agent, and cannot be scaled`);
   if (autoscale !== undefined && instances !== 0 && (instances < autoscale.min || instances > autoscale.max))

@@ -27,6 +27,7 @@ export function faultsOf(spec: Spec, before: Spec | null, agents: readonly Agent
 
 function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
   const remedy = 'delete the service first';
+  if (spec.shared !== before.shared) return [`shared: cannot change; ${remedy}`];
   if (spec.stateful !== before.stateful) return [`stateful: cannot change; ${remedy}`];
   if (spec.stateful && spec.role !== before.role)
     return [`role: cannot change from ${before.role}, for which the instances are reserved; ${remedy}`];
@@ -55,6 +56,7 @@ function sizeFaults(spec: Spec, before: Spec | null, agents: readonly AgentFacts
 
 /** Puts a launch of the spec through the masters' own validation. */
 export function launchFaults(spec: Spec): string[] {
+  if (spec.kind === 'service' && spec.shared) return [];
   const problems = launchProblems(spec);
   if (problems.length > 0) return problems.map(keyed);
   const ports = (requestOf(spec).ports ?? []).map((port, i) => port || 65_535 - i);

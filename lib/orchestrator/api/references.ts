@@ -68,6 +68,7 @@ function targetsOf(spec: Spec): Owner[] {
   return [
     ...prerequisitesOf(spec).map((name) => ownerOf(spec.kind, name)),
     ...requiredJobs(spec).map((name) => ownerOf('job', name)),
+    ...spec.sharedVolumes.map(({ from }) => ownerOf('service', from)),
     ...(lender === undefined ? [] : [ownerOf('service', lender)]),
   ];
 }

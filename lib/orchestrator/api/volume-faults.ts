@@ -10,7 +10,7 @@ import { standing, type Proposal } from './references.js';
 
 /** An older leader would leave the volumes as they are. */
 const LEVEL_OF_GROWTH = 13;
-const CONSENT =
+export const CONSENT =
   "If that is meant, add --abandon-volumes (API: abandon_volumes; Marathon's: ?abandonVolumes=true)";
 
 /** `removed` are the specs that the same request deletes, and `undoTo` the version that it goes back to. Each fault reads `KEY: cause`. */
@@ -55,7 +55,7 @@ export function resizeFaults(
     if (sizes === undefined || sizes.includes(size) || !isResized(volume)) return [];
     const least = Math.min(...sizes);
     if (size < least)
-      return isUndo
+      return isUndo || volume.unlimited
         ? []
         : `volumes.${i}.size: the volume ${path} has ${least} MB, and cannot shrink; use at least that size, or ${remedy}`;
     if (mastersBelow(LEVEL_OF_GROWTH) === null) return [];

@@ -5,6 +5,7 @@ import { earliest } from './attempts.js';
 import { Draft } from './draft.js';
 import { desiredOf, stateKey } from './records.js';
 import { Progress, RUNS_PER_STEP } from './runs.js';
+import { volumeOwners } from '../sharing/lookup.js';
 import { followRestore, nextSlotMs, trigger } from './triggers.js';
 
 const DELETED_PER_STEP = 200;
@@ -37,6 +38,7 @@ export const stepJob: Core = (name, world, nowMs) => {
     watches: [
       ...desired.spec.parents.map((parent) => ownerOf('job', parent)),
       ...(desired.spec.volumesFrom ? [ownerOf('service', desired.spec.volumesFrom.service)] : []),
+      ...volumeOwners(desired.spec.sharedVolumes),
       ...draft
         .openRuns()
         .flatMap(({ service }) => (service === undefined ? [] : ownerOf('service', service.name))),

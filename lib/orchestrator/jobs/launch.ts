@@ -7,6 +7,7 @@ import { launchOperation, requestOf } from '../launch/index.js';
 import type { Endpoint, JobSpec } from '../../spec/index.js';
 import { chronosVariables } from '../../spec/chronos/index.js';
 import { taskKey, type Run, type TaskRecord } from './records.js';
+import type { Located, Unavailable } from '../sharing/lookup.js';
 import type { Borrowed } from './volumes.js';
 
 /** The next attempt at one index of a run. */
@@ -17,12 +18,17 @@ export function wantOf(
   index: number,
   failures: number,
   borrowed: Borrowed | null,
+  sharing: Located | Unavailable | null,
 ): Want {
   const { spec } = job;
+  const located = sharing !== null && 'agentId' in sharing ? sharing : undefined;
+  const agentId = borrowed !== null && 'agentId' in borrowed ? borrowed.agentId : located?.agentId;
   return {
-    request: { ...requestOf(spec), ...(borrowed && 'agentId' in borrowed && { agentId: borrowed.agentId }) },
+    request: { ...requestOf(spec), ...(agentId !== undefined && { agentId }) },
     isRetry: failures > 0,
     grant(grant) {
+      // As for a lookup, the engine shows why, and no attempt is used up.
+      if (sharing !== null && 'obstacle' in sharing) throw new TepuiError('UNKNOWN_VOLUME', sharing.obstacle);
       const lookups = lookupsOf(world, job);
       const id = `${spec.name.replaceAll('/', '_')}.${run.number}.${index}.${grant.unique}`;
       const record: TaskRecord = {
@@ -35,6 +41,7 @@ export function wantOf(
         atMs: grant.nowMs,
         launched: false,
         timedOut: false,
+        ...(located && { shares: located.shares }),
         // Only a job with a retry left has said that its task may be started again.
         ...(failures < spec.retries ? { priority: spec.priority } : {}),
       };
@@ -67,6 +74,8 @@ export function wantOf(
           allowed,
           lookups,
           borrowed: borrowed?.ids,
+          shared: located?.shared,
+          used: located?.used,
         });
         return { writes: [{ key, value: record }], operations: [operation] };
       } catch (error) {

@@ -2,6 +2,7 @@
 import type { LaunchGrant } from '../../auth/index.js';
 import type { Range } from '../../resources/index.js';
 import type { Desired } from '../engine/core.js';
+import type { Share } from '../services/records.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobSpec } from '../../spec/index.js';
@@ -148,6 +149,7 @@ export interface TaskRecord {
   /** The masters have known the task. If they cease to, it is lost, and must not be taken for one that never started. */
   readonly launched: boolean;
   readonly timedOut: boolean;
+  readonly shares?: readonly Share[];
   /** Why no task could be made from the spec. */
   readonly fault?: string;
   /** Absent for a task that may not be preempted. */

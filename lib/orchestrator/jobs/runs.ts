@@ -7,6 +7,7 @@ import type { Draft } from './draft.js';
 import { wantOf } from './launch.js';
 import { taskKey, tasksOf, type Attempt, type Run, type TaskRecord } from './records.js';
 import { tooLate } from './triggers.js';
+import { locateShared } from '../sharing/lookup.js';
 import { borrowedVolumes } from './volumes.js';
 
 /** These keep a step's writes within one command of the record store. The rest follows in the next step. */
@@ -60,10 +61,12 @@ export class Progress {
   /** Unless overlap is allowed, only the oldest open run gets tasks. */
   ask(tasksByRun: ReadonlyMap<number, readonly TaskRecord[]>): void {
     const { spec, nowMs } = this.draft;
+    const sharing = locateShared(this.world, spec);
     for (const [position, run] of this.draft.openRuns().entries()) {
       const tasks = tasksByRun.get(run.number) ?? [];
       if (tasks.length === 0) this.alarmsMs.push(this.deadlineOf(run));
       if (run.stop !== null || (position > 0 && spec.overlap !== 'allow' && run.startedMs === null)) continue;
+      if (sharing !== null && 'isBrief' in sharing) continue;
       const idle = tasks.filter(({ taskIds }) => taskIds.length === 0);
       const live = tasks.length - idle.length;
       const capacity = Math.min((spec.parallelism ?? run.count) - live, WANTS_PER_STEP - this.wants.length);
@@ -78,6 +81,7 @@ export class Progress {
             index,
             failures,
             borrowedVolumes(this.world, this.draft.spec),
+            sharing,
           ),
         );
     }

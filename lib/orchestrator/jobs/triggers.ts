@@ -225,6 +225,8 @@ function hashWork(given: JobSpec, createdMs: number): string {
     ...WORK.map((key) => spec[key]),
     ...(spec.volumesFrom ? [spec.volumesFrom] : []),
   ];
+  if (given.sharedVolumes.length > 0) work.push({ sharedVolumes: spec.sharedVolumes });
+  if (spec.bundle !== undefined) work.push({ bundle: spec.bundle.sha256 });
   if (spec.workingDir !== undefined) work.push({ workingDir: spec.workingDir });
   if (spec.envTemplates ?? spec.lookups)
     work.push({ envTemplates: spec.envTemplates, lookups: spec.lookups });

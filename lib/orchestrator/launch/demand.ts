@@ -3,6 +3,7 @@ import {
   CLUSTER_NETWORK,
   PROTOCOL_OF_DOCKER_OPTIONS,
   PROTOCOL_OF_REWRITES,
+  PROTOCOL_OF_SHARED_VOLUMES,
   PROTOCOL_OF_WORKING_DIRS,
 } from '../../wire/index.js';
 import type { Want } from '../engine/core.js';
@@ -55,6 +56,8 @@ export function requestOf(spec: Spec): Want['request'] {
 
 /** An older agent would start the command in the wrong directory, refuse its container, or could not rewrite its files. */
 export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
+  if (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.shared))
+    return { needs: { protocol: PROTOCOL_OF_SHARED_VOLUMES, key: 'sharedVolumes' } };
   const { lookups, secrets } = onChangeOf(spec);
   if (lookups === 'signal' || secrets === 'signal')
     return { needs: { protocol: PROTOCOL_OF_REWRITES, key: 'onChange' } };

@@ -11,15 +11,20 @@ import {
   RESTART_POLICY_LABEL,
   restartPolicyLabel,
   SERVICE_LABEL,
+  SHARED_VOLUME_LABEL,
+  sharedVolumeLabel,
+  type SharedVolumeUse,
   WORKING_DIR_LABEL,
   type DelegatedTask,
   type mesos,
 } from '../../wire/index.js';
 import type { Grant } from '../engine/core.js';
 import {
+  BUNDLE_DIRECTORY,
   renderSpec,
   containersOf,
   portVariable,
+  writesSharedVolume,
   type ContainerSpec,
   type Endpoint,
   type Spec,
@@ -53,6 +58,7 @@ export interface Identity {
   readonly used?: readonly string[] | undefined;
   /** The ids of volumes that it reads without holding them. */
   readonly borrowed?: readonly string[] | undefined;
+  readonly shared?: readonly SharedVolumeUse[] | undefined;
   /** The digests to which tags are pinned, by the spec's name of the image. */
   readonly pins?: Readonly<Record<string, string>> | undefined;
   /** What whoever wrote the spec may launch. Absent: everything. */
@@ -119,7 +125,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
       task_id: { value: taskIds[i]! },
       agent_id: { value: agent.id },
       resources: allocated(add(grant.take(own), isPod ? [] : volumes)),
-      command: processOf(one, env),
+      command: processOf(one, env, i === 0 ? spec.bundle : undefined),
       kill_policy: { grace_period: nanosecondsOf(one.stopGrace * 1000) },
       labels: {
         labels: [
@@ -168,7 +174,7 @@ function withSecretFiles(
   return { type: 'MESOS', ...container, volumes: [...(container?.volumes ?? []), ...volumes] };
 }
 
-function processOf(one: ContainerSpec, common: Readonly<Record<string, string>>): mesos.CommandInfo {
+function processOf(one: ContainerSpec, common: Readonly<Record<string, string>>, bundle: Spec['bundle']): mesos.CommandInfo {
   const plain = Object.entries({ ...common, ...one.env }).filter(
     ([name]) => !Object.hasOwn(one.secrets, name),
   );
@@ -189,10 +195,11 @@ function processOf(one: ContainerSpec, common: Readonly<Record<string, string>>)
     extract: false,
     executable,
   }));
+  const bundled = bundle ? [{ value: `data:;base64,${bundle.data}`, output_file: `${BUNDLE_DIRECTORY}.tar.gz`, extract: true }] : [];
   return {
     ...programOf(one),
     environment: { variables: [...plain.map(([name, value]) => ({ name, value })), ...secrets] },
-    uris: [...fetched, ...files],
+    uris: [...fetched, ...bundled, ...files],
     ...(one.user !== undefined && { user: one.user }),
   };
 }
@@ -221,13 +228,14 @@ function ownerLabel({ kind, name }: Spec): mesos.Label {
   return { key: kind === 'service' ? SERVICE_LABEL : JOB_LABEL, value: name };
 }
 
-function labelsOf(spec: Spec, { borrowed = [] }: Identity): mesos.Label[] {
+function labelsOf(spec: Spec, { borrowed = [], shared = [] }: Identity): mesos.Label[] {
   const own = Object.entries(spec.labels).filter(
     ([key]) =>
       ![
         SERVICE_LABEL,
         RESTART_POLICY_LABEL,
         BORROWED_VOLUME_LABEL,
+        SHARED_VOLUME_LABEL,
         FILLED_MOUNT_LABEL,
         USED_VOLUME_LABEL,
         WORKING_DIR_LABEL,
@@ -237,11 +245,12 @@ function labelsOf(spec: Spec, { borrowed = [] }: Identity): mesos.Label[] {
     ...own.map(([key, value]) => ({ key, value })),
     ownerLabel(spec),
     ...borrowed.map((value) => ({ key: BORROWED_VOLUME_LABEL, value })),
+    ...shared.map(sharedVolumeLabel),
   ];
 }
 
 function fillLabels(spec: Spec, { image, mounts }: ContainerSpec): mesos.Label[] {
-  const mayFill = image !== undefined && spec.kind === 'service' && spec.volumes.length > 0;
+  const mayFill = image !== undefined && (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.volumes.length > 0));
   return mounts
     .filter(({ source, noCopy }) => mayFill && !noCopy && !source.startsWith('/'))
     .map(filledMountLabel);
@@ -256,7 +265,7 @@ function restartLabels(spec: Spec, { protocol = 0 }: Place['agent'], isSidecar: 
     factor: restart.factor,
     maxDelayMs: restart.maxDelay * 1000,
   };
-  return [restartPolicyLabel({ ...delays, mayFinish: isSidecar, stateful })];
+  return [restartPolicyLabel({ ...delays, mayFinish: isSidecar, stateful: stateful || writesSharedVolume(spec) })];
 }
 
 function discoveryOf(spec: Spec, ports: Readonly<Record<string, number>>): mesos.DiscoveryInfo {

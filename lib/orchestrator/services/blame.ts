@@ -55,6 +55,7 @@ function timesBlamed(
   if (lastUpMs >= STARTED_MS) return times;
   const canMove =
     !spec.stateful &&
+    spec.sharedVolumes.length === 0 &&
     spec.instances !== 'per-agent' &&
     world.agents().some((agent) => agent.id !== agentId && takesTasks(agent));
   if (!canMove || retried === true) return times;

@@ -1,5 +1,8 @@
 import type { Step } from '../engine/core.js';
 import type { World } from '../engine/world.js';
+import { mayStillWrite, stopDisplaced } from '../sharing/instances.js';
+import { stepSharedVolume } from '../sharing/keeper.js';
+import { volumeOwners } from '../sharing/lookup.js';
 import { autoscale } from './autoscale.js';
 import { withFailures } from './blame.js';
 import { advance, begin } from './deployment.js';
@@ -27,10 +30,11 @@ export function stepService(name: string, world: World, nowMs: number): Step {
   const pass = new Pass(name, world, nowMs);
   const desired = pass.records.desired();
   const failed = observe(pass);
-  // A kill that cannot be delivered stands until the agent returns. Only a stateful instance must be waited for.
+  // A kill that cannot be delivered stands until the agent returns. Only the writer of a volume must be waited for.
   for (const member of pass.members) {
     const { killAtMs, ordinal } = member.instance;
-    const awaited = ordinal !== undefined && desired?.deleted !== true;
+    const awaited = (ordinal !== undefined && desired?.deleted !== true) || mayStillWrite(world, member.instance);
+    pass.watches.push(...volumeOwners(member.instance.shares ?? []));
     if (member.phase === 'unreachable' && killAtMs !== undefined && !awaited && !pass.isFull)
       pass.forget(member);
   }
@@ -58,11 +62,13 @@ export function stepService(name: string, world: World, nowMs: number): Step {
     if (inputs.isStale(member) && !member.passing && member.instance.readyMs === undefined)
       rollout.stop(member);
   }
-  if (spec.stateful) stepStateful(rollout);
+  stopDisplaced(rollout);
+  if (spec.shared) stepSharedVolume(rollout);
+  else if (spec.stateful) stepStateful(rollout);
   else if (spec.instances === 'per-agent') stepPerAgent(rollout);
   else stepReplicas(rollout);
   stopOtherBuilds(rollout);
-  releaseUnused(pass, spec.stateful ? rollout.count : 0);
+  releaseUnused(pass, spec.shared ? 1 : spec.stateful ? rollout.count : 0);
   const { deliveries, signalled } = stepSignals(rollout);
   const status = {
     ...advance(rollout),
@@ -74,7 +80,7 @@ export function stepService(name: string, world: World, nowMs: number): Step {
     pass.write({ key: pass.records.statusKey, value: status });
   const active = pass.members.filter(isActive);
   for (const member of active)
-    if (!spec.stateful && member.instance.priority !== spec.priority)
+    if (!spec.stateful && member.instance.shares === undefined && member.instance.priority !== spec.priority)
       pass.update(member, { priority: spec.priority });
   return pass.finish({
     deliveries,

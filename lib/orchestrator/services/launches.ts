@@ -9,6 +9,7 @@ import {
   type Identity,
 } from '../launch/index.js';
 import { marathonVariables, containersOf } from '../../spec/index.js';
+import { locateShared } from '../sharing/lookup.js';
 import type { Instance, Version } from './records.js';
 import type { Rollout } from './rollout.js';
 
@@ -24,16 +25,21 @@ export function instanceWant(
   more: Partial<Instance>,
   agentId?: string,
 ): Want {
+  const { spec } = version;
+  const located = locateShared(rollout.pass.world, spec);
+  if (located !== null && 'obstacle' in located) throw new Error(`cannot launch: ${located.obstacle}`);
+  // The agent keeps an only instance from running twice even if the masters have forgotten its predecessor.
+  const shared = located?.shared.map((use) => (use.readOnly || rollout.count > 1 ? use : { ...use, lock: spec.name }));
   return {
-    request: { ...requestOf(version.spec), agentId },
+    request: { ...requestOf(spec), agentId: located?.agentId ?? agentId },
     hash: version.hash,
     grant: (grant) =>
       launchInstance(
         rollout,
         version,
         grant,
-        { id: `${flatName(version.spec.name)}.${grant.unique}` },
-        { priority: version.spec.priority, ...more },
+        { id: `${flatName(spec.name)}.${grant.unique}`, shared, used: located?.used },
+        { ...(located === null ? { priority: spec.priority } : { shares: located.shares }), ...more },
       ),
   };
 }

@@ -27,6 +27,8 @@ export interface Move {
   readonly volumes?: readonly MovedVolume[] | undefined;
   /** Nothing is copied: `to` has the directories as orphans. */
   readonly adoption?: true;
+  /** The shared volumes that move together under this id, itself included. The first chooses the agent. */
+  readonly group?: readonly string[];
   /** Why it is to be given up. */
   readonly abort?: string;
   readonly copiedBytes?: number;

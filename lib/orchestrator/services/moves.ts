@@ -3,6 +3,9 @@ import { quantityOf } from '../../resources/index.js';
 import type { mesos } from '../../wire/index.js';
 import type { Want } from '../engine/core.js';
 import type { World } from '../engine/world.js';
+import { advanceShared, awaitsFellowCopies, fellowFault, sharedTargetWants } from '../sharing/moving.js';
+import { spaceOnly } from '../sharing/placing.js';
+import { borrowersOf } from '../sharing/users.js';
 import {
   PROTOCOL_OF_COPIES,
   isPastReturn,
@@ -42,6 +45,7 @@ export function stepMoves(pass: Pass, rollout: Rollout | null): Moves {
     let move = before;
     if (slot === undefined || fault !== null) move = giveUp(pass, before, fault!);
     else if (mayBeStale(world, key, before)) move = { ...before, state: 'copying', message: '' };
+    else if (before.state === 'copied' && awaitsFellowCopies(pass, before)) move = before;
     else if (before.state === 'copied') {
       move = switchOver(pass, before, slot);
       moves.switched = true;
@@ -49,7 +53,8 @@ export function stepMoves(pass: Pass, rollout: Rollout | null): Moves {
       move = advance(rollout, before, before.target);
     else if (rollout !== null) {
       // One at a time, so that constraints count every other instance where it is and where it is going.
-      if (placing === undefined) pass.wants.push(targetWant(rollout, before, slot));
+      const wants = placing === undefined ? [targetWant(rollout, before, slot)] : [];
+      pass.wants.push(...(rollout.spec.shared ? wants.flatMap((want) => sharedTargetWants(pass, before, want)) : wants));
       move = { ...before, message: placing === undefined ? '' : `waits for instance ${placing.ordinal}` };
       placing ??= before;
     }
@@ -93,6 +98,8 @@ function faultOf(pass: Pass, move: Move, slot: Slot, rollout: Rollout | null): s
   if (isPastReturn(move)) return null;
   if (move.abort !== undefined) return move.abort;
   if (rollout === null) return 'the service was deleted';
+  const ofFellow = fellowFault(pass, move);
+  if (ofFellow !== null) return ofFellow;
   if (rollout.spec.role !== slot.role)
     return `the volumes are in the role ${slot.role}, and the service is not`;
   if (to?.status === 'unreachable') return `the agent on ${to.hostname} is unreachable`;
@@ -107,6 +114,8 @@ function faultOf(pass: Pass, move: Move, slot: Slot, rollout: Rollout | null): s
   if (move.state === 'copied' && pathsOf(move.volumes!) !== pathsOf(volumesOf(pass, move.target!)))
     return 'a new volume was destroyed meanwhile';
   const isCopying = move.state === 'copying' || move.state === 'copied';
+  if (isCopying && rollout.spec.shared && borrowersOf(world, slot.reservation).length > 0)
+    return 'a task used the volume during the copy';
   return isCopying && memberOf(pass, move) !== undefined ? 'the instance ran during the copy' : null;
 }
 
@@ -141,6 +150,7 @@ function advance(rollout: Rollout, move: Move, target: Slot): Move {
   // Its leader was lost before the reservation was made.
   if (holdingOf(pass.world, target).all.length === 0)
     return { ...move, state: 'placing', target: undefined, agentId: undefined };
+  if (rollout.spec.shared) return advanceShared(pass, move, target);
   const member = memberOf(pass, move);
   if (member === undefined) return { ...move, state: 'copying', message: '' };
   const isAway = [move.from, target].some(({ agentId }) => pass.world.agent(agentId)?.status !== 'connected');
@@ -166,7 +176,7 @@ function targetWant({ pass, spec }: Rollout, move: Move, slot: Slot): Want {
     ...one,
     size: Math.max(one.size, spec.volumes.find(({ path }) => path === one.path)?.size ?? 0),
   }));
-  const want = reserveWant(world, records, { ...spec, volumes }, slot.ordinal, null)!;
+  const want = reserveWant(world, records, { ...(spec.shared ? spaceOnly(spec) : spec), volumes: volumes.map((one) => ({ ...one, unlimited: false })) }, slot.ordinal, null)!;
   pass.uncounted.add(records.keyOf('slot', slot.ordinal));
   return {
     ...want,

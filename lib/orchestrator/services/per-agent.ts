@@ -35,7 +35,7 @@ export function stepPerAgent(rollout: Rollout): void {
   const occupied = new Set(pass.members.map(({ instance }) => instance.agentId));
   for (const agentId of vacant) {
     const version = places-- > 0 ? rollout.desired : fallback;
-    if (version === null || occupied.has(agentId) || rollout.inputs.obstacle(version) !== null) continue;
+    if (version === null || occupied.has(agentId) || rollout.obstacleTo(version) !== null) continue;
     const launch = (more: Partial<Instance>): Want => instanceWant(rollout, version, more, agentId);
     pass.wants.push(...rollout.pins.admit(version, rollout.retries.wants(version.hash, agentId, 1, launch)));
   }

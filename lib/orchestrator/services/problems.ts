@@ -104,7 +104,7 @@ function unreachable(world: World, { spec }: Evidence, instances: Instances): ap
   const { replaceAfter } = spec.unreachable;
   const remedy = spec.stateful
     ? 'Start the agent again. If its host is gone for good, `tepui services replace` starts the instance elsewhere, with empty volumes. If it returns under a new id, `tepui volumes adopt` gives the instance its data back.'
-    : replaceAfter === 'never' || spec.instances === 'per-agent'
+    : replaceAfter === 'never' || spec.sharedVolumes.length > 0 || spec.instances === 'per-agent'
       ? 'Start the agent again. If its host is gone for good, remove it with `tepui agents remove`.'
       : `Start the agent again. Otherwise an instance is replaced when it has been unreachable for ${formatDuration(replaceAfter * 1000)}.`;
   const message = `${counted(instances.length, 'is', 'are')} unreachable, on ${agents(world, instances)}`;
@@ -187,8 +187,9 @@ function drainObstacle({ spec, status, retries }: Evidence): [cause: string, rem
       ? 'it is the only instance'
       : `${Math.min(ready, desired)} of ${desired} are ready, and maxUnavailable is ${spec.maxUnavailable}`;
   const move = '`tepui agents drain --move-volumes` copies the volumes to other agents.';
-  if (spec.stateful && desired === 1) return [budget, `The service is down while it is stopped. ${move}`];
-  if (spec.stateful) return [budget, `Make the other instances ready, or raise \`maxUnavailable\`. ${move}`];
+  const isBound = spec.stateful || spec.sharedVolumes.length > 0;
+  if (isBound && desired === 1) return [budget, `The service is down while it is stopped. ${move}`];
+  if (isBound) return [budget, `Make the other instances ready, or raise \`maxUnavailable\`. ${move}`];
   if (waiting[0] !== undefined)
     return [
       `${budget}; the replacement waits: ${waiting[0].reason}`,

@@ -33,6 +33,15 @@ export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly rollback?: { readonly of: number; readonly reason: string };
 }
 
+/** A shared volume as a task was given it. */
+export interface Share {
+  /** The service that keeps it. */
+  readonly from: string;
+  readonly reservation: string;
+  readonly writes: boolean;
+  readonly limitMb?: number | undefined;
+}
+
 /** `#instance/ID`. It is written before its tasks are launched. */
 export interface Instance {
   readonly id: string;
@@ -52,6 +61,7 @@ export interface Instance {
   readonly ordinal?: number;
   /** The label of a stateful instance's reservation. */
   readonly reservation?: string;
+  readonly shares?: readonly Share[];
   /** The protocol of a stateful instance's agent at its launch. Absent from records that an earlier release wrote. */
   readonly agentProtocol?: number;
   /** When it first passed its checks. */
@@ -133,7 +143,9 @@ export interface Slot {
   /** The paths of the volumes that its last instance had. If one is lost, no instance starts with an empty one. */
   readonly volumes?: readonly string[];
   /** Those that an instance has run with, so that their directories must exist. */
-  readonly used?: readonly string[];
+  readonly used?: readonly string[] | undefined;
+  /** Present once the slot has the volume of a service with `shared: true`. It outlives that service. */
+  readonly shared?: { readonly limitMb?: number | undefined } | undefined;
 }
 
 /** `#release/LABEL`: a reservation whose volumes are to be deleted as soon as its agent offers them. */

@@ -1,5 +1,7 @@
 // A service of interchangeable instances: new ones start before old ones stop.
+import { writesSharedVolume } from '../../spec/index.js';
 import type { Want } from '../engine/core.js';
+import { placesForWriters } from '../sharing/instances.js';
 import { inKeepingOrder } from './balance.js';
 import { instanceWant } from './launches.js';
 import { isActive, type Member } from './pass.js';
@@ -42,7 +44,7 @@ function evict(rollout: Rollout, active: readonly Member[], serving: number): vo
   const evicted = active.filter((one) => isActive(one) && rollout.isEvicted(one));
   // While replacements fail, nothing would bring back an instance that stops.
   const overdue =
-    pass.wants.length > 0 &&
+    (pass.wants.length > 0 || evicted.some(({ instance }) => instance.shares !== undefined)) &&
     !retries.arePending &&
     evicted.some(({ instance }) => pass.hasLasted(instance.evictedMs ?? pass.nowMs, PLACEMENT_MS));
   rollout.stopWithin(evicted, serving - count + (overdue ? rollout.drainBudget : 0));
@@ -52,6 +54,8 @@ function evict(rollout: Rollout, active: readonly Member[], serving: number): vo
 function isGivenUp({ pass, spec }: Rollout, member: Member): boolean {
   const { replaceAfter, forgetAfter } = spec.unreachable;
   if (member.phase !== 'unreachable' || replaceAfter === 'never') return false;
+  // Its replacement would need the same agent.
+  if (member.instance.shares !== undefined) return false;
   const { lostMs = pass.nowMs, replacedMs } = member.instance;
   if (replacedMs === undefined) {
     if (!pass.hasLasted(lostMs, replaceAfter * 1000)) return false;
@@ -77,7 +81,9 @@ function surplus(rollout: Rollout, members: readonly Member[], keep: number): Me
 
 /** Stops old instances as far as the healthy minimum allows. */
 function retire(rollout: Rollout, old: readonly Member[], current: readonly Member[]): void {
-  const { minHealthy, status } = rollout;
+  const { status, count, spec } = rollout;
+  // The writer of a shared volume stops before its successor starts.
+  const minHealthy = Math.min(rollout.minHealthy, writesSharedVolume(spec) ? Math.max(0, count - 1) : count);
   const serving = [...old, ...current].filter((one) => rollout.isServing(one)).length;
   const replacements = current.filter((one) => rollout.isServing(one)).length;
   const isOut = ({ instance, passing }: Member): boolean =>
@@ -106,8 +112,8 @@ function headroom(rollout: Rollout): number {
 
 /** Starts at most `most` instances for `vacant` places. */
 function spawn(rollout: Rollout, version: Version, vacant: number, most: number): void {
-  const { pass, retries, fallback, inputs, pins } = rollout;
-  if (inputs.obstacle(version) !== null) return;
+  const { pass, retries, fallback, pins } = rollout;
+  if (rollout.obstacleTo(version) !== null) return;
   // The back-off of one that is failing begins when it has ended.
   const failing = pass.members.filter((one) => one.instance.hash === version.hash && isFailing(one));
   const launch = (more: Partial<Instance>): Want => ({
@@ -115,7 +121,8 @@ function spawn(rollout: Rollout, version: Version, vacant: number, most: number)
     amongEquals: fallback !== null,
   });
   const wants = retries.wants(version.hash, null, vacant - failing.length, launch);
-  for (const want of pins.admit(version, wants.slice(0, Math.max(0, most)))) pass.wants.push(want);
+  const places = wants.length === 0 ? 0 : Math.min(most, placesForWriters(rollout, version.spec));
+  for (const want of pins.admit(version, wants.slice(0, Math.max(0, places)))) pass.wants.push(want);
 }
 
 function isFailing({ instance, phase, tasks, culprit }: Member): boolean {

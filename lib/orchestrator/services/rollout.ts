@@ -1,4 +1,5 @@
 import type { ServiceSpec } from '../../spec/index.js';
+import { sharingObstacle } from '../sharing/instances.js';
 import { absentCount } from './absent.js';
 import type { Inputs } from './inputs.js';
 import { isActive, type Member, type Pass } from './pass.js';
@@ -41,7 +42,7 @@ export class Rollout {
     this.count = count;
     this.retries = retries;
     this.inputs = inputs;
-    this.obstacle = count > 0 && !isHeld(deployment) ? inputs.obstacle(desired) : null;
+    this.obstacle = count > 0 && !isHeld(deployment) ? this.obstacleTo(desired) : null;
     if (this.obstacle !== null) pass.notes.push(this.obstacle);
     this.pins = new PinGate(pass, status);
     this.absent = absentCount(pass, spec, status);
@@ -75,6 +76,10 @@ export class Rollout {
   get maxSurge(): number {
     const { maxSurge, maxSurgeCount } = this.spec.update;
     return maxSurgeCount === 'auto' ? shareOf(maxSurge, this.count) : maxSurgeCount;
+  }
+
+  obstacleTo(version: Version): string | null {
+    return this.inputs.obstacle(version) ?? sharingObstacle(this.pass, version.spec);
   }
 
   isCurrent(member: Member): boolean {

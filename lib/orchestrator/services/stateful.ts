@@ -11,6 +11,7 @@ import {
   type Peer,
 } from '../launch/index.js';
 import { portVariable, type ServiceSpec } from '../../spec/index.js';
+import { borrowersIn } from '../sharing/users.js';
 import { whyUnusable } from './absent.js';
 import { grow, spaceToGrow } from './growth.js';
 import { flatName, launchInstance } from './launches.js';
@@ -98,7 +99,7 @@ function isKept({ world }: Pass, slot: Slot): boolean {
 }
 
 /** Drops the slots whose reservation was never made. */
-function keptSlots(pass: Pass): Slot[] {
+export function keptSlots(pass: Pass): Slot[] {
   return pass.records.slots().filter((slot) => {
     if (isKept(pass, slot)) return true;
     pass.write({ key: pass.records.keyOf('slot', slot.ordinal), value: null });
@@ -134,7 +135,7 @@ function awaitedAgent({ ordinal, host }: Slot, agent: AgentFacts): string {
   return `instance ${ordinal} waits for its agent on ${host}, ${whyUnusable(agent)}`;
 }
 
-function slotFault({ world, records }: Pass, spec: ServiceSpec, slot: Slot): string | null {
+export function slotFault({ world, records }: Pass, spec: ServiceSpec, slot: Slot): string | null {
   const remedy = 'replace it to start with empty volumes';
   if (world.agent(slot.agentId) === null)
     return `was on ${slot.host}, whose agent was removed; when that agent is back, \`tepui volumes adopt ${records.name} ${slot.ordinal}\` gives it its volumes again, or ${remedy}`;
@@ -246,6 +247,7 @@ function launchWant(rollout: Rollout, version: Version, slot: Slot, more: Partia
         ...slot,
         target: { version: version.version, hash: version.hash },
         volumes: volumes.map((one) => volumePath(one)!),
+        shared: undefined,
       };
       return {
         writes: [...writes, { key: records.keyOf('slot', ordinal), value: started }],
@@ -289,6 +291,11 @@ export function releaseUnused(pass: Pass, count: number): void {
       all: slot.hold === undefined,
     })),
   ];
+  for (const { owner, from, reservation } of records.releases().length > 0 ? borrowersIn(world) : []) {
+    if (from !== records.name) continue;
+    inUse.add(reservation);
+    pass.watches.push(owner);
+  }
   for (const { slot, key, all } of unused) {
     pass.uncounted.add(key);
     if (inUse.has(slot.reservation) || ('ordinal' in slot && awaitsAdoption(pass, slot))) continue;

@@ -97,7 +97,7 @@ export function serviceView(
   const shown = { ...facts, problems };
   return {
     spec,
-    status: { ...shown, state: serviceState(shown, desired.deleted === true) },
+    status: { ...shown, state: serviceState(shown, desired) },
     progressMs: Math.max(desired.updatedMs, progressMs - stalledMs),
   };
 }
@@ -124,9 +124,10 @@ function stoppingView(instances: readonly api.InstanceStatus[]): Partial<api.Dep
 }
 
 /** The verdict on a service. */
-function serviceState(status: Omit<ServiceView['status'], 'state'>, deleted: boolean): string {
+function serviceState(status: Omit<ServiceView['status'], 'state'>, { deleted, spec }: DesiredService): string {
   const { deployment, desired, ready, instances, problems } = status;
   if (deleted) return 'deleting';
+  if (spec.shared) return status.waiting.length === 0 ? 'healthy' : 'degraded';
   if (status.stop !== undefined) return 'stopped';
   if (deployment?.state !== 'complete') return deployment?.state === 'failed' ? 'failed' : 'deploying';
   if (desired === 0) return 'stopped';

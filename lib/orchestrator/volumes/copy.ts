@@ -7,7 +7,7 @@ import { NAMESPACE, encodeRecord } from '../engine/records.js';
 import { moveKey, type Move } from '../services/move-records.js';
 import { ServiceRecords, type Release } from '../services/records.js';
 import { agentName, callVolumes, type VolumeParts } from './agent-calls.js';
-import { volumesOn, type KnownVolume } from './inventory.js';
+import { limitMbOf, volumesOn, type KnownVolume } from './inventory.js';
 
 const LIMITS = { patienceMs: 30_000, retryMs: 100, attempts: 3, reportMs: 2_000 } as const;
 
@@ -102,12 +102,12 @@ export class MoveCopy {
     await this.call(source, {
       verb: 'START_EXPORT',
       exact: true,
-      used: slot?.volumes?.includes(source.path),
+      used: (slot?.shared ? slot.used : slot?.volumes)?.includes(source.path),
     });
     let { offset } = await this.call(target, {
       verb: 'START_IMPORT',
       exact: true,
-      size_mb: target.sizeMb,
+      size_mb: limitMbOf(slot, target),
     });
     for (;;) {
       const { data, done, digest } = await this.read(source, offset);

@@ -4,9 +4,10 @@ import type { Caller, Handlers } from '../../net/index.js';
 import { currentState } from '../../replica/index.js';
 import type { Machine } from '../../state/index.js';
 import { RELAY_CHUNK_BYTES, type Given, type VolumesMethods, type api } from '../../wire/index.js';
+import { borrowersIn } from '../sharing/users.js';
 import { agentName, askEach, callVolumes, type VolumeParts } from './agent-calls.js';
 import { checkMayExport, partsInMoves } from './in-move.js';
-import { tenantsIn, volumeTarget, volumesOn, type KnownVolume } from './inventory.js';
+import { limitMbOf, tenantsIn, volumeTarget, volumesOn, type KnownVolume } from './inventory.js';
 import { checkNotMoving, moveHandlers } from './move-handlers.js';
 import { listOrphans } from './orphans.js';
 
@@ -27,9 +28,12 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       access.check(action, volumeTarget(volume));
       if (action === 'volume.import') checkNotMoving(parts.view.world(), volume);
       else checkMayExport(parts.view.world(), volume);
-      if (verb === 'START_IMPORT' && isAllocated(parts.replica.machine, volume))
+      const world = parts.view.world();
+      const isShared = borrowersIn(world).some(({ reservation }) => reservation === volume.reservation);
+      if (verb === 'START_IMPORT' && (isShared || isAllocated(parts.replica.machine, volume)))
         throw new TepuiError('VOLUME_IN_USE', `a task uses volume ${volume.name.id}`);
-      return send(volume, request, { verb, replace: request.replace, size_mb: volume.sizeMb });
+      const sizeMb = limitMbOf(tenantsIn(world).get(volume.reservation)?.slot, volume);
+      return send(volume, request, { verb, replace: request.replace, size_mb: sizeMb });
     };
   const part =
     (verb: api.VolumeCallVerb, ...actions: [CopyAction, ...CopyAction[]]) =>
@@ -90,6 +94,7 @@ async function listVolumes(
   const machine = await currentState(parts.replica);
   const tenants = tenantsIn(parts.view.world());
   const moves = partsInMoves(parts.view.world());
+  const shared = new Set<string | undefined>(borrowersIn(parts.view.world()).map((one) => one.reservation));
   const fits = (wanted: string, value: string): boolean => wanted === '' || wanted === value;
   const found = machine.agents
     .list()
@@ -107,7 +112,7 @@ async function listVolumes(
         role,
         size_mb: volume.sizeMb,
         path: volume.path,
-        in_use: isAllocated(machine, volume),
+        in_use: isAllocated(machine, volume) || shared.has(volume.reservation),
         service,
         ...(slot && { ordinal: slot.ordinal }),
         released: slot === null && !moves.has(volume.reservation),

@@ -8,6 +8,9 @@ import type { World } from '../engine/world.js';
 import { ServiceRecords, type Slot } from '../services/records.js';
 import { reservationLabel, volumePath } from '../services/reservations.js';
 
+/** The largest size that a spec can give. */
+const UNLIMITED_MB = 1e9;
+
 export interface KnownVolume {
   readonly agent: AgentView;
   readonly name: VolumeName;
@@ -46,6 +49,11 @@ export function allServiceRecords(world: World): ServiceRecords[] {
     const { kind, name } = splitOwner(owner);
     return kind === 'service' ? new ServiceRecords(world, name) : [];
   });
+}
+
+/** The most that an import or a move may put into the volume, on an agent that enforces limits. */
+export function limitMbOf(slot: Slot | null | undefined, { sizeMb }: KnownVolume): number {
+  return slot?.shared !== undefined && slot.shared.limitMb === undefined ? UNLIMITED_MB : sizeMb;
 }
 
 export interface Tenant {

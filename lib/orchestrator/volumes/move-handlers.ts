@@ -11,6 +11,8 @@ import { findService } from '../api/rights.js';
 import type { World } from '../engine/world.js';
 import { isPastReturn, isUnderWay, moveKey, movesOf, type Move } from '../services/move-records.js';
 import type { ServiceRecords, Slot } from '../services/records.js';
+import { sharedSlot } from '../sharing/lookup.js';
+import { companionsOf } from '../sharing/users.js';
 import { agentName, checkCopies, type VolumeParts } from './agent-calls.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
 import { findOrphans } from './orphans.js';
@@ -39,7 +41,17 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
       const { records, last } = subject;
       const move = last?.id === request.id ? last : next(subject, situation);
       status = moveStatus(records.name, move);
-      return move === last ? [] : [{ key: moveKey(records, move.ordinal), value: move }];
+      if (move === last) return [];
+      const isNewGroup = move.group !== undefined && move.id !== last?.id;
+      const fellows = isNewGroup ? move.group.filter((name) => name !== records.name) : [];
+      return [
+        { key: moveKey(records, move.ordinal), value: move },
+        ...fellows.map((name) => {
+          const fellow = findSubject(situation.world, situation.access, { ...request, name });
+          const value = { ...begin(fellow, situation, { ...request, id: move.id }), to: move.to, group: move.group };
+          return { key: moveKey(fellow.records, move.ordinal), value };
+        }),
+      ];
     });
     return status!;
   };
@@ -50,7 +62,7 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
         // Then `agents drain --move-volumes` can be repeated.
         if (subject.last !== undefined && isUnderWay(subject.last) && to === undefined) return subject.last;
         checkAgents(parts, subject, to);
-        return { ...begin(subject, situation, request), to };
+        return { ...begin(subject, situation, request), to, ...groupOf(situation.world, subject) };
       }),
 
     async adoptVolumes(request, caller) {
@@ -105,6 +117,14 @@ export function checkNotMoving(world: World, { name, reservation }: KnownVolume)
   const moves = allServiceRecords(world).flatMap((records) => movesOf(world, records).filter(isUnderWay));
   if (moves.some(({ from, target }) => [from.reservation, target?.reservation].includes(reservation)))
     throw new TepuiError('VOLUME_IN_USE', `volume ${name.id} is being moved`);
+}
+
+/** A shared volume takes along those on its agent that a service or job mounts together with it. */
+function groupOf(world: World, { records, slot }: Subject): Pick<Move, 'group'> {
+  if (slot.shared === undefined) return {};
+  const { volumes } = companionsOf(world, records.name, slot.role);
+  const group = volumes.filter((name) => sharedSlot(world, name)?.agentId === slot.agentId).sort();
+  return group.length > 1 ? { group } : {};
 }
 
 function invalid(message: string): never {

@@ -6,6 +6,7 @@ import { takesTasks } from '../engine/world.js';
 import { PROTOCOL_OF_COPIES, movesOf } from '../services/move-records.js';
 import { ServiceRecords, type Release } from '../services/records.js';
 import { holdingOf } from '../services/reservations.js';
+import { borrowersIn } from '../sharing/users.js';
 import { askEach, callVolumes, type VolumeParts } from './agent-calls.js';
 import { MoveCopy, wantsCopy } from './copy.js';
 import { volumesOn } from './inventory.js';
@@ -56,7 +57,7 @@ export class VolumeMover {
         this.run(owner, move.target!, () => new MoveCopy(this.parts, name, move, term).run());
       for (const release of records.releases()) {
         const agent = world.agent(release.agentId);
-        const isHeld = records.instances().some(({ reservation }) => reservation === release.reservation);
+        const isHeld = [...records.instances(), ...borrowersIn(world)].some(({ reservation }) => reservation === release.reservation);
         if (agent?.status !== 'connected' || release.hold === 'kept') continue;
         if (release.hold === 'abandoned')
           this.run(owner, release, () => this.inspect(records, release, term));

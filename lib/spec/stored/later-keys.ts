@@ -61,4 +61,15 @@ export const LATER_KEYS: readonly LaterKey[] = [
   ...ofContainers(['ulimits'], { default: {}, level: 13 }),
   ...ofContainers(['sysctls'], { default: {}, level: 13 }),
   ...ofContainers(['mounts', '*', 'noCopy'], { default: false, level: 13 }),
+  { kind: 'service', path: ['shared'], default: false, level: 13 },
+  { kind: 'service', path: ['volumes', '*', 'unlimited'], default: false, level: 13 },
+  ...(['service', 'job'] as const).flatMap((kind) => [
+    { kind, path: ['sharedVolumes'], default: [], level: 13 },
+    { kind, path: ['sharedVolumes', '*', 'from'], level: 13 },
+    { kind, path: ['sharedVolumes', '*', 'path'], level: 13 },
+    { kind, path: ['sharedVolumes', '*', 'readOnly'], default: false, level: 13 },
+    { kind, path: ['bundle'], level: 13 },
+    { kind, path: ['bundle', 'sha256'], level: 13 },
+    { kind, path: ['bundle', 'data'], level: 13 },
+  ]),
 ];

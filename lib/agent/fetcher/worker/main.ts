@@ -10,6 +10,8 @@ import { chunksOf } from './chunks.js';
 
 const EXECUTABLE = 0o755;
 
+// An image that starts as root reads its files as another user. The sandbox keeps the host's users out.
+process.umask(0o022);
 process.on('disconnect', () => process.exit(1));
 process.on('uncaughtException', fail);
 process.once('message', (job: Job) => void run(job).then(finish, fail));

@@ -1,0 +1,128 @@
+// What an apply or a deletion may not do to shared volumes.
+import { posix } from 'node:path';
+import { TepuiError, imageReferenceOf } from '../../base/index.js';
+import type { Spec } from '../../spec/index.js';
+import { ownerOf } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import { describeSplit, sharedSlot } from '../sharing/lookup.js';
+import { mounts, nameSome, sharersIn, standingSpec } from '../sharing/users.js';
+import type { Proposal } from './references.js';
+import { CONSENT } from './volume-faults.js';
+
+/** Throws PERMISSION_DENIED unless the caller could reach the files in another way. */
+export function sharingFaults(proposal: Proposal, abandonVolumes: boolean): string[] {
+  const { world, given, removed } = proposal;
+  const hasPart = (spec: Spec | null): boolean => spec !== null && spec.sharedVolumes.length > 0;
+  const concerned = [...given].filter(
+    ([owner, spec]) => hasPart(spec) || hasPart(standingSpec(world, owner)) || takesOver(world, spec),
+  );
+  if (concerned.length === 0) return [];
+  const untouched = sharersIn(world).filter(({ kind, name }) => {
+    const owner = ownerOf(kind, name);
+    return !given.has(owner) && !removed.includes(owner);
+  });
+  const after = [...untouched, ...given.values()];
+  return concerned.flatMap(([owner, spec]) => {
+    const before = standingSpec(world, owner);
+    const faults = [
+      ...takeoverFaults(world, spec, after),
+      ...useFaults(proposal, spec),
+      ...(before === null ? renameFaults(spec, untouched) : []),
+      ...(before === null || abandonVolumes ? [] : abandonments(spec, before, after)),
+    ];
+    return faults.map((fault) => `${spec.kind} ${spec.name}: ${fault}`);
+  });
+}
+
+/** Throws VOLUME_IN_USE while a service or job lists the volume. */
+export function checkNoSharers(world: World, name: string): void {
+  const slot = sharedSlot(world, name);
+  const users = slot === null ? [] : sharersIn(world).filter((one) => one.role === slot.role && mounts(one, name));
+  if (users.length > 0)
+    throw new TepuiError(
+      'VOLUME_IN_USE',
+      `the volume ${name} is used by ${nameSome(users.map((one) => one.name))}; delete or change ${users.length === 1 ? 'that' : 'those'} first`,
+    );
+}
+
+function takesOver(world: World, spec: Spec): boolean {
+  return spec.kind === 'service' && !spec.shared && sharedSlot(world, spec.name) !== null;
+}
+
+function takeoverFaults(world: World, spec: Spec, after: readonly Spec[]): string[] {
+  return takesOver(world, spec) && after.some((one) => mounts(one, spec.name))
+    ? ['name: it is that of a shared volume which is still in use; choose another name']
+    : [];
+}
+
+function useFaults({ world, access, given }: Proposal, { sharedVolumes, role }: Spec): string[] {
+  const faults = sharedVolumes.flatMap(({ from: name, readOnly }, i) => {
+    const actions = readOnly ? (['volume.export'] as const) : (['volume.export', 'volume.import'] as const);
+    if (!actions.every((action) => access.allows(action, { role }))) access.check('service.write', { role, name });
+    const keeper = given.get(ownerOf('service', name)) ?? standingSpec(world, ownerOf('service', name));
+    const isThere =
+      keeper === null
+        ? sharedSlot(world, name)?.role === role
+        : keeper.kind === 'service' && keeper.shared && keeper.role === role;
+    return isThere
+      ? []
+      : `sharedVolumes.${i}.from: there is no shared volume ${name} in the role ${role}; apply one with \`shared: true\` and that role`;
+  });
+  if (faults.length > 0) return faults;
+  const placed = sharedVolumes.flatMap(({ from }) => {
+    const slot = sharedSlot(world, from);
+    return slot === null || world.agent(slot.agentId) === null ? [] : { from, agentId: slot.agentId };
+  });
+  const apart = placed.find(({ agentId }) => agentId !== placed[0]!.agentId);
+  return apart === undefined
+    ? []
+    : [`sharedVolumes: ${describeSplit(placed[0]!.from, apart.from, placed[0]!.agentId)}, and apply again`];
+}
+
+/** Where the container finds each volume, by that path. */
+function volumesByTarget(spec: Spec): Map<string, string> {
+  return new Map(
+    spec.sharedVolumes.flatMap(({ from, path }): [string, string][] => {
+      const own = spec.mounts.filter(({ source }) => `${source}/`.startsWith(`${path}/`));
+      return own.length === 0 ? [[path, from]] : own.map((mount) => [posix.join(mount.path, '.'), from]);
+    }),
+  );
+}
+
+/** The old name of a renamed service stays unless it is deleted, and a database would then run twice on its directory. */
+function renameFaults(spec: Spec, untouched: readonly Spec[]): string[] {
+  const program = (one: Spec): string => {
+    const image = imageReferenceOf(one.image ?? '');
+    return JSON.stringify([image && { ...image, tag: null, digest: null }, one.command, one.args]);
+  };
+  const written = (one: Spec): string[] =>
+    [...volumesByTarget(one)]
+      .filter(([, name]) => one.sharedVolumes.some(({ from, readOnly }) => from === name && !readOnly))
+      .map((entry) => JSON.stringify(entry));
+  const twin = untouched.find(
+    (one) =>
+      one.kind === 'service' &&
+      spec.kind === 'service' &&
+      one.role === spec.role &&
+      program(one) === program(spec) &&
+      written(one).some((entry) => written(spec).includes(entry)),
+  );
+  if (twin === undefined) return [];
+  return [
+    `name: ${twin.name} runs the same program on the same volume. If this is its new name, run \`tepui delete ${twin.name}\` first; the data stays. If both are to run, apply them together`,
+  ];
+}
+
+/** A service may leave a volume to its other users, and may mount it elsewhere. */
+function abandonments(spec: Spec, before: Spec, after: readonly Spec[]): string[] {
+  const now = volumesByTarget(spec);
+  return [...volumesByTarget(before)].flatMap(([target, name]) => {
+    if (mounts(spec, name)) return [];
+    const successor = now.get(target);
+    if (successor !== undefined)
+      return `sharedVolumes: ${target} would be the volume ${successor}, without the data in ${name}, which stays on its agent. ${CONSENT}`;
+    return after.some((one) => mounts(one, name))
+      ? []
+      : `sharedVolumes: nothing would use the data in ${name}, which stays on its agent. ${CONSENT}`;
+  });
+}

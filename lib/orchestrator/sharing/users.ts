@@ -1,0 +1,69 @@
+// Who uses a shared volume. These look at every service and job, so the cores ask only while something changes.
+import type { ServiceSpec, Spec } from '../../spec/index.js';
+import type { Desired } from '../engine/core.js';
+import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import type { Share } from '../services/records.js';
+
+/** The tasks of an instance or an attempt that may still have the volume mounted. */
+export interface Borrower extends Share {
+  readonly owner: Owner;
+  readonly taskIds: readonly string[];
+}
+
+export function borrowersIn(world: World): Borrower[] {
+  return world.owners().flatMap((owner) =>
+    world
+      .parts<{ shares?: readonly Share[]; taskIds: readonly string[] }>(
+        owner,
+        splitOwner(owner).kind === 'job' ? 'task/' : 'instance/',
+      )
+      .flatMap(({ value: { shares = [], taskIds } }) =>
+        taskIds.length === 0 ? [] : shares.map((share) => ({ ...share, owner, taskIds })),
+      ),
+  );
+}
+
+export function borrowersOf(world: World, reservation: string): Borrower[] {
+  return borrowersIn(world).filter((one) => one.reservation === reservation);
+}
+
+export function standingSpec(world: World, owner: Owner): Spec | null {
+  const desired = world.record<Desired<Spec>>(owner)?.value;
+  return desired === undefined || desired.deleted === true ? null : desired.spec;
+}
+
+/** The spec of a shared volume, unless it was deleted. */
+export function volumeSpec(world: World, name: string): ServiceSpec | null {
+  const spec = standingSpec(world, ownerOf('service', name));
+  return spec?.kind === 'service' && spec.shared ? spec : null;
+}
+
+/** The specs that list shared volumes. */
+export function sharersIn(world: World): Spec[] {
+  return world.owners().flatMap((owner) => {
+    const spec = standingSpec(world, owner);
+    return spec !== null && spec.sharedVolumes.length > 0 ? spec : [];
+  });
+}
+
+export function mounts({ sharedVolumes }: Spec, name: string): boolean {
+  return sharedVolumes.some(({ from }) => from === name);
+}
+
+/** The volumes that must be on one agent with `name`, the nearest first and itself before all, and the specs that cause that. */
+export function companionsOf(world: World, name: string, role: string): { volumes: string[]; users: Spec[] } {
+  const sharers = sharersIn(world).filter((spec) => spec.role === role);
+  const [volumes, users] = [new Set([name]), new Set<Spec>()];
+  for (const volume of volumes)
+    for (const spec of sharers.filter((one) => mounts(one, volume))) {
+      users.add(spec);
+      for (const { from } of spec.sharedVolumes) volumes.add(from);
+    }
+  return { volumes: [...volumes], users: [...users] };
+}
+
+export function nameSome(names: readonly string[]): string {
+  const all = [...new Set(names)].sort();
+  return `${all.slice(0, 3).join(', ')}${all.length > 3 ? ` and ${all.length - 3} more` : ''}`;
+}

@@ -1,0 +1,24 @@
+/** Local files that travel with a spec, as one archive. */
+import { z } from 'zod';
+
+/** Where the archive's entries are in the sandbox. */
+export const BUNDLE_DIRECTORY = 'bundle';
+
+/** In base64, this leaves 16 KiB of a spec for its other keys. */
+export const MAX_BUNDLE_BYTES = 180 * 1024;
+
+export const bundle = z
+  .strictObject({
+    sha256: z
+      .string()
+      .regex(/^[\da-f]{64}$/, 'must be 64 hexadecimal digits')
+      .describe('The digest of the archive before compression. Instances are replaced when it changes.'),
+    data: z
+      .base64()
+      .max((MAX_BUNDLE_BYTES / 3) * 4)
+      .describe(`A tar archive of the directory \`${BUNDLE_DIRECTORY}\`, compressed with gzip, in base64.`),
+  })
+  .optional()
+  .describe(
+    'Files that are unpacked into the sandbox before the start. `tepui apply` makes it from the binds and configs of a Compose file.',
+  );

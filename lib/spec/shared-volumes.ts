@@ -1,0 +1,24 @@
+/** A shared volume is a service that runs nothing and keeps one volume. Services and jobs mount it by its name. */
+import { z } from 'zod';
+import { listOf, sandboxPath, serviceName } from './fields.js';
+import type { Spec } from './parse.js';
+
+export const sharedVolumes = listOf(
+  z.strictObject({
+    from: serviceName.describe('The name of a service with `shared: true`, in the same role.'),
+    path: sandboxPath.describe('Where the volume appears in the sandbox, such as `data`.'),
+    readOnly: z.boolean().default(false).describe('Whether the tasks may only read it.'),
+  }),
+  32,
+)
+  .default([])
+  .describe('Shared volumes. All tasks run on the agent that has them, and see the same files.');
+
+export function writesSharedVolume(spec: Pick<Spec, 'sharedVolumes'>): boolean {
+  return spec.sharedVolumes.some(({ readOnly }) => !readOnly);
+}
+
+/** Where a task has persistent volumes in its sandbox, apart from those of `volumesFrom`. */
+export function volumePaths(spec: Spec): string[] {
+  return [...(spec.kind === 'service' ? spec.volumes : []), ...spec.sharedVolumes].map(({ path }) => path);
+}
