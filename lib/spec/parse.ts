@@ -76,7 +76,9 @@ export function identityOf(text: string): Pick<Spec, 'kind' | 'name' | 'role'> |
   if (kind !== 'service' && kind !== 'job') return null;
   const name = (kind === 'job' ? jobName : serviceName).safeParse(value['name']).data;
   const hasShared = Array.isArray(value['sharedVolumes']) && value['sharedVolumes'].length > 0;
-  const role = line.safeParse(value['role'] ?? defaultRole(hasShared || (kind === 'service' && stateful === true))).data;
+  const role = line.safeParse(
+    value['role'] ?? defaultRole(hasShared || (kind === 'service' && stateful === true)),
+  ).data;
   return name === undefined || role === undefined ? null : { kind, name, role };
 }
 

@@ -166,7 +166,9 @@ const fields = z.strictObject({
   shared: z
     .boolean()
     .default(false)
-    .describe('The service runs nothing, and keeps its one volume for the services and jobs that list it in `sharedVolumes`.'),
+    .describe(
+      'The service runs nothing, and keeps its one volume for the services and jobs that list it in `sharedVolumes`.',
+    ),
 });
 
 type Fields = z.output<typeof fields>;
@@ -217,21 +219,35 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
 function checkSharing(spec: Fields, stateful: boolean, refuse: Refuse): void {
   if (spec.shared) {
     if (spec.volumes.length !== 1) refuse(['volumes'], 'must have exactly one volume with shared: true');
-    const lists = (['sidecars', 'ports', 'sharedVolumes', 'dependsOn'] as const).filter((key) => spec[key].length > 0);
+    const lists = (['sidecars', 'ports', 'sharedVolumes', 'dependsOn'] as const).filter(
+      (key) => spec[key].length > 0,
+    );
     const others = (['command', 'image', 'autoscale'] as const).filter((key) => spec[key] !== undefined);
-    for (const key of [...others, ...lists, ...(spec.instances === 0 || spec.instances === 1 ? [] : ['instances'])])
-      refuse([key], 'does not go with shared: true, which runs nothing. Move it to a service that lists this one in sharedVolumes');
+    for (const key of [
+      ...others,
+      ...lists,
+      ...(spec.instances === 0 || spec.instances === 1 ? [] : ['instances']),
+    ])
+      refuse(
+        [key],
+        'does not go with shared: true, which runs nothing. Move it to a service that lists this one in sharedVolumes',
+      );
     return;
   }
   for (const [i, { unlimited }] of spec.volumes.entries())
     if (unlimited) refuse(['volumes', i, 'unlimited'], 'needs shared: true');
   if (spec.sharedVolumes.length === 0) return;
-  if (stateful) refuse(['sharedVolumes'], 'do not go with volumes or stateful: make each volume a shared one');
-  if (spec.sidecars.length > 0) refuse(['sharedVolumes'], 'do not go with sidecars: make each container a service');
+  if (stateful)
+    refuse(['sharedVolumes'], 'do not go with volumes or stateful: make each volume a shared one');
+  if (spec.sidecars.length > 0)
+    refuse(['sharedVolumes'], 'do not go with sidecars: make each container a service');
   if (spec.instances === 'per-agent')
     refuse(['sharedVolumes'], 'are on one agent, so they do not go with instances: per-agent');
   if (writesSharedVolume(spec) && spec.update.strategy !== 'rolling')
-    refuse(['update', 'strategy'], 'must be rolling, since two versions must not write to a shared volume side by side');
+    refuse(
+      ['update', 'strategy'],
+      'must be rolling, since two versions must not write to a shared volume side by side',
+    );
 }
 
 export const serviceSchema = fields.transform((spec, context) => {
@@ -262,7 +278,15 @@ export const serviceSchema = fields.transform((spec, context) => {
   const isBalanced = network === CLUSTER_NETWORK || spec.ports.some(({ lb }) => lb !== undefined);
   const drainDelay = spec.drainDelay ?? (isBalanced ? BALANCED_DRAIN_SECONDS : 0);
   const instances = spec.shared ? 0 : spec.instances;
-  return { ...withCheckPorts(spec, spec.ports, refuse), instances, role, network, stateful, drainDelay, sidecars };
+  return {
+    ...withCheckPorts(spec, spec.ports, refuse),
+    instances,
+    role,
+    network,
+    stateful,
+    drainDelay,
+    sidecars,
+  };
 });
 
 /** A service with its defaults filled in. Durations are in seconds, sizes in megabytes, shares from 0 to 1. */

@@ -122,10 +122,17 @@ export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse:
 }
 
 /** Checks the process and the ports, and returns the network with its default. */
-export function checkWorkload(spec: Workload & { sidecars?: ContainerSpec[]; shared?: boolean }, refuse: Refuse): string {
+export function checkWorkload(
+  spec: Workload & { sidecars?: ContainerSpec[]; shared?: boolean },
+  refuse: Refuse,
+): string {
   if (spec.shared !== true) checkProcess(spec, [], refuse);
   for (const key of ['from', 'path'] as const)
-    refuseRepeats(spec.sharedVolumes.map((one) => one[key]), (i) => ['sharedVolumes', i, key], refuse);
+    refuseRepeats(
+      spec.sharedVolumes.map((one) => one[key]),
+      (i) => ['sharedVolumes', i, key],
+      refuse,
+    );
   const { ports } = spec;
   const network = spec.network ?? (ports.some((one) => one.containerPort !== undefined) ? 'bridge' : 'host');
   refuseRepeats(

@@ -260,6 +260,12 @@ export {
 export { PROTOCOL_OF_WORKING_DIRS, WORKING_DIR_LABEL, findWorkingDir } from './mesos/working-dir-label.js';
 export type { NamesQuestion } from './services/agent-questions.js';
 export { CATALOGUE_CHANGE, NAME_RECORDS } from './services/names.js';
-export { PROTOCOL_OF_SHARED_VOLUMES, SHARED_VOLUME_LABEL, findSharedVolumes, sharedVolumeLabel, type SharedVolumeUse } from './mesos/shared-volumes.js';
+export {
+  PROTOCOL_OF_SHARED_VOLUMES,
+  SHARED_VOLUME_LABEL,
+  findSharedVolumes,
+  sharedVolumeLabel,
+  type SharedVolumeUse,
+} from './mesos/shared-volumes.js';
 export { BORROWED_VOLUME_LABEL, borrowedVolumeIds } from './mesos/borrowed-volumes.js';
 export { USED_VOLUME_LABEL, isUsedVolume } from './mesos/used-volumes.js';

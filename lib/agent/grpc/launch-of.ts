@@ -106,10 +106,14 @@ function taskOf(message: WireLaunch): TaskToRun {
     ...frameworkPart(message),
     taskId: info.task_id.value as TaskId,
     name: info.name,
-    command: missing ? { problem: `the shared volume ${missing.id} no longer exists` } : commandOf(info, 'task'),
+    command: missing
+      ? { problem: `the shared volume ${missing.id} no longer exists` }
+      : commandOf(info, 'task'),
     resources: amountsOf(info.resources ?? []),
     killGraceMs: grace === undefined ? KILL_GRACE_MS : clampGrace(millisecondsOf(grace)),
-    ...(message.volumes.length === 0 ? {} : { volumes: attachedVolumes(message.volumes, info.resources, shared) }),
+    ...(message.volumes.length === 0
+      ? {}
+      : { volumes: attachedVolumes(message.volumes, info.resources, shared) }),
     launchRevision: message.revision,
     reportsStarting: message.reportStarting,
     reportsKilling: framework?.capabilities?.some(({ type }) => type === 'TASK_KILLING_STATE') ?? false,

@@ -132,7 +132,8 @@ export class VolumeGuard {
   private conflictOf(task: TaskToRun, claims: ReadonlyMap<string, readonly User[]>): Claim | undefined {
     for (const { volume, lock, user } of this.claimsOf(task)) {
       const other = claims.get(keyOf(volume, lock))?.find(({ owner }) => owner !== user.owner);
-      if (other !== undefined || this.hooks.hasUnrecorded()) return { volume, lock, user: other ?? UNRECORDED };
+      if (other !== undefined || this.hooks.hasUnrecorded())
+        return { volume, lock, user: other ?? UNRECORDED };
     }
     return undefined;
   }
@@ -167,7 +168,9 @@ export class VolumeGuard {
 }
 
 function unshared(uses: readonly AttachedVolume[] = [], user: User): Claim[] {
-  return uses.filter(({ shared, lock }) => shared !== true || lock !== undefined).map(({ volume, lock }) => ({ volume, lock, user }));
+  return uses
+    .filter(({ shared, lock }) => shared !== true || lock !== undefined)
+    .map(({ volume, lock }) => ({ volume, lock, user }));
 }
 
 function addClaims(claims: Map<string, User[]>, added: readonly Claim[]): void {

@@ -107,9 +107,10 @@ export class VolumeIsolator implements Isolator {
     const directory = this.store.open(volume, isShared || mounts.length > 0);
     // As in Mesos: only the directory itself changes hands, and not while another container shares it.
     // A shared volume keeps the owner that a task has set, and that of its files.
-    const isFree = isShared ? fs.statSync(directory).uid === 0 && this.store.isEmpty(volume) : !this.inUse(directory);
-    if (!use.readOnly && isFree)
-      giveRoot(directory, owner ?? fs.statSync(container.sandbox));
+    const isFree = isShared
+      ? fs.statSync(directory).uid === 0 && this.store.isEmpty(volume)
+      : !this.inUse(directory);
+    if (!use.readOnly && isFree) giveRoot(directory, owner ?? fs.statSync(container.sandbox));
     // The task that a link was made for may have finished while the agent was down.
     if (!this.of(container).has(containerPath)) removeLink(container.sandbox, containerPath);
     if (!addEntry(container.sandbox, containerPath, mounted ? 'directory' : { linkTo: directory }))

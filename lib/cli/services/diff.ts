@@ -7,6 +7,8 @@ import { printable } from '../table.js';
 import type { JobSchedule } from './schedules.js';
 
 const MAX_TEXT_LINES = 20;
+/** The heading has the first two, and `bundle.sha256` stands for the archive. */
+const HIDDEN: ReadonlySet<string> = new Set(['name', 'kind', 'bundle.data']);
 
 const added = (text: string): string => paint('green', printable(`+ ${text}`));
 const removed = (text: string): string => paint('red', printable(`- ${text}`));
@@ -67,7 +69,7 @@ function details({ before, after }: SpecChange): string[] {
     [...(before === null ? [] : flat(withoutDefaults(before))), ...brief].map(([key]) => key),
   );
   return [...new Set([...written, ...fresh.keys()])]
-    .filter((key) => key !== 'name' && key !== 'kind' && (written.has(key) || old.has(key)))
+    .filter((key) => !HIDDEN.has(key) && (written.has(key) || old.has(key)))
     .flatMap((key) => keyDiff(key, old.get(key), fresh.get(key)));
 }
 

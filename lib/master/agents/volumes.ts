@@ -28,9 +28,14 @@ export function borrowedUses(
 ): VolumeUse[] {
   if (agent === null || frameworkId !== ORCHESTRATOR_ID) return [];
   const usesOf = (id: string): VolumeUse[] =>
-    volumeUses(agent, agent.resources.filter((one) => volumeId(one) === id && reservedRole(one) === role));
+    volumeUses(
+      agent,
+      agent.resources.filter((one) => volumeId(one) === id && reservedRole(one) === role),
+    );
   return [
-    ...borrowedVolumeIds(task).flatMap(usesOf).map((use) => ({ ...use, readOnly: true })),
+    ...borrowedVolumeIds(task)
+      .flatMap(usesOf)
+      .map((use) => ({ ...use, readOnly: true })),
     ...findSharedVolumes(task).flatMap(({ id, path, readOnly }) =>
       usesOf(id).map(({ volume }) => ({ volume, containerPath: path, readOnly })),
     ),

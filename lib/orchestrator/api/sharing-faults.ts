@@ -37,7 +37,8 @@ export function sharingFaults(proposal: Proposal, abandonVolumes: boolean): stri
 /** Throws VOLUME_IN_USE while a service or job lists the volume. */
 export function checkNoSharers(world: World, name: string): void {
   const slot = sharedSlot(world, name);
-  const users = slot === null ? [] : sharersIn(world).filter((one) => one.role === slot.role && mounts(one, name));
+  const users =
+    slot === null ? [] : sharersIn(world).filter((one) => one.role === slot.role && mounts(one, name));
   if (users.length > 0)
     throw new TepuiError(
       'VOLUME_IN_USE',
@@ -58,7 +59,8 @@ function takeoverFaults(world: World, spec: Spec, after: readonly Spec[]): strin
 function useFaults({ world, access, given }: Proposal, { sharedVolumes, role }: Spec): string[] {
   const faults = sharedVolumes.flatMap(({ from: name, readOnly }, i) => {
     const actions = readOnly ? (['volume.export'] as const) : (['volume.export', 'volume.import'] as const);
-    if (!actions.every((action) => access.allows(action, { role }))) access.check('service.write', { role, name });
+    if (!actions.every((action) => access.allows(action, { role })))
+      access.check('service.write', { role, name });
     const keeper = given.get(ownerOf('service', name)) ?? standingSpec(world, ownerOf('service', name));
     const isThere =
       keeper === null

@@ -174,7 +174,11 @@ function withSecretFiles(
   return { type: 'MESOS', ...container, volumes: [...(container?.volumes ?? []), ...volumes] };
 }
 
-function processOf(one: ContainerSpec, common: Readonly<Record<string, string>>, bundle: Spec['bundle']): mesos.CommandInfo {
+function processOf(
+  one: ContainerSpec,
+  common: Readonly<Record<string, string>>,
+  bundle: Spec['bundle'],
+): mesos.CommandInfo {
   const plain = Object.entries({ ...common, ...one.env }).filter(
     ([name]) => !Object.hasOwn(one.secrets, name),
   );
@@ -195,7 +199,9 @@ function processOf(one: ContainerSpec, common: Readonly<Record<string, string>>,
     extract: false,
     executable,
   }));
-  const bundled = bundle ? [{ value: `data:;base64,${bundle.data}`, output_file: `${BUNDLE_DIRECTORY}.tar.gz`, extract: true }] : [];
+  const bundled = bundle
+    ? [{ value: `data:;base64,${bundle.data}`, output_file: `${BUNDLE_DIRECTORY}.tar.gz`, extract: true }]
+    : [];
   return {
     ...programOf(one),
     environment: { variables: [...plain.map(([name, value]) => ({ name, value })), ...secrets] },
@@ -250,7 +256,9 @@ function labelsOf(spec: Spec, { borrowed = [], shared = [] }: Identity): mesos.L
 }
 
 function fillLabels(spec: Spec, { image, mounts }: ContainerSpec): mesos.Label[] {
-  const mayFill = image !== undefined && (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.volumes.length > 0));
+  const mayFill =
+    image !== undefined &&
+    (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.volumes.length > 0));
   return mounts
     .filter(({ source, noCopy }) => mayFill && !noCopy && !source.startsWith('/'))
     .map(filledMountLabel);
@@ -265,7 +273,9 @@ function restartLabels(spec: Spec, { protocol = 0 }: Place['agent'], isSidecar: 
     factor: restart.factor,
     maxDelayMs: restart.maxDelay * 1000,
   };
-  return [restartPolicyLabel({ ...delays, mayFinish: isSidecar, stateful: stateful || writesSharedVolume(spec) })];
+  return [
+    restartPolicyLabel({ ...delays, mayFinish: isSidecar, stateful: stateful || writesSharedVolume(spec) }),
+  ];
 }
 
 function discoveryOf(spec: Spec, ports: Readonly<Record<string, number>>): mesos.DiscoveryInfo {

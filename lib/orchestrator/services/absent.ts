@@ -87,7 +87,12 @@ function hasOld({ members }: Pass, { hash }: Deployment): boolean {
 
 /** Whether a new instance is unreachable but will be replaced. The deadline rests meanwhile. */
 export function awaitsReplacement({ members }: Pass, spec: ServiceSpec, { hash }: Deployment): boolean {
-  if (spec.stateful || spec.sharedVolumes.length > 0 || spec.instances === 'per-agent' || spec.unreachable.replaceAfter === 'never')
+  if (
+    spec.stateful ||
+    spec.sharedVolumes.length > 0 ||
+    spec.instances === 'per-agent' ||
+    spec.unreachable.replaceAfter === 'never'
+  )
     return false;
   return members.some((one) => one.instance.hash === hash && isAwaited(one));
 }

@@ -33,7 +33,8 @@ export function stepService(name: string, world: World, nowMs: number): Step {
   // A kill that cannot be delivered stands until the agent returns. Only the writer of a volume must be waited for.
   for (const member of pass.members) {
     const { killAtMs, ordinal } = member.instance;
-    const awaited = (ordinal !== undefined && desired?.deleted !== true) || mayStillWrite(world, member.instance);
+    const awaited =
+      (ordinal !== undefined && desired?.deleted !== true) || mayStillWrite(world, member.instance);
     pass.watches.push(...volumeOwners(member.instance.shares ?? []));
     if (member.phase === 'unreachable' && killAtMs !== undefined && !awaited && !pass.isFull)
       pass.forget(member);

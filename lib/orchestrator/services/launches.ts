@@ -29,7 +29,9 @@ export function instanceWant(
   const located = locateShared(rollout.pass.world, spec);
   if (located !== null && 'obstacle' in located) throw new Error(`cannot launch: ${located.obstacle}`);
   // The agent keeps an only instance from running twice even if the masters have forgotten its predecessor.
-  const shared = located?.shared.map((use) => (use.readOnly || rollout.count > 1 ? use : { ...use, lock: spec.name }));
+  const shared = located?.shared.map((use) =>
+    use.readOnly || rollout.count > 1 ? use : { ...use, lock: spec.name },
+  );
   return {
     request: { ...requestOf(spec), agentId: located?.agentId ?? agentId },
     hash: version.hash,

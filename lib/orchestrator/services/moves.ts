@@ -54,7 +54,9 @@ export function stepMoves(pass: Pass, rollout: Rollout | null): Moves {
     else if (rollout !== null) {
       // One at a time, so that constraints count every other instance where it is and where it is going.
       const wants = placing === undefined ? [targetWant(rollout, before, slot)] : [];
-      pass.wants.push(...(rollout.spec.shared ? wants.flatMap((want) => sharedTargetWants(pass, before, want)) : wants));
+      pass.wants.push(
+        ...(rollout.spec.shared ? wants.flatMap((want) => sharedTargetWants(pass, before, want)) : wants),
+      );
       move = { ...before, message: placing === undefined ? '' : `waits for instance ${placing.ordinal}` };
       placing ??= before;
     }
@@ -176,7 +178,16 @@ function targetWant({ pass, spec }: Rollout, move: Move, slot: Slot): Want {
     ...one,
     size: Math.max(one.size, spec.volumes.find(({ path }) => path === one.path)?.size ?? 0),
   }));
-  const want = reserveWant(world, records, { ...(spec.shared ? spaceOnly(spec) : spec), volumes: volumes.map((one) => ({ ...one, unlimited: false })) }, slot.ordinal, null)!;
+  const want = reserveWant(
+    world,
+    records,
+    {
+      ...(spec.shared ? spaceOnly(spec) : spec),
+      volumes: volumes.map((one) => ({ ...one, unlimited: false })),
+    },
+    slot.ordinal,
+    null,
+  )!;
   pass.uncounted.add(records.keyOf('slot', slot.ordinal));
   return {
     ...want,

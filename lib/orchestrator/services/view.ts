@@ -124,7 +124,10 @@ function stoppingView(instances: readonly api.InstanceStatus[]): Partial<api.Dep
 }
 
 /** The verdict on a service. */
-function serviceState(status: Omit<ServiceView['status'], 'state'>, { deleted, spec }: DesiredService): string {
+function serviceState(
+  status: Omit<ServiceView['status'], 'state'>,
+  { deleted, spec }: DesiredService,
+): string {
   const { deployment, desired, ready, instances, problems } = status;
   if (deleted) return 'deleting';
   if (spec.shared) return status.waiting.length === 0 ? 'healthy' : 'degraded';

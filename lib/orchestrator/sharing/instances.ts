@@ -31,7 +31,9 @@ export function stopDisplaced(rollout: Rollout): void {
 
 /** Whether it may still write to a volume that its successor would get. Such an instance is never given up. */
 export function mayStillWrite(world: World, { shares = [] }: Instance): boolean {
-  return shares.some(({ from, reservation, writes }) => writes && sharedSlot(world, from)?.reservation === reservation);
+  return shares.some(
+    ({ from, reservation, writes }) => writes && sharedSlot(world, from)?.reservation === reservation,
+  );
 }
 
 /**
@@ -45,12 +47,15 @@ export function placesForWriters({ pass, count }: Rollout, spec: ServiceSpec): n
   const places = count - writers.length - pass.wants.length;
   if (places <= 0) return 0;
   const leavers = borrowersIn(world).flatMap(({ owner, from, writes }) => {
-    if (!writes || owner === records.key || splitOwner(owner).kind === 'job' || !mounts(spec, from)) return [];
+    if (!writes || owner === records.key || splitOwner(owner).kind === 'job' || !mounts(spec, from))
+      return [];
     const other = standingSpec(world, owner);
     return other !== null && mounts(other, from) ? [] : owner;
   });
   if (leavers.length === 0) return places;
   pass.watches.push(...leavers);
-  pass.notes.push(`waiting for ${nameSome(leavers.map((one) => splitOwner(one).name))} to leave a shared volume`);
+  pass.notes.push(
+    `waiting for ${nameSome(leavers.map((one) => splitOwner(one).name))} to leave a shared volume`,
+  );
   return 0;
 }

@@ -24,7 +24,8 @@ export function stepSharedVolume(rollout: Rollout): void {
   const missing = reserveWant(world, records, spaceOnly(spec), 0, slot);
   const { operations } = grow(spec, missing === null ? holding.volumes : [], slot.role);
   if (missing === null && operations.length === 0) return publish(rollout, slot);
-  if (!takesTasks(world.agent(slot.agentId))) return void pass.notes.push(`waits for its agent on ${slot.host}`);
+  if (!takesTasks(world.agent(slot.agentId)))
+    return void pass.notes.push(`waits for its agent on ${slot.host}`);
   pass.wants.push(
     missing ?? {
       request: { role: slot.role, agentId: slot.agentId, cpus: 0, memMb: 0 },
@@ -48,7 +49,8 @@ function place({ pass, spec }: Rollout): void {
     .flatMap((name) => new ServiceRecords(world, name).slots())
     .find(({ ordinal, role }) => ordinal === 0 && role === spec.role);
   const first = others.find((name) => name < spec.name && volumeSpec(world, name)?.role === spec.role);
-  if (placed !== undefined) pass.wants.push({ ...want, request: { ...want.request, agentId: placed.agentId } });
+  if (placed !== undefined)
+    pass.wants.push({ ...want, request: { ...want.request, agentId: placed.agentId } });
   else if (first === undefined) pass.wants.push(withRoomFor(world, want, companions));
   else pass.notes.push(`waiting for the volume ${first} to be placed; see \`tepui explain ${first}\``);
 }
@@ -66,7 +68,8 @@ function publish(rollout: Rollout, slot: Slot): void {
     used: isUsed ? [path] : undefined,
     shared: unlimited ? {} : { limitMb: quantityOf(volume, 'disk') / 1000 },
   };
-  const fields = ({ target, volumes, used, shared }: Slot): string => JSON.stringify([target, volumes, used, shared]);
+  const fields = ({ target, volumes, used, shared }: Slot): string =>
+    JSON.stringify([target, volumes, used, shared]);
   if (fields(value) !== fields(slot)) pass.write({ key: pass.records.keyOf('slot', 0), value });
 }
 

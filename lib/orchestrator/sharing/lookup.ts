@@ -68,7 +68,12 @@ export function locateShared(world: World, spec: Spec): Located | Unavailable | 
       writes: !readOnly,
       limitMb: shared?.limitMb,
     })),
-    shared: found.map(({ id, path, readOnly, slot }) => ({ id, path, readOnly, limitMb: slot.shared?.limitMb })),
+    shared: found.map(({ id, path, readOnly, slot }) => ({
+      id,
+      path,
+      readOnly,
+      limitMb: slot.shared?.limitMb,
+    })),
     used: found.flatMap(({ path, slot }) => (slot.used === undefined ? [] : path)),
   };
 }
@@ -85,7 +90,10 @@ function locateOne(world: World, name: string, role: string): { slot: Slot; id: 
   if ((slot ?? desired?.spec)?.role !== role || (isStanding ? !desired.spec.shared : slot === null))
     return { obstacle: `there is no shared volume ${name} in the role ${role}; apply it` };
   if (slot === null)
-    return { obstacle: `waiting for the volume ${name} to be placed; see \`tepui explain ${name}\``, isBrief: true };
+    return {
+      obstacle: `waiting for the volume ${name} to be placed; see \`tepui explain ${name}\``,
+      isBrief: true,
+    };
   if (isClosed(world, name)) return { obstacle: `waiting for the volume ${name} to be moved`, isBrief: true };
   const volume = holdingOf(world, slot).volumes.find((one) => volumePath(one) === slot.volumes?.[0]);
   if (volume !== undefined) return { slot, id: volumeId(volume)! };

@@ -26,7 +26,9 @@ export function fellowFault(pass: Pass, move: Move): string | null {
 }
 
 export function awaitsFellowCopies(pass: Pass, move: Move): boolean {
-  return fellowsOf(pass, move).some(([, one]) => one !== undefined && !['copied', 'done', 'failed'].includes(one.state));
+  return fellowsOf(pass, move).some(
+    ([, one]) => one !== undefined && !['copied', 'done', 'failed'].includes(one.state),
+  );
 }
 
 /** None while it waits for the first of its group to choose the agent. */
@@ -54,5 +56,8 @@ export function advanceShared(pass: Pass, move: Move, target: Slot): Move {
   const owners = borrowersOf(world, move.from.reservation).map(({ owner }) => owner);
   pass.watches.push(...owners);
   if (owners.length === 0) return { ...move, state: 'copying', message: '' };
-  return { ...move, message: `waits for the tasks of ${nameSome(owners.map((one) => splitOwner(one).name))} to end` };
+  return {
+    ...move,
+    message: `waits for the tasks of ${nameSome(owners.map((one) => splitOwner(one).name))} to end`,
+  };
 }

@@ -31,6 +31,10 @@ export function withRoomFor(
     .filter(({ operator, value }) => VALUE_OPERATORS.has(operator) && value !== undefined);
   const room = footprintOf(demands.reduce(add, space));
   const disk = Math.max(room.scalars?.['disk'] ?? 0, want.request.scalars?.['disk'] ?? 0);
-  const network = users.some((spec) => networkNeeds(spec).clusterNetwork) && ({ clusterNetwork: true } as const);
-  return { ...want, request: { ...want.request, ...room, scalars: { ...room.scalars, disk }, constraints, ...network } };
+  const network =
+    users.some((spec) => networkNeeds(spec).clusterNetwork) && ({ clusterNetwork: true } as const);
+  return {
+    ...want,
+    request: { ...want.request, ...room, scalars: { ...room.scalars, disk }, constraints, ...network },
+  };
 }

@@ -12,16 +12,18 @@ export interface Borrower extends Share {
 }
 
 export function borrowersIn(world: World): Borrower[] {
-  return world.owners().flatMap((owner) =>
-    world
-      .parts<{ shares?: readonly Share[]; taskIds: readonly string[] }>(
-        owner,
-        splitOwner(owner).kind === 'job' ? 'task/' : 'instance/',
-      )
-      .flatMap(({ value: { shares = [], taskIds } }) =>
-        taskIds.length === 0 ? [] : shares.map((share) => ({ ...share, owner, taskIds })),
-      ),
-  );
+  return world
+    .owners()
+    .flatMap((owner) =>
+      world
+        .parts<{ shares?: readonly Share[]; taskIds: readonly string[] }>(
+          owner,
+          splitOwner(owner).kind === 'job' ? 'task/' : 'instance/',
+        )
+        .flatMap(({ value: { shares = [], taskIds } }) =>
+          taskIds.length === 0 ? [] : shares.map((share) => ({ ...share, owner, taskIds })),
+        ),
+    );
 }
 
 export function borrowersOf(world: World, reservation: string): Borrower[] {

@@ -48,7 +48,11 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
         { key: moveKey(records, move.ordinal), value: move },
         ...fellows.map((name) => {
           const fellow = findSubject(situation.world, situation.access, { ...request, name });
-          const value = { ...begin(fellow, situation, { ...request, id: move.id }), to: move.to, group: move.group };
+          const value = {
+            ...begin(fellow, situation, { ...request, id: move.id }),
+            to: move.to,
+            group: move.group,
+          };
           return { key: moveKey(fellow.records, move.ordinal), value };
         }),
       ];

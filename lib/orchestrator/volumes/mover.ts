@@ -57,7 +57,9 @@ export class VolumeMover {
         this.run(owner, move.target!, () => new MoveCopy(this.parts, name, move, term).run());
       for (const release of records.releases()) {
         const agent = world.agent(release.agentId);
-        const isHeld = [...records.instances(), ...borrowersIn(world)].some(({ reservation }) => reservation === release.reservation);
+        const isHeld = [...records.instances(), ...borrowersIn(world)].some(
+          ({ reservation }) => reservation === release.reservation,
+        );
         if (agent?.status !== 'connected' || release.hold === 'kept') continue;
         if (release.hold === 'abandoned')
           this.run(owner, release, () => this.inspect(records, release, term));

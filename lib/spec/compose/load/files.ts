@@ -1,5 +1,5 @@
 /** The port through which a Compose project's files are read. A master opens no file, so it passes `NO_FILES`. */
-import { readdirSync, statSync } from 'node:fs';
+import { lstatSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { TepuiError } from '../../../base/index.js';
 import { readInput } from '../../../documents/input/index.js';
 
@@ -18,6 +18,8 @@ export interface ProjectFiles {
   read(path: string, maxBytes: number): Buffer;
   /** The names in a directory, sorted. */
   list(path: string): string[];
+  /** The target of a symbolic link, as it is written. Undefined for anything else. */
+  linkTarget(path: string): string | undefined;
 }
 
 function attempt<T>(path: string, action: () => T): T {
@@ -43,6 +45,8 @@ export const LOCAL_FILES: ProjectFiles = {
   stat: (path) => attempt(path, () => statLocal(path)),
   read: (path, maxBytes) => attempt(path, () => readInput(path, maxBytes)),
   list: (path) => attempt(path, () => readdirSync(path).sort()),
+  linkTarget: (path) =>
+    attempt(path, () => (lstatSync(path).isSymbolicLink() ? readlinkSync(path) : undefined)),
 };
 
 function refuse(): never {
@@ -52,4 +56,4 @@ function refuse(): never {
   );
 }
 
-export const NO_FILES: ProjectFiles = { stat: refuse, read: refuse, list: refuse };
+export const NO_FILES: ProjectFiles = { stat: refuse, read: refuse, list: refuse, linkTarget: refuse };

@@ -52,6 +52,8 @@ export interface Frame {
   readonly group: string;
   /** By `key`, and sorted by it. */
   readonly workloads: ReadonlyMap<string, Workload>;
+  /** Specs that stand for no service of the project: its volumes. */
+  readonly extras: { readonly at: KeyPath; readonly content: Record<string, unknown> }[];
   readonly answers: Answers;
   readonly needs: Needs;
   /** The file is refused. `at` is a key of the project; `text` is one line, and says what to do. */

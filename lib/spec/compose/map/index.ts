@@ -3,7 +3,6 @@ import { TepuiError } from '../../../base/index.js';
 import type { KeyPath, Problem } from '../../../documents/index.js';
 import type { LoadedProject } from '../load/index.js';
 import { mapBuilds } from './build.js';
-import { mapConfigs } from './files/index.js';
 import { noNeeds, type Answers, type Frame, type Needs, type Workload } from './frame.js';
 import { asLabel } from './names.js';
 import { checkOverrides, overlaid, overrideOrigin } from './overrides.js';
@@ -46,7 +45,6 @@ const PASSES: readonly ((frame: Frame) => void)[] = [
   mapBuilds,
   mapPorts,
   mapVolumes,
-  mapConfigs,
 ];
 
 function mapIdentity(frame: Frame, { name, at, kind, instances, draft }: Workload): void {
@@ -65,6 +63,7 @@ export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped
     project,
     group,
     workloads: workloadsOf(project, group),
+    extras: [],
     answers,
     needs: noNeeds(),
     error: (path, text) => void errors.push({ path, text }),
@@ -87,5 +86,6 @@ export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped
       originOf: (key) => overrideOrigin(frame, one, key) ?? draft.originOf(key) ?? at,
     };
   });
+  workloads.push(...frame.extras.map(({ at, content }) => ({ at, content, originOf: () => at })));
   return { group, workloads, needs: frame.needs, errors, warnings };
 }

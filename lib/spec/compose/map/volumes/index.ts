@@ -1,8 +1,133 @@
-import type { Frame } from '../frame.js';
+/** Named and anonymous volumes, binds, configs, and mounts of type tmpfs. */
+import { posix } from 'node:path';
+import { configsOf, mapLocalFiles, type LocalFile } from '../files/index.js';
+import type { Frame, Workload } from '../frame.js';
+import { asLabel } from '../names.js';
+import { judgeBind, type Bind } from './binds.js';
+import { dataPathOf } from './data-paths.js';
+import { Keepers } from './keepers.js';
+import { usesOf, type Use } from './mounts.js';
 
-/** Named and anonymous volumes, binds, and mounts of type tmpfs, which are added to the draft's `tmpfs`. */
 export function mapVolumes(frame: Frame): void {
-  for (const { service, at } of frame.workloads.values())
-    for (const key of ['volumes', 'volumes_from'] as const)
-      if (service[key] !== undefined) frame.error([...at, key], 'is not supported yet');
+  const keepers = new Keepers(frame);
+  const uses = new Map([...frame.workloads.values()].map((one) => [one, usesOf(frame, one)]));
+  const binds = [...uses].flatMap(([workload, all]) =>
+    all.filter((use) => use.mount.type === 'bind' && use.owner === workload),
+  );
+  const judged = new Map(
+    binds.map((use) => [use.mount, frame.attempt(use.at, () => judgeBind(frame, keepers, use, binds))]),
+  );
+  for (const [workload, all] of uses) {
+    mapMounts(frame, keepers, workload, all, (use) => judged.get(use.mount));
+    warnOfUnkeptData(frame, workload, all);
+  }
+}
+
+function mapMounts(
+  frame: Frame,
+  keepers: Keepers,
+  workload: Workload,
+  uses: readonly Use[],
+  bindOf: (use: Use) => Bind | undefined,
+): void {
+  const { draft, service } = workload;
+  const local: LocalFile[] = configsOf(frame, workload);
+  const volumes: [name: string, use: Use][] = [];
+  for (const use of uses) {
+    const { mount, at, target, readOnly } = use;
+    const { type, source = '' } = mount;
+    const bind = bindOf(use);
+    if (type === 'tmpfs') draft.add('tmpfs', tmpfsOf(use), at);
+    else if (type === 'volume')
+      volumes.push([
+        source === '' ? anonymous(frame, keepers, workload, use, uses) : keepers.named(source, workload),
+        use,
+      ]);
+    else if (type !== 'bind')
+      frame.error(
+        [...at, 'type'],
+        `${type} is not supported. Use a named volume, or put the files into the service's image`,
+      );
+    else if (bind?.kind === 'volume')
+      volumes.push([keepers.implied(bind.key, `the directory ${source}`, workload, at), use]);
+    else if (bind?.kind === 'agent') draft.add('mounts', { source, path: target, readOnly }, at);
+    else if (bind?.kind === 'local') local.push({ at, source, target, readOnly });
+  }
+  mountVolumes(frame, workload, volumes);
+  const inMemory = [
+    ...(service.tmpfs ?? []).map((one) => one.split(':')[0]!),
+    ...uses.flatMap(({ mount, target }) => (mount.type === 'tmpfs' ? target : [])),
+  ];
+  mapLocalFiles(frame, workload, local, [...volumes.map(([, { target }]) => target), ...inMemory]);
+}
+
+function tmpfsOf({ mount: { tmpfs: { size, mode } = {} }, target, readOnly }: Use): string {
+  const options = [
+    ...(size ? [`size=${size}`] : []),
+    ...(mode ? [`mode=${mode.toString(8)}`] : []),
+    ...(readOnly ? ['ro'] : []),
+  ];
+  return options.length === 0 ? target : `${target}:${options.join(',')}`;
+}
+
+/** Compose keeps one when it replaces the container. One inside a bind only uncovers the image's files, so replicas can share it. */
+function anonymous(
+  frame: Frame,
+  keepers: Keepers,
+  user: Workload,
+  { owner, target, at }: Use,
+  uses: readonly Use[],
+): string {
+  const isInBind = uses.some((one) => one.mount.type === 'bind' && target.startsWith(`${one.target}/`));
+  if (!isInBind && owner === user && typeof user.instances === 'number' && user.instances > 1)
+    frame.error(
+      at,
+      `replicas cannot each have a volume of their own. Give it a name for all to share it, or write \`tmpfs: ${target}\``,
+    );
+  return keepers.implied(`${owner.key}${target}`, `${target} of ${owner.key}`, user, at);
+}
+
+function mountVolumes(
+  frame: Frame,
+  { draft, instances, service, at: serviceAt }: Workload,
+  volumes: readonly [string, Use][],
+): void {
+  if (volumes.length > 0 && instances === 'per-agent')
+    return frame.error(
+      volumes[0]![1].at,
+      'a volume is on one agent, and a global service is on all. Bind the absolute path of a directory that each agent has',
+    );
+  for (const from of new Set(volumes.map(([name]) => name).sort())) {
+    const own = volumes.flatMap(([name, use]) => (name === from ? use : []));
+    const path = `volumes/${from.replaceAll('/', '_')}`;
+    draft.add('sharedVolumes', { from, path, readOnly: own.every((use) => use.readOnly) }, own[0]!.at);
+    for (const { mount, at, target, readOnly } of own) {
+      const { subpath = '', nocopy = false } = mount.volume ?? {};
+      if (subpath.split('/').includes('..'))
+        frame.error([...at, 'volume', 'subpath'], 'must be a path inside the volume, without ..');
+      const source = posix.join(path, subpath).replace(/\/$/, '');
+      draft.add('mounts', { source, path: target, readOnly, noCopy: nocopy || mount.type === 'bind' }, at);
+    }
+  }
+  if (service.deploy?.update_config?.order === 'start-first' && volumes.some(([, use]) => !use.readOnly))
+    frame.warn(
+      [...serviceAt, 'deploy', 'update_config', 'order'],
+      'is ignored: an instance that writes to a volume stops before its successor starts. Remove it, or mount the volume with :ro',
+    );
+}
+
+/** Compose gives an image's VOLUME an anonymous volume. */
+function warnOfUnkeptData(frame: Frame, { service, at, kind, key }: Workload, uses: readonly Use[]): void {
+  const path = kind === 'job' ? undefined : dataPathOf(service.image, service.environment ?? {});
+  if (path === undefined) return;
+  const targets = [
+    ...uses.map(({ target }) => target),
+    ...(service.tmpfs ?? []).map((one) => one.split(':')[0]!),
+  ];
+  if (targets.some((target) => `${path}/`.startsWith(`${target}/`) || target === `${path}/data`)) return;
+  const name = `${asLabel(key)}-data`;
+  frame.warn(
+    [...at, 'image'],
+    `this image keeps its data in ${path}, where the service has no volume, so the data is lost at each restart. Add \`${name}:${path}\` to the service's \`volumes\` and \`${name}: {}\` to the file's, or write \`tmpfs: ${path}\` if that is meant`,
+  );
 }

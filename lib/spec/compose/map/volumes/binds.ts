@@ -1,0 +1,89 @@
+/** Decides what a bind is: a path of the agent, files that travel, or a directory for data. */
+import { posix } from 'node:path';
+import type { Frame } from '../frame.js';
+import { asLabel } from '../names.js';
+import { looksLikeData } from './data-paths.js';
+import type { Keepers } from './keepers.js';
+import type { Use } from './mounts.js';
+
+export type Bind = { readonly kind: 'agent' | 'local' } | { readonly kind: 'volume'; readonly key: string };
+
+const ENGINE_SOCKET = /(?:^|\/)(?:docker|podman|containerd)\.sock$|^\/var\/lib\/docker(?:\/|$)/;
+/** What keeps an empty directory in Git. */
+const PLACEHOLDERS: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore']);
+
+function writtenSource({ loaded }: Frame, { at, mount }: Use): string {
+  return loaded.writtenPath([...at, 'source']) ?? mount.source!;
+}
+
+/** `all` are the binds of the whole project. Undefined after an error. Throws if the local path cannot be read. */
+export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: readonly Use[]): Bind | undefined {
+  const { at, mount, target, readOnly } = use;
+  const [source, written] = [mount.source!, writtenSource(frame, use)];
+  const refuse = (text: string): undefined => void frame.error(at, text);
+  if (ENGINE_SOCKET.test(source))
+    return refuse(
+      `${written} is Docker's, and agents run containers without Docker. Remove this service: the cluster has its own balancer (\`ports\`), logs and web UI`,
+    );
+  if (/shared|slave/.test(mount.bind?.propagation ?? ''))
+    frame.warn(at, 'its `propagation` is ignored, so later mounts below this path are not passed on');
+  if (written.startsWith('/')) {
+    const keys = readOnly ? 'containers.readOnlyHostPaths' : 'containers.hostPaths';
+    const advice = readOnly
+      ? ''
+      : '. Its files stay there if the service moves: for data, use a named volume, or add a placement constraint';
+    frame.warn(
+      at,
+      `${written} is a path on whichever agent runs the service. It must exist there, and be under ${keys} in the agent's configuration${advice}`,
+    );
+    return { kind: 'agent' };
+  }
+  const { files } = frame.loaded;
+  const kind = files.stat(source)?.kind;
+  const key = asLabel(written.replaceAll(/^(?:~|\.\.?)(?:\/\.\.)*\/?/g, '') || posix.basename(source));
+  const line = `write \`${key}:${target}\` here, and \`${key}: {}\` under the file's \`volumes\``;
+  const isWritten = all.some((one) => one.mount.source === source && !one.readOnly);
+  const isEmpty = kind === 'directory' && files.list(source).every((name) => PLACEHOLDERS.has(name));
+  if (
+    kind === undefined &&
+    (!isWritten || posix.extname(source) !== '' || mount.bind?.create_host_path !== true)
+  )
+    return refuse(`${written} does not exist. Create it, or correct the path. If it is for data, ${line}`);
+  if ((kind === undefined || isEmpty) && isWritten) {
+    const outer = all.find(
+      (one) =>
+        source.startsWith(`${one.mount.source}/`) &&
+        one.owner !== use.owner &&
+        !writtenSource(frame, one).startsWith('/'),
+    );
+    if (outer !== undefined)
+      return refuse(
+        `${written} is for data, but ${outer.owner.key} would not see it through its bind of ${writtenSource(frame, outer)}. To share it, ${line}, and mount that in both`,
+      );
+    frame.warn(
+      at,
+      `${written} ${isEmpty ? 'is empty' : 'does not exist'}, so the volume ${keepers.nameOf(key)} takes its place, which is empty at first. To say so, ${line}`,
+    );
+    return { kind: 'volume', key };
+  }
+  if (isEmpty)
+    frame.warn(
+      at,
+      `${written} is empty, and so is ${target} in the container. Add its files, or remove the bind`,
+    );
+  if (readOnly) return { kind: 'local' };
+  if ((kind === 'file' || kind === 'directory') && looksLikeData(source, target, kind)) {
+    const keep =
+      kind === 'file'
+        ? 'Keep it in a directory that is a named volume'
+        : `To keep it, ${line}; \`tepui volumes import ${keepers.nameOf(key)} 0\` brings the present files`;
+    return refuse(
+      `${written} looks like data, which each new instance would lose. ${keep}. If it is only read, add :ro`,
+    );
+  }
+  frame.warn(
+    at,
+    `each instance gets its own copy of ${written}, and what it writes there is lost when it is replaced. Add :ro, or use a named volume for data`,
+  );
+  return { kind: 'local' };
+}

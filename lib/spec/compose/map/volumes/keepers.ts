@@ -1,0 +1,100 @@
+/** Each volume becomes a shared volume with a name of its own, so no edit of a service decides where the data is. */
+import { isRecord, type KeyPath } from '../../../../documents/index.js';
+import type { Frame, Workload } from '../frame.js';
+import { asLabel } from '../names.js';
+import { OVERRIDES, overrideValue, overridesIn } from '../overrides.js';
+
+/** Only this much is reserved for a volume without a size, which may then hold any amount. */
+const RESERVED_MB = 100;
+const KEYS = ['size', 'constraints', 'name'];
+
+interface Keeper {
+  /** What the volume is in the project. Two of these must not get one name. */
+  readonly identity: string;
+  readonly role: unknown;
+}
+
+export class Keepers {
+  private readonly frame: Frame;
+  private readonly known = new Map<string, Keeper>();
+
+  constructor(frame: Frame) {
+    this.frame = frame;
+  }
+
+  /** The name in the cluster of a volume of the project's `volumes`. */
+  named(key: string, user: Workload): string {
+    const { frame } = this;
+    const at = ['volumes', key];
+    const volume = frame.project.volumes[key]!;
+    const overrides = overridesIn(volume);
+    const isOwn = volume.name === `${frame.project.name}_${key}`;
+    const given = overrideValue(overrides, 'service', 'name');
+    const name =
+      typeof given === 'string' ? given : isOwn ? this.nameOf(key) : `volumes/${asLabel(volume.name)}`;
+    if (!this.claim(name, `the volume ${volume.name}`, user, at)) return name;
+    if (volume[OVERRIDES] !== undefined && !isRecord(volume[OVERRIDES]))
+      frame.error([...at, OVERRIDES], 'must be a section, such as `size: 10G`');
+    const allowed = volume.external === true ? ['name'] : KEYS;
+    for (const other of Object.keys(overrides).filter((one) => !allowed.includes(one)))
+      frame.error(
+        [...at, OVERRIDES, other],
+        `is not a key of this volume, which takes ${allowed.join(', ')}`,
+      );
+    if (volume.external === true) return name;
+    if ((volume.driver ?? 'local') !== 'local')
+      frame.error(
+        [...at, 'driver'],
+        'is not supported. Mount that storage on each agent and bind its absolute path, or remove the driver to keep the data on one agent',
+      );
+    else if (Object.keys(volume.driver_opts ?? {}).length > 0)
+      frame.error(
+        [...at, 'driver_opts'],
+        'are not supported. For NFS or a device, mount it on each agent and bind its absolute path; for memory, write `type: tmpfs` in the service',
+      );
+    this.emit(name, at, overrides);
+    return name;
+  }
+
+  /** For an anonymous volume, or a bind. It gets the name that a volume with this key would have. */
+  implied(key: string, identity: string, user: Workload, at: KeyPath): string {
+    const name = this.nameOf(key);
+    if (this.claim(name, identity, user, at)) this.emit(name, at, {});
+    return name;
+  }
+
+  nameOf(key: string): string {
+    return `${this.frame.group}/volumes/${asLabel(key)}`;
+  }
+
+  /** Whether this is its first use. */
+  private claim(name: string, identity: string, user: Workload, at: KeyPath): boolean {
+    const role = overrideValue(user.overrides, user.kind, 'role') ?? user.draft.get('role');
+    const first = this.known.get(name);
+    if (first === undefined) this.known.set(name, { identity, role });
+    else if (first.identity !== identity)
+      this.frame.error(
+        at,
+        `${identity} and ${first.identity} would both be ${name} in the cluster. Rename one`,
+      );
+    else if (first.role !== role)
+      this.frame.error(
+        at,
+        `${user.key} has another role than the volume's other users. Give them all one role`,
+      );
+    return first === undefined;
+  }
+
+  private emit(name: string, at: KeyPath, { size, constraints }: Readonly<Record<string, unknown>>): void {
+    const space = size === undefined ? { size: RESERVED_MB, unlimited: true } : { size };
+    const content = {
+      kind: 'service',
+      name,
+      role: this.known.get(name)!.role,
+      shared: true,
+      volumes: [{ path: 'data', ...space }],
+      ...(constraints !== undefined && { constraints }),
+    };
+    this.frame.extras.push({ at, content });
+  }
+}

@@ -1,0 +1,263 @@
+import assert from 'node:assert/strict';
+import { between, pick } from '../../lib/base/index.js';
+import { planApply } from '../../lib/orchestrator/api/apply.js';
+import { deleteWrites, killWrites, restartWrites, scaleWrites } from '../../lib/orchestrator/api/changes.js';
+import { moveKey, type Move } from '../../lib/orchestrator/services/move-records.js';
+import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
+import { lastMove, sharedSlot } from '../../lib/orchestrator/sharing/lookup.js';
+import { volumeId } from '../../lib/resources/index.js';
+import { parseSpec, type ServiceInput } from '../../lib/spec/index.js';
+import { findSharedVolumes } from '../../lib/wire/index.js';
+import { ModelCluster } from './support/model-cluster.js';
+
+/** `SEEDS=FIRST-LAST` replays or widens the search. */
+const [FIRST = 1, LAST = FIRST] = (process.env['SEEDS'] ?? '1-3').split('-').map(Number);
+
+const volume = (name: string, size = 10): ServiceInput => ({
+  name,
+  shared: true,
+  volumes: [{ path: 'data', size }],
+});
+const user = (name: string, volumes: string[], more: Partial<ServiceInput> = {}): ServiceInput => ({
+  name,
+  command: name,
+  update: { stableFor: 0.1, deadline: 20 },
+  unreachable: { replaceAfter: 1, forgetAfter: 1 },
+  sharedVolumes: volumes.map((from) => ({ from, path: from })),
+  ...more,
+});
+
+describe('shared volumes', () => {
+  let cluster: ModelCluster;
+
+  const agentOf = (name: string): string => sharedSlot(cluster.truth, name)!.agentId;
+  const agentsOfTasks = (): string[] => [...new Set(cluster.live().map(({ facts }) => facts.agentId))];
+  const volumeIds = (agentId: string): string[] =>
+    cluster.agents.get(agentId)!.resources.flatMap((one) => volumeId(one) ?? []);
+  const otherAgent = (name: string): string => [...cluster.agents.keys()].find((id) => id !== agentOf(name))!;
+  const remove = (name: string, delete_volumes = false): void =>
+    cluster.call((situation) => deleteWrites(situation, { name, delete_volumes }));
+  const writeMove = (name: string, value: Move): void =>
+    cluster.call(() => [{ key: moveKey(new ServiceRecords(cluster.truth, name), 0), value }]);
+  const changeMove = (name: string, changes: Partial<Move>): void =>
+    writeMove(name, { ...lastMove(cluster.truth, name)!, ...changes });
+  const stateOfMove = (name: string): string | undefined => lastMove(cluster.truth, name)?.state;
+
+  function start(seed: number): void {
+    cluster = new ModelCluster(seed, 3);
+    for (const id of cluster.agents.keys()) cluster.changeAgent(id, { protocol: 2, attributes: { id } });
+    cluster.observers.push(() => {
+      for (const { info, facts } of cluster.live())
+        for (const { id } of findSharedVolumes(info))
+          assert.ok(volumeIds(facts.agentId).includes(id), `${facts.id} runs without its volume`);
+    });
+  }
+
+  async function deploy(...specs: ServiceInput[]): Promise<void> {
+    cluster.apply(...specs);
+    for (const { name } of specs) await cluster.healthy(name);
+  }
+
+  function beginMove(group: string[], id = 'move'): void {
+    for (const name of group) {
+      const { reservation, role, agentId } = sharedSlot(cluster.truth, name)!;
+      const from = { reservation, role, agentId };
+      writeMove(name, { id, ordinal: 0, state: 'placing', message: '', startedMs: 0, from, group });
+    }
+  }
+
+  function watchOneWriter(...names: string[]): void {
+    cluster.observers.push(() => {
+      const live = cluster.live().filter(({ info }) => names.includes(info.name));
+      assert.ok(live.length <= 1, `${live.map(({ facts }) => facts.id).join(' and ')} run together`);
+    });
+  }
+
+  const chain = (): ServiceInput[] => [
+    volume('v1'),
+    volume('v2'),
+    user('a', ['v1'], { instances: 2 }),
+    user('b', ['v1', 'v2']),
+    user('c', ['v2']),
+  ];
+
+  beforeEach(() => start(1));
+
+  it('bring a chain of services and their replicas to one agent, which meets the constraints of all', async () => {
+    await deploy(...chain().slice(0, -1), user('c', ['v2'], { constraints: ['id IS a2'] }));
+    assert.deepEqual([cluster.live().length, agentsOfTasks(), volumeIds('a2').length], [4, ['a2'], 2]);
+  });
+
+  it('are not placed on an agent of an earlier release', async () => {
+    for (const id of ['a0', 'a1']) cluster.changeAgent(id, { protocol: 1 });
+    await deploy(volume('v'), user('db', ['v']));
+    assert.deepEqual(agentsOfTasks(), ['a2']);
+  });
+
+  it('keep a database running, and its volume, when a second user comes and goes', async () => {
+    await deploy(volume('v'), user('db', ['v']));
+    const before = [cluster.live()[0], volumeIds(agentOf('v'))];
+    await deploy(volume('v'), user('db', ['v']), user('backup', ['v']));
+    await deploy(user('backup', []));
+    assert.deepEqual([cluster.live()[0], volumeIds(agentOf('v'))], before);
+  });
+
+  it('let a renamed database start only when the old one has ended, also if its agent is away', async () => {
+    watchOneWriter('db', 'pg');
+    await deploy(volume('v'), user('db', ['v']));
+    const renamed = user('pg', ['v'], { command: 'db' });
+    assert.throws(
+      () => cluster.apply(renamed),
+      /db runs the same program on the same volume.*tepui delete db/,
+    );
+    cluster.setReachable(agentOf('v'), false);
+    remove('db');
+    cluster.apply(renamed);
+    await cluster.run(5000);
+    assert.equal(new ServiceRecords(cluster.truth, 'db').instances().length, 1);
+    cluster.setReachable(agentOf('v'), true);
+    await cluster.healthy('pg');
+  });
+
+  it('refuse an edit that would leave the data behind, unless that is meant', async () => {
+    await deploy(volume('v'), volume('w'), user('db', ['v']));
+    const swapped = user('db', [], { sharedVolumes: [{ from: 'w', path: 'v' }] });
+    assert.throws(
+      () => cluster.apply(swapped),
+      /v would be the volume w, without the data in v.*--abandon-volumes/,
+    );
+    assert.throws(() => cluster.apply(user('db', [])), /nothing would use the data in v/);
+    await deploy(user('db', [], { sharedVolumes: [{ from: 'v', path: 'elsewhere' }] }));
+    const application = {
+      specs: [{ spec: parseSpec(swapped) }],
+      remove: [],
+      prune: false,
+      manager: '',
+      abandonVolumes: true,
+    };
+    cluster.call((situation) => planApply(situation, application).flatMap(({ writes }) => writes));
+    await cluster.healthy('db');
+  });
+
+  it('refuse a service whose volumes are on two agents, in another role, or missing', async () => {
+    await deploy(
+      { ...volume('v'), constraints: ['id IS a0'] },
+      { ...volume('w'), constraints: ['id IS a1'] },
+    );
+    await cluster.until(() => ['v', 'w'].every((name) => sharedSlot(cluster.truth, name) !== null));
+    assert.throws(() => cluster.apply(user('both', ['v', 'w'])), /tepui services move w 0 --to a0/);
+    assert.throws(
+      () => cluster.apply(user('thief', ['v'], { role: 'other' })),
+      /no shared volume v in the role other/,
+    );
+    assert.throws(() => cluster.apply(user('db', ['x'])), /no shared volume x/);
+  });
+
+  it('outlive a deletion, and are destroyed only when no task has them', async () => {
+    await deploy(volume('v'), user('db', ['v']));
+    const [agentId, ids] = [agentOf('v'), volumeIds(agentOf('v'))];
+    assert.throws(() => remove('v', true), { code: 'VOLUME_IN_USE' });
+    for (const name of ['db', 'v']) remove(name);
+    await cluster.until(() => cluster.records.size === 1);
+    await deploy(volume('v'), user('db', ['v']));
+    assert.deepEqual(
+      findSharedVolumes(cluster.live()[0]!.info).map(({ id }) => id),
+      ids,
+    );
+    remove('db');
+    remove('v', true);
+    await cluster.until(() => cluster.records.size === 0);
+    assert.deepEqual(volumeIds(agentId), []);
+  });
+
+  it('give their users the new volume after a replacement, and the new limit after a growth', async () => {
+    const use = () => findSharedVolumes(cluster.live()[0]?.info ?? {})[0];
+    await deploy(volume('v'), user('db', ['v']));
+    const { id } = use()!;
+    cluster.apply(volume('v', 20));
+    await cluster.until(() => use()?.limitMb === 20);
+    assert.equal(use()!.id, id);
+    cluster.call((situation) =>
+      killWrites(situation, { name: 'v', instance: '0', replace: true, scale: false }),
+    );
+    await cluster.until(() => (use()?.id ?? id) !== id);
+  });
+
+  it('are copied while none of their users runs, and switch together', async () => {
+    await deploy(...chain());
+    const from = agentOf('v1');
+    beginMove(['v1', 'v2']);
+    await cluster.until(() => stateOfMove('v1') === 'copying' && stateOfMove('v2') === 'copying');
+    changeMove('v1', { state: 'copied' });
+    await cluster.run(5000);
+    assert.deepEqual([cluster.live(), agentOf('v1')], [[], from]);
+    changeMove('v2', { state: 'copied' });
+    await cluster.until(() => cluster.live().length === 4 && volumeIds(from).length === 0);
+    assert.deepEqual(agentsOfTasks(), [agentOf('v2')]);
+  });
+
+  it('all stay if the copy of one fails', async () => {
+    await deploy(...chain());
+    const from = agentOf('v1');
+    beginMove(['v1', 'v2']);
+    await cluster.until(() => stateOfMove('v1') === 'copying' && stateOfMove('v2') === 'copying');
+    changeMove('v1', { state: 'copied' });
+    changeMove('v2', { abort: 'the disk is full' });
+    await cluster.until(() => cluster.live().length === 4);
+    assert.deepEqual(
+      [agentsOfTasks(), lastMove(cluster.truth, 'v1')!.message],
+      [[from], 'the move of v2 ended: the disk is full'],
+    );
+  });
+
+  it('never have two instances of a database, nor a user during a copy, whatever fails', async () => {
+    for (let seed = FIRST; seed <= LAST; seed++) {
+      start(seed);
+      await survives().catch((cause: unknown) => {
+        throw new Error(`with SEEDS=${seed}: ${String(cause)}`, { cause });
+      });
+    }
+  });
+
+  async function survives(): Promise<void> {
+    const { random } = cluster;
+    const specs = (env: Record<string, string>) => [
+      volume('v'),
+      user('db', ['v'], { env }),
+      user('web', ['v'], { instances: 2 }),
+    ];
+    const isCopying = (): boolean => ['copying', 'copied'].includes(stateOfMove('v') ?? '');
+    watchOneWriter('db');
+    cluster.observers.push(() =>
+      assert.ok(!isCopying() || cluster.live().length === 0, 'a task runs during the copy'),
+    );
+    await deploy(...specs({}));
+    for (let turn = 0; turn < 40; turn++) {
+      await cluster.run(between(random, 1, 1500));
+      const agent = cluster.agents.get(pick(random, [agentOf('v'), otherAgent('v')]))!;
+      pick(random, [
+        () => cluster.failOver(),
+        () => cluster.live().length > 0 && cluster.end(pick(random, cluster.live()), 'TASK_FAILED'),
+        () => cluster.setReachable(agent.id, agent.status === 'unreachable'),
+        () => cluster.setReachable(agent.id, true),
+        () => cluster.changeAgent(agent.id, { mode: agent.mode === 'active' ? 'draining' : 'active' }),
+        () => cluster.apply(...specs({ V: `${turn}`, FAULT: pick(random, ['', '', 'crash']) })),
+        () => cluster.call((situation) => restartWrites(situation, { name: 'db' })),
+        () =>
+          cluster.call((situation) =>
+            scaleWrites(situation, { name: 'web', instances: between(random, 0, 3) }),
+          ),
+        () => [undefined, 'done', 'failed'].includes(stateOfMove('v')) && beginMove(['v'], `move-${turn}`),
+      ])();
+      if (stateOfMove('v') === 'copying') changeMove('v', { state: 'copied' });
+    }
+    for (const { id, status } of cluster.truth.agents()) {
+      if (status === 'unreachable') cluster.setReachable(id, true);
+      cluster.changeAgent(id, { mode: 'active' });
+    }
+    if (stateOfMove('v') !== undefined) changeMove('v', { abort: 'it was cancelled' });
+    await deploy(...specs({ V: 'last' }));
+    await cluster.run(10_000);
+    assert.deepEqual([cluster.live().length, agentsOfTasks()], [3, [agentOf('v')]]);
+  }
+});
