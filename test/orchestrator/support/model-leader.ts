@@ -14,6 +14,7 @@ import {
   destroyVolumes,
   formatResources,
   fromMesos,
+  growVolume,
   reserve,
   subtract,
   unreserve,
@@ -286,5 +287,6 @@ function conversionOf(operation: mesos.OfferOperation): Conversion | null {
   if (operation.reserve) return reserve(operation.reserve.resources);
   if (operation.unreserve) return unreserve(operation.unreserve.resources);
   if (operation.create) return createVolumes(operation.create.volumes);
+  if (operation.grow_volume) return growVolume(operation.grow_volume.volume, operation.grow_volume.addition);
   return operation.destroy ? destroyVolumes(operation.destroy.volumes) : null;
 }
