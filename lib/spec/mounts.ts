@@ -6,8 +6,7 @@ import type { ContainerSpec } from './container.js';
 import { MARATHON_ANNOTATION } from './marathon/environment.js';
 import type { Spec } from './parse.js';
 import { PathMarks } from './path-marks.js';
-import { volumePaths } from './shared-volumes.js';
-import { containerPath, containersOf } from './views.js';
+import { containerPath, containersOf, volumePaths } from './views.js';
 
 type Mount = ContainerSpec['mounts'][number];
 

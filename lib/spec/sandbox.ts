@@ -7,8 +7,7 @@ import type { KeyPath, Problem } from '../documents/index.js';
 import type { ContainerSpec } from './container.js';
 import { fetchedName, isArchive } from './mounts.js';
 import type { Spec } from './parse.js';
-import { volumePaths } from './shared-volumes.js';
-import { containerPath, containersOf } from './views.js';
+import { containerPath, containersOf, volumePaths } from './views.js';
 
 /** A directory that the agent adds to a sandbox. A container has at most 80, so each path is compared with all. */
 interface Attached {

@@ -1,7 +1,6 @@
 /** A shared volume is a service that runs nothing and keeps one volume. Services and jobs mount it by its name. */
 import { z } from 'zod';
 import { listOf, sandboxPath, serviceName } from './fields.js';
-import type { Spec } from './parse.js';
 
 export const sharedVolumes = listOf(
   z.strictObject({
@@ -14,11 +13,8 @@ export const sharedVolumes = listOf(
   .default([])
   .describe('Shared volumes. All tasks run on the agent that has them, and see the same files.');
 
-export function writesSharedVolume(spec: Pick<Spec, 'sharedVolumes'>): boolean {
+export function writesSharedVolume(spec: {
+  readonly sharedVolumes: z.output<typeof sharedVolumes>;
+}): boolean {
   return spec.sharedVolumes.some(({ readOnly }) => !readOnly);
-}
-
-/** Where a task has persistent volumes in its sandbox, apart from those of `volumesFrom`. */
-export function volumePaths(spec: Spec): string[] {
-  return [...(spec.kind === 'service' ? spec.volumes : []), ...spec.sharedVolumes].map(({ path }) => path);
 }

@@ -64,3 +64,8 @@ export function findCycle(specs: readonly Spec[]): string[] | undefined {
   }
   return undefined;
 }
+
+/** Where a task has persistent volumes in its sandbox, apart from those of `volumesFrom`. */
+export function volumePaths(spec: Spec): string[] {
+  return [...(spec.kind === 'service' ? spec.volumes : []), ...spec.sharedVolumes].map(({ path }) => path);
+}

@@ -109,6 +109,7 @@ const NIGHTLY_ONLY = [
   'processes/recover-tls',
   'processes/restore-online',
   'processes/storage',
+  'processes/shared-volumes',
   'processes/volume-copies',
   'processes/volume-moves',
   'processes/zookeeper-import',

@@ -47,8 +47,8 @@ export async function followMoves(
     while (!interruption.signal.aborted) {
       for (const move of moves) {
         const line = describeMove(move, names, await waitingReason(operator, move));
-        if (shown.get(move.id) === line) continue;
-        shown.set(move.id, line);
+        if (shown.get(keyOf(move)) === line) continue;
+        shown.set(keyOf(move), line);
         bar.clear();
         context.print(move, () => `${line}\n`);
       }
@@ -58,7 +58,8 @@ export async function followMoves(
       if (bytes > 0) bar.update(Math.floor(bytes / MEGABYTE), null, 'MB copied');
       await new Promise<void>((resolve) => timers.after(POLL_MS, resolve));
       const now = await operator.volumeData.moves().catch(duringOutage);
-      if (now !== null) moves = moves.map((move) => now.find(({ id }) => id === move.id) ?? vanished(move));
+      if (now !== null)
+        moves = moves.map((move) => now.find((one) => keyOf(one) === keyOf(move)) ?? vanished(move));
     }
     bar.clear();
     io.err(
@@ -69,6 +70,11 @@ export async function followMoves(
     bar.clear();
     release();
   }
+}
+
+/** Shared volumes that move together have one id. */
+function keyOf({ name, id }: Move): string {
+  return `${name} ${id}`;
 }
 
 function vanished(move: Move): Move {

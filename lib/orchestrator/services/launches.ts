@@ -10,13 +10,8 @@ import {
 } from '../launch/index.js';
 import { marathonVariables, containersOf } from '../../spec/index.js';
 import { locateShared } from '../sharing/lookup.js';
-import type { Instance, Version } from './records.js';
+import { flatName, type Instance, type Version } from './records.js';
 import type { Rollout } from './rollout.js';
-
-/** The name as a part of task ids and labels. No service has an underscore in its own name. */
-export function flatName(name: string): string {
-  return name.replaceAll('/', '_').slice(-150);
-}
 
 /** One more instance of a stateless service, on any agent or on a given one. */
 export function instanceWant(

@@ -3,6 +3,7 @@ import type { Desired, SpecGrant } from '../engine/core.js';
 import { ownerOf, partKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobIdentity } from '../jobs/records.js';
+import type { Share } from '../sharing/share.js';
 import type { Endpoint, ServiceSpec } from '../../spec/index.js';
 
 /** A spec as it was deployed. The current one is in the main record, and earlier ones are `#version/N`. */
@@ -31,15 +32,6 @@ export interface DesiredService extends Desired<ServiceSpec>, Version {
   /** Present once this version was scaled: the numbers that it had since an apply with a condition last set one. */
   readonly scaledFrom?: readonly ServiceSpec['instances'][];
   readonly rollback?: { readonly of: number; readonly reason: string };
-}
-
-/** A shared volume as a task was given it. */
-export interface Share {
-  /** The service that keeps it. */
-  readonly from: string;
-  readonly reservation: string;
-  readonly writes: boolean;
-  readonly limitMb?: number | undefined;
 }
 
 /** `#instance/ID`. It is written before its tasks are launched. */
@@ -278,6 +270,11 @@ export interface Scaling {
   readonly changedMs: number;
   /** Since when fewer instances would do, and the most that were needed in that time. */
   readonly low: { readonly sinceMs: number; readonly count: number } | null;
+}
+
+/** The name as a part of task ids and labels. No service has an underscore in its own name. */
+export function flatName(name: string): string {
+  return name.replaceAll('/', '_').slice(-150);
 }
 
 /** Reads one service's records, and names their keys. */

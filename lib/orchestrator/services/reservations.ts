@@ -19,8 +19,7 @@ import type { World } from '../engine/world.js';
 import { demandOf, portResources, requestOf } from '../launch/index.js';
 import type { ServiceSpec } from '../../spec/index.js';
 import { spaceToGrow } from './growth.js';
-import { flatName } from './launches.js';
-import type { Release, ServiceRecords, Slot } from './records.js';
+import { flatName, type Release, type ServiceRecords, type Slot } from './records.js';
 
 export interface Holding {
   readonly all: Resources;

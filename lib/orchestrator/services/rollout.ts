@@ -1,5 +1,5 @@
 import type { ServiceSpec } from '../../spec/index.js';
-import { sharingObstacle } from '../sharing/instances.js';
+import { locateShared, volumeOwners } from '../sharing/lookup.js';
 import { absentCount } from './absent.js';
 import type { Inputs } from './inputs.js';
 import { isActive, type Member, type Pass } from './pass.js';
@@ -79,7 +79,11 @@ export class Rollout {
   }
 
   obstacleTo(version: Version): string | null {
-    return this.inputs.obstacle(version) ?? sharingObstacle(this.pass, version.spec);
+    this.pass.watches.push(...volumeOwners(version.spec.sharedVolumes));
+    const located = locateShared(this.pass.world, version.spec);
+    return (
+      this.inputs.obstacle(version) ?? (located !== null && 'obstacle' in located ? located.obstacle : null)
+    );
   }
 
   isCurrent(member: Member): boolean {

@@ -14,11 +14,11 @@ import { portVariable, type ServiceSpec } from '../../spec/index.js';
 import { borrowersIn } from '../sharing/users.js';
 import { whyUnusable } from './absent.js';
 import { grow, spaceToGrow } from './growth.js';
-import { flatName, launchInstance } from './launches.js';
+import { launchInstance } from './launches.js';
 import { stepMoves } from './moves.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import { takesTasks, type AgentFacts } from '../engine/world.js';
-import { isHeld, type Instance, type Slot, type Version } from './records.js';
+import { flatName, isHeld, type Instance, type Slot, type Version } from './records.js';
 import {
   holdingOf,
   portsOf,

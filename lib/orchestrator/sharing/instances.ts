@@ -2,18 +2,10 @@
 import { writesSharedVolume, type ServiceSpec } from '../../spec/index.js';
 import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import type { Pass } from '../services/pass.js';
 import type { Instance } from '../services/records.js';
 import type { Rollout } from '../services/rollout.js';
-import { isClosed, locateShared, sharedSlot, volumeOwners } from './lookup.js';
+import { isClosed, sharedSlot } from './lookup.js';
 import { borrowersIn, mounts, nameSome, standingSpec } from './users.js';
-
-/** Why no instance of the spec can start. */
-export function sharingObstacle(pass: Pass, spec: ServiceSpec): string | null {
-  pass.watches.push(...volumeOwners(spec.sharedVolumes));
-  const located = locateShared(pass.world, spec);
-  return located !== null && 'obstacle' in located ? located.obstacle : null;
-}
 
 /** Stops the instances whose volume is about to be copied, was replaced, or has another limit. */
 export function stopDisplaced(rollout: Rollout): void {

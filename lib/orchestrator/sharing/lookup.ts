@@ -6,8 +6,9 @@ import { ownerOf, type Owner } from '../engine/records.js';
 import { takesTasks, type World } from '../engine/world.js';
 import { whyUnusable } from '../services/absent.js';
 import { movesOf, type Move } from '../services/move-records.js';
-import { ServiceRecords, type Share, type Slot } from '../services/records.js';
+import { ServiceRecords, type Slot } from '../services/records.js';
 import { holdingOf, volumePath } from '../services/reservations.js';
+import type { Share } from './share.js';
 
 export interface Located {
   readonly agentId: string;

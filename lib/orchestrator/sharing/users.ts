@@ -3,7 +3,7 @@ import type { ServiceSpec, Spec } from '../../spec/index.js';
 import type { Desired } from '../engine/core.js';
 import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import type { Share } from '../services/records.js';
+import type { Share } from './share.js';
 
 /** The tasks of an instance or an attempt that may still have the volume mounted. */
 export interface Borrower extends Share {

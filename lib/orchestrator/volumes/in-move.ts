@@ -4,6 +4,7 @@ import { volumeId, type Resources } from '../../resources/index.js';
 import type { World } from '../engine/world.js';
 import { isUnderWay, movesOf } from '../services/move-records.js';
 import { reservationLabel } from '../services/reservations.js';
+import { borrowersIn } from '../sharing/users.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
 
 /** `VolumeStatus.move` describes them. */
@@ -23,10 +24,16 @@ export function partsInMoves(world: World): Map<string | undefined, Part> {
   return parts;
 }
 
-/** Throws VOLUME_IN_USE for the source or the target of a move. */
+/** Throws VOLUME_IN_USE for the source or the target of a move, and for a shared volume that a task has. */
 export function checkMayDestroy(world: World, volumes: Resources): void {
   const parts = partsInMoves(world);
+  const borrowers = borrowersIn(world);
   for (const volume of volumes) {
+    if (borrowers.some(({ reservation }) => reservation === reservationLabel(volume)))
+      throw new TepuiError(
+        'VOLUME_IN_USE',
+        `tasks share the volume ${volumeId(volume)}; stop their services first`,
+      );
     const part = parts.get(reservationLabel(volume));
     if (part === 'source' || part === 'target')
       throw new TepuiError(

@@ -137,6 +137,11 @@ function invalid(message: string): never {
 
 function findSubject(world: World, access: Access, { name, ordinal }: api.MoveInstanceRequest): Subject {
   const { records, desired } = findService(world, access, 'service.write', name);
+  const [shared] = desired.spec.sharedVolumes;
+  if (shared !== undefined)
+    invalid(
+      `service ${records.name} runs where its volumes are; run \`tepui services move ${shared.from} 0\``,
+    );
   if (!desired.spec.stateful)
     invalid(
       `service ${records.name} is not stateful; \`tepui services kill\` starts an instance anew on any agent`,

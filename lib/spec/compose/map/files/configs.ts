@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import type { Frame, Workload } from '../frame.js';
-import type { LocalFile } from './index.js';
+import type { LocalFile } from './local-file.js';
 
 const READABLE = 0o444;
 

@@ -1,21 +1,13 @@
 /** Local files travel with the spec in its `bundle`, and are mounted from the sandbox. */
 import { posix } from 'node:path';
-import type { KeyPath } from '../../../../documents/index.js';
 import { BUNDLE_DIRECTORY, MAX_BUNDLE_BYTES } from '../../../bundle.js';
 import type { Frame, Workload } from '../frame.js';
 import { packEntries } from './archive.js';
+import type { LocalFile } from './local-file.js';
 import { TOO_LARGE_REMEDY, TreeReader } from './tree.js';
 
+export type { LocalFile };
 export { configsOf } from './configs.js';
-
-export interface LocalFile {
-  readonly at: KeyPath;
-  /** The absolute path of a file or directory, or the content. */
-  readonly source: string | Buffer;
-  readonly target: string;
-  readonly readOnly: boolean;
-  readonly mode?: number | undefined;
-}
 
 /** `directories` are the targets of the service's volumes and tmpfs mounts. */
 export function mapLocalFiles(

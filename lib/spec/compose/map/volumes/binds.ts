@@ -20,7 +20,9 @@ function writtenSource({ loaded }: Frame, { at, mount }: Use): string {
 export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: readonly Use[]): Bind | undefined {
   const { at, mount, target, readOnly } = use;
   const [source, written] = [mount.source!, writtenSource(frame, use)];
-  const refuse = (text: string): undefined => void frame.error(at, text);
+  const refuse = (text: string): undefined => {
+    frame.error(at, text);
+  };
   if (ENGINE_SOCKET.test(source))
     return refuse(
       `${written} is Docker's, and agents run containers without Docker. Remove this service: the cluster has its own balancer (\`ports\`), logs and web UI`,

@@ -1,0 +1,10 @@
+import type { KeyPath } from '../../../../documents/index.js';
+
+export interface LocalFile {
+  readonly at: KeyPath;
+  /** The absolute path of a file or directory, or the content. */
+  readonly source: string | Buffer;
+  readonly target: string;
+  readonly readOnly: boolean;
+  readonly mode?: number | undefined;
+}

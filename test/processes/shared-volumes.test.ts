@@ -1,0 +1,152 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { Operator } from '../../lib/client/index.js';
+import type { JobInput, ServiceInput } from '../../lib/spec/index.js';
+import { authService } from '../../lib/wire/index.js';
+import { eventually } from '../support/eventually.js';
+import { PATIENCE_MS, VolumeCluster } from '../support/volume-cluster.js';
+
+const small = { cpus: 0.1, mem: 32, role: 'shop' };
+const uses = (...names: string[]) => ({ sharedVolumes: names.map((from) => ({ from, path: from })) });
+const volume = (name: string): ServiceInput => ({
+  name,
+  role: 'shop',
+  shared: true,
+  volumes: [{ path: 'data', size: 1, unlimited: true }],
+});
+const service = (name: string, command: string, ...volumes: string[]): ServiceInput => ({
+  ...small,
+  ...uses(...volumes),
+  name,
+  command: `${command}; exec sleep 600`,
+  update: { stableFor: 0.1 },
+});
+const job = (name: string, command: string, ...volumes: string[]): JobInput => ({
+  ...small,
+  ...uses(...volumes),
+  kind: 'job',
+  name,
+  command,
+});
+
+const STACK = [
+  volume('v1'),
+  volume('v2'),
+  job('seed', 'echo seeded > v1/seed', 'v1'),
+  { ...service('a', 'cat v1/seed >> v1/log', 'v1'), instances: 2, dependsOn: ['job:seed'] },
+  service('b', 'echo b >> v2/log', 'v1', 'v2'),
+];
+
+describe('shared volumes on a secure cluster', function () {
+  this.timeout(300_000);
+  let cluster: VolumeCluster;
+
+  const read = async (name: string, file: string): Promise<string> =>
+    fs.readFileSync(await cluster.file(name, file), 'utf8');
+  const holds = (name: string, file: string, text: string): Promise<unknown> =>
+    eventually(async () => (await read(name, file)) === text, PATIENCE_MS);
+
+  async function deploy(): Promise<void> {
+    await cluster.operator.services.apply(STACK);
+    for (const name of ['a', 'b']) await cluster.healthy(name);
+  }
+
+  before(async () => {
+    cluster = await VolumeCluster.start({ masters: 1, agents: 2, secure: true });
+    await deploy();
+  });
+  after(() => cluster.stop());
+
+  it('are filled by a job before the replicas of a service first start, which all write to them', async () => {
+    await holds('v1', 'log', 'seeded\nseeded\n');
+    assert.match((await cluster.succeeds('services')).out, /^v1 +healthy/m);
+  });
+
+  it('can have a job as their only user', async () => {
+    await cluster.operator.services.apply([
+      volume('v3'),
+      { ...job('count', 'echo run >> v3/log', 'v3'), manual: true },
+    ]);
+    for (let run = 0; run < 2; run++) await cluster.succeeds('jobs run count --wait');
+    assert.equal(await read('v3', 'log'), 'run\nrun\n');
+  });
+
+  it('are neither replaced nor destroyed under their users', async () => {
+    const { id, agentName, inUse } = await cluster.volumeOf('v1');
+    assert.ok(inUse);
+    for (const line of [
+      'volumes import v1 0 --yes',
+      'services remove v1 --volumes --yes',
+      `volumes remove ${agentName} ${id} --yes`,
+    ])
+      assert.match((await cluster.tepui(line)).err, /VOLUME_IN_USE/, line);
+    assert.equal(await read('v1', 'seed'), 'seeded\n');
+  });
+
+  it("cannot be mounted by another team's service", async () => {
+    const { operator, dev } = cluster;
+    const rules = [
+      { actions: ['service.write', 'task.launch', 'volume.export', 'volume.import'], roles: ['blog'] },
+    ];
+    await operator.invoke(authService.methods.putPolicies, { policies: [{ name: 'blog', rules }] });
+    const { token } = await operator.invoke(authService.methods.createToken, {
+      principal: 'blog',
+      policies: ['blog'],
+    });
+    const other = new Operator({ ...dev.connection, token, timeoutMs: PATIENCE_MS });
+    try {
+      const thief = { ...service('thief', 'true', 'v1'), user: 'nobody' };
+      await assert.rejects(other.services.apply([thief]), { code: 'PERMISSION_DENIED' });
+      await assert.rejects(
+        other.services.apply([{ ...thief, role: 'blog' }]),
+        /no shared volume v1 in the role blog/,
+      );
+    } finally {
+      other.close();
+    }
+  });
+
+  it('move together, and their users follow', async () => {
+    const to = (await cluster.volumeOf('v2')).agentName === 'a1' ? 'a2' : 'a1';
+    await cluster.succeeds(`services move v2 0 --to ${to}`);
+    await holds('v1', 'log', 'seeded\n'.repeat(4));
+    await holds('v2', 'log', 'b\nb\n');
+    assert.equal((await cluster.volumeOf('v1')).agentName, to);
+    await eventually(() => cluster.directories('v1').length === 1, PATIENCE_MS);
+  });
+
+  it('leave a drained agent with their users', async () => {
+    const from = (await cluster.volumeOf('v1')).agentName;
+    await cluster.succeeds(`agents drain ${from} --move-volumes`);
+    await holds('v1', 'log', 'seeded\n'.repeat(6));
+    assert.notEqual((await cluster.volumeOf('v2')).agentName, from);
+  });
+
+  it('take an import while their users are stopped, and outlive a deletion', async () => {
+    const archive = path.join(cluster.dev.dir, 'v2.tar');
+    await holds('v2', 'log', 'b\n'.repeat(3));
+    await cluster.succeeds(`volumes export v2 0 -f ${archive}`);
+    fs.writeFileSync(await cluster.file('v2', 'log'), 'spoilt\n');
+    await cluster.succeeds('delete a b seed v1 v2');
+    await cluster.succeeds(`volumes import v2 0 -f ${archive} --yes`);
+    await deploy();
+    await holds('v2', 'log', 'b\n'.repeat(4));
+  });
+
+  it('start no user with an empty directory if theirs has vanished', async () => {
+    await cluster.succeeds('services stop b');
+    fs.rmSync(await cluster.file('v2', ''), { recursive: true });
+    await cluster.succeeds('services start b --detach');
+    await eventually(
+      async () => /has held data, but .* is missing/.test((await cluster.succeeds('services show b')).out),
+      PATIENCE_MS,
+    );
+    assert.deepEqual(cluster.directories('v2'), []);
+  });
+
+  it('are deleted together with their users', async () => {
+    await cluster.succeeds('delete a b seed v1 v2 --volumes --yes');
+    await eventually(() => cluster.directories('v1').length === 0, PATIENCE_MS);
+  });
+});
