@@ -1,4 +1,5 @@
 /** Reads `NAME=value` lines by the rules of Compose's environment files. No message shows a value: it may be a password. */
+import { interpolate, type Lookup } from './interpolate.js';
 
 export interface LineRemark {
   readonly line: number;
@@ -7,6 +8,8 @@ export interface LineRemark {
 
 export interface EnvFile {
   readonly values: ReadonlyMap<string, string>;
+  /** Where each value begins. */
+  readonly lineOf: ReadonlyMap<string, number>;
   readonly problems: readonly LineRemark[];
   readonly warnings: readonly LineRemark[];
 }
@@ -16,17 +19,31 @@ export interface EnvFileOptions {
   readonly raw?: boolean;
   /** What earlier files have set, which values may refer to. */
   readonly known?: ReadonlyMap<string, string>;
+  /**
+   * Reads exactly as Compose does, with these variables, which win over the file's own in references. A line with only
+   * a name takes its value from them, and a reference to an unset variable is empty.
+   */
+  readonly inherited?: Lookup;
 }
 
 /** References can double a value with each line. */
 const MAX_TOTAL_CHARACTERS = 4 << 20;
 
 const NAME = /^\s*(?:export\s+)?([^\s=:"'`#$]+)\s*(?:=|:(?=\s|$))/;
+const COMPOSE_NAME = /^\s*(?:export\s+)?([^\s=:"'`#$]+)\s*(?:([=:])|$)/;
 const QUOTED: Readonly<Record<string, RegExp>> = {
   '"': /^"((?:[^"\\]|\\.)*)"/s,
   "'": /^'((?:[^'\\]|\\.)*)'/s,
 };
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '\\': '\\', '"': '"', $: '$' };
+const COMPOSE_ESCAPES: Readonly<Record<string, string>> = {
+  ...ESCAPES,
+  a: '\x07',
+  b: '\b',
+  f: '\f',
+  v: '\v',
+  $: '$$',
+};
 const REFERENCE = /\$\$|\$([A-Za-z_]\w*)|\$\{(?:([A-Za-z_]\w*)(?:(:?[-?])([^${}]*))?\})?/g;
 const ESCAPE_OR_REFERENCE = new RegExp(String.raw`\\[nrt\\"$]|${REFERENCE.source}`, 'g');
 const AS_WRITTEN = 'To keep it as it is written, put the value in single quotes';
@@ -34,12 +51,13 @@ const AS_WRITTEN = 'To keep it as it is written, put the value in single quotes'
 export function parseEnvFile(text: string, options: EnvFileOptions = {}): EnvFile {
   const reader = new EnvReader(text, options);
   reader.readAll();
-  const { values, problems, warnings } = reader;
-  return { values, problems, warnings };
+  const { values, lineOf, problems, warnings } = reader;
+  return { values, lineOf, problems, warnings };
 }
 
 class EnvReader {
   readonly values: Map<string, string> = new Map();
+  readonly lineOf: Map<string, number> = new Map();
   readonly problems: LineRemark[] = [];
   readonly warnings: LineRemark[] = [];
   private readonly lines: readonly string[];
@@ -65,23 +83,32 @@ class EnvReader {
   }
 
   private readVariable(written: string): void {
-    const [start, name] = NAME.exec(written) ?? [];
+    const { raw, inherited } = this.options;
+    const [start, name, separator] = (inherited === undefined ? NAME : COMPOSE_NAME).exec(written) ?? [];
     if (start === undefined || name === undefined) return this.refuse(whyNoVariable(written));
     if (/[\p{Cc}\p{Cf}]/u.test(name))
       return this.refuse('the name has an invisible character: type it again');
     const rest = written.slice(start.length);
-    const value = this.options.raw === true ? rest : this.readValue(name, rest);
+    const isBare = inherited !== undefined && separator === undefined;
+    const value = isBare ? inherited(name) : raw === true ? rest : this.readValue(name, rest);
+    if (value === undefined) return;
     if (this.values.has(name)) this.warn(`${name} is set twice, and the last value counts`);
     this.values.set(name, value);
+    this.lineOf.set(name, this.line);
   }
 
   private readValue(name: string, rest: string): string {
     const quote = rest.trimStart().charAt(0);
     if (quote === '"' || quote === "'") return this.readQuoted(name, rest.trimStart(), quote);
-    const plain = rest.replace(/\s#.*/s, '').trim();
+    const isCompose = this.options.inherited !== undefined;
+    const plain = (isCompose ? rest.trimStart().replace(/ #.*/s, '') : rest.replace(/\s#.*/s, '')).trim();
+    if (isCompose && /^\s+#/.test(rest))
+      this.warn(
+        `Compose takes the comment after ${name}= for its value. Write ${name}="" before the comment`,
+      );
     if (/^[“”„‘’`]/.test(plain))
       this.warn(`the quotes of ${name} are neither " nor ', so they are part of its value`);
-    return this.expand(name, plain, REFERENCE);
+    return isCompose ? this.interpolate(name, plain) : this.expand(name, plain, REFERENCE);
   }
 
   /** The value may go on over several lines. */
@@ -103,7 +130,32 @@ class EnvReader {
           ? `the value of ${name} has no closing ${quote} before line ${this.next}, where more text follows it`
           : `text follows the closing ${quote} of ${name}. Write \\${quote} for a quote inside the value`,
       );
-    return quote === "'" ? inner.replaceAll("\\'", "'") : this.expand(name, inner, ESCAPE_OR_REFERENCE);
+    if (quote === "'") return inner.replaceAll("\\'", "'");
+    if (this.options.inherited === undefined) return this.expand(name, inner, ESCAPE_OR_REFERENCE);
+    const unescaped = inner.replaceAll(
+      /\\(?:0([0-3][0-7]{2})|(.))/g,
+      (written, octal?: string, letter?: string) =>
+        octal === undefined
+          ? (COMPOSE_ESCAPES[letter!] ?? written)
+          : String.fromCodePoint(Number.parseInt(octal, 8)),
+    );
+    return this.interpolate(name, unescaped);
+  }
+
+  private interpolate(name: string, value: string): string {
+    const { inherited, known } = this.options;
+    const { text, unset, problem } = interpolate(
+      value,
+      (other) => inherited?.(other) ?? this.values.get(other) ?? known?.get(other),
+    );
+    if (problem !== undefined) this.refuse(`${name} ${problem}`);
+    // What follows a bare $ may be the rest of a password.
+    for (const other of new Set(unset)) {
+      const shown = value.includes(`\${${other}}`) ? `\${${other}}` : 'a $NAME';
+      this.warn(`${name} has ${shown} that is not set, and counts as empty. ${AS_WRITTEN}`);
+    }
+    this.characters += text.length;
+    return text;
   }
 
   private expand(name: string, value: string, pattern: RegExp): string {

@@ -12,7 +12,7 @@ import {
 import type { Document, YAMLError } from 'yaml';
 import { TepuiError, type ErrorCode } from '../base/index.js';
 import { withoutJsonComments } from './json-comments.js';
-import { findMisreadings } from './misreadings.js';
+import { findMisreadings, type Dialect } from './misreadings.js';
 import { readInput } from './input/index.js';
 import type { KeyPath } from './shape.js';
 
@@ -43,13 +43,13 @@ export interface SourceDocument {
 }
 
 /** What kind of file is read, for errors. */
-interface Purpose {
+interface Purpose extends Dialect {
   readonly code: ErrorCode;
   readonly noun: string;
   /** Makes a warning of a value that is certainly misread, for files that must never stop a server from starting. */
   readonly lenient?: boolean;
-  /** Matches the keys under which a value may well contain a `#`. */
-  readonly freeText?: RegExp;
+  /** Rewrites what is not YAML, but is taken by the format's own parser. It keeps every line in its place. */
+  readonly repair?: (text: string) => string;
   /** Refuses a file of another kind. */
   readonly recognize?: (text: string) => { readonly offset: number; readonly why: string } | undefined;
 }
@@ -61,54 +61,14 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
 
 /** As `readDocuments`, for the content of a file. */
 export function parseDocuments(name: string, bytes: Buffer, purpose: Purpose): SourceDocument[] {
-  const { code } = purpose;
-  const { text, lossy } = decodeText(name, bytes, purpose);
-  const lines = new LineCounter();
-  const lineAt = (offset: number): number => lines.linePos(offset).line;
-  const refusal = (offset: number, why: string): TepuiError =>
-    new TepuiError(code, `${name}: line ${lineAt(offset)}: ${why}`);
-  const source = withoutJsonComments(name, withPlainSpacing(text));
-  const documents = parse(source, lines);
-  const foreign = purpose.recognize?.(source);
-  if (foreign !== undefined) throw refusal(foreign.offset, foreign.why);
-  const [error] = documents.flatMap(({ errors }) => errors);
-  if (error !== undefined) {
-    if (/^```/m.test(text))
-      throw new TepuiError(code, `${name} has Markdown fences: remove the lines with \`\`\``);
-    // Cron expressions and `@zone` begin with characters that YAML reserves.
-    const line = text.split(/\r\n?|\n/)[lineAt(error.pos[0]) - 1] ?? '';
-    const [, reserved] = /(?:^ *-|:)[ []+([@!%`]|\*(?=[\s/])|[>|](?=[^\s\d+-]))/.exec(line) ?? [];
-    if (reserved !== undefined)
-      throw refusal(error.pos[0], `a value that begins with ${reserved} must be in quotes`);
-    throw new TepuiError(code, `${name} is not YAML: line ${lineAt(error.pos[0])}: ${syntaxProblem(error)}`);
-  }
+  const { source, documents, lineAt } = parseSyntax(name, bytes, purpose);
   const lineFinder = lineFinders(source);
-  const filled = documents.filter(isFilled);
-  return filled.map((document, index) => {
-    const warnings = findMisreadings(document, source, purpose.freeText).map(({ offset, text, certain }) => {
-      if (certain && purpose.lenient !== true) throw refusal(offset, text);
-      return `line ${lineAt(offset)}: ${text}`;
-    });
+  return documents.map(({ document, warnings }, index) => {
     visit(document, {
       Scalar(role, scalar) {
-        const { value, source = '', range } = scalar;
-        if (lossy && source.includes('\u{fffd}')) {
-          throw refusal(
-            range?.[0] ?? 0,
-            'the text is not UTF-8 (Latin-1 or Windows-1252?): save the file as UTF-8',
-          );
-        }
+        const { value, source = '' } = scalar;
         if (typeof value === 'string' || typeof value === 'symbol') return;
         scalar.value = role === 'key' ? source : new Unquoted(value, source);
-      },
-      Alias(_, alias) {
-        if (alias.resolve(document) !== undefined) return;
-        throw refusal(
-          alias.range?.[0] ?? 0,
-          filled.slice(0, index).some((earlier) => hasAnchor(earlier, alias.source))
-            ? 'this anchor is in an earlier document, and anchors end at ---. Repeat it here, or write the documents as one list'
-            : 'a value that begins with * must be in quotes, or name an anchor',
-        );
       },
     });
     try {
@@ -122,13 +82,78 @@ export function parseDocuments(name: string, bytes: Buffer, purpose: Purpose): S
     } catch (cause) {
       const offset = findBadMerge(document);
       if (offset !== undefined)
-        throw refusal(
-          offset,
-          '<< merges sections only: write `<<: *name`, with the anchor &name on a section of `key: value` lines',
-        );
-      throw new TepuiError(code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
+        throw new TepuiError(purpose.code, `${name}: line ${lineAt(offset)}: ${BAD_MERGE}`);
+      throw new TepuiError(purpose.code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
     }
   });
+}
+
+export const BAD_MERGE =
+  '<< merges sections only: write `<<: *name`, with the anchor &name on a section of `key: value` lines';
+
+interface Syntax {
+  readonly source: string;
+  /** Every alias in them has its anchor. */
+  readonly documents: readonly { readonly document: Document.Parsed; readonly warnings: readonly string[] }[];
+  readonly lineAt: (offset: number) => number;
+}
+
+/** As `parseDocuments`, for a reader that needs the tags and the line of every value. */
+export function parseSyntax(name: string, bytes: Buffer, purpose: Purpose): Syntax {
+  const { code } = purpose;
+  const { text, lossy } = decodeText(name, bytes, purpose);
+  const { source, lines, documents } = parseOrRepair(
+    withoutJsonComments(name, withPlainSpacing(text)),
+    purpose,
+  );
+  const lineAt = (offset: number): number => lines.linePos(offset).line;
+  const refusal = (offset: number, why: string): TepuiError =>
+    new TepuiError(code, `${name}: line ${lineAt(offset)}: ${why}`);
+  const foreign = purpose.recognize?.(source);
+  if (foreign !== undefined) throw refusal(foreign.offset, foreign.why);
+  const [error] = documents.flatMap(({ errors }) => errors);
+  if (error !== undefined) {
+    if (/^```/m.test(text))
+      throw new TepuiError(code, `${name} has Markdown fences: remove the lines with \`\`\``);
+    // Cron expressions and `@zone` begin with characters that YAML reserves.
+    const line = text.split(/\r\n?|\n/)[lineAt(error.pos[0]) - 1] ?? '';
+    const [, reserved] = /(?:^ *-|:)[ []+([@!%`]|\*(?=[\s/])|[>|](?=[^\s\d+-]))/.exec(line) ?? [];
+    if (reserved !== undefined)
+      throw refusal(error.pos[0], `a value that begins with ${reserved} must be in quotes`);
+    throw new TepuiError(code, `${name} is not YAML: line ${lineAt(error.pos[0])}: ${syntaxProblem(error)}`);
+  }
+  const filled = documents.filter(isFilled);
+  const earlierAnchors = new Set<string>();
+  const checked = filled.map((document) => {
+    const warnings = findMisreadings(document, source, purpose).map(({ offset, text, certain }) => {
+      if (certain && purpose.lenient !== true) throw refusal(offset, text);
+      return `line ${lineAt(offset)}: ${text}`;
+    });
+    const anchors = new Set<string>();
+    visit(document, {
+      Value(_, node) {
+        if (node.anchor !== undefined) anchors.add(node.anchor);
+        if (lossy && isScalar(node) && node.source?.includes('\u{fffd}') === true) {
+          throw refusal(
+            node.range?.[0] ?? 0,
+            'the text is not UTF-8 (Latin-1 or Windows-1252?): save the file as UTF-8',
+          );
+        }
+      },
+      Alias(_, alias) {
+        if (anchors.has(alias.source)) return;
+        throw refusal(
+          alias.range?.[0] ?? 0,
+          earlierAnchors.has(alias.source)
+            ? 'this anchor is in an earlier document, and anchors end at ---. Repeat it here, or write the documents as one list'
+            : 'a value that begins with * must be in quotes, or name an anchor',
+        );
+      },
+    });
+    for (const anchor of anchors) earlierAnchors.add(anchor);
+    return { document, warnings };
+  });
+  return { source, documents: checked, lineAt };
 }
 
 /** The first document's own keys, each with an empty list or section, to see what kind of file this is. It may have faults. */
@@ -139,6 +164,17 @@ export function parseLoosely(text: string): unknown {
   return Object.fromEntries(
     contents.items.map(({ key, value }) => [isScalar(key) ? key.source : '', isSeq(value) ? [] : {}]),
   );
+}
+
+function parseOrRepair(
+  source: string,
+  { repair }: Pick<Purpose, 'repair'>,
+): { readonly source: string; readonly lines: LineCounter; readonly documents: Document.Parsed[] } {
+  const isValid = (all: readonly Document[]): boolean => all.every(({ errors }) => errors.length === 0);
+  const lines = new LineCounter();
+  const documents = parse(source, lines);
+  const repaired = repair === undefined || isValid(documents) ? undefined : parseOrRepair(repair(source), {});
+  return repaired !== undefined && isValid(repaired.documents) ? repaired : { source, lines, documents };
 }
 
 function parse(source: string, lineCounter: LineCounter): Document.Parsed[] {
@@ -170,12 +206,6 @@ function noteRepeatedKeys({ contents, errors }: Document.Parsed): void {
       seen.add(key.value);
     }
   }
-}
-
-function hasAnchor(document: Document, anchor: string): boolean {
-  let found = false;
-  visit(document, { Value: (_, node) => void (found ||= node.anchor === anchor) });
-  return found;
 }
 
 /** The offset of the first `<<` whose value is neither a section nor a list of sections. */
@@ -212,7 +242,12 @@ function lineFinders(source: string): (index: number) => SourceDocument['lineOf'
 
 /** A text file in UTF-8 or UTF-16, with Unix line ends. */
 export function readText(name: string, purpose: Purpose): string {
-  const { text, lossy } = decodeText(name, readBytes(name, purpose), purpose);
+  return parseText(name, readBytes(name, purpose), purpose);
+}
+
+/** As `readText`, for the content of a file. */
+export function parseText(name: string, bytes: Buffer, purpose: Purpose): string {
+  const { text, lossy } = decodeText(name, bytes, purpose);
   if (lossy)
     throw new TepuiError(purpose.code, `${name} is not UTF-8 (Latin-1 or Windows-1252?): save it as UTF-8`);
   return text.replaceAll('\r\n', '\n');

@@ -2,16 +2,20 @@
 export { coerce, isBlank, type Remark } from './coerce.js';
 export { parseEnvFile } from './env-file.js';
 export {
+  BAD_MERGE,
   MAX_FILE_BYTES,
   Unquoted,
   decodeText,
   parseLoosely,
   parseDocuments,
+  parseSyntax,
+  parseText,
   readDocuments,
   readText,
   type SourceDocument,
 } from './file.js';
-export { keyed, problemsOf, type Problem } from './problems.js';
+export { interpolate, type Lookup } from './interpolate.js';
+export { keyed, quoted, problemsOf, type Problem } from './problems.js';
 export {
   alternativeOf,
   alternatives,

@@ -15,8 +15,18 @@ function hasOpenQuote(value: string): boolean {
   return /(?:^|[\s=])["']/.test(value.replaceAll(/(?<=^|[\s=])(?:"[^"]*"|'[^']*')/g, 'x'));
 }
 
-/** `freeText` matches the keys under which a value may well contain a `#`. */
-export function findMisreadings(document: Document, text: string, freeText?: RegExp): Misreading[] {
+export interface Dialect {
+  /** Matches the keys under which a value may well contain a `#`. */
+  readonly freeText?: RegExp;
+  /** The format's own tags, such as `!reset`. */
+  readonly tags?: readonly string[];
+}
+
+export function findMisreadings(
+  document: Document,
+  text: string,
+  { freeText, tags = [] }: Dialect,
+): Misreading[] {
   const found: Misreading[] = [];
   const add = (node: Node, certain: boolean, why: string): void =>
     void found.push({ offset: node.range?.[0] ?? 0, text: why, certain });
@@ -25,7 +35,7 @@ export function findMisreadings(document: Document, text: string, freeText?: Reg
   const checkTag = (node: Node): void => {
     // Some libraries write a lone ! before quoted text.
     const isHarmless = node.tag === '!' && isScalar(node) && node.type !== 'PLAIN';
-    if (node.tag !== undefined && !STANDARD_TAG.test(node.tag) && !isHarmless)
+    if (node.tag !== undefined && !STANDARD_TAG.test(node.tag) && !tags.includes(node.tag) && !isHarmless)
       add(node, true, 'a value that begins with ! must be in quotes: YAML takes its first word for a tag');
   };
   visit(document, {

@@ -96,6 +96,6 @@ function shown(value: unknown, shape: Shape | undefined): string {
 
 const MAX_QUOTED_LENGTH = 60;
 
-function quoted(text: string): string {
+export function quoted(text: string): string {
   return JSON.stringify(text.length > MAX_QUOTED_LENGTH ? `${text.slice(0, MAX_QUOTED_LENGTH)}…` : text);
 }

@@ -44,7 +44,10 @@ export function isOneOff({ schedule, parents, manual }: JobSpec): boolean {
 
 /** A cycle among specs of one kind, as names with the first repeated at the end. */
 export function findCycle(specs: readonly Spec[]): string[] | undefined {
-  const edges = new Map(specs.map((spec) => [spec.name, prerequisitesOf(spec)]));
+  return findCycleIn(new Map(specs.map((spec) => [spec.name, prerequisitesOf(spec)])));
+}
+
+export function findCycleIn(edges: ReadonlyMap<string, readonly string[]>): string[] | undefined {
   const finished = new Set<string>();
   for (const start of edges.keys()) {
     const trail = [start];

@@ -100,6 +100,7 @@ export type Service = Section<{
   /** A range of container ports becomes one entry for each. */
   ports: readonly Port[];
   post_start: readonly Hook[];
+  pre_start: readonly (Hook & Section<{ image: string; per_replica: boolean }>)[];
   pre_stop: readonly Hook[];
   privileged: boolean;
   profiles: readonly string[];
@@ -147,6 +148,7 @@ export type Build = Section<{
   labels: Mapping;
   network: string;
   no_cache: boolean;
+  no_cache_filter: readonly string[];
   platforms: readonly string[];
   privileged: boolean;
   provenance: string;

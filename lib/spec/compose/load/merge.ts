@@ -1,0 +1,43 @@
+/** Compose's rules for a later file over an earlier one. `extends` and `include` follow them too. */
+import { entriesOf, isList, isSection, mapChildren, textAt, type Tree } from './tree.js';
+
+/** Removes what `!reset` marks, and the tags: they reach no further than their own file's merge. */
+export function settled(tree: Tree): Tree {
+  const result = mapChildren(tree, (child) => (child.tag === 'reset' ? undefined : settled(child)));
+  return result.tag === undefined ? result : { ...result, tag: undefined };
+}
+
+/** The tags of `over` stay in the result, since they also hold against the files before both. */
+export function merge(base: Tree, over: Tree): Tree {
+  if (over.tag !== undefined || over.isWhole === true) return over;
+  if (isList(base.value) && isList(over.value)) return { ...over, value: mergeItems(base.value, over.value) };
+  if (!isSection(base.value)) return over;
+  // A network that is only named keeps its settings.
+  if (over.value === null) return base;
+  if (!isSection(over.value) || changesLogDriver(base, over)) return over;
+  const entries = new Map(base.value);
+  for (const [key, child] of entriesOf(over)) {
+    const earlier = entries.get(key);
+    entries.set(key, earlier === undefined ? child : merge(earlier, child));
+  }
+  return { ...over, value: entries };
+}
+
+function mergeItems(base: readonly Tree[], over: readonly Tree[]): Tree[] {
+  const items = new Map<unknown, Tree>();
+  for (const item of [...base, ...over]) items.set(item.identity ?? items.size, item);
+  return [...items.values()];
+}
+
+/** One driver's options mean nothing to another. */
+function changesLogDriver(base: Tree, over: Tree): boolean {
+  const [before, after] = [textAt(base, 'driver'), textAt(over, 'driver')];
+  const { path } = over.origin;
+  return (
+    path.length === 3 &&
+    path[2] === 'logging' &&
+    before !== undefined &&
+    after !== undefined &&
+    before !== after
+  );
+}
