@@ -8,7 +8,17 @@ const built = (file, ...args) => ['node', 'bin/run.js', `dist/${file}.js`, ...ar
 const mocha = (tier) => ['node', 'bin/run.js', 'mocha', '--config', `test/tiers/${tier}.cjs`];
 const OWN_MOUNTS = ['unshare', '--mount'];
 
-const TIERS = ['slow', 'slow-sample', 'in-process', 'clients', 'upgrade', 'frameworks', 'ui', 'deploy'];
+const TIERS = [
+  'slow',
+  'slow-sample',
+  'in-process',
+  'clients',
+  'upgrade',
+  'frameworks',
+  'ui',
+  'deploy',
+  'compose',
+];
 const BENCH = path.join(__dirname, '..', 'bench');
 const BENCHMARKS = (existsSync(BENCH) ? readdirSync(BENCH) : []).filter((name) =>
   existsSync(path.join(BENCH, name, 'main.ts')),

@@ -8,6 +8,7 @@ const SEPARATE = [
   under('browser'),
   under('catalog'),
   under('deploy'),
+  under('foreign/compose'),
   under('foreign/clients'),
   under('frameworks'),
   under('outages'),

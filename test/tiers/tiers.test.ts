@@ -38,6 +38,7 @@ describe('the test tiers', () => {
       'clients',
       'frameworks',
       'catalog',
+      'compose',
       'deploy',
       'outages',
       'stack',
