@@ -1,55 +1,61 @@
 name: lb
 version: 1.0.0
 description: The load balancer on every agent, with HTTPS. The agents need HAProxy
-unauthenticated: true
-binds: { http: 0.0.0.0, https: 0.0.0.0 }
 
 parameters:
-  masters:
-    type: list
-    pattern: '[\w.:\[\]-]+'
-    description: The gRPC addresses of the masters, as the agents reach them.
   httpPort:
-    {
-      type: integer,
-      default: 80,
-      min: 0,
-      max: 65535,
-      description: "Among the agents' `ports`, or 0 for any free one.",
-    }
-  httpsPort: { type: integer, default: 443, min: 0, max: 65535, description: The same for HTTPS. }
+    { type: integer, default: 80, min: 1, max: 65535, description: The port of routes without `lb.port`. }
+  httpsPort:
+    type: integer
+    default: 443
+    min: 0
+    max: 65535
+    description: The port of routes with a certificate. 0 if a proxy in front ends TLS, and sets X-Forwarded-For.
   address: { default: 0.0.0.0, values: [0.0.0.0, 127.0.0.1], description: The IP address that it listens on. }
   label: { default: '', description: 'With `KEY=VALUE`, only services with that label are routed to.' }
+  masters:
+    type: list
+    default: ''
+    pattern: '[\w.:\[\]-]+'
+    description: The gRPC addresses of the masters, if agents do not reach them at those that they advertise.
   tokenSecret:
     default: ''
-    description: With `auth`, the secret that holds a token with `service.read` and `certificate.serve`.
-  caSecret: { default: '', description: "With `tls`, the secret that holds the cluster's CA certificate." }
-  program: { default: tepui, description: The `tepui` program on the agents. }
-  stateFile:
-    { default: '', description: "Where routes and keys are saved; by default below the user's home." }
-  mem: { type: size, default: 512M, description: The memory of `tepui lb` and HAProxy. }
+    description: With `auth`, a secret with a token to use in place of one that may read all services and certificates.
+  program: { default: '', description: "The `tepui` program on the agents. Default: the agent's own." }
+  mem: { type: size, default: 256M, description: The memory that is set aside. It may use four times that. }
+
+assert:
+  - { that: params.httpPort != params.httpsPort, else: httpPort and httpsPort must differ }
+
+programs:
+  - { name: haproxy, else: 'Install HAProxy 2.6 or later there, as with `apt-get install haproxy`' }
+
+api:
+  actions:
+    - ${% if params.tokenSecret == '' %}service.read${% endif %}
+    - ${% if params.tokenSecret == '' %}certificate.serve${% endif %}
 
 services:
   - name: proxy
     instances: per-agent
-    cpus: 0.5
+    cpus: 0.1
     mem: ${{ params.mem }}
-    limits: { cpus: unlimited }
-    ports:
-      - name: http
-        hostPort: ${% if params.httpPort > 0 %}${{ params.httpPort }}${% endif %}
-      - name: https
-        hostPort: ${% if params.httpsPort > 0 %}${{ params.httpsPort }}${% endif %}
+    limits: { cpus: unlimited, mem: '${{ params.mem | times: 4 }}' }
+    priority: 90
     env:
       TEPUI_MASTERS: "${{ params.masters | join: ',' }}"
-      TEPUI_TLS_CA: ${% if params.caSecret != '' %}ca.pem${% endif %}
+      TEPUI_PROGRAM: ${{ params.program }}
     secrets:
       TEPUI_TOKEN: ${{ params.tokenSecret }}
-    secretFiles:
-      ca.pem: ${{ params.caSecret }}
-    onChange: { secrets: restart }
-    command: >-
-      exec ${{ params.program }} lb --listen "${{ params.address }}:$PORT_HTTP" --https-port "$PORT_HTTPS"
-      ${% if params.label != '' %}--label ${{ params.label }}${% endif %}
-      ${% if params.stateFile != '' %}--state-file ${{ params.stateFile }}${% endif %}
-    ready: { type: tcp, port: http }
+    # Another HOME hides the saved contexts of the host's user, which may hold an admin token.
+    # HAProxy reads the keys from files in TMPDIR, which must not reach a disk.
+    # `tepui apply` reads status.json, to say where a Compose file's ports are served.
+    command: |
+      rm -f status.json
+      export HOME="$MESOS_SANDBOX"
+      [ ! -d /dev/shm ] || export TMPDIR=/dev/shm
+      [ -x "$TEPUI_PROGRAM" ] && command -v node > /dev/null || TEPUI_PROGRAM=${{ params.program | default: 'tepui' }}
+      exec "$TEPUI_PROGRAM" lb --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
+        ${% if params.httpsPort > 0 %}--https-port ${{ params.httpsPort }}${% endif %} \
+        --no-saved-keys --state-file routes --status-file status.json${% if params.label != '' %} --label ${{ params.label }}${% endif %}
+    ready: { command: test -e status.json }

@@ -224,6 +224,7 @@ export class Agent {
           );
           onRegistered(parts, registered, send);
           parts.network.connected(registered.clusterId, registered.servesNetwork === true);
+          parts.logins.connected(registered.servesRegistries === true);
           parts.catalogue.connected(registered.servesNames === true);
         },
         onDisconnected: () => {

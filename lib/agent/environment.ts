@@ -1,4 +1,5 @@
 import { homedir, userInfo } from 'node:os';
+import { fileURLToPath } from 'node:url';
 import type { AgentId } from '../base/index.js';
 import type { ExecutorToRun, TaskToRun } from './types.js';
 
@@ -20,6 +21,8 @@ export interface HostEnvironment {
   readonly lang: string;
   /** Absent for an account without a name, as in containers. */
   readonly user?: string;
+  /** The agent's own `tepui`, which need not be on the PATH. */
+  readonly program?: string;
 }
 
 export function hostEnvironment(): HostEnvironment {
@@ -27,6 +30,7 @@ export function hostEnvironment(): HostEnvironment {
     path: process.env['PATH'] ?? '/usr/local/bin:/usr/bin:/bin',
     home: homeFolder(),
     lang: process.env['LANG'] ?? 'C.UTF-8',
+    program: fileURLToPath(new URL('../../../bin/tepui', import.meta.url)),
     ...ownName(),
   };
 }
@@ -91,6 +95,7 @@ function processEnvironment(setting: ProcessSetting, identity: Identity): Record
     HOME: host.home,
     LANG: host.lang,
     ...(host.user === undefined ? {} : { USER: host.user, LOGNAME: host.user }),
+    ...(host.program !== undefined && { TEPUI_PROGRAM: host.program }),
     LIBPROCESS_PORT: '0',
     MESOS_SLAVE_ID: agentId,
     MESOS_EXECUTOR_ID: executorId,

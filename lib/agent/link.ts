@@ -25,6 +25,7 @@ export interface Registered {
   /** The master answers questions about DNS names. */
   readonly servesNames?: boolean;
   readonly servesNetwork?: boolean;
+  readonly servesRegistries?: boolean;
 }
 
 export interface Launch {

@@ -17,6 +17,7 @@ import { DrainingHolder } from './holder/upgrade.js';
 import { makeFitness } from './host/disk-watch.js';
 import type { Fitness } from './host/fitness.js';
 import { START_TIMEOUT_MS } from './host/settings.js';
+import { RegistryLogins } from './images/index.js';
 import { CONTAINER_SETTINGS } from './images/settings.js';
 import type { AccessOptions } from './isolation/access.js';
 import { isolatorChain } from './isolation/chain.js';
@@ -85,6 +86,7 @@ export interface AgentParts {
   readonly folder: AgentFolder;
   readonly outbox: Outbox;
   readonly questions: Questions;
+  readonly logins: RegistryLogins;
   readonly catalogue: AgentCatalogue;
   readonly dns: AgentDns | undefined;
   readonly network: ClusterNetwork;
@@ -137,6 +139,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     });
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
     const questions = new Questions();
+    const logins = new RegistryLogins(questions);
     const catalogue = new AgentCatalogue(folder.catalogue, questions, logger);
     const network = makeNetwork(options, folder, questions);
     const secrets = new SecretIsolator(questions, new SecretDirectories(path.join(folder.meta, 'secrets')));
@@ -167,6 +170,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
               ),
           (one) => pods.executorOfTask(one),
           network,
+          logins,
           (one) =>
             records
               .volumesOf(one)
@@ -218,6 +222,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       oversubscription,
       outbox,
       questions,
+      logins,
       catalogue,
       dns: makeDns(options, catalogue),
       network,

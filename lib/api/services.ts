@@ -15,6 +15,7 @@ import {
   orchestratorService,
   relayService,
   schedulerService,
+  registriesService,
   secretsService,
   specsService,
   viewsService,
@@ -98,6 +99,12 @@ export const SERVICES: readonly ServiceRow[] = [
     setSecret: 'secret.write',
     deleteSecret: 'secret.write',
     deleteUnusedSecret: 'secret.write',
+  }),
+  row(registriesService, {
+    listRegistries: 'cluster.read',
+    trustRegistry: 'registry.trust',
+    getRegistryLogin: 'registry.push',
+    removeRegistry: 'registry.trust',
   }),
   row(auditService, { listEntries: 'audit.read' }),
   row(jobsService, {

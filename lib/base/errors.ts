@@ -22,6 +22,7 @@ export type ErrorCode =
   | 'UNSUPPORTED'
   | 'CONFIG'
   | 'BAD_SPEC'
+  | 'BUILD_FAILED'
   | 'USAGE'
   | 'NO_LEADER'
   | 'NOT_LEADER'
@@ -129,6 +130,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'A configuration key, file or address is invalid.',
     remedy: 'Correct the configuration; docs/reference/configuration.md lists every key.',
+  },
+  BUILD_FAILED: {
+    certainty: 'not-done',
+    meaning: 'An image could not be built, pushed, or looked up in its registry.',
+    remedy: "No service was changed. Read the builder's output, and apply again.",
   },
   BAD_SPEC: {
     certainty: 'not-done',

@@ -8,7 +8,7 @@ import { withColours } from './colours.js';
 import { findDevClusters, type AddressKind, type DevRecord } from './dev-clusters.js';
 import type { CliIo } from './io.js';
 import { clusterAt, currentContext } from './remembered-cluster.js';
-import { namedContext, readContexts, type SavedContext } from './saved-contexts.js';
+import { namedContext, readContexts, writeContexts, type SavedContext } from './saved-contexts.js';
 import { addWatchFlag, type WatchFlag } from './watch.js';
 
 /** The masters of the cluster that `tepui dev` starts. */
@@ -169,6 +169,29 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
     const addresses = this.addresses(kind);
     // A dev cluster may have fewer masters than the default addresses name.
     return clusterAt(env, kind, this.given(kind) === undefined ? addresses.slice(0, 1) : addresses);
+  }
+
+  get savedRegistry(): string | undefined {
+    return this.remembered()?.registry;
+  }
+
+  /** Returns the name of the saved context that it has changed, or null if the command uses none. */
+  saveRegistry(registry: string | undefined): string | null {
+    const used = JSON.stringify(this.remembered());
+    const saved = readContexts(this.env);
+    const preferred = [
+      this.flags.context,
+      this.env['TEPUI_CONTEXT'],
+      saved.current,
+      ...saved.contexts.keys(),
+    ];
+    const name = preferred.find(
+      (one) => one && used !== undefined && JSON.stringify(saved.contexts.get(one)) === used,
+    );
+    if (!name) return null;
+    saved.contexts.set(name, { ...saved.contexts.get(name)!, registry });
+    writeContexts(this.env, saved);
+    return name;
   }
 
   private given(kind: AddressKind): string | undefined {

@@ -24,6 +24,7 @@ export const EXIT: {
 const BY_CODE: Partial<Record<ErrorCode, number>> = {
   CONFIG: EXIT.usage,
   BAD_SPEC: EXIT.usage,
+  BUILD_FAILED: EXIT.endedBadly,
   USAGE: EXIT.usage,
   TLS: EXIT.usage,
   PORT_IN_USE: EXIT.usage,

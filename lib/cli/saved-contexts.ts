@@ -11,6 +11,8 @@ export interface SavedContext {
   /** PEM. */
   readonly ca?: string | undefined;
   readonly token?: string | undefined;
+  /** Where `apply --build` pushes: `HOST[:PORT][/PATH]`. */
+  readonly registry?: string | undefined;
 }
 
 export interface SavedContexts {
@@ -45,11 +47,11 @@ export function readContexts(env: Env): SavedContexts {
   throw new TepuiError('CONFIG', `${file} is damaged: delete it, and run \`tepui context add\` again`);
 }
 
-function isContext({ masters, servers, ca = '', token = '' }: SavedContext): boolean {
+function isContext({ masters, servers, ca = '', token = '', registry = '' }: SavedContext): boolean {
   return (
     Array.isArray(masters) &&
     Array.isArray(servers) &&
-    [...masters, ...servers, ca, token].every((one) => typeof one === 'string')
+    [...masters, ...servers, ca, token, registry].every((one) => typeof one === 'string')
   );
 }
 

@@ -69,7 +69,9 @@ function declaredIn(world: World, { labels, ports }: ServiceSpec): api.Discovere
       name,
       protocol,
       labels,
-      ...(lb && { lb: routeOf(world, lb) }),
+      ...(lb?.address === undefined
+        ? lb && { lb: routeOf(world, lb) }
+        : { address_lb: { address: lb.address, port: lb.port! } }),
     })),
   };
 }

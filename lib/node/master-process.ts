@@ -240,6 +240,7 @@ class MasterProcess {
         authMode: protection.authMode,
         servesNames: true,
         servesNetwork: true,
+        servesRegistries: true,
         answer: async (agentId, question) =>
           question.kind === 'catalogue' || question.kind === 'name'
             ? { names: await names.answer(agentId, question) }

@@ -3,13 +3,14 @@ import type { AgentId } from '../base/index.js';
 import { TreeGuard, judgeAgentClient } from '../master/access/index.js';
 import { AuditLog, AuditRecorder } from '../master/audit/index.js';
 import type { MasterContext, Authority } from '../master/index.js';
-import { SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
+import { RegistryStore, SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
 import { Throttle } from '../master/throttle/index.js';
 import { checkSecretIsUnused, type OrchestratorView } from '../orchestrator/index.js';
 import type { KeyRing } from '../pki/index.js';
 import { currentState } from '../replica/index.js';
 import {
   auditService,
+  registriesService,
   secretsService,
   type AgentAnswer,
   type NamesQuestion,
@@ -21,6 +22,7 @@ import type { MasterConfig } from './config/schema.js';
 export class Protection {
   readonly tree: TreeGuard;
   readonly secrets: SecretStore;
+  private readonly registries: RegistryStore;
   private readonly context: MasterContext;
   private readonly config: MasterConfig;
   private readonly authority: Authority;
@@ -35,6 +37,7 @@ export class Protection {
     this.audits = config.audit.enabled ?? config.auth !== undefined;
     this.audit = new AuditLog(context, { ...config.audit, enabled: this.audits });
     this.secrets = new SecretStore(context.replica, ring, context.clock);
+    this.registries = new RegistryStore(this.secrets);
   }
 
   /** Returns what stops it. */
@@ -56,6 +59,12 @@ export class Protection {
         secretsService,
         secretsHandlers(this.secrets, (access, name) => checkSecretIsUnused(view.world(), access, name)),
       ),
+      serve(registriesService, {
+        listRegistries: async () => ({ registries: await this.registries.list() }),
+        trustRegistry: (login, { access }) => this.registries.trust(login, access.principal.name),
+        getRegistryLogin: ({ address }) => this.registries.login(address),
+        removeRegistry: ({ address }) => this.registries.remove(address).then(() => ({})),
+      }),
       serve(auditService, { listEntries: (request) => this.audit.list(request) }),
     ];
   }
@@ -70,6 +79,7 @@ export class Protection {
   ): Promise<Partial<AgentAnswer>> {
     const { replica } = this.context;
     if (question.kind === 'access') return judgeAgentClient(this.authority, replica, agentId, question);
+    if (question.kind === 'registry') return { secret: await this.registries.encodedLogin(question.address) };
     if (question.latest === true) await currentState(replica);
     checkSecretIsFor(replica.machine, agentId, question);
     return { secret: await this.secrets.valueOf(question.name) };

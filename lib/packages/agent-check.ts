@@ -14,8 +14,11 @@ interface Check {
   readonly fault: string;
 }
 
-function checksOf({ archives, params }: Installation, { java, allowRoot }: Needs): Check[] {
-  const checks: Check[] = [];
+function checksOf({ archives, params }: Installation, { java, allowRoot, programs }: Needs): Check[] {
+  const checks: Check[] = programs.map((one) => ({
+    test: `PATH="$PATH:/usr/sbin" command -v ${one.name}`,
+    fault: `has no ${one.name}. ${one.else}`,
+  }));
   if (java !== undefined) {
     const { min, max = 999 } = java;
     const range = java.max === undefined ? `${min} or later` : min === max ? min : `${min} to ${max}`;

@@ -2,12 +2,14 @@
 export { agentCheckName, agentCheckOf, type AgentCheck } from './agent-check.js';
 export { givenArchive, resolveArchive, softwareId } from './archives.js';
 export {
+  apiSecrets,
   endpointsIn,
   fullName,
   installationId,
   installationsIn,
   isSameInstallation,
   managerOf,
+  registrySecrets,
   zooKeeperSecrets,
   type Archive,
   type Installation,

@@ -7,6 +7,7 @@ import { Unquoted } from '../documents/index.js';
 import type { FindEndpoints } from './expressions.js';
 import type { Package, Section } from './package.js';
 import type { Settings, Values } from './parameters.js';
+import type { Needs } from './schema.js';
 
 export const ANNOTATION = 'tepui.package';
 
@@ -32,6 +33,17 @@ export interface Installation {
   readonly zookeeper?:
     | { readonly servers: string; readonly path: string; readonly secure: boolean; readonly tls: boolean }
     | undefined;
+  /** How its tasks reach the masters. With `token`, it has one of its own. */
+  readonly api?:
+    | {
+        readonly masters: string;
+        readonly token: boolean;
+        readonly tls: boolean;
+        readonly plaintextToken: boolean;
+      }
+    | undefined;
+  /** It serves a registry that the agents trust. */
+  readonly registry?: Needs['registry'];
   /** Hooks, commands and endpoints, not yet rendered, so that they work without the package's directory. */
   readonly operations: Section;
 }
@@ -66,6 +78,15 @@ export function managerOf(name: string): string {
 export function zooKeeperSecrets(name: string): Readonly<Record<'token' | 'jaas' | 'ca', string>> {
   const prefix = `packages/${name}/zookeeper`;
   return { token: `${prefix}-token`, jaas: `${prefix}-jaas`, ca: `${prefix}-ca` };
+}
+
+export function apiSecrets(name: string): Readonly<Record<'token' | 'ca', string>> {
+  return { token: `packages/${name}/api-token`, ca: `packages/${name}/api-ca` };
+}
+
+export function registrySecrets(name: string): Readonly<Record<'cert' | 'key' | 'users', string>> {
+  const prefix = `packages/${name}/registry`;
+  return { cert: `${prefix}-cert`, key: `${prefix}-key`, users: `${prefix}-users` };
 }
 
 export function annotationOf(installation: Installation): string {

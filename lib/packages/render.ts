@@ -4,7 +4,15 @@ import { isRecord } from '../documents/index.js';
 import { JOB_PREFIX, requiredJobs, type Spec } from '../spec/index.js';
 import { readNative } from '../spec/read/index.js';
 import { Expressions, located, type FindEndpoints } from './expressions.js';
-import { ANNOTATION, annotationOf, fullName, zooKeeperSecrets, type Installation } from './installation.js';
+import {
+  ANNOTATION,
+  annotationOf,
+  apiSecrets,
+  fullName,
+  registrySecrets,
+  zooKeeperSecrets,
+  type Installation,
+} from './installation.js';
 import { keysOf, parsed, refusal, type Package, type Section, type Source } from './package.js';
 import type { Values } from './parameters.js';
 import { needsSchema, operationsSchema, type Needs, type Operations } from './schema.js';
@@ -67,8 +75,34 @@ export function commonKeys({ role, user, constraints, javaHome }: Values) {
   };
 }
 
+/** What each task gets for the package's `zookeeper`, `api` and `registry`. */
+function credentialsOf({ name, zookeeper, api, registry }: Installation) {
+  const [zk, own, served] = [zooKeeperSecrets(name), apiSecrets(name), registrySecrets(name)];
+  return {
+    env: {
+      ...(api && { TEPUI_MASTERS: api.masters }),
+      ...(api?.tls && { TEPUI_TLS_CA: 'api-ca.pem' }),
+      ...(api?.plaintextToken && { TEPUI_ALLOW_PLAINTEXT_TOKEN: 'yes' }),
+    },
+    secrets: {
+      ...(zookeeper?.secure && { ZOOKEEPER_TOKEN: zk.token }),
+      ...(api?.token && { TEPUI_TOKEN: own.token }),
+    },
+    secretFiles: {
+      ...(zookeeper?.secure && { 'zookeeper.jaas': zk.jaas }),
+      ...(zookeeper?.tls && { 'zookeeper-ca.pem': zk.ca }),
+      ...(api?.tls && { 'api-ca.pem': own.ca }),
+      ...(registry && {
+        'registry.crt': served.cert,
+        'registry.key': served.key,
+        'registry.htpasswd': served.users,
+      }),
+    },
+  };
+}
+
 function completed(installation: Installation, { software, ...own }: Section): Section {
-  const { name, archives, zookeeper, params } = installation;
+  const { name, archives, params } = installation;
   const common = commonKeys(params);
   const named = (one: unknown): unknown => (typeof one === 'string' ? fullName(name, one) : one);
   const dependency = (one: unknown): unknown =>
@@ -81,16 +115,10 @@ function completed(installation: Installation, { software, ...own }: Section): S
       throw new TepuiError('BAD_SPEC', `the package has no software ${JSON.stringify(key)}`);
     return { uri: archive.uri, cache: true };
   });
-  const { token, jaas, ca } = zooKeeperSecrets(name);
-  const { secure = false, tls = false } = zookeeper ?? {};
-  const credentials = {
-    secrets: { ...(secure && { ZOOKEEPER_TOKEN: token }), ...sectionOf(own['secrets']) },
-    secretFiles: {
-      ...(secure && { 'zookeeper.jaas': jaas }),
-      ...(tls && { 'zookeeper-ca.pem': ca }),
-      ...sectionOf(own['secretFiles']),
-    },
-  };
+  const given = credentialsOf(installation);
+  const credentials = (['secrets', 'secretFiles'] as const)
+    .filter((key) => Object.keys(given[key]).length > 0)
+    .map((key) => [key, { ...given[key], ...sectionOf(own[key]) }]);
   if (Array.isArray(own['env'])) throw new TepuiError('BAD_SPEC', 'in a package, env must be a map');
   return {
     ...common,
@@ -99,9 +127,9 @@ function completed(installation: Installation, { software, ...own }: Section): S
     ...(own['dependsOn'] !== undefined && { dependsOn: listOf(own['dependsOn']).map(dependency) }),
     ...(own['parents'] !== undefined && { parents: listOf(own['parents']).map(named) }),
     constraints: [...listOf(own['constraints']), ...common.constraints],
-    env: { ...common.env, ...sectionOf(own['env']) },
+    env: { ...common.env, ...given.env, ...sectionOf(own['env']) },
     uris: [...uris, ...listOf(own['uris'])],
-    ...((secure || tls) && credentials),
+    ...Object.fromEntries(credentials),
   };
 }
 

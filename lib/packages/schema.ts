@@ -61,6 +61,9 @@ export const needsSchema = z.strictObject({
   java: z.strictObject({ min: z.int(), max: z.int().optional() }).optional(),
   allowRoot: z.boolean().default(true),
   zookeeper: z.boolean().default(false),
+  programs: z.array(z.strictObject({ name: z.string().regex(/^[\w./-]+$/), else: z.string() })).default([]),
+  api: z.strictObject({ actions: z.array(z.string()).default([]) }).optional(),
+  registry: z.strictObject({ service: z.string(), port: z.string(), host: z.string().optional() }).optional(),
 });
 
 const step = z

@@ -4,6 +4,7 @@ export {
   fingerprintOf,
   newAuthority,
   renewalIntervalMs,
+  selfSignedServer,
 } from './certificates/authority.js';
 export { issueToFiles, publicKeyIn, writeCertificate } from './certificates/certificate-files.js';
 export { renewalProof } from './certificates/renewal-proof.js';

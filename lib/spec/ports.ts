@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import { label, labels, line, portNumber, withShortForm } from './fields.js';
 
+export const MOST_PORTS = 64;
+
 const HOST_NAME = /^(?:\*\.)?[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z\d-]*[a-z\d])?)*$/;
 
 const loadBalancer = z
@@ -9,6 +11,12 @@ const loadBalancer = z
     port: portNumber
       .optional()
       .describe('The port that the load balancer listens on. Default: its shared HTTP port.'),
+    address: z
+      .union([z.ipv4(), z.ipv6()], { error: 'must be an IP address such as 127.0.0.1' })
+      .optional()
+      .describe(
+        "The only address on which `port` is open, such as `127.0.0.1`. Default: the load balancer's own.",
+      ),
     hosts: z
       .array(
         z
@@ -36,7 +44,7 @@ const loadBalancer = z
       .optional()
       .describe('With `true`, plain HTTP is served too. Default: it is redirected to HTTPS.'),
   })
-  .superRefine(({ mode, port, hosts, path, certificate, allowHttp }, context) => {
+  .superRefine(({ mode, port, address, hosts, path, certificate, allowHttp }, context) => {
     const refuse = (key: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [key], message });
     if (certificate === undefined) {
@@ -45,6 +53,9 @@ const loadBalancer = z
     else if (port !== undefined)
       refuse('certificate', "does not go with port: HTTPS is served on the load balancer's --https-port");
     else if (hosts.length === 0) refuse('certificate', 'needs hosts, the names that it is served for');
+    if (address !== undefined && mode !== 'tcp') refuse('address', 'needs mode tcp');
+    if (address !== undefined && /^[0.:]+$/.test(address))
+      refuse('address', 'must be one address; leave it out for all');
     if (mode !== 'tcp') return;
     if (port === undefined) refuse('port', 'is required with mode tcp');
     if (hosts.length > 0) refuse('hosts', 'needs mode http');

@@ -8,8 +8,8 @@ import { checkDockerOptions } from './docker-options.js';
 import { labels, line, text } from './fields.js';
 import { lookups } from './lookups.js';
 import { placement } from './placement.js';
-import { port } from './ports.js';
 import { sharedVolumes } from './shared-volumes.js';
+import { MOST_PORTS, port } from './ports.js';
 import { templateFault } from './templates.js';
 
 export const workloadFields = {
@@ -35,7 +35,11 @@ export const workloadFields = {
     .describe(
       'Services whose endpoints templates see: a name for `lookups.NAME`, then `SERVICE`, `SERVICE:PORT` or `{service, port, optional}`.',
     ),
-  ports: z.array(port).max(64).default([]).describe('Named ports. A name alone asks for any free port.'),
+  ports: z
+    .array(port)
+    .max(MOST_PORTS)
+    .default([])
+    .describe('Named ports. A name alone asks for any free port.'),
   network: line
     .optional()
     .describe(

@@ -138,6 +138,7 @@ describe('stream of an agent over gRPC', () => {
       authMode: '',
       servesNames: false,
       servesNetwork: false,
+      servesRegistries: false,
     };
     assert.deepEqual(await tell(registered), registered);
     const ref = { frameworkId: 'F1' as FrameworkId, taskId: shellTask('t', '').taskId };

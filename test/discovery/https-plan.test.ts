@@ -8,7 +8,10 @@ const secured = (name: string, secret: string, path: string, created_ms: number)
 
 describe("the load balancer's plan for HTTPS", () => {
   it("gives a host the older service's certificate, and says so", () => {
-    const plan = planOf([secured('new', 'b', '/b', 2), secured('old', 'a', '/a', 1)], 80, new Map(), 443);
+    const plan = planOf([secured('new', 'b', '/b', 2), secured('old', 'a', '/a', 1)], {
+      sharedPort: 80,
+      httpsPort: 443,
+    });
     assert.deepEqual(
       [plan.https!.claims.map(({ secret }) => secret), plan.conflicts],
       [['a'], ['the certificate of new is not served for a.test: the older old has one']],
@@ -17,7 +20,7 @@ describe("the load balancer's plan for HTTPS", () => {
 
   it('does not redirect another route of the same host', () => {
     const acme = routed('acme', { hosts: ['a.test'], path: '/.well-known' });
-    const { frontends } = planOf([secured('site', 'a', '', 1), acme], 80, new Map(), 443);
+    const { frontends } = planOf([secured('site', 'a', '', 1), acme], { sharedPort: 80, httpsPort: 443 });
     assert.deepEqual(
       frontends[0]!.rules.map(({ backend, redirects }) => [backend, redirects]),
       [
@@ -28,13 +31,16 @@ describe("the load balancer's plan for HTTPS", () => {
   });
 
   it('warns of a certificate, and redirects nothing, without an HTTPS port', () => {
-    const { frontends, conflicts } = planOf([secured('site', 'a', '', 1)], 80, new Map());
+    const { frontends, conflicts } = planOf([secured('site', 'a', '', 1)], { sharedPort: 80 });
     assert.deepEqual(frontends[0]!.rules, [{ host: 'a.test', path: '', backend: 'site:http' }]);
     assert.match(conflicts.join(), /give --https-port/);
   });
 
   it('gives the HTTPS port to no service', () => {
-    const { frontends, conflicts } = planOf([routed('raw', { mode: 'tcp', port: 443 })], 80, new Map(), 443);
+    const { frontends, conflicts } = planOf([routed('raw', { mode: 'tcp', port: 443 })], {
+      sharedPort: 80,
+      httpsPort: 443,
+    });
     assert.equal(frontends.length, 1);
     assert.match(conflicts.join(), /port 443 serves HTTPS/);
   });

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
-import { planOf } from '../../lib/discovery/balancer/plan.js';
+import { listenerKey, planOf } from '../../lib/discovery/balancer/plan.js';
 import { instance, routed, service } from './samples.js';
-
-const NONE = new Map<number, string>();
 
 describe("the load balancer's plan", () => {
   it('has the ready instances of ports with lb', () => {
@@ -11,11 +9,9 @@ describe("the load balancer's plan", () => {
       instance('fd00::1', 2),
       instance('10.0.0.3', 3, { ready: false }),
     ];
-    const { backends } = planOf(
-      [routed('shop/web', {}, { instances }), service('db', { instances })],
-      80,
-      NONE,
-    );
+    const { backends } = planOf([routed('shop/web', {}, { instances }), service('db', { instances })], {
+      sharedPort: 80,
+    });
     assert.deepEqual(backends, [
       { name: 'shop_web:http', mode: 'http', servers: ['10.0.0.1:1', '[fd00::1]:2'] },
     ]);
@@ -28,7 +24,7 @@ describe("the load balancer's plan", () => {
       routed('host', { hosts: ['a.test'] }),
       routed('api', { hosts: ['a.test'], path: '/api/' }),
     ];
-    const { rules } = planOf(services, 80, NONE).frontends[0]!;
+    const { rules } = planOf(services, { sharedPort: 80 }).frontends[0]!;
     assert.deepEqual(
       rules.map(({ backend }) => backend),
       ['api:http', 'host:http', 'wild:http', 'any:http'],
@@ -40,7 +36,7 @@ describe("the load balancer's plan", () => {
       routed('a', { hosts: ['x.test'] }, { created_ms: 2 }),
       routed('b', { hosts: ['x.test'] }),
     ];
-    const { backends, conflicts } = planOf(services, 80, NONE);
+    const { backends, conflicts } = planOf(services, { sharedPort: 80 });
     assert.deepEqual(
       backends.map(({ name }) => name),
       ['b:http'],
@@ -53,7 +49,7 @@ describe("the load balancer's plan", () => {
       routed('a', { hosts: ['x.test', 'y.test'] }, { created_ms: 2 }),
       routed('b', { hosts: ['x.test'] }),
     ];
-    const { frontends, conflicts } = planOf(services, 80, NONE);
+    const { frontends, conflicts } = planOf(services, { sharedPort: 80 });
     const rules = frontends[0]!.rules.map(({ host, backend }) => `${host} ${backend}`);
     assert.deepEqual([rules, conflicts.length], [['x.test b:http', 'y.test a:http'], 1]);
   });
@@ -65,7 +61,10 @@ describe("the load balancer's plan", () => {
       routed('sly', { path: '/a }\n  bind :22' }),
       routed('fine', { mode: 'tcp', port: 82 }),
     ];
-    const { backends, conflicts } = planOf(services, 80, new Map([[81, 'taken']]));
+    const { backends, conflicts } = planOf(services, {
+      sharedPort: 80,
+      obstacles: new Map([[listenerKey({ port: 81 }), 'taken']]),
+    });
     assert.deepEqual([backends.map(({ name }) => name), conflicts.length], [['fine:http'], 3]);
   });
 });

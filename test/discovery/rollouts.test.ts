@@ -27,7 +27,9 @@ async function running(spec: ServiceInput): Promise<ModelCluster> {
 /** Where the load balancer sends a request for `url`. */
 function serversFor(cluster: ModelCluster, url: string): readonly string[] {
   const { hostname, port, pathname } = new URL(url);
-  const { frontends, backends, conflicts } = planOf([describeService(cluster.truth, 'web')!], 80, new Map());
+  const { frontends, backends, conflicts } = planOf([describeService(cluster.truth, 'web')!], {
+    sharedPort: 80,
+  });
   assert.deepEqual(conflicts, []);
   const rule = frontends
     .find((one) => one.port === Number(port || 80))

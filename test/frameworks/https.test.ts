@@ -10,7 +10,7 @@ import { secretsService } from '../../lib/wire/index.js';
 import { ServiceClient } from '../orchestrator/support/service-client.js';
 import { authority, certificate, type Years } from '../support/certificates.js';
 import { debianPackages } from '../support/debian-packages.js';
-import { DevCluster, TEPUI, freeOffset } from '../support/dev-cluster.js';
+import { DevCluster, freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { TepuiProcess, tepui } from '../support/tepui-process.js';
 import { runTool } from './install.js';
@@ -84,7 +84,7 @@ describe('HTTPS with a real HAProxy', () => {
     client = new ServiceClient(cluster.grpcAddresses);
     temporary = path.join(cluster.dir, 'lb');
     fs.mkdirSync(temporary);
-    const offset = await freeOffset(1);
+    const offset = await freeOffset(2);
     [httpPort, httpsPort] = [offset + 5050, offset + 5060];
     startLb();
     await eventually(
@@ -184,12 +184,9 @@ describe('HTTPS with a real HAProxy', () => {
 
   it('runs on each agent as the package lb', async () => {
     const settings = {
-      masters: cluster.grpcAddresses.join(),
       address: '127.0.0.1',
-      httpPort: 0,
-      httpsPort: 0,
-      program: TEPUI,
-      stateFile: path.join(cluster.dir, 'package/routes'),
+      httpPort: httpPort + 100,
+      httpsPort: httpsPort + 100,
     };
     const flags = Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]);
     const { code, stderr } = await tepui([
@@ -200,8 +197,7 @@ describe('HTTPS with a real HAProxy', () => {
       ...flags,
     ]);
     assert.equal(code, 0, stderr);
-    const { ports } = (await client.healthy('lb/proxy')).instances[0]!;
-    await serves('y.apps.test', 'CN=apps-2 apps https', { port: ports[1]!.port });
+    await serves('y.apps.test', 'CN=apps-2 apps https', { port: httpsPort + 100 });
     await client.remove('lb/proxy');
   });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { userInfo } from 'node:os';
+import path from 'node:path';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { shellTask } from '../support/agent/master-double.js';
 import { isRunning } from '../support/agent/processes.js';
@@ -113,6 +114,7 @@ describe('tasks as processes', () => {
       MESOS_TASK_ID: 'env',
       TEPUI_AGENT_ID: 'A1',
       TEPUI_FRAMEWORK_ID: 'F1',
+      TEPUI_PROGRAM: path.resolve('bin/tepui'),
       TEPUI_TASK_ID: 'env',
     });
   });

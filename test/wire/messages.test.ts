@@ -245,6 +245,7 @@ describe('messages that carry Mesos', () => {
       authMode: '',
       servesNames: false,
       servesNetwork: false,
+      servesRegistries: false,
     };
     assert.deepEqual(codec.decode(codec.encode(registered)), registered);
   });

@@ -10,7 +10,7 @@ type Environment = Readonly<Record<string, string>>;
 export const SANDBOX = '/mnt/mesos/sandbox';
 
 const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-const HOST_VARIABLES = new Set(['PATH', 'HOME', 'LANG', 'USER', 'LOGNAME']);
+const HOST_VARIABLES = new Set(['PATH', 'HOME', 'LANG', 'USER', 'LOGNAME', 'TEPUI_PROGRAM']);
 
 export function argsOf(
   type: ContainerSpec['type'],

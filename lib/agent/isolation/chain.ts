@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { imageIsolators } from '../images/index.js';
+import { imageIsolators, type RegistryLogins } from '../images/index.js';
 import type { AgentFolder } from '../names.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { AgentOptions } from '../options.js';
@@ -27,6 +27,7 @@ export function isolatorChain(
   volumeLimits: (container: Container) => readonly VolumeLimit[],
   podExecutorOf: (container: Container) => Container | undefined,
   network: ClusterNetwork,
+  logins: RegistryLogins,
   writableVolumes: FillerOptions['volumesOf'],
 ): Isolator[] {
   const { clock, logger } = options;
@@ -44,6 +45,7 @@ export function isolatorChain(
     secrets,
     podExecutorOf,
     network,
+    logins,
   );
   return [
     images.image,

@@ -1,5 +1,5 @@
 import type { Access } from '../../auth/index.js';
-import type { SecretStore } from '../../master/secrets/index.js';
+import { REGISTRY_PREFIX, type SecretStore } from '../../master/secrets/index.js';
 import type { Handlers } from '../../net/index.js';
 import { secretName, type SecretsMethods } from '../../wire/index.js';
 
@@ -11,7 +11,10 @@ export function secretsHandlers(
   return {
     async listSecrets({ prefix }, { access }) {
       const { index, secrets } = await store.list(prefix);
-      return { index, secrets: secrets.filter(({ name }) => access.allows('secret.list', { secret: name })) };
+      const listed = secrets.filter(
+        ({ name }) => !name.startsWith(REGISTRY_PREFIX) && access.allows('secret.list', { secret: name }),
+      );
+      return { index, secrets: listed };
     },
     async setSecret({ name: given, value }, { access }) {
       const name = secretName(given);

@@ -2,7 +2,7 @@ import { Option, type Command } from 'commander';
 import { addClientFlags, type Run } from '../context.js';
 import type { ApplyFlags } from '../services/apply-flags.js';
 import { ABANDON_HELP } from './change-service.js';
-import { DEFAULT_FILE_HELP, ROLE_HELP, addVariableFlags } from './spec-flags.js';
+import { DEFAULT_FILE_HELP, REGISTRY_HELP, ROLE_HELP, addVariableFlags } from './spec-flags.js';
 
 export function addApply(program: Command, run: Run): void {
   const command = program
@@ -13,6 +13,16 @@ export function addApply(program: Command, run: Run): void {
     .option('-f, --file <path...>', DEFAULT_FILE_HELP);
   addVariableFlags(command)
     .option('--role <role>', ROLE_HELP)
+    .option('--build', 'Compose: build and push the images of the services with `build`')
+    .addOption(
+      new Option('--builder <program>', 'Compose: what builds (default: the first that works)').choices([
+        'docker',
+        'podman',
+        'buildah',
+      ]),
+    )
+    .option('--registry <name>', REGISTRY_HELP)
+    .option('--no-lb', 'Compose: do not install the package lb for published ports')
     .option('--dry-run', 'show the changes, and make none')
     .option('--strict', 'make warnings errors, which change nothing')
     .option('--prune', 'also delete the services and jobs of the same --manager that the files do not define')

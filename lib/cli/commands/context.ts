@@ -54,12 +54,13 @@ export function addContext(program: Command, run: Run): void {
 
 async function list(context: Context): Promise<number> {
   const { current, contexts } = readContexts(context.io.env);
-  const items = [...contexts].map(([name, { masters, ca, token }]) => ({
+  const items = [...contexts].map(([name, { masters, ca, token, registry = null }]) => ({
     name,
     current: name === current,
     masters,
     tls: ca !== undefined,
     token: token !== undefined,
+    registry,
   }));
   const yesNo = (value: boolean): string => (value ? 'yes' : 'no');
   const rows = items.map((item) => [

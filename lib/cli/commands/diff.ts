@@ -3,7 +3,7 @@ import { addClientFlags, type Run } from '../context.js';
 import { EXIT, describeError, errorJson, exitCodeOf } from '../exit.js';
 import type { ApplyFlags } from '../services/apply-flags.js';
 import { ABANDON_HELP } from './change-service.js';
-import { DEFAULT_FILE_HELP, ROLE_HELP, addVariableFlags } from './spec-flags.js';
+import { DEFAULT_FILE_HELP, REGISTRY_HELP, ROLE_HELP, addVariableFlags } from './spec-flags.js';
 
 export function addDiff(program: Command, run: Run): void {
   const command = program
@@ -14,6 +14,7 @@ export function addDiff(program: Command, run: Run): void {
     .option('-f, --file <path...>', DEFAULT_FILE_HELP);
   addVariableFlags(command)
     .option('--role <role>', ROLE_HELP)
+    .option('--registry <name>', REGISTRY_HELP)
     .option('--prune', 'also show the services and jobs of the same --manager that the files do not define')
     .option('--manager <name>', 'the name that `apply` is given for this set of files')
     .option('--strict', 'make warnings errors')

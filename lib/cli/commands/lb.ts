@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
@@ -33,6 +33,9 @@ interface LbFlags extends ClientFlags {
   readonly include?: readonly string[];
   readonly label?: readonly string[];
   readonly stateFile?: string;
+  readonly statusFile?: string;
+  readonly savedKeys: boolean;
+  readonly onDemand?: boolean;
   readonly print?: boolean;
 }
 
@@ -75,12 +78,18 @@ export function addLb(program: Command, run: Run): void {
       '--state-file <file>',
       'where the last routes, and beside it the certificates, are kept, to start from while no master answers (default: below ~/.local/state/tepui/lb)',
     )
+    .option('--no-saved-keys', 'save no certificates, so that HTTPS needs a master at each start')
+    .option('--status-file <file>', 'keep a JSON list there of the routes, and why any is left out')
+    .option(
+      '--on-demand',
+      'open the ports of --listen and --https-port only while a route needs them, and go on if another program has them',
+    )
     .option('--print', "print HAProxy's configuration, and exit")
     .action((flags: LbFlags) => run(flags, lb));
 }
 
 function lb(context: Context<LbFlags>): Promise<number> {
-  const { listen, label = [], print } = context.flags;
+  const { listen, label = [], print, onDemand } = context.flags;
   if (!/^(?:[\d.]+|\[[\da-f:]+\]):\d{1,5}$/i.test(listen) || listen.endsWith(':0')) {
     throw new TepuiError(
       'USAGE',
@@ -93,10 +102,15 @@ function lb(context: Context<LbFlags>): Promise<number> {
   return withOperator(context, async (operator) => {
     if (print === true) {
       const services = (await operator.invoke(discoveryService.methods.list, {})).services.flatMap(selected);
-      const config = renderConfig(planOf(services, port, new Map()), listen.replace(/:\d+$/, ''), null);
+      const config = renderConfig(
+        planOf(services, { sharedPort: port, onDemand }),
+        listen.replace(/:\d+$/, ''),
+        null,
+      );
       context.print({ config }, () => config);
       return EXIT.done;
     }
+    if (onDemand === true) return serve(context, operator, selected, null);
     const fault = await listenFault(host, port);
     const leftover = fault === null ? null : await takeOver(listen, settingsOf(context));
     if (fault !== null && leftover === null)
@@ -104,7 +118,8 @@ function lb(context: Context<LbFlags>): Promise<number> {
         'PORT_IN_USE',
         `cannot listen on ${listen}: ${fault}; choose another with --listen`,
       );
-    const isOwn = httpsPort === undefined || leftover?.inheritedPorts.includes(httpsPort) === true;
+    const isOwn =
+      httpsPort === undefined || leftover?.inheritedListeners.some((one) => one.port === httpsPort) === true;
     const httpsFault = isOwn ? null : await listenFault(host, httpsPort);
     if (httpsFault !== null)
       throw new TepuiError(
@@ -186,7 +201,7 @@ async function serve(
   const wake = (change: Partial<typeof state>): void => Object.assign(state, change).wake();
   const port = httpsPortOf(flags);
   const certificates = new Certificates({
-    file: `${savedRoutesFile(context)}.certificates`,
+    file: flags.savedKeys ? `${savedRoutesFile(context)}.certificates` : null,
     fetch: async (name) => (await operator.invoke(discoveryService.methods.getCertificate, { name })).pem,
     check: (pem) => haproxy.certificateFault(pem),
     warn,
@@ -194,7 +209,13 @@ async function serve(
   });
   if (port !== undefined) await certificates.load();
   const https = port === undefined ? undefined : { port, certificates };
-  const balancer = new Balancer({ haproxy, listen: flags.listen, https, onApplied: reporter(context, warn) });
+  const balancer = new Balancer({
+    haproxy,
+    listen: flags.listen,
+    https,
+    onDemand: flags.onDemand,
+    onApplied: reporter(context, warn),
+  });
   const stopInterrupts = io.onInterrupt(() => wake({ stopped: true }));
   const timer = setInterval(() => wake({ due: true }), RETRY_MS);
   // A list may be old, so only what a watch sent is saved.
@@ -253,8 +274,13 @@ function reporter(context: Context<LbFlags>, warn: (text: string) => void): (pla
       .filter(({ name, servers }) => known.get(name) !== servers.join())
       .map(({ name, servers }) => `${name}: ${servers.length} ready\n`);
     const secure = plan.https === undefined ? '' : `, and for HTTPS on port ${plan.https.port}`;
-    if (before === null)
-      lines.unshift(`HAProxy listens on ${context.flags.listen}${secure}. Ctrl-C stops it.\n`);
+    const { listen, onDemand, statusFile } = context.flags;
+    const where = onDemand === true ? 'the ports that routes need' : listen + secure;
+    if (before === null) lines.unshift(`HAProxy listens on ${where}. Ctrl-C stops it.\n`);
+    if (statusFile !== undefined) {
+      writeFileSync(`${statusFile}.new`, JSON.stringify(plan.outcomes));
+      renameSync(`${statusFile}.new`, statusFile);
+    }
     for (const conflict of plan.conflicts) if (before?.conflicts.includes(conflict) !== true) warn(conflict);
     context.io.out(context.flags.json === true ? `${JSON.stringify(plan)}\n` : lines.join(''));
     before = plan;

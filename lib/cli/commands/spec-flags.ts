@@ -26,3 +26,6 @@ export function addVariableFlags(command: Command): Command {
     .option('--profile <name>', 'Compose: a profile to turn on; may be repeated', collect)
     .option('--env-file <file>', 'Compose: variables in place of .env; may be repeated', collect);
 }
+
+export const REGISTRY_HELP =
+  "Compose: the registry of built images, such as ghcr.io/acme (default: the context's, or else the cluster's)";

@@ -1,9 +1,11 @@
 /** Takes a Compose project through its steps. */
 import { composeSpecs, type Answers, type ComposeSpecs } from '../../spec/read/index.js';
+import { hostPortStep } from './host-ports.js';
+import { imageStep } from './images.js';
 import type { Action, Step, StepRun } from './steps.js';
 
 /** Actions are performed in this order too, so what is most likely to fail comes first. */
-const STEPS: readonly Step[] = [];
+const STEPS: readonly Step[] = [hostPortStep, imageStep];
 
 export interface Prepared {
   readonly project: ComposeSpecs;

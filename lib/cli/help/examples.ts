@@ -2,6 +2,7 @@
 export const EXAMPLES: readonly string[] = [
   'tepui apply -f shop/',
   'tepui apply -f web.yaml --dry-run',
+  'tepui apply -f compose.yaml --build',
   'tepui apply -f shop/ --var-file production.env --var tag=1.4',
   'tepui diff -f shop/ --var tag=1.5',
   'tepui delete -f shop/',
@@ -75,6 +76,10 @@ export const EXAMPLES: readonly string[] = [
   'tepui context use production',
   'tepui context refresh production',
   'tepui context remove staging',
+  'tepui registries list',
+  'tepui registries show 10.0.0.7:31000',
+  'tepui registries use ghcr.io/acme',
+  'tepui registries remove 10.0.0.7:31000',
   'tepui lb --listen 0.0.0.0:80',
   'tepui completion bash',
 

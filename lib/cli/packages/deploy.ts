@@ -11,8 +11,10 @@ import { driverJar } from '../driver/jar.js';
 import { EXIT } from '../exit.js';
 import { follow } from '../services/follow.js';
 import { warningLines } from '../services/warnings.js';
+import { apiAccessOf, grantApiAccess } from './api-access.js';
 import { checkAgents } from './check-agents.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
+import { checkMayTrust, prepareRegistry, trustRegistry } from './registry.js';
 import { runSteps } from './steps.js';
 import { printInstallation } from './views.js';
 import { installationWarnings } from './warnings.js';
@@ -35,6 +37,8 @@ interface Deployment {
   readonly found: Package;
   readonly name: string;
   readonly before: Installation | undefined;
+  /** Another command installs it on the way, and prints no summary. */
+  readonly isIncidental?: boolean;
 }
 
 function choicesOf({ flags }: Context<DeployFlags>, found: Package, before?: Installation) {
@@ -93,6 +97,12 @@ export function install(context: Context<DeployFlags>, given: string): Promise<n
   });
 }
 
+/** Installs a package of the catalogue with its defaults, for another command. */
+export function installDefault(context: Context, operator: Operator, name: string): Promise<number> {
+  const found = packages.loadPackage(name);
+  return deploy({ context, operator, found, name, before: undefined, isIncidental: true }, false);
+}
+
 export function upgrade(context: Context<DeployFlags>, name: string): Promise<number> {
   return withOperator(context, async (operator) => {
     const before = installed(await allServices(operator), name);
@@ -107,6 +117,7 @@ async function prepare({ context, operator, found, name, before }: Deployment) {
   const { settings, params, needs } = choicesOf(context, found, before);
   const status = await operator.statusOnceLed();
   const zookeeper = needs.zookeeper ? await zooKeeperOf(context, operator, status, name) : undefined;
+  if (needs.registry !== undefined) await checkMayTrust(operator);
   const installation: Installation = {
     name,
     package: found.name,
@@ -116,6 +127,8 @@ async function prepare({ context, operator, found, name, before }: Deployment) {
     settings,
     params,
     zookeeper,
+    api: needs.api && (await apiAccessOf(context, operator, status, needs.api)),
+    registry: needs.registry,
     operations: packages.operationsSection(found),
     ...(await softwareOf(context, needs, before)),
   };
@@ -167,7 +180,8 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
   const stages = [
     () => checkAgents(context, operator, installation, needs),
     ...(upgrading ? [() => hook('beforeUpgrade')] : []),
-    () => applyInOrder(deployment, installation),
+    () => applyInOrder(deployment, installation, needs),
+    () => trustRegistry(context, operator, installation),
     () => hook(upgrading ? 'afterUpgrade' : 'afterInstall'),
   ];
   for (const stage of stages) {
@@ -180,14 +194,19 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
     context.io.err(`tepui: ${name} is not complete; ${remedy}\n`);
     return code;
   }
-  printInstallation(context, await allServices(operator), installation, found);
+  if (deployment.isIncidental !== true)
+    printInstallation(context, await allServices(operator), installation, found);
   return EXIT.done;
 }
 
 async function applyInOrder(
   { context, operator, found, name }: Deployment,
   installation: Installation,
+  needs: Needs,
 ): Promise<number> {
+  if (installation.api !== undefined)
+    await grantApiAccess(context, operator, name, installation.api, needs.api!.actions);
+  if (installation.registry !== undefined) await prepareRegistry(operator, name);
   if (installation.zookeeper !== undefined)
     await grantZooKeeper(context, operator, name, installation.zookeeper);
   const manager = packages.managerOf(name);

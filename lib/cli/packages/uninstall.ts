@@ -5,7 +5,9 @@ import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { follow } from '../services/follow.js';
 import { confirmDeletion, type ConfirmFlags } from '../volumes/confirm.js';
+import { revokeApiAccess } from './api-access.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
+import { checkMayTrust, distrustRegistry } from './registry.js';
 import { runSteps } from './steps.js';
 import { deleteZnodes, revokeZooKeeper } from './zookeeper.js';
 
@@ -23,6 +25,7 @@ export function uninstall(context: Context<UninstallFlags>, name: string): Promi
     const manager = managerOf(name);
     const own = services.filter((one) => one.manager === manager);
     const withVolumes = own.filter(({ spec }) => spec!.volumes.length > 0).map((one) => one.name);
+    if (installation.registry !== undefined) await checkMayTrust(operator);
     if (volumes) await confirmDeletion(context, operator, withVolumes);
     const steps = hooks ? operations.hooks.beforeUninstall : [];
     const hooked = await runSteps(context, operator, name, steps, []);
@@ -44,6 +47,8 @@ export function uninstall(context: Context<UninstallFlags>, name: string): Promi
       own.map((one) => ({ name: one.name, version: null })),
     );
     if (code !== EXIT.done) return code;
+    if (installation.registry !== undefined) await distrustRegistry(context, operator, name);
+    if (installation.api?.token || installation.api?.tls) await revokeApiAccess(operator, name);
     const { frameworks } = operations;
     for (const one of frameworks.length > 0 ? (await operator.frameworks()).items : [])
       if (frameworks.includes(one.name) && one.state !== 'removed') await operator.teardownFramework(one.id);

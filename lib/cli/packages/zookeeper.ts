@@ -2,13 +2,20 @@
 import { TepuiError, type ErrorCode } from '../../base/index.js';
 import { Tree, type ClusterStatus, type Operator } from '../../client/index.js';
 import { zooKeeperSecrets, type Installation } from '../../packages/index.js';
-import { authService, secretsService } from '../../wire/index.js';
+import { authService } from '../../wire/index.js';
 import type { Context } from '../context.js';
+import {
+  createToken,
+  deletePrincipal,
+  deleteSecrets,
+  putPolicy,
+  storeSecret,
+  storedSecrets,
+} from './credentials.js';
 
 type ZooKeeper = NonNullable<Installation['zookeeper']>;
 
 const auth = authService.methods;
-const secrets = secretsService.methods;
 
 /** The name of its policy, its principal and its znode. */
 const principalOf = (name: string): string => `package-${name}`;
@@ -41,10 +48,6 @@ async function withTree(context: Context, action: (tree: Tree) => Promise<unknow
   }
 }
 
-async function storedSecrets(operator: Operator): Promise<Set<string>> {
-  return new Set((await operator.invoke(secrets.listSecrets, {})).secrets.map(({ name }) => name));
-}
-
 /** Repeating it keeps the token, which running tasks use. */
 export async function grantZooKeeper(
   context: Context,
@@ -53,20 +56,15 @@ export async function grantZooKeeper(
   { path, secure, tls }: ZooKeeper,
 ): Promise<void> {
   const names = zooKeeperSecrets(name);
-  const store = (secret: string, text: string) =>
-    operator.invoke(secrets.setSecret, { name: secret, value: Buffer.from(text) });
+  const store = storeSecret.bind(null, operator);
   await withTree(context, (tree) => tree.create(path).catch(unless('NODE_EXISTS')));
   if (tls) await store(names.ca, context.tls!.ca);
   if (!secure || (await storedSecrets(operator)).has(names.jaas)) return;
   const principal = principalOf(name);
   const rules = [{ actions: ['tree.read', 'tree.write'], paths: [path] }];
   const description = `ZooKeeper access of the installed package ${name}`;
-  await operator.invoke(auth.putPolicies, { policies: [{ name: principal, description, rules }] });
-  const { token } = await operator.invoke(auth.createToken, {
-    principal,
-    policies: [principal],
-    description,
-  });
+  await putPolicy(operator, principal, description, rules);
+  const token = await createToken(operator, principal, description);
   await store(names.token, token);
   const module = 'org.apache.zookeeper.server.auth.DigestLoginModule';
   await store(names.jaas, `Client {\n  ${module} required username="${token}" password="${token}";\n};\n`);
@@ -78,13 +76,8 @@ export async function revokeZooKeeper(
   { secure, tls }: ZooKeeper,
 ): Promise<void> {
   if (!secure && !tls) return;
-  const stored = await storedSecrets(operator);
-  if (secure) {
-    await operator.invoke(auth.revokeToken, { principal: principalOf(name) });
-    await operator.invoke(auth.deletePolicy, { name: principalOf(name) });
-  }
-  for (const secret of Object.values(zooKeeperSecrets(name)).filter((one) => stored.has(one)))
-    await operator.invoke(secrets.deleteSecret, { name: secret });
+  if (secure) await deletePrincipal(operator, principalOf(name));
+  await deleteSecrets(operator, Object.values(zooKeeperSecrets(name)));
 }
 
 export function deleteZnodes(context: Context, root: string): Promise<void> {

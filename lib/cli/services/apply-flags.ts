@@ -11,4 +11,9 @@ export interface ApplyFlags extends ClientFlags, VariableSources, ComposeOptions
   readonly manager?: string;
   readonly abandonVolumes?: boolean;
   readonly detach?: boolean;
+  readonly build?: boolean;
+  readonly builder?: 'docker' | 'podman' | 'buildah';
+  readonly registry?: string;
+  /** False with `--no-lb`. */
+  readonly lb?: boolean;
 }

@@ -47,12 +47,17 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
         (describeChanges(changes, schedules) || 'There is nothing to apply or prune.\n') +
         (dryRun ? 'Dry run: nothing was changed.\n' : ''),
     );
-    if (dryRun || detach === true) return EXIT.done;
+    if (dryRun) return EXIT.done;
+    // It loads the packages, which other files have no use for.
+    const ports = files.compose && (await import('../compose/balancer.js'));
+    const absence = (await ports?.provideBalancer(context, operator, specs, changes)) ?? null;
     const awaited = changes
       .filter(({ kind }) => kind === 'service')
       .map(({ name, action, version }) => ({ name, version: action === 'delete' ? null : version }));
     const jobs = changes.filter(({ after }) => after?.kind === 'job' && isOneOff(after));
-    return follow(context, operator, awaited, jobs);
+    const code = detach === true ? EXIT.done : await follow(context, operator, awaited, jobs);
+    if (code === EXIT.done) await ports?.showPorts(context, operator, specs, absence, detach !== true);
+    return code;
   });
 }
 

@@ -4,9 +4,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { parseAddress } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
 import type { Certificates } from './certificates.js';
-import { SERVER_OPTIONS, renderConfig, serverName } from './haproxy-config.js';
+import { SERVER_OPTIONS, renderConfig, serverName, type Listener } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
-import { planOf, type Plan } from './plan.js';
+import { listenerKey, planOf, type Plan } from './plan.js';
+import { routesOf as serviceRoutes } from './routes.js';
 
 export interface BalancerOptions {
   readonly haproxy: Haproxy;
@@ -14,6 +15,8 @@ export interface BalancerOptions {
   readonly listen: string;
   /** HTTPS, on the host of `listen`. */
   readonly https?: { readonly port: number; readonly certificates: Certificates } | undefined;
+  /** See `PlanOptions`. */
+  readonly onDemand?: boolean | undefined;
   /** Called with each plan that has come into force and differs from the one before. */
   readonly onApplied: (plan: Plan) => void;
 }
@@ -35,10 +38,15 @@ export class Balancer {
   }
 
   async apply(services: readonly api.DiscoveredService[]): Promise<void> {
-    const { haproxy, listen, https, onApplied } = this.options;
+    const { haproxy, listen, https, onDemand, onApplied } = this.options;
     if (!haproxy.running) this.applied = null;
-    const plan = planOf(services, parseAddress(listen).port, await this.obstacles(services), https?.port);
-    const pems = (await https?.certificates.select(plan.https!.claims)) ?? this.pems;
+    const plan = planOf(services, {
+      sharedPort: parseAddress(listen).port,
+      httpsPort: https?.port,
+      onDemand,
+      obstacles: await this.obstacles(services),
+    });
+    const pems = (await https?.certificates.select(plan.https?.claims ?? [])) ?? this.pems;
     const hasSamePems = isDeepStrictEqual(pems, this.pems);
     const before = this.applied;
     if (hasSamePems && JSON.stringify(plan) === JSON.stringify(before)) return this.deleteLeaving();
@@ -67,20 +75,33 @@ export class Balancer {
       const partial = { ...before, backends: before.backends.map((one) => wanted.get(one.name) ?? one) };
       if (await this.changeServers(before, partial)) this.applied = partial;
       throw error;
+    } finally {
+      await haproxy.removeCertificates();
     }
   }
 
   /** One port that another program has must not keep all other changes from HAProxy. */
-  private async obstacles(services: readonly api.DiscoveredService[]): Promise<Map<number, string>> {
-    const { host, port: shared } = parseAddress(this.options.listen);
-    const bound = this.applied?.frontends.map(({ port }) => port) ?? this.options.haproxy.inheritedPorts;
-    const own = new Set([0, shared, this.options.https?.port, ...bound]);
-    const versions = services.flatMap((service) => [service, ...service.earlier]);
-    const wanted = new Set(versions.flatMap(({ ports }) => ports.map(({ lb }) => lb?.port ?? 0)));
-    const obstacles = new Map<number, string>();
-    for (const port of wanted) {
-      const why = own.has(port) ? null : await listenFault(host, port);
-      if (why !== null) obstacles.set(port, `the load balancer cannot listen on port ${port} (${why})`);
+  private async obstacles(services: readonly api.DiscoveredService[]): Promise<Map<string, string>> {
+    const { listen, https, onDemand = false, haproxy } = this.options;
+    const { host, port: shared } = parseAddress(listen);
+    const common = [shared, https?.port ?? []].flat().map((port) => ({ port, address: undefined }));
+    const held: readonly Listener[] =
+      this.applied === null ? haproxy.inheritedListeners : listenersOf(this.applied);
+    const own = new Set([...held, ...(onDemand ? [] : common)].map(listenerKey));
+    const routes = services.flatMap((service) => serviceRoutes(service, shared));
+    const wanted = [...routes, ...(routes.some(({ tls }) => tls !== undefined) ? common : [])];
+    const obstacles = new Map<string, string>();
+    for (const [key, { port, address }] of new Map(wanted.map((one) => [listenerKey(one), one]))) {
+      if (own.has(key)) continue;
+      // A port that moves to another address is closed first, and can be tried at the next call.
+      const why =
+        address !== undefined && !mayListenOn(address, host)
+          ? `it listens only on ${host}`
+          : held.some((one) => one.port === port)
+            ? 'it has that port on another address'
+            : await listenFault(address ?? host, port);
+      const where = address === undefined ? `port ${port}` : `port ${port} of ${address}`;
+      if (why !== null) obstacles.set(key, `the load balancer cannot listen on ${where} (${why})`);
     }
     return obstacles;
   }
@@ -122,9 +143,26 @@ export class Balancer {
   }
 }
 
-function routesOf({ frontends }: Plan): string {
-  return JSON.stringify(frontends);
+function routesOf({ frontends, https }: Plan): string {
+  return JSON.stringify([frontends, https?.rules]);
 }
+
+function listenersOf({ frontends, https }: Plan): Listener[] {
+  return [...frontends, ...(https === undefined ? [] : [{ port: https.port }])];
+}
+
+/** A route may narrow where the load balancer listens, and never widen it. */
+function mayListenOn(address: string, own: string): boolean {
+  return (
+    own === '0.0.0.0' || own === '::' || address === own || address === '::1' || address.startsWith('127.')
+  );
+}
+
+const LISTEN_FAULTS: Readonly<Record<string, string>> = {
+  EADDRINUSE: 'another program has it',
+  EACCES: 'that needs root or CAP_NET_BIND_SERVICE',
+  EADDRNOTAVAIL: 'this host does not have that address',
+};
 
 /** Null if the port is free. */
 export async function listenFault(host: string, port: number): Promise<string | null> {
@@ -135,10 +173,6 @@ export async function listenFault(host: string, port: number): Promise<string | 
     return null;
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    return code === 'EADDRINUSE'
-      ? 'another program has it'
-      : code === 'EACCES'
-        ? 'that needs root or CAP_NET_BIND_SERVICE'
-        : message;
+    return LISTEN_FAULTS[code ?? ''] ?? message;
   }
 }

@@ -9,8 +9,8 @@ import type { CertificateClaim } from './plan.js';
 const RETRY_MS = { denied: 60_000, failed: 2_000 } as const;
 
 export interface CertificatesOptions {
-  /** Where the last good ones are kept, with their keys. */
-  readonly file: string;
+  /** Where the last good ones are kept, with their keys. Null: nowhere. */
+  readonly file: string | null;
   /** Resolves with the secret's PEM, as `normalizedPem` gives it. */
   readonly fetch: (secret: string) => Promise<string>;
   /** Why HAProxy would refuse it, or null. One such certificate would stop every reload. */
@@ -51,6 +51,7 @@ export class Certificates {
   /** A file that cannot be read costs only a warning. */
   async load(): Promise<void> {
     const { file, warn } = this.options;
+    if (file === null) return;
     try {
       const text = await readFile(file, 'utf8');
       for (const [key, one] of JSON.parse(text) as [string, Omit<Loaded, 'leaf'>][]) {
@@ -126,6 +127,7 @@ export class Certificates {
   /** Resolves with why it could not, or null. */
   private async save(): Promise<string | null> {
     const { file } = this.options;
+    if (file === null) return null;
     const text = JSON.stringify([...this.served], (key, value: unknown) =>
       key === 'leaf' ? undefined : value,
     );

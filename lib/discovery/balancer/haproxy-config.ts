@@ -1,18 +1,21 @@
 // HAProxy's configuration for a plan. It needs HAProxy 2.6 or later.
 import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
 
+export type Listener = Pick<Frontend, 'port' | 'address'>;
+
 /** Finds an agent that died before the masters do. */
 export const SERVER_OPTIONS = 'check inter 2s fall 2 rise 1';
 
 const HEAD = `# Written by tepui lb. Changes to this file are overwritten.
-global
-  hard-stop-after 1h
-
 defaults
   timeout connect 1s
   timeout client 5m
   timeout server 5m
-  timeout tunnel 1h
+  # The most that HAProxy allows. Keep-alive probes find the peers that have gone.
+  timeout tunnel 24d
+  timeout client-fin 1h
+  timeout server-fin 1h
+  option tcpka
   timeout http-request 30s
   timeout http-keep-alive 60s
   balance roundrobin
@@ -47,14 +50,18 @@ export const REPLACED = 'tepui-worker/replaced';
  * passes requests to the current one; null for a configuration that `tepui lb` does not run.
  */
 export function renderConfig(
-  { frontends, backends, https }: Plan,
+  { frontends, backends, https, isEdge }: Plan,
   bind: string,
   sockets: string | null,
 ): string {
   const sections = [
     ...(https === undefined || sockets === null ? [] : httpsSections(https, bind, sockets)),
-    ...frontends.flatMap((one) => frontendSections(one, bind, sockets, https && 'http')),
+    ...frontends.flatMap((one) => frontendSections(one, bind, sockets, isEdge ? 'http' : undefined)),
     ...backends.map(backendLines),
+    // HAProxy does not start without a listener.
+    ...(frontends.length > 0 || sockets === null
+      ? []
+      : [['frontend tepui-idle', `bind ${quoted(`unix@${sockets}/idle`)} mode 600`]]),
     ...(sockets === null ? [] : [['backend tepui-worker', 'server replaced unix@/dev/null disabled']]),
   ];
   return [HEAD, ...sections.map((lines) => `${lines.join('\n  ')}\n`)].join('\n');
@@ -75,7 +82,7 @@ function httpsSections({ port, rules }: Https, bind: string, directory: string):
  * The PROXY protocol keeps the client's address. Without a `scheme`, what ends TLS in front of this one sets X-Forwarded-Proto.
  */
 function frontendSections(
-  { port, mode, rules }: Frontend,
+  { port, address, mode, rules }: Frontend,
   bind: string,
   sockets: string | null,
   scheme?: 'http' | 'https',
@@ -83,9 +90,15 @@ function frontendSections(
   const list = quoted(`${sockets}/${CERTIFICATE_LIST}`);
   const tls =
     scheme === 'https' ? ` ssl crt-list ${list} strict-sni ssl-min-ver TLSv1.2 alpn h2,http/1.1` : '';
-  const head = [`frontend port-${port}`, `mode ${mode}`, `bind ${bind}:${port}${tls}`];
+  const host = address === undefined ? bind : address.includes(':') ? `[${address}]` : address;
+  const name = `frontend port-${port}${address === undefined ? '' : ` # only on ${address}`}`;
+  const head = [name, `mode ${mode}`, `bind ${host}:${port}${tls}`];
   if (scheme !== undefined && mode === 'http')
-    head.push(`http-request set-header X-Forwarded-Proto ${scheme}`);
+    head.push(
+      `http-request set-header X-Forwarded-Proto ${scheme}`,
+      'http-request del-header X-Forwarded-For',
+      'http-request del-header Forwarded',
+    );
   const routes = rules.map(
     (rule) => `use_backend ${rule.redirects ? REDIRECT : rule.backend}${conditionOf(rule)}`,
   );
@@ -104,9 +117,10 @@ function frontendSections(
   ];
 }
 
-/** The ports of a configuration that `renderConfig` wrote. */
-export function portsOf(config: string): number[] {
-  return [...config.matchAll(/^frontend port-(\d+)$/gm)].map(([, port]) => Number(port));
+/** Of a configuration that `renderConfig` wrote. */
+export function listenersIn(config: string): Listener[] {
+  const found = config.matchAll(/^frontend port-(\d+)(?: # only on (\S+))?$/gm);
+  return [...found].map(([, port, address]) => ({ port: Number(port), address }));
 }
 
 /** A path matches whole segments: `/api` matches `/api/users`, but not `/apiary`. */

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { TepuiError } from '../../base/index.js';
-import { CERTIFICATE_LIST, portsOf, quoted, REPLACED } from './haproxy-config.js';
+import { CERTIFICATE_LIST, listenersIn, quoted, REPLACED, type Listener } from './haproxy-config.js';
 import { argumentsOf, identityOf, lives, type ProcessIdentity } from './process-identity.js';
 
 export interface HaproxyOptions {
@@ -21,6 +21,8 @@ export interface HaproxyOptions {
 const START_LIMIT_MS = 30_000;
 const POLL_MS = 20;
 const COMMAND_LIMIT_MS = 10_000;
+/** A replaced worker lives for as long as one of its connections does, and takes memory. */
+const MOST_OLD_WORKERS = 16;
 
 /** One HAProxy in master-worker mode. A reload starts a new worker, and the old ones finish their connections. */
 export class Haproxy {
@@ -28,7 +30,8 @@ export class Haproxy {
   private readonly options: HaproxyOptions;
   private readonly socket: string;
   private child: ChildProcess | null = null;
-  private adopted: { readonly master: ProcessIdentity; readonly ports: readonly number[] } | null = null;
+  private adopted: { readonly master: ProcessIdentity; readonly listeners: readonly Listener[] } | null =
+    null;
 
   constructor(options: HaproxyOptions) {
     this.options = options;
@@ -45,9 +48,9 @@ export class Haproxy {
     return this.child !== null && this.child.exitCode === null && this.child.signalCode === null;
   }
 
-  /** The ports that an adopted HAProxy had when it was adopted. */
-  get inheritedPorts(): readonly number[] {
-    return this.adopted !== null && this.running ? this.adopted.ports : [];
+  /** Those that an adopted HAProxy had when it was adopted. */
+  get inheritedListeners(): readonly Listener[] {
+    return this.adopted !== null && this.running ? this.adopted.listeners : [];
   }
 
   /** The process that answers on this directory's socket, if its command line names that socket too. */
@@ -61,7 +64,7 @@ export class Haproxy {
 
   /** Takes charge of what `findMaster` found, which runs `config`. Its output went to its parent, and is lost. */
   adopt(master: ProcessIdentity, config: string): void {
-    this.adopted = { master, ports: portsOf(config) };
+    this.adopted = { master, listeners: listenersIn(config) };
   }
 
   /** Writes the certificates, by host, that the next `load` reads. A worker that runs has its own in memory. */
@@ -70,11 +73,15 @@ export class Haproxy {
     const nameOf = (pem: string): string =>
       `${createHash('sha256').update(pem).digest('hex').slice(0, 32)}.pem`;
     const unwritten = new Map([...pems.values()].map((pem) => [nameOf(pem), pem]));
-    for (const name of await readdir(directory))
-      if (name.endsWith('.pem') && !unwritten.has(name)) await rm(path.join(directory, name));
     for (const [name, pem] of unwritten) await writeFile(path.join(directory, name), pem, { mode: 0o600 });
     const lines = [...pems].map(([host, pem]) => `${nameOf(pem)} ${host}\n`);
     await writeFile(path.join(directory, CERTIFICATE_LIST), lines.join(''));
+  }
+
+  /** Keys are in files only while HAProxy loads them. */
+  async removeCertificates(): Promise<void> {
+    for (const name of await readdir(this.directory))
+      if (name.endsWith('.pem')) await rm(path.join(this.directory, name));
   }
 
   /** Why HAProxy cannot load a certificate, such as a key that is too short; null if it can. Calls must not overlap. */
@@ -107,13 +114,21 @@ export class Haproxy {
     if (this.running) this.signal('SIGUSR2');
     else this.start(['-W', '-S', `${this.socket},mode,600`, ...files(this.file)]);
     for (let waitedMs = 0; this.running && waitedMs < START_LIMIT_MS; waitedMs += POLL_MS) {
-      if ((await this.workers()).some((pid) => !before.includes(pid))) return;
+      if ((await this.workers()).some((pid) => !before.includes(pid))) return this.endOldestWorkers();
       await delay(POLL_MS);
     }
     throw new TepuiError(
       'CONFIG',
       'HAProxy did not start with the new configuration; its own output says why',
     );
+  }
+
+  private async endOldestWorkers(): Promise<void> {
+    const listing = await this.ask('show proc').catch(() => '');
+    const byAge = [...listing.matchAll(/^(\d+)\s+worker\s+(\d+)/gm)]
+      .map(([, pid, reloads]) => ({ pid: Number(pid), reloads: Number(reloads) }))
+      .sort((a, b) => a.reloads - b.reloads);
+    for (const { pid } of byAge.slice(1 + MOST_OLD_WORKERS)) signalIfAlive(pid, 'SIGTERM');
   }
 
   /** The pids of the workers, the current one first; none while HAProxy starts or reloads. */
@@ -137,12 +152,8 @@ export class Haproxy {
   }
 
   private signal(signal: NodeJS.Signals): void {
-    try {
-      if (this.adopted === null) this.child?.kill(signal);
-      else if (this.running) process.kill(this.adopted.master.pid, signal);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-    }
+    if (this.adopted === null) this.child?.kill(signal);
+    else if (this.running) signalIfAlive(this.adopted.master.pid, signal);
   }
 
   private start(args: readonly string[]): void {
@@ -163,6 +174,14 @@ export class Haproxy {
     let answer = '';
     for await (const text of socket) answer += text as string;
     return answer;
+  }
+}
+
+function signalIfAlive(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
 }
 

@@ -3,5 +3,5 @@ export { Balancer, listenFault } from './balancer.js';
 export { Certificates } from './certificates.js';
 export { renderConfig } from './haproxy-config.js';
 export type { Haproxy } from './haproxy.js';
-export { planOf, type Plan } from './plan.js';
+export { planOf, type Outcome, type Plan } from './plan.js';
 export { newHaproxy, takeOver, type HaproxySettings } from './takeover.js';

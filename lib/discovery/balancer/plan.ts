@@ -24,6 +24,8 @@ export interface Rule {
 
 export interface Frontend {
   readonly port: number;
+  /** In place of the load balancer's own. */
+  readonly address?: string | undefined;
   readonly mode: 'http' | 'tcp';
   /** The most specific first. */
   readonly rules: Rule[];
@@ -46,59 +48,117 @@ export interface Https {
   readonly claims: readonly CertificateClaim[];
 }
 
+/** What became of a route. */
+export interface Outcome {
+  readonly service: string;
+  readonly portName: string;
+  readonly port: number;
+  readonly address?: string | undefined;
+  /** How many of the service's instances are. */
+  readonly ready: number;
+  /** Why the route is left out; null if it is served. */
+  readonly fault: string | null;
+}
+
 export interface Plan {
   readonly https?: Https;
+  /** Nothing ends TLS in front of it, so what clients say about forwarding is not passed on. */
+  readonly isEdge: boolean;
   readonly frontends: readonly Frontend[];
   readonly backends: readonly Backend[];
   /** Routes that were left out, and why. */
   readonly conflicts: readonly string[];
+  readonly outcomes: readonly Outcome[];
 }
 
 /** The routes that a frontend has given out. */
 interface Claims {
   readonly mode: Frontend['mode'];
+  readonly address?: string | undefined;
   readonly routes: Route[];
 }
 
-/**
- * What the load balancer should do. Where two services claim the same route, the older keeps it.
- * `obstacles` says, by port, why the load balancer cannot listen there.
- */
-export function planOf(
-  services: Iterable<api.DiscoveredService>,
-  sharedPort: number,
-  obstacles: ReadonlyMap<number, string>,
-  httpsPort?: number,
-): Plan {
-  const claimed = new Map<number, Claims>([[sharedPort, { mode: 'http', routes: [] }]]);
-  const conflicts = new Set<string>();
-  const obstacleAt = (port: number): string | undefined =>
-    port === httpsPort
-      ? `port ${port} serves HTTPS; use lb.certificate, or choose another lb.port`
-      : obstacles.get(port);
-  const oldestFirst = [...services].sort((a, b) => a.created_ms - b.created_ms || (a.name < b.name ? -1 : 1));
-  for (const route of oldestFirst.flatMap((service) => routesOf(service, sharedPort))) {
-    const { service, portName, port, mode } = route;
-    const taken = claimed.get(port) ?? { mode, routes: [] };
-    const fault = route.isSafe
-      ? (obstacleAt(port) ?? conflictOf(taken, route))
-      : 'it has characters that are not allowed';
-    if (fault === null) claimed.set(port, taken).get(port)!.routes.push(route);
-    else if (fault !== '') conflicts.add(`port ${portName} of ${service.name} is not routed: ${fault}`);
-  }
-  const claims = claimsOf(claimed.get(sharedPort)!.routes, httpsPort !== undefined, conflicts);
+export interface PlanOptions {
+  readonly sharedPort: number;
+  readonly httpsPort?: number | undefined;
+  /** Those two are open only while a route needs them, and are otherwise free for a service's own `lb.port`. */
+  readonly onDemand?: boolean | undefined;
+  /** Why the load balancer cannot listen there, by `listenerKey`. */
+  readonly obstacles?: ReadonlyMap<string, string>;
+}
+
+export function listenerKey({ port, address }: Pick<Frontend, 'port' | 'address'>): string {
+  return `${address ?? ''} ${port}`;
+}
+
+/** What the load balancer should do. Where two services claim the same route, the older keeps it. */
+export function planOf(services: Iterable<api.DiscoveredService>, options: PlanOptions): Plan {
+  const { claimed, httpsPort, outcomes } = claimPorts(services, options);
+  const conflicts = new Set(
+    outcomes.flatMap(({ service, portName, fault }) =>
+      fault === null ? [] : `port ${portName} of ${service} is not routed: ${fault}`,
+    ),
+  );
+  const hasHttps = httpsPort !== undefined;
+  const claims = claimsOf(claimed.get(options.sharedPort)?.routes ?? [], hasHttps, conflicts);
   const backends = new Map<string, Backend>();
-  const frontends = [...claimed].map(([port, { mode, routes }]) => ({
+  const all = [...claimed].map(([port, { mode, address, routes }]) => ({
     port,
+    ...(address !== undefined && { address }),
     mode,
-    rules: rulesOf(routes.sort(bySpecificity), backends, httpsPort !== undefined),
+    rules: rulesOf(routes.sort(bySpecificity), backends, hasHttps),
   }));
-  const plan = { frontends, backends: [...backends.values()], conflicts: [...conflicts] };
-  if (httpsPort === undefined) return plan;
-  const rules = frontends[0]!.rules.flatMap(({ host, path, backend }) =>
-    host === '' ? [] : { host, path, backend },
+  const frontends = all.filter((one) => options.obstacles?.has(listenerKey(one)) !== true);
+  const plan = {
+    isEdge: options.httpsPort !== undefined,
+    frontends,
+    backends: [...backends.values()],
+    conflicts: [...conflicts],
+    outcomes,
+  };
+  if (!hasHttps) return plan;
+  const rules = (all.find(({ port }) => port === options.sharedPort)?.rules ?? []).flatMap(
+    ({ host, path, backend }) => (host === '' ? [] : { host, path, backend }),
   );
   return { ...plan, https: { port: httpsPort, rules, claims } };
+}
+
+/** `httpsPort` is undefined if no HTTPS is served. */
+function claimPorts(
+  services: Iterable<api.DiscoveredService>,
+  { sharedPort, httpsPort, onDemand = false, obstacles = new Map() }: PlanOptions,
+): { claimed: Map<number, Claims>; httpsPort: number | undefined; outcomes: Outcome[] } {
+  const claimed = new Map<number, Claims>(onDemand ? [] : [[sharedPort, { mode: 'http', routes: [] }]]);
+  const outcomes: Outcome[] = [];
+  let servesHttps = httpsPort !== undefined && !onDemand;
+  const httpsObstacle = (port: number): string | undefined =>
+    claimed.has(port) ? `an older service has port ${port}` : obstacles.get(listenerKey({ port }));
+  const oldestFirst = [...services].sort((a, b) => a.created_ms - b.created_ms || (a.name < b.name ? -1 : 1));
+  for (const route of oldestFirst.flatMap((service) => routesOf(service, sharedPort))) {
+    const { service, portName, port, address, mode } = route;
+    const taken = claimed.get(port) ?? { mode, address, routes: [] };
+    const wantsHttps = route.tls !== undefined && httpsPort !== undefined;
+    const obstacle = obstacles.get(listenerKey(route));
+    const fault = !route.isSafe
+      ? 'it has characters that are not allowed'
+      : port === httpsPort && servesHttps
+        ? `port ${port} serves HTTPS; use lb.certificate, or choose another lb.port`
+        : ((wantsHttps ? httpsObstacle(httpsPort) : obstacle) ?? conflictOf(taken, route));
+    if (fault === '') continue;
+    if (fault === null) claimed.set(port, taken).get(port)!.routes.push(route);
+    servesHttps ||= fault === null && wantsHttps;
+    const ready = service.instances.filter((one) => one.ready).length;
+    // HTTPS goes on while another program has the port for plain HTTP.
+    outcomes.push({
+      service: service.name,
+      portName,
+      port,
+      address,
+      ready,
+      fault: fault ?? obstacle ?? null,
+    });
+  }
+  return { claimed, httpsPort: servesHttps ? httpsPort : undefined, outcomes };
 }
 
 /** One for each host. The routes come with the oldest service, and its current version, first. */
@@ -125,10 +185,11 @@ function claimsOf(routes: readonly Route[], hasHttps: boolean, conflicts: Set<st
 }
 
 /** Null if the route is free. Empty if it only has to wait until another version of its service gives up the port. */
-function conflictOf({ mode, routes }: Claims, route: Route): string | null {
+function conflictOf({ mode, address, routes }: Claims, route: Route): string | null {
   const isSibling = (one: Route): boolean => one.service === route.service && one.version !== route.version;
   if (mode !== route.mode)
     return routes.some(isSibling) ? '' : `port ${route.port} serves ${mode}; choose another lb.port`;
+  if (address !== route.address) return `an older service has port ${route.port} on another address`;
   const rival = routes.find((one) => one.host === route.host && one.path === route.path && !isSibling(one));
   if (rival === undefined) return null;
   const which = route.host === '' ? '' : ` for ${route.host}`;

@@ -1,4 +1,5 @@
 // The routes that a service asks for, in each version that it runs.
+import { isIP } from 'node:net';
 import type { api } from '../../wire/index.js';
 
 interface Match {
@@ -15,6 +16,8 @@ export interface Route extends Match {
   readonly portName: string;
   /** The load balancer's port. */
   readonly port: number;
+  /** The only address on which that port is open. */
+  readonly address: string | undefined;
   readonly mode: 'http' | 'tcp';
   readonly tls: api.DiscoveredServiceTls | undefined;
   readonly isSafe: boolean;
@@ -28,21 +31,27 @@ const SAFE = { name: /^[a-z\d./-]+$/, host: /^(?:\*\.)?[a-z\d.-]+$/, path: /^[\w
  * ready instances comes first.
  */
 export function routesOf(service: api.DiscoveredService, sharedPort: number): Route[] {
+  // The newest version with a port says where it is open, so that a rollout cannot expose new instances on an old address.
+  const addresses = new Map<number, string | undefined>();
   const routes = [service, ...service.earlier].flatMap(({ ports }, version) =>
-    ports.flatMap(({ name: portName, lb }): Route[] => {
+    ports.flatMap(({ name: portName, lb: plain, address_lb: narrow }): Route[] => {
+      const lb = narrow === undefined ? plain : { mode: 'tcp', port: narrow.port, hosts: [], path: '' };
       if (lb === undefined) return [];
       const isSafe =
         SAFE.name.test(service.name + portName) &&
+        (narrow === undefined || (isIP(narrow.address) !== 0 && !narrow.address.includes('%'))) &&
         SAFE.path.test(lb.path) &&
         lb.hosts.every((host) => SAFE.host.test(host));
       const mode = lb.mode === 'tcp' ? 'tcp' : 'http';
       const [port, path] = [lb.port || sharedPort, lb.path.replace(/\/+$/, '')];
+      if (!addresses.has(port)) addresses.set(port, narrow?.address);
       const hosts = lb.hosts.length === 0 ? [''] : lb.hosts;
       return hosts.map((host) => ({
         service,
         version,
         portName,
         port,
+        address: addresses.get(port),
         mode,
         host,
         path,

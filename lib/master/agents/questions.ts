@@ -10,6 +10,7 @@ export interface AgentAnswers {
   /** Whether it answers questions about DNS names. */
   readonly servesNames?: boolean;
   readonly servesNetwork?: boolean;
+  readonly servesRegistries?: boolean;
   answer(agentId: AgentId, question: Question): Promise<Partial<AgentAnswer>>;
 }
 

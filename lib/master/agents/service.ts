@@ -286,6 +286,7 @@ export class AgentService {
       authMode: this.answers.authMode,
       servesNames: this.answers.servesNames === true,
       servesNetwork: this.answers.servesNetwork === true,
+      servesRegistries: this.answers.servesRegistries === true,
     });
     for (const update of committed)
       stream.write({ kind: 'updateCommitted', ...update, revision: machine.revision });

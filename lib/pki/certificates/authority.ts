@@ -45,6 +45,14 @@ export function parsePublicKey(der: Uint8Array): KeyObject {
   throw new TepuiError('INVALID_ARGUMENT', 'public_key must be a P-256 key, as SubjectPublicKeyInfo in DER');
 }
 
+/** A certificate that signs itself, and its key, as PEM. Masters' clients do not trust it, unlike one of the cluster's CA. */
+export async function selfSignedServer(host: string, nowMs: number): Promise<{ cert: string; key: string }> {
+  const { signServer } = await import('./x509.js');
+  const { publicKey, privateKey: key } = newKeyPair();
+  const validity = { fromMs: nowMs - DAY_MS, untilMs: nowMs + AUTHORITY_MS };
+  return { cert: await signServer(host, { publicKey, signingKey: key, issuer: null, ...validity }), key };
+}
+
 /** A new CA. The present one, if there is one, signs it too. */
 export async function newAuthority(keys: KeySet, nowMs: number): Promise<LiveKey> {
   const { signAuthority } = await import('./x509.js');

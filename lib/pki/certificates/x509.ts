@@ -47,6 +47,16 @@ export function signLeaf(
   ]);
 }
 
+/** For a server that is no part of the cluster. It is no CA, so trusting it trusts that host alone. */
+export function signServer(host: string, signing: Signing): Promise<string> {
+  return sign([{ O: ['Tepui'] }, { OU: ['server'] }], signing, [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+    new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+    new x509.SubjectAlternativeNameExtension([{ type: isIP(host) === 0 ? 'dns' : 'ip', value: host }]),
+  ]);
+}
+
 async function sign(subject: x509.JsonName, signing: Signing, extensions: x509.Extension[]): Promise<string> {
   const publicKey = new x509.PublicKey(signing.publicKey.export({ type: 'spki', format: 'der' }));
   const issuer = signing.issuer === null ? null : new x509.X509Certificate(signing.issuer);

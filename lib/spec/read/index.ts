@@ -259,6 +259,7 @@ export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unkno
   });
   return placed.some((line, i) => line !== lines[i]) ? refusal(placed) : error;
 }
+export type { BuildNeed } from '../compose/map/index.js';
 export type { Answers } from '../compose/map/index.js';
 export { composeLines, composeSpecs, type ComposeSpecs } from './compose.js';
 export type { LoadedSpec } from './loaded.js';

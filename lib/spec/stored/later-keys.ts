@@ -72,4 +72,6 @@ export const LATER_KEYS: readonly LaterKey[] = [
     { kind, path: ['bundle', 'sha256'], level: 13 },
     { kind, path: ['bundle', 'data'], level: 13 },
   ]),
+  { kind: 'service', path: ['ports', '*', 'lb', 'address'], level: 13 },
+  { kind: 'job', path: ['ports', '*', 'lb', 'address'], level: 13 },
 ];

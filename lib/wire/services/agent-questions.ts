@@ -42,6 +42,7 @@ export type NamesQuestion =
 export type Question =
   | NamesQuestion
   | { readonly kind: 'network'; readonly digest: string }
+  | { readonly kind: 'registry'; readonly address: string }
   | ({ readonly kind: 'secret' } & SecretQuestion)
   | ({ readonly kind: 'access' } & AccessQuestion);
 
@@ -81,6 +82,7 @@ export const agentQuestion: Codec<AgentQuestion> = struct<AgentQuestion>({
     access: nested(access),
     catalogue: nested(struct<{ readonly digest: string }>({ digest: text })),
     network: nested(struct<{ readonly digest: string }>({ digest: text })),
+    registry: nested(struct<{ readonly address: string }>({ address: text })),
     name: nested(struct<{ readonly name: string }>({ name: text })),
   }),
 });

@@ -148,6 +148,7 @@ export interface AgentRegistered {
   readonly authMode: string;
   readonly servesNames?: boolean;
   readonly servesNetwork?: boolean;
+  readonly servesRegistries?: boolean;
 }
 
 /** `graceMs` of a kill is null when the task's own kill policy holds. */
@@ -299,6 +300,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       authMode: text,
       servesNames: bool,
       servesNetwork: bool,
+      servesRegistries: bool,
       unknownTasks: repeated(struct<TaskRef>({ frameworkId: branded(), taskId: branded() })),
     }),
   ),

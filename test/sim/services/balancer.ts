@@ -32,7 +32,7 @@ export class Balancer implements Observer {
 
   private update({ directory }: Leader): void {
     const { releases, events, time } = this.cluster;
-    const { frontends, backends } = planOf(directory.services.values(), 80, new Map());
+    const { frontends, backends } = planOf(directory.services.values(), { sharedPort: 80 });
     this.strays = [];
     for (const {
       spec: { name },

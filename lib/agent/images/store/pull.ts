@@ -52,10 +52,14 @@ export class Pull {
 
   /** Asks the registry which manifest the name stands for now. */
   async digest(): Promise<string> {
-    const { registry, name, auth } = this.source;
+    const { registry, name, auth, ca } = this.source;
     // In a file, since every user of the host can read the arguments of a process.
     const auths = auth === undefined ? {} : { [registry]: { auth } };
     fs.writeFileSync(path.join(this.cwd, 'auth.json'), JSON.stringify({ auths }), { mode: 0o600 });
+    if (ca !== undefined) {
+      fs.mkdirSync(path.join(this.cwd, 'certs'));
+      fs.writeFileSync(path.join(this.cwd, 'certs/ca.crt'), ca);
+    }
     const pinned = name.split('@')[1];
     const manifest = await this.inspect('--raw', name);
     return pinned ?? `sha256:${sha256(manifest)}`;
@@ -69,6 +73,7 @@ export class Pull {
 
   private inspect(option: string, name: string): Promise<Buffer> {
     const access = ['--authfile=auth.json', ...(this.source.insecure ? ['--tls-verify=false'] : [])];
+    if (this.source.ca !== undefined) access.push('--cert-dir=certs');
     return this.run('skopeo', 'inspect', option, ...access, `docker://${name}`);
   }
 
@@ -76,6 +81,7 @@ export class Pull {
   async unpack(digest: string): Promise<ImageFacts> {
     const { repository, insecure } = this.source;
     const options = ['--quiet', '--remove-signatures', '--retry-times=2', '--src-authfile=auth.json'];
+    if (this.source.ca !== undefined) options.push('--src-cert-dir=certs');
     const from = [...(insecure ? ['--src-tls-verify=false'] : []), `docker://${repository}@${digest}`];
     await this.run('skopeo', 'copy', ...options, ...from, 'oci:layout:pulled');
     const config = this.config();

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { ContainerSpec } from '../../../wire/index.js';
+import type { ContainerSpec, api } from '../../../wire/index.js';
 import type { ContainerSettings } from '../settings.js';
 
 /** Where and how an image is pulled. */
@@ -12,6 +12,8 @@ export interface ImageSource {
   /** `user:password` as base64. */
   readonly auth: string | undefined;
   readonly insecure: boolean;
+  /** Trusted for this pull besides the host's CAs, as PEM. */
+  readonly ca?: string;
   /** Its key in the cache. What one framework's password pulled is not found without that password. */
   readonly key: string;
   /** Its key, had it been named by this digest. */
@@ -47,6 +49,18 @@ export function sourceOf({ image, auths }: ContainerSpec, settings: ContainerSet
     keyOf: (digest) => keyOfName(`${repository}@${digest}`),
     ...(image.digest !== undefined && { pinned: { digest: image.digest, tagKey } }),
   };
+}
+
+/** The agent's own entry for a registry goes before the cluster's. */
+export function isConfigured({ registry }: ImageSource, { registries }: ContainerSettings): boolean {
+  return registries.some(({ host }) => canonical(host) === registry);
+}
+
+export function withLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
+  if (login === undefined) return source;
+  const { ca, username, password } = login;
+  const auth = source.auth ?? Buffer.from(`${username}:${password}`).toString('base64');
+  return { ...source, auth, ...(ca !== '' && { ca }) };
 }
 
 export function sha256(data: string | Buffer): string {

@@ -7,9 +7,10 @@ import { Gate } from '../../holder/gate.js';
 import { foldersIn } from '../../names.js';
 import type { ContainerSettings } from '../settings.js';
 import { runTool } from '../tools.js';
+import type { RegistryLogins } from './logins.js';
 import { Pull, type ImageFacts } from './pull.js';
 import { SharedWork } from './shared-work.js';
-import { sha256, type ImageSource } from './source.js';
+import { isConfigured, sha256, withLogin, type ImageSource } from './source.js';
 
 export interface Image extends ImageFacts {
   /** Never written to: containers see it through an overlay. */
@@ -31,6 +32,7 @@ export class ImageStore {
   private readonly root: string;
   private readonly settings: ContainerSettings;
   private readonly logger: Logger;
+  private readonly logins: RegistryLogins | undefined;
   private readonly pulls: SharedWork<string> = new SharedWork();
   private readonly gate: Gate = new Gate(CONCURRENT_PULLS);
   /** The rootfs that each container uses, by container id. */
@@ -43,7 +45,8 @@ export class ImageStore {
   private readonly askedAbout: Set<string> = new Set();
   private recovered = false;
 
-  constructor(root: string, settings: ContainerSettings, logger: Logger) {
+  constructor(root: string, settings: ContainerSettings, logger: Logger, logins?: RegistryLogins) {
+    this.logins = logins;
     this.root = root;
     this.settings = settings;
     this.logger = logger;
@@ -135,7 +138,10 @@ export class ImageStore {
     const scratch = this.scratch();
     this.deadlines.add(deadline);
     try {
-      const pull = new Pull(source, scratch, AbortSignal.any([signal, deadline]));
+      const login = isConfigured(source, this.settings)
+        ? undefined
+        : await this.logins?.find(source.registry, signal);
+      const pull = new Pull(withLogin(source, login), scratch, AbortSignal.any([signal, deadline]));
       const digest = await pull.digest();
       const directory = this.directoryOf(source, digest);
       if (!fs.existsSync(directory)) {

@@ -1,10 +1,12 @@
 /** What the passes of the mapper share. A pass is a function that takes a `Frame`, and fills in the drafts. */
 import type { KeyPath } from '../../../documents/index.js';
-import type { LoadedProject, Project, Service } from '../load/index.js';
+import type { Build, LoadedProject, Project, Service } from '../load/index.js';
 import type { Draft } from './draft.js';
 
 /** What `apply` has learnt from the cluster and from its steps. It maps the project again with each. `--validate` has none. */
 export interface Answers {
+  /** The image of each service with `build`, by its name in the file. */
+  readonly images?: Readonly<Record<string, string>>;
   /** For services without `x-tepui.role`. */
   readonly role?: string;
   /** When each secret was last set, by its name in the cluster. */
@@ -13,11 +15,24 @@ export interface Answers {
 
 /** What the steps of `apply` must find out or do before it sends the specs. See `lib/cli/compose/steps.ts`. */
 export interface Needs {
+  readonly builds: BuildNeed[];
   readonly secrets: SecretNeed[];
 }
 
 export function noNeeds(): Needs {
-  return { secrets: [] };
+  return { builds: [], secrets: [] };
+}
+
+export interface BuildNeed {
+  /** The service's name in the file. */
+  readonly key: string;
+  readonly at: KeyPath;
+  /** Within the registry. */
+  readonly repository: string;
+  readonly build: Build;
+  readonly platform: string | undefined;
+  /** The service's own name for it. */
+  readonly image: string | undefined;
 }
 
 export interface SecretNeed {

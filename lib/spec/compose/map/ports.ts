@@ -1,8 +1,149 @@
-import type { Frame } from './frame.js';
+/** `ports` and `expose`. A TCP port is published through the load balancer, and what that cannot carry as a host port. */
+import { createHash } from 'node:crypto';
+import type { KeyPath } from '../../../documents/index.js';
+import { MOST_PORTS } from '../../ports.js';
+import type { Port } from '../load/index.js';
+import type { Frame, Workload } from './frame.js';
 
-/** A service's `ports` and `expose`. */
+/** For ports without a published number. It is below the agents' ports, and those of outgoing connections. */
+const SPARE = { first: 20_000, count: 10_000 };
+
+type Publication =
+  { readonly hostPort: number } | { readonly lb: { mode: 'tcp'; port: number; address?: string } };
+
+interface Entry {
+  readonly workload: Workload;
+  readonly port: Port;
+  readonly at: KeyPath;
+}
+
 export function mapPorts(frame: Frame): void {
-  for (const { service, at } of frame.workloads.values())
-    for (const key of ['ports'] as const)
-      if (service[key] !== undefined) frame.error([...at, key], 'is not supported yet');
+  const workloads = [...frame.workloads.values()];
+  const entries = workloads
+    .filter((one) => canPublish(frame, one))
+    .flatMap((workload) =>
+      (workload.service.ports ?? []).map((port, i) => ({ workload, port, at: [...workload.at, 'ports', i] })),
+    );
+  // Written numbers go first, so that no chosen one takes them.
+  const isFixed = ({ port }: Entry): number => Number(/^[1-9]\d*$/.test(port.published ?? ''));
+  const taken = new Map<string, Entry>();
+  const published = new Map(
+    entries.toSorted((a, b) => isFixed(b) - isFixed(a)).map((one) => [one, publish(frame, one, taken)]),
+  );
+  for (const entry of entries) {
+    const { workload, port, at } = entry;
+    if (port.protocol === 'tcp' || port.protocol === 'udp')
+      declare(workload, port.target, port.protocol, published.get(entry), at);
+  }
+  for (const one of workloads)
+    if (one.kind === 'service' && one.draft.get('network') === 'cluster') mapExposed(one);
+}
+
+function canPublish(frame: Frame, { service, kind, draft, at }: Workload): boolean {
+  const { ports = [] } = service;
+  const key = [...at, 'ports'];
+  if (ports.length === 0) return false;
+  if (draft.get('network') !== 'cluster')
+    frame.warn(key, `is ignored with network_mode: ${service.network_mode}; remove it`);
+  else if (kind === 'job')
+    frame.warn(key, 'is ignored, since this service runs as a job, to which nothing connects');
+  else if (ports.length > MOST_PORTS)
+    frame.error(key, `has ${ports.length} ports, and the limit is ${MOST_PORTS}; use network_mode: host`);
+  else return true;
+  return false;
+}
+
+function addressOf({ host_ip: written = '' }: Port): string | undefined {
+  const address = written.replace(/^\[(.*)\]$/, '$1');
+  return /^[0.:]*$/.test(address) ? undefined : address;
+}
+
+/** Undefined if it is not published. `taken` has the numbers that are given out, as `PORT/PROTOCOL`. */
+function publish(frame: Frame, entry: Entry, taken: Map<string, Entry>): Publication | undefined {
+  const { workload, port, at } = entry;
+  const { protocol, target, mode } = port;
+  const address = addressOf(port);
+  if (protocol !== 'tcp' && protocol !== 'udp')
+    return void frame.error(at, `the protocol ${protocol} cannot be published; use tcp or udp`);
+  if (protocol === 'udp' && address !== undefined)
+    return void frame.warn(
+      at,
+      `is not published: a UDP port cannot be opened on ${address} alone. Services still reach it`,
+    );
+  const isOnHost = protocol === 'udp' || (mode === 'host' && address === undefined);
+  if (isOnHost && !Number.parseInt(port.published ?? '0', 10))
+    return void frame.warn(
+      at,
+      `is not published: a host port needs a number, such as "31000:${target}/${protocol}"`,
+    );
+  const candidates = numbersFor(entry);
+  const number = candidates.find((one) => !taken.has(`${one}/${protocol}`));
+  if (number === undefined)
+    return void refuseRepeat(frame, entry, taken.get(`${candidates[0]}/${protocol}`)!);
+  taken.set(`${number}/${protocol}`, entry);
+  if (protocol === 'udp' && mode !== 'host')
+    frame.warn(
+      at,
+      `the load balancer has no UDP, so port ${number} is open only on the host that runs ${workload.key}. Write mode: host to accept that`,
+    );
+  if (mode === 'host' && !isOnHost)
+    frame.warn(
+      at,
+      `goes through the load balancer despite mode: host, since a host port cannot be opened on ${address} alone`,
+    );
+  return isOnHost ? { hostPort: number } : { lb: { mode: 'tcp', port: number, ...(address && { address }) } };
+}
+
+/** In the order of preference. Without a written number they follow from the name, and so stay the same. */
+function numbersFor({ workload, port }: Entry): number[] {
+  const [first = 0, last = first] = (port.published || '0').split('-').map(Number);
+  if (first > 0) return Array.from({ length: Math.max(1, last - first + 1) }, (_, i) => first + i);
+  const start = createHash('sha256').update(`${workload.name} ${port.target}`).digest().readUInt32BE();
+  return Array.from({ length: SPARE.count }, (_, i) => SPARE.first + ((start + i) % SPARE.count));
+}
+
+function refuseRepeat(frame: Frame, { workload, port, at }: Entry, holder: Entry): void {
+  if (holder.workload !== workload || holder.port.target !== port.target)
+    frame.error(
+      at,
+      `${holder.workload.key} publishes port ${port.published} too, and a port has one use on all addresses; choose another`,
+    );
+  else if (addressOf(holder.port) !== addressOf(port))
+    frame.warn(
+      at,
+      `is ignored: a port is published on one address, and this one is on ${addressOf(holder.port) ?? 'all'} already`,
+    );
+}
+
+function declare(
+  { draft }: Workload,
+  containerPort: number,
+  protocol: 'tcp' | 'udp',
+  publication: Publication | undefined,
+  at: KeyPath,
+): void {
+  const base = `${protocol}-${containerPort}`;
+  const same = (draft.get('ports') ?? []).filter(
+    (one) => typeof one !== 'string' && one.containerPort === containerPort && one.protocol === protocol,
+  ).length;
+  if (same > 0 && publication === undefined) return;
+  draft.add(
+    'ports',
+    { name: same === 0 ? base : `${base}-${same + 1}`, containerPort, protocol, ...publication },
+    at,
+  );
+}
+
+/** Other services reach every port anyway. A declared one is also there for discovery and `tepui port-forward`. */
+function mapExposed(workload: Workload): void {
+  for (const [i, text] of (workload.service.expose ?? []).entries()) {
+    const [, first, last = first, protocol = 'tcp'] = /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/i.exec(text) ?? [];
+    const hasRoom = (): boolean => (workload.draft.get('ports') ?? []).length < MOST_PORTS;
+    for (let port = Number(first); port <= Number(last) && hasRoom(); port++)
+      declare(workload, port, protocol.toLowerCase() as 'tcp' | 'udp', undefined, [
+        ...workload.at,
+        'expose',
+        i,
+      ]);
+  }
 }

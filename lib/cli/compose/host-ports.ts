@@ -1,0 +1,30 @@
+import { TepuiError } from '../../base/index.js';
+import type { Findings, StepRun } from './steps.js';
+
+/** `ranges` is in Mesos's syntax. */
+function includes(ranges: string, port: number): boolean {
+  return [...ranges.matchAll(/(\d+)-(\d+)/g)].some(
+    ([, first, last]) => Number(first) <= port && port <= Number(last),
+  );
+}
+
+/** Refuses a host port that no agent offers, for which the service would wait for ever. */
+export async function hostPortStep({ operator, project }: StepRun): Promise<Findings> {
+  const wanted = project.loaded.flatMap(({ spec, locate }) =>
+    spec.ports.flatMap(({ hostPort, protocol }, i) =>
+      hostPort === undefined ? [] : { hostPort, protocol, place: locate(['ports', i]) },
+    ),
+  );
+  if (wanted.length === 0) return {};
+  const offered = (await operator.agents()).items.flatMap(({ totalNonScalar }) =>
+    totalNonScalar.flatMap(({ name, text }) => (name === 'ports' ? text : [])),
+  );
+  const lines = wanted
+    .filter(({ hostPort }) => offered.length > 0 && !offered.some((one) => includes(one, hostPort)))
+    .map(
+      ({ hostPort, protocol, place }) =>
+        `${place}: ${hostPort}/${protocol} is a port of the instance's host, and no agent offers it. Add it to resources.ports of an agent, publish one of ${offered[0]}, or remove ${protocol === 'udp' ? 'it' : 'mode: host'}`,
+    );
+  if (lines.length > 0) throw new TepuiError('BAD_SPEC', lines.join('\n       '));
+  return {};
+}
