@@ -80,6 +80,19 @@ describe('the tag of an image', () => {
     });
   }
 
+  for (const pull of ['always', 'missing'] as const) {
+    it(`with pull: ${pull} does not return to an older build when a change is taken back`, async () => {
+      const cluster = clusterWithRegistry();
+      const first = { ...WEB, pull, update: { watchFor: 0 } };
+      cluster.apply(first);
+      await builds(cluster);
+      cluster.apply({ ...first, pull: 'always', env: { DEBUG: '1' } });
+      assert.equal(await builds(cluster), '222');
+      cluster.apply(first);
+      assert.equal(await builds(cluster), pull === 'always' ? '333' : '222');
+    });
+  }
+
   it('is pinned after an upgrade by the next instance, and no instance is replaced', async () => {
     let older: (task: ModelTask) => boolean = () => true;
     const cluster = clusterWithRegistry((task) => !older(task));

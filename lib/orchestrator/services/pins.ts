@@ -27,10 +27,10 @@ export function withPins(pass: Pass, desired: DesiredService, before: Status | n
   const active = pass.members.filter(isActive);
   const { hash } = desired;
   if (before?.deployment.hash !== hash && !active.some(({ instance }) => instance.hash === hash)) {
-    // Whoever applies a spec that has failed may have pushed a better build.
-    const isRetry = desired.cause === 'apply' && !ranWell(status.verdicts?.[hash]);
-    if (isRetry || !pins.has(hash))
-      pins.set(hash, inherited(desired.spec, pins.get(status.stable?.hash ?? '')));
+    // Only a rollback or an undo returns to an older build. Whoever applies a spec that has failed may have pushed a better one.
+    const earlier = ranWell(status.verdicts?.[hash]) ? pins.get(hash) : undefined;
+    if (desired.cause === 'apply' || !pins.has(hash))
+      pins.set(hash, inherited(desired.spec, { ...earlier, ...pins.get(status.stable?.hash ?? '') }));
   }
   for (const member of active)
     for (const [image, digest] of reportsOf(pass, member))
@@ -47,11 +47,11 @@ function byKey([a]: readonly [string, unknown], [b]: readonly [string, unknown])
 }
 
 /** With `pull: missing`, another change of the spec does not change the build. */
-function inherited(spec: ServiceSpec, stable: Digests = {}): Digests {
+function inherited(spec: ServiceSpec, known: Digests): Digests {
   const asked = new Set(containersOf(spec).flatMap(({ image, pull }) => (pull === 'always' ? image : [])));
   const tags = tagsOf(spec);
   return Object.fromEntries(
-    Object.entries(stable).filter(([image]) => tags.includes(image) && !asked.has(image)),
+    Object.entries(known).filter(([image]) => tags.includes(image) && !asked.has(image)),
   );
 }
 
