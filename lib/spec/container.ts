@@ -109,7 +109,9 @@ export const processFields = {
     .describe(
       'Whether each version of a service, or run of a job, asks the registry what the tag stands for.',
     ),
-  user: line.optional().describe("The Unix user. Default: the image's user, or the agent's."),
+  user: line
+    .optional()
+    .describe("A Unix user of the agent's host. Default: the image's user, or the agent's."),
   workingDir: line
     .optional()
     .describe(

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { hostname as hostName } from 'node:os';
 import path from 'node:path';
 import { TepuiError, must } from '../../base/index.js';
-import { hasImage } from '../../wire/index.js';
+import { hasImage, type ContainerSpec } from '../../wire/index.js';
 import { makeRoot } from '../confined/index.js';
 import type { Command, Mount, SpawnOrder } from '../holder/port.js';
 import { limitOf } from '../isolation/demand.js';
@@ -95,9 +95,10 @@ export class RuntimeIsolator implements Isolator {
     binds: readonly Mount[],
   ): BundleRecord {
     const ofHost = hostVariables(order.env, command);
+    const imageEnv = [`HOSTNAME=${containerHostname(container, order, spec)}`, ...config.env];
     const program = {
       args: [...(spec.init ? [INIT_PATH, '--'] : []), ...argsOf(spec.type, command, config)],
-      env: environmentOf(config.env, order.env, ofHost),
+      env: environmentOf(imageEnv, order.env, ofHost),
       cwd: workingDirOf(spec.type, order.workingDir ?? config.workingDir),
     };
     const runtime = must(findRuntime(this.options.settings), 'the runtime was found before the pull');
@@ -108,7 +109,7 @@ export class RuntimeIsolator implements Isolator {
       tmpfs: spec.tmpfs.map((one) => tmpfsData(one, limitOf(container, 'mem'))),
       digest,
       process: ociProcess(program, order, capabilitiesOf(spec, order.uid ?? 0), spec.privileged),
-      imageEnv: config.env,
+      imageEnv,
       hostVariables: ofHost,
     };
   }
@@ -123,8 +124,8 @@ export class RuntimeIsolator implements Isolator {
     const joined = Object.fromEntries(
       (order.namespaces ?? []).map((file) => [path.basename(file).replace(/^net$/, 'network'), file]),
     );
-    const onHost = spec.network.kind === 'host' && joined['network'] === undefined;
-    const hostname = spec.hostname ?? (onHost ? hostName() : container.id.slice(0, 12));
+    const onHost = isOnHostNetwork(order, spec);
+    const hostname = containerHostname(container, order, spec);
     writeNameFiles(
       bundle,
       hostname,
@@ -164,6 +165,14 @@ export class RuntimeIsolator implements Isolator {
     };
     fs.writeFileSync(path.join(bundle, 'config.json'), ociConfig(input, order.rlimits));
   }
+}
+
+function isOnHostNetwork({ namespaces = [] }: SpawnOrder, { network }: ContainerSpec): boolean {
+  return network.kind === 'host' && !namespaces.some((file) => path.basename(file) === 'net');
+}
+
+function containerHostname({ id }: Container, order: SpawnOrder, spec: ContainerSpec): string {
+  return spec.hostname ?? (isOnHostNetwork(order, spec) ? hostName() : id.slice(0, 12));
 }
 
 /** The runtime gives the container its user, working directory, no_new_privs, rlimits, namespaces and mounts. */

@@ -25,7 +25,10 @@ export function identityFor(
   const fault = userFault(name);
   if (fault !== null) return { problem: fault };
   const user = platform.userIds(name);
-  if (user === undefined) return { problem: `no user ${name} on this host` };
+  if (user === undefined)
+    return {
+      problem: `no user ${name} on this host; create it there, or name a user of the image with the spec's imageUser`,
+    };
   const uid = writtenUid(name);
   if (uid !== null && uid !== user.uid) return { problem: `user ${name} has uid ${user.uid} on this host` };
   if (!withoutRoot) return user;

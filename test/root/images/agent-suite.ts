@@ -290,9 +290,10 @@ describe('an agent with images', () => {
     it('applies rlimits and the host name', async () => {
       const rlimit_info = { rlimits: [{ type: 'RLMT_NOFILE' as const, soft: '100', hard: '200' }] };
       const container = unified(plain, { rlimit_info, hostname: 'web-1' });
-      assert.deepEqual(await output(container, 'ulimit -n; hostname; pwd'), [
+      assert.deepEqual(await output(container, 'ulimit -n; hostname; env | grep ^HOSTNAME; pwd'), [
         '100',
         'web-1',
+        'HOSTNAME=web-1',
         '/mnt/mesos/sandbox',
       ]);
     });
@@ -452,6 +453,13 @@ describe('an agent with images', () => {
         taskId: `t${launches}`,
       } as Launch['task'])[0]!;
       assert.deepEqual(running.networks?.[0]?.ip_addresses, [{ ip_address: '10.77.0.2', protocol: 'IPv4' }]);
+    });
+
+    it('lets any user listen on a low port and ping, but only in a network of its own', async () => {
+      const script = 'cd /proc/sys/net/ipv4; echo $(cat ip_unprivileged_port_start ping_group_range)';
+      const bridged = docker(plain, {}, { network: 'BRIDGE' });
+      assert.deepEqual(await output(bridged, script), ['0 0 2147483647']);
+      assert.deepEqual(await output(docker(plain), script), ['1024 1 0']);
     });
 
     it('connects a container without an image to the bridge', async () => {

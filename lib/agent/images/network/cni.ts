@@ -41,11 +41,16 @@ export interface Attachment {
 
 const PLUGIN_LIMIT_MS = 45_000;
 const MNT_DETACH = 2;
+/** As under Docker, any user may listen on a low port and ping. A container works without, so a refusal is ignored. */
+const OPEN_TO_USERS = `cd /proc/sys/net/ipv4 || exit 0
+echo 0 > ip_unprivileged_port_start
+echo 0 2147483647 > ping_group_range
+exit 0`;
 
 /** Creates the namespace and connects it. After a failure, `detach` undoes the part that was done. */
 export async function attach(attachment: Attachment): Promise<Attachment> {
   fs.writeFileSync(attachment.netns, '');
-  await runTool('unshare', [`--net=${attachment.netns}`, 'true']);
+  await runTool('unshare', [`--net=${attachment.netns}`, 'sh', '-c', OPEN_TO_USERS]);
   let done = attachment;
   for (const plugin of attachment.network.plugins)
     done = { ...done, result: JSON.parse(await call('ADD', plugin, done)) as CniResult };
