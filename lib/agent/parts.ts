@@ -411,6 +411,10 @@ function makeTable(
       const container = containers.get(taskProcess(task));
       return container && containers.imageDigest(container);
     },
+    imageHealthcheckOf: (task) => {
+      const container = containers.get(taskProcess(task));
+      return container && containers.imageHealthcheck(container);
+    },
     probeTarget: (task) => ({
       address: networksOf(task)[0]?.ip_addresses?.[0]?.ip_address ?? null,
       inside: (command) =>

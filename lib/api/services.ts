@@ -97,6 +97,7 @@ export const SERVICES: readonly ServiceRow[] = [
   row(secretsService, {
     listSecrets: 'secret.list',
     setSecret: 'secret.write',
+    compareSecret: 'secret.use',
     deleteSecret: 'secret.write',
     deleteUnusedSecret: 'secret.write',
   }),
@@ -145,6 +146,7 @@ export const SERVICES: readonly ServiceRow[] = [
   row(diagnosticsService, {
     doctor: 'doctor.read',
     timeline: 'state.read',
+    containerSupport: 'service.read',
     logLevel: 'logging.update',
     supportFiles: 'support.read',
   }),

@@ -106,3 +106,36 @@ export function sysctlNamespace(name: string, value: string): 'ipc' | 'network' 
 export function isOptionFault(parsed: unknown): parsed is OptionFault {
   return typeof parsed === 'object' && parsed !== null && 'fault' in parsed;
 }
+
+/** Enough for an entrypoint that changes owners and then switches users. No raw sockets and no device files. */
+export const DEFAULT_CAPABILITIES: readonly string[] =
+  `CHOWN DAC_OVERRIDE FOWNER FSETID KILL SETGID SETUID SETPCAP NET_BIND_SERVICE SYS_CHROOT AUDIT_WRITE SETFCAP`.split(
+    ' ',
+  );
+
+/** The name in upper case and without `CAP_`. */
+export function parseCapability(text: string): string | OptionFault {
+  const name = text.toUpperCase().replace(/^CAP_/, '');
+  return /^[A-Z_]{1,40}$/.test(name) ? name : { fault: 'must be a capability such as NET_RAW' };
+}
+
+export function parseAddedCapability(text: string): string | OptionFault {
+  const name = parseCapability(text);
+  return name === 'ALL'
+    ? { fault: 'cannot be ALL: name each capability, or make the container privileged' }
+    : name;
+}
+
+const ACCOUNT = /^\w[\w.$@-]{0,63}$/;
+
+/** As in an image's `USER`. */
+export function parseImageUser(text: string): string | OptionFault {
+  const parts = text.split(':');
+  return parts.length <= 2 && parts.every((part) => ACCOUNT.test(part))
+    ? text
+    : { fault: 'must be USER or USER:GROUP, each a name or a number' };
+}
+
+export function parseGroup(text: string): string | OptionFault {
+  return ACCOUNT.test(text) ? text : { fault: 'must be the name or the number of a group' };
+}

@@ -36,9 +36,14 @@ export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } f
 export { ipv4ToNumber, numberToIpv4, parseSubnet, subnetHas, subnetsOverlap } from './ipv4.js';
 export {
   CONTAINER_HOSTNAME,
+  DEFAULT_CAPABILITIES,
   HOST_GATEWAY,
   isOptionFault,
+  parseAddedCapability,
+  parseCapability,
   parseExtraHost,
+  parseGroup,
+  parseImageUser,
   parseSignal,
   parseTmpfs,
   sysctlNamespace,

@@ -51,14 +51,15 @@ function networkOf(
   if (isLeaving && !status.instances.some((one) => one.cluster_network)) return null;
   const last =
     (isLeaving && records.versions().find((one) => one.spec.network === CLUSTER_NETWORK)?.spec) || spec;
-  const { roles = [], anyRole = false, services } = last.allowFrom ?? {};
+  const { roles = [], anyRole = false, services, networks } = last.allowFrom ?? {};
   return {
     virtual_number: number,
     aliases: last.aliases ?? [],
     roles,
     any_role: anyRole,
-    only_clients: services !== undefined,
+    only_clients: (services ?? networks) !== undefined,
     clients: services ?? [],
+    networks: networks ?? [],
   };
 }
 

@@ -3,6 +3,7 @@ import type { MasterProbes } from '../master/index.js';
 import { expose, type Family } from '../metrics/index.js';
 import type { Handlers } from '../net/index.js';
 import { agentReply, type DiagnosticsMethods, type api } from '../wire/index.js';
+import { containerSupport } from './container-support.js';
 import { examine } from './doctor/doctor.js';
 import { ownReport } from './doctor/report.js';
 import { MasterMetrics } from './metrics/master-metrics.js';
@@ -56,6 +57,7 @@ export class Observer {
     return {
       doctor: (_request, { access }) => examine(this.options, this.peers, this.timeline, access),
       timeline: (request, { access }) => this.timeline.answer(request, access),
+      containerSupport: () => containerSupport(this.options),
       logLevel: async (request) => this.askProcess(request, levelQuestion(request)),
       supportFiles: (request) => this.askProcess(request, { kind: 'support-files' }),
     };

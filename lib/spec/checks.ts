@@ -69,6 +69,24 @@ export const readinessCheck = withShortForm(
   expand,
 );
 
+export const imageCheck = z.strictObject({
+  command: command.optional().describe("In place of the image's. Exit status 0 passes."),
+  interval: seconds.min(0.1).optional().describe("The time between checks. Default: the image's, or 30s."),
+  timeout: seconds
+    .min(0.1)
+    .optional()
+    .describe("A check that takes longer fails. Default: the image's, or 30s."),
+  grace: seconds
+    .optional()
+    .describe("Failures do not count for this long, or until the first success. Default: the image's, or 0."),
+  failures: z
+    .int()
+    .min(1)
+    .max(1_000_000)
+    .optional()
+    .describe("The instance is unhealthy after this many failures in a row. Default: the image's, or 3."),
+});
+
 /** `path` is set for `http` and `https`, `command` for `command`, and `port` for all but `command`. */
 export type HealthCheck = z.output<typeof healthCheck>;
 export type ReadinessCheck = z.output<typeof readinessCheck>;

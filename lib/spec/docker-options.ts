@@ -3,7 +3,11 @@ import { z } from 'zod';
 import {
   CONTAINER_HOSTNAME,
   isOptionFault,
+  parseAddedCapability,
+  parseCapability,
   parseExtraHost,
+  parseGroup,
+  parseImageUser,
   parseSignal,
   parseTmpfs,
   sysctlNamespace,
@@ -71,16 +75,43 @@ export const dockerFields = {
     .record(line, line)
     .default({})
     .describe("Kernel parameters of the container's own namespaces, such as `net.core.somaxconn`."),
+  imageUser: parsedBy(parseImageUser)
+    .optional()
+    .describe("In place of `user`: `USER` or `USER:GROUP`, as numbers or as names of the image's own."),
+  extraGroups: z
+    .array(parsedBy(parseGroup))
+    .max(64)
+    .default([])
+    .describe("More groups for the image's user, as numbers or as names of the image's own."),
+  capAdd: z
+    .array(parsedBy(parseAddedCapability))
+    .max(64)
+    .default([])
+    .describe('Capabilities that root in the container has besides the default ones.'),
+  capDrop: z
+    .array(parsedBy(parseCapability))
+    .max(64)
+    .default([])
+    .describe('Default capabilities that it lacks, or `ALL`.'),
 };
 
 type DockerKey = keyof typeof dockerFields;
 type Options = z.output<z.ZodObject<typeof dockerFields>> & {
   readonly image?: string | undefined;
+  readonly user?: string | undefined;
+  readonly capabilities?: readonly string[] | undefined;
   readonly mem: number;
   readonly limits: { readonly mem?: number | 'unlimited' | undefined };
 };
 type Path = readonly (string | number)[];
 type Refuse = (path: Path, message: string) => void;
+
+const RIVALS: Partial<Record<DockerKey, 'user' | 'capabilities'>> = {
+  imageUser: 'user',
+  extraGroups: 'user',
+  capAdd: 'capabilities',
+  capDrop: 'capabilities',
+};
 
 /** Those that do not have their default. */
 export function dockerKeysInUse(one: Options): DockerKey[] {
@@ -98,8 +129,12 @@ export function ulimitRange(limit: Options['ulimits'][string]): { soft: number; 
 
 export function checkDockerOptions(one: Options, network: string, at: Path, refuse: Refuse): void {
   const within: Refuse = (path, message) => refuse([...at, ...path], message);
-  for (const key of one.image === undefined ? dockerKeysInUse(one) : [])
-    if (key !== 'ulimits') within([key], 'needs an image');
+  for (const key of dockerKeysInUse(one)) {
+    const rival = RIVALS[key];
+    if (one.image === undefined && key !== 'ulimits') within([key], 'needs an image');
+    else if (rival !== undefined && one[rival] !== undefined)
+      within([key], `does not go with ${rival}: remove one`);
+  }
   checkMemory(one, within);
   for (const [name, limit] of Object.entries(one.ulimits)) {
     const { soft, hard } = ulimitRange(limit);

@@ -23,7 +23,15 @@ export { describeSchedule, type ScheduleDescription } from './schedules/describe
 export { specWarnings } from './warnings.js';
 export { certificateSecrets, describeSecretUsers, secretReferences, usesSecret } from './secrets.js';
 export { RENDER_LIMIT_MS, renderSpec, type Endpoint } from './templates.js';
-export { containersOf, findCycle, isOneOff, prerequisitesOf, requiredJobs, serviceLabels } from './views.js';
+export {
+  containersOf,
+  findCycle,
+  findWaitCycle,
+  isOneOff,
+  prerequisitesOf,
+  requiredJobs,
+  serviceLabels,
+} from './views.js';
 export { JOB_PREFIX } from './fields.js';
 export { marathonVariables } from './marathon/environment.js';
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
-import { jobName, line, seconds, serviceName } from './fields.js';
 import { checkWorkload, defaultRole, refuseRepeats, refusing, workloadFields } from './workload.js';
+import { JOB_PREFIX, dependency, jobName, line, seconds, serviceName } from './fields.js';
 
 const fields = z.strictObject({
   kind: z.literal('job').describe('What the document describes.'),
@@ -23,6 +23,17 @@ const fields = z.strictObject({
     .max(256)
     .default([])
     .describe('It runs each time all of these jobs have succeeded.'),
+  dependsOn: z
+    .array(dependency)
+    .max(256)
+    .optional()
+    .describe(
+      'Services that must be deployed before a run starts, and jobs, written as `job:NAME`, whose last run must have succeeded.',
+    ),
+  oncePerApply: z
+    .boolean()
+    .default(false)
+    .describe('Whether services that are applied together, and depend on this job, share one run of it.'),
   manual: z.boolean().default(false).describe('The job runs only when it is started by hand.'),
   paused: z.boolean().default(false).describe('The schedule and the parents start no runs.'),
   count: z
@@ -82,6 +93,7 @@ export const jobSchema = fields.transform((spec, context) => {
   if (spec.manual && (spec.schedule !== undefined || spec.parents.length > 0))
     refuse(['manual'], 'does not go with a schedule or parents: use paused');
   if (spec.parents.includes(spec.name)) refuse(['parents'], 'name the job itself');
+  if (spec.dependsOn?.includes(JOB_PREFIX + spec.name)) refuse(['dependsOn'], 'names the job itself');
   refuseRepeats(spec.parents, (i) => ['parents', i], refuse);
   const hasShared = spec.sharedVolumes.length > 0;
   if (hasShared && spec.volumesFrom !== undefined)

@@ -44,6 +44,13 @@ export const nameFields = {
         .describe(
           'Of those roles, only these services may connect, and jobs written as `job:NAME`. Names are in full, as in `shop/web`. Default: all.',
         ),
+      networks: z
+        .array(line.max(200).regex(/^\S+$/, 'must not contain spaces'))
+        .max(32)
+        .optional()
+        .describe(
+          'Names of your choice. Of those roles, only `services` and the services that have one of these names too may connect.',
+        ),
     })
     .optional()
     .describe('Who may connect in the cluster network. Default: the tasks of its own role.'),

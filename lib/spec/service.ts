@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { imageCheck } from './checks.js';
 import { checkFields, container, type ContainerSpec } from './container.js';
 import { dependency, label, listOf, megabytes, sandboxPath, seconds, serviceName, share } from './fields.js';
 import { onChange } from './lookups.js';
@@ -122,6 +123,11 @@ const fields = z.strictObject({
   ...workloadFields,
   ...nameFields,
   ...checkFields,
+  imageCheck: imageCheck
+    .optional()
+    .describe(
+      "In place of `health`: the image's `HEALTHCHECK`, if it has one. An unhealthy instance gets no traffic, and is not restarted.",
+    ),
   containerName: label.default('main').describe('The name of the first container of a pod.'),
   sidecars: listOf(container, 15)
     .default([])
@@ -267,6 +273,9 @@ export const serviceSchema = fields.transform((spec, context) => {
     (i) => ['sidecars', i - 1, 'name'],
     refuse,
   );
+  if (spec.imageCheck !== undefined && spec.image === undefined) refuse(['imageCheck'], 'needs an image');
+  if (spec.imageCheck !== undefined && spec.health !== undefined)
+    refuse(['imageCheck'], 'does not go with health: remove one');
   if (spec.dependsOn.includes(spec.name)) refuse(['dependsOn'], 'names the service itself');
   const sidecars = spec.sidecars.map((one, i) => {
     checkProcess(one, ['sidecars', i], refuse);

@@ -47,6 +47,14 @@ export function findCycle(specs: readonly Spec[]): string[] | undefined {
   return findCycleIn(new Map(specs.map((spec) => [spec.name, prerequisitesOf(spec)])));
 }
 
+/** A cycle of `dependsOn` that has a job in it. */
+export function findWaitCycle(specs: readonly Spec[]): { specs: Spec[]; text: string } | undefined {
+  const byEntry = new Map(specs.map((spec) => [(spec.kind === 'job' ? JOB_PREFIX : '') + spec.name, spec]));
+  const cycle = findCycleIn(new Map([...byEntry].map(([entry, { dependsOn = [] }]) => [entry, dependsOn])));
+  if (cycle?.some((entry) => entry.startsWith(JOB_PREFIX)) !== true) return undefined;
+  return { specs: cycle.map((entry) => byEntry.get(entry)!), text: cycle.join(' → ') };
+}
+
 export function findCycleIn(edges: ReadonlyMap<string, readonly string[]>): string[] | undefined {
   const finished = new Set<string>();
   for (const start of edges.keys()) {

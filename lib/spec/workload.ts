@@ -40,6 +40,10 @@ export const workloadFields = {
     .max(MOST_PORTS)
     .default([])
     .describe('Named ports. A name alone asks for any free port.'),
+  portVariables: z
+    .boolean()
+    .default(true)
+    .describe('With `false`, `$HOST`, `$PORT` and the other variables of ports are not set.'),
   network: line
     .optional()
     .describe(

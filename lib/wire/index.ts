@@ -199,7 +199,8 @@ export {
   type PortMapping,
 } from './containers/network.js';
 export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from '../base/index.js';
-export { PROTOCOL_OF_DOCKER_OPTIONS } from './containers/parameters.js';
+export { IMAGE_PROBE, PROTOCOL_OF_DOCKER_OPTIONS, addsCapabilities } from './containers/parameters.js';
+export { IMAGE_CHECK_LABEL, findImageCheck } from './mesos/image-check-label.js';
 export {
   FILLED_MOUNT_LABEL,
   filledMountLabel,

@@ -19,7 +19,7 @@ export function inNetwork(
   instances: readonly Instance[] = [],
   more: Partial<api.DiscoveredServiceNetwork> = {},
 ): api.DiscoveredService {
-  const closed = { aliases: [], roles: [], any_role: false, only_clients: false, clients: [] };
+  const closed = { aliases: [], roles: [], any_role: false, only_clients: false, clients: [], networks: [] };
   return service(name, { role: 'shop', instances, network: { virtual_number: number, ...closed, ...more } });
 }
 

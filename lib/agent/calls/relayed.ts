@@ -4,6 +4,7 @@ import {
   agentReply,
   agentRequest,
   refusalOf,
+  IMAGE_PROBE,
   NETWORK_PROBE,
   rewriteCall,
   volumeAnswer,
@@ -120,6 +121,8 @@ async function serve(
 }
 
 async function diagnose(question: string, context: CallContext): Promise<TaskOutput> {
+  if (question === IMAGE_PROBE)
+    return wholeOutput(Buffer.from(JSON.stringify(context.containers.imageObstacle() ?? '')));
   if (question === NETWORK_PROBE)
     return wholeOutput(Buffer.from(JSON.stringify((await context.network?.probe()) ?? null)));
   if (context.monitor === undefined)

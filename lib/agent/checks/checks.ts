@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timers } from '../../base/index.js';
-import { checkPassed, isServiceTask, mesosCodecs, type mesos } from '../../wire/index.js';
+import { checkPassed, findImageCheck, isServiceTask, mesosCodecs, type mesos } from '../../wire/index.js';
 import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
 import type { Status, TaskToRun } from '../types.js';
 import { Checker } from './checker.js';
+import { withImageCheck, type ImageHealthcheck } from './image-check.js';
 import type { ProbeTarget } from './probes.js';
 import { checkStatus, emptyStatus, healthFault } from './results.js';
 
@@ -12,6 +13,7 @@ export interface ChecksOptions {
   readonly timers: Timers;
   /** Throws when the task's container is not running. */
   readonly probeTarget: (task: TaskToRun) => ProbeTarget;
+  readonly imageHealthcheckOf?: (task: TaskToRun) => ImageHealthcheck | undefined;
 }
 
 /** While so many updates of a task are not committed, results are not reported. The next one says what holds then. */
@@ -57,7 +59,10 @@ export class Checks {
       fatal: null,
     };
     if (check !== undefined) checked.checkers.push(this.checker(task, checked, check));
-    if (health !== undefined) checked.checkers.push(this.healthChecker(task, checked, health));
+    const source = checked.hurried ? findImageCheck(decoded) : undefined;
+    if (health !== undefined && source !== undefined)
+      checked.checkers.push(this.imageChecker(task, checked, health, source));
+    else if (health !== undefined) checked.checkers.push(this.healthChecker(task, checked, health, 'kill'));
     this.checked.set(task, checked);
     for (const checker of checked.checkers) checker.start();
   }
@@ -103,7 +108,38 @@ export class Checks {
     return new Checker(this.options.timers, check, probe, onResult, isAwaited);
   }
 
-  private healthChecker(task: AgentTask, checked: Checked, check: mesos.HealthCheck): Checker<string | null> {
+  private imageChecker(
+    task: AgentTask,
+    checked: Checked,
+    own: mesos.HealthCheck,
+    source: 'image' | 'command',
+  ): Checker<string | null> {
+    const check = withImageCheck(own, source, this.options.imageHealthcheckOf?.(task.record.task));
+    if (check !== null) return this.healthChecker(task, checked, check, 'report');
+    const onResult = (): void => {
+      const message = 'The image has no health check';
+      this.report(task, checked, { healthy: true }, 'TASK_HEALTH_CHECK_STATUS_UPDATED', message);
+      // A backlog of updates holds the report back.
+      if (checked.results.healthy === true) checker.stop();
+    };
+    const periods = { delay_seconds: 0, interval_seconds: 1 };
+    const checker = new Checker<string | null>(
+      this.options.timers,
+      periods,
+      () => Promise.resolve(null),
+      onResult,
+      () => false,
+    );
+    return checker;
+  }
+
+  /** Mesos reports each failure, and kills after enough in a row. Docker says nothing until then, and never kills. */
+  private healthChecker(
+    task: AgentTask,
+    checked: Checked,
+    check: mesos.HealthCheck,
+    atLimit: 'kill' | 'report',
+  ): Checker<string | null> {
     const { clock, timers } = this.options;
     let graceEndMs = clock.monotonicMs() + (check.grace_period_seconds ?? 10) * 1000;
     let failures = 0;
@@ -115,12 +151,15 @@ export class Checks {
       graceEndMs = -Infinity;
       failures = fault === null ? 0 : failures + 1;
       if (fault === null && checked.results.healthy === true) return;
+      const limit = check.consecutive_failures ?? 3;
+      const isKnown = failures > limit && checked.results.healthy === false;
+      if (atLimit === 'report' && fault !== null && (failures < limit || isKnown)) return;
       const message =
         fault === null
           ? 'The health check passed'
           : `The health check failed (${failures} in a row): ${fault}`;
       this.report(task, checked, { healthy: fault === null }, 'TASK_HEALTH_CHECK_STATUS_UPDATED', message);
-      if (fault === null || failures < (check.consecutive_failures ?? 3)) return;
+      if (fault === null || failures < limit || atLimit === 'report') return;
       checked.fatal = message;
       this.kill(task, message);
     };

@@ -7,6 +7,7 @@ import {
   type ContainerSpec,
   type mesos,
 } from '../../wire/index.js';
+import type { ImageHealthcheck } from '../checks/image-check.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { SecretIsolator } from '../secrets/isolator.js';
@@ -65,6 +66,9 @@ export class ImageIsolator implements Isolator {
     const spec = containerSpecOf(info);
     const command = must((container.task ?? container.executor)?.command, 'what is started has a command');
     this.refuseEarly(spec);
+    // The masters have authorized that user, with the groups that it has on the host.
+    if (command.user !== undefined && (spec.imageUser ?? spec.extraGroups) !== undefined)
+      throw new Error('the parameters user and group-add do not go with command.user');
     const config = await this.secrets.pullConfigOf(container, signal);
     const auths = config === undefined ? spec.auths : registryAuthsOf(config, 'the secret of docker.config');
     const image = await this.store.acquire(
@@ -76,12 +80,22 @@ export class ImageIsolator implements Isolator {
     this.provisions.set(container, { spec, command, image });
     // The order has the user of the command, or else of the framework.
     const keepsUser = command.user !== undefined || (image.config.user === '' && spec.type === 'MESOS');
-    return keepsUser ? order : { ...order, ...imageUser(image.rootfs, image.config.user || '0') };
+    if (keepsUser) return order;
+    const user = spec.imageUser ?? (image.config.user || '0');
+    return { ...order, ...imageUser(image.rootfs, user, spec.extraGroups) };
   }
 
   imageDigest(container: Container): string | undefined {
     if (!hasImage(infoOf(container))) return undefined;
     return this.provisions.get(container)?.image.digest ?? readRecord(this.bundleOf(container))?.digest;
+  }
+
+  imageHealthcheck(container: Container): ImageHealthcheck | undefined {
+    return hasImage(infoOf(container)) ? readRecord(this.bundleOf(container))?.healthcheck : undefined;
+  }
+
+  imageObstacle(): string | undefined {
+    return imageObstacle(this.settings);
   }
 
   isProgressing({ id }: Container): boolean {

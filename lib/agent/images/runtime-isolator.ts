@@ -108,6 +108,7 @@ export class RuntimeIsolator implements Isolator {
       sources: binds.map(({ source }) => source),
       tmpfs: spec.tmpfs.map((one) => tmpfsData(one, limitOf(container, 'mem'))),
       digest,
+      healthcheck: config.healthcheck,
       process: ociProcess(program, order, capabilitiesOf(spec, order.uid ?? 0), spec.privileged),
       imageEnv,
       hostVariables: ofHost,

@@ -11,13 +11,23 @@ const MOST_LINKS = 32;
 const MOST_FILE_BYTES = 1 << 20;
 
 /** Looks up an image's `USER`, which is `name`, `uid`, or either with `:group` or `:gid`, in the image's own files. */
-export function imageUser(rootfs: string, written: string): ImageUser {
+export function imageUser(rootfs: string, written: string, extra: readonly string[] = []): ImageUser {
+  const user = ownIds(rootfs, written);
+  const all = extra.length === 0 ? [] : rowsOf(rootfs, '/etc/group');
+  return { ...user, groups: [...new Set([...user.groups, ...extra.map((group) => groupId(all, group))])] };
+}
+
+function groupId(rows: readonly string[][], group: string): number {
+  return idOf(rows.find(([name]) => name === group)?.[2] ?? group, `group ${JSON.stringify(group)}`);
+}
+
+function ownIds(rootfs: string, written: string): ImageUser {
   const [user = '', group] = written.split(':');
   const account = rowsOf(rootfs, '/etc/passwd').find(([name, , id]) => user === name || user === id);
   const uid = idOf(account?.[2] ?? user, `user ${JSON.stringify(user)}`);
   const all = rowsOf(rootfs, '/etc/group');
   if (group !== undefined) {
-    const gid = idOf(all.find(([name]) => name === group)?.[2] ?? group, `group ${JSON.stringify(group)}`);
+    const gid = groupId(all, group);
     return { uid, gid, groups: [gid] };
   }
   const gid = idOf(account?.[3] ?? '0', `group for the user ${uid}`);

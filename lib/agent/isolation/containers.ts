@@ -1,3 +1,4 @@
+import type { ImageHealthcheck } from '../checks/image-check.js';
 import {
   TepuiError,
   must,
@@ -60,6 +61,14 @@ export class Containers {
   /** Empty for a container in the host's network. */
   networks(container: Container): mesos.NetworkInfo[] {
     return this.options.isolators.flatMap((isolator) => isolator.networks?.(container) ?? []);
+  }
+
+  imageHealthcheck(container: Container): ImageHealthcheck | undefined {
+    return this.options.isolators.flatMap((isolator) => isolator.imageHealthcheck?.(container) ?? [])[0];
+  }
+
+  imageObstacle(): string | undefined {
+    return this.options.isolators.flatMap((isolator) => isolator.imageObstacle?.() ?? [])[0];
   }
 
   imageDigest(container: Container): string | undefined {

@@ -1,3 +1,4 @@
+import type { ImageHealthcheck } from '../checks/image-check.js';
 import type { FrameworkId } from '../../base/index.js';
 import type { mesos } from '../../wire/index.js';
 import type { Limitation, SpawnOrder } from '../holder/port.js';
@@ -52,6 +53,9 @@ export interface Isolator {
   networks?(container: Container): mesos.NetworkInfo[];
   /** The digest of the container's image. */
   imageDigest?(container: Container): string | undefined;
+  imageHealthcheck?(container: Container): ImageHealthcheck | undefined;
+  /** Why this agent cannot run images now. */
+  imageObstacle?(): string | undefined;
   /** The container is gone or was never started. Not called if the agent dies first: see `recover` and `afterExit`. */
   destroy?(container: Container): void | Promise<void>;
   /** The agent process exits. */

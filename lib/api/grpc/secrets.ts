@@ -21,6 +21,11 @@ export function secretsHandlers(
       access.check('secret.write', { secret: name });
       return store.set(name, value, access.principal.name);
     },
+    async compareSecret({ name: given, sha256 }, { access }) {
+      const name = secretName(given);
+      access.check('secret.use', { secret: name });
+      return store.compare(name, sha256);
+    },
     async deleteSecret({ name: given }, { access }) {
       const name = secretName(given);
       access.check('secret.write', { secret: name });

@@ -70,7 +70,8 @@ export class RunTracker {
       );
     // The last sentence is about later runs.
     const why = job.explanation.slice(0, -1).join(' ');
-    const lacksAgent = run.running === 0 && (run.state === 'queued' || job.unplaced > 0);
+    const lacksAgent =
+      run.running === 0 && (run.state === 'queued' || run.startedMs === 0 || job.unplaced > 0);
     this.patience.note(lacksAgent ? `${run.succeeded} ${run.failed} ${run.retries}` : null, nowMs);
     if (this.patience.hasLasted(PATIENCE_SECONDS, nowMs))
       return is(

@@ -1,5 +1,5 @@
 // What Mesos's messages ask for, in the terms of policies. It must agree with what agents do.
-import { hasImage, type AuthorizedLaunch, type mesos } from '../../wire/index.js';
+import { addsCapabilities, hasImage, type AuthorizedLaunch, type mesos } from '../../wire/index.js';
 
 /** A task or an executor. */
 export interface Process {
@@ -30,6 +30,7 @@ function reachesHost({ docker, linux_info: linux = {}, volumes = [] }: mesos.Con
   const capabilities = [linux.effective_capabilities, linux.capability_info, linux.bounding_capabilities];
   return (
     docker?.privileged === true ||
+    addsCapabilities(docker?.parameters) ||
     linux.seccomp?.unconfined === true ||
     linux.share_pid_namespace === true ||
     linux.ipc_mode === 'SHARE_PARENT' ||

@@ -1,3 +1,4 @@
+import { createHash, timingSafeEqual } from 'node:crypto';
 import { TepuiError, type Clock } from '../../base/index.js';
 import { sealedKeyId, type KeyRing } from '../../pki/index.js';
 import { commit, currentState, updateRecords, type Replica } from '../../replica/index.js';
@@ -6,6 +7,7 @@ import { ownCodec, type api } from '../../wire/index.js';
 
 export const NAMESPACE = 'secrets';
 const LARGEST_BYTES = 512 * 1024;
+const SHA256_BYTES = 32;
 const STORED = ownCodec<api.StoredSecret>('tepui.v1.StoredSecret');
 
 /** The cluster's secrets. A value is encrypted before it is proposed, so the log, the state and backups never have it. */
@@ -43,6 +45,17 @@ export class SecretStore {
       return [writeOf(name, former, stored)];
     });
     return infoOf(name, index, stored);
+  }
+
+  async compare(name: string, sha256: Uint8Array): Promise<api.CompareSecretReply> {
+    const record = (await currentState(this.replica)).store.get(NAMESPACE, name);
+    if (record === null) return { updated_ms: 0, equal: false };
+    const { updated_ms } = STORED.decode(record.value);
+    if (sha256.length !== SHA256_BYTES) return { updated_ms, equal: false };
+    const own = createHash('sha256')
+      .update(await this.open(record))
+      .digest();
+    return { updated_ms, equal: timingSafeEqual(own, sha256) };
   }
 
   /** Throws UNKNOWN_SECRET, or what `check` throws when it is called on the current state. */

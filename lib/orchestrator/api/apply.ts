@@ -14,6 +14,7 @@ import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
 import { faultsOf } from './faults.js';
 import { jobEffects, leftToService } from './job-changes.js';
 import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './job-dependencies.js';
+import { jobWaitFaults } from './job-waits.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
 import { lookupFaults, readableAfter } from './lookup-rights.js';
 import { takeoverWarning } from './managers.js';
@@ -99,6 +100,7 @@ export function planApply(situation: Situation, application: Application): Plann
     ...borrowFaults(proposal),
     ...sharingFaults(proposal, application.abandonVolumes === true),
     ...jobDependencyFaults(proposal),
+    ...jobWaitFaults(proposal),
     ...lookupFaults(proposal),
   );
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));

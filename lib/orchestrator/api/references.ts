@@ -5,6 +5,7 @@ import { JOB_PREFIX, findCycle, prerequisitesOf, requiredJobs, type Spec } from 
 import type { Desired, Write } from '../engine/core.js';
 import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
+import { dependenciesOf } from '../jobs/dependencies.js';
 import { followedParent, type JobIdentity } from '../jobs/records.js';
 import { checkNames } from './name-rights.js';
 import { mayWrite } from './rights.js';
@@ -69,6 +70,7 @@ function targetsOf(spec: Spec): Owner[] {
     ...prerequisitesOf(spec).map((name) => ownerOf(spec.kind, name)),
     ...requiredJobs(spec).map((name) => ownerOf('job', name)),
     ...spec.sharedVolumes.map(({ from }) => ownerOf('service', from)),
+    ...(spec.kind === 'job' ? dependenciesOf(spec) : []),
     ...(lender === undefined ? [] : [ownerOf('service', lender)]),
   ];
 }

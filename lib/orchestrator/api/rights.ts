@@ -1,5 +1,5 @@
 import { checkLaunch, commonGrant, userFault, type Access, type LaunchGrant } from '../../auth/index.js';
-import { TepuiError } from '../../base/index.js';
+import { DEFAULT_CAPABILITIES, TepuiError, parseCapability } from '../../base/index.js';
 import { secretName } from '../../wire/index.js';
 import type { SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
@@ -27,14 +27,17 @@ export function checkRun(access: Access, spec: Spec): SpecGrant | undefined {
 }
 
 function checkContainer(access: Access, { kind, name, role }: Spec, container: ContainerSpec): LaunchGrant {
-  const { user = '', privileged, capabilities, mounts, secrets, secretFiles = {} } = container;
+  const { user = '', privileged, capabilities, capAdd, mounts, secrets, secretFiles = {} } = container;
   const fault = userFault(user);
   if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `${kind} ${name}: user: ${fault}`);
   return checkLaunch(access, {
     role,
     user,
     privileged:
-      privileged || capabilities !== undefined || mounts.some(({ source }) => source.startsWith('/')),
+      privileged ||
+      capabilities !== undefined ||
+      capAdd.some((one) => !DEFAULT_CAPABILITIES.includes(parseCapability(one) as string)) ||
+      mounts.some(({ source }) => source.startsWith('/')),
     secrets: [...Object.values(secrets), ...Object.values(secretFiles)].map((one) => secretName(one)),
   });
 }

@@ -2,6 +2,7 @@ import type { Core, Step } from '../engine/core.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { earliest } from './attempts.js';
+import { dependenciesOf } from './dependencies.js';
 import { Draft } from './draft.js';
 import { desiredOf, stateKey } from './records.js';
 import { Progress, RUNS_PER_STEP } from './runs.js';
@@ -37,6 +38,7 @@ export const stepJob: Core = (name, world, nowMs) => {
     wakeAtMs: earliest([isDeleted ? null : nextSlotMs(draft), ...progress.alarmsMs]),
     watches: [
       ...desired.spec.parents.map((parent) => ownerOf('job', parent)),
+      ...(draft.openRuns().length > 0 ? dependenciesOf(desired.spec) : []),
       ...(desired.spec.volumesFrom ? [ownerOf('service', desired.spec.volumesFrom.service)] : []),
       ...volumeOwners(desired.spec.sharedVolumes),
       ...draft

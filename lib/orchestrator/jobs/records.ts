@@ -94,7 +94,13 @@ export interface Run {
   /** Of a restricted caller who gave `arguments`, and the version of the job that they were authorized for. */
   readonly grant?: LaunchGrant & { readonly version: number };
   /** The deployment that started it. */
-  readonly service?: { readonly name: string; readonly version: number };
+  readonly service?: {
+    readonly name: string;
+    readonly version: number;
+    /** When that version was applied, and the job's `workHash` at the time of the run. */
+    readonly appliedMs?: number;
+    readonly work?: string;
+  };
   /** The job's version, and the time, when the run was opened. Absent from records that an earlier release wrote. */
   readonly version?: number;
   readonly openedMs?: number;

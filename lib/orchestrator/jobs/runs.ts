@@ -3,6 +3,7 @@ import { mergeRanges } from '../../resources/index.js';
 import type { Step, Want, Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { endOfDuration, verdictOn, withAttempt } from './attempts.js';
+import { obstacleOf } from './dependencies.js';
 import type { Draft } from './draft.js';
 import { wantOf } from './launch.js';
 import { taskKey, tasksOf, type Attempt, type Run, type TaskRecord } from './records.js';
@@ -67,6 +68,7 @@ export class Progress {
       if (tasks.length === 0) this.alarmsMs.push(this.deadlineOf(run));
       if (run.stop !== null || (position > 0 && spec.overlap !== 'allow' && run.startedMs === null)) continue;
       if (sharing !== null && 'isBrief' in sharing) continue;
+      if (tasks.length === 0 && run.startedMs === null && obstacleOf(this.world, spec) !== null) continue;
       const idle = tasks.filter(({ taskIds }) => taskIds.length === 0);
       const live = tasks.length - idle.length;
       const capacity = Math.min((spec.parallelism ?? run.count) - live, WANTS_PER_STEP - this.wants.length);
@@ -141,10 +143,12 @@ export class Progress {
   private close(run: Run): boolean {
     const { draft } = this;
     const { number, count, succeeded, failed } = run;
+    const obstacle = run.startedMs === null ? obstacleOf(this.world, draft.spec) : null;
     if (succeeded === count) draft.close(number, 'succeeded', '');
     else if (succeeded + failed === count) draft.close(number, 'failed', failureOf(run));
     else if (run.stop !== null) draft.close(number, 'stopped', run.stop);
     else if (this.isAbandoned(run)) draft.close(number, 'stopped', ABANDONED);
+    else if (obstacle?.fails === true) draft.close(number, 'failed', obstacle.message);
     else if (draft.nowMs >= (this.deadlineOf(run) ?? Infinity))
       draft.close(number, 'missed', tooLate(draft.spec));
     else return false;

@@ -4,6 +4,7 @@ import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { isOneOff, withoutLaterDefaults, type JobSpec } from '../../spec/index.js';
+import { obstacleOf } from './dependencies.js';
 import { parentsOf } from './generations.js';
 import {
   runsOf,
@@ -173,6 +174,9 @@ export class JobView {
       ({ reason, count }) =>
         `${count === 1 ? 'A task waits' : `${count} tasks wait`} for an agent: ${reason}.`,
     );
+    const unstarted = active.find(({ state, started_ms }) => state === 'waiting' && started_ms === 0);
+    const obstacle = unstarted && obstacleOf(this.world, this.spec);
+    if (obstacle?.fails === false) lines.push(`Run ${unstarted!.number} waits for ${obstacle.message}.`);
     const queued = active.filter(({ state }) => state === 'queued').length;
     if (queued > 0)
       lines.push(

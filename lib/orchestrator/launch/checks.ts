@@ -1,5 +1,5 @@
-import type { mesos } from '../../wire/index.js';
-import type { ContainerSpec, HealthCheck, ReadinessCheck } from '../../spec/index.js';
+import { IMAGE_CHECK_LABEL, type mesos } from '../../wire/index.js';
+import type { ContainerSpec, HealthCheck, ReadinessCheck, Spec } from '../../spec/index.js';
 
 const NEVER = 2 ** 31 - 1;
 
@@ -20,6 +20,26 @@ export function checksOf(
   return {
     ...(health && { health_check: healthCheckOf(health, portOf) }),
     ...(ready && { check: readinessCheckOf(ready, portOf) }),
+  };
+}
+
+/** For the main container. What is left out here, its agent takes from the image. */
+export function imageCheckOf(
+  spec: Spec,
+): { health_check: mesos.HealthCheck; label: mesos.Label } | undefined {
+  if (spec.kind === 'job' || spec.imageCheck === undefined) return undefined;
+  const { command, interval, timeout, grace, failures } = spec.imageCheck;
+  return {
+    label: { key: IMAGE_CHECK_LABEL, value: command === undefined ? 'image' : 'command' },
+    health_check: {
+      type: 'COMMAND',
+      // Mesos's rules want one.
+      command: commandOf(command ?? 'true'),
+      ...(interval !== undefined && { interval_seconds: interval }),
+      ...(timeout !== undefined && { timeout_seconds: timeout }),
+      ...(grace !== undefined && { grace_period_seconds: grace }),
+      ...(failures !== undefined && { consecutive_failures: failures }),
+    },
   };
 }
 

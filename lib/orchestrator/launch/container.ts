@@ -75,6 +75,10 @@ function parametersOf(one: ContainerSpec): mesos.Parameter[] {
     'read-only': one.readOnlyRoot ? ['true'] : [],
     'add-host': one.extraHosts,
     tmpfs: one.tmpfs,
+    user: one.imageUser === undefined ? [] : [one.imageUser],
+    'group-add': one.extraGroups,
+    'cap-add': one.capAdd,
+    'cap-drop': one.capDrop,
     sysctl: Object.entries(one.sysctls).map(([name, value]) => `${name}=${value}`),
   };
   return Object.entries(values).flatMap(([key, all]) => all.map((value) => ({ key, value })));

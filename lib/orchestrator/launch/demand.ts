@@ -61,7 +61,8 @@ export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
   const { lookups, secrets } = onChangeOf(spec);
   if (lookups === 'signal' || secrets === 'signal')
     return { needs: { protocol: PROTOCOL_OF_REWRITES, key: 'onChange' } };
-  const [key] = containersOf(spec).flatMap(dockerKeysInUse);
+  const checks = spec.kind === 'service' && spec.imageCheck !== undefined ? ['imageCheck'] : [];
+  const [key] = [...containersOf(spec).flatMap(dockerKeysInUse), ...checks];
   if (key !== undefined) return { needs: { protocol: PROTOCOL_OF_DOCKER_OPTIONS, key } };
   const isNeeded = containersOf(spec).some(({ workingDir }) => workingDir !== undefined);
   return isNeeded ? { needs: { protocol: PROTOCOL_OF_WORKING_DIRS, key: 'workingDir' } } : {};

@@ -14,6 +14,7 @@ import {
   SHARED_VOLUME_LABEL,
   sharedVolumeLabel,
   type SharedVolumeUse,
+  IMAGE_CHECK_LABEL,
   WORKING_DIR_LABEL,
   type DelegatedTask,
   type mesos,
@@ -29,7 +30,7 @@ import {
   type Endpoint,
   type Spec,
 } from '../../spec/index.js';
-import { checksOf, commandOf } from './checks.js';
+import { checksOf, commandOf, imageCheckOf } from './checks.js';
 import { networkContainer, pinned, podContainer, taskContainer, withUlimits } from './container.js';
 import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';
 import { isInClusterNetwork, publishedPorts, reachablePorts } from './network.js';
@@ -102,7 +103,12 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const { hostname: host, ip } = agent;
   const spec = renderFor(given, agent, ports, identity, grant.renderMs);
   const allocated = (resources: Resources): mesos.Resource[] => toMesos(resources, { allocatedTo: role });
-  const env = { HOST: host, TEPUI_HOST_IP: ip, ...portVariables(spec, ports), ...identity.env };
+  const env = {
+    ...(spec.portVariables && { HOST: host }),
+    TEPUI_HOST_IP: ip,
+    ...(spec.portVariables && portVariables(spec, ports)),
+    ...identity.env,
+  };
   const portOf = (name: string | undefined): number =>
     spec.ports.find((port) => port.name === name)?.containerPort ?? ports[name ?? '']!;
   const published = { ...spec, ports: publishedPorts(spec, agent) };
@@ -120,6 +126,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
       one,
       withUlimits(one, isPod ? podContainer(one, paths) : taskContainer(published, one, hostPorts)),
     );
+    const imageCheck = i === 0 ? imageCheckOf(spec) : undefined;
     return {
       name: i === 0 ? spec.name : `${spec.name}.${one.name}`,
       task_id: { value: taskIds[i]! },
@@ -133,12 +140,14 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
           ...restartLabels(spec, agent, i > 0),
           ...(isPod ? [] : used),
           ...fillLabels(spec, one),
+          ...(imageCheck ? [imageCheck.label] : []),
           ...(one.workingDir === undefined ? [] : [{ key: WORKING_DIR_LABEL, value: one.workingDir }]),
         ],
       },
       ...(container && { container }),
       ...(i === 0 && { discovery: discoveryOf(spec, ports) }),
       ...checksOf(one, portOf),
+      ...(imageCheck && { health_check: imageCheck.health_check }),
       ...limitsOf(one),
       ...(identity.allowed && { grant: identity.allowed }),
     };
@@ -244,6 +253,7 @@ function labelsOf(spec: Spec, { borrowed = [], shared = [] }: Identity): mesos.L
         SHARED_VOLUME_LABEL,
         FILLED_MOUNT_LABEL,
         USED_VOLUME_LABEL,
+        IMAGE_CHECK_LABEL,
         WORKING_DIR_LABEL,
       ].includes(key),
   );

@@ -55,8 +55,8 @@ export function launchInstance(
   const instance: Instance = {
     id,
     taskIds: taskIdsOf(spec, id),
-    checks: containersOf(spec).map(({ health, ready }) => ({
-      health: health !== undefined,
+    checks: containersOf(spec).map(({ health, ready }, i) => ({
+      health: health !== undefined || (i === 0 && spec.imageCheck !== undefined),
       ready: ready?.statuses ?? ready !== undefined,
     })),
     agentId: grant.agent.id,

@@ -281,9 +281,9 @@ export function flatName(name: string): string {
 export class ServiceRecords {
   readonly name: string;
   readonly key: `service/${string}`;
-  private readonly world: World;
+  private readonly world: Pick<World, 'record' | 'parts'>;
 
-  constructor(world: World, name: string) {
+  constructor(world: Pick<World, 'record' | 'parts'>, name: string) {
     this.world = world;
     this.name = name;
     this.key = ownerOf('service', name) as `service/${string}`;

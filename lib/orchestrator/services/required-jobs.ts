@@ -5,6 +5,7 @@ import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import { Draft, MAX_OPEN_RUNS } from '../jobs/draft.js';
 import { desiredOf, isSameJob, runKey, runsOf, tasksOf, type DesiredJob, type Run } from '../jobs/records.js';
+import { workHash } from '../jobs/triggers.js';
 import type { Pass } from './pass.js';
 import type { Obstacle } from './prerequisites.js';
 import type { DesiredService, Prerequisites, RequiredRun } from './records.js';
@@ -49,17 +50,44 @@ function advanceJob(
     return [failure(`job ${name} is not the job that the service was applied with; ${RETRY}`), before];
   const { createdMs } = job;
   const earlier = before?.createdMs === createdMs ? before : undefined;
-  if (earlier?.state === 'open') return followRun(pass, service, earlier);
+  // A shared run is stopped if the deployment that opened it has moved on.
+  const isWithdrawn = ({ number }: RequiredRun): boolean => {
+    const run = pass.world.record<Run>(runKey(name, number))?.value;
+    return (
+      run?.outcome === 'stopped' &&
+      run.startedMs === null &&
+      (run.service?.name ?? service.spec.name) !== service.spec.name
+    );
+  };
+  if (earlier?.state === 'open' && !isWithdrawn(earlier)) return followRun(pass, service, earlier);
   const noted = (number: number): RequiredRun => ({ job: name, createdMs, number, state: 'open' });
-  const repair = earlier && repairOf(pass, job, earlier.number);
+  const repair = (earlier && repairOf(pass, job, earlier.number)) ?? sharedRun(pass, job, service);
   if (repair !== undefined) return followRun(pass, service, noted(repair.number));
   const draft = new Draft(pass.world, job, pass.nowMs);
   if (draft.openRuns().length >= MAX_OPEN_RUNS)
     return [failure(`job ${name} has ${MAX_OPEN_RUNS} runs that have not ended; ${RETRY}`), before];
   const { number } = draft.open('service', pass.nowMs);
-  draft.update(number, { service: { name: service.spec.name, version: service.version } });
+  const { version, updatedMs: appliedMs } = service;
+  const work = workHash(job.spec, createdMs);
+  draft.update(number, { service: { name: service.spec.name, version, appliedMs, work } });
   pass.write(...draft.writes());
   return [{ message: `waiting for run ${number} of job ${name}`, fails: false }, noted(number)];
+}
+
+/** The services of one apply have the same `updatedMs`. */
+function sharedRun(
+  { world }: Pass,
+  { spec, version }: DesiredJob,
+  { updatedMs }: DesiredService,
+): Run | undefined {
+  if (!spec.oncePerApply) return undefined;
+  return runsOf(world, spec.name).findLast(
+    (run) =>
+      run.service?.appliedMs === updatedMs &&
+      run.version === version &&
+      run.stop === null &&
+      (run.outcome ?? 'succeeded') === 'succeeded',
+  );
 }
 
 /** A run that someone started after the failed one does the same work, so the retry takes its result. */

@@ -21,9 +21,12 @@ export function markSteady(
   const active = pass.members.filter(isActive);
   const isDraining = active.some(({ instance }) => instance.evictedMs !== undefined);
   const hasOld = active.some((one) => one.instance.hash !== deployment.hash || inputs.isStale(one));
+  // The image may have no check.
+  const mayPassAtOnce = spec.imageCheck !== undefined && spec.imageCheck.command === undefined;
   const trialMs = ({ instance }: Member): number => {
     const { hash, checks, recoveredMs, streak = 0, lastUpMs = 0 } = instance;
-    const kind = checks.some(({ health, ready }) => health || ready !== false) ? 'checked' : 'unchecked';
+    const isChecked = checks.some(({ health, ready }) => (health && !mayPassAtOnce) || ready !== false);
+    const kind = isChecked ? 'checked' : 'unchecked';
     const isCurrent = hash === deployment.hash;
     // An agent that returns has its tasks in their last known state until it has reported what became of them.
     const isUnbroken = streak === 0 && recoveredMs === undefined;

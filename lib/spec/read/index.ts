@@ -16,7 +16,7 @@ import { LOCAL_FILES, defaultFiles, loadProject } from '../compose/load/index.js
 import { launchProblems } from '../launch.js';
 import { groupExpander } from '../marathon/index.js';
 import { specRefusals } from '../refusals.js';
-import { findCycle } from '../views.js';
+import { findCycle, findWaitCycle } from '../views.js';
 import { pastScheduleWarnings } from '../warnings.js';
 import { namesComposeProject } from './compose-paths.js';
 import { composeSpecs, type ComposeSpecs } from './compose.js';
@@ -138,6 +138,14 @@ function faultsBetween(loaded: readonly LoadedSpec[]): string[] {
   });
 }
 
+function waitFaults(loaded: readonly LoadedSpec[]): string[] {
+  const cycle = findWaitCycle(loaded.map(({ spec }) => spec));
+  const first = loaded.find(({ spec }) => spec === cycle?.specs[0]);
+  return first === undefined
+    ? []
+    : [`${first.locate(['dependsOn'])}: dependsOn: there is a cycle: ${cycle!.text}`];
+}
+
 /** Throws BAD_SPEC with every fault that it finds, also if there is no spec at all. `-` is standard input, and no name at all the working directory's Compose file. */
 export function loadSpecFiles(given: readonly string[], options: LoadOptions = {}): SpecFiles {
   const names = given.map((name) => (name === '-' ? '/dev/stdin' : name));
@@ -235,7 +243,7 @@ function joinResults(
     spec: marathon && spec.kind === 'service' ? groupExpander(services)(spec) : spec,
     ...rest,
   }));
-  const faults = [...results.flatMap((one) => one.faults), ...faultsBetween(loaded)];
+  const faults = [...results.flatMap((one) => one.faults), ...faultsBetween(loaded), ...waitFaults(loaded)];
   if (faults.length > 0) throw refusal(faults);
   if (loaded.length === 0 && !mayBeEmpty)
     throw refusal([`${names.join(', ')}: there is no service or job here`]);

@@ -1,6 +1,11 @@
 import {
+  DEFAULT_CAPABILITIES,
   isOptionFault,
+  parseAddedCapability,
+  parseCapability,
   parseExtraHost,
+  parseGroup,
+  parseImageUser,
   parseSignal,
   parseTmpfs,
   sysctlNamespace,
@@ -29,10 +34,17 @@ export interface DockerOptions {
   readonly extraHosts: readonly ExtraHost[];
   readonly tmpfs: readonly Tmpfs[];
   readonly sysctls: readonly Sysctl[];
+  /** In place of the image's `USER`. */
+  readonly imageUser?: string;
+  readonly extraGroups?: readonly string[];
+  /** Without `CAP_`. */
+  readonly boundingCapabilities?: readonly string[];
 }
 
 /** Marathon gives each task a label. Labels change nothing in a container. */
-const KEYS = new Set(['label', 'stop-signal', 'init', 'read-only', 'add-host', 'tmpfs', 'sysctl']);
+const KEYS = new Set(
+  'label stop-signal init read-only add-host tmpfs sysctl user group-add cap-add cap-drop'.split(' '),
+);
 const MOST_OF_A_KEY = 256;
 
 export function dockerOptionsOf(parameters: readonly mesos.Parameter[], field: string): DockerOptions {
@@ -47,7 +59,13 @@ export function dockerOptionsOf(parameters: readonly mesos.Parameter[], field: s
     });
   };
   const stopSignal = all('stop-signal', parseSignal).at(-1);
+  const [imageUser, extraGroups] = [all('user', parseImageUser).at(-1), all('group-add', parseGroup)];
+  const [added, dropped] = [all('cap-add', parseAddedCapability), all('cap-drop', parseCapability)];
+  const kept = DEFAULT_CAPABILITIES.filter((name) => !dropped.includes(name) && !dropped.includes('ALL'));
   return {
+    ...(imageUser === undefined ? {} : { imageUser }),
+    ...(extraGroups.length > 0 && { extraGroups }),
+    ...(added.length + dropped.length > 0 && { boundingCapabilities: [...new Set([...kept, ...added])] }),
     ...(stopSignal === undefined ? {} : { stopSignal }),
     init: all('init', parseFlag).at(-1) ?? false,
     readOnlyRoot: all('read-only', parseFlag).at(-1) ?? false,
@@ -66,3 +84,12 @@ function parseSysctl(text: string): Sysctl | OptionFault {
   const namespace = sysctlNamespace(name, value);
   return isOptionFault(namespace) ? namespace : { name, value, namespace };
 }
+
+/** Whether `cap-add` asks for more than every container has. */
+export function addsCapabilities(parameters: readonly mesos.Parameter[] = []): boolean {
+  const isDefault = (name: string | OptionFault): boolean => DEFAULT_CAPABILITIES.some((one) => one === name);
+  return parameters.some(({ key, value }) => key === 'cap-add' && !isDefault(parseCapability(value)));
+}
+
+/** The `diagnose` call that asks an agent why it cannot run images. The answer is a JSON string, empty if it can. */
+export const IMAGE_PROBE = '{"kind":"images"}';

@@ -24,7 +24,6 @@ export interface ContainerSpec extends DockerOptions {
   readonly shmMb: number;
   /** Names without `CAP_`. Absent: the defaults. */
   readonly effectiveCapabilities?: readonly string[];
-  readonly boundingCapabilities?: readonly string[];
 }
 
 type Source = Pick<ContainerSpec, 'image' | 'forcePull' | 'auths' | 'privileged'>;
@@ -43,10 +42,14 @@ export function containerSpecOf(container: mesos.ContainerInfo, path = 'containe
   const network = networkOf(container, path);
   if (hostname !== undefined && !CONTAINER_HOSTNAME.test(hostname))
     invalid(`${path}.hostname is ${quoted(hostname)}; use up to 64 letters, digits, dots and hyphens`);
+  const options = dockerOptionsOf(container.docker?.parameters ?? [], `${path}.docker.parameters`);
+  const capabilities = capabilitiesOf(linux, `${path}.linux_info`);
+  if (options.boundingCapabilities !== undefined && Object.keys(capabilities).length > 0)
+    invalid(`${path} has capabilities both in linux_info and in docker.parameters; remove one`);
   return {
     type,
     ...(type === 'DOCKER' ? dockerSource(container, path) : mesosSource(container, path)),
-    ...dockerOptionsOf(container.docker?.parameters ?? [], `${path}.docker.parameters`),
+    ...options,
     network,
     ...(hostname === undefined ? {} : { hostname }),
     volumes: volumesOf(container.volumes ?? [], `${path}.volumes`),
@@ -54,7 +57,7 @@ export function containerSpecOf(container: mesos.ContainerInfo, path = 'containe
     hostPid: linux.share_pid_namespace ?? false,
     hostIpc: linux.ipc_mode === 'SHARE_PARENT',
     shmMb: linux.shm_size || DEFAULT_SHM_MB,
-    ...capabilitiesOf(linux, `${path}.linux_info`),
+    ...capabilities,
   };
 }
 

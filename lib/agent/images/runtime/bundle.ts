@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import type { ImageHealthcheck } from '../../checks/image-check.js';
 import { openToAll, removeTree } from '../../confined/index.js';
 import { detach, type Attachment } from '../network/cni.js';
 import { runTool } from '../tools.js';
@@ -28,6 +29,7 @@ export interface BundleRecord {
   readonly tmpfs?: readonly string[];
   /** Of the image. */
   readonly digest?: string | undefined;
+  readonly healthcheck?: ImageHealthcheck | undefined;
   readonly process: OciProcess;
   readonly imageEnv: readonly string[];
   readonly hostVariables: Readonly<Record<string, string>>;

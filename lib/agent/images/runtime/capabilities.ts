@@ -1,4 +1,5 @@
 import fs from 'node:fs';
+import { DEFAULT_CAPABILITIES } from '../../../base/index.js';
 import type { ContainerSpec } from '../../../wire/index.js';
 import type { ContainerSettings } from '../settings.js';
 
@@ -16,10 +17,6 @@ export const CAPABILITIES: readonly string[] =
   AUDIT_WRITE AUDIT_CONTROL SETFCAP MAC_OVERRIDE MAC_ADMIN SYSLOG WAKE_ALARM BLOCK_SUSPEND AUDIT_READ PERFMON BPF
   CHECKPOINT_RESTORE`.split(/\s+/);
 
-/** Enough for an entrypoint that changes owners and then switches users. No raw sockets and no device files. */
-const DEFAULTS = `CHOWN DAC_OVERRIDE FOWNER FSETID KILL SETGID SETUID SETPCAP NET_BIND_SERVICE SYS_CHROOT
-  AUDIT_WRITE SETFCAP`.split(/\s+/);
-
 /** Throws if the container asks for more than the agent's configuration allows. */
 export function checkPrivileges(spec: ContainerSpec, settings: ContainerSettings): void {
   if (settings.allowPrivileged) return;
@@ -32,7 +29,7 @@ export function checkPrivileges(spec: ContainerSpec, settings: ContainerSettings
   for (const [field, set] of Object.entries(asked))
     if (set) throw new Error(`${field} needs containers.allowPrivileged in the agent's configuration`);
   for (const name of [...(spec.effectiveCapabilities ?? []), ...(spec.boundingCapabilities ?? [])]) {
-    if (!DEFAULTS.includes(name) && !settings.allowedCapabilities.includes(name))
+    if (!DEFAULT_CAPABILITIES.includes(name) && !settings.allowedCapabilities.includes(name))
       throw new Error(
         `the capability ${name} is not in containers.allowedCapabilities of the agent's configuration`,
       );
@@ -43,7 +40,7 @@ export function checkPrivileges(spec: ContainerSpec, settings: ContainerSettings
 export function capabilitiesOf(spec: ContainerSpec, uid: number): Capabilities {
   const bounding = spec.privileged
     ? ownCapabilities()
-    : (spec.boundingCapabilities ?? spec.effectiveCapabilities ?? DEFAULTS);
+    : (spec.boundingCapabilities ?? spec.effectiveCapabilities ?? DEFAULT_CAPABILITIES);
   return { bounding, effective: spec.effectiveCapabilities ?? (uid === 0 ? bounding : []) };
 }
 

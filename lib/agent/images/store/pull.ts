@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
+import type { ImageHealthcheck } from '../../checks/image-check.js';
 import { runTool } from '../tools.js';
 import { sha256, type ImageSource } from './source.js';
 
@@ -12,6 +13,7 @@ export interface ImageConfig {
   readonly cmd: readonly string[];
   readonly workingDir: string;
   readonly stopSignal?: string | undefined;
+  readonly healthcheck?: ImageHealthcheck | undefined;
 }
 
 export interface ImageFacts {
@@ -25,6 +27,7 @@ export interface ImageFacts {
 const MOST_JSON_BYTES = 4 << 20;
 const descriptor = z.object({ digest: z.string().regex(/^sha256:[0-9a-f]{64}$/) });
 const strings = z.array(z.string()).nullish();
+const amount = z.number().optional();
 const configSchema = z.object({
   config: z
     .object({
@@ -34,6 +37,10 @@ const configSchema = z.object({
       Cmd: strings,
       WorkingDir: z.string().nullish(),
       StopSignal: z.string().nullish(),
+      Healthcheck: z
+        .object({ Test: strings, Interval: amount, Timeout: amount, StartPeriod: amount, Retries: amount })
+        .nullish()
+        .catch(null),
     })
     .nullish(),
 });
@@ -43,6 +50,8 @@ export class Pull {
   private readonly source: ImageSource;
   private readonly cwd: string;
   private readonly signal: AbortSignal;
+  /** Its configuration loses the health check when skopeo converts it to OCI's format. */
+  private isDockerFormat = false;
 
   constructor(source: ImageSource, directory: string, signal: AbortSignal) {
     this.source = source;
@@ -61,20 +70,22 @@ export class Pull {
       fs.writeFileSync(path.join(this.cwd, 'certs/ca.crt'), ca);
     }
     const pinned = name.split('@')[1];
-    const manifest = await this.inspect('--raw', name);
+    const manifest = await this.inspect(['--raw'], name);
+    this.isDockerFormat = /vnd\.docker\.distribution\.manifest\.v2/.test(manifest.toString());
     return pinned ?? `sha256:${sha256(manifest)}`;
   }
 
   /** Asks for the configuration alone, for an image whose files are there. */
   async describe(digest: string): Promise<ImageConfig> {
-    const json = await this.inspect('--config', `${this.source.repository}@${digest}`);
+    const options = ['--config', ...(this.isDockerFormat ? ['--raw'] : [])];
+    const json = await this.inspect(options, `${this.source.repository}@${digest}`);
     return imageConfig(configSchema.parse(JSON.parse(json.toString())));
   }
 
-  private inspect(option: string, name: string): Promise<Buffer> {
+  private inspect(options: readonly string[], name: string): Promise<Buffer> {
     const access = ['--authfile=auth.json', ...(this.source.insecure ? ['--tls-verify=false'] : [])];
     if (this.source.ca !== undefined) access.push('--cert-dir=certs');
-    return this.run('skopeo', 'inspect', option, ...access, `docker://${name}`);
+    return this.run('skopeo', 'inspect', ...options, ...access, `docker://${name}`);
   }
 
   /** Leaves the image's files in `image/rootfs`. */
@@ -84,7 +95,7 @@ export class Pull {
     if (this.source.ca !== undefined) options.push('--src-cert-dir=certs');
     const from = [...(insecure ? ['--src-tls-verify=false'] : []), `docker://${repository}@${digest}`];
     await this.run('skopeo', 'copy', ...options, ...from, 'oci:layout:pulled');
-    const config = this.config();
+    const config = this.isDockerFormat ? await this.describe(digest) : this.config();
     fs.mkdirSync(path.join(this.cwd, 'image'));
     await this.run('umoci', 'raw', 'unpack', '--image', 'layout:pulled', 'image/rootfs');
     const kilobytes = Number.parseInt((await this.run('du', '-sk', 'image')).toString(), 10);
@@ -112,7 +123,7 @@ export class Pull {
 }
 
 function imageConfig({ config }: z.output<typeof configSchema>): ImageConfig {
-  const { User, Env, Entrypoint, Cmd, WorkingDir, StopSignal } = config ?? {};
+  const { User, Env, Entrypoint, Cmd, WorkingDir, StopSignal, Healthcheck } = config ?? {};
   return {
     user: User ?? '',
     env: Env ?? [],
@@ -120,5 +131,6 @@ function imageConfig({ config }: z.output<typeof configSchema>): ImageConfig {
     cmd: Cmd ?? [],
     workingDir: WorkingDir ?? '',
     stopSignal: StopSignal ?? undefined,
+    ...(Healthcheck && { healthcheck: Healthcheck }),
   };
 }

@@ -17,6 +17,10 @@ interface Entry {
 export class ShortNames {
   /** By the name from anywhere. Services come before instances, those before aliases, and older ones first. */
   private readonly entries: Map<string, Entry[]> = new Map();
+  /** By name. */
+  private readonly networks: Map<string, readonly string[]>;
+  /** By `NETWORK HOST`, where the host is a name within the group. Older ones first. */
+  private readonly neighbours: Map<string, Service[]> = new Map();
 
   constructor(services: readonly Service[]) {
     const oldestFirst = services.toSorted((a, b) => a.createdMs - b.createdMs || (a.name < b.name ? -1 : 1));
@@ -24,6 +28,8 @@ export class ShortNames {
     for (const one of oldestFirst) this.addInstances(one);
     for (const one of oldestFirst)
       for (const alias of one.aliases) this.add(inGroup(alias, groupOf(one.name)), one, one.virtualAddress);
+    this.networks = new Map(services.map(({ name, networks }) => [name, networks]));
+    for (const one of oldestFirst) this.addNeighbour(one);
   }
 
   /** Null: the name is for the resolvers outside. Another role's service never takes a name that looks public. */
@@ -35,12 +41,22 @@ export class ShortNames {
         entries.find(({ role }) => role === client?.role) ?? (looksPublic(host) ? undefined : entries[0]);
       if (found !== undefined) return found.endpoints;
     }
-    return null;
+    if (client === undefined) return null;
+    const neighbour = (this.networks.get(client.name) ?? [])
+      .flatMap((network) => this.neighbours.get(`${network} ${host}`) ?? [])
+      .find(({ role }) => role === client.role);
+    return neighbour === undefined ? null : [{ host: neighbour.virtualAddress }];
   }
 
   /** For the long form, which cannot be mistaken for another name. */
   lookupInFull(host: string): readonly Endpoint[] | null {
     return this.entries.get(host)?.[0]?.endpoints ?? null;
+  }
+
+  private addNeighbour(service: Service): void {
+    const hosts = [service.name.slice(service.name.lastIndexOf('/') + 1), ...service.aliases];
+    for (const key of service.networks.flatMap((network) => hosts.map((host) => `${network} ${host}`)))
+      if (this.neighbours.get(key)?.push(service) === undefined) this.neighbours.set(key, [service]);
   }
 
   /** Peers need each other's addresses before they are ready. Between two runs the name exists, and has no address. */

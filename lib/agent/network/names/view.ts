@@ -32,6 +32,8 @@ export interface Service extends Identity {
   readonly roles: readonly string[] | null;
   /** The names within those roles that may connect, besides its own. Null: all. */
   readonly clients: readonly string[] | null;
+  /** Of `allowFrom`. The services that share one are among `clients`. */
+  readonly networks: readonly string[];
   readonly instances: readonly Instance[];
   /** Ordinals without an instance. */
   readonly vacancies: readonly number[];
@@ -52,7 +54,16 @@ export function clusterServices(
   const virtual = parseSubnet(ranges.virtualRange);
   const { subnet } = ranges;
   const local = new Map(tasks.flatMap((one) => (one.name === '' ? [] : [[one.id, one.address] as const])));
-  return [...catalogue].flatMap(({ name, role, created_ms, network, instances, vacancies }) => {
+  const all = [...catalogue];
+  const joined = new Map<string, string[]>();
+  for (const { name, network } of all)
+    for (const one of network?.networks ?? [])
+      if (joined.get(one)?.push(name) === undefined) joined.set(one, [name]);
+  const clientsOf = ({ clients, networks }: api.DiscoveredServiceNetwork): readonly string[] =>
+    networks.length === 0
+      ? clients
+      : [...new Set([...clients, ...networks.flatMap((one) => joined.get(one)!)])].sort();
+  return all.flatMap(({ name, role, created_ms, network, instances, vacancies }) => {
     if (network === undefined || network.virtual_number >= virtual.size) return [];
     const members = instances
       .filter((one) => one.cluster_network)
@@ -69,7 +80,8 @@ export function clusterServices(
       roles: network.any_role
         ? null
         : [...new Set([role, ...network.roles, ...members.map((one) => one.role)])].sort(),
-      clients: network.only_clients ? network.clients : null,
+      clients: network.only_clients ? clientsOf(network) : null,
+      networks: network.networks,
       instances: members,
       vacancies: vacancies.map(({ ordinal }) => ordinal),
     };

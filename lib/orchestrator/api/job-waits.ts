@@ -1,0 +1,48 @@
+// The `dependsOn` of jobs.
+import { TepuiError } from '../../base/index.js';
+import { findWaitCycle, type Spec } from '../../spec/index.js';
+import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
+import { dependenciesOf } from '../jobs/dependencies.js';
+import { standing, type Proposal } from './references.js';
+import { mayWrite } from './rights.js';
+
+function waitsOf(spec: Spec | undefined): Owner[] {
+  return spec?.kind === 'job' ? dependenciesOf(spec) : [];
+}
+
+/** Throws PERMISSION_DENIED for a new entry that the caller may not read. Returns the other faults. */
+export function jobWaitFaults({ world, access, given, removed }: Proposal): string[] {
+  const refers = (spec: Spec): boolean => (spec.dependsOn?.length ?? 0) > 0;
+  if (removed.length === 0 && ![...given.values()].some(refers)) return [];
+  const gone = new Set(removed);
+  const all = new Map<Owner, Spec>();
+  for (const owner of [...world.owners(), ...given.keys()]) {
+    const spec = gone.has(owner) ? undefined : (given.get(owner) ?? standing(world, owner)?.spec);
+    if (spec !== undefined) all.set(owner, spec);
+  }
+  const jobs = [...all].filter(([, spec]) => waitsOf(spec).length > 0);
+  const faults = jobs.flatMap(([owner, spec]) =>
+    waitsOf(spec).flatMap((target) => {
+      const [{ kind, name }, at] = [splitOwner(target), `job ${spec.name}: dependsOn`];
+      if (gone.has(target) && mayWrite(access, spec))
+        return `${at}: it needs ${kind} ${name}, which would be deleted; change or delete ${spec.name} too`;
+      if (!given.has(owner) || given.has(target)) return [];
+      const role = all.get(target)?.role;
+      if (role === undefined)
+        return `${at}: there is no ${kind} ${name}; apply it first, or together with this one`;
+      try {
+        if (!waitsOf(standing(world, owner)?.spec).includes(target))
+          access.check(`${kind}.read`, { role, name });
+      } catch (cause) {
+        if (!(cause instanceof TepuiError)) throw cause;
+        throw new TepuiError(cause.code, `${at}: ${cause.message}`, { cause });
+      }
+      return [];
+    }),
+  );
+  const cycle = jobs.length === 0 ? undefined : findWaitCycle([...all.values()]);
+  const culprit = cycle?.specs.find(({ kind, name }) => given.has(ownerOf(kind, name)));
+  if (culprit !== undefined)
+    faults.push(`${culprit.kind} ${culprit.name}: dependsOn: ${cycle!.text} is a cycle`);
+  return faults;
+}
