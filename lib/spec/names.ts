@@ -8,7 +8,7 @@ import { refuseRepeats, type Refuse } from './workload.js';
 export const CLUSTER_NETWORK = 'cluster';
 
 /** Compose allows underscores, and resolvers pass them on. */
-const ALIAS = /^[a-z\d][\w-]{0,62}(?:\.[a-z\d][\w-]{0,62})*$/;
+export const ALIAS = /^[a-z\d][\w-]{0,62}(?:\.[a-z\d][\w-]{0,62})*$/;
 
 const role = line.superRefine((name, context) => {
   const message = roleFault(name);

@@ -2,10 +2,13 @@
 import { composeSpecs, type Answers, type ComposeSpecs } from '../../spec/read/index.js';
 import { hostPortStep } from './host-ports.js';
 import { imageStep } from './images.js';
+import { roleStep } from './role.js';
+import { secretStep } from './secrets.js';
 import type { Action, Step, StepRun } from './steps.js';
+import { supportStep } from './support.js';
 
 /** Actions are performed in this order too, so what is most likely to fail comes first. */
-const STEPS: readonly Step[] = [hostPortStep, imageStep];
+const STEPS: readonly Step[] = [supportStep, roleStep, hostPortStep, imageStep, secretStep];
 
 export interface Prepared {
   readonly project: ComposeSpecs;

@@ -1,8 +1,16 @@
 import { TepuiError } from '../../base/index.js';
 import type { ApplyOptions, ApplyResult, Operator } from '../../client/index.js';
 import { isOneOff } from '../../spec/index.js';
-import { loadSpecFiles, withPlaces, type LoadedSpec, type SpecFiles } from '../../spec/read/index.js';
+import {
+  loadSpecFiles,
+  withPlaces,
+  type ComposeSpecs,
+  type LoadedSpec,
+  type SpecFiles,
+} from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
+import { retryFailedJobs } from '../compose/failed-jobs.js';
+import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare } from '../compose/prepare.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -102,15 +110,49 @@ async function submitFiles(
   const prepared = await prepare({ context, operator, project: compose, performs: !dryRun });
   warn(context, warnings.addGeneral(prepared.warnings));
   const steps = prepared.actions.map(({ description }) => description);
-  const { manager = compose.manager } = context.flags;
-  if (dryRun || steps.length > 0) {
-    const preview = await submit(context, operator, prepared.project.loaded, warnings, true, manager);
+  const { manager = compose.manager, prune = false, strict = false, abandonVolumes } = context.flags;
+  const isOwn = manager === compose.manager;
+  const orphans = isOwn ? await findOrphans(operator, prepared.project) : [];
+  const left = orphans.map(
+    ({ kind, name }) => `the ${kind} ${name} is no longer in the project's files; --prune deletes it`,
+  );
+  if (!prune) warn(context, warnings.addGeneral(left));
+  // Under a manager of the user's, a prune is as for any files.
+  const send = (project: ComposeSpecs, isDry: boolean): Promise<ApplyResult> =>
+    !isOwn && prune
+      ? submit(context, operator, project.loaded, warnings, isDry)
+      : sendSpecs(context, operator, project.loaded, warnings, {
+          manager,
+          abandonVolumes,
+          dryRun: isDry,
+          remove: prune ? orphans : [],
+        });
+  if (dryRun || strict || steps.length > 0) {
+    const preview = await send(prepared.project, true);
+    checkStrict(context, warnings.all);
     if (dryRun) return { ...preview, steps };
   }
   const project = await perform(prepared, ({ description }) => {
     if (!context.json) context.print(null, () => describeSteps([description]));
   });
-  return { ...(await submit(context, operator, project.loaded, warnings, false, manager)), steps };
+  const result = await send(project, false);
+  await retryFailedJobs(operator, project.group, result.changes);
+  return { ...result, steps };
+}
+
+async function sendSpecs(
+  context: Context,
+  operator: Operator,
+  loaded: readonly LoadedSpec[],
+  warnings: Warnings,
+  options: ApplyOptions,
+): Promise<ApplyResult> {
+  const specs = loaded.map(({ spec }) => spec);
+  const result = await operator.services.apply(specs, options).catch((error: unknown) => {
+    throw withPlaces(error, loaded);
+  });
+  warn(context, warnings.add(result.warnings));
+  return result;
 }
 
 /** Makes a dry run first if its answer decides whether to go on. */
@@ -120,19 +162,10 @@ async function submit(
   loaded: readonly LoadedSpec[],
   warnings: Warnings,
   dryRun: boolean,
-  manager = context.flags.manager ?? '',
 ): Promise<ApplyResult> {
-  const { strict = false, prune = false, yes = false, abandonVolumes } = context.flags;
-  const send = async (options: ApplyOptions): Promise<ApplyResult> => {
-    const specs = loaded.map(({ spec }) => spec);
-    const result = await operator.services
-      .apply(specs, { prune, manager, abandonVolumes, ...options })
-      .catch((error: unknown) => {
-        throw withPlaces(error, loaded);
-      });
-    warn(context, warnings.add(result.warnings));
-    return result;
-  };
+  const { strict = false, prune = false, yes = false, manager = '', abandonVolumes } = context.flags;
+  const send = (options: ApplyOptions): Promise<ApplyResult> =>
+    sendSpecs(context, operator, loaded, warnings, { prune, manager, abandonVolumes, ...options });
   const needsConsent = prune && manager === '' && !yes;
   if (!dryRun && !strict && !needsConsent) return send({});
   const preview = await send({ dryRun: true });

@@ -4,7 +4,7 @@ import { TepuiError } from '../../base/index.js';
 import type { Operator, SpecChange } from '../../client/index.js';
 import {
   hasComposeFile,
-  loadSpecFiles,
+  loadSpecNames,
   type ComposeOptions,
   type VariableSources,
 } from '../../spec/read/index.js';
@@ -46,10 +46,9 @@ export function deleteCommand(context: Context<DeleteFlags>, names: readonly str
       deleteAll(context, operator, await findNamed(operator, ['service', 'job'], names), names.some(isGroup)),
     );
   }
-  const { loaded, warnings } = loadSpecFiles(flags.file ?? [], { ...flags, environment: context.io.env });
+  const { defined, warnings } = loadSpecNames(flags.file ?? [], { ...flags, environment: context.io.env });
   // What is doubtful in a spec no longer matters, but a variable may decide which names are deleted.
   context.io.err(warningLines(new Warnings([], warnings).all));
-  const defined = loaded.map(({ spec: { kind, name } }) => ({ kind, name }));
   return withOperator(context, (operator) => deleteAll(context, operator, defined, false));
 }
 

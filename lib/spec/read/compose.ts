@@ -2,15 +2,22 @@
 import path from 'node:path';
 import { MAX_FILE_BYTES, decodeText, keyed, type KeyPath, type Problem } from '../../documents/index.js';
 import type { LoadedProject } from '../compose/load/index.js';
-import { mapProject, type Answers, type MappedWorkload, type Needs } from '../compose/map/index.js';
+import {
+  mapProject,
+  type Answers,
+  type Mapped,
+  type MappedWorkload,
+  type Needs,
+} from '../compose/map/index.js';
 import { launchProblems } from '../launch.js';
+import type { Spec } from '../parse.js';
 import { specRefusals } from '../refusals.js';
 import { pastScheduleWarnings } from '../warnings.js';
 import type { LoadedSpec } from './loaded.js';
 import { readNative } from './native.js';
 import { refusal } from './refusal.js';
 
-export interface ComposeSpecs {
+export interface ComposeSpecs extends Pick<Mapped, 'roleless' | 'inactive'> {
   readonly source: LoadedProject;
   /** The project's name in the cluster. */
   readonly group: string;
@@ -23,8 +30,8 @@ export interface ComposeSpecs {
   readonly warnings: readonly string[];
 }
 
-/** The warnings about these keys are for those who write Compose's forms in a spec. */
-const AS_IN_COMPOSE = new Set<unknown>(['command', 'args', 'env']);
+/** The warnings about these keys are for those who write Compose's forms in a spec, or about secrets that `apply` sets. */
+const AS_IN_COMPOSE = new Set<unknown>(['command', 'args', 'env', 'secretFiles']);
 
 function placeIn(source: LoadedProject, key: KeyPath): string {
   const { file, line } = source.locate(key);
@@ -45,9 +52,14 @@ function inProject({ originOf }: MappedWorkload, { path, at, text }: Problem): P
   return { path: origin, text: isSameKey ? text : `as the spec's ${keyed({ path, text })}` };
 }
 
+/** What the project defines, even if it could not be applied as it is now, as without the file of a secret. */
+export function composeNames(source: LoadedProject): Pick<Spec, 'kind' | 'name'>[] {
+  return mapProject(source).workloads.map(({ content: { kind, name } }) => ({ kind, name }) as Spec);
+}
+
 /** Throws BAD_SPEC with every fault. */
 export function composeSpecs(source: LoadedProject, answers: Answers = {}): ComposeSpecs {
-  const { group, workloads, needs, ...mapped } = mapProject(source, answers);
+  const { group, workloads, needs, roleless, inactive, ...mapped } = mapProject(source, answers);
   const [errors, warnings] = [[...mapped.errors], [...mapped.warnings]];
   const loaded = workloads.flatMap((workload): LoadedSpec[] => {
     const { at, content, originOf } = workload;
@@ -81,6 +93,8 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
     manager: `compose:${source.project.name}`,
     answers,
     needs,
+    roleless,
+    inactive,
     loaded,
     warnings: [...source.warnings, ...composeLines(source, warnings)],
   };

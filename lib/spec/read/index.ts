@@ -12,14 +12,15 @@ import {
   type SourceDocument,
 } from '../../documents/index.js';
 import { descriptorAt } from '../../documents/input/index.js';
-import { LOCAL_FILES, defaultFiles, loadProject } from '../compose/load/index.js';
+import { LOCAL_FILES, defaultFiles, loadProject, type LoadedProject } from '../compose/load/index.js';
 import { launchProblems } from '../launch.js';
 import { groupExpander } from '../marathon/index.js';
+import type { Spec } from '../parse.js';
 import { specRefusals } from '../refusals.js';
 import { findCycle, findWaitCycle } from '../views.js';
 import { pastScheduleWarnings } from '../warnings.js';
 import { namesComposeProject } from './compose-paths.js';
-import { composeSpecs, type ComposeSpecs } from './compose.js';
+import { composeNames, composeSpecs, type ComposeSpecs } from './compose.js';
 import { foreignText } from './foreign.js';
 import { readContents } from './formats.js';
 import { isDirectory, listFiles } from './list-files.js';
@@ -148,7 +149,34 @@ function waitFaults(loaded: readonly LoadedSpec[]): string[] {
 
 /** Throws BAD_SPEC with every fault that it finds, also if there is no spec at all. `-` is standard input, and no name at all the working directory's Compose file. */
 export function loadSpecFiles(given: readonly string[], options: LoadOptions = {}): SpecFiles {
-  const names = given.map((name) => (name === '-' ? '/dev/stdin' : name));
+  const source = findProject(given, options);
+  if (source === null) return loadNative(pathsOf(given), options);
+  const compose = composeSpecs(source, options.role === undefined ? {} : { role: options.role });
+  if (compose.loaded.length === 0) {
+    const remedy = source.inactiveServices.length > 0 ? '; choose a profile with --profile' : '';
+    throw refusal([`the project ${source.project.name} has no active service${remedy}`]);
+  }
+  return { loaded: compose.loaded, warnings: compose.warnings, compose };
+}
+
+/** As `loadSpecFiles`, for a command that deletes. The warnings are those about variables. */
+export function loadSpecNames(
+  given: readonly string[],
+  options: LoadOptions,
+): { readonly defined: Pick<Spec, 'kind' | 'name'>[]; readonly warnings: readonly string[] } {
+  const source = findProject(given, options);
+  if (source !== null) return { defined: composeNames(source), warnings: source.warnings };
+  const { loaded, warnings } = loadNative(pathsOf(given), options);
+  return { defined: loaded.map(({ spec: { kind, name } }) => ({ kind, name })), warnings };
+}
+
+function pathsOf(given: readonly string[]): string[] {
+  return given.map((name) => (name === '-' ? '/dev/stdin' : name));
+}
+
+/** Null if the files are specs. */
+function findProject(given: readonly string[], options: LoadOptions): LoadedProject | null {
+  const names = pathsOf(given);
   if (names.length === 0 && !hasComposeFile(options.environment))
     throw new TepuiError(
       'USAGE',
@@ -163,7 +191,7 @@ export function loadSpecFiles(given: readonly string[], options: LoadOptions = {
       'USAGE',
       `--project-name, --project-directory, --profile, --env-file and --role are for Compose files, and ${given[0]} is none. Specs take --var and --var-file`,
     );
-  return loadNative(names, options);
+  return null;
 }
 
 /** Whether a command without `-f` has a project to work on. */
@@ -171,14 +199,14 @@ export function hasComposeFile(environment: LoadOptions['environment'] = {}): bo
   return Boolean(environment['COMPOSE_FILE']) || defaultFiles('.', LOCAL_FILES).length > 0;
 }
 
-function loadCompose(paths: readonly string[], options: LoadOptions): SpecFiles {
-  const { environment = {}, projectName, projectDirectory, envFile, profile, role } = options;
+function loadCompose(paths: readonly string[], options: LoadOptions): LoadedProject {
+  const { environment = {}, projectName, projectDirectory, envFile, profile } = options;
   if ((options.var ?? options.varFile) !== undefined)
     throw new TepuiError(
       'USAGE',
       '--var and --var-file are for specs. A Compose file takes its variables from the environment, .env and --env-file',
     );
-  const source = loadProject(
+  return loadProject(
     {
       paths,
       workingDirectory: path.resolve(),
@@ -190,12 +218,6 @@ function loadCompose(paths: readonly string[], options: LoadOptions): SpecFiles 
     },
     LOCAL_FILES,
   );
-  const compose = composeSpecs(source, role === undefined ? {} : { role });
-  if (compose.loaded.length === 0) {
-    const remedy = source.inactiveServices.length > 0 ? '; choose a profile with --profile' : '';
-    throw refusal([`${paths.join(', ')}: the project has no active service${remedy}`]);
-  }
-  return { loaded: compose.loaded, warnings: compose.warnings, compose };
 }
 
 function readsAsSpecs(directory: string, options: LoadOptions): boolean {
@@ -268,7 +290,8 @@ export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unkno
   return placed.some((line, i) => line !== lines[i]) ? refusal(placed) : error;
 }
 export type { BuildNeed } from '../compose/map/index.js';
-export type { Answers } from '../compose/map/index.js';
+export { DEFAULT_ROLE, type Answers } from '../compose/map/index.js';
+export { refusal } from './refusal.js';
 export { composeLines, composeSpecs, type ComposeSpecs } from './compose.js';
 export type { LoadedSpec } from './loaded.js';
 export { readNative } from './native.js';

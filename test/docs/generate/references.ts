@@ -1,5 +1,6 @@
 import { accessReference } from './access.js';
 import { cliReference } from './cli.js';
+import { composeReference } from './compose.js';
 import { configurationReference } from './configuration.js';
 import { errorReference } from './errors.js';
 import { metricReference } from './metrics.js';
@@ -8,6 +9,7 @@ import { specReference } from './spec.js';
 export const GENERATED: Readonly<Record<string, () => string | Promise<string>>> = {
   'docs/reference/access-control.md': accessReference,
   'docs/reference/cli.md': cliReference,
+  'docs/reference/compose.md': composeReference,
   'docs/reference/configuration.md': configurationReference,
   'docs/reference/errors.md': errorReference,
   'docs/reference/metrics.md': metricReference,

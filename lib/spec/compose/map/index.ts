@@ -3,11 +3,19 @@ import { TepuiError } from '../../../base/index.js';
 import type { KeyPath, Problem } from '../../../documents/index.js';
 import type { LoadedProject } from '../load/index.js';
 import { mapBuilds } from './build.js';
+import { checkKeys } from './check-keys.js';
+import { mapContainer } from './container.js';
+import { mapDependencies } from './dependencies.js';
+import { mapDeploy } from './deploy.js';
 import { noNeeds, type Answers, type Frame, type Needs, type Workload } from './frame.js';
+import { mapLifecycle } from './lifecycle.js';
 import { asLabel } from './names.js';
-import { checkOverrides, overlaid, overrideOrigin } from './overrides.js';
+import { mapNetworks } from './networks.js';
+import { checkOverrides, overrideOrigin, withOverrides } from './overrides.js';
 import { mapPorts } from './ports.js';
 import { mapProcess } from './process.js';
+import { fitToMemory, mapResources } from './resources.js';
+import { mapSecrets } from './secrets.js';
 import { mapVolumes } from './volumes/index.js';
 import { workloadsOf } from './workloads.js';
 
@@ -27,6 +35,10 @@ export interface MappedWorkload {
 export interface Mapped {
   readonly group: string;
   readonly workloads: readonly MappedWorkload[];
+  /** The names of the workloads that `x-tepui` gives no role. */
+  readonly roleless: readonly string[];
+  /** The names that the services of inactive profiles would have. */
+  readonly inactive: readonly string[];
   readonly needs: Needs;
   /** By keys of the project. */
   readonly errors: readonly Problem[];
@@ -39,18 +51,27 @@ function each(pass: (frame: Frame, workload: Workload) => void): (frame: Frame) 
 
 /** A pass may read and change what earlier ones have drafted. */
 const PASSES: readonly ((frame: Frame) => void)[] = [
+  checkKeys,
   checkOverrides,
-  each(mapIdentity),
-  each(mapProcess),
+  mapIdentities,
+  mapNetworks,
+  ...[mapProcess, mapContainer, mapResources, mapLifecycle, mapDeploy, mapDependencies].map(each),
+  mapSecrets,
   mapBuilds,
   mapPorts,
   mapVolumes,
+  each(fitToMemory),
 ];
 
-function mapIdentity(frame: Frame, { name, at, kind, instances, draft }: Workload): void {
-  draft.set('name', name, at);
-  draft.set('role', frame.answers.role ?? DEFAULT_ROLE, at);
-  if (kind === 'service') draft.set('instances', instances, at);
+function mapIdentities(frame: Frame): void {
+  const keys = new Map<string, string>();
+  for (const { key, name, at, draft } of frame.workloads.values()) {
+    if (keys.has(name))
+      frame.error(at, `this and ${keys.get(name)} would both be ${name} in the cluster. Rename one`);
+    keys.set(name, key);
+    draft.set('name', name, at);
+    draft.set('role', frame.answers.role ?? DEFAULT_ROLE, at);
+  }
 }
 
 export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped {
@@ -82,10 +103,14 @@ export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped
     const { at, kind, name, draft, overrides } = one;
     return {
       at,
-      content: { ...overlaid(draft.values, overrides), kind, name },
+      content: { ...withOverrides(draft.values, overrides), kind, name },
       originOf: (key) => overrideOrigin(frame, one, key) ?? draft.originOf(key) ?? at,
     };
   });
   workloads.push(...frame.extras.map(({ at, content }) => ({ at, content, originOf: () => at })));
-  return { group, workloads, needs: frame.needs, errors, warnings };
+  const roleless = [...frame.workloads.values()].flatMap((one) =>
+    one.overrides['role'] === undefined ? one.name : [],
+  );
+  const inactive = loaded.inactiveServices.map((key) => `${group}/${asLabel(key)}`);
+  return { group, workloads, roleless, inactive, needs: frame.needs, errors, warnings };
 }

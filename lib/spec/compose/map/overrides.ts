@@ -8,14 +8,61 @@ export const OVERRIDES = 'x-tepui';
 
 type Section = Readonly<Record<string, unknown>>;
 
-/** Sections are merged. Any other value replaces what is below it, and `null` removes that. */
-export function overlaid(below: Section, above: Section): Record<string, unknown> {
+/** Lists that are one value. */
+const WHOLE_LISTS = new Set(['command', 'args', 'hosts', 'statuses']);
+
+/** What the mapper drafts, and does not go with a key of `x-tepui`. */
+const DISPLACED: Readonly<Record<string, readonly string[]>> = {
+  command: ['args'],
+  args: ['command'],
+  user: ['imageUser', 'extraGroups'],
+  capabilities: ['capAdd', 'capDrop'],
+  health: ['imageCheck'],
+};
+
+function isRemoval(value: unknown): boolean {
+  return value === null || isBlank(value);
+}
+
+/** Sections are merged, and lists extended. Any other value replaces what is below it. */
+function overlaid(below: Section, above: Section): Section {
   const merged = Object.entries(above).map(([key, value]) => {
     const under = Object.hasOwn(below, key) ? below[key] : undefined;
+    if (Array.isArray(under) && !WHOLE_LISTS.has(key) && !isRemoval(value))
+      return [key, extended(under, Array.isArray(value) ? value : [value])] as const;
     return [key, isRecord(value) && isRecord(under) ? overlaid(under, value) : value] as const;
   });
-  const all = Object.entries({ ...below, ...Object.fromEntries(merged) });
-  return Object.fromEntries(all.filter(([, value]) => value !== null && !isBlank(value)));
+  return { ...below, ...Object.fromEntries(merged) };
+}
+
+/** An item with the `name` or `path` of an earlier one is laid over that. */
+function extended(below: readonly unknown[], above: readonly unknown[]): unknown[] {
+  const identity = (item: unknown): unknown =>
+    isRecord(item) ? (item['name'] ?? item['path'] ?? item) : item;
+  const all = [...below];
+  for (const item of above) {
+    const found = below.findIndex((one) => identity(one) === identity(item));
+    const under = all[found];
+    if (found < 0) all.push(item);
+    else if (isRecord(item) && isRecord(under)) all[found] = overlaid(under, item);
+  }
+  return all;
+}
+
+function withoutRemoved(section: Section): Section {
+  const kept = Object.entries(section).filter(([, value]) => !isRemoval(value));
+  return Object.fromEntries(
+    kept.map(([key, value]) => [key, isRecord(value) ? withoutRemoved(value) : value]),
+  );
+}
+
+/** A `null` removes what the mapper has drafted. */
+export function withOverrides(drafted: Section, overrides: Section): Section {
+  const displaced = Object.entries(DISPLACED).flatMap(([key, others]) =>
+    key in overrides && !isRemoval(overrides[key]) ? others : [],
+  );
+  const kept = Object.entries(drafted).filter(([key]) => !displaced.includes(key));
+  return withoutRemoved(overlaid(Object.fromEntries(kept), overrides));
 }
 
 export function overridesIn(owner: Extensions): Section {
@@ -30,9 +77,7 @@ export function overridesFor(project: Extensions, service: Extensions, kind: Wor
   const shared = Object.entries(overridesIn(project)).filter(
     ([key]) => own.includes(key) || !other.includes(key),
   );
-  const [below, above] = [Object.fromEntries(shared), overridesIn(service)];
-  // A null stays, since it is meant for the draft.
-  return { ...below, ...above, ...overlaid(below, above) };
+  return overlaid(Object.fromEntries(shared), overridesIn(service));
 }
 
 /** An override in the type that the schema wants, if it can be converted. */

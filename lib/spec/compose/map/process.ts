@@ -1,13 +1,52 @@
 /** The image, and the process in it. */
 import type { Frame, Workload } from './frame.js';
 
-export function mapProcess(_frame: Frame, { service, at, draft }: Workload): void {
+export function mapProcess(frame: Frame, workload: Workload): void {
+  const { service, at, draft } = workload;
   draft.set('image', service.image, [...at, 'image']);
-  const { entrypoint, command = [] } = service;
-  if (entrypoint !== undefined) draft.set('command', [...entrypoint, ...command], [...at, 'entrypoint']);
-  else if (command.length > 0) draft.set('args', [...command], [...at, 'command']);
+  mapPull(frame, workload);
+  mapCommand(frame, workload);
   for (const [name, value] of Object.entries(service.environment ?? {}))
     draft.put('env', name, value ?? undefined, [...at, 'environment', name]);
-  draft.set('limits', { cpus: 'unlimited', mem: 'unlimited' }, at);
-  draft.set('network', 'cluster', at);
+  // Many programs take $HOST and $PORT for where to listen.
+  draft.set('portVariables', false, at);
+  draft.set('imageUser', service.user || undefined, [...at, 'user']);
+  draft.set('extraGroups', service.group_add?.toSorted(), [...at, 'group_add']);
+  draft.set('workingDir', service.working_dir || undefined, [...at, 'working_dir']);
+  draft.set('stopSignal', service.stop_signal || undefined, [...at, 'stop_signal']);
+  draft.set('stopGrace', service.stop_grace_period, [...at, 'stop_grace_period']);
+  for (const [name, value] of Object.entries(service.labels ?? {}))
+    draft.put('labels', name, value, [...at, 'labels', name]);
+  for (const [name, value] of Object.entries(service.deploy?.labels ?? {}))
+    draft.put('annotations', name, value, [...at, 'deploy', 'labels', name]);
+  for (const [name, value] of Object.entries(service.annotations ?? {}))
+    draft.put('annotations', name, value, [...at, 'annotations', name]);
+}
+
+function mapPull(frame: Frame, { service, at, draft }: Workload): void {
+  const { pull_policy: policy = '', build } = service;
+  const key = [...at, 'pull_policy'];
+  if (/^(?:always|refresh|daily|weekly|every_.*)$/.test(policy)) draft.set('pull', 'always', key);
+  if (policy === 'never' && build === undefined)
+    frame.warn(
+      key,
+      'agents have only the images that they pull, so this one is pulled. Push it to a registry',
+    );
+}
+
+/** As with Docker, an entrypoint also puts the image's command aside. */
+function mapCommand(frame: Frame, { service, at, draft }: Workload): void {
+  const { entrypoint, command } = service;
+  if (entrypoint === undefined) {
+    if (command?.length === 0)
+      frame.warn(
+        [...at, 'command'],
+        "is empty, so the image's own command runs. To run its entrypoint alone, write that as `entrypoint`",
+      );
+    else draft.set('args', command?.slice(), [...at, 'command']);
+    return;
+  }
+  const words = [...(entrypoint.join('') === '' ? [] : entrypoint), ...(command ?? [])];
+  if (words.length > 0) draft.set('command', words, [...at, 'entrypoint']);
+  else frame.error([...at, 'entrypoint'], 'is empty, and there is no `command`: write what to run');
 }

@@ -1,0 +1,23 @@
+/** Finds what an earlier apply of the project made, and its files no longer have. */
+import type { Operator } from '../../client/index.js';
+import type { ComposeSpecs } from '../../spec/read/index.js';
+import type { Named } from '../services/names.js';
+import { withoutRight } from './role.js';
+
+/** The services of profiles that are not active are still in the files. A volume holds data, and goes only by name. */
+export async function findOrphans(operator: Operator, project: ComposeSpecs): Promise<Named[]> {
+  const prefix = `${project.group}/`;
+  const [services, jobs] = await Promise.all([
+    operator.services.list({ prefix }).then(({ items }) => items, withoutRight),
+    operator.jobs.list(prefix).then(({ items }) => items, withoutRight),
+  ]);
+  const defined = new Set(project.loaded.map(({ spec }) => `${spec.kind} ${spec.name}`));
+  return [
+    ...services.map((one) => ({ ...one, kind: 'service' as const })),
+    ...jobs.map((one) => ({ ...one, kind: 'job' as const })),
+  ]
+    .filter(({ manager, state }) => manager === project.manager && state !== 'deleting')
+    .filter(({ kind, name }) => !defined.has(`${kind} ${name}`) && !project.inactive.includes(name))
+    .filter(({ name }) => !name.startsWith(`${prefix}volumes/`))
+    .map(({ kind, name }) => ({ kind, name }));
+}

@@ -1,0 +1,47 @@
+/** Chooses the project's role: the one that it has, or else one in which the caller may write. */
+import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import { DEFAULT_ROLE } from '../../spec/read/index.js';
+import { authService } from '../../wire/index.js';
+import type { Step } from './steps.js';
+
+const MOST_ASKED = 1000;
+
+export const roleStep: Step = async ({ operator, project }) => {
+  // The others have a role from the flag or from x-tepui.
+  const open = project.loaded.map(({ spec }) => spec).filter(({ name }) => project.roleless.includes(name));
+  if (project.answers.role !== undefined || open.length === 0) return {};
+  const prefix = `${project.group}/`;
+  const stored = [
+    ...(await operator.services.list({ prefix })).items,
+    ...(await operator.jobs.list(prefix).then(({ items }) => items, withoutRight)),
+  ].filter(({ manager }) => manager.startsWith('compose:') || manager === project.manager);
+  const kept = stored.find(({ name }) => project.roleless.includes(name));
+  return { answers: { role: kept?.role ?? (await writableRole(operator, project.group, open[0]!.name)) } };
+};
+
+export function withoutRight(error: unknown): never[] {
+  if (error instanceof TepuiError && error.code === 'PERMISSION_DENIED') return [];
+  throw error;
+}
+
+/** A policy cannot be listed by those that it confines, so the likely roles are asked about. */
+async function writableRole(operator: Operator, group: string, name: string): Promise<string> {
+  const ask = (roles: readonly string[]) =>
+    operator.invoke(authService.methods.whoAmI, {
+      questions: roles.map((role) => ({ action: 'service.write', target: { roles: [role], name } })),
+    });
+  const { mode, principal, groups, policies, actions, answers } = await ask([DEFAULT_ROLE]);
+  if (mode !== 'enforce' || answers[0] === true || !actions.includes('service.write')) return DEFAULT_ROLE;
+  const known = await operator.roles().then(({ items }) => items.map((one) => one.role), withoutRight);
+  const candidates = [...new Set([group, principal, ...groups, ...policies, ...known])]
+    .filter((role) => /^\w[\w./-]*$/.test(role))
+    .slice(0, MOST_ASKED);
+  const allowed = await ask(candidates).then((reply) => candidates.filter((_, i) => reply.answers[i]));
+  if (allowed.length === 1 || allowed[0] === group) return allowed[0]!;
+  const choices = allowed.length === 0 ? '' : `, such as ${allowed.slice(0, 5).join(' or ')}`;
+  throw new TepuiError(
+    'PERMISSION_DENIED',
+    `${principal} may not write the service ${name} in the role ${DEFAULT_ROLE}. Give the project one of your roles with --role${choices}`,
+  );
+}

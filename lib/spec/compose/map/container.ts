@@ -1,0 +1,57 @@
+/** How the container is isolated. */
+import { parseCapability } from '../../../base/index.js';
+import type { Frame, Workload } from './frame.js';
+
+/** As in Docker: every user may listen on port 80, and ping. */
+const NETWORK_SYSCTLS = {
+  'net.ipv4.ip_unprivileged_port_start': '0',
+  'net.ipv4.ping_group_range': '0 2147483647',
+};
+
+/** What every container has anyway. */
+const USUAL_SECURITY = /^(?:no-new-privileges(?:[:=]true)?|label[:=]disable|apparmor[:=]unconfined)$/;
+
+export function mapContainer(frame: Frame, workload: Workload): void {
+  const { service, at, draft } = workload;
+  draft.set('init', service.init, [...at, 'init']);
+  draft.set('readOnlyRoot', service.read_only, [...at, 'read_only']);
+  draft.set('privileged', service.privileged, [...at, 'privileged']);
+  if (service.privileged !== true) {
+    draft.set('capAdd', capabilities(service.cap_add), [...at, 'cap_add']);
+    draft.set('capDrop', capabilities(service.cap_drop), [...at, 'cap_drop']);
+  }
+  for (const [i, one] of (service.tmpfs ?? []).entries()) draft.add('tmpfs', one, [...at, 'tmpfs', i]);
+  for (const [name, limit] of Object.entries(service.ulimits ?? {})) {
+    const value = typeof limit === 'number' ? limit : { soft: limit.soft, hard: limit.hard };
+    draft.put('ulimits', name, value, [...at, 'ulimits', name]);
+  }
+  if (draft.get('network') === 'cluster') draft.set('sysctls', NETWORK_SYSCTLS, at);
+  draft.put('sysctls', 'kernel.domainname', service.domainname || undefined, [...at, 'domainname']);
+  for (const [name, value] of Object.entries(service.sysctls ?? {}))
+    draft.put('sysctls', name, value, [...at, 'sysctls', name]);
+  for (const [i, one] of (service.extra_hosts ?? []).entries())
+    draft.add('extraHosts', one, [...at, 'extra_hosts', i]);
+  mapHostname(frame, workload);
+  for (const [i, option] of (service.security_opt ?? []).entries())
+    if (!USUAL_SECURITY.test(option))
+      frame.warn(
+        [...at, 'security_opt', i],
+        "is ignored: every container has the agent's seccomp filter and no-new-privileges, and no AppArmor or SELinux profile. If it needs more, write cap_add or privileged",
+      );
+}
+
+/** One spelling and order, so that neither replaces instances. */
+function capabilities(written: readonly string[] | undefined): string[] | undefined {
+  const names = written?.map((one) => {
+    const name = parseCapability(one);
+    return typeof name === 'string' ? name : one;
+  });
+  return names && [...new Set(names)].sort();
+}
+
+function mapHostname(frame: Frame, { service: { hostname = '' }, at, draft }: Workload): void {
+  const valid = hostname.replaceAll('_', '-');
+  draft.set('hostname', valid || undefined, [...at, 'hostname']);
+  if (valid !== hostname)
+    frame.warn([...at, 'hostname'], `becomes ${valid}, since a host name has no underscores. Write it so`);
+}

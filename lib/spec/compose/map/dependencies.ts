@@ -1,0 +1,61 @@
+/** `depends_on`. A service is waited for until it is deployed, and a job until it has succeeded. */
+import type { Frame, Workload } from './frame.js';
+import { referenceTo } from './names.js';
+
+export function mapDependencies(frame: Frame, workload: Workload): void {
+  const { service, at, kind, draft } = workload;
+  // A deployment runs only the jobs that it names, in that order.
+  const awaited = kind === 'service' ? throughJobs(frame, workload, new Set()) : directOf(frame, workload);
+  if (awaited.length > 0) draft.set('dependsOn', awaited.map(referenceTo), [...at, 'depends_on']);
+  const implied = [...(service.links ?? []), ...(service.volumes_from ?? [])].map((one) => one.split(':')[0]);
+  for (const [key, { condition, required, restart }] of Object.entries(service.depends_on ?? {})) {
+    const [other, here] = [frame.workloads.get(key)!, [...at, 'depends_on', key]];
+    const { disable, test = [] } = other.service.healthcheck ?? {};
+    if (condition === 'service_completed_successfully' && other.kind === 'service')
+      frame.error(
+        here,
+        `${key} never completes, since its x-tepui makes it a service. Remove that, or change the condition`,
+      );
+    if (
+      condition === 'service_healthy' &&
+      (disable === true || test[0] === 'NONE') &&
+      !isCheckedOtherwise(other)
+    )
+      frame.error(here, `the healthcheck of ${key} is turned off. Give it one, or write service_started`);
+    if (!required)
+      frame.warn(
+        [...here, 'required'],
+        `${key} is part of the project, so if it fails, ${workload.key} does not start. To start regardless, remove the dependency`,
+      );
+    if (restart === true && !implied.includes(key))
+      frame.warn(
+        [...here, 'restart'],
+        `is ignored: ${key} keeps its address through an update, so ${workload.key} only has to connect again. Remove it, or run \`tepui services restart\``,
+      );
+  }
+}
+
+function isCheckedOtherwise({ overrides }: Workload): boolean {
+  return (overrides['health'] ?? overrides['ready']) !== undefined;
+}
+
+/** Nothing waits for the mere start of a job that has its own times. */
+function directOf({ workloads }: Frame, { service: { depends_on: all = {} } }: Workload): Workload[] {
+  return Object.keys(all)
+    .sort()
+    .map((key) => workloads.get(key)!)
+    .filter(
+      ({ key, kind, instances, overrides }) =>
+        kind === 'service' ||
+        all[key]!.condition === 'service_completed_successfully' ||
+        (instances !== 0 && !['schedule', 'parents', 'manual'].some((one) => one in overrides)),
+    );
+}
+
+function throughJobs(frame: Frame, workload: Workload, seen: Set<Workload>): Workload[] {
+  return directOf(frame, workload).flatMap((one) => {
+    if (seen.has(one)) return [];
+    seen.add(one);
+    return [...(one.kind === 'job' ? throughJobs(frame, one, seen) : []), one];
+  });
+}

@@ -1,0 +1,333 @@
+/** Every key of the Compose Specification, and what becomes of it. docs/reference/compose.md is generated from this. */
+
+export interface KeyRule {
+  /** With dots. `*` is a name of the user's, or an item of a list. The rule holds for all below that has no rule of its own. */
+  readonly keys: readonly string[];
+  readonly verdict: 'honoured' | 'warning' | 'error';
+  /** For a warning or an error, the message: what differs, and what to do. */
+  readonly text: string;
+  /** Values that ask for what is so anyway, besides `false`, 0 and empty ones. */
+  readonly except?: RegExp;
+  /** The pass that maps its section words the message, so `text` is only for the reference. */
+  readonly inPass?: true;
+}
+
+type Row = readonly [
+  keys: string,
+  verdict: KeyRule['verdict'],
+  text: string,
+  more?: Pick<KeyRule, 'except' | 'inPass'>,
+];
+
+function under(prefix: string, rows: readonly Row[]): KeyRule[] {
+  return rows.map(([keys, verdict, text, more]) => ({
+    keys: keys.split(' ').map((key) => prefix + key),
+    verdict,
+    text,
+    ...more,
+  }));
+}
+
+const IN_PASS = { inPass: true } as const;
+
+const SERVICE: readonly Row[] = [
+  ['extends env_file label_file profiles', 'honoured', 'Resolved as by Compose'],
+  ['image', 'honoured', '`image`. Agents pull it from a registry'],
+  [
+    'pull_policy pull_refresh_after',
+    'honoured',
+    '`always` and the periods become `pull: always`. `never` is a warning',
+  ],
+  [
+    'entrypoint command',
+    'honoured',
+    '`command` and `args`, without a shell. An empty `command` is a warning; an empty `entrypoint` needs a `command`',
+  ],
+  ['environment working_dir', 'honoured', '`env` and `workingDir`'],
+  ['user group_add', 'honoured', "`imageUser` and `extraGroups`. Names are the image's"],
+  ['stop_signal stop_grace_period', 'honoured', '`stopSignal` and `stopGrace`'],
+  ['labels annotations', 'honoured', 'The keys of the same names'],
+  [
+    'init privileged ulimits sysctls',
+    'honoured',
+    'The keys of the same names. Agents must allow `privileged`',
+  ],
+  ['read_only extra_hosts', 'honoured', '`readOnlyRoot` and `extraHosts`'],
+  [
+    'tmpfs shm_size',
+    'honoured',
+    '`tmpfs` and `shmSize`. A size above the memory limit is reduced, with a warning',
+  ],
+  [
+    'cap_add cap_drop',
+    'honoured',
+    '`capAdd` and `capDrop`. Agents must allow what is added, and `ALL` cannot be added',
+  ],
+  [
+    'security_opt',
+    'honoured',
+    '`no-new-privileges`, `label:disable` and `apparmor:unconfined` always hold. Others are warnings',
+  ],
+  ['restart', 'honoured', "Decides between a service and a job, and sets a job's `retries`"],
+  ['scale', 'honoured', "`instances`, or a job's `count`"],
+  ['depends_on.*.condition', 'honoured', '`dependsOn`'],
+  [
+    'depends_on.*.required',
+    'warning',
+    'With `false`, a dependency that is not active is left out. An active one is required all the same',
+    IN_PASS,
+  ],
+  ['depends_on.*.restart', 'warning', "A service is not restarted for its dependency's update", IN_PASS],
+  [
+    'healthcheck',
+    'honoured',
+    '`imageCheck`. In place of `start_interval`, checks begin 0.1 s apart and slow down',
+  ],
+  ['cpus cpu_quota cpu_period mem_limit', 'honoured', '`limits`'],
+  ['mem_reservation', 'honoured', '`mem`'],
+  ['gpus', 'honoured', '`gpus`. `all` and `device_ids` become a number, with a warning'],
+  ['hostname domainname', 'honoured', "The container's own names. `hostname` is an alias too"],
+  ['container_name links networks.*.aliases', 'honoured', '`aliases`, for the whole project'],
+  ['network_mode', 'honoured', '`host`, `none` and `bridge`. `service:` and `container:` are errors'],
+  ['secrets.*.source secrets.*.target', 'honoured', '`secretFiles`'],
+  ['ports expose', 'honoured', '`ports`. See [Ports](../guides/compose.md#ports)'],
+  ['volumes volumes_from', 'honoured', 'See [Volumes](../guides/compose.md#volumes)'],
+  ['configs', 'honoured', 'Files that travel with the spec. `uid` and `gid` are warnings'],
+  ['build', 'honoured', 'See [Build images](../guides/compose.md#build-images)'],
+  ['attach develop', 'honoured', 'No effect, as with `docker compose up --detach`'],
+  [
+    'build.cache_from build.cache_to build.entitlements build.privileged build.isolation build.provenance build.sbom',
+    'warning',
+    'Not passed to the builder',
+    IN_PASS,
+  ],
+  [
+    'networks.*.ipv4_address networks.*.ipv6_address',
+    'warning',
+    'Addresses cannot be chosen. It is an error if a variable, command, `extra_hosts` or `dns` has the address',
+    IN_PASS,
+  ],
+  [
+    'stdin_open tty',
+    'warning',
+    'is ignored: the program has no input and no terminal. If it exits for that, run `sleep infinity` or its flag for services, and enter with `tepui exec`',
+  ],
+  ['logging', 'warning', "is ignored: output goes to the agent's rotated files. Read it with `tepui logs`"],
+  [
+    'platform',
+    'warning',
+    'each agent pulls the image for its own processor. Keep the service on agents of this kind with `deploy.placement.constraints`',
+    { except: /^linux$/ },
+  ],
+  [
+    'dns dns_opt dns_search',
+    'warning',
+    "is ignored: the agent resolves all names. Set `dns.forwarders` in the agents' configuration, or write full names",
+  ],
+  [
+    'secrets.*.uid secrets.*.gid secrets.*.mode',
+    'warning',
+    "is ignored: a secret's file belongs to root, and has mode 0444. If the program wants another, copy the file at its start",
+    { except: /^(?:0|292)$/ },
+  ],
+  [
+    'mac_address networks.*.mac_address networks.*.link_local_ips networks.*.interface_name networks.*.driver_opts networks.*.priority networks.*.gw_priority',
+    'warning',
+    'is ignored: a container has one interface, which its agent sets up. Remove it',
+  ],
+  [
+    'cpu_shares cpu_count cpu_percent cpuset cpu_rt_period cpu_rt_runtime',
+    'warning',
+    'is ignored. Write `deploy.resources.reservations.cpus` for a share, or `cpus` for a limit',
+  ],
+  [
+    'mem_swappiness memswap_limit oom_kill_disable oom_score_adj',
+    'warning',
+    'is ignored. Protect the service with `mem_reservation`, or limit it with `mem_limit`',
+  ],
+  ['pids_limit', 'warning', 'is ignored. Write `ulimits: {nproc: N}` to limit the processes of its user'],
+  [
+    'blkio_config storage_opt',
+    'warning',
+    'is ignored: disk traffic is not limited. For space, write `x-tepui: {disk: SIZE}`',
+  ],
+  [
+    'cgroup cgroup_parent',
+    'warning',
+    'is ignored: the agent chooses the cgroups. Remove it',
+    { except: /^private$/ },
+  ],
+  [
+    'uts',
+    'warning',
+    "is ignored: the container has a host name of its own. With `network_mode: host` that is the agent's",
+  ],
+  [
+    'userns_mode',
+    'warning',
+    "is ignored: containers share their host's user ids. Choose one with `user`",
+    { except: /^host$/ },
+  ],
+  [
+    'isolation credential_spec',
+    'warning',
+    'is ignored, since it is for Windows. Remove it',
+    { except: /^default$/ },
+  ],
+  [
+    'devices device_cgroup_rules',
+    'error',
+    'a service may run on any agent, and gets no devices of its host. For GPUs write `gpus`; otherwise run it outside the cluster',
+  ],
+  [
+    'pid ipc',
+    'error',
+    'a container cannot share these namespaces with its host or with another service. Remove it, or run the program on the host with a spec that has no image',
+    { except: /^(?:private|shareable|none)$/ },
+  ],
+  [
+    'runtime',
+    'error',
+    "agents run Linux containers with runc or crun. Remove it, and write `gpus` for NVIDIA's",
+    { except: /^(?:runc|crun|io\.containerd\.runc\.v2)$/ },
+  ],
+  [
+    'external_links',
+    'error',
+    'containers outside the cluster cannot be linked. Remove it, and join the other project through an external network, or write `extra_hosts`',
+  ],
+  [
+    'use_api_socket',
+    'error',
+    'agents run containers without Docker, so there is no socket. Remove this service',
+  ],
+  [
+    'post_start pre_stop',
+    'error',
+    'hooks are not run. Do their work in the entrypoint, or in a service that runs once',
+  ],
+  ['provider models', 'error', "Compose's plug-ins are not run. Write a service with an image"],
+];
+
+const DEPLOY: readonly Row[] = [
+  [
+    'mode replicas',
+    'honoured',
+    '`instances`. `global` is `per-agent`, `replicated-job` a job, and `global-job` an error',
+  ],
+  ['labels', 'honoured', '`annotations`'],
+  ['resources.limits.cpus resources.limits.memory', 'honoured', '`limits`. Without them there is no limit'],
+  [
+    'resources.reservations',
+    'honoured',
+    '`cpus`, `mem`, `gpus` and `resources`. Without them, 0.1 CPUs and 128 MB are set aside',
+  ],
+  [
+    'placement',
+    'honoured',
+    "`constraints` and `spread`, by `node.hostname`, or `node.labels.NAME` for an agent's attribute",
+  ],
+  [
+    'update_config',
+    'honoured',
+    '`update`. `delay` is `stableFor`, and `monitor` is `watchFor`. `failure_action: continue` pauses, with a warning',
+  ],
+  [
+    'restart_policy.condition restart_policy.delay restart_policy.max_attempts',
+    'honoured',
+    "As `restart`. A service's `max_attempts` is a warning",
+  ],
+  [
+    'restart_policy.window',
+    'warning',
+    'is ignored: a minute without a failure resets the back-off. Remove it',
+  ],
+  [
+    'resources.limits.pids',
+    'warning',
+    'is ignored. Write `ulimits: {nproc: N}` to limit the processes of its user',
+  ],
+  [
+    'rollback_config',
+    'warning',
+    'is ignored: a rollback follows the `update_config` of the version that returns. Remove it',
+  ],
+  [
+    'endpoint_mode',
+    'warning',
+    "is ignored: a service's name stands for one virtual address. For the addresses of its instances, see docs/reference/discovery.md",
+    { except: /^vip$/ },
+  ],
+];
+
+const TOP: readonly Row[] = [
+  ['name', 'honoured', 'The group'],
+  ['version include', 'honoured', 'Resolved as by Compose'],
+  [
+    'networks.*.name networks.*.external networks.*.attachable',
+    'honoured',
+    '`allowFrom.networks`. Projects that use one name reach each other',
+  ],
+  [
+    'secrets.*.file secrets.*.environment secrets.*.external secrets.*.name',
+    'honoured',
+    'A secret of the cluster',
+  ],
+  ['volumes.*.name volumes.*.external', 'honoured', 'A shared volume'],
+  [
+    'configs.*.file configs.*.content configs.*.environment configs.*.name',
+    'honoured',
+    'A file that travels with the spec',
+  ],
+  [
+    'networks.*.labels volumes.*.labels secrets.*.labels configs.*.labels',
+    'warning',
+    'are ignored, since only services and jobs have labels. Remove them',
+  ],
+  [
+    'networks.*.driver',
+    'warning',
+    'is ignored: services are in the cluster network. Reach them by name, or through `ports`',
+    { except: /^(?:bridge|overlay)$/ },
+  ],
+  [
+    'networks.*.driver_opts networks.*.ipam networks.*.enable_ipv6',
+    'warning',
+    "is ignored: addresses are IPv4, from the masters' `network.range`. Remove it",
+  ],
+  [
+    'networks.*.enable_ipv4',
+    'warning',
+    'is ignored: the cluster network has IPv4 only. Remove it',
+    { except: /^true$/ },
+  ],
+  [
+    'networks.*.internal',
+    'warning',
+    "other services are kept out, but these can still connect to hosts outside the cluster. Forbid that in the hosts' firewall",
+  ],
+  [
+    'volumes.*.driver volumes.*.driver_opts',
+    'error',
+    'Only `local` without options. Mount other storage on each agent, and bind its path',
+    IN_PASS,
+  ],
+  [
+    'configs.*.external configs.*.template_driver',
+    'error',
+    'The cluster stores no configs. Write `file` or `content`',
+    IN_PASS,
+  ],
+  [
+    'secrets.*.driver secrets.*.driver_opts secrets.*.template_driver',
+    'error',
+    'secrets have no drivers. Store the value with `tepui secrets set`, and write `external: true`',
+  ],
+  ['models', 'error', "Compose's models are not run. Write a service with the image of a model server"],
+];
+
+export const KEY_RULES = {
+  top: under('', TOP),
+  service: under('services.*.', SERVICE),
+  deploy: under('services.*.deploy.', DEPLOY),
+} as const;

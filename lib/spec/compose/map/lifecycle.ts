@@ -1,0 +1,92 @@
+/** How many run, what follows their end, and how their health is checked. */
+import type { Frame, Workload } from './frame.js';
+import { isNeverRestarted } from './workloads.js';
+
+/** For `on-failure` without a number, where Docker tries for ever and `apply` would never end. */
+const USUAL_RETRIES = 20;
+const RETRY_SECONDS = 3;
+const RESTART = /^(?:no|always|unless-stopped|on-failure(?::(\d+))?)$/;
+const MODES = ['replicated', 'global', 'replicated-job'];
+
+export function mapLifecycle(frame: Frame, workload: Workload): void {
+  const { service, at } = workload;
+  const { mode = 'replicated', restart_policy: { condition = 'any' } = {} } = service.deploy ?? {};
+  if (!RESTART.test(service.restart || 'no'))
+    frame.error([...at, 'restart'], 'must be "no", always, unless-stopped, on-failure or on-failure:N');
+  if (!['none', 'on-failure', 'any'].includes(condition))
+    frame.error([...at, 'deploy', 'restart_policy', 'condition'], 'must be none, on-failure or any');
+  if (!MODES.includes(mode) || (mode === 'global' && workload.kind === 'job'))
+    frame.error(
+      [...at, 'deploy', 'mode'],
+      'must be replicated, global or replicated-job. A job cannot run on every agent: write replicated-job and `replicas`',
+    );
+  if (workload.kind === 'job') mapJob(frame, workload);
+  else mapService(frame, workload);
+}
+
+/** `deploy.restart_policy` wins over `restart`. */
+function restartOf({ service: { restart = '', deploy }, at }: Workload) {
+  const policy = deploy?.restart_policy;
+  if (policy === undefined) {
+    const attempts = Number(RESTART.exec(restart)?.[1] ?? 0);
+    return { condition: restart.split(':')[0]!, attempts, delay: undefined, at: [...at, 'restart'] };
+  }
+  const { condition = restart.split(':')[0] || 'on-failure', max_attempts: attempts = 0, delay } = policy;
+  return { condition, attempts, delay, at: [...at, 'deploy', 'restart_policy'] };
+}
+
+function mapService(frame: Frame, workload: Workload): void {
+  const { service, instances, overrides, draft } = workload;
+  const { attempts, delay, at } = restartOf(workload);
+  draft.set('instances', instances, workload.at);
+  draft.put('restart', 'delay', delay, [...at, 'delay']);
+  if (isNeverRestarted(service) && overrides['kind'] === undefined)
+    frame.warn(
+      at,
+      'this looks like a server, and is restarted whenever it exits. If it runs once, write x-tepui: {kind: job}; otherwise remove this line',
+    );
+  else if (attempts > 0)
+    frame.warn(
+      at,
+      `a service is restarted without end, with a back-off, and not only ${attempts} times. Remove the number`,
+    );
+  mapHealthcheck(workload);
+}
+
+function mapJob(frame: Frame, workload: Workload): void {
+  const { service, instances, draft } = workload;
+  const { condition, attempts, delay, at } = restartOf(workload);
+  if (instances === 0) draft.set('manual', true, workload.at);
+  else if (instances !== 'per-agent') draft.set('count', instances, workload.at);
+  draft.set('oncePerApply', true, workload.at);
+  if (!['', 'no', 'none'].includes(condition)) {
+    draft.set('retries', attempts || USUAL_RETRIES, at);
+    draft.set('retryDelay', delay ?? RETRY_SECONDS, at);
+  }
+  if (['always', 'unless-stopped', 'any'].includes(condition))
+    frame.warn(at, 'this runs as a job, which is started again only after a failure. Write on-failure');
+  const { test, disable } = service.healthcheck ?? {};
+  const unused = [
+    test !== undefined && test[0] !== 'NONE' && disable !== true && ['healthcheck'],
+    service.deploy?.update_config !== undefined && ['deploy', 'update_config'],
+  ];
+  for (const key of unused)
+    if (key !== false)
+      frame.warn([...workload.at, ...key], 'is ignored, since this runs as a job. Remove it');
+}
+
+/** The image's own check counts even if nothing waits for it yet, so that a new dependent replaces no instance. */
+function mapHealthcheck({ service, at: serviceAt, draft }: Workload): void {
+  const { disable, test = [], interval, timeout, retries, start_period: grace } = service.healthcheck ?? {};
+  const [form, ...words] = test;
+  const at = [...serviceAt, 'healthcheck'];
+  if (disable === true || form === 'NONE') return;
+  draft.set('imageCheck', {}, at);
+  if (words.length > 0)
+    draft.put('imageCheck', 'command', form === 'CMD' ? words : words[0], [...at, 'test']);
+  // To Docker, 0 means the default.
+  draft.put('imageCheck', 'interval', interval ? Math.max(interval, 0.1) : undefined, [...at, 'interval']);
+  draft.put('imageCheck', 'timeout', timeout ? Math.max(timeout, 0.1) : undefined, [...at, 'timeout']);
+  draft.put('imageCheck', 'failures', retries || undefined, [...at, 'retries']);
+  draft.put('imageCheck', 'grace', grace || undefined, [...at, 'start_period']);
+}

@@ -1,0 +1,134 @@
+/** All services are in the cluster network. Compose's networks say who may connect, and by which names. */
+import type { KeyPath } from '../../../documents/index.js';
+import { ALIAS } from '../../names.js';
+import type { Frame, Workload } from './frame.js';
+import { asLabel, referenceTo } from './names.js';
+import { overrideValue } from './overrides.js';
+
+/** Docker's default network, which belongs to no project. */
+const BRIDGE = 'bridge';
+
+export function mapNetworks(frame: Frame): void {
+  const workloads = [...frame.workloads.values()];
+  for (const one of workloads) mapMode(frame, one);
+  const members = workloads.filter(({ draft }) => draft.get('network') === 'cluster');
+  const servers = members.filter(({ kind }) => kind === 'service');
+  for (const one of servers) mapAccess(frame, one, members);
+  mapAliases(frame, servers);
+  for (const one of members) checkAttachments(frame, one);
+}
+
+function mapMode(frame: Frame, { service, at, draft, overrides, kind }: Workload): void {
+  const { network_mode: mode = '' } = service;
+  const key = [...at, 'network_mode'];
+  const override = overrideValue(overrides, kind, 'network');
+  const usual = mode === 'host' || mode === 'none' ? mode : 'cluster';
+  draft.set('network', typeof override === 'string' ? override : usual, key);
+  if (mode.startsWith('service:'))
+    frame.error(
+      key,
+      `services cannot share a network namespace. Connect to ${mode.slice('service:'.length)} by its name, or make this container one of its x-tepui.sidecars`,
+    );
+  else if (!['', 'host', 'none', 'default', BRIDGE].includes(mode))
+    frame.error(
+      key,
+      'must be host, none or bridge. To join another project, list an external network under `networks`',
+    );
+  else if (mode === 'host' && frame.workloads.size > 1)
+    frame.warn(
+      key,
+      'the other services may run on other hosts, so they and this one do not meet at localhost. Remove this line to reach them by name',
+    );
+}
+
+/** By their names in the cluster, which other projects can use too. */
+function networksOf({ project }: Frame, { service }: Workload): string[] {
+  const keys = Object.keys(service.networks ?? {});
+  return keys.length === 0 ? [BRIDGE] : [...new Set(keys.map((key) => project.networks[key]!.name))].sort();
+}
+
+function roleOf({ overrides, kind, draft }: Workload): string {
+  const role = overrideValue(overrides, kind, 'role');
+  return typeof role === 'string' ? role : draft.get('role')!;
+}
+
+function mapAccess(frame: Frame, server: Workload, members: readonly Workload[]): void {
+  const { draft } = server;
+  const at = [...server.at, 'networks'];
+  const networks = networksOf(frame, server);
+  const peers = members.filter((one) => networksOf(frame, one).some((name) => networks.includes(name)));
+  const jobs = peers.filter(({ kind }) => kind === 'job').map(referenceTo);
+  const roles = [...new Set(peers.map(roleOf))].filter((role) => role !== roleOf(server)).sort();
+  draft.put('allowFrom', 'networks', networks, at);
+  if (jobs.length > 0) draft.put('allowFrom', 'services', jobs, at);
+  if (roles.length > 0) draft.put('allowFrom', 'roles', roles, at);
+}
+
+function namesOf(frame: Frame, { key, service, at }: Workload): (readonly [string | undefined, KeyPath])[] {
+  const links = [...frame.workloads.values()].flatMap((other) =>
+    (other.service.links ?? []).flatMap((link, i) => {
+      const [target, alias] = link.split(':');
+      return target === key ? [[alias, [...other.at, 'links', i]] as const] : [];
+    }),
+  );
+  const aliases = Object.entries(service.networks ?? {}).flatMap(([network, attachment]) =>
+    (attachment?.aliases ?? []).map((one, i) => [one, [...at, 'networks', network, 'aliases', i]] as const),
+  );
+  return [
+    [key, at],
+    [service.container_name, [...at, 'container_name']],
+    ...aliases,
+    ...links,
+    [service.hostname === 'localhost' ? undefined : service.hostname, [...at, 'hostname']],
+  ];
+}
+
+/** A name means one service in the whole project, whereas Docker has names for each network. */
+function mapAliases(frame: Frame, servers: readonly Workload[]): void {
+  const owners = new Map(servers.map((one) => [asLabel(one.key), one]));
+  for (const server of servers) {
+    for (const [written, at] of namesOf(frame, server)) {
+      const name = written?.toLowerCase() ?? '';
+      const owner = owners.get(name);
+      if (name === '' || owner === server) continue;
+      if (owner !== undefined)
+        frame.warn(at, `${name} leads only to ${owner.key}, which has that name too. Choose another`);
+      else if (!ALIAS.test(name))
+        frame.warn(
+          at,
+          `${written} is no host name, so the service is reached only as ${asLabel(server.key)}. Use that name`,
+        );
+      else {
+        owners.set(name, server);
+        server.draft.add('aliases', name, at);
+      }
+    }
+  }
+}
+
+function checkAttachments(frame: Frame, { key, kind, name, service, at }: Workload): void {
+  for (const [network, attachment] of Object.entries(service.networks ?? {})) {
+    const here = [...at, 'networks', network];
+    if (kind === 'job' && frame.project.networks[network]!.external === true)
+      frame.warn(
+        here,
+        `this runs as a job, which another project's service admits only with x-tepui: {allowFrom: {services: ["job:${name}"]}}, and which must call it SERVICE.PROJECT`,
+      );
+    for (const field of ['ipv4_address', 'ipv6_address'] as const) {
+      const address = attachment?.[field];
+      if (!address) continue;
+      const user = userOfAddress(frame, address);
+      const text = `addresses cannot be chosen, so reach this service as ${asLabel(key)}`;
+      if (user === undefined) frame.warn([...here, field], `is ignored: ${text}`);
+      else frame.error([...here, field], `${text}. The service ${user.key} uses ${address}`);
+    }
+  }
+}
+
+function userOfAddress({ workloads }: Frame, address: string): Workload | undefined {
+  return [...workloads.values()].find(({ service: { environment, command, entrypoint, extra_hosts, dns } }) =>
+    JSON.stringify([environment, command, entrypoint, extra_hosts, dns])
+      .split(address.includes(':') ? /[^\da-f:]+/i : /[^\d.]+/)
+      .includes(address),
+  );
+}

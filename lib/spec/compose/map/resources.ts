@@ -1,0 +1,102 @@
+/** What is set aside for a container, and its limits. Compose has no limit that the file does not write. */
+import { isOptionFault, parseTmpfs } from '../../../base/index.js';
+import type { KeyPath } from '../../../documents/index.js';
+import type { DeviceRequest } from '../load/index.js';
+import type { Frame, Workload } from './frame.js';
+
+/** Set aside without a reservation, as in a spec. */
+const USUAL = { cpus: 0.1, mem: 128 } as const;
+const MEGABYTE = 2 ** 20;
+const DEFAULT_CPU_PERIOD = 100_000;
+
+type Amount = readonly [value: number | undefined, at: KeyPath];
+
+/** To Docker, 0 means none. */
+function firstSet(...amounts: readonly Amount[]): Amount | undefined {
+  return amounts.find(([value = 0]) => value > 0);
+}
+
+function megabytes(bytes: number | undefined): number | undefined {
+  return bytes && Math.ceil(bytes / MEGABYTE);
+}
+
+export function mapResources(frame: Frame, workload: Workload): void {
+  const { service, at, draft } = workload;
+  const { limits = {}, reservations = {} } = service.deploy?.resources ?? {};
+  const under = (...keys: KeyPath): KeyPath => [...at, 'deploy', 'resources', ...keys];
+  const quota = service.cpu_quota && service.cpu_quota / (service.cpu_period || DEFAULT_CPU_PERIOD);
+  const amounts = {
+    cpus: [
+      firstSet([reservations.cpus, under('reservations', 'cpus')]),
+      firstSet(
+        [limits.cpus, under('limits', 'cpus')],
+        [service.cpus, [...at, 'cpus']],
+        [quota, [...at, 'cpu_quota']],
+      ),
+    ],
+    mem: [
+      firstSet(
+        [megabytes(reservations.memory), under('reservations', 'memory')],
+        [megabytes(service.mem_reservation), [...at, 'mem_reservation']],
+      ),
+      firstSet(
+        [megabytes(limits.memory), under('limits', 'memory')],
+        [megabytes(service.mem_limit), [...at, 'mem_limit']],
+      ),
+    ],
+  };
+  for (const key of ['cpus', 'mem'] as const) {
+    const [reserved, limit] = amounts[key];
+    const [aside, from] = reserved ?? [Math.min(USUAL[key], limit?.[0] ?? Infinity), at];
+    draft.set(key, aside, from);
+    draft.put('limits', key, limit?.[0] ?? 'unlimited', limit?.[1] ?? at);
+  }
+  for (const [i, { discrete_resource_spec: one }] of (reservations.generic_resources ?? []).entries()) {
+    const key = under('reservations', 'generic_resources', i);
+    if (one?.kind === undefined || !one.value)
+      frame.error(key, 'needs a discrete_resource_spec with kind and value');
+    else if (/^(?:nvidia-)?gpus?$/i.test(one.kind)) addGpus(workload, one.value, key);
+    else draft.put('resources', one.kind, one.value, key);
+  }
+  for (const [i, request] of (service.gpus ?? []).entries())
+    mapGpus(frame, workload, request, [...at, 'gpus', i]);
+  for (const [i, request] of (reservations.devices ?? []).entries()) {
+    const key = under('reservations', 'devices', i);
+    if (request.capabilities?.includes('gpu') || request.driver === 'nvidia')
+      mapGpus(frame, workload, request, key);
+    else
+      frame.error(
+        key,
+        "only GPUs can be requested. Write `capabilities: [gpu]`, or ask for an agent's resource with generic_resources",
+      );
+  }
+}
+
+function addGpus({ draft }: Workload, count: number, at: KeyPath): void {
+  draft.set('gpus', (draft.get('gpus') ?? 0) + count, at);
+}
+
+function mapGpus(frame: Frame, workload: Workload, request: DeviceRequest, at: KeyPath): void {
+  const { device_ids: ids = [], count = -1 } = request;
+  const given = ids.length > 0 ? ids.length : count < 0 ? 1 : count;
+  addGpus(workload, given, at);
+  if (given !== count)
+    frame.warn(at, `the service gets ${given} of its agent's free GPUs. Say how many with \`count\``);
+}
+
+/** Docker takes any size for files in memory, and a spec none above the limit that they count against. */
+export function fitToMemory(frame: Frame, { service, at, draft }: Workload): void {
+  const limit = draft.get('limits')?.mem;
+  const most = typeof limit === 'number' ? limit : Infinity;
+  const reduced = `is reduced to the memory limit of ${most} MB, against which its files count. Raise that limit`;
+  const shm = megabytes(service.shm_size) || undefined;
+  draft.set('shmSize', shm && Math.min(shm, most), [...at, 'shm_size']);
+  if (shm !== undefined && shm > most) frame.warn([...at, 'shm_size'], reduced);
+  const mounts = draft.get('tmpfs') ?? [];
+  for (const [i, text] of mounts.entries()) {
+    const parsed = parseTmpfs(text);
+    if (isOptionFault(parsed) || (parsed.bytes ?? 0) <= most * MEGABYTE) continue;
+    mounts[i] = text.replaceAll(/(?<=[:,]size=)[^,]*/g, `${most}m`);
+    frame.warn(draft.originOf(['tmpfs', i])!, `its size ${reduced}`);
+  }
+}
