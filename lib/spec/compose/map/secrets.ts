@@ -44,7 +44,8 @@ function needOf(frame: Frame, key: string): SecretNeed | undefined {
   const secret = frame.project.secrets[key]!;
   const name = secret.name === `${frame.project.name}_${key}` ? `${frame.group}/${key}` : secret.name;
   if (!NAME.test(name) || name.length > LONGEST_NAME)
-    return refused(frame, 
+    return refused(
+      frame,
       [...at, 'name'],
       `must have up to ${LONGEST_NAME} letters, digits and ._- with / between parts`,
     );

@@ -1,0 +1,8 @@
+import { runNetworkSuite } from './network/run-suite.js';
+
+describe('Compose files, in namespaces of their own', function () {
+  this.timeout(600_000);
+
+  it('passes the tests of compose/dev-suite.ts', () =>
+    runNetworkSuite(new URL('./compose/dev-suite.js', import.meta.url)));
+});
