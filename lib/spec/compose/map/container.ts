@@ -2,12 +2,6 @@
 import { parseCapability } from '../../../base/index.js';
 import type { Frame, Workload } from './frame.js';
 
-/** As in Docker: every user may listen on port 80, and ping. */
-const NETWORK_SYSCTLS = {
-  'net.ipv4.ip_unprivileged_port_start': '0',
-  'net.ipv4.ping_group_range': '0 2147483647',
-};
-
 /** What every container has anyway. */
 const USUAL_SECURITY = /^(?:no-new-privileges(?:[:=]true)?|label[:=]disable|apparmor[:=]unconfined)$/;
 
@@ -25,7 +19,6 @@ export function mapContainer(frame: Frame, workload: Workload): void {
     const value = typeof limit === 'number' ? limit : { soft: limit.soft, hard: limit.hard };
     draft.put('ulimits', name, value, [...at, 'ulimits', name]);
   }
-  if (draft.get('network') === 'cluster') draft.set('sysctls', NETWORK_SYSCTLS, at);
   draft.put('sysctls', 'kernel.domainname', service.domainname || undefined, [...at, 'domainname']);
   for (const [name, value] of Object.entries(service.sysctls ?? {}))
     draft.put('sysctls', name, value, [...at, 'sysctls', name]);
