@@ -144,9 +144,16 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const network = makeNetwork(options, folder, questions);
     const secrets = new SecretIsolator(questions, new SecretDirectories(path.join(folder.meta, 'secrets')));
     const rewrites = new Rewrites({ platform, secrets, orderOf: (one) => records.orderOf(one) });
-    network.use(
-      new ClusterNames(catalogue, options.resolver ?? { domains: ['tepui'], ttlSeconds: 1 }, logger),
+    const names = new ClusterNames(
+      catalogue,
+      options.resolver ?? { domains: ['tepui'], ttlSeconds: 1 },
+      logger,
+      {
+        mayJoin: () => network.mayJoin,
+        podExecutorOf: (one) => pods.executorOfTask(one),
+      },
     );
+    network.use(names);
     const containers = new Containers({
       isolators: [
         network,
@@ -171,6 +178,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
           (one) => pods.executorOfTask(one),
           network,
           logins,
+          names.hostTasks,
           (one) =>
             records
               .volumesOf(one)

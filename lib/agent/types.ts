@@ -101,6 +101,8 @@ export interface TaskToRun extends TaskRef {
   readonly frameworkUser?: string;
   /** Absent if it was launched at a master that does not say. */
   readonly authorized?: AuthorizedLaunch;
+  /** The role that the masters allocated to. Absent if they did not say. */
+  readonly role?: string;
   /** `FrameworkInfo.checkpoint`. */
   readonly checkpoint?: boolean;
   /** Tells tasks of one id apart. Absent in records of release 0.1.0, and if a kill came first. */
@@ -130,7 +132,9 @@ export function runOfTask({ executor, pod }: TaskToRun): RunRef | undefined {
 }
 
 export interface ExecutorToRun
-  extends RunRef, Pick<TaskToRun, 'command' | 'volumes' | 'frameworkUser' | 'authorized' | 'checkpoint'> {
+  extends
+    RunRef,
+    Pick<TaskToRun, 'command' | 'volumes' | 'frameworkUser' | 'authorized' | 'checkpoint' | 'role'> {
   /** The default executor: the agent runs its tasks, and its process only holds the pod's container. */
   readonly builtin?: true;
   /** Absent: the agent's default. */

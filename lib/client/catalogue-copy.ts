@@ -5,9 +5,13 @@ import { CATALOGUE_CHANGE, type api } from '../wire/index.js';
 /** The file is written at most this often. */
 const SAVE_INTERVAL_MS = 1000;
 
+type Change = Omit<api.CatalogueChange, 'tasks'> & Partial<api.CatalogueChange>;
+
 /** A copy of the catalogue of services that outlives its process, for the time in which no master answers. */
 export class CatalogueCopy {
   readonly services: Map<string, api.DiscoveredService> = new Map();
+  /** By key. Only an agent's copy has any. */
+  readonly tasks: Map<string, api.NetworkTask> = new Map();
   /** What the masters call this content. Empty if they did not say. */
   digest = '';
   private readonly file: string;
@@ -37,7 +41,7 @@ export class CatalogueCopy {
     }
   }
 
-  apply(change: api.CatalogueChange): void {
+  apply(change: Change): void {
     this.take(change);
     this.isSaved = false;
     if (this.timer === null) this.saveAndRest();
@@ -49,9 +53,12 @@ export class CatalogueCopy {
     await this.save();
   }
 
-  private take({ digest, complete, services, removed }: api.CatalogueChange): void {
-    if (complete) this.services.clear();
-    for (const name of removed) this.services.delete(name);
+  private take({ digest, complete, services, removed, tasks = [] }: Change): void {
+    for (const entries of [this.services, this.tasks]) {
+      if (complete) entries.clear();
+      for (const key of removed) entries.delete(key);
+    }
+    for (const task of tasks) this.tasks.set(task.key, task);
     for (const service of services) this.services.set(service.name, service);
     this.digest = digest;
   }
@@ -77,6 +84,7 @@ export class CatalogueCopy {
         complete: true,
         services: [...this.services.values()],
         removed: [],
+        tasks: [...this.tasks.values()],
       });
       await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
       await writeFile(`${file}.new`, bytes, { mode: 0o600, flush: true });

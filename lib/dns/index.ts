@@ -5,4 +5,11 @@ export { TASK_NAME, frameworkLabels, mesosLabel } from './names.js';
 export { isOwnAddress, subnetMatcher } from './addresses.js';
 export { ServiceNames } from './service-names.js';
 export type { Endpoint } from './zone.js';
-export { groupOf, inGroup, instanceHostName, looksPublic, serviceLabels } from '../spec/index.js';
+export {
+  defaultRole,
+  groupOf,
+  inGroup,
+  instanceHostName,
+  looksPublic,
+  serviceLabels,
+} from '../spec/index.js';

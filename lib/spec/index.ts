@@ -10,7 +10,7 @@ export { keepsAddresses, onChangeOf } from './lookup-rules.js';
 export type { Lookup } from './lookups.js';
 export { groupOf, inGroup, instanceHostName, looksPublic } from './host-names.js';
 export { identityOf, parseSpec, shapeOfKind, type Spec } from './parse.js';
-export { mostInstances, type ServiceInput, type ServiceSpec } from './service.js';
+export { defaultRole, mostInstances, type ServiceInput, type ServiceSpec } from './service.js';
 export {
   decodeSpec,
   encodeSpec,

@@ -244,7 +244,7 @@ export { isServiceTask } from './mesos/service-label.js';
 export { checkPassed } from './mesos/check-status.js';
 export { checkSize, decodeError } from './codec.js';
 export { HARD_LIMIT_FACTOR } from './limits.js';
-export { JOB_LABEL, SERVICE_LABEL } from './mesos/service-label.js';
+export { JOB_LABEL, SERVICE_LABEL, ownerIn } from './mesos/service-label.js';
 export { SNAPSHOT_VERSION } from './services/peer.js';
 export { checkFieldCount } from './message/field-count.js';
 export { methodLayouts } from './protos.js';

@@ -103,7 +103,10 @@ describe('the identity of a task in the cluster network', () => {
   it('cannot be chosen with labels', () => {
     assert.equal(identity(ORCHESTRATOR_ID, ['tepui.job', 'x'], ['tepui.service', 'web']), 'shop web');
     assert.equal(identity(ORCHESTRATOR_ID, ['tepui.job', 'x'], ['tepui.job', 'backup']), 'shop job:backup');
-    assert.equal(identity('spark', ['tepui.service', 'web']), 'shop ');
+  });
+
+  it("is not what another framework writes into its task's labels and resources", () => {
+    assert.equal(identity('spark', ['tepui.service', 'web']), ' ');
   });
 });
 
@@ -112,7 +115,7 @@ describe('the rules for 1,000 services', () => {
     const { catalogue, tasks } = manyServices(1000);
     const scripts: string[] = [];
     const router = routerWith({ nft: async (script) => void scripts.push(script), run: async () => '' });
-    const input = () => ({ services: clusterServices(catalogue, tasks, RANGES), tasks });
+    const input = () => ({ services: clusterServices(catalogue, tasks, RANGES), others: [], tasks });
     const table = new NamesTable(router, input, quiet);
     await table.update();
     await table.update();

@@ -101,6 +101,7 @@ describe('stream of an agent over gRPC', () => {
       reportStarting: false,
       volumes: [],
       executorVolumes: [],
+      role: '',
       group: '',
       executorRevision: 0,
     });

@@ -31,6 +31,7 @@ describe('a restart policy', () => {
         reportStarting: false,
         volumes: [],
         executorVolumes: [],
+        role: '',
         group: '',
         executorRevision: 0,
       }).task.restartPolicy;

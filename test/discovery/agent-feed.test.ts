@@ -15,7 +15,7 @@ function master(...first: Service[]) {
   const services = new Map(first.map((one) => [one.name, one]));
   const watchers: ((change: DirectoryChange) => void)[] = [];
   const watch = (watcher: (typeof watchers)[number]) => (watchers.push(watcher), () => {});
-  const feed = new AgentFeed({ services, watch }, async () => {});
+  const feed = new AgentFeed({ services, watch }, { tasks: new Map(), watch: () => {} }, async () => {});
   return {
     since: async (digest: string) => CATALOGUE_CHANGE.decode(await feed.changeSince('a1' as AgentId, digest)),
     change(changed: Service[], removed: Service[] = []): void {

@@ -46,6 +46,11 @@ export function routerWith(tools: Pick<Router, 'nft' | 'run'>, number = 1): Rout
     gateway: `10.208.${number}.1`,
     hostAddress: `10.208.${number}.2`,
     resolver: { host: '127.0.0.1', port: 0 },
+    host: {
+      table: 'tasks',
+      nft: async (args, input) =>
+        input === undefined ? tools.run('nft', args) : tools.nft(input).then(() => ''),
+    },
     ...tools,
   };
 }

@@ -38,6 +38,10 @@ export class AgentCatalogue {
     return this.copy.services;
   }
 
+  get tasks(): ReadonlyMap<string, api.NetworkTask> {
+    return this.copy.tasks;
+  }
+
   /** Reads the saved copy, once. It comes before `watch`. */
   async load(): Promise<void> {
     await (this.loaded ??= this.copy.load());

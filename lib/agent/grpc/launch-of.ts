@@ -167,13 +167,15 @@ function frameworkPart({
   frameworkUser,
   framework,
   authorized,
-}: WireLaunch): Pick<TaskToRun, 'frameworkId' | 'frameworkUser' | 'authorized' | 'checkpoint'> {
+  role,
+}: WireLaunch): Pick<TaskToRun, 'frameworkId' | 'frameworkUser' | 'authorized' | 'checkpoint' | 'role'> {
   const checkpoint = framework?.checkpoint ?? false;
   return {
     frameworkId,
     checkpoint,
     ...(frameworkUser === '' ? {} : { frameworkUser }),
     ...(authorized && { authorized }),
+    ...(role === '' ? {} : { role }),
   };
 }
 

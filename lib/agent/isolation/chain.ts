@@ -28,6 +28,7 @@ export function isolatorChain(
   podExecutorOf: (container: Container) => Container | undefined,
   network: ClusterNetwork,
   logins: RegistryLogins,
+  hostTasks: Isolator,
   writableVolumes: FillerOptions['volumesOf'],
 ): Isolator[] {
   const { clock, logger } = options;
@@ -60,6 +61,7 @@ export function isolatorChain(
     secrets,
     new UsageIsolator(clock, (container) => cgroups.contains(container)),
     cgroups,
+    hostTasks,
     new DiskIsolator(settings, clock, logger, images.layersOf, volumeLimits),
     devices,
     processLimitsIsolator,

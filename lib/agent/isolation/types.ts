@@ -13,6 +13,8 @@ export interface Container {
   readonly frameworkId: FrameworkId;
   /** As in Mesos, that of a command task is its task id. */
   readonly executorId: string;
+  /** The role that the masters allocated to. Absent if they did not say. */
+  readonly role?: string | undefined;
   readonly sandbox: string;
   /** Of a command task, without `data`. Absent if release 0.1.0 launched it. */
   readonly task?: mesos.TaskInfo;

@@ -10,6 +10,7 @@ import { RESOLVER_PORT, deviceName, layoutOf, type Layout } from './layout.js';
 import { addressObstacle, overlapObstacle, toolObstacle } from './obstacles.js';
 import { cniNetwork } from './plugins.js';
 import { probePeers } from './probe.js';
+import { tasksTable } from './rules.js';
 import { NO_PLAN, readPlan, writePlan, type SavedPlan } from './saved-plan.js';
 import type { AgentNetworkSettings } from './settings.js';
 import type { Attached, NetworkUser, Router } from './types.js';
@@ -64,6 +65,13 @@ export class ClusterNetwork implements Isolator {
   /** Whether `cluster` means this network, and not a CNI network of that name. */
   get isOn(): boolean {
     return this.saved.plan.settings !== undefined;
+  }
+
+  /** Whether the agent is in the network, or will try to join once a spec uses it. */
+  get mayJoin(): boolean {
+    const { enabled, pluginDirs } = this.options;
+    if (this.layout !== undefined) return true;
+    return enabled && this.offered.plan.settings !== undefined && toolObstacle(pluginDirs) === undefined;
   }
 
   use(user: NetworkUser): void {
@@ -155,6 +163,7 @@ export class ClusterNetwork implements Isolator {
         linkMtu: layout.linkMtu,
         peers,
         droppingChains,
+        gaps: this.users.flatMap((user) => user.gaps?.() ?? []),
       }))
       .finally(() => (this.probing = undefined)));
   }
@@ -257,7 +266,10 @@ export class ClusterNetwork implements Isolator {
 
   private async usersUp({ settings, own }: Layout): Promise<void> {
     const { driver } = this;
-    if (this.servedRouter === driver.routerId) return;
+    if (this.servedRouter === driver.routerId) {
+      for (const user of this.users) await user.review?.();
+      return;
+    }
     await this.usersDown();
     const router: Router = {
       settings,
@@ -267,6 +279,7 @@ export class ClusterNetwork implements Isolator {
       resolver: { host: own.hostAddress, port: RESOLVER_PORT },
       nft: async (script) => void (await driver.run('router', 'nft', ['-f', '-'], script)),
       run: (tool, args) => driver.run('router', tool, args),
+      host: { table: tasksTable(driver.name), nft: (args, input) => driver.run('host', 'nft', args, input) },
     };
     const attached = [...this.containers.values()].flatMap(({ container, address }) =>
       address === undefined ? [] : { container, address },

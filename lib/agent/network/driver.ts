@@ -6,7 +6,7 @@ import { findTool, runTool } from '../images/tools.js';
 import { deviceChanges, hostRemovals, routeChanges } from './changes.js';
 import type { Link, Namespace, Route, RouterNamespace } from './host.js';
 import { TUNNEL, deviceName, type Layout } from './layout.js';
-import { ROUTER_TABLE, hostRules, iptablesRules, routerRules, withoutTable } from './rules.js';
+import { ROUTER_TABLE, hostRules, iptablesRules, routerRules, tasksTable, withoutTable } from './rules.js';
 
 type Place = 'host' | 'router';
 
@@ -93,7 +93,7 @@ export class NetworkDriver {
       await this.batch('router', 'ip', [`link delete ${TUNNEL}`]);
     await this.batch('host', 'ip', hostRemovals(this.name, await this.read('host')));
     await this.setIptables([]);
-    await this.run('host', 'nft', ['-f', '-'], withoutTable(this.name));
+    await this.run('host', 'nft', ['-f', '-'], withoutTable(this.name) + withoutTable(tasksTable(this.name)));
     this.tables.clear();
     unmountNamespace(this.routerFile);
     await removeTree(this.directory);

@@ -1,7 +1,13 @@
 // The firewall rules that an agent should have for a layout.
+import { BRIDGE_DEVICE } from '../images/network/networks.js';
 import { RESOLVER_PORT, UPLINK, type Layout } from './layout.js';
 
 export const ROUTER_TABLE = 'fabric';
+
+/** The host's table for the agent's tasks in the host's network. */
+export function tasksTable(name: string): string {
+  return `${name}-tasks`;
+}
 
 /** An nftables script that removes the table if it exists. */
 export function withoutTable(name: string): string {
@@ -18,11 +24,13 @@ export function hostRules({ name, settings, own, peers }: Layout): string {
     type filter hook input priority filter - 1;
     ${ofTunnel(`udp dport ${port} ip saddr != @agents drop`)}
     ${ofTunnel(`udp dport ${port} ip daddr != @agents drop`)}
+    ${ofTunnel(`udp dport ${port} iifname "${BRIDGE_DEVICE}" drop`)}
   }
   chain forward {
     type filter hook forward priority filter - 1;
     # Masqueraded, a container's packet would pass for the tunnel traffic of this host.
     ${ofTunnel(`udp dport ${port} ip daddr @agents ip saddr != @agents drop`)}
+    ${ofTunnel(`udp dport ${port} ip daddr @agents iifname "${BRIDGE_DEVICE}" drop`)}
     oifname != "${name}" accept
     ct state established,related accept
     # A published port.

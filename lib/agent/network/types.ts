@@ -15,6 +15,8 @@ export interface Router {
   nft(script: string): Promise<void>;
   /** Runs a tool there, and resolves with its output. */
   run(tool: string, args: readonly string[]): Promise<string>;
+  /** The name of a table in the host's namespace that goes with the router, and `nft` there. */
+  readonly host: { readonly table: string; nft(args: readonly string[], input?: string): Promise<string> };
 }
 
 /** A command task or a pod's executor, with its address. */
@@ -29,6 +31,10 @@ export interface NetworkUser {
   up(router: Router, attached: readonly Attached[]): Promise<void>;
   /** Before the router is removed or replaced, and when the agent process ends. */
   down(): void | Promise<void>;
+  /** Whenever the host is compared with the plan. */
+  review?(): Promise<void>;
+  /** For `tepui doctor`: why tasks of this agent get past the access rules. */
+  gaps?(): string[];
   /** Before the container's process starts. */
   attached?(container: Container, address: string): Promise<void>;
   /** The container's network is gone. */

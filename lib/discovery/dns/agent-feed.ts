@@ -2,11 +2,12 @@ import { createHash } from 'node:crypto';
 import { TepuiError, type AgentId } from '../../base/index.js';
 import { CATALOGUE_CHANGE, type api } from '../../wire/index.js';
 import type { ServiceDirectory } from '../directory.js';
+import type { NetworkTasks } from './network-tasks.js';
 
 type Service = api.DiscoveredService;
 
 interface Entry {
-  /** A `CatalogueChange` with this service alone. Protobuf merges messages that follow each other. */
+  /** A `CatalogueChange` with this service or task alone. Protobuf merges messages that follow each other. */
   readonly bytes: Uint8Array;
   readonly hash: bigint;
 }
@@ -23,6 +24,7 @@ const DIGEST_BITS = 256;
  */
 export class AgentFeed {
   private readonly directory: Pick<ServiceDirectory, 'services' | 'watch'>;
+  private readonly tasks: Pick<NetworkTasks, 'tasks' | 'watch'>;
   private readonly catchUp: () => Promise<void>;
   private readonly entries: Map<string, Entry> = new Map();
   /** The digest before each recent change, and the services that it changed. Oldest first. */
@@ -33,8 +35,9 @@ export class AgentFeed {
   private sum = 0n;
   private following = false;
 
-  /** `catchUp` resolves when the directory has all that was committed before its call. */
-  constructor(directory: AgentFeed['directory'], catchUp: () => Promise<void>) {
+  /** `catchUp` resolves when the directory and `tasks` have all that was committed before its call. */
+  constructor(directory: AgentFeed['directory'], tasks: AgentFeed['tasks'], catchUp: () => Promise<void>) {
+    this.tasks = tasks;
     this.directory = directory;
     this.catchUp = catchUp;
   }
@@ -59,25 +62,31 @@ export class AgentFeed {
   private follow(): void {
     if (this.following) return;
     this.following = true;
-    for (const name of this.directory.services.keys()) this.read(name);
-    this.directory.watch(({ changed, removed }) => {
-      const from = this.digest;
-      const names = [...changed, ...removed].map(({ name }) => name);
-      const shown = names.flatMap((name) => (this.read(name) ? name : []));
-      if (shown.length === 0) return;
-      if (this.changes.push({ from, names: shown }) > CHANGES_KEPT) this.changes.shift();
-      this.answers.clear();
-      for (const wake of this.waiting.values()) wake(true);
-      this.waiting.clear();
-    });
+    for (const name of [...this.directory.services.keys(), ...this.tasks.tasks.keys()]) this.read(name);
+    this.directory.watch(({ changed, removed }) =>
+      this.take([...changed, ...removed].map(({ name }) => name)),
+    );
+    this.tasks.watch((keys) => this.take(keys));
   }
 
-  /** Takes the service from the directory, and returns whether its entry changed. */
+  private take(names: readonly string[]): void {
+    const from = this.digest;
+    const shown = names.flatMap((name) => (this.read(name) ? name : []));
+    if (shown.length === 0) return;
+    if (this.changes.push({ from, names: shown }) > CHANGES_KEPT) this.changes.shift();
+    this.answers.clear();
+    for (const wake of this.waiting.values()) wake(true);
+    this.waiting.clear();
+  }
+
+  /** Takes the service or task from its source, and returns whether its entry changed. */
   private read(name: string): boolean {
     const service = this.directory.services.get(name);
+    const task = this.tasks.tasks.get(name);
     const before = this.entries.get(name)?.hash ?? 0n;
-    if (service === undefined) this.entries.delete(name);
-    else this.entries.set(name, entryOf(service));
+    if (service !== undefined) this.entries.set(name, entryOf([neededByAgents(service)], []));
+    else if (task !== undefined) this.entries.set(name, entryOf([], [task]));
+    else this.entries.delete(name);
     const hash = this.entries.get(name)?.hash ?? 0n;
     this.sum = BigInt.asUintN(DIGEST_BITS, this.sum + hash - before);
     return hash !== before;
@@ -102,30 +111,30 @@ export class AgentFeed {
     const removed = names.filter((name) => !this.entries.has(name));
     return Buffer.concat([
       ...names.flatMap((name) => this.entries.get(name)?.bytes ?? []),
-      CATALOGUE_CHANGE.encode({ digest: this.digest, complete, services: [], removed }),
+      CATALOGUE_CHANGE.encode({ digest: this.digest, complete, services: [], removed, tasks: [] }),
     ]);
   }
 }
 
-function entryOf(service: Service): Entry {
-  const bytes = CATALOGUE_CHANGE.encode({
-    digest: '',
-    complete: false,
-    services: [neededByAgents(service)],
-    removed: [],
-  });
+function entryOf(services: Service[], tasks: api.NetworkTask[]): Entry {
+  const bytes = CATALOGUE_CHANGE.encode({ digest: '', complete: false, services, removed: [], tasks });
   return { bytes, hash: BigInt(`0x${createHash('sha256').update(bytes).digest('hex')}`) };
 }
 
 /**
- * Without labels, routes and versions. Outside the cluster network also without roles and ids, and without the instances
- * that no name leads to.
+ * Without labels and versions, and of a route only that it exists. Outside the cluster network also without that, without
+ * roles and ids, and without the instances that no name leads to.
  */
 function neededByAgents(service: Service): Service {
   const { name, role, network, created_ms, ports, earlier, instances, vacancies } = service;
   const bare = (all: Service['ports']): api.DiscoveredServiceEarlier => ({
     labels: {},
-    ports: all.map(({ name, protocol }) => ({ name, protocol, labels: {} })),
+    ports: all.map(({ name, protocol, lb }) => ({
+      name,
+      protocol,
+      labels: {},
+      ...(network && lb && { lb: { mode: lb.mode, port: 0, hosts: [], path: '' } }),
+    })),
   });
   return {
     name,

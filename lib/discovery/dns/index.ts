@@ -6,6 +6,7 @@ import type { ServiceDirectory } from '../directory.js';
 import { AgentFeed } from './agent-feed.js';
 import { ClusterNames } from './cluster-names.js';
 import { Freshness } from './freshness.js';
+import { NetworkTasks } from './network-tasks.js';
 
 export interface DnsOptions {
   /** `host:port` */
@@ -30,7 +31,8 @@ export class NameService {
     this.directory = directory;
     this.names = new ClusterNames(replica, directory);
     this.freshness = new Freshness(replica);
-    this.feed = new AgentFeed(directory, () => this.catchUp());
+    const tasks = new NetworkTasks(replica);
+    this.feed = new AgentFeed(directory, tasks, () => this.catchUp().then(() => tasks.refresh()));
   }
 
   /** Serves DNS until the result is called. Rejects with PORT_IN_USE or CONFIG. */

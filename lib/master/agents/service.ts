@@ -342,6 +342,7 @@ export class AgentService {
       reportStarting: framework !== null && framework.streamId !== '',
       executorRevision: executor?.launchedRevision ?? 0,
       group: group ?? '',
+      role,
     });
   }
 

@@ -104,6 +104,14 @@ function trafficFindings(machine: Machine, state: NetworkState, id: string, prob
       ),
       remedy: 'Accept `iifname "tepui-*"` and `oifname "tepui-*"` in that chain.',
     },
+    {
+      code: 'network-open',
+      severity: 'warning',
+      ...about(id),
+      summary: `Tasks in the host's network of agent ${name} can connect to instances of every role`,
+      evidence: [...probe.gaps],
+      remedy: 'Restart tasks that are named. Otherwise, see docs/guides/network.md#tasks-in-other-networks.',
+    },
   ];
   return findings.filter(({ evidence }) => evidence.length > 0);
 }

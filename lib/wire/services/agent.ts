@@ -171,6 +171,8 @@ export type MasterMessage =
       readonly group: string;
       /** Of the executor run that is to get the task; 0 for a command task. */
       readonly executorRevision: number;
+      /** Empty from older masters. */
+      readonly role: string;
     }
   | ({ readonly kind: 'kill'; readonly graceMs: number | null; readonly revision: number } & TaskRef)
   | ({
@@ -316,6 +318,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       reportStarting: bool,
       group: text,
       executorRevision: uint64,
+      role: text,
     }),
   ),
   kill: nested(

@@ -21,6 +21,7 @@ export const FINDING_CODES = [
   'network-not-joined',
   'network-blocked',
   'network-mtu',
+  'network-open',
   'drain-stuck',
   'crash-loop',
   'service-degraded',

@@ -17,4 +17,6 @@ export interface NetworkProbe {
   readonly peers: readonly { readonly agentId: string; readonly passes: 'all' | 'small' | 'none' }[];
   /** The host's nftables chains that drop forwarded packets by default, as `FAMILY TABLE CHAIN`. */
   readonly droppingChains: readonly string[];
+  /** Why tasks in its host's network get past the access rules. */
+  readonly gaps: readonly string[];
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { NamesTable } from '../../../lib/agent/network/names/table.js';
-import { clusterServices, type LocalTask } from '../../../lib/agent/network/names/view.js';
+import { clusterServices, otherGroups, type LocalTask } from '../../../lib/agent/network/names/view.js';
 import type { api } from '../../../lib/wire/index.js';
 import { RANGES, inNetwork, manyServices, member, routerWith } from '../../support/cluster-catalogue.js';
 import { debianPackages } from '../../support/debian-packages.js';
@@ -44,6 +44,7 @@ class Peer {
 /** A router with its own, possibly old, copy of the catalogue. */
 class Agent extends Peer {
   catalogue: readonly api.DiscoveredService[] = [];
+  listed: readonly api.NetworkTask[] = [];
   tasks: readonly LocalTask[] = [];
   readonly table: NamesTable;
 
@@ -52,10 +53,11 @@ class Agent extends Peer {
     const nft = async (script: string) => void (await this.run('nft', ['-f', '-'], script));
     const router = routerWith({ nft, run: (tool, args) => this.run(tool, args) }, number);
     const ranges = { ...RANGES, subnet: router.subnet };
-    const input = () => ({
-      services: clusterServices(this.catalogue, this.tasks, ranges),
-      tasks: this.tasks,
-    });
+    const input = () => {
+      const { catalogue, listed, tasks } = this;
+      const services = clusterServices(catalogue, tasks, ranges);
+      return { services, others: otherGroups(listed, tasks, services, ranges), tasks };
+    };
     this.table = new NamesTable(router, input, quiet);
   }
 

@@ -49,6 +49,7 @@ export function launch(master: MasterDouble, taskId: string, options: LaunchOpti
     framework: { user: '', name: 'f', ...options.framework },
     reportStarting: options.reportStarting ?? false,
     volumes: options.volumes ?? [],
+    role: '',
     executorVolumes: options.executorVolumes ?? [],
     group: options.group ?? '',
     executorRevision: options.executorRevision ?? revision,

@@ -6,6 +6,8 @@ import type { ContainerSettings } from '../settings.js';
 import { findTool } from '../tools.js';
 import type { Network } from './cni.js';
 
+export const BRIDGE_DEVICE = 'tepui0';
+
 /** Marathon calls its bridge `mesos-bridge`. */
 const BRIDGE_NAMES = [BRIDGE_NETWORK, 'mesos-bridge'];
 
@@ -66,7 +68,7 @@ function bridge({ bridgeSubnet }: ContainerSettings): Network {
     name: 'tepui',
     cniVersion: '0.4.0',
     plugins: [
-      { type: 'bridge', bridge: 'tepui0', isGateway: true, ipMasq: true, hairpinMode: true, ipam },
+      { type: 'bridge', bridge: BRIDGE_DEVICE, isGateway: true, ipMasq: true, hairpinMode: true, ipam },
       // For hosts that drop forwarded packets by default, as those with Docker do.
       { type: 'firewall', backend: 'iptables' },
       { type: 'portmap', capabilities: { portMappings: true } },

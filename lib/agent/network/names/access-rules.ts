@@ -1,39 +1,47 @@
 // Who may connect to whom. Both routers on the way decide, each with what it knows first hand: see ../DESIGN.md.
 import { createHash } from 'node:crypto';
 import { numberToIpv4 } from '../../../base/index.js';
-import type { Ruleset } from './ruleset.js';
-import { admits, type Identity, type LocalTask, type Service } from './view.js';
+import type { NamedSet, Ruleset } from './ruleset.js';
+import { admits, type Group, type Identity, type LocalTask } from './view.js';
+
+/** Only the packet that opens a TCP connection is judged. A UDP flow may outlive the instance that it was meant for. */
+export const ALREADY_JUDGED = [
+  'ct state established tcp flags & (syn | ack) != syn accept',
+  'ct state related accept',
+  'ct direction reply accept',
+];
+
+/** Matches the first two addresses of each subnet. */
+export function isRouterOrHost(subnetPrefix: number): string {
+  return `& ${numberToIpv4(2 ** (32 - subnetPrefix) - 1)} { 0.0.0.1, 0.0.0.2 }`;
+}
 
 export function addAccessRules(
   ruleset: Ruleset,
-  services: readonly Service[],
+  groups: readonly Group[],
   tasks: readonly LocalTask[],
   { range, subnetPrefix }: { readonly range: string; readonly subnetPrefix: number },
 ): void {
   const { sets, chains } = ruleset;
-  const byInstance = new Map(services.flatMap((one) => one.instances.map(({ id }) => [id, one] as const)));
+  const byAddress = new Map(
+    groups.flatMap((one) => one.instances.map(({ address, name }) => [`${address} ${name}`, one] as const)),
+  );
   const [clients, servers] = [new Map<string, string>(), new Map<string, string>()];
-  sets.set('listed', addressSet(services.flatMap(({ instances }) => instances)));
+  sets.set('listed', addressSet(groups.flatMap(({ instances }) => instances)));
   for (const task of tasks) {
-    clients.set(task.address, `goto ${clientChain(ruleset, services, task)}`);
-    const service = byInstance.get(task.id);
-    if (service?.name === task.name)
-      servers.set(task.address, `goto ${serverChain(ruleset, services, service)}`);
+    clients.set(task.address, `goto ${clientChain(ruleset, groups, task)}`);
+    const group = byAddress.get(`${task.address} ${task.name}`);
+    if (group !== undefined) servers.set(task.address, `goto ${serverChain(ruleset, groups, group)}`);
   }
   sets.set('clients', { kind: 'map', type: 'type ipv4_addr : verdict', elements: clients });
   sets.set('servers', { kind: 'map', type: 'type ipv4_addr : verdict', elements: servers });
-  const hostMask = numberToIpv4(2 ** (32 - subnetPrefix) - 1);
   chains.set('leaving', ['ip saddr vmap @clients', 'drop']);
   chains.set('access', [
     'type filter hook forward priority filter',
-    // Only the packet that opens a TCP connection is judged. A UDP flow may outlive the instance that it was meant for.
-    'ct state established tcp flags & (syn | ack) != syn accept',
-    'ct state related accept',
-    'ct direction reply accept',
+    ...ALREADY_JUDGED,
     ...['saddr', 'daddr'].flatMap((end) => [
       `ip ${end} != ${range} accept`,
-      // The router and the host of each subnet.
-      `ip ${end} & ${hostMask} { 0.0.0.1, 0.0.0.2 } accept`,
+      `ip ${end} ${isRouterOrHost(subnetPrefix)} accept`,
     ]),
     'ct state invalid drop',
     'ip saddr . ip daddr @hairpins accept',
@@ -45,11 +53,11 @@ export function addAccessRules(
 }
 
 /** Returns if the task may connect to the destination. One that is not listed yet may be so at the next attempt. */
-function clientChain(ruleset: Ruleset, services: readonly Service[], { role, name }: Identity): string {
+export function clientChain(ruleset: Ruleset, groups: readonly Group[], { role, name }: Identity): string {
   const chain = hashedName('from', role, name);
   if (ruleset.chains.has(chain)) return chain;
   const reached = (isNarrowed: boolean) => () =>
-    services.flatMap((one) =>
+    groups.flatMap((one) =>
       (one.clients !== null) === isNarrowed && admits(one, { role, name }) ? one.instances : [],
     );
   ruleset.chains.set(chain, [
@@ -61,14 +69,14 @@ function clientChain(ruleset: Ruleset, services: readonly Service[], { role, nam
   return chain;
 }
 
-/** A source that is not listed is a job or has just started, and its own router has judged it. */
-function serverChain(ruleset: Ruleset, services: readonly Service[], service: Service): string {
-  const { roles, clients, name } = service;
+/** A source that is not listed has just started, and its own router has judged it. */
+function serverChain(ruleset: Ruleset, groups: readonly Group[], group: Group): string {
+  const { roles, clients, name } = group;
   const policy = [roles, clients && [name, ...clients]];
   const chain = hashedName('to', ...policy);
   if (ruleset.chains.has(chain)) return chain;
   const admitted = sharedSet(ruleset, hashedName('admitted', ...policy), () =>
-    services.flatMap(({ instances }) => instances.filter((one) => admits(service, one))),
+    groups.flatMap(({ instances }) => instances.filter((one) => admits(group, one))),
   );
   ruleset.chains.set(chain, [`ip saddr @${admitted} accept`, 'ip saddr @listed drop', 'accept']);
   return chain;
@@ -79,10 +87,10 @@ function sharedSet({ sets }: Ruleset, name: string, members: () => readonly { ad
   return name;
 }
 
-function addressSet(members: readonly { address: string }[]) {
+export function addressSet(members: readonly { address: string }[]): NamedSet {
   const elements = new Map<string, string>();
   for (const { address } of members) if (address !== '') elements.set(address, '');
-  return { kind: 'set', type: 'type ipv4_addr', elements } as const;
+  return { kind: 'set', type: 'type ipv4_addr', elements };
 }
 
 /** No text of a user's reaches nft. */

@@ -5,24 +5,32 @@ import type { AgentCatalogue } from '../../dns/catalogue.js';
 import type { ResolverSettings } from '../../dns/settings.js';
 import type { Container } from '../../isolation/types.js';
 import type { Attached, NetworkUser, Router } from '../types.js';
+import { HostTable } from './host-table.js';
+import { HostTasks, type HostTasksOptions } from './host-tasks.js';
 import { localTask } from './local-task.js';
 import { ShortNames } from './short-names.js';
 import { NamesTable, type TableInput } from './table.js';
-import { clusterServices, type LocalTask } from './view.js';
+import { clusterServices, isOfService, otherGroups, type LocalTask } from './view.js';
 
 const RETRY_MS = 1000;
 /** How long an instance's start waits for a catalogue that lists it. */
 const LISTING_WAIT_MS = 2000;
+const TASKS_SHOWN = 5;
 const LONG_FORM = '.virtual';
 
 interface Joined {
   readonly router: Router;
   readonly table: NamesTable;
+  readonly hostTable: HostTable;
+  /** Why the host has no such table. */
+  hostFault: string | undefined;
   readonly stops: (() => void)[];
 }
 
 /** Names, virtual addresses and access rules in this agent's router. They follow its copy of the catalogue, and need no master. */
 export class ClusterNames implements NetworkUser {
+  /** An isolator. */
+  readonly hostTasks: HostTasks;
   private readonly catalogue: AgentCatalogue;
   private readonly settings: ResolverSettings;
   private readonly logger: Logger;
@@ -32,36 +40,74 @@ export class ClusterNames implements NetworkUser {
   private view: (TableInput & { names?: ShortNames }) | null = null;
   private retry: NodeJS.Timeout | undefined;
 
-  constructor(catalogue: AgentCatalogue, settings: ResolverSettings, logger: Logger) {
+  constructor(
+    catalogue: AgentCatalogue,
+    settings: ResolverSettings,
+    logger: Logger,
+    host: Pick<HostTasksOptions, 'mayJoin' | 'podExecutorOf'>,
+  ) {
+    this.hostTasks = new HostTasks({
+      ...host,
+      onStart: () => this.updateHost(),
+      onEnd: () => this.changed(),
+    });
     this.catalogue = catalogue;
     this.settings = settings;
     this.logger = logger;
   }
 
   async up(router: Router, members: readonly Attached[]): Promise<void> {
-    this.down();
+    await this.down();
     for (const { container, address } of members) this.tasks.set(address, localTask(container, address));
     await this.catalogue.load();
     const table = new NamesTable(router, () => this.viewFor(router), this.logger);
     const stops = [this.catalogue.watch(() => this.changed())];
-    this.joined = { router, table, stops };
+    const hostTable = new HostTable(
+      router,
+      () => this.viewFor(router),
+      () => this.hostTasks.list(),
+    );
+    this.joined = { router, table, hostTable, hostFault: this.hostTasks.obstacle, stops };
     try {
+      await this.review();
       await table.start();
       stops.push(await this.listen(router));
     } catch (error) {
-      this.down();
+      await this.down();
       throw error;
     }
   }
 
   /** The rules stay as they are. */
-  down(): void {
-    for (const stop of this.joined?.stops ?? []) stop();
-    this.joined?.table.close();
+  async down(): Promise<void> {
+    const { joined } = this;
+    for (const stop of joined?.stops ?? []) stop();
     clearTimeout(this.retry);
     this.joined = null;
     this.view = null;
     this.tasks.clear();
+    await Promise.all([joined?.table.close(), joined?.hostTable.close()]);
+  }
+
+  /** A host whose kernel or nft refuses the table stays in the network, and `gaps` says so. */
+  async review(): Promise<void> {
+    const { joined } = this;
+    if (joined === null || this.hostTasks.obstacle !== undefined) return;
+    joined.hostFault = await joined.hostTable.review().then(
+      () => undefined,
+      (error: Error) =>
+        `its host needs Linux 5.13 and nftables 0.9.9, with the module nft_socket (${error.message})`,
+    );
+  }
+
+  gaps(): string[] {
+    const fault = this.joined?.hostFault;
+    if (fault !== undefined) return [`it cannot tell its tasks from the host: ${fault}`];
+    const unknown = this.hostTasks.unknown();
+    const shown = `${unknown.slice(0, TASKS_SHOWN).join(', ')}${unknown.length > TASKS_SHOWN ? ', …' : ''}`;
+    return unknown.length === 0
+      ? []
+      : [`these tasks started before the agent could join the network: ${shown}`];
   }
 
   async attached(container: Container, address: string): Promise<void> {
@@ -71,7 +117,7 @@ export class ClusterNames implements NetworkUser {
     this.tasks.set(address, task);
     this.view = null;
     await this.untilListed(task);
-    await table.update();
+    await Promise.all([table.update(), this.updateHost()]);
     await table.flows.endAllOf(address);
   }
 
@@ -80,8 +126,9 @@ export class ClusterNames implements NetworkUser {
   }
 
   /** An instance is recorded before its launch, so a catalogue that lists it has every service that was applied before. */
-  private async untilListed({ id, name }: LocalTask): Promise<void> {
-    if (name === '' || name.startsWith('job:')) return;
+  private async untilListed(task: LocalTask): Promise<void> {
+    if (!isOfService(task)) return;
+    const { id, name } = task;
     const isListed = (): boolean =>
       this.catalogue.services.get(name)?.instances.some((one) => one.id === id) === true;
     if (isListed()) return;
@@ -93,10 +140,19 @@ export class ClusterNames implements NetworkUser {
     unwatch();
   }
 
+  private async updateHost(): Promise<void> {
+    const { joined } = this;
+    if (joined === null || joined.hostFault !== undefined) return;
+    await joined.hostTable.update().catch((error: unknown) => {
+      if (this.joined === joined) throw error;
+    });
+  }
+
   private changed(): void {
     this.view = null;
     const { joined } = this;
-    joined?.table.update().catch((error: Error) => {
+    if (joined === null) return;
+    Promise.all([joined.table.update(), this.updateHost()]).catch((error: Error) => {
       if (this.joined !== joined) return;
       this.logger.error({ error: error.message }, 'cannot update the rules of the cluster network');
       clearTimeout(this.retry);
@@ -108,9 +164,11 @@ export class ClusterNames implements NetworkUser {
     if (this.view !== null) return this.view;
     const tasks = [...this.tasks.values()];
     const ranges = { virtualRange: settings.virtual_range, subnet };
+    const services = clusterServices(this.catalogue.services.values(), tasks, ranges);
     return (this.view = {
       tasks,
-      services: clusterServices(this.catalogue.services.values(), tasks, ranges),
+      services,
+      others: otherGroups(this.catalogue.tasks.values(), tasks, services, ranges),
     });
   }
 

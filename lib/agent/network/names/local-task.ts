@@ -1,15 +1,16 @@
 import { ORCHESTRATOR_ID } from '../../../base/index.js';
-import { JOB_LABEL, SERVICE_LABEL } from '../../../wire/index.js';
+import { ownerIn } from '../../../wire/index.js';
 import type { Container } from '../../isolation/types.js';
-import type { LocalTask } from './view.js';
+import type { Identity, LocalTask } from './view.js';
 
-/** The role is the one that the masters allocated to. Labels count only from the orchestrator, which writes its own last. */
-export function localTask(container: Container, address: string): LocalTask {
+/** Only the orchestrator is believed. The role of another framework's task is empty unless the masters have told it. */
+export function identityOf(container: Container): Identity {
+  if (container.frameworkId !== ORCHESTRATOR_ID) return { role: container.role ?? '', name: '' };
   const info = container.task ?? container.executor;
-  const resources = [info, ...container.tasks()].flatMap((one) => one?.resources ?? []);
-  const role = resources.find((one) => one.allocation_info?.role !== undefined)?.allocation_info?.role ?? '';
-  const labels = container.frameworkId === ORCHESTRATOR_ID ? (info?.labels?.labels ?? []) : [];
-  const own = labels.findLast(({ key }) => key === SERVICE_LABEL || key === JOB_LABEL);
-  const name = own === undefined ? '' : `${own.key === JOB_LABEL ? 'job:' : ''}${own.value}`;
-  return { id: container.executorId, address, role, name };
+  const role = container.role ?? info?.resources?.[0]?.allocation_info?.role ?? '';
+  return { role, name: ownerIn(info?.labels) };
+}
+
+export function localTask(container: Container, address: string): LocalTask {
+  return { id: container.executorId, address, ...identityOf(container) };
 }

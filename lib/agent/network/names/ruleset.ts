@@ -6,6 +6,8 @@ export interface NamedSet {
   readonly type: string;
   /** From each key to its value, which is empty in a set. */
   readonly elements: Map<string, string>;
+  /** For keys that nft may be unable to name again, such as cgroups. When this or an element changes, the set is filled anew. */
+  readonly edition?: string;
 }
 
 export interface Ruleset {
@@ -14,23 +16,22 @@ export interface Ruleset {
   readonly chains: Map<string, readonly string[]>;
 }
 
-const TABLE = 'ip names';
 const EMPTY: Ruleset = { sets: new Map(), chains: new Map() };
 
 /** For `nft -f`, which applies it as one transaction. Empty if nothing differs. Without `before`, it replaces the table. */
-export function scriptFor(before: Ruleset | null, after: Ruleset): string {
+export function scriptFor(before: Ruleset | null, after: Ruleset, table: string): string {
   const { sets, chains } = before ?? EMPTY;
   const newChains = missingFrom(chains, after.chains);
   const oldChains = missingFrom(after.chains, chains).reverse();
   return [
-    ...(before === null ? ['add', 'delete', 'add'].map((verb) => `${verb} table ${TABLE}`) : []),
+    ...(before === null ? ['add', 'delete', 'add'].map((verb) => `${verb} table ${table}`) : []),
     ...missingFrom(sets, after.sets).map(
-      ([name, set]) => `add ${set.kind} ${TABLE} ${name} { ${set.type}; }`,
+      ([name, set]) => `add ${set.kind} ${table} ${name} { ${set.type}; }`,
     ),
-    ...newChains.flatMap(([name, lines]) => chainCommands(name, lines)),
-    ...[...after.sets].flatMap(([name, set]) => elementCommands(name, sets.get(name), set)),
-    ...oldChains.flatMap(([name]) => [`flush chain ${TABLE} ${name}`, `delete chain ${TABLE} ${name}`]),
-    ...missingFrom(after.sets, sets).map(([name, { kind }]) => `delete ${kind} ${TABLE} ${name}`),
+    ...newChains.flatMap(([name, lines]) => chainCommands(`${table} ${name}`, lines)),
+    ...[...after.sets].flatMap(([name, set]) => elementCommands(`${table} ${name}`, sets.get(name), set)),
+    ...oldChains.flatMap(([name]) => [`flush chain ${table} ${name}`, `delete chain ${table} ${name}`]),
+    ...missingFrom(after.sets, sets).map(([name, { kind }]) => `delete ${kind} ${table} ${name}`),
   ].join('\n');
 }
 
@@ -41,19 +42,25 @@ function missingFrom<T>(known: ReadonlyMap<string, T>, all: ReadonlyMap<string, 
 function chainCommands(name: string, lines: readonly string[]): string[] {
   const hook = lines[0]?.startsWith('type ') === true ? lines[0] : undefined;
   return [
-    `add chain ${TABLE} ${name}${hook === undefined ? '' : ` { ${hook}; }`}`,
-    ...lines.slice(hook === undefined ? 0 : 1).map((rule) => `add rule ${TABLE} ${name} ${rule}`),
+    `add chain ${name}${hook === undefined ? '' : ` { ${hook}; }`}`,
+    ...lines.slice(hook === undefined ? 0 : 1).map((rule) => `add rule ${name} ${rule}`),
   ];
 }
 
-function elementCommands(name: string, before: NamedSet | undefined, { elements }: NamedSet): string[] {
+function elementCommands(
+  name: string,
+  before: NamedSet | undefined,
+  { kind, elements, edition }: NamedSet,
+): string[] {
   const gone: string[] = [];
   const added: string[] = [];
   for (const [key, value] of before?.elements ?? []) if (elements.get(key) !== value) gone.push(key);
   for (const [key, value] of elements)
     if (before?.elements.get(key) !== value) added.push(value === '' ? key : `${key} : ${value}`);
+  if (before !== undefined && edition !== undefined && (gone.length > 0 || edition !== before.edition))
+    return [`flush ${kind} ${name}`, ...elementCommands(name, undefined, { kind, type: '', elements })];
   return [
-    ...(gone.length === 0 ? [] : [`delete element ${TABLE} ${name} { ${gone.join(', ')} }`]),
-    ...(added.length === 0 ? [] : [`add element ${TABLE} ${name} { ${added.join(', ')} }`]),
+    ...(gone.length === 0 ? [] : [`delete element ${name} { ${gone.join(', ')} }`]),
+    ...(added.length === 0 ? [] : [`add element ${name} { ${added.join(', ')} }`]),
   ];
 }

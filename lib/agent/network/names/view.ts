@@ -1,5 +1,7 @@
 // What the catalogue and the agent's own tasks say about the cluster network.
+import { isIPv4 } from 'node:net';
 import { numberToIpv4, parseSubnet, subnetHas } from '../../../base/index.js';
+import { defaultRole } from '../../../dns/index.js';
 import type { api } from '../../../wire/index.js';
 
 /** Who a task is. */
@@ -22,16 +24,24 @@ export interface Instance extends Identity {
   /** Empty if it has none. */
   readonly address: string;
   readonly ready: boolean;
+  /** The ports that have `lb`. */
+  readonly balanced: readonly number[];
 }
 
-export interface Service extends Identity {
-  readonly createdMs: number;
-  readonly virtualAddress: string;
-  readonly aliases: readonly string[];
+/** Tasks that admit the same clients: a service, or all other tasks of one role. */
+export interface Group {
+  readonly name: string;
   /** The roles that may connect. Null: all. */
   readonly roles: readonly string[] | null;
   /** The names within those roles that may connect, besides its own. Null: all. */
   readonly clients: readonly string[] | null;
+  readonly instances: readonly (Identity & Pick<Instance, 'id' | 'address'>)[];
+}
+
+export interface Service extends Identity, Group {
+  readonly createdMs: number;
+  readonly virtualAddress: string;
+  readonly aliases: readonly string[];
   /** Of `allowFrom`. The services that share one are among `clients`. */
   readonly networks: readonly string[];
   readonly instances: readonly Instance[];
@@ -45,6 +55,9 @@ export interface Ranges {
   readonly subnet: string;
 }
 
+/** What a spec without `role` gets. Its author has asked for no wall between a service and its database. */
+const DEFAULT_ROLES = [defaultRole(false), defaultRole(true)];
+
 /** The services that have a virtual address. An address in the agent's own subnet counts only if `tasks` confirm it. */
 export function clusterServices(
   catalogue: Iterable<api.DiscoveredService>,
@@ -53,7 +66,7 @@ export function clusterServices(
 ): Service[] {
   const virtual = parseSubnet(ranges.virtualRange);
   const { subnet } = ranges;
-  const local = new Map(tasks.flatMap((one) => (one.name === '' ? [] : [[one.id, one.address] as const])));
+  const local = new Map(tasks.flatMap((one) => (isOfService(one) ? [[one.id, one.address] as const] : [])));
   const all = [...catalogue];
   const joined = new Map<string, string[]>();
   for (const { name, network } of all)
@@ -63,13 +76,23 @@ export function clusterServices(
     networks.length === 0
       ? clients
       : [...new Set([...clients, ...networks.flatMap((one) => joined.get(one)!)])].sort();
-  return all.flatMap(({ name, role, created_ms, network, instances, vacancies }) => {
+  return all.flatMap(({ name, role, created_ms, network, instances, vacancies, ...declared }) => {
     if (network === undefined || network.virtual_number >= virtual.size) return [];
     const members = instances
       .filter((one) => one.cluster_network)
-      .map(({ id, ordinal, address: listed, ready, role: earlierRole }): Instance => {
+      .map(({ id, ordinal, address: listed, ready, role: earlierRole, ports, earlier }): Instance => {
         const address = local.get(id) ?? (listed === '' || subnetHas(subnet, listed) ? '' : listed);
-        return { id, name, role: earlierRole ?? role, ordinal, address, ready: ready && address !== '' };
+        const version = (earlier === undefined ? undefined : declared.earlier[earlier]) ?? declared;
+        const balanced = version.ports.flatMap((port) => (port.lb && ports[port.name]) || []);
+        return {
+          id,
+          name,
+          role: earlierRole ?? role,
+          ordinal,
+          address,
+          ready: ready && address !== '',
+          balanced,
+        };
       });
     return {
       name,
@@ -79,7 +102,7 @@ export function clusterServices(
       aliases: network.aliases,
       roles: network.any_role
         ? null
-        : [...new Set([role, ...network.roles, ...members.map((one) => one.role)])].sort(),
+        : withDefaultRoles([role, ...network.roles, ...members.map((one) => one.role)]),
       clients: network.only_clients ? clientsOf(network) : null,
       networks: network.networks,
       instances: members,
@@ -88,7 +111,37 @@ export function clusterServices(
   });
 }
 
-export function admits(service: Service, { role, name }: Identity): boolean {
+/** The tasks of jobs and of other frameworks, by role. A listed address that a service has, or that is this agent's, is out of date. */
+export function otherGroups(
+  listed: Iterable<api.NetworkTask>,
+  tasks: readonly LocalTask[],
+  services: readonly Service[],
+  { subnet }: Ranges,
+): Group[] {
+  const taken = new Set(services.flatMap(({ instances }) => instances.map(({ address }) => address)));
+  const remote = [...listed]
+    .filter(({ address }) => isIPv4(address) && !subnetHas(subnet, address) && !taken.has(address))
+    .map(({ key, ...task }) => ({ ...task, id: key }));
+  const byRole = new Map<string, LocalTask[]>();
+  for (const task of [...tasks.filter((one) => !isOfService(one)), ...remote])
+    if (byRole.get(task.role)?.push(task) === undefined) byRole.set(task.role, [task]);
+  return [...byRole].map(([role, instances]) => ({
+    name: '',
+    roles: role === '' ? [] : withDefaultRoles([role]),
+    clients: null,
+    instances,
+  }));
+}
+
+export function isOfService({ name }: Identity): boolean {
+  return name !== '' && !name.startsWith('job:');
+}
+
+function withDefaultRoles(roles: readonly string[]): string[] {
+  return [...new Set(roles.flatMap((role) => (DEFAULT_ROLES.includes(role) ? DEFAULT_ROLES : role)))].sort();
+}
+
+export function admits(service: Group, { role, name }: Identity): boolean {
   if (service.roles?.includes(role) === false) return false;
   return service.clients === null || name === service.name || service.clients.includes(name);
 }

@@ -1,0 +1,62 @@
+// What tasks in the host's network may connect to. Routers see them as the host, so the host decides alone, by their sockets' cgroups.
+import type { api } from '../../../wire/index.js';
+import { ALREADY_JUDGED, addressSet, clientChain, isRouterOrHost } from './access-rules.js';
+import type { Ruleset } from './ruleset.js';
+import type { Group, Identity, Service } from './view.js';
+
+export interface HostTask extends Identity {
+  /** From /sys/fs/cgroup, where nft looks for it. */
+  readonly cgroup: string;
+  /** The kernel's number for it. A process that is restarted gets a new cgroup at the same path. */
+  readonly inode: number;
+}
+
+/** nft matches a socket's ancestor at one level, and a cgroup namespace hides which level a task's cgroup has. */
+export const CGROUP_LEVELS = 16;
+
+export function hostRuleset(
+  { services, others }: { readonly services: readonly Service[]; readonly others: readonly Group[] },
+  tasks: readonly HostTask[],
+  { range, virtual_range: virtualRange, subnet_prefix: subnetPrefix, mode, port }: api.NetworkSettings,
+): Ruleset {
+  const ruleset: Ruleset = { sets: new Map(), chains: new Map() };
+  const { sets, chains } = ruleset;
+  const groups = tasks.length === 0 ? [] : [...services.map(withVirtualAddress), ...others];
+  sets.set('listed', addressSet(groups.flatMap(({ instances }) => instances)));
+  const balanced = (tasks.length === 0 ? [] : services)
+    .flatMap(({ instances }) => instances)
+    .flatMap(({ address, balanced }) => (address === '' ? [] : balanced.map((one) => `${address} . ${one}`)));
+  sets.set('balanced', {
+    kind: 'set',
+    type: 'type ipv4_addr . inet_service',
+    elements: new Map(balanced.map((key) => [key, ''])),
+  });
+  sets.set('tasks', {
+    kind: 'map',
+    type: 'type cgroupsv2 : verdict',
+    elements: new Map(tasks.map((one) => [`"${one.cgroup}"`, `goto ${clientChain(ruleset, groups, one)}`])),
+    edition: tasks.map(({ inode }) => inode).join(),
+  });
+  chains.set('judge', [
+    ...ALREADY_JUDGED,
+    // A published port.
+    'ct status dnat accept',
+    // Any task may run `tepui lb`, which opens these to all.
+    'ip daddr . tcp dport @balanced accept',
+    ...Array.from({ length: CGROUP_LEVELS }, (_, i) => `socket cgroupv2 level ${i + 1} vmap @tasks`),
+  ]);
+  chains.set('output', [
+    'type filter hook output priority filter',
+    `ip daddr ${range} ip daddr ${isRouterOrHost(subnetPrefix)} accept`,
+    `ip daddr { ${range}, ${virtualRange} } goto judge`,
+    // Other agents would take a task's datagram for tunnel traffic, with any source inside.
+    ...(mode === 'vxlan' ? [`udp dport ${port} goto judge`] : []),
+  ]);
+  return ruleset;
+}
+
+/** The host sees a connection before the router translates it. */
+function withVirtualAddress(service: Service): Group {
+  const { name, role, instances, virtualAddress } = service;
+  return { ...service, instances: [...instances, { id: '', name, role, address: virtualAddress }] };
+}

@@ -1,0 +1,40 @@
+import type { Router } from '../types.js';
+import { hostRuleset, type HostTask } from './host-rules.js';
+import { KeptTable } from './kept-table.js';
+import type { TableInput } from './table.js';
+
+/** nft fails if a cgroup goes while it reads the script. */
+const TRIES = 3;
+
+/** Keeps the host's table for tasks in the host's network. */
+export class HostTable extends KeptTable {
+  private readonly router: Router;
+  private readonly input: () => TableInput;
+  private readonly tasks: () => readonly HostTask[];
+  private isLost = false;
+
+  constructor(router: Router, input: () => TableInput, tasks: HostTable['tasks']) {
+    super(`ip ${router.host.table}`, async (script) => void (await router.host.nft(['-f', '-'], script)));
+    this.router = router;
+    this.input = input;
+    this.tasks = tasks;
+  }
+
+  /** As `update`, and also where a firewall's reload has removed the table. */
+  async review(): Promise<void> {
+    const listed = await this.router.host.nft([`list chain ${this.name} output`]).catch(() => '');
+    this.isLost ||= !listed.includes('goto judge');
+    await this.update();
+  }
+
+  protected async apply(triesLeft: number = TRIES): Promise<void> {
+    if (this.isLost) this.applied = null;
+    this.isLost = false;
+    try {
+      await this.write(hostRuleset(this.input(), this.tasks(), this.router.settings));
+    } catch (error) {
+      if (triesLeft === 1) throw error;
+      await this.apply(triesLeft - 1);
+    }
+  }
+}

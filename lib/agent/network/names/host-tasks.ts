@@ -1,0 +1,148 @@
+import fs from 'node:fs';
+import { release } from 'node:os';
+import path from 'node:path';
+import { networkOf } from '../../../wire/index.js';
+import type { SpawnOrder } from '../../holder/port.js';
+import { directoryIn, type Hierarchy } from '../../isolation/cgroups/hierarchies.js';
+import type { Container, Isolator } from '../../isolation/types.js';
+import { readControl, removeCgroup } from '../../platform/cgroup-files.js';
+import { CGROUP_LEVELS, type HostTask } from './host-rules.js';
+import { identityOf } from './local-task.js';
+
+/** nft finds cgroups below it. */
+const CGROUP_ROOT = '/sys/fs/cgroup';
+/** As where cgroups have limits: a container runtime adds its cgroup beside the leaf. */
+const ENTRY = 'leaf/cgroup.procs';
+
+export interface HostTasksOptions {
+  /** Whether this agent is in the cluster network, or will be once a spec uses that. */
+  readonly mayJoin: () => boolean;
+  readonly podExecutorOf: (container: Container) => Container | undefined;
+  /** Awaited before the process of a container starts. */
+  readonly onStart: () => Promise<void>;
+  readonly onEnd: () => void;
+}
+
+/**
+ * Knows the containers in the host's network by their cgroups of version 2. One that has none for its limits gets one
+ * without controllers, below the agent's. It must follow the isolator that sets limits.
+ */
+export class HostTasks implements Isolator {
+  private readonly options: HostTasksOptions;
+  /** With the directory of each one's cgroup, if it has one. */
+  private readonly containers: Map<Container, string | undefined> = new Map();
+  private found: Hierarchy | string | undefined;
+
+  constructor(options: HostTasksOptions) {
+    this.options = options;
+  }
+
+  /** Why this host cannot tell its tasks apart. */
+  get obstacle(): string | undefined {
+    return typeof this.hierarchy === 'string' ? this.hierarchy : undefined;
+  }
+
+  /** Those whose cgroups exist. */
+  list(): HostTask[] {
+    return [...this.containers].flatMap(([container, directory]) => {
+      const inode = directory && fs.statSync(directory, { throwIfNoEntry: false })?.ino;
+      return inode ? { ...identityOf(container), cgroup: path.relative(CGROUP_ROOT, directory), inode } : [];
+    });
+  }
+
+  /** The ids of the running tasks and executors that have no cgroup. */
+  unknown(): string[] {
+    return [...this.containers].flatMap(([{ pid, task, executorId }, directory]) =>
+      pid === null || directory !== undefined ? [] : (task?.task_id.value ?? executorId),
+    );
+  }
+
+  recover(containers: readonly Container[]): void {
+    for (const one of containers) if (this.isInHostNetwork(one)) this.containers.set(one, this.cgroupOf(one));
+  }
+
+  async prepare(container: Container, given: SpawnOrder): Promise<SpawnOrder> {
+    if (!this.isInHostNetwork(container)) return given;
+    const directory = this.cgroupIn(container, given) ?? this.create(container);
+    this.containers.set(container, directory);
+    if (directory === undefined) return given;
+    fs.mkdirSync(directory, { recursive: true });
+    await this.options.onStart();
+    return this.enter(container, given);
+  }
+
+  restart(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
+    return this.prepare(container, order);
+  }
+
+  enter(container: Container, order: SpawnOrder): SpawnOrder {
+    const directory = this.containers.get(container);
+    const { cgroups = [] } = order;
+    if (directory === undefined || cgroups.some((one) => one.path === directory)) return order;
+    return { ...order, cgroups: [...cgroups, { path: directory, entry: ENTRY, settings: [] }] };
+  }
+
+  /** The task supervisor removes the cgroup, unless the process never started. */
+  destroy(container: Container): void {
+    const directory = this.containers.get(container);
+    this.containers.delete(container);
+    if (directory === undefined) return;
+    removeCgroup(directory);
+    this.options.onEnd();
+  }
+
+  private get hierarchy(): Hierarchy | string {
+    return (this.found ??= unifiedHierarchy());
+  }
+
+  /** The process of a pod's executor only waits. */
+  private isInHostNetwork(container: Container): boolean {
+    if (container.executor?.type === 'DEFAULT') return false;
+    return [container, this.options.podExecutorOf(container)].every((one) => {
+      const info = (one?.task ?? one?.executor)?.container;
+      return info === undefined || networkOf(info, 'container').kind === 'host';
+    });
+  }
+
+  private create({ id }: Container): string | undefined {
+    if (!this.options.mayJoin() || typeof this.hierarchy === 'string') return undefined;
+    return path.join(ownDirectory(this.hierarchy), `tepui-task-${id}`);
+  }
+
+  private cgroupIn({ id }: Container, { cgroups = [] }: SpawnOrder): string | undefined {
+    return cgroups.find((one) => one.entry === ENTRY && one.path.endsWith(id))?.path;
+  }
+
+  private cgroupOf({ id, pid }: Container): string | undefined {
+    if (pid === null || typeof this.hierarchy === 'string') return undefined;
+    const directory = directoryIn(this.hierarchy, readControl(`/proc/${pid}`, 'cgroup') ?? '') ?? '';
+    return new RegExp(`^.*?/tepui-(?:task-)?${id}(?=/|$)`).exec(directory)?.[0];
+  }
+}
+
+function ownDirectory(hierarchy: Hierarchy): string {
+  return directoryIn(hierarchy, readControl('/proc/self', 'cgroup') ?? '') ?? hierarchy.mountPoint;
+}
+
+/** The hierarchy of version 2, which hybrid hosts have too, or why it is of no use. */
+function unifiedHierarchy(): Hierarchy | string {
+  const [, , , root = '', mountPoint] =
+    readControl('/proc/self', 'mountinfo')
+      ?.split('\n')
+      .findLast((line) => line.includes(` ${CGROUP_ROOT}`) && line.includes(' - cgroup2 '))
+      ?.split(' ') ?? [];
+  if (mountPoint === undefined) return `its host has no cgroups v2 at or below ${CGROUP_ROOT}`;
+  const [major = 0, minor = 0] = release().split('.').map(Number);
+  if (major * 1000 + minor < 5015 && /net_cls|net_prio/.test(readControl('/proc/self', 'cgroup') ?? ''))
+    return 'before Linux 5.15, sockets lose their cgroup where net_cls or net_prio is in use';
+  const hierarchy: Hierarchy = { version: 2, controllers: [], mountPoint, root };
+  const directory = ownDirectory(hierarchy);
+  if (directory.includes('"') || path.relative(mountPoint, directory).split('/').length > CGROUP_LEVELS / 2)
+    return `nftables cannot match cgroups below ${directory}`;
+  try {
+    fs.accessSync(directory, fs.constants.W_OK);
+    return hierarchy;
+  } catch {
+    return `the agent cannot create cgroups in ${directory}`;
+  }
+}
