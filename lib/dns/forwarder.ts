@@ -15,6 +15,7 @@ const ATTEMPT_MS = 2000;
 const IN_FLIGHT_LIMIT = 256;
 const REREAD_MS = 5000;
 const HEADER_BYTES = 12;
+const SERVFAIL = 2;
 const REFUSED = 5;
 
 /** A listener on these takes what is sent to any address of the host, and what is sent to these arrives on loopback. */
@@ -66,11 +67,17 @@ function nameserversIn(file: string): string[] {
 /** Passes queries to other resolvers, and their answers back. It caches nothing. */
 export class Forwarder {
   private readonly upstreams: () => readonly Upstream[];
+  private readonly skipsFailures: boolean;
   /** The index of the one that answered last. */
   private preferred = 0;
   private inFlight = 0;
 
-  constructor(upstreams: () => readonly Upstream[]) {
+  /** `skipsFailures`: a SERVFAIL leads to the next resolver. Not for a listener that others forward to, where that would multiply a query in a loop. */
+  constructor(
+    upstreams: () => readonly Upstream[],
+    { skipsFailures = false }: { readonly skipsFailures?: boolean } = {},
+  ) {
+    this.skipsFailures = skipsFailures;
     this.upstreams = upstreams;
   }
 
@@ -89,21 +96,26 @@ export class Forwarder {
     }
   }
 
-  /** SERVFAIL is passed on without a second attempt, which would multiply a query that runs in a loop. */
   private async askInTurn(query: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer> {
     const [all, first] = [this.upstreams(), this.preferred];
     const failures: string[] = [];
+    let failed: Buffer | undefined;
     for (let i = 0; i < all.length; i++) {
       const at = (first + i) % all.length;
       try {
         const reply = await ask(all[at]!, query, transport);
-        this.preferred = at;
-        return reply;
+        if (this.skipsFailures && (reply[3]! & 0x0f) === SERVFAIL) failed = reply;
+        else {
+          // A failure for one name says nothing about the others.
+          if (failed === undefined) this.preferred = at;
+          return reply;
+        }
       } catch (error) {
         const { name, message } = error as Error;
         failures.push(`${all[at]!.host}: ${name === 'AbortError' ? 'no answer' : message}`);
       }
     }
+    if (failed !== undefined) return failed;
     const why = failures.join('; ') || 'the host has none but this agent';
     throw new TepuiError('UNREACHABLE', `no resolver answered (${why}); check dns.forwarders`);
   }

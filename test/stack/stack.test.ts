@@ -9,5 +9,7 @@ describe('the cluster network on three hosts, in namespaces of their own', funct
   it('passes the tests of support/stack-suite.ts', () =>
     runNetworkSuite(suite('stack'), [`IMAGES=${buildImages()}`]));
 
+  it('passes the tests of support/access-suite.ts', () => runNetworkSuite(suite('access')));
+
   it('passes the tests of support/hosts-suite.ts', () => runNetworkSuite(suite('hosts')));
 });

@@ -10,7 +10,7 @@ import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { Bundles } from './bundles.js';
 import { infoOf } from './image-isolator.js';
 import { addressesOf, attach, type Attachment } from './network/cni.js';
-import { nameMounts, writeNameFiles } from './network/name-files.js';
+import { addHostsOfHost, nameMounts, ownHostname, writeNameFiles } from './network/name-files.js';
 import { networkFor } from './network/networks.js';
 import { readAttachment, writeAttachment } from './runtime/bundle.js';
 import type { ContainerSettings } from './settings.js';
@@ -76,7 +76,9 @@ export class NetworkIsolator implements Isolator {
     const attachment = { ...attached, nameserver };
     writeAttachment(bundle, attachment);
     if (joined) await this.cluster.attached(container, addressesOf(attachment)[0]!);
-    if (!hasImage(info)) writeNameFiles(bundle, hostname(), false, attachment);
+    if (!hasImage(info))
+      writeNameFiles(bundle, joined ? ownHostname(container) : hostname(), false, attachment);
+    if (!hasImage(info) && joined) addHostsOfHost(bundle);
     return this.enter(container, order);
   }
 
@@ -86,6 +88,7 @@ export class NetworkIsolator implements Isolator {
     const names = hasImage(infoOf(container)) ? [] : nameMounts(this.bundles.pathOf(container));
     return {
       ...order,
+      ...(names.length > 0 && attachment.router !== undefined && { hostname: ownHostname(container) }),
       namespaces: [...(order.namespaces ?? []), attachment.netns],
       mounts: [...(order.mounts ?? []), ...names.filter(({ target }) => fs.existsSync(target))],
     };

@@ -10,7 +10,7 @@ import type { Container, Isolator } from '../isolation/types.js';
 import type { Bundles } from './bundles.js';
 import { infoOf, type Provision } from './image-isolator.js';
 import type { Attachment } from './network/cni.js';
-import { addExtraHosts, nameMounts, writeNameFiles } from './network/name-files.js';
+import { addExtraHosts, nameMounts, ownHostname, writeNameFiles } from './network/name-files.js';
 import { argsOf, environmentOf, hostVariables, workingDirOf } from './process.js';
 import { bindsOf, parentsFirst } from './runtime/binds.js';
 import {

@@ -17,6 +17,7 @@ const PROTOTYPES = {
   poll: 'int poll(void *fds, unsigned long count, int timeout)',
   prctl: 'int prctl(int option, ...)',
   ptsname_r: 'int ptsname_r(int fd, void *name, size_t length)',
+  sethostname: 'int sethostname(const char *name, size_t length)',
   setns: 'int setns(int fd, int type)',
   setrlimit: 'int setrlimit(int resource, void *limits)',
   setxattr: 'int setxattr(const char *path, const char *name, void *value, size_t size, int flags)',

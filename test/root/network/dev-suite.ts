@@ -27,10 +27,14 @@ describe('the cluster network under tepui dev', () => {
   async function apply(...specs: object[]): Promise<void> {
     const file = path.join(scratch.path, 'specs.yaml');
     fs.writeFileSync(file, specs.map((spec) => stringify({ network: 'cluster', ...spec })).join('---\n'));
-    const { code, stdout, stderr } = await new TepuiProcess(['apply', '--masters', MASTER, '-f', file], {
-      env,
-    }).whenEnded;
+    await tepui('apply', '-f', file);
+  }
+
+  async function tepui(...words: string[]): Promise<string> {
+    const { code, stdout, stderr } = await new TepuiProcess([...words, '--masters', MASTER], { env })
+      .whenEnded;
     assert.equal(code, 0, stdout + stderr);
+    return stdout;
   }
 
   async function instanceOf(name: string): Promise<{ address: string; agentId: string }> {
@@ -92,9 +96,28 @@ describe('the cluster network under tepui dev', () => {
     assert.notEqual(web.address, client.address);
   });
 
+  it("closes an instance to commands and images of another role in the host's network, and to the bridge", async () => {
+    const fetch = `busybox wget -qO- http://${(await instanceOf('web')).address}/`;
+    const refused = `${fetch} 2>&1 | grep 'No route to host'`;
+    const image = `${REGISTRY}/web:1`;
+    const job = { kind: 'job', retries: 0, network: 'host', constraints: ['name IS a1'] };
+    await apply(
+      { ...job, name: 'own-command', command: fetch, constraints: ['name IS a2'] },
+      { ...job, name: 'own-image', command: fetch, image },
+      { ...job, name: 'other-command', role: 'other', command: refused, constraints: ['name IS a2'] },
+      { ...job, name: 'other-image', role: 'other', command: refused, image },
+      { ...job, name: 'bridged', role: 'other', command: `! timeout 2 ${fetch}`, image, network: 'bridge' },
+    );
+    assert.equal((await tepui('jobs')).match(/succeeded/gi)?.length, 5);
+  });
+
   it('leaves nothing when dev stops', async () => {
     dev.child.kill('SIGINT');
     await dev.whenEnded;
     await until('the host is clean', () => sh(TRACES) === '');
+    await until(
+      'the cgroups are gone',
+      () => sh('find /sys/fs/cgroup -name "tepui-*" -o -name "oci-*"') === '',
+    );
   });
 });

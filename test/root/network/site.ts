@@ -14,6 +14,8 @@ export interface SiteOptions {
   /** `KEY=VALUE`, for `--set`. */
   readonly master?: readonly string[];
   readonly agent?: readonly string[];
+  /** With 3, two more hosts have a master each. */
+  readonly masters?: 1 | 3;
 }
 
 const flagsOf = (pairs: readonly string[] = []): string[] => pairs.flatMap((pair) => ['--set', pair]);
@@ -25,12 +27,17 @@ export class NetworkSite {
   readonly hosts = [1, 2, 3].map((n) => new Host(`host${n}`, n, this.dir)) as [Host, Host, Host];
   /** It has the master and the operator's commands, and is not in the cluster network. */
   readonly control: Host = new Host('control', 9, this.dir);
+  private masterHosts: readonly Host[] = [this.control];
   operator!: Operator;
+  /** For other clients of the SDK. */
+  access!: { addresses: string[]; token: string; tls: { ca: string } };
   private contextFlags: string[] = [];
 
-  async setUp({ master, agent }: SiteOptions = {}): Promise<void> {
+  async setUp({ master, agent, masters = 1 }: SiteOptions = {}): Promise<void> {
     createBridge();
-    for (const host of [this.control, ...this.hosts]) await this.boot(host);
+    const others = [10, 11].slice(0, masters - 1).map((n) => new Host(`control${n}`, n, this.dir));
+    this.masterHosts = [this.control, ...others];
+    for (const host of [...this.masterHosts, ...this.hosts]) await this.boot(host);
     const { control } = this;
     const timing = ['timing.heartbeatMs=300', 'timing.electionMs=3000', 'timing.agentTimeoutMs=120000'];
     const settings = flagsOf([...timing, 'zookeeper.minSessionTimeoutMs=12000', ...(master ?? [])]);
@@ -38,9 +45,17 @@ export class NetworkSite {
     await until('init has printed its tokens', () => init.hasEnded || init.stdout.endsWith('\n'));
     assert.ok(!init.hasEnded, init.stderr);
     const { token, ca, join } = JSON.parse(init.stdout) as Initialized;
-    this.contextFlags = ['--masters', `${control.address}:5060`, '--token', token, '--ca', ca];
+    const addresses = this.masterHosts.map(({ address }) => `${address}:5060`);
+    this.contextFlags = ['--masters', addresses.join(), '--token', token, '--ca', ca];
     const tls = { ca: readFileSync(ca, 'utf8') };
-    this.operator = new Operator({ addresses: [`${control.address}:5060`], token, tls, timeoutMs: 30_000 });
+    this.access = { addresses, token, tls };
+    this.operator = new Operator({ ...this.access, timeoutMs: 30_000 });
+    for (const host of others)
+      host.start('master', [...join.master.command.split(' ').slice(1), '--dir', host.dir, ...settings]);
+    await until(
+      'each master votes',
+      async () => (await this.operator.status(5000)).members.filter(({ voter }) => voter).length === masters,
+    );
     for (const host of this.hosts) {
       const flags = ['--dir', host.dir, '--resources', 'cpus:4;mem:4096;disk:200', ...flagsOf(agent)];
       host.start('agent', [...join.agent.command.split(' ').slice(1), ...flags]);
@@ -54,8 +69,14 @@ export class NetworkSite {
     await host.sh('mount -t tmpfs tmpfs /run');
   }
 
+  /** All of them. */
   startMaster(): void {
-    this.control.start('master', ['master', '--config', path.join(this.control.dir, 'master.yaml')]);
+    for (const host of this.masterHosts)
+      host.start('master', ['master', '--config', path.join(host.dir, 'master.yaml')]);
+  }
+
+  async killMasters(): Promise<void> {
+    await Promise.all(this.masterHosts.map((host) => host.stop('master', 'SIGKILL')));
   }
 
   startAgent(host: Host): void {
@@ -86,7 +107,7 @@ export class NetworkSite {
   /** With `keepLogs`, the directory stays. */
   async close(keepLogs = false): Promise<void> {
     this.operator?.close();
-    await Promise.all([this.control, ...this.hosts].map((host) => host.powerOff()));
+    await Promise.all([...this.masterHosts, ...this.hosts].map((host) => host.powerOff()));
     if (keepLogs) console.error(`The logs are in ${this.dir}`);
     else this.folder.remove();
   }

@@ -74,7 +74,10 @@ describe('a stack in the cluster network', () => {
 
   before(async () => {
     hasFailed = true;
-    await site.setUp({ agent: [`containers.registries=[{"host":"${REGISTRY}","insecure":true}]`] });
+    await site.setUp({
+      masters: 3,
+      agent: [`containers.registries=[{"host":"${REGISTRY}","insecure":true}]`],
+    });
     await startRegistries();
     await site.apply(NGINX, APP, DB, REPORTS);
     load.start(`http://${host1.address}:${PUBLISHED_PORT}/cgi-bin/visit`);
@@ -141,7 +144,7 @@ describe('a stack in the cluster network', () => {
 
   it('fails no request while the masters are stopped for a minute, or when they return', async () => {
     const before = await readyApps();
-    await site.control.stop('master', 'SIGKILL');
+    await site.killMasters();
     await pause(OUTAGE_MS);
     await load.next(20);
     site.startMaster();
@@ -155,7 +158,7 @@ describe('a stack in the cluster network', () => {
   });
 
   it("has names and rules again after an agent's restart without masters", async () => {
-    await site.control.stop('master', 'SIGKILL');
+    await site.killMasters();
     const url = `http://${host1.address}:${PUBLISHED_PORT}/cgi-bin/visit`;
     for (const host of [host1, host3]) {
       await host.stop('agent', 'SIGKILL');

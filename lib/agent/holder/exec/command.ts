@@ -7,6 +7,7 @@ export type Setup = Pick<
   | 'file'
   | 'sandbox'
   | 'workingDir'
+  | 'hostname'
   | 'uid'
   | 'gid'
   | 'groups'
@@ -34,6 +35,7 @@ export function throughHelper(order: SpawnOrder, reportFd?: number): Command {
     file,
     sandbox,
     workingDir: order.workingDir,
+    hostname: order.hostname,
     uid,
     gid,
     groups,

@@ -12,6 +12,7 @@ import { step } from './step.js';
 /** Does what a C program would do between fork and exec, then replaces itself with the command. */
 
 const SIG_DFL = 0;
+const CLONE_NEWUTS = 0x0400_0000;
 const PR_SET_NO_NEW_PRIVS = 38;
 const NO_WORKING_DIR = 'NO_WORKING_DIR';
 
@@ -23,12 +24,26 @@ function revealEnvironment(): void {
     if (name.startsWith(VARIABLE_PREFIX)) process.env[name.slice(VARIABLE_PREFIX.length)] = value;
 }
 
-function isolate({ namespaces = [], mounts = [], cgroups = [], rlimits = [], mark, sandbox }: Setup): void {
+function isolate({
+  namespaces = [],
+  mounts = [],
+  cgroups = [],
+  rlimits = [],
+  mark,
+  sandbox,
+  hostname,
+}: Setup): void {
   for (const file of namespaces) step(`enter ${file}`, () => libc('setns', fs.openSync(file, 'r'), 0));
+  if (hostname !== undefined) step('set the host name', () => setHostname(hostname));
   if (mounts.length > 0) bindAll(mounts, sandbox);
   for (const cgroup of cgroups) step(`enter ${cgroup.path}`, () => fs.writeFileSync(entryOf(cgroup), '0'));
   markProcess(mark);
   for (const limit of rlimits) step(`set the rlimit ${limit.name}`, () => setRlimit(limit));
+}
+
+function setHostname(name: string): void {
+  libc('unshare', CLONE_NEWUTS);
+  libc('sethostname', name, Buffer.byteLength(name));
 }
 
 function becomeUser({ uid, gid, groups = [] }: Setup): void {

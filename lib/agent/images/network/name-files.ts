@@ -36,6 +36,19 @@ export function addExtraHosts(bundle: string, hosts: readonly ExtraHost[], attac
   fs.appendFileSync(path.join(bundle, 'hosts'), lines.join(''));
 }
 
+/** A command is one of the host's programs, and knows the host's names. Those on loopback would now mean the command itself. */
+export function addHostsOfHost(bundle: string): void {
+  fs.appendFileSync(
+    path.join(bundle, 'hosts'),
+    read('/etc/hosts').replaceAll(/^\s*(127\.|::1\s).*\n?/gm, ''),
+  );
+}
+
+/** Of a container with a network of its own, unless its spec has one. */
+export function ownHostname({ id }: { readonly id: string }): string {
+  return id.slice(0, 12);
+}
+
 export function nameMounts(bundle: string): Mount[] {
   return NAMES.map((name) => ({ source: path.join(bundle, name), target: `/etc/${name}`, readOnly: true }));
 }

@@ -175,7 +175,10 @@ export class ClusterNames implements NetworkUser {
   private listen(router: Router): Promise<() => void> {
     const { domains, ttlSeconds, forwarders } = this.settings;
     const listen = `${router.resolver.host}:${router.resolver.port}`;
-    const forwarder = forwarders?.length === 0 ? undefined : new Forwarder(upstreamsOf(listen, forwarders));
+    const forwarder =
+      forwarders?.length === 0
+        ? undefined
+        : new Forwarder(upstreamsOf(listen, forwarders), { skipsFailures: true });
     const names = (): ShortNames => {
       const view = this.viewFor(router);
       return (view.names ??= new ShortNames(view.services));

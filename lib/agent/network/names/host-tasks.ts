@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { release } from 'node:os';
 import path from 'node:path';
-import { networkOf } from '../../../wire/index.js';
+import { hasImage, networkOf } from '../../../wire/index.js';
 import type { SpawnOrder } from '../../holder/port.js';
 import { directoryIn, type Hierarchy } from '../../isolation/cgroups/hierarchies.js';
 import type { Container, Isolator } from '../../isolation/types.js';
@@ -104,8 +104,12 @@ export class HostTasks implements Isolator {
     });
   }
 
-  private create({ id }: Container): string | undefined {
+  private create({ id, task, executor }: Container): string | undefined {
     if (!this.options.mayJoin() || typeof this.hierarchy === 'string') return undefined;
+    const { mountPoint } = this.hierarchy;
+    // On a hybrid host, runc takes its cgroup's relative path from the root of this hierarchy.
+    if (mountPoint !== CGROUP_ROOT && hasImage((task ?? executor)?.container))
+      return path.join(mountPoint, `oci-${id}`);
     return path.join(ownDirectory(this.hierarchy), `tepui-task-${id}`);
   }
 
@@ -116,7 +120,7 @@ export class HostTasks implements Isolator {
   private cgroupOf({ id, pid }: Container): string | undefined {
     if (pid === null || typeof this.hierarchy === 'string') return undefined;
     const directory = directoryIn(this.hierarchy, readControl(`/proc/${pid}`, 'cgroup') ?? '') ?? '';
-    return new RegExp(`^.*?/tepui-(?:task-)?${id}(?=/|$)`).exec(directory)?.[0];
+    return new RegExp(`^.*?/(?:tepui|tepui-task|oci)-${id}(?=/|$)`).exec(directory)?.[0];
   }
 }
 
