@@ -177,6 +177,32 @@ describe("Marathon's JSON", () => {
     );
   });
 
+  it('keeps the cluster network and its keys, and shows no host port for a port that is not published', () => {
+    const ports = [
+      { name: 'http', containerPort: 80, lb: { hosts: ['a.b'] } },
+      { name: 'public', containerPort: 80, hostPort: 8080 },
+      { name: 'free' },
+    ];
+    const keys = {
+      network: 'cluster',
+      aliases: ['my_db'],
+      allowFrom: { roles: ['blog'], services: ['job:b'] },
+    };
+    const sidecars = [{ name: 'side', command: 'x' }];
+    for (const more of [{ command: 'x' }, { image: 'i', stateful: true }, { image: 'i', sidecars }]) {
+      const input = { name: 'shop/db', ports, ...keys, ...more };
+      const current = parseSpec(input) as ServiceSpec;
+      const shown = JSON.stringify(isPod(current) ? toPod(current, 1) : toApp(current, 1));
+      assert.deepEqual(shown.match(/"hostPort":\d+/g), ['"hostPort":8080']);
+      const read = (text: string) => (isPod(current) ? fromPod : fromApp)(JSON.parse(text));
+      const sent = shown.replace('"labels":{}', '"labels":{"a":"b"}');
+      assert.equal(
+        canonicalJson(specOf(withChanges(current, read(shown), read(sent)))),
+        canonicalJson(parseSpec({ ...input, labels: { a: 'b' } })),
+      );
+    }
+  });
+
   it('resolves the ids of a group, and passes its dependencies to its apps', () => {
     const apps = (...ids: string[]): object[] => ids.map((id) => ({ id, cmd: 'x' }));
     const json = {

@@ -104,6 +104,8 @@ function logsCommand(taskId: string): string {
 function statusLines(service: Service, nowMs: number): string[] {
   const { manager, deployment, watched } = service;
   const lines = manager === '' ? [] : [`Manager: ${manager}`];
+  if (service.network !== undefined)
+    lines.push(`Network: ${service.network.names.join(', ')} at ${service.network.virtualAddress}`);
   for (const image of service.pinnedImages) lines.push(`Image: ${image}`);
   if (service.stop !== undefined)
     lines.push(`Stopped ${formatAge(nowMs - service.stop.sinceMs)} ago; ${startHint(service)}`);

@@ -29,7 +29,7 @@ import { withTargets } from './references.js';
 import { findService } from './rights.js';
 import { readServices } from './service-views.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
-import { withVirtualNumbers } from './virtual-numbers.js';
+import { serviceNetwork, withVirtualNumbers } from './virtual-numbers.js';
 import { refuseWarnings, toWarning, warningFinder } from './warnings.js';
 
 const DEFAULT_WAIT_MS = 5_000;
@@ -101,12 +101,13 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
       await awaitChange(parts, request, ownerOf('service', request.name.replace(/^\//, '')));
       const silent = await askSilentAgents(replica);
       const world = view.world();
-      const { spec, status } = serviceView(
-        world,
-        findService(world, access, 'service.read', request.name).records.name,
-        silent,
-      )!;
-      return { service: { ...status, spec_json: jsonOf(spec) }, index: replica.machine.revision };
+      const { records } = findService(world, access, 'service.read', request.name);
+      const { spec, status } = serviceView(world, records.name, silent)!;
+      const network = serviceNetwork(replica.machine, records.desired()!);
+      return {
+        service: { ...status, spec_json: jsonOf(spec), ...(network && { network }) },
+        index: replica.machine.revision,
+      };
     },
 
     async listVersions({ name }, { access }) {

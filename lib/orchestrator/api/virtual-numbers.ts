@@ -1,8 +1,9 @@
 // Gives each service in the cluster network the number of its virtual address.
-import { TepuiError, parseSubnet } from '../../base/index.js';
+import { TepuiError, numberToIpv4, parseSubnet } from '../../base/index.js';
 import { networkSettings } from '../../master/network/index.js';
+import { groupOf, inGroup, serviceLabels } from '../../spec/index.js';
 import type { Machine, RecordWrite } from '../../state/index.js';
-import { CLUSTER_NETWORK } from '../../wire/index.js';
+import { CLUSTER_NETWORK, type api } from '../../wire/index.js';
 import type { Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import type { DesiredService } from '../services/records.js';
@@ -52,6 +53,20 @@ export function assignNumbers(
     return { key: write.key, value: { ...desired, virtualNumber } };
   });
   return { writes: numbered, last };
+}
+
+/** Null unless the service is in the cluster network, and that is on. */
+export function serviceNetwork(
+  machine: Machine,
+  { spec, virtualNumber }: DesiredService,
+): api.ServiceNetwork | null {
+  const range = networkSettings(machine)?.virtual_range;
+  if (spec.network !== CLUSTER_NETWORK || range === undefined || virtualNumber === undefined) return null;
+  const aliases = (spec.aliases ?? []).map((alias) => inGroup(alias, groupOf(spec.name)));
+  return {
+    names: [...new Set([serviceLabels(spec.name), ...aliases])],
+    virtual_address: numberToIpv4(parseSubnet(range).first + virtualNumber),
+  };
 }
 
 function nextFree(taken: ReadonlySet<number | undefined>, after: number, highest: number): number | null {

@@ -2,6 +2,7 @@
 import { shellQuote } from '../../base/index.js';
 import type { HealthCheck } from '../checks.js';
 import type { ContainerSpec } from '../container.js';
+import { CLUSTER_NETWORK } from '../names.js';
 import type { ServiceSpec } from '../service.js';
 import { containersOf } from '../views.js';
 import { endpointAnnotation } from './from-pod.js';
@@ -46,6 +47,11 @@ function timingOf(check: HealthCheck): Json {
 function networksOf({ network }: ServiceSpec): Json[] {
   if (network === 'host') return [{ mode: 'host' }];
   return [network === 'bridge' ? { mode: 'container/bridge' } : { mode: 'container', name: network }];
+}
+
+/** For a port without `hostPort`. In Marathon, 0 is any free port, and none at all is a port that is not published. */
+function anyHostPort({ network }: ServiceSpec): 0 | undefined {
+  return network === CLUSTER_NETWORK ? undefined : 0;
 }
 
 /** Marathon has only shares, so a count shows as the share that it now is. */
@@ -119,14 +125,16 @@ function appContainerOf(spec: ServiceSpec): Json | undefined {
     privileged: spec.privileged,
     parameters: [],
   };
-  const portMappings = ports.map(({ name, protocol, labels, containerPort = 0, hostPort = 0, lb }) => ({
-    name,
-    protocol,
-    labels,
-    containerPort,
-    hostPort,
-    servicePort: lb?.port ?? 0,
-  }));
+  const portMappings = ports.map(
+    ({ name, protocol, labels, containerPort = 0, hostPort = anyHostPort(spec), lb }) => ({
+      name,
+      protocol,
+      labels,
+      containerPort,
+      hostPort,
+      servicePort: lb?.port ?? 0,
+    }),
+  );
   return {
     ...(image === undefined ? { type: 'MESOS' } : { type: 'DOCKER', docker }),
     volumes,
@@ -225,13 +233,15 @@ export function toPod(spec: ServiceSpec, instances: number): Json {
         image: image && { kind: 'DOCKER', id: image, forcePull: one.pull === 'always' },
         resources: { cpus, mem, disk, gpus },
         resourceLimits: limitsOf(one),
-        endpoints: endpointsOf(spec, name).map(({ name, containerPort, hostPort = 0, protocol, labels }) => ({
-          name,
-          containerPort,
-          hostPort,
-          protocol: [protocol],
-          labels,
-        })),
+        endpoints: endpointsOf(spec, name).map(
+          ({ name, containerPort, hostPort = anyHostPort(spec), protocol, labels }) => ({
+            name,
+            containerPort,
+            hostPort,
+            protocol: [protocol],
+            labels,
+          }),
+        ),
         environment: variablesOf(one),
         healthCheck: podHealthOf(one),
         volumeMounts: one.mounts.map(({ source, path, readOnly }) => ({

@@ -120,7 +120,7 @@ describe('access and names in the cluster network', () => {
   });
 
   it("still knows such a task after its restart, after the agent's, and after a firewall's reload", async () => {
-    const pid = await inside('blog/tool', 'ps -o ppid= $PPID');
+    const pid = await inside('blog/tool', "cut -d ' ' -f 4 /proc/$PPID/stat");
     await two.sh(`kill -9 ${pid}`);
     assert.deepEqual(await reach('blog/tool', db[0]!), [CLOSED]);
     await two.stop('agent', 'SIGKILL');

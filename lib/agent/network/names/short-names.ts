@@ -6,7 +6,7 @@ import {
   serviceLabels,
   type Endpoint,
 } from '../../../dns/index.js';
-import type { Identity, Service } from './view.js';
+import { withDefaultRoles, type Identity, type Service } from './view.js';
 
 interface Entry {
   readonly role: string;
@@ -35,10 +35,11 @@ export class ShortNames {
   /** Null: the name is for the resolvers outside. Another role's service never takes a name that looks public. */
   lookup(host: string, client: Identity | undefined): readonly Endpoint[] | null {
     const group = groupOf(client?.name.replace(/^job:/, '').toLowerCase() ?? '');
+    const roles = withDefaultRoles(client === undefined ? [] : [client.role]);
     for (const name of [inGroup(host, group), host]) {
       const entries = this.entries.get(name) ?? [];
       const found =
-        entries.find(({ role }) => role === client?.role) ?? (looksPublic(host) ? undefined : entries[0]);
+        entries.find(({ role }) => roles.includes(role)) ?? (looksPublic(host) ? undefined : entries[0]);
       if (found !== undefined) return found.endpoints;
     }
     if (client === undefined) return null;

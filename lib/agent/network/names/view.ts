@@ -137,7 +137,7 @@ export function isOfService({ name }: Identity): boolean {
   return name !== '' && !name.startsWith('job:');
 }
 
-function withDefaultRoles(roles: readonly string[]): string[] {
+export function withDefaultRoles(roles: readonly string[]): string[] {
   return [...new Set(roles.flatMap((role) => (DEFAULT_ROLES.includes(role) ? DEFAULT_ROLES : role)))].sort();
 }
 

@@ -6,6 +6,7 @@ import {
   actionOf,
   definitionOf,
   deploymentsOf,
+  hostPortsOf,
   ipAddressesOf,
   planOf,
   taskStateOf,
@@ -26,7 +27,7 @@ function statusEvents(
   const place = {
     slaveId: agent_id,
     host,
-    ports: instance.ports.map(({ port }) => port),
+    ports: hostPortsOf(entry, instance).map(({ port }) => port),
     ipAddresses: ipAddressesOf(instance),
   };
   return [

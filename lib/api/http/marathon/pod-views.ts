@@ -2,7 +2,7 @@ import { containersOf } from '../../../spec/index.js';
 import { endpointsOf, toPod } from '../../../spec/marathon/index.js';
 import type { api } from '../../../wire/index.js';
 import type { Entry } from './request.js';
-import { taskStateOf, timestamp, versionOf } from './views.js';
+import { hostPortsOf, taskStateOf, timestamp, versionOf } from './views.js';
 
 export function podOf(entry: Entry): Record<string, unknown> {
   return { ...toPod(entry.spec, entry.desired), version: versionOf(entry) };
@@ -14,7 +14,8 @@ function timesOf(ms: number): object {
 }
 
 export function podInstanceOf({ spec, role }: Entry, instance: api.InstanceStatus): object {
-  const { id, host, agent_id, address, ready, state, ports, healthy, task_ids, launched_ms } = instance;
+  const { id, host, agent_id, address, ready, state, healthy, task_ids, launched_ms } = instance;
+  const ports = hostPortsOf({ spec }, instance);
   const times = timesOf(launched_ms);
   return {
     id,

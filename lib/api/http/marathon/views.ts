@@ -71,15 +71,27 @@ export function ipAddressesOf({ address }: api.InstanceStatus): object[] {
   return address === '' ? [] : [{ ipAddress: address, protocol: address.includes(':') ? 'IPv6' : 'IPv4' }];
 }
 
+/** In the cluster network, only the published ones. */
+export function hostPortsOf(
+  { spec }: Pick<Entry, 'spec'>,
+  { ports, cluster_network }: api.InstanceStatus,
+): api.InstancePort[] {
+  if (cluster_network !== true) return [...ports];
+  return ports.flatMap((one) => {
+    const port = spec.ports.find(({ name }) => name === one.name)?.hostPort;
+    return port === undefined ? [] : { ...one, port };
+  });
+}
+
 export function taskOf(entry: Entry, instance: api.InstanceStatus, times: VersionTimes) {
-  const { id, host, agent_id, ports, healthy, launched_ms, state } = instance;
+  const { id, host, agent_id, healthy, launched_ms, state } = instance;
   return {
     id,
     appId: `/${entry.name}`,
     host,
     slaveId: agent_id,
     state: taskStateOf(instance),
-    ports: ports.map(({ port }) => port),
+    ports: hostPortsOf(entry, instance).map(({ port }) => port),
     servicePorts: entry.spec.ports.flatMap(({ lb }) => lb?.port ?? []),
     ipAddresses: ipAddressesOf(instance),
     stagedAt: timestamp(launched_ms),

@@ -1,6 +1,6 @@
 import { useRef } from 'preact/hooks';
 import { Action, NumberField } from '../../components/action.js';
-import { Ago, Named, None, State } from '../../components/basics.js';
+import { Ago, Copyable, Facts, Named, None, State } from '../../components/basics.js';
 import { Card, Empty, Loaded, Page, Tabs } from '../../components/page.js';
 import { Spec } from '../../components/spec.js';
 import { Table, type Column } from '../../components/table.js';
@@ -26,14 +26,14 @@ function taskOf({ id, task_ids: ids }: api.InstanceStatus, ...rest: string[]): s
   return links.task(ORCHESTRATOR, ids[0] ?? id, ...rest);
 }
 
-/** A spec does not say which ports speak HTTP, so every TCP port is a link. */
-function Ports({ instance: { ports, ip, host } }: { instance: api.InstanceStatus }) {
+/** A spec does not say which ports speak HTTP, so every TCP port is a link. A browser is outside the cluster network. */
+function Ports({ instance: { ports, ip, host, cluster_network } }: { instance: api.InstanceStatus }) {
   if (ports.length === 0) return <None />;
   const address = ip.includes(':') ? `[${ip}]` : ip || host;
   return (
     <span class="ports">
       {ports.map(({ name, port, protocol }) =>
-        protocol === 'udp' || port === 0 ? (
+        protocol === 'udp' || port === 0 || cluster_network === true ? (
           <span>{`${name} ${port}`}</span>
         ) : (
           <a
@@ -87,6 +87,27 @@ const COLUMNS: readonly Column<api.InstanceStatus>[] = [
   },
 ];
 
+const ADDRESS: Column<api.InstanceStatus> = {
+  title: 'Address',
+  from: 'medium',
+  width: 132,
+  cell: ({ address }) => address || <None />,
+};
+
+function Network({ of: { names, virtual_address: address } }: { of: api.ServiceNetwork }) {
+  return (
+    <Card title="Cluster network">
+      <Facts
+        of={[
+          ['Name', <Copyable text={names[0]!} />],
+          ['Aliases', names.slice(1).join(', ')],
+          ['Virtual address', <Copyable text={address} />],
+        ]}
+      />
+    </Card>
+  );
+}
+
 /** Stands for all of the service's tasks in questions of access. It stays while there is none, so that open tabs do. */
 function useSampleTask(service: api.ServiceStatus | undefined): api.GetTaskRequest | undefined {
   const last = useRef<string>(undefined);
@@ -119,10 +140,15 @@ export function ServicePage({ name, tab }: { name: string; tab: string }) {
               Overview: () => (
                 <>
                   <Rollout service={service!} />
+                  {service!.network && <Network of={service!.network} />}
                   <Card flush title="Instances">
                     <Table
                       label="Instances"
-                      columns={COLUMNS}
+                      columns={
+                        service!.instances.some(({ address }) => address !== '')
+                          ? COLUMNS.toSpliced(3, 0, ADDRESS)
+                          : COLUMNS
+                      }
                       rows={service!.instances}
                       keyOf={({ id }) => id}
                       empty={<Empty title="No instances" />}
