@@ -40,8 +40,8 @@ export class NetworkIsolator implements Isolator {
   recover(containers: readonly Container[]): void {
     for (const container of containers) {
       const attachment = this.attachmentOf(container);
-      const [address] = attachment?.router === undefined ? [] : addressesOf(attachment);
-      if (address !== undefined) this.cluster.found({ container, address });
+      if (attachment?.router !== undefined && addressesOf(attachment).length > 0)
+        this.cluster.found(container, attachment);
     }
   }
 
@@ -75,7 +75,7 @@ export class NetworkIsolator implements Isolator {
       : nameserverFor(this.dns, this.settings.bridgeSubnet, attached.result ?? {});
     const attachment = { ...attached, nameserver };
     writeAttachment(bundle, attachment);
-    if (joined) await this.cluster.attached(container, addressesOf(attachment)[0]!);
+    if (joined) await this.cluster.attached(container, attachment);
     if (!hasImage(info))
       writeNameFiles(bundle, joined ? ownHostname(container) : hostname(), false, attachment);
     if (!hasImage(info) && joined) addHostsOfHost(bundle);

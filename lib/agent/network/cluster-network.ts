@@ -2,18 +2,19 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../base/index.js';
 import { NETWORK_PLAN, type NetworkProbe, type api } from '../../wire/index.js';
-import type { Attachment } from '../images/network/cni.js';
+import { addressesOf, type Attachment } from '../images/network/cni.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Questions } from '../questions.js';
 import { NetworkDriver } from './driver.js';
 import { RESOLVER_PORT, deviceName, layoutOf, type Layout } from './layout.js';
 import { addressObstacle, overlapObstacle, toolObstacle } from './obstacles.js';
 import { cniNetwork } from './plugins.js';
-import { probePeers } from './probe.js';
+import { probePeers, probeResolver } from './probe.js';
+import { PublishedPorts } from './published-ports.js';
 import { tasksTable } from './rules.js';
 import { NO_PLAN, readPlan, writePlan, type SavedPlan } from './saved-plan.js';
 import type { AgentNetworkSettings } from './settings.js';
-import type { Attached, NetworkUser, Router } from './types.js';
+import type { NetworkUser, Router } from './types.js';
 
 export interface ClusterNetworkOptions extends AgentNetworkSettings {
   readonly dataDir: string;
@@ -37,6 +38,7 @@ const GATHER_MS = 100;
 export class ClusterNetwork implements Isolator {
   private readonly options: ClusterNetworkOptions;
   private readonly driver: NetworkDriver;
+  private readonly published: PublishedPorts;
   private readonly users: NetworkUser[] = [];
   /** The containers that are attached or about to be, by id. */
   private readonly containers: Map<string, { readonly container: Container; address?: string }> = new Map();
@@ -59,6 +61,7 @@ export class ClusterNetwork implements Isolator {
   constructor(options: ClusterNetworkOptions) {
     this.options = options;
     this.driver = new NetworkDriver(deviceName(options.dataDir));
+    this.published = new PublishedPorts(options.logger);
     this.offered = this.written = this.saved = readPlan(options.file) ?? NO_PLAN;
   }
 
@@ -79,8 +82,9 @@ export class ClusterNetwork implements Isolator {
   }
 
   /** A container that outlived the last agent process. */
-  found(one: Attached): void {
-    this.containers.set(one.container.id, { ...one });
+  found(container: Container, attachment: Attachment): void {
+    this.containers.set(container.id, { container, address: addressesOf(attachment)[0]! });
+    this.published.add(attachment);
   }
 
   /** Once all such containers are found. Never rejects. */
@@ -138,10 +142,11 @@ export class ClusterNetwork implements Isolator {
     };
   }
 
-  async attached(container: Container, address: string): Promise<void> {
+  async attached(container: Container, attachment: Attachment): Promise<void> {
     const entry = this.containers.get(container.id);
     if (entry === undefined) return;
-    entry.address = address;
+    const address = (entry.address = addressesOf(attachment)[0]!);
+    this.published.add(attachment);
     for (const user of this.users) await user.attached?.(container, address);
   }
 
@@ -151,18 +156,24 @@ export class ClusterNetwork implements Isolator {
     this.containers.delete(id);
     if (this.containers.size === 0) void this.review();
     if (entry.address !== undefined) for (const user of this.users) await user.detached?.(entry.address);
+    await this.published.remove(entry.container);
   }
 
   /** Null unless it has joined. Callers share a probe that is under way. */
   probe(): Promise<NetworkProbe | null> {
     const { layout } = this;
     if (layout === undefined) return Promise.resolve(null);
-    return (this.probing ??= Promise.all([probePeers(layout), this.driver.droppingChains()])
-      .then(([peers, droppingChains]) => ({
+    return (this.probing ??= Promise.all([
+      probePeers(layout),
+      this.driver.droppingChains(),
+      probeResolver(layout, this.driver),
+    ])
+      .then(([peers, droppingChains, isResolverBlocked]) => ({
         mtu: layout.mtu,
         linkMtu: layout.linkMtu,
         peers,
         droppingChains,
+        ...(isResolverBlocked && { blockedResolverPort: RESOLVER_PORT }),
         gaps: this.users.flatMap((user) => user.gaps?.() ?? []),
       }))
       .finally(() => (this.probing = undefined)));
@@ -227,6 +238,7 @@ export class ClusterNetwork implements Isolator {
     if (changes > 0) logger.debug({ changes, peers: layout.peers.length }, 'changed the cluster network');
     this.layout = layout;
     await this.usersUp(layout);
+    await this.published.review();
     return isCurrent
       ? (disabled ?? overlap)
       : `its instances still use ${own.subnet}, which the masters have changed; stop them`;

@@ -68,7 +68,7 @@ function trafficFindings(machine: Machine, state: NetworkState, id: string, prob
       .filter((one) => one.passes === passes)
       .slice(0, PEERS_SHOWN)
       .map(({ agentId }) => `${agentName(machine, agentId)} (${state.reports.get(agentId)!.address})`);
-  const { mtu, linkMtu } = probe;
+  const { mtu, linkMtu, blockedResolverPort: resolverPort } = probe;
   const findings: Finding[] = [
     {
       code: 'network-blocked',
@@ -80,6 +80,15 @@ function trafficFindings(machine: Machine, state: NetworkState, id: string, prob
         mode === 'vxlan'
           ? `Open UDP port ${port} between the agents' hosts, in both directions.`
           : '`network.mode: routes` needs all hosts on one link that passes any source address. Otherwise use `vxlan`.',
+    },
+    {
+      code: 'network-blocked',
+      severity: 'critical',
+      ...about(id),
+      summary: `The instances of agent ${name} cannot resolve names`,
+      evidence:
+        resolverPort === undefined ? [] : [`their queries do not reach port ${resolverPort} of the host`],
+      remedy: `In the host's firewall, accept port ${resolverPort} (UDP and TCP) from \`iifname "tepui-*"\`.`,
     },
     {
       code: 'network-mtu',

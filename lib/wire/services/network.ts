@@ -17,6 +17,8 @@ export interface NetworkProbe {
   readonly peers: readonly { readonly agentId: string; readonly passes: 'all' | 'small' | 'none' }[];
   /** The host's nftables chains that drop forwarded packets by default, as `FAMILY TABLE CHAIN`. */
   readonly droppingChains: readonly string[];
+  /** The port of the agent's resolver, if queries of instances do not get there. */
+  readonly blockedResolverPort?: number;
   /** Why tasks in its host's network get past the access rules. */
   readonly gaps: readonly string[];
 }

@@ -159,11 +159,22 @@ describe('the cluster network on three hosts', () => {
     await three.sh('iptables -D INPUT 1');
   });
 
+  it("has the doctor find a firewall that blocks the instances' name server", async () => {
+    await three.sh(
+      "echo 'table inet own { chain incoming { type filter hook input priority 0; udp dport 5055 drop; }; }' | nft -f -",
+    );
+    await finding('network-blocked', /do not reach port 5055/);
+    await three.sh('nft delete table inet own');
+  });
+
   it("restores its rules after a firewall's reload", async () => {
     const rules = 'nft list tables | grep tepui; iptables -S | grep tepui | sort';
     const before = await three.sh(rules);
     await three.sh('nft flush ruleset');
     await until('the rules are back', async () => (await three.sh(rules)) === before);
+    await until('the published port is back', () =>
+      site.control.sh(`${CURL} http://${three.address}:31080/cgi-bin/who`),
+    );
   });
 
   it('needs no master for traffic, or to rebuild a host after a reboot', async () => {

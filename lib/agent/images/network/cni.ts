@@ -70,6 +70,12 @@ export async function detach(attachment: Attachment): Promise<void> {
   if (failures.length > 0) throw failures[0]!;
 }
 
+/** Adds or deletes the host's rules for the container's published ports, and nothing else. May be repeated. */
+export async function mapPorts(command: 'ADD' | 'DEL', attachment: Attachment): Promise<void> {
+  for (const plugin of attachment.network.plugins)
+    if (plugin.type === 'portmap') await call(command, plugin, attachment);
+}
+
 /** Without their prefix lengths. */
 export function addressesOf({ result }: Attachment): string[] {
   return (result?.ips ?? []).map(({ address }) => address.split('/')[0]!);
