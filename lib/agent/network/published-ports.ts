@@ -35,8 +35,9 @@ export class PublishedPorts {
   async review(): Promise<void> {
     const due = [...this.all];
     if (due.length === 0) return;
-    const failed = (error: Error): undefined =>
-      void this.logger.warn({ error: error.message }, 'cannot restore the rules of published ports');
+    const failed = (error: Error): undefined => {
+      this.logger.warn({ error: error.message }, 'cannot restore the rules of published ports');
+    };
     const listed = await runTool('iptables', ['-w', '-t', 'nat', '-S'], { timeoutMs: LIST_LIMIT_MS }).catch(
       failed,
     );

@@ -72,7 +72,11 @@ function doctorText({ findings, measurements }: api.DoctorReply): string {
   return findings
     .map(({ severity, code, summary, evidence, remedy, command }) => {
       const head = `${paint(severity === 'critical' ? 'red' : 'yellow', severity.toUpperCase())}  ${paint('bold', printable(summary))} [${code}]`;
-      const lines = [...evidence.map((line) => `- ${line}`), remedy, `$ ${command}`];
+      const lines = [
+        ...evidence.map((line) => `- ${line}`),
+        remedy,
+        ...(command === '' ? [] : [`$ ${command}`]),
+      ];
       return `${head}\n${lines.map((line) => `  ${printable(line)}\n`).join('')}`;
     })
     .join('\n');

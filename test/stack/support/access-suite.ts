@@ -224,8 +224,10 @@ describe('access and names in the cluster network', () => {
       if (next === undefined) return framework.decline([offer.id.value]);
       waiting.delete(offer.hostname);
       const task = taskInfo(offer, { id: next.id, command: serve(next.id), cpus: 0.1, memMb: 32 });
-      const resources = task.resources!.map(({ allocation_info: _, ...rest }) => ({
-        ...rest,
+      const resources = task.resources!.map(({ name, type, scalar }) => ({
+        name,
+        type,
+        scalar: scalar!,
         ...(next.claim && { allocation_info: next.claim }),
       }));
       const container = { type: 'MESOS' as const, network_infos: [{ name: 'cluster' }] };

@@ -138,7 +138,9 @@ export function isOfService({ name }: Identity): boolean {
 }
 
 export function withDefaultRoles(roles: readonly string[]): string[] {
-  return [...new Set(roles.flatMap((role) => (DEFAULT_ROLES.includes(role) ? DEFAULT_ROLES : role)))].sort();
+  return [
+    ...new Set(roles.flatMap((role) => (DEFAULT_ROLES.includes(role) ? DEFAULT_ROLES : [role]))),
+  ].sort();
 }
 
 export function admits(service: Group, { role, name }: Identity): boolean {
