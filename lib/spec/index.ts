@@ -10,7 +10,8 @@ export { keepsAddresses, onChangeOf } from './lookup-rules.js';
 export type { Lookup } from './lookups.js';
 export { groupOf, inGroup, instanceHostName, looksPublic } from './host-names.js';
 export { identityOf, parseSpec, shapeOfKind, type Spec } from './parse.js';
-export { defaultRole, mostInstances, type ServiceInput, type ServiceSpec } from './service.js';
+export { mostInstances, type ServiceInput, type ServiceSpec } from './service.js';
+export { defaultRole } from './workload.js';
 export {
   decodeSpec,
   encodeSpec,
