@@ -173,7 +173,7 @@ function isOnHostNetwork({ namespaces = [] }: SpawnOrder, { network }: Container
 }
 
 function containerHostname({ id }: Container, order: SpawnOrder, spec: ContainerSpec): string {
-  return spec.hostname ?? (isOnHostNetwork(order, spec) ? hostName() : id.slice(0, 12));
+  return spec.hostname ?? (isOnHostNetwork(order, spec) ? hostName() : ownHostname({ id }));
 }
 
 /** The runtime gives the container its user, working directory, no_new_privs, rlimits, namespaces and mounts. */
