@@ -129,11 +129,11 @@ function neededByAgents(service: Service): Service {
   const { name, role, network, created_ms, ports, earlier, instances, vacancies } = service;
   const bare = (all: Service['ports']): api.DiscoveredServiceEarlier => ({
     labels: {},
-    ports: all.map(({ name, protocol, lb }) => ({
+    ports: all.map(({ name, protocol, lb, address_lb }) => ({
       name,
       protocol,
       labels: {},
-      ...(network && lb && { lb: { mode: lb.mode, port: 0, hosts: [], path: '' } }),
+      ...(network && (lb ?? address_lb) && { lb: { mode: '', port: 0, hosts: [], path: '' } }),
     })),
   });
   return {

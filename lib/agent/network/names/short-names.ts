@@ -34,6 +34,8 @@ export class ShortNames {
 
   /** Null: the name is for the resolvers outside. Another role's service never takes a name that looks public. */
   lookup(host: string, client: Identity | undefined): readonly Endpoint[] | null {
+    // RFC 6761.
+    if (/(^|\.)localhost$/.test(host)) return [{ host: '127.0.0.1' }];
     const group = groupOf(client?.name.replace(/^job:/, '').toLowerCase() ?? '');
     const roles = withDefaultRoles(client === undefined ? [] : [client.role]);
     for (const name of [inGroup(host, group), host]) {
@@ -45,7 +47,7 @@ export class ShortNames {
     if (client === undefined) return null;
     const neighbour = (this.networks.get(client.name) ?? [])
       .flatMap((network) => this.neighbours.get(`${network} ${host}`) ?? [])
-      .find(({ role }) => role === client.role);
+      .find(({ role }) => roles.includes(role));
     return neighbour === undefined ? null : [{ host: neighbour.virtualAddress }];
   }
 
