@@ -221,6 +221,22 @@ describe('onChange: restart', () => {
     assert.ok(old.every(({ facts }) => !facts.terminal));
   });
 
+  it('keeps the one endpoint that it prints while that is ready, and leaves it without a pause', async () => {
+    const one = web({ instances: 1, envTemplates: { DB: '{{ lookups.db.ip }}:{{ lookups.db.port }}' } });
+    const cluster = await running(service('db'), one);
+    scale(cluster, 'db', 6);
+    await cluster.run(60_000);
+    assert.equal(launches(cluster, 'web'), 1);
+    for (const round of [2, 3, 4]) {
+      const { instances } = cluster.service('db');
+      const { id } = instances.find(({ ip, ports }) => `${ip}:${ports[0]!.port}` === seen(cluster)[0])!;
+      const printed = tasksOf(cluster, 'db').find(({ env }) => env['TEPUI_INSTANCE_ID'] === id)!;
+      setReady(cluster, printed, false);
+      await cluster.run(9_000);
+      assert.equal(launches(cluster, 'web'), round);
+    }
+  });
+
   it('ignores a change that is over within the delay', async () => {
     const cluster = await running(service('db', { instances: 2 }), web());
     for (let i = 0; i < 100; i++) {

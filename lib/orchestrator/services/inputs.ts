@@ -6,11 +6,11 @@ import {
   containersOf,
   onChangeOf,
   type Endpoint,
-  type Lookup,
   type ServiceSpec,
 } from '../../spec/index.js';
 import { ownerOf } from '../engine/records.js';
 import { findEndpoints } from '../launch/endpoints.js';
+import { followedLookups, type Followed } from './followed-lookups.js';
 import { edgeOfCycle, movedBy } from './lookup-cycles.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import {
@@ -66,13 +66,13 @@ export class Inputs {
 
   /** Why no instance of the version can start, or null. */
   obstacle({ spec }: Version): string | null {
-    const missing = Object.values(spec.lookups ?? {}).find((one) => this.endpointsOf(one) === undefined);
-    return missing === undefined ? null : `waiting for a lookup: ${this.faults.get(keyOf(missing))}`;
+    const missing = [...followedLookups(spec).values()].find((one) => this.endpointsOf(one) === undefined);
+    return missing === undefined ? null : `waiting for a lookup: ${this.faults.get(missing.key)}`;
   }
 
   lookups({ spec }: Version): Record<string, readonly Endpoint[]> {
     return Object.fromEntries(
-      Object.entries(spec.lookups ?? {}).map(([name, one]) => [name, this.endpointsOf(one) ?? []]),
+      [...followedLookups(spec)].map(([name, one]) => [name, this.endpointsOf(one) ?? []]),
     );
   }
 
@@ -91,8 +91,8 @@ export class Inputs {
     return instance.hash === this.desired.hash ? this.desired : this.pass.records.version(instance.version);
   }
 
-  private endpointsOf(lookup: Lookup): readonly Endpoint[] | undefined {
-    return this.values.endpoints.find(({ key }) => key === keyOf(lookup))?.list;
+  private endpointsOf(lookup: Followed): readonly Endpoint[] | undefined {
+    return this.values.endpoints.find(({ key }) => key === lookup.key)?.list;
   }
 
   /** Of the versions that run or may be started, the current one first. */
@@ -111,15 +111,17 @@ export class Inputs {
   private liveValues(specs: readonly ServiceSpec[], last: InputValues): InputValues {
     const { world, watches } = this.pass;
     const lookups = new Map(
-      specs.flatMap((spec) => Object.values(spec.lookups ?? {})).map((one) => [keyOf(one), one]),
+      specs.flatMap((spec) => [...followedLookups(spec).values()]).map((one) => [one.key, one]),
     );
     const endpoints = [...lookups.keys()].sort().flatMap((key) => {
       const lookup = lookups.get(key)!;
       watches.push(ownerOf('service', lookup.service));
-      const { endpoints: list, fault } = findEndpoints(world, this.desired, lookup);
-      if (lookup.optional) return { key, list };
+      const { endpoints: all, fault } = findEndpoints(world, this.desired, lookup);
       const known = last.endpoints.find((one) => one.key === key);
-      const isEarly = fault === null && known === undefined && this.isStarting(lookup.service);
+      const list = lookup.isSingle ? keptOrFirst(all, known?.list[0]) : all;
+      if (lookup.optional) return { key, list };
+      const isEarly =
+        fault === null && known === undefined && !lookup.isSingle && this.isStarting(lookup.service);
       if (fault === null && !isEarly) return { key, list };
       this.faults.set(key, fault ?? `more instances of ${lookup.service} are starting`);
       return known ?? [];
@@ -194,8 +196,8 @@ export class Inputs {
     const { pass, desired } = this;
     const { spec } = desired;
     if (this.obstacle(desired) !== null || pass.members.length === 0) return [];
-    for (const one of Object.values(spec.lookups ?? {})) {
-      const fault = this.faults.get(keyOf(one));
+    for (const one of followedLookups(spec).values()) {
+      const fault = this.faults.get(one.key);
       if (fault !== undefined) pass.notes.push(`instances keep the last endpoints of a lookup: ${fault}`);
     }
     const { restart, secrets } = this.digests(desired) ?? {};
@@ -216,8 +218,10 @@ export class Inputs {
   }
 }
 
-function keyOf({ service, port = '', optional }: Lookup): string {
-  return `${service}:${port}${optional ? '?' : ''}`;
+/** The first ordinal of a stateful service may be its primary, so no other takes its place for good. */
+function keptOrFirst(all: readonly Endpoint[], known: Endpoint | undefined): readonly Endpoint[] {
+  const kept = all.find(({ ip, port }) => ip === known?.ip && port === known.port);
+  return kept === undefined || kept.ordinal !== undefined ? all.slice(0, 1) : [kept];
 }
 
 function digestOf(value: unknown): string {
@@ -232,7 +236,7 @@ function secretsOf(spec: ServiceSpec): Record<'variables' | 'files', string[]> {
 
 function digestsOf(spec: ServiceSpec, values: InputValues): InputDigests | undefined {
   const { lookups, secrets } = onChangeOf(spec);
-  const keys = Object.values(spec.lookups ?? {}).map(keyOf);
+  const keys = [...followedLookups(spec).values()].map(({ key }) => key);
   if (secrets === 'ignore' && (lookups === 'ignore' || keys.length === 0)) return undefined;
   const { variables, files } = secretsOf(spec);
   const versions = (names: readonly string[]) => values.secrets.filter(({ name }) => names.includes(name));
