@@ -34,6 +34,25 @@ describe('names in the cluster network', () => {
     assert.equal(resolve('example.shop'), 'upstream');
   });
 
+  it("include the names of other groups that share one of the client's networks, after its own group's", () => {
+    const joined = (network: string) => ({ only_clients: true, networks: [network] });
+    const catalogue = [
+      inNetwork('shop/web', 1, [], joined('edge')),
+      inNetwork('blog/web', 2, [], joined('edge')),
+      inNetwork('blog/api', 3, [], { ...joined('edge'), aliases: ['posts'] }),
+      inNetwork('blog/db', 4, [], joined('back')),
+    ];
+    const resolve = resolver(catalogue);
+    assert.deepEqual(
+      ['web', 'api', 'posts', 'db'].map((host) => resolve(host)),
+      ['10.209.0.1', '10.209.0.3', '10.209.0.3', 'upstream'],
+    );
+    assert.deepEqual(
+      clusterServices(catalogue, [], RANGES).map(({ clients }) => clients?.join()),
+      [...Array<string>(3).fill('blog/api,blog/web,shop/web'), 'blog/db'],
+    );
+  });
+
   it('include aliases, which take no name from a service', () => {
     const resolve = resolver([
       inNetwork('shop/db', 1, [], { aliases: ['db_1', 'cache'] }),

@@ -81,6 +81,58 @@ describe('the dependencies of a service', () => {
     await cluster.healthy(name);
   }
 
+  describe("and a job's own", () => {
+    const SICK = { env: { FAULT: 'sick' }, update: { deadline: 100 } };
+    const seed = (more: object): object => migrate(9, { name: 'seed', ...more });
+    const outcomes = (job: string): unknown[] => runsOf(cluster.truth, job).map(({ outcome }) => outcome);
+
+    it('a run waits until a service is deployed, and fails without a task if that fails', async () => {
+      apply([service('db', SICK), migrate(1, { dependsOn: ['db'] })]);
+      await cluster.run(50_000);
+      assert.deepEqual([migrations(), outcomes('migrate')], [[], [null]]);
+      await cluster.until(() => outcomes('migrate')[0] === 'failed');
+      assert.equal(runsOf(cluster.truth, 'migrate')[0]!.message, 'its dependency db failed');
+      apply([service('db'), migrate(2, { dependsOn: ['db'] })]);
+      await cluster.until(() => migrations().length > 0);
+      assert.deepEqual([migrations(), deployment('db').state], [[2], 'complete']);
+    });
+
+    it("a run waits for the run of another job's present spec, also if a deployment starts that late", async () => {
+      const after = { dependsOn: ['job:migrate'] };
+      await deployed(1);
+      apply([service('db', SICK), migrate(2), web(2, { dependsOn: ['db', 'job:migrate'] }), seed(after)]);
+      await cluster.run(50_000);
+      assert.deepEqual(migrations(), [1]);
+      apply([service('db')]);
+      await migration();
+      await cluster.until(() => migrations().length === 3);
+      assert.deepEqual(migrations(), [1, 2, 9]);
+    });
+
+    it('with oncePerApply, the services of one apply share a run, and the next apply has its own', async () => {
+      const worker = service('worker', { dependsOn: ['db', 'job:migrate'] });
+      apply([migrate(1, { oncePerApply: true }), web(1), service('db', SICK), worker]);
+      await cluster.until(() => cluster.live().some(isJob));
+      cluster.end(cluster.live().find(isJob)!, 'TASK_FINISHED');
+      await cluster.healthy(name);
+      apply([service('db')]);
+      await cluster.healthy('worker');
+      assert.deepEqual(migrations(), [1]);
+      apply([web(2)]);
+      await migration();
+      assert.deepEqual(migrations(), [1, 1]);
+    });
+
+    it('an apply refuses a missing dependency, a cycle, and the removal of what a job needs', () => {
+      const needy = migrate(1, { dependsOn: [name] });
+      assert.throws(() => apply([needy]), /job migrate: dependsOn: there is no service web/);
+      assert.throws(() => apply([needy, web(1)]), /job:migrate → web → job:migrate is a cycle/);
+      apply([needy, service(name)]);
+      const remove = [{ kind: 'service', name }];
+      assert.throws(() => apply([], { remove }), /it needs service web, which would be deleted/);
+    });
+  });
+
   describe('on a job', () => {
     it('the job runs once before each version, with the spec that was applied together with it', async () => {
       await deployed(1);

@@ -86,11 +86,12 @@ export class SecuredCluster {
     if (process.hasEnded) throw new Error(process.stderr);
   }
 
-  async startAgent(): Promise<void> {
+  async startAgent(more: object = {}): Promise<void> {
     await this.run('agent', 'a1', {
       masters: this.grpc,
       listen: { http: '127.0.0.1:0' },
       resources: { cpus: 8, mem: 4096, disk: 4096 },
+      ...more,
     });
     await eventually(async () => (await this.admin.agents()).items.length > 0, PATIENCE_MS, 'the agent');
   }

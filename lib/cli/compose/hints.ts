@@ -1,0 +1,12 @@
+import type { Operator } from '../../client/index.js';
+import type { ComposeSpecs } from '../../spec/read/index.js';
+
+/** After a deployment that failed: nothing in a Compose file has to say that a service runs only once. */
+export async function runOnceHints(operator: Operator, { group, loaded }: ComposeSpecs): Promise<string[]> {
+  const { items } = await operator.services.list({ prefix: `${group}/` });
+  return loaded.flatMap(({ spec, locate }) => {
+    const deployment = items.find(({ name }) => spec.kind === 'service' && name === spec.name)?.deployment;
+    if (deployment?.state !== 'failed' || !/exited with status 0\b/.test(deployment.message)) return [];
+    return `${locate([])}: ${spec.name} ends without an error, and is restarted. If it is meant to run once, add \`x-tepui: {kind: job}\` to it, and apply with --prune`;
+  });
+}

@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict';
+import { secretsService } from '../../lib/wire/index.js';
+import { TepuiProcess } from '../support/tepui-process.js';
+import { SecuredCluster } from './support/secured-cluster.js';
+
+const NETWORK = { range: '10.208.0.0/16', virtualRange: '10.209.0.0/16' };
+const FILE = `
+name: shop
+services:
+  db: { image: app, volumes: ["data:/data"], secrets: [key], cap_drop: [ALL], cap_add: [CHOWN] }
+  seed: { image: app, restart: "no", depends_on: [db] }
+volumes: { data: {} }
+secrets: { key: { environment: KEY } }
+`;
+
+describe('a Compose project on a cluster with auth', () => {
+  let cluster: SecuredCluster;
+  let token: string;
+
+  function apply(as: string, text: string, ...flags: string[]) {
+    const access = [
+      '--masters',
+      cluster.grpc[0]!,
+      '--ca',
+      cluster.write('ca.pem', cluster.ca.cert),
+      '--token',
+      as,
+    ];
+    const args = ['apply', '--detach', '-f', cluster.write('compose.yaml', text), ...access, ...flags];
+    return new TepuiProcess(args, { env: { KEY: 'hush', TEPUI_TIMEOUT: '60' } }).whenEnded;
+  }
+
+  const secrets = async (): Promise<string[]> =>
+    (await cluster.admin.invoke(secretsService.methods.listSecrets, {})).secrets.map(({ name }) => name);
+
+  before(async () => {
+    cluster = await SecuredCluster.create(1);
+    await cluster.start();
+    await cluster.put({
+      name: 'team',
+      rules: [
+        { actions: ['service.*', 'job.*', 'task.launch'], roles: ['team'], users: ['*'] },
+        { actions: ['secret.*'], secrets: ['shop/*'] },
+      ],
+    });
+    token = await cluster.token('alice', ['team']);
+  });
+
+  after(() => cluster.stop());
+
+  it('is refused at once while the cluster network is off', async () => {
+    assert.match((await apply(token, FILE)).stderr, /need the cluster network, which is off. Add `network:/);
+    await cluster.kill('m1');
+    await cluster.start({ network: NETWORK });
+  });
+
+  it('sets no secret if its specs are refused, or an external secret is missing', async () => {
+    assert.match((await apply(token, FILE.replace('CHOWN', 'SYS_ADMIN'))).stderr, /PERMISSION_DENIED/);
+    const external = FILE.replace('[key]', '[key, b]').replace(
+      'KEY }',
+      'KEY }, b: { external: true, name: shop/b }',
+    );
+    assert.match(
+      (await apply(token, external)).stderr,
+      /line 7: secrets.b: is external, but the cluster has no/,
+    );
+    assert.deepEqual(await secrets(), []);
+  });
+
+  it('gets the one role of a confined token, and keeps it when an admin applies it', async () => {
+    const first = await apply(token, FILE);
+    assert.equal(first.code, 0, first.stderr);
+    const again = await apply(cluster.bootstrap.token, FILE);
+    assert.doesNotMatch(again.stdout, /update|secret/);
+    const all = [...(await cluster.admin.services.list()).items, ...(await cluster.admin.jobs.list()).items];
+    assert.deepEqual(
+      [all.map(({ role }) => role), await secrets()],
+      [['team', 'team', 'team'], ['shop/key']],
+    );
+  });
+
+  it('compares a secret only for a caller who may use it', () =>
+    assert.rejects(
+      cluster.operator(token).invoke(secretsService.methods.compareSecret, { name: 'other/key' }),
+      {
+        code: 'PERMISSION_DENIED',
+      },
+    ));
+
+  it('is refused at once if no agent can run images', async () => {
+    await cluster.admin.services.apply([], { prune: true, manager: 'compose:shop' });
+    await cluster.startAgent({ containers: { runtime: 'no-such-runtime' } });
+    assert.match((await apply(token, FILE)).stderr, /no agent can run .* install .*no-such-runtime/);
+  });
+});
