@@ -89,7 +89,7 @@ describe('a Compose project on a cluster with auth', () => {
 
   it('is refused at once if no agent can run images', async () => {
     await cluster.admin.services.apply([], { prune: true, manager: 'compose:shop' });
-    await cluster.startAgent({ containers: { runtime: 'no-such-runtime' } });
-    assert.match((await apply(token, FILE)).stderr, /no agent can run .* install .*no-such-runtime/);
+    await cluster.startAgent({ PATH: '/no-tools' });
+    assert.match((await apply(token, FILE)).stderr, /no agent can run .* install .*skopeo/);
   });
 });

@@ -7,6 +7,7 @@ const SAMPLE = [
   'agent/confined-races',
   'agent/fetcher/download',
   'agent/fetcher/extract',
+  'auth/compose',
   'auth/credentials',
   'discovery/without-masters',
   'net/paced-requests',

@@ -10,6 +10,7 @@ import {
 } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { retryFailedJobs } from '../compose/failed-jobs.js';
+import { runOnceHints } from '../compose/hints.js';
 import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare } from '../compose/prepare.js';
 import type { Context } from '../context.js';
@@ -65,6 +66,9 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     const jobs = changes.filter(({ after }) => after?.kind === 'job' && isOneOff(after));
     const code = detach === true ? EXIT.done : await follow(context, operator, awaited, jobs);
     if (code === EXIT.done) await ports?.showPorts(context, operator, specs, absence, detach !== true);
+    if (code === EXIT.endedBadly && files.compose !== undefined && !context.json)
+      for (const hint of await runOnceHints(operator, files.compose))
+        context.io.err(`tepui: ${printable(hint)}\n`);
     return code;
   });
 }

@@ -86,13 +86,17 @@ export class SecuredCluster {
     if (process.hasEnded) throw new Error(process.stderr);
   }
 
-  async startAgent(more: object = {}): Promise<void> {
-    await this.run('agent', 'a1', {
-      masters: this.grpc,
-      listen: { http: '127.0.0.1:0' },
-      resources: { cpus: 8, mem: 4096, disk: 4096 },
-      ...more,
-    });
+  async startAgent(env: Record<string, string> = {}): Promise<void> {
+    await this.run(
+      'agent',
+      'a1',
+      {
+        masters: this.grpc,
+        listen: { http: '127.0.0.1:0' },
+        resources: { cpus: 8, mem: 4096, disk: 4096 },
+      },
+      env,
+    );
     await eventually(async () => (await this.admin.agents()).items.length > 0, PATIENCE_MS, 'the agent');
   }
 
@@ -195,7 +199,7 @@ export class SecuredCluster {
     return { status: response.statusCode!, headers: response.headers, text: await text(response) };
   }
 
-  private async run(kind: string, id: string, config: object): Promise<TepuiProcess> {
+  private async run(kind: string, id: string, config: object, env = {}): Promise<TepuiProcess> {
     await this.processes.get(id)?.end();
     const { cert, key } = this.certificateOf(id);
     const tls = {
@@ -207,7 +211,7 @@ export class SecuredCluster {
       `${id}.yaml`,
       stringify({ id, dataDir: path.join(this.folder.path, id), tls, ...config }),
     );
-    const process = new TepuiProcess([kind, '--config', file]);
+    const process = new TepuiProcess([kind, '--config', file], { env });
     this.processes.set(id, process);
     return process;
   }

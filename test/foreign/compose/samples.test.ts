@@ -67,7 +67,7 @@ if (samples !== undefined)
         }),
       );
       for (const name of projects) {
-        const args = ['apply', '--validate', '-f', path.resolve(samples, name)];
+        const args: string[] = ['apply', '--validate', '-f', path.resolve(samples, name)];
         const { code, stderr } = await new TepuiProcess(args, { env: { HOME: home.path } }).whenEnded;
         assert.equal(code !== 0, listed.has(name), `${name}: ${stderr}`);
         assert.ok(
