@@ -108,7 +108,7 @@ describe('shared volumes', () => {
     const renamed = user('pg', ['v'], { command: 'db' });
     assert.throws(
       () => cluster.apply(renamed),
-      /db runs the same program on the same volume.*tepui delete db/,
+      /db writes to the same volume at the same path.*tepui delete db/,
     );
     cluster.setReachable(agentOf('v'), false);
     remove('db');
@@ -117,6 +117,21 @@ describe('shared volumes', () => {
     assert.equal(new ServiceRecords(cluster.truth, 'db').instances().length, 1);
     cluster.setReachable(agentOf('v'), true);
     await cluster.healthy('pg');
+  });
+
+  it("refuse a project's new service while one that the project has lost writes in its place", () => {
+    const applyAs = (manager: string, ...specs: ServiceInput[]): void => {
+      const application = {
+        specs: specs.map((one) => ({ spec: parseSpec(one) })),
+        remove: [],
+        prune: false,
+        manager,
+      };
+      cluster.call((situation) => planApply(situation, application).flatMap(({ writes }) => writes));
+    };
+    applyAs('shop', volume('v'), user('db', ['v']));
+    assert.throws(() => applyAs('shop', volume('v'), user('pg', ['v'])), /If this is its new name/);
+    applyAs('shop', volume('v'), user('db', ['v']), user('pg', ['v']));
   });
 
   it('refuse an edit that would leave the data behind, unless that is meant', async () => {

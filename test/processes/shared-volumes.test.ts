@@ -53,7 +53,7 @@ describe('shared volumes on a secure cluster', function () {
   }
 
   before(async () => {
-    cluster = await VolumeCluster.start({ masters: 1, agents: 2, secure: true });
+    cluster = await VolumeCluster.start({ masters: 1, agents: 2, secure: true, respawn: true });
     await deploy();
   });
   after(() => cluster.stop());
@@ -132,6 +132,18 @@ describe('shared volumes on a secure cluster', function () {
     await cluster.succeeds(`volumes import v2 0 -f ${archive} --yes`);
     await deploy();
     await holds('v2', 'log', 'b\n'.repeat(4));
+  });
+
+  it('are adopted after their agent was removed, and their users wait for that', async () => {
+    const { agentName, id } = await cluster.volumeOf('v2');
+    await cluster.succeeds(`agents remove ${agentName} --yes`);
+    await eventually(
+      async () => (await cluster.operator.volumeData.orphans()).items.some((one) => one.id === id),
+      PATIENCE_MS,
+    );
+    assert.match((await cluster.succeeds('explain b')).out, /the volume v1 is no longer on/);
+    for (const name of ['v1', 'v2']) await cluster.succeeds(`volumes adopt ${name} 0`);
+    await holds('v2', 'log', 'b\n'.repeat(5));
   });
 
   it('start no user with an empty directory if theirs has vanished', async () => {

@@ -14,7 +14,7 @@ describe('container images, in namespaces and cgroups of their own', function ()
     debianPackages(...tools, 'catatonit', 'docker-registry', 'busybox-static', 'iproute2');
   });
 
-  for (const suite of ['agent', 'cluster']) {
+  for (const suite of ['agent', 'cluster', 'volumes']) {
     it(`pass the tests of images/${suite}-suite.ts`, async () => {
       const file = fileURLToPath(new URL(`./images/${suite}-suite.js`, import.meta.url));
       const only = process.env['IMAGES_GREP'] === undefined ? [] : ['--grep', process.env['IMAGES_GREP']];

@@ -185,7 +185,9 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
     );
   const { deployment, version, updated, desired, running } = service;
   const state = deployment?.version === version ? deployment.state : 'running';
-  const counts = `${updated} of ${instances(desired)} ready`;
+  // Only a shared volume has no instances and yet something to say.
+  const ofVolume = desired === 0 && state === 'complete' && deployment?.message;
+  const counts = ofVolume || `${updated} of ${instances(desired)} ready`;
   if (deployment !== undefined && deployment.rollbackOf >= awaited.version) {
     const failure = `version ${deployment.rollbackOf} failed: ${deployment.rollbackReason}`;
     if (state === 'complete')

@@ -98,7 +98,7 @@ export function planApply(situation: Situation, application: Application): Plann
   faults.push(
     ...referenceFaults(proposal),
     ...borrowFaults(proposal),
-    ...sharingFaults(proposal, application.abandonVolumes === true),
+    ...sharingFaults(proposal, application),
     ...jobDependencyFaults(proposal),
     ...jobWaitFaults(proposal),
     ...lookupFaults(proposal),

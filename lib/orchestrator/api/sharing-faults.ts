@@ -6,11 +6,14 @@ import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { describeSplit, sharedSlot } from '../sharing/lookup.js';
 import { mounts, nameSome, sharersIn, standingSpec } from '../sharing/users.js';
-import type { Proposal } from './references.js';
+import { standing, type Proposal } from './references.js';
 import { CONSENT } from './volume-faults.js';
 
 /** Throws PERMISSION_DENIED unless the caller could reach the files in another way. */
-export function sharingFaults(proposal: Proposal, abandonVolumes: boolean): string[] {
+export function sharingFaults(
+  proposal: Proposal,
+  { abandonVolumes, manager }: { readonly abandonVolumes?: boolean; readonly manager: string },
+): string[] {
   const { world, given, removed } = proposal;
   const hasPart = (spec: Spec | null): boolean => spec !== null && spec.sharedVolumes.length > 0;
   const concerned = [...given].filter(
@@ -27,8 +30,8 @@ export function sharingFaults(proposal: Proposal, abandonVolumes: boolean): stri
     const faults = [
       ...takeoverFaults(world, spec, after),
       ...useFaults(proposal, spec),
-      ...(before === null ? renameFaults(spec, untouched) : []),
-      ...(before === null || abandonVolumes ? [] : abandonments(spec, before, after)),
+      ...(before === null ? renameFaults(world, spec, untouched, manager) : []),
+      ...(before === null || abandonVolumes === true ? [] : abandonments(spec, before, after)),
     ];
     return faults.map((fault) => `${spec.kind} ${spec.name}: ${fault}`);
   });
@@ -92,7 +95,7 @@ function volumesByTarget(spec: Spec): Map<string, string> {
 }
 
 /** The old name of a renamed service stays unless it is deleted, and a database would then run twice on its directory. */
-function renameFaults(spec: Spec, untouched: readonly Spec[]): string[] {
+function renameFaults(world: World, spec: Spec, untouched: readonly Spec[], manager: string): string[] {
   const program = (one: Spec): string => {
     const image = imageReferenceOf(one.image ?? '');
     return JSON.stringify([image && { ...image, tag: null, digest: null }, one.command, one.args]);
@@ -101,17 +104,20 @@ function renameFaults(spec: Spec, untouched: readonly Spec[]): string[] {
     [...volumesByTarget(one)]
       .filter(([, name]) => one.sharedVolumes.some(({ from, readOnly }) => from === name && !readOnly))
       .map((entry) => JSON.stringify(entry));
+  // An image that is built is named after its service.
+  const isLeftOut = ({ kind, name }: Spec): boolean =>
+    manager !== '' && standing(world, ownerOf(kind, name))?.manager === manager;
   const twin = untouched.find(
     (one) =>
       one.kind === 'service' &&
       spec.kind === 'service' &&
       one.role === spec.role &&
-      program(one) === program(spec) &&
+      (program(one) === program(spec) || isLeftOut(one)) &&
       written(one).some((entry) => written(spec).includes(entry)),
   );
   if (twin === undefined) return [];
   return [
-    `name: ${twin.name} runs the same program on the same volume. If this is its new name, run \`tepui delete ${twin.name}\` first; the data stays. If both are to run, apply them together`,
+    `name: ${twin.name} writes to the same volume at the same path. If this is its new name, run \`tepui delete ${twin.name}\` first; the data stays. If both are to run, apply them together`,
   ];
 }
 

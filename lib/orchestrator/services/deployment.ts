@@ -1,5 +1,6 @@
 // A deployment from its start to its end: promotion, the deadline and the rollback.
 import { takesTasks } from '../engine/world.js';
+import { sharedSlot } from '../sharing/lookup.js';
 import { awaitsReplacement, placesAtStart, placesNow } from './absent.js';
 import { tooManyFailures } from './blame.js';
 import { unblocked } from './dependencies.js';
@@ -97,11 +98,14 @@ function underWay(rollout: Rollout, status: Status): Status {
   const available = up.length;
   const old = pass.members.filter((one) => !isDone(one) && one.phase !== 'unreachable');
   const leaving = pass.members.filter((one) => !isActive(one) && one.phase !== 'unreachable');
-  const hasRun = count === 0 || up.some((one) => rollout.isCurrent(one));
+  const hasRun = spec.shared
+    ? sharedSlot(pass.world, spec.name) !== null
+    : count === 0 || up.some((one) => rollout.isCurrent(one));
   if (hasRun && available >= count - absent && old.length + leaving.length === 0) {
     const missing = count - available;
-    const message =
+    const lacking =
       missing > 0 ? `${missing} of ${count} instances wait${missing === 1 ? 's' : ''} for an agent` : '';
+    const message = spec.shared ? 'the volume is ready' : lacking;
     return beginWatch(rollout, change({ state: 'complete', message, finishedMs: nowMs }, { idle: [] }));
   }
   if (deployment.state === 'failed') return rolledBack(rollout, status);
@@ -112,7 +116,9 @@ function underWay(rollout: Rollout, status: Status): Status {
     (hasPassed && (rollout.gated || !old.some(isActive))) || awaitsReplacement(pass, spec, deployment);
   const wasAhead = deployment.state === 'awaiting-promotion' || deployment.message === '';
   const hasProgressed = available > deployment.best || (wasAhead && !isAhead);
-  const counts = `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances are ready`;
+  const counts = spec.shared
+    ? 'the volume has no agent yet'
+    : `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances are ready`;
   const crashes = tooManyFailures(desired, status, deployment.failures);
   const { deadline } = spec.update;
   const sinceProgress = hasProgressed ? { progressMs: nowMs, stalledMs: 0 } : deployment;

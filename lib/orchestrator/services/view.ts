@@ -130,9 +130,9 @@ function serviceState(
 ): string {
   const { deployment, desired, ready, instances, problems } = status;
   if (deleted) return 'deleting';
-  if (spec.shared) return status.waiting.length === 0 ? 'healthy' : 'degraded';
   if (status.stop !== undefined) return 'stopped';
   if (deployment?.state !== 'complete') return deployment?.state === 'failed' ? 'failed' : 'deploying';
+  if (spec.shared) return status.waiting.length === 0 ? 'healthy' : 'degraded';
   if (desired === 0) return 'stopped';
   if (problems.some(({ kind }) => kind === 'crash-loop')) return 'crash-looping';
   if (ready >= desired) return 'healthy';

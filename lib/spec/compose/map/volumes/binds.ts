@@ -73,8 +73,7 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: readonl
       at,
       `${written} is empty, and so is ${target} in the container. Add its files, or remove the bind`,
     );
-  if (readOnly) return { kind: 'local' };
-  if ((kind === 'file' || kind === 'directory') && looksLikeData(source, target, kind)) {
+  if (!readOnly && (kind === 'file' || kind === 'directory') && looksLikeData(source, target, kind)) {
     const keep =
       kind === 'file'
         ? 'Keep it in a directory that is a named volume'
@@ -83,9 +82,15 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: readonl
       `${written} looks like data, which each new instance would lose. ${keep}. If it is only read, add :ro`,
     );
   }
-  frame.warn(
-    at,
-    `each instance gets its own copy of ${written}, and what it writes there is lost when it is replaced. Add :ro, or use a named volume for data`,
-  );
+  // Such as ~/.ssh or ~/.aws.
+  if (written.startsWith('~'))
+    return refuse(
+      `${written} is in your home directory, whose files are not copied into a spec. Pass credentials under \`secrets\`, copy other files beside the Compose file, or write an agent's absolute path`,
+    );
+  if (!readOnly)
+    frame.warn(
+      at,
+      `each instance gets its own copy of ${written}, and what it writes there is lost when it is replaced. Add :ro, or use a named volume for data`,
+    );
   return { kind: 'local' };
 }

@@ -1,0 +1,238 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import { stringify } from 'yaml';
+import { LOCAL_FILES, loadProject } from '../../../lib/spec/compose/load/index.js';
+import { instanceHash, type ServiceSpec } from '../../../lib/spec/index.js';
+import { composeSpecs } from '../../../lib/spec/read/index.js';
+import { tempFolder } from '../../support/temp-folder.js';
+
+const image = 'app:1';
+
+describe("a Compose file's volumes and local files", () => {
+  let scratch: ReturnType<typeof tempFolder>;
+  let directory: string;
+
+  beforeEach(() => (directory = path.join((scratch = tempFolder()).path, 'shop')));
+  afterEach(() => scratch.remove());
+
+  function put(name: string, content: string | Buffer = '', mode = 0o644): string {
+    const file = path.join(directory, name);
+    fs.mkdirSync(path.dirname(file), { recursive: true });
+    fs.writeFileSync(file, content);
+    fs.chmodSync(file, mode);
+    return file;
+  }
+
+  function read(project: object): { specs: Record<string, ServiceSpec>; warnings: string } {
+    put('compose.yaml', stringify(project));
+    const options = {
+      paths: ['compose.yaml'],
+      workingDirectory: directory,
+      environment: { MOTD: 'hello', HOME: directory },
+    };
+    const { loaded, warnings } = composeSpecs(loadProject(options, LOCAL_FILES));
+    const specs = Object.fromEntries(
+      loaded.map(({ spec }) => [spec.name.replace('shop/', ''), spec as ServiceSpec]),
+    );
+    return { specs, warnings: warnings.join('\n') };
+  }
+
+  const mounting = (...volumes: unknown[]) => read({ services: { web: { image, volumes } } });
+  const usesOf = ({ sharedVolumes }: ServiceSpec): string[] =>
+    sharedVolumes.map(({ from, readOnly }) => `${from}${readOnly ? ':ro' : ''}`);
+
+  /** What the container finds at a path. */
+  function unpacked({ bundle, mounts }: ServiceSpec, target: string): string {
+    const sandbox = fs.mkdtempSync(path.join(scratch.path, 'sandbox'));
+    execFileSync('tar', ['-xzp', '-C', sandbox], {
+      input: Buffer.from(bundle!.data, 'base64'),
+      stdio: 'pipe',
+    });
+    return path.join(sandbox, mounts.find((one) => one.path === target)!.source);
+  }
+
+  it('give each volume a name that no service decides, and no limit without a size', () => {
+    const { specs } = read({
+      services: {
+        a: { image, volumes: ['db_data:/a', 'media:/media:ro', 'theirs:/theirs'] },
+        b: { image, volumes_from: ['a:ro'], volumes: ['db_data:/b'] },
+      },
+      volumes: {
+        db_data: {},
+        media: { name: 'Media', 'x-tepui': { size: '2G' } },
+        theirs: { external: true },
+      },
+    });
+    assert.deepEqual(Object.keys(specs).sort(), ['a', 'b', 'volumes/db-data', 'volumes/media']);
+    assert.deepEqual(specs['volumes/db-data']!.volumes, [{ path: 'data', size: 100, unlimited: true }]);
+    assert.deepEqual(specs['volumes/media']!.volumes, [{ path: 'data', size: 2048, unlimited: false }]);
+    assert.deepEqual(usesOf(specs['a']!), ['shop/volumes/db-data', 'volumes/media:ro', 'volumes/theirs']);
+    assert.deepEqual(usesOf(specs['b']!), ['shop/volumes/db-data', 'volumes/media:ro', 'volumes/theirs:ro']);
+  });
+
+  it('leave a service as it is when its mounts are reordered, or another service joins its volume', () => {
+    const volumes = { one: {}, two: {} };
+    const before = read({ services: { db: { image, volumes: ['one:/1', 'two:/2'] } }, volumes }).specs;
+    const { a: _, ...after } = read({
+      services: { a: { image, volumes: ['one:/x'] }, db: { image, volumes: ['two:/2', 'one:/1'] } },
+      volumes,
+    }).specs;
+    assert.deepEqual(after, before);
+  });
+
+  it('pass on subpath, nocopy and tmpfs', () => {
+    const volumes = [
+      { type: 'volume', source: 'v', target: '/v', volume: { subpath: 'a/b', nocopy: true } },
+      { type: 'tmpfs', target: '/t', tmpfs: { size: '1m', mode: 0o1777 } },
+    ];
+    const { mounts, tmpfs } = read({ services: { web: { image, volumes } }, volumes: { v: {} } }).specs[
+      'web'
+    ]!;
+    assert.deepEqual(mounts, [
+      { source: 'volumes/shop_volumes_v/a/b', path: '/v', readOnly: false, noCopy: true },
+    ]);
+    assert.deepEqual(tmpfs, ['/t:size=1048576,mode=1777']);
+  });
+
+  it('refuse what would put the data elsewhere than the file says', () => {
+    const web = { image, volumes: ['a_b:/1'] };
+    const cases: [object, RegExp][] = [
+      [{ services: { web }, volumes: { a_b: { driver: 'rexray' } } }, /volumes.a_b.driver: is not supported/],
+      [
+        { services: { web }, volumes: { a_b: { driver_opts: { type: 'nfs' } } } },
+        /driver_opts: are not supported/,
+      ],
+      [
+        { services: { web }, volumes: { a_b: { 'x-tepui': { sise: 1 } } } },
+        /sise: is not a key of this volume/,
+      ],
+      [
+        { services: { web, b: { image, volumes: ['a-b:/1'] } }, volumes: { a_b: {}, 'a-b': {} } },
+        /would both be shop\/volumes\/a-b/,
+      ],
+      [
+        { services: { web: { ...web, deploy: { mode: 'global' } } }, volumes: { a_b: {} } },
+        /a global service is on all/,
+      ],
+      [{ services: { web: { image, volumes: ['/data'], scale: 2 } } }, /replicas cannot each have a volume/],
+      [
+        { services: { web: { image, volumes: ['/var/run/docker.sock:/s'] } } },
+        /line \d+: .*docker.sock is Docker's/,
+      ],
+    ];
+    for (const [project, message] of cases) assert.throws(() => read(project), message);
+  });
+
+  it('warn of a database without a volume', () => {
+    assert.match(
+      read({ services: { db: { image: 'postgres:17' } } }).warnings,
+      /Add `db-data:\/var\/lib\/postgresql\/data`/,
+    );
+    const { warnings } = read({
+      services: { db: { image: 'postgres:17', volumes: ['/var/lib/postgresql/data'] } },
+    });
+    assert.doesNotMatch(warnings, /is lost/);
+  });
+
+  it('carry binary files, the executable bit, links, long names and empty directories, and no template', () => {
+    const [blob, long] = [randomBytes(3000), `${'ü'.repeat(100)}.txt`];
+    put('src/blob', blob);
+    put('src/run', '{{ x', 0o775);
+    put(`src/${long}`, 'long');
+    put('src/.git/HEAD');
+    put('src/node_modules/huge', randomBytes(300_000));
+    fs.mkdirSync(path.join(directory, 'src/empty'));
+    fs.symlinkSync('../run', path.join(path.dirname(put('src/sub/file')), 'link'));
+    const { specs } = mounting('./src:/app:ro', '/app/node_modules');
+    const app = unpacked(specs['web']!, '/app');
+    assert.deepEqual(fs.readdirSync(app, { recursive: true }).sort(), [
+      'blob',
+      'empty',
+      'node_modules',
+      'run',
+      'sub',
+      'sub/file',
+      'sub/link',
+      long,
+    ]);
+    assert.ok(fs.readFileSync(path.join(app, 'blob')).equals(blob));
+    assert.equal(fs.readFileSync(path.join(app, 'sub/link'), 'utf8'), '{{ x');
+    assert.deepEqual(
+      ['run', 'blob'].map((name) => fs.statSync(path.join(app, name)).mode & 0o777),
+      [0o755, 0o644],
+    );
+    assert.deepEqual(usesOf(specs['web']!), ['shop/volumes/web-app-node-modules']);
+  });
+
+  it('replace instances for a changed file, and not for its time, its umask or its compression', () => {
+    const web = (): ServiceSpec => mounting('./nginx.conf:/etc/nginx.conf:ro').specs['web']!;
+    put('nginx.conf', 'one');
+    const first = web();
+    directory = path.join(scratch.path, 'other/shop');
+    fs.utimesSync(put('nginx.conf', 'one', 0o664), 1, 1);
+    assert.deepEqual(web(), first);
+    assert.equal(instanceHash({ ...first, bundle: { ...first.bundle!, data: '' } }), instanceHash(first));
+    put('nginx.conf', 'two');
+    assert.notEqual(instanceHash(web()), instanceHash(first));
+  });
+
+  it('refuse files that are missing, too large, in the home directory, or linked from outside', () => {
+    assert.throws(() => mounting('./nginx.conf:/etc/nginx.conf'), /.\/nginx.conf does not exist/);
+    assert.throws(() => mounting('./conf:/etc/conf:ro'), /.\/conf does not exist/);
+    put('.aws/config');
+    assert.throws(() => mounting('~/.aws:/root/.aws:ro'), /is in your home directory/);
+    put('big', randomBytes(179 * 1024));
+    assert.ok(mounting('./big:/big:ro').specs['web']!.bundle);
+    put('big', randomBytes(181 * 1024));
+    assert.throws(() => mounting('./big:/big:ro'), /the limit is 180 KiB/);
+    put('big', Buffer.alloc(17 * 2 ** 20));
+    assert.throws(() => mounting('./big:/big:ro'), /more than 16 MiB/);
+    fs.symlinkSync('../big', path.join(path.dirname(put('src/file')), 'link'));
+    assert.throws(() => mounting('./src:/src:ro'), /may lead out of the directory/);
+  });
+
+  it('put a volume in the place of an empty data directory, and refuse one with files', () => {
+    const { specs, warnings } = mounting('./data/pg:/var/lib/postgresql/data');
+    assert.match(warnings, /does not exist.*write `data-pg:\/var\/lib\/postgresql\/data`/);
+    const offered = read({
+      services: { web: { image, volumes: ['data-pg:/var/lib/postgresql/data'] } },
+      volumes: { 'data-pg': {} },
+    });
+    assert.deepEqual(offered.specs['web']!.sharedVolumes, specs['web']!.sharedVolumes);
+    put('data/pg/PG_VERSION', '17');
+    assert.throws(
+      () => mounting('./data/pg:/var/lib/postgresql/data'),
+      /looks like data.*volumes import shop\/volumes\/data-pg 0/,
+    );
+  });
+
+  it('say that writes stay with an instance, that a private file is in the spec, and whose an absolute path is', () => {
+    put('src/key.pem', 'key', 0o600);
+    const { warnings } = mounting('./src:/src', '/srv/media:/media:ro');
+    for (const text of [
+      /its own copy of .\/src/,
+      /src\/key.pem looks private/,
+      /\/srv\/media is a path on whichever agent/,
+    ])
+      assert.match(warnings, text);
+  });
+
+  it('carry configs from a file, a text and a variable', () => {
+    put('a.conf', 'from a file');
+    const web = read({
+      services: { web: { image, configs: ['a', { source: 'b', target: '/etc/b', mode: 0o750 }, 'c'] } },
+      configs: { a: { file: './a.conf' }, b: { content: '{{ text' }, c: { environment: 'MOTD' } },
+    }).specs['web']!;
+    const found = ['/a', '/etc/b', '/c']
+      .map((target) => unpacked(web, target))
+      .map((file) => [fs.readFileSync(file, 'utf8'), fs.statSync(file).mode & 0o777]);
+    assert.deepEqual(found, [
+      ['from a file', 0o644],
+      ['{{ text', 0o550],
+      ['hello', 0o444],
+    ]);
+  });
+});
