@@ -157,7 +157,7 @@ export function parseSyntax(name: string, bytes: Buffer, purpose: Purpose): Synt
 }
 
 /** The first document's own keys, each with an empty list or section, to see what kind of file this is. It may have faults. */
-export function parseLoosely(text: string): unknown {
+export function parseOutline(text: string): unknown {
   const source = withoutJsonComments('', withPlainSpacing(text));
   const { contents } = parse(source, new LineCounter()).find(isFilled) ?? {};
   if (!isMap(contents)) return undefined;
@@ -242,11 +242,11 @@ function lineFinders(source: string): (index: number) => SourceDocument['lineOf'
 
 /** A text file in UTF-8 or UTF-16, with Unix line ends. */
 export function readText(name: string, purpose: Purpose): string {
-  return parseText(name, readBytes(name, purpose), purpose);
+  return parsePlainText(name, readBytes(name, purpose), purpose);
 }
 
 /** As `readText`, for the content of a file. */
-export function parseText(name: string, bytes: Buffer, purpose: Purpose): string {
+export function parsePlainText(name: string, bytes: Buffer, purpose: Purpose): string {
   const { text, lossy } = decodeText(name, bytes, purpose);
   if (lossy)
     throw new TepuiError(purpose.code, `${name} is not UTF-8 (Latin-1 or Windows-1252?): save it as UTF-8`);

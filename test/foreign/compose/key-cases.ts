@@ -65,6 +65,8 @@ export const KEY_CASES: Readonly<Record<string, Case>> = {
     'a > b',
     'a 2>&1',
     'a <b',
+    '2a>b',
+    'a $(b\\ c)',
     'a "b; c" \'d | e\'',
     'a $(b c) `d e` $f ${g}',
     'a "(b c)" "$(d e)"',

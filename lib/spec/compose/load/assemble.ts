@@ -19,7 +19,7 @@ import {
 import type { Scope, Tree } from './tree.js';
 import { interpolateTree, parseTrees } from './yaml.js';
 
-const MAX_FILES = 500;
+const MAX_DOCUMENTS = 500;
 const MAX_CHAIN = 32;
 const RESOURCES = ['services', 'networks', 'volumes', 'secrets', 'configs', 'models'];
 
@@ -28,7 +28,7 @@ export type Setting = Omit<Scope, 'file'>;
 
 export class Assembler {
   private readonly loading: Loading;
-  private fileCount = 0;
+  private documentCount = 0;
   /** The files that are being included, outermost first. */
   private readonly including: string[] = [];
   /** The files that `extends` names, for each project's variables. */
@@ -40,11 +40,6 @@ export class Assembler {
 
   parse(file: string, setting: Setting, culprit: Culprit): Tree[] {
     const { loading } = this;
-    if (++this.fileCount > MAX_FILES)
-      loading.abort(
-        culprit,
-        `the project reads more than ${MAX_FILES} Compose files. Split it into several projects`,
-      );
     return parseTrees(loading.read(file, culprit), { ...setting, file: loading.displayName(file) }, loading);
   }
 
@@ -56,7 +51,9 @@ export class Assembler {
         const whole = this.withIncludes(document);
         this.including.pop();
         return mapField(whole, 'services', (services) =>
-          mapChildren(services, (service) => this.withBase(service, whole, [])),
+          services.tag === 'reset'
+            ? services
+            : mapChildren(services, (service) => this.withBase(service, whole, [])),
         );
       }),
     );
@@ -68,6 +65,12 @@ export class Assembler {
 
   private read(documents: readonly Tree[]): Tree[] {
     const { loading } = this;
+    this.documentCount += documents.length;
+    if (this.documentCount > MAX_DOCUMENTS)
+      loading.abort(
+        documents.at(-1)!,
+        `the project has more than ${MAX_DOCUMENTS} Compose files and documents. Split it into several projects`,
+      );
     const interpolated = documents.map((document) => interpolateTree(document, loading));
     loading.throwFaults();
     const read = interpolated.flatMap((document) => {
@@ -86,7 +89,8 @@ export class Assembler {
 
   /** The document's own definitions are merged over those that it includes, and an earlier include's over a later one's. */
   private withIncludes(document: Tree): Tree {
-    return itemsOf(childAt(document, 'include')).reduce(
+    const entries = childAt(document, 'include');
+    return (entries?.tag === 'reset' ? [] : itemsOf(entries)).reduce(
       (result, entry) => {
         const included = this.include(entry);
         if (included === undefined) return result;
@@ -114,7 +118,7 @@ export class Assembler {
   private include(entry: Tree): Tree | undefined {
     const { loading } = this;
     const files = itemsOf(childAt(entry, 'path'));
-    if (entry.tag === 'reset' || files.length === 0) return undefined;
+    if (files.length === 0) return undefined;
     for (const file of files) {
       const name = loading.displayName(textAt(file)!);
       if (this.including.includes(name))
@@ -143,7 +147,7 @@ export class Assembler {
     const reference = childAt(service, 'extends');
     if (reference === undefined || reference.tag === 'reset' || service.tag === 'reset') return service;
     const name = textAt(reference, 'service')!;
-    const file = childAt(reference, 'file');
+    const file = childAt(settled(reference), 'file');
     const home = file === undefined ? document : this.extendedFile(file);
     const base = childAt(home, 'services', name);
     if (home === undefined || base === undefined || base.tag === 'reset') {

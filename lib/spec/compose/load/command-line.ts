@@ -22,7 +22,7 @@ function splitWords(line: string): Split {
     const character = line[i]!;
     if (character === '\\' && closer !== "'") {
       if (++i === line.length) return { problem: 'ends with a \\: remove it, or write \\\\' };
-      append(ESCAPES[line[i]!] ?? line[i]!);
+      append(closer === '`' || closer === ')' ? `\\${line[i]}` : (ESCAPES[line[i]!] ?? line[i]!));
     } else if (closer === '"' || closer === "'") {
       if (character === closer) closer = undefined;
       else append(character);
@@ -39,7 +39,7 @@ function splitWords(line: string): Split {
     } else if (character === '(' || character === ')')
       return { problem: `has a ${character} outside quotes. ${USE_SHELL}` };
     else if (/[;&|<>]/.test(character)) {
-      if (character === '>' && /^\d/.test(word ?? '')) word = undefined;
+      if (character === '>' && /^\d+$/.test(word ?? '')) word = undefined;
       return { words: finish(), operator: character };
     } else append(character);
   }
@@ -53,6 +53,7 @@ const words: Reader = (tree, loading) => {
     return refuseKind(tree, 'text or a list. Put text that contains ": " in quotes', loading);
   const split = splitWords(line);
   if ('problem' in split) return loading.refuse(tree, split.problem);
+  loading.count(tree, split.words.length);
   if (split.operator !== undefined)
     loading.warn(tree, `everything from the ${split.operator} on is dropped, as Compose does. ${USE_SHELL}`);
   return derived(

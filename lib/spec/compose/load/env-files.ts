@@ -1,6 +1,6 @@
 /** Files of `NAME=value` lines: `.env` for interpolation, and a service's `env_file` and `label_file`. */
 import path from 'node:path';
-import { parseEnvFile, parseText, type Lookup } from '../../../documents/index.js';
+import { parseEnvFile, parsePlainText, type Lookup } from '../../../documents/index.js';
 import type { Culprit, Loading } from './loading.js';
 import {
   childAt,
@@ -39,7 +39,7 @@ function readEnvFiles(
     const name = loading.displayName(file);
     const bytes = loading.read(file, culprit);
     const text = loading.attempt(culprit, () =>
-      parseText(name, bytes, { code: 'BAD_SPEC', noun: 'variable' }),
+      parsePlainText(name, bytes, { code: 'BAD_SPEC', noun: 'variable' }),
     );
     const { values, lineOf, problems, warnings } = parseEnvFile(text, {
       raw,

@@ -95,8 +95,15 @@ function nameInFiles(documents: readonly Tree[], loading: Loading): string | und
   const written = documents
     .flatMap((document) => childAt(document, 'name') ?? [])
     .findLast((name) => !/^(?:|~|null)$/.test(spelling(name) ?? ''));
-  const name = written && normalizeName(spelling(interpolateTree(written, loading))!);
+  if (written === undefined) return undefined;
+  const text = spelling(interpolateTree(written, loading))!;
   loading.throwFaults();
+  const name = normalizeName(text);
+  if ((name ?? '') !== text.toLowerCase())
+    loading.warn(
+      written,
+      `${name === undefined ? 'is ignored' : `becomes ${name}`}: a project's name has only letters from a to z, digits, dashes and underscores`,
+    );
   return name;
 }
 

@@ -2,13 +2,13 @@
 import path from 'node:path';
 import { TepuiError } from '../../../base/index.js';
 import { MAX_FILE_BYTES, keyed } from '../../../documents/index.js';
+import { refusal } from '../../read/refusal.js';
 import type { ProjectFiles } from './files.js';
 import type { Origin, Tree } from './tree.js';
 
 /** Aliases, `extends` and `include` multiply what a small file holds, so these count every use. */
 const MAX_VALUES = 200_000;
 const MAX_CHARACTERS = 32 << 20;
-const MAX_FAULTS_SHOWN = 20;
 
 /** A value, or the flag that named a file. */
 export type Culprit = Pick<Tree, 'origin'> | string;
@@ -51,11 +51,11 @@ export class Loading {
   /** Throws this fault and the earlier ones. */
   abort(culprit: Culprit, text: string): never {
     this.refuse(culprit, text);
-    throw this.refusal();
+    throw refusal([...this.faults]);
   }
 
   throwFaults(): void {
-    if (this.faults.size > 0) throw this.refusal();
+    if (this.faults.size > 0) throw refusal([...this.faults]);
   }
 
   count(culprit: Culprit, values: number, characters = 0): void {
@@ -102,11 +102,5 @@ export class Loading {
       this.abort(culprit, `${this.displayName(file)} does not exist. Create it, or correct the path`);
     if (kind === 'directory') this.abort(culprit, `${this.displayName(file)} is a directory. Name a file`);
     return this.attempt(culprit, () => this.files.read(file, MAX_FILE_BYTES));
-  }
-
-  private refusal(): TepuiError {
-    const shown = [...this.faults].slice(0, MAX_FAULTS_SHOWN);
-    if (this.faults.size > shown.length) shown.push(`and ${this.faults.size - shown.length} more`);
-    return new TepuiError('BAD_SPEC', shown.join('\n       '));
   }
 }

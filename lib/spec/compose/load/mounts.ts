@@ -14,7 +14,9 @@ const OTHER_OPTIONS = /^(?:r[ow]|nocopy|[zZ]|cached|delegated|consistent|)$/;
 const short: Reader = refined(text, (tree, loading) => {
   const written = textAt(tree)!;
   // The colon of a Windows drive separates nothing.
-  const parts = written.split(/(?<!^[a-z](?=:[\\/].*:)):/i);
+  const drive = /^[a-z]:(?=[\\/].*:)/i.exec(written)?.[0] ?? '';
+  const parts = written.slice(drive.length).split(':');
+  parts[0] = drive + parts[0]!;
   if (parts.length > 3 || parts.includes(''))
     return loading.refuse(
       tree,

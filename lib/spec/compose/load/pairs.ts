@@ -42,18 +42,23 @@ export const options: Reader = mapping(valueOrEmpty);
 export const extraHosts: Reader = (tree, loading) => {
   const written = isSection(tree.value)
     ? [...entriesOf(mapping(oneOrList(text))(tree, loading))].flatMap(([host, addresses]) =>
-        itemsOf(addresses).map((address) => derived(address, `${host}=${textAt(address)}`)),
+        itemsOf(addresses).map((address) => {
+          loading.count(address, 1, host.length);
+          return derived(address, `${host}=${textAt(address)}`);
+        }),
       )
     : undefined;
   return list(refined(text, hostEntries))(written === undefined ? tree : derived(tree, written), loading);
 };
 
 const hostEntries: Reader = (tree, loading) => {
-  const [, host, addresses] = /^([^=:]+)[=:](.*)$/.exec(textAt(tree)!) ?? [];
+  const [, host, addresses] = /^([^=:]{1,253})[=:](.*)$/.exec(textAt(tree)!) ?? [];
   if (addresses === undefined) return loading.refuse(tree, 'must be HOST=ADDRESS, such as db=10.0.0.5');
+  const each = addresses.split(',');
+  loading.count(tree, each.length);
   return derived(
     tree,
-    addresses.split(',').map((address) => derived(tree, `${host}=${address.replace(/^\[(.+)\]$/, '$1')}`)),
+    each.map((address) => derived(tree, `${host}=${address.replace(/^\[(.+)\]$/, '$1')}`)),
   );
 };
 

@@ -2,6 +2,7 @@
 import { editDistance } from '../../../base/index.js';
 import { Unquoted, isBlank, quoted } from '../../../documents/index.js';
 import type { Loading } from './loading.js';
+import { settled } from './merge.js';
 import { derived, entriesOf, isList, isSection, itemsOf, mapChildren, toPlain, type Tree } from './tree.js';
 
 /** Undefined after a fault, or for a value that counts as absent. */
@@ -74,11 +75,13 @@ export function identified(reader: Reader, identify: (item: Tree) => string): Re
   });
 }
 
-/** An item that `reader` turns into a list stands for several. */
+/** An item that `reader` turns into a list stands for several. Items are never merged, so tags in them end here. */
 export function sequence(reader: Reader): Reader {
   return (tree, loading) => {
     if (!isList(tree.value)) return refuseKind(tree, 'a list, with "- " before each item', loading);
-    const items = tree.value.flatMap((item) => (item.tag === 'reset' ? [] : (reader(item, loading) ?? [])));
+    const items = tree.value.flatMap((item) =>
+      item.tag === 'reset' ? [] : (reader(settled(item), loading) ?? []),
+    );
     return derived(
       tree,
       items.flatMap((item) => (isList(item.value) ? item.value : item)),

@@ -1,7 +1,7 @@
 /** Tells Compose files from specs, and finds those of a directory. */
 import path from 'node:path';
 import { TepuiError } from '../../../base/index.js';
-import { MAX_FILE_BYTES, decodeText, isRecord, parseLoosely } from '../../../documents/index.js';
+import { MAX_FILE_BYTES, decodeText, isRecord, parseOutline } from '../../../documents/index.js';
 import type { ProjectFiles } from './files.js';
 
 /** In Compose's order of preference. */
@@ -35,7 +35,7 @@ export function defaultFiles(directory: string, files: ProjectFiles): string[] {
 /** Whether a text is meant for Compose, even if it has faults. No spec has `services` or `include`. */
 export function isComposeText(text: string): boolean {
   if (!/services|include|networks|volumes|secrets|configs|models/.test(text)) return false;
-  const content = parseLoosely(text);
+  const content = parseOutline(text);
   if (!isRecord(content)) return /^services:[ \t]*(?:#.*)?\r?\n(?![ \t]*-)/m.test(text);
   const keys = Object.keys(content);
   // A package has a list of services, and a spec with a stray key is better served by the list of its faults.
