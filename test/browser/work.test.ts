@@ -260,6 +260,31 @@ describe('daily work in the web UI', () => {
     await tab.page.getByRole('button', { name: 'Sign out' }).click();
   });
 
+  it('takes a Compose file, refuses its local files, and shows its warnings at their lines', async () => {
+    // Without replicas no image is pulled.
+    const compose = `name: shop
+services:
+  api:
+    image: registry.invalid/api
+    network_mode: host
+    scale: 0
+    environment:
+      VERSION: 3.10
+`;
+    await tab.go('services');
+    await signIn(token);
+    await tab.follow('New service');
+    await write(`${compose}    env_file: api.env\n`);
+    await tab.shows(/Error in line 9: services.api.env_file: names a local file/);
+    await write(compose);
+    await tab.shows(/Warning in line 8: services.api.environment.VERSION: is read as a number/);
+    await button('Review').click();
+    await tab.shows('Create the service shop/api.', /Line 8: .*is read as a number/);
+    await confirm('Apply');
+    assert.equal((await admin.services.get('shop/api')).spec!.env['VERSION'], '3.1');
+    await tab.page.getByRole('button', { name: 'Sign out' }).click();
+  });
+
   it("removes the service; all of it is audited under the user's name, and no URL had the token", async () => {
     await tab.go('services/web');
     await signIn(token);

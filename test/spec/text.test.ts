@@ -4,6 +4,7 @@ import { encodeSpec, parseSpec } from '../../lib/spec/index.js';
 import { formatSpec, parseText } from '../../lib/spec/text/index.js';
 
 const NO_VERDICT = { refusal: '', warnings: [] };
+const COMPOSE = 'name: shop\nservices:\n  web:\n    image: nginx\n';
 const READABLE = fileURLToPath(import.meta.url);
 
 describe("an editor's text", () => {
@@ -15,7 +16,39 @@ describe("an editor's text", () => {
     assert.deepEqual([specs.map(({ kind }) => kind), specs[0]!.mem, none], [['service', 'job'], 1024, []]);
   });
 
+  it('may be a Compose file, whose warnings have their lines', () => {
+    const text = `${COMPOSE}    environment: {V: 3.10}\n  debug: {image: x, profiles: [a]}\n`;
+    const { specs, problems: found } = parseText(text, NO_VERDICT);
+    assert.deepEqual(
+      specs.map(({ name, env }) => [name, env['V']]),
+      [['shop/web', '3.1']],
+    );
+    assert.deepEqual(
+      found.map(({ line, warning }) => [line, warning]),
+      [
+        [5, true],
+        [0, true],
+      ],
+    );
+    assert.match(found[1]!.message, /left out: debug/);
+  });
+
   for (const [what, text, line, message] of [
+    ['Compose without a name', 'services:\n  web: {image: x}\n', 1, /needs a name here/],
+    ["Compose's bind of a file", `${COMPOSE}    volumes: [./a.conf:/a.conf]\n`, 5, /only the command line/],
+    ["Compose's build", `${COMPOSE}    build: .\n`, 5, /only the command line/],
+    [
+      "Compose's config from a file",
+      `${COMPOSE}    configs: [a]\nconfigs:\n  a: {file: ${READABLE}}\n`,
+      5,
+      /only the command line/,
+    ],
+    [
+      "Compose's secret from a variable",
+      `${COMPOSE}    secrets: [a]\nsecrets:\n  a: {environment: PATH}\n`,
+      7,
+      /write `external: true`/,
+    ],
     ['an unknown key', 'name: a\ncommand: run\nreplicas: 2\n', 3, /^unknown key "replicas": write instances/],
     ['a tab', 'name: a\nenv:\n\tA: b\n', 3, /^not YAML: the line is indented with a tab/],
     ['no spec', '# nothing\n', 0, /no service or job/],

@@ -12,7 +12,13 @@ import {
   type SourceDocument,
 } from '../../documents/index.js';
 import { descriptorAt } from '../../documents/input/index.js';
-import { LOCAL_FILES, defaultFiles, loadProject, type LoadedProject } from '../compose/load/index.js';
+import {
+  LOCAL_FILES,
+  defaultFiles,
+  isComposeText,
+  loadProject,
+  type LoadedProject,
+} from '../compose/load/index.js';
 import { launchProblems } from '../launch.js';
 import { groupExpander } from '../marathon/index.js';
 import type { Spec } from '../parse.js';
@@ -20,6 +26,7 @@ import { specRefusals } from '../refusals.js';
 import { findCycle, findWaitCycle } from '../views.js';
 import { pastScheduleWarnings } from '../warnings.js';
 import { namesComposeProject } from './compose-paths.js';
+import { loadComposeText } from './compose-text.js';
 import { composeNames, composeSpecs, type ComposeSpecs } from './compose.js';
 import { foreignText } from './foreign.js';
 import { readContents } from './formats.js';
@@ -242,6 +249,7 @@ function loadNative(names: readonly string[], options: LoadOptions): SpecFiles {
 
 /** As `loadSpecs`, for a text that a client sent. It must not make the master read a file. */
 export function loadText(name: string, text: string): LoadedSpec[] {
+  if (isComposeText(text)) return loadComposeText(name, text);
   const read = (): never => {
     throw new TepuiError(
       'BAD_SPEC',

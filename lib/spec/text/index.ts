@@ -38,14 +38,16 @@ function faultsOf(error: unknown): TextProblem[] {
 }
 
 function warningsOf(loaded: readonly LoadedSpec[], { warnings }: Verdict): string[] {
-  return loaded.flatMap(({ spec, locate, warnings: ofText }) => {
+  return loaded.flatMap(({ spec, locate, warnings: ofText, isExempt }) => {
     const keyed = [
       ...specWarnings(spec).map(({ path, text }) => ({ key: path.join('.'), message: text })),
       ...warnings.filter(({ kind, name }) => kind === spec.kind && name === spec.name),
     ];
-    const placed = keyed.map(({ key, message }) =>
-      [locate(keyPathOf(key)), key, message].filter((part) => part !== '').join(': '),
-    );
+    const placed = keyed
+      .filter(({ key }) => isExempt?.(keyPathOf(key)) !== true)
+      .map(({ key, message }) =>
+        [locate(keyPathOf(key)), key, message].filter((part) => part !== '').join(': '),
+      );
     return [...ofText, ...placed];
   });
 }

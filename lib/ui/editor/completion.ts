@@ -85,9 +85,10 @@ export function complete(
   const word = value ?? key;
   if (whole === undefined || typed.endsWith(':') || (word === '' && !explicit)) return null;
   const above = linesFrom(state.doc, line.number, -1);
-  const isJob = [...above, ...linesFrom(state.doc, line.number, 1)].some((text) =>
-    /^(?:- |  )?kind: *["']?job\b/.test(text),
-  );
+  const others = [...above, ...linesFrom(state.doc, line.number, 1)];
+  // Compose has other keys.
+  if (others.some((text) => text.startsWith('services:'))) return null;
+  const isJob = others.some((text) => /^(?:- |  )?kind: *["']?job\b/.test(text));
   const path = sectionsAround(above, indent.length);
   const roots =
     value !== undefined && key === 'kind' ? Object.values(schemas) : [schemas[isJob ? 'job' : 'service']];

@@ -113,7 +113,7 @@ function Form({ id, first, mount, reread }: FormProps) {
       <Card flush>
         <div class="toolbar">
           <span class="muted">
-            <Prose text="YAML, as for `tepui apply`. Ctrl-Space completes. Keys that name local files work only there." />
+            <Prose text="Specs or a Compose file, as for `tepui apply`. Ctrl-Space completes. Keys that name local files work only there." />
           </span>
           <div class="actions">
             <button class="button" disabled={text === draft.pristine} onClick={discard}>
