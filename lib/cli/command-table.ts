@@ -10,6 +10,7 @@ const CLIENT_COMMANDS: readonly CommandRow[] = [
   ['apply', 'daily', 'Create or update services and jobs from files', async () => (await import('./commands/apply.js')).addApply],
   ['diff', 'daily', 'Show what applying files would change', async () => (await import('./commands/diff.js')).addDiff],
   ['delete', 'daily', 'Delete services and jobs by file, name or group', async () => (await import('./commands/delete.js')).addDelete],
+  ['convert', 'daily', 'Print Compose or Marathon files as specs', async () => (await import('./commands/convert.js')).addConvert],
   ['services', 'daily', 'List, show, scale, stop, start and remove services', async () => (await import('./commands/services.js')).addServices],
   ['jobs', 'daily', 'List, run and inspect jobs', async () => (await import('./commands/jobs.js')).addJobs],
   ['rollout', 'daily', 'Follow, undo or promote a deployment', async () => (await import('./commands/rollout.js')).addRollout],

@@ -7,6 +7,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui diff -f shop/ --var tag=1.5',
   'tepui delete -f shop/',
   'tepui delete shop/ --volumes',
+  'tepui convert -f compose.yaml',
   'tepui services list',
   'tepui services show web',
   'tepui services versions web',
