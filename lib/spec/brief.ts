@@ -5,7 +5,7 @@ import { checkSpec, shapeOfKind, type Spec } from './parse.js';
 const DERIVED = /^(?:\.(?:role|network|stateful|drainDelay)|(?:health|ready)\.(?:type|port))$/;
 
 /** Sections that are absent by default, and so mean something even when empty. */
-const OPTIONAL: ReadonlySet<string> = new Set(['health', 'ready', 'lb']);
+const OPTIONAL: ReadonlySet<string> = new Set(['health', 'ready', 'imageCheck', 'lb']);
 
 /** Stands for a parse that fills in whatever may be a default. */
 const GUESS = Symbol('guess');
@@ -51,7 +51,9 @@ function strip(value: unknown, shape: Shape | undefined, filled: unknown, sectio
     const child = childOf(shape, key);
     if (full === undefined || full === child?.default) continue;
     const short = strip(full, child, filledAt(key), key);
-    const mayBeDefault = isEmpty(short) ? !OPTIONAL.has(key) : DERIVED.test(`${section}.${key}`);
+    // The cluster network is never a default, and a guess without it would be refused for the keys that need it.
+    const isDerived = DERIVED.test(`${section}.${key}`) && !(key === 'network' && full === 'cluster');
+    const mayBeDefault = isEmpty(short) ? !OPTIONAL.has(key) : isDerived;
     if (!mayBeDefault || (filled !== GUESS && !isSame(filledAt(key), full))) brief[key] = short;
   }
   return brief;

@@ -62,6 +62,7 @@ describe('tepui convert', () => {
       encoded(composeSpecs(loadSpecFiles([file]).compose!.source, { images }).loaded),
     );
     assert.doesNotMatch(out + err, /hidden/);
+    assert.doesNotMatch(out, /^labels: \{\}/m, 'defaults are left out');
     assert.match(out, /^# {3}tepui secrets set shop\/password --file \S*password.txt$/m);
     assert.match(out, /^# {3}printf %s "\$TOKEN" \| tepui secrets set shop\/token --file -$/m);
     assert.match(out, /^# {3}tepui apply -f FILE --manager compose:shop --var image_/m);

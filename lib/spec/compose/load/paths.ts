@@ -15,7 +15,7 @@ export const absolute: Reader = (tree, loading) => {
   if (!written.startsWith('~')) return { ...tree, value: path.resolve(directory, written), written };
   const home = variables('HOME');
   if (home === undefined || home === '')
-    return loading.refuse(tree, 'begins with ~, but the variable HOME is not set. Write the whole path');
+    return loading.refuse(tree, 'begins with ~, but no home directory is known here. Write the whole path');
   return { ...tree, value: path.resolve(home, `./${written.slice(1)}`), written };
 };
 
