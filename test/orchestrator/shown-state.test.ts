@@ -45,6 +45,16 @@ describe('what is shown of a service', () => {
     assert.deepEqual([web().state, web().restarts, codes()], ['healthy', 3, []]);
   });
 
+  it('an update that waits for a port of its own old instances says what to lower', async () => {
+    const fixed = { instances: 3, ports: [{ name: 'http', hostPort: 31_050 }] };
+    await deploy(fixed);
+    cluster.apply({ ...WEB, ...fixed, env: { A: 'b' } });
+    await cluster.run(1000);
+    assert.match(web().waiting[1]?.reason ?? '', /old instances keep port 31050.*update\.minHealthy/);
+    await deploy({ ...fixed, env: { A: 'b' }, update: { minHealthy: 0.5 } });
+    assert.deepEqual(web().waiting, []);
+  });
+
   it('an instance that its agent restarts in place is not ready while its process is down', async () => {
     await deploy();
     const restarts = {

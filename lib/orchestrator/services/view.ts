@@ -171,8 +171,27 @@ export function waitingOf(world: World, owner: Owner): api.Waiting[] {
   const record = world.record<WaitingRecord>(partKey(owner, WAITING_PART))?.value;
   const unplaced = (record?.reasons ?? []).map((one) => ({ ...one, since_ms: record!.sinceMs }));
   const { kind, name } = splitOwner(owner);
-  const notes = kind === 'service' ? (new ServiceRecords(world, name).status()?.notes ?? []) : [];
+  const records = kind === 'service' ? new ServiceRecords(world, name) : null;
+  const notes = [
+    ...(records && unplaced.length > 0 ? heldPorts(records) : []),
+    ...(records?.status()?.notes ?? []),
+  ];
   return [...unplaced, ...notes.map((reason) => ({ count: 1, reason, since_ms: 0 }))];
+}
+
+/** A replacement starts before the old instance stops, so they cannot have one agent's fixed port in turn. */
+function heldPorts(records: ServiceRecords): string[] {
+  const desired = records.desired();
+  if (desired === null || desired.spec.stateful || desired.spec.instances === 'per-agent') return [];
+  const fixed = (version: number): number[] =>
+    records.version(version)?.spec.ports.flatMap(({ hostPort }) => hostPort || []) ?? [];
+  const wanted = fixed(desired.version);
+  const old = wanted.length === 0 ? [] : records.instances().filter(({ hash }) => hash !== desired.hash);
+  const port = old.flatMap(({ version }) => fixed(version)).find((one) => wanted.includes(one));
+  if (port === undefined) return [];
+  return [
+    `old instances keep port ${port} on their agents; if no other agent suits, lower update.minHealthy so that one stops first`,
+  ];
 }
 
 function deploymentView(
