@@ -2,3 +2,4 @@ export { ServiceDirectory, type DirectoryChange } from './directory.js';
 export { NameService } from './dns/index.js';
 export { prometheusTargets } from './prometheus.js';
 export { normalizedPem } from './balancer/pem.js';
+export { certificateWarnings } from './certificate-warnings.js';

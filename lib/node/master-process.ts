@@ -261,7 +261,10 @@ class MasterProcess {
       timings: this.timings,
       diskIsFull: () => disk.space.growthRefused,
       duplicates: () => replica.duplicates(),
-      specWarnings: (access) => storedWarnings(orchestrator.view, replica.machine, access),
+      specWarnings: async (access) => [
+        ...(await storedWarnings(orchestrator.view, replica.machine, access)),
+        ...(await protection.certificateWarnings(orchestrator.directory, access)),
+      ],
       schedule: () => this.schedule,
     });
     this.stops.push(this.observer.start());

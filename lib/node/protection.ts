@@ -1,5 +1,7 @@
 import { secretsHandlers, serve, ZooKeeperGate, type ServedService } from '../api/index.js';
+import type { Access } from '../auth/index.js';
 import type { AgentId } from '../base/index.js';
+import { certificateWarnings, type ServiceDirectory } from '../discovery/index.js';
 import { TreeGuard, judgeAgentClient } from '../master/access/index.js';
 import { AuditLog, AuditRecorder } from '../master/audit/index.js';
 import type { MasterContext, Authority } from '../master/index.js';
@@ -13,6 +15,7 @@ import {
   registriesService,
   secretsService,
   type AgentAnswer,
+  type api,
   type NamesQuestion,
   type Question,
 } from '../wire/index.js';
@@ -67,6 +70,15 @@ export class Protection {
       }),
       serve(auditService, { listEntries: (request) => this.audit.list(request) }),
     ];
+  }
+
+  /** Of the services that the caller may read. */
+  async certificateWarnings(directory: ServiceDirectory, access: Access): Promise<api.SpecWarning[]> {
+    await directory.refreshFully();
+    const services = [...directory.services.values()].filter(({ role, name }) =>
+      access.allows('service.read', { role, name }),
+    );
+    return certificateWarnings(services, (name) => this.secrets.valueOf(name), this.context.clock.wallMs());
   }
 
   get authMode(): string {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { listenerKey, planOf } from '../../lib/discovery/balancer/plan.js';
-import { instance, routed, service } from './samples.js';
+import { instance, onAddress, routed, service } from './samples.js';
 
 describe("the load balancer's plan", () => {
   it('has the ready instances of ports with lb', () => {
@@ -52,6 +52,28 @@ describe("the load balancer's plan", () => {
     const { frontends, conflicts } = planOf(services, { sharedPort: 80 });
     const rules = frontends[0]!.rules.map(({ host, backend }) => `${host} ${backend}`);
     assert.deepEqual([rules, conflicts.length], [['x.test b:http', 'y.test a:http'], 1]);
+  });
+
+  it('keeps a port on loopback while instances of a version that had it on all addresses still run', () => {
+    const db = onAddress('db', '127.0.0.1', 5432, { earlier: [routed('db', { mode: 'tcp', port: 5432 })] });
+    const { frontends } = planOf([db], { sharedPort: 80, onDemand: true });
+    assert.deepEqual(
+      frontends.map(({ address, port }) => [address, port]),
+      [['127.0.0.1', 5432]],
+    );
+  });
+
+  it('on demand, gives ports 80 and 443 to the older route, and never serves a secured one in plain HTTP', () => {
+    const tls = { secret: 'tls', version: 1, allow_http: false };
+    const served = (rawMs: number) =>
+      planOf(
+        [
+          routed('raw', { mode: 'tcp', port: 443 }, { created_ms: rawMs }),
+          routed('site', { hosts: ['a.test'], tls }, { created_ms: 2 }),
+        ],
+        { sharedPort: 80, httpsPort: 443, onDemand: true },
+      ).backends.map(({ name }) => name);
+    assert.deepEqual([served(1), served(3)], [['raw:http'], ['site:http']]);
   });
 
   it('leaves out a route whose port is taken, has the other mode, or whose text could be configuration', () => {

@@ -29,3 +29,8 @@ export function routed(
   const route = { mode: 'http', port: 0, hosts: [], path: '', ...lb };
   return service(name, { ports: [{ name: 'http', protocol: 'tcp', labels: {}, lb: route }], ...more });
 }
+
+export function onAddress(name: string, address: string, port: number, more: Partial<Service> = {}): Service {
+  const ports = [{ name: 'http', protocol: 'tcp', labels: {}, address_lb: { address, port } }];
+  return service(name, { ports, ...more });
+}

@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, createServer, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { connect, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Balancer, listenFault } from '../../lib/discovery/balancer/balancer.js';
+import { Certificates } from '../../lib/discovery/balancer/certificates.js';
 import { Haproxy } from '../../lib/discovery/balancer/haproxy.js';
 import type { Plan } from '../../lib/discovery/balancer/plan.js';
-import { instance, routed } from '../discovery/samples.js';
+import { instance, onAddress, routed } from '../discovery/samples.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
@@ -154,6 +155,95 @@ describe('the load balancer with a real HAProxy', () => {
     ]);
     assert.equal(await httpGet(`http://127.0.0.1:${port + 10}/`), 'raw');
     assert.match(plan.conflicts.join(), /late is not routed: .*another program has it/);
+  });
+
+  it('closes a port on all other addresses once its route names one, and opens it again when it does not', async () => {
+    const { instances } = await backend('db');
+    balancer = new Balancer({
+      haproxy,
+      listen: `127.0.0.2:${port}`,
+      onApplied: (applied) => (plan = applied),
+    });
+    const reached = () =>
+      Promise.all(
+        ['127.0.0.2', '127.0.0.3'].map((host) =>
+          httpGet(`http://${host}:${port + 10}/`).catch(() => 'closed'),
+        ),
+      );
+    const wide = routed('db', { mode: 'tcp', port: port + 10 }, { instances });
+    for (const [one, expected] of [
+      [wide, 'db,closed'],
+      [onAddress('db', '127.0.0.3', port + 10, { instances }), 'closed,db'],
+      [wide, 'db,closed'],
+    ] as const)
+      await eventually(async () => {
+        await balancer.apply([one]);
+        return (await reached()).join() === expected;
+      }, 60_000);
+  });
+
+  it('lets no route choose an address that is wider than its own', async () => {
+    await balancer.apply([onAddress('sly', '0.0.0.0', port + 10)]);
+    assert.match(plan.conflicts.join(), /sly is not routed: .*it listens only on 127.0.0.1/);
+  });
+
+  it('on demand, serves other ports while a program has the shared one, and takes that once it is free', async () => {
+    const [{ instances }, rival] = [await backend('web'), await backend('rival')];
+    const shared = rival.instances[0]!.ports['http']!;
+    balancer = new Balancer({
+      haproxy,
+      listen: `127.0.0.1:${shared}`,
+      onDemand: true,
+      onApplied: (applied) => (plan = applied),
+    });
+    await balancer.apply([]);
+    const services = [routed('web', {}, { instances }), routed('raw', { mode: 'tcp', port }, { instances })];
+    await balancer.apply(services);
+    assert.deepEqual([await get(), plan.conflicts.length], ['web', 1]);
+    await once(rival.server.close(), 'close');
+    await balancer.apply(services);
+    assert.equal(await httpGet(`http://127.0.0.1:${shared}/`), 'web');
+  });
+
+  it('gives an idle TCP connection 24 days, and keeps it through reloads until 16 newer workers have some', async () => {
+    const { instances, server } = await backend('db');
+    const db = routed('db', { mode: 'tcp', port: port + 10 }, { instances });
+    server.headersTimeout = server.requestTimeout = 0;
+    const sockets: Socket[] = [];
+    for (let round = 0; round <= 17; round++) {
+      await balancer.apply([db, routed('other', { path: `/${round}` })]);
+      if (round === 16) assert.ok(sockets.every((one) => !one.closed));
+      const socket = connect(port + 10, '127.0.0.1')
+        .on('error', () => {})
+        .resume();
+      sockets.push(socket);
+      await once(server, 'connection');
+      if (round === 0) assert.match(await haproxy.command('show sess all'), /\b23d23h|\b24d/);
+    }
+    await eventually(() => sockets[0]!.closed, 60_000);
+    assert.ok(sockets.slice(1).every((one) => !one.closed));
+  });
+
+  it("with HTTPS, replaces a client's own X-Forwarded-For", async () => {
+    const web = routed('web', {}, { instances: (await backend('web')).instances });
+    const unused = (): never => assert.fail('no route has a certificate');
+    const certificates = new Certificates({
+      file: null,
+      fetch: unused,
+      check: unused,
+      warn: unused,
+      onFetched: unused,
+    });
+    const https = { port: port + 10, certificates };
+    await new Balancer({
+      haproxy,
+      listen: `127.0.0.1:${port}`,
+      https,
+      onDemand: true,
+      onApplied: () => {},
+    }).apply([web]);
+    const headers = { 'x-forwarded-for': '192.0.2.1' };
+    assert.equal(await httpGet(`http://127.0.0.1:${port}/client`, { headers }), '127.0.0.1');
   });
 
   it('keeps the running routes when HAProxy refuses new ones, and still changes their instances', async () => {

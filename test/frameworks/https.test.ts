@@ -162,22 +162,29 @@ describe('HTTPS with a real HAProxy', () => {
       await setSecret('shop', value());
       await warns(new RegExp(`shop.test of shop keeps its last certificate.*${why.source}`));
       assert.equal(await secure('shop.test'), 'CN=shop-2 shop https');
+      const { stdout } = await tepui(['doctor', '--masters', cluster.grpcAddresses.join(), '--json']);
+      assert.match(
+        stdout,
+        new RegExp(`lb.certificate: the secret shop needs to be set again.*${why.source}`),
+      );
     });
   }
 
   it('renews the others while one secret is bad, and keeps the keys private', async () => {
     await setSecret('apps', pem('apps-2', ['*.apps.test']));
     await serves('y.apps.test', 'CN=apps-2 apps https');
-    const withKeys = fs
-      .readdirSync(temporary, { recursive: true, encoding: 'utf8' })
-      .map((name) => path.join(temporary, name))
-      .filter((file) => fs.statSync(file).isFile() && fs.readFileSync(file, 'utf8').includes('PRIVATE KEY'));
-    const modes = withKeys.map((file) =>
-      [file, path.dirname(file)].map((one) => fs.statSync(one).mode & 0o777),
-    );
+    const withKeys = (): string[] =>
+      fs
+        .readdirSync(temporary, { recursive: true, encoding: 'utf8' })
+        .map((name) => path.join(temporary, name))
+        .filter(
+          (file) => fs.statSync(file).isFile() && fs.readFileSync(file, 'utf8').includes('PRIVATE KEY'),
+        );
+    await eventually(() => withKeys().length === 1, PATIENCE_MS, 'only the saved certificates have a key');
+    const [saved = ''] = withKeys();
     assert.deepEqual(
-      modes,
-      [0, 1, 2].map(() => [0o600, 0o700]),
+      [saved, path.dirname(saved)].map((one) => fs.statSync(one).mode & 0o777),
+      [0o600, 0o700],
     );
     assert.doesNotMatch(lb.stdout + lb.stderr, /BEGIN|a password/);
   });

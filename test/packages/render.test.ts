@@ -29,7 +29,6 @@ function render(given: string, settings: Record<string, string> = {}) {
 
 const REQUIRED: Record<string, Record<string, string>> = {
   samza: { jar: '/job.jar', class: 'Job' },
-  lb: { masters: 'm1:5060' },
 };
 
 describe('a package', () => {
@@ -45,12 +44,12 @@ describe('a package', () => {
       assert.match(render(name, REQUIRED[name])[0]!.name, /^one\//, name);
   });
 
-  it('of the catalogue that has ports declares them as unauthenticated, and its page says how to restrict access', () => {
+  it('of the catalogue that has ports without a password declares them as unauthenticated, and its page says how to restrict access', () => {
     for (const name of packages.catalogNames()) {
       const specs = render(name, REQUIRED[name]);
       const ports = specs.flatMap((spec) => spec.ports.map((port) => port.name));
       const { unauthenticated, binds } = packages.loadPackage(name);
-      assert.equal(unauthenticated, ports.length > 0, name);
+      assert.equal(unauthenticated, ports.length > 0 && name !== 'registry', name);
       assert.deepEqual(
         Object.keys(binds).filter((port) => !ports.includes(port)),
         [],

@@ -1,4 +1,5 @@
 import { runNetworkSuite } from '../root/network/run-suite.js';
+import { debianPackages } from '../support/debian-packages.js';
 import { buildImages } from './support/images.js';
 
 const suite = (name: string): URL => new URL(`./support/${name}-suite.js`, import.meta.url);
@@ -9,7 +10,14 @@ describe('the cluster network on three hosts, in namespaces of their own', funct
   it('passes the tests of support/stack-suite.ts', () =>
     runNetworkSuite(suite('stack'), [`IMAGES=${buildImages()}`]));
 
+<<<<<<< HEAD
   it('passes the tests of support/access-suite.ts', () => runNetworkSuite(suite('access')));
+=======
+  it('passes the tests of support/compose-suite.ts', () => {
+    debianPackages('buildah', 'podman');
+    return runNetworkSuite(suite('compose'), [`IMAGES=${buildImages()}`]);
+  });
+>>>>>>> e5ed0a46 (Run three Compose projects on three hosts, and describe ports and builds)
 
   it('passes the tests of support/hosts-suite.ts', () => runNetworkSuite(suite('hosts')));
 });

@@ -1,15 +1,25 @@
-// Images of nginx, an application and PostgreSQL, made from Debian's packages.
+// Images of nginx, an application, PostgreSQL and Redis, made from Debian's packages.
 import fs from 'node:fs';
 import path from 'node:path';
 import { cached, runTool } from '../../frameworks/install.js';
 import { debianPackages } from '../../support/debian-packages.js';
 
-export const IMAGES = ['nginx', 'app', 'postgres'] as const;
+export const IMAGES = ['nginx', 'app', 'postgres', 'redis'] as const;
 
 const PG = '/usr/lib/postgresql/15';
 /** Unpacked and not installed, since that would start servers on this machine. */
-const SERVERS = ['nginx', 'postgresql-15', 'postgresql-client-15'];
-const LIBRARIES = ['libpq5', 'libicu72', 'libxml2', 'libldap-2.5-0', 'libpcre2-8-0', 'tzdata'];
+const SERVERS = ['nginx', 'postgresql-15', 'postgresql-client-15', 'redis-tools'];
+const LIBRARIES = [
+  'libpq5',
+  'libicu72',
+  'libxml2',
+  'libldap-2.5-0',
+  'libpcre2-8-0',
+  'tzdata',
+  'libjemalloc2',
+  'liblzf1',
+  'libatomic1',
+];
 
 /** It resolves `app` once, and repeats no request. */
 const NGINX_CONF = `daemon off; user app; error_log stderr; pid /tmp/pid;
@@ -36,6 +46,18 @@ fi
 exec postgres -h '*' -k /tmp -c jit=off
 `;
 
+/** As the official image starts: as root, which prepares the volume and reads the password's file. */
+const START_WITH_PASSWORD = `#!/bin/sh -e
+export PGDATA=/var/lib/postgresql/data PATH=${PG}/bin:/bin
+chown postgres $PGDATA
+chmod 700 $PGDATA
+if [ ! -e $PGDATA/PG_VERSION ]; then
+  su -p postgres -s /bin/sh -c "${PG}/bin/initdb --no-sync --no-locale --auth-host=scram-sha-256 --pwfile=$POSTGRES_PASSWORD_FILE"
+  echo 'host all all all scram-sha-256' >> $PGDATA/pg_hba.conf
+fi
+exec su -p postgres -s /bin/sh -c "exec ${PG}/bin/postgres -h '*' -k /tmp -c jit=off"
+`;
+
 const RESOLVE_C = `#include <netdb.h>
 #include <stdio.h>
 int main(int count, char **words) {
@@ -60,7 +82,7 @@ function build(dir: string): void {
   const unpack = 'cd "$0"; apt-get download "$@"; for one in *.deb; do dpkg -x "$one" .; done';
   runTool('sh', ['-ec', unpack, debian, ...SERVERS]);
   runTool('umoci', ['init', '--layout', layout]);
-  const [nginx, app, postgres] = IMAGES.map((name) => new Root(dir, name)) as [Root, Root, Root];
+  const [nginx, app, postgres, redis] = IMAGES.map((name) => new Root(dir, name)) as [Root, Root, Root, Root];
 
   nginx.addProgram(debian, '/usr/sbin/nginx');
   nginx.write('/etc/nginx/nginx.conf', NGINX_CONF);
@@ -73,12 +95,24 @@ function build(dir: string): void {
   runTool('musl-gcc', ['-static', '-o', app.at('/bin/resolve-musl'), app.at('/resolve.c')]);
   app.pack(layout, ['/bin/httpd', '-f', '-p', '8080', '-h', '/www']);
 
-  for (const name of ['postgres', 'initdb']) postgres.addProgram(debian, `${PG}/bin/${name}`);
+  for (const name of ['postgres', 'initdb', 'pg_isready']) postgres.addProgram(debian, `${PG}/bin/${name}`);
   for (const name of ['plpgsql', 'dict_snowball']) postgres.copy(debian, `${PG}/lib/${name}.so`);
   postgres.copy(debian, '/usr/share/postgresql');
   postgres.copy('/', '/usr/share/zoneinfo/UTC');
   postgres.write('/bin/start', START_POSTGRES);
+  postgres.write('/bin/start-with-password', START_WITH_PASSWORD);
   postgres.pack(layout, ['/bin/start'], 'postgres');
+  const asOfficial = [
+    '--config.user=root',
+    '--clear=config.entrypoint',
+    '--config.entrypoint=/bin/start-with-password',
+  ];
+  runTool('umoci', ['config', '--image', `${layout}:postgres`, '--tag', 'postgres-password', ...asOfficial]);
+
+  for (const name of ['redis-check-rdb', 'redis-cli']) redis.addProgram(debian, `/usr/bin/${name}`);
+  fs.renameSync(redis.at('/usr/bin/redis-check-rdb'), redis.at('/bin/redis-server'));
+  fs.renameSync(redis.at('/usr/bin/redis-cli'), redis.at('/bin/redis-cli'));
+  redis.pack(layout, []);
   fs.rmSync(debian, { recursive: true });
 }
 

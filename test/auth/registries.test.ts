@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import type { Operator } from '../../lib/client/index.js';
+import { selfSignedServer } from '../../lib/pki/index.js';
+import { auditService, registriesService, secretsService, type api } from '../../lib/wire/index.js';
+import { SecuredCluster } from './support/secured-cluster.js';
+
+const { methods } = registriesService;
+const DENIED = { code: 'PERMISSION_DENIED' };
+
+describe("the agents' trust in a registry", () => {
+  const address = 'registry.test:5000';
+  let cluster: SecuredCluster;
+  let login: api.RegistryLogin;
+
+  async function holder(name: string, rule: { actions: string[]; roles?: string[] }): Promise<Operator> {
+    await cluster.put({ name, rules: [rule] });
+    return cluster.operator(await cluster.token(name, [name]));
+  }
+
+  before(async () => {
+    cluster = await SecuredCluster.create(1);
+    await cluster.start();
+    const { cert: ca } = await selfSignedServer('registry.test', Date.now());
+    login = { address, manager: '', ca, username: 'tepui', password: 'open-sesame' };
+    await cluster.admin.invoke(methods.trustRegistry, login);
+  });
+
+  after(() => cluster.stop());
+
+  it('is not for an operator to change, nor for one who may do all in a role, or all with secrets', async () => {
+    for (const caller of [
+      cluster.operator(await cluster.token('op', ['operator'])),
+      await holder('team', { actions: ['*'], roles: ['team'] }),
+      await holder('keeper', { actions: ['secret.*'] }),
+    ]) {
+      await assert.rejects(caller.invoke(methods.trustRegistry, { ...login, address: 'docker.io' }), DENIED);
+      await assert.rejects(caller.invoke(methods.removeRegistry, { address }), DENIED);
+    }
+  });
+
+  it('gives the password to an operator, and only the address to a reader', async () => {
+    const pusher = cluster.operator(await cluster.token('pusher', ['operator']));
+    const reader = cluster.operator(await cluster.token('reader', ['read-only']));
+    assert.deepEqual(await pusher.invoke(methods.getRegistryLogin, { address }), login);
+    await assert.rejects(reader.invoke(methods.getRegistryLogin, { address }), DENIED);
+    const listed = JSON.stringify(await reader.invoke(methods.listRegistries, {}));
+    assert.deepEqual([listed.includes(address), listed.includes(login.password)], [true, false]);
+    const audited = JSON.stringify(await cluster.admin.invoke(auditService.methods.listEntries, {}));
+    assert.ok(!audited.includes(login.password));
+  });
+
+  it('covers one address, and no other port of its host', async () => {
+    for (const other of ['registry.test', 'registry.test:500', 'registry.test:50000'])
+      await assert.rejects(
+        cluster.admin.invoke(methods.getRegistryLogin, { address: other }),
+        /has no login/,
+      );
+  });
+
+  it('is out of reach of the methods for secrets', async () => {
+    const { listSecrets, setSecret } = secretsService.methods;
+    assert.deepEqual((await cluster.admin.invoke(listSecrets, {})).secrets, []);
+    await assert.rejects(
+      cluster.admin.invoke(setSecret, { name: `@registries/${address}`, value: Buffer.of(1) }),
+      {
+        code: 'INVALID_ARGUMENT',
+      },
+    );
+  });
+
+  it('is refused for a pattern, a path, or a CA that is none', async () => {
+    for (const change of [{ address: '*.test' }, { address: 'a.test/b' }, { ca: 'text' }, { password: '' }])
+      await assert.rejects(cluster.admin.invoke(methods.trustRegistry, { ...login, ...change }), {
+        code: 'INVALID_ARGUMENT',
+      });
+  });
+});

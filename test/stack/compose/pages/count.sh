@@ -1,0 +1,4 @@
+#!/bin/sh
+echo >> /counts/lines
+printf 'Content-Type: text/plain\r\n\r\n'
+wc -l < /counts/lines
