@@ -57,5 +57,6 @@ services:
       [ -x "$TEPUI_PROGRAM" ] && command -v node > /dev/null || TEPUI_PROGRAM=${{ params.program | default: 'tepui' }}
       exec "$TEPUI_PROGRAM" lb --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
         ${% if params.httpsPort > 0 %}--https-port ${{ params.httpsPort }}${% endif %} \
+        ${% if params.masters == empty %}--learn-masters${% endif %} \
         --no-saved-keys --state-file routes --status-file status.json${% if params.label != '' %} --label ${{ params.label }}${% endif %}
     ready: { command: test -e status.json }

@@ -28,8 +28,8 @@ interface Place {
  * that answers and has a leader will do; the one that worked last is kept until it fails.
  */
 export class Endpoints {
-  readonly addresses: readonly string[];
-  private readonly places: readonly Place[];
+  readonly addresses: string[] = [];
+  private readonly places: Place[] = [];
   private readonly dial: Dial;
   private readonly world: World;
   private position = 0;
@@ -42,11 +42,18 @@ export class Endpoints {
 
   constructor(addresses: readonly string[], dial: Dial, world: World) {
     assert(addresses.length > 0, 'a client needs at least one address, got 0');
-    this.addresses = [...new Set(addresses)];
-    this.places = this.addresses.map((address) => ({ address, door: null, trouble: null }));
+    this.add(addresses);
     this.dial = dial;
     this.world = world;
     this.lostAt = world.clock.monotonicMs();
+  }
+
+  add(addresses: readonly string[]): void {
+    for (const address of addresses) {
+      if (this.addresses.includes(address)) continue;
+      this.addresses.push(address);
+      this.places.push({ address, door: null, trouble: null });
+    }
   }
 
   /** The door to use now, dialled if need be. Stays the same until `failed` is told of it. */

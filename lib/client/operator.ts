@@ -239,6 +239,11 @@ export class Operator {
     }
   }
 
+  /** From now on it also tries the addresses that the cluster's masters advertise. */
+  async learnMasters(): Promise<void> {
+    this.endpoints.add((await this.status()).members.flatMap(({ grpc }) => grpc ?? []));
+  }
+
   /** A task's output and sandbox. `timeoutMs`: how long each read is tried while no master or the agent answers. */
   taskFiles(frameworkId: string, taskId: string, timeoutMs: number = this.timeoutMs): TaskFiles {
     return new TaskFiles(this.askAgentOf(frameworkId, taskId, timeoutMs));

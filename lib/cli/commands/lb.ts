@@ -36,6 +36,7 @@ interface LbFlags extends ClientFlags {
   readonly statusFile?: string;
   readonly savedKeys: boolean;
   readonly onDemand?: boolean;
+  readonly learnMasters?: boolean;
   readonly print?: boolean;
 }
 
@@ -45,6 +46,7 @@ type Service = api.DiscoveredService;
 const SYSTEM_HAPROXY = '/usr/sbin/haproxy';
 /** How often a change that failed is tried again, and a stopped HAProxy started. The saved routes wait as long for newer ones. */
 const RETRY_MS = 2000;
+const LEARN_MS = 30_000;
 const STOP_GRACE_MS = 5000;
 
 const collect = (value: string, all: readonly string[] = []): string[] => [...all, value];
@@ -84,6 +86,7 @@ export function addLb(program: Command, run: Run): void {
       '--on-demand',
       'open the ports of --listen and --https-port only while a route needs them, and go on if another program has them',
     )
+    .option('--learn-masters', 'also turn to masters that have joined since, at the addresses that they advertise')
     .option('--print', "print HAProxy's configuration, and exit")
     .action((flags: LbFlags) => run(flags, lb));
 }
@@ -218,6 +221,8 @@ async function serve(
   });
   const stopInterrupts = io.onInterrupt(() => wake({ stopped: true }));
   const timer = setInterval(() => wake({ due: true }), RETRY_MS);
+  const learn = (): void => void operator.learnMasters().catch((error: Error) => warn(error.message));
+  const learning = flags.learnMasters === true ? setInterval(learn, LEARN_MS) : undefined;
   // A list may be old, so only what a watch sent is saved.
   let isWatched = false;
   const services = (): Service[] =>
@@ -247,6 +252,7 @@ async function serve(
     return EXIT.done;
   } finally {
     clearInterval(timer);
+    clearInterval(learning);
     await copy.close();
     if (isInCharge) {
       await haproxy.stop(STOP_GRACE_MS);

@@ -1,5 +1,5 @@
 import type { SpecWarning } from '../../client/index.js';
-import { zooKeeperSecrets } from '../../packages/index.js';
+import { apiSecrets, registrySecrets, zooKeeperSecrets } from '../../packages/index.js';
 import { secretReferences, type Spec } from '../../spec/index.js';
 import { Warnings, type Warning } from '../services/warnings.js';
 
@@ -9,7 +9,7 @@ export function installationWarnings(
   specs: readonly Spec[],
   warnings: readonly SpecWarning[],
 ): Warning[] {
-  const own = Object.values(zooKeeperSecrets(name));
+  const own = [zooKeeperSecrets, apiSecrets, registrySecrets].flatMap((of) => Object.values(of(name)));
   const expected = new Set(
     specs.flatMap((spec) =>
       secretReferences(spec)

@@ -25,6 +25,7 @@ describe('Compose projects on three hosts', () => {
     const { code, stdout, stderr } = await control.start('command', line.split(' ')).whenEnded;
     const output = stdout + stderr;
     assert.equal(code, expected, `tepui ${line}\n${output}`);
+    assert.doesNotMatch(output, /there is no secret packages/);
     assert.ok(login === undefined || !output.includes(login.password));
     if (process.env['SHOW_OUTPUT'] !== undefined) console.log(`$ tepui ${line}\n${output}`);
     return output;

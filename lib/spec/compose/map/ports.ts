@@ -20,7 +20,7 @@ interface Entry {
 export function mapPorts(frame: Frame): void {
   const workloads = [...frame.workloads.values()];
   const entries = workloads
-    .filter((one) => canPublish(frame, one))
+    .filter((one) => checkPublisher(frame, one))
     .flatMap((workload) =>
       (workload.service.ports ?? []).map((port, i) => ({ workload, port, at: [...workload.at, 'ports', i] })),
     );
@@ -39,7 +39,7 @@ export function mapPorts(frame: Frame): void {
     if (one.kind === 'service' && one.draft.get('network') === 'cluster') mapExposed(one);
 }
 
-function canPublish(frame: Frame, { service, kind, draft, at }: Workload): boolean {
+function checkPublisher(frame: Frame, { service, kind, draft, at }: Workload): boolean {
   const { ports = [] } = service;
   const key = [...at, 'ports'];
   if (ports.length === 0) return false;
@@ -58,40 +58,43 @@ function addressOf({ host_ip: written = '' }: Port): string | undefined {
   return /^[0.:]*$/.test(address) ? undefined : address;
 }
 
-/** Undefined if it is not published. `taken` has the numbers that are given out, as `PORT/PROTOCOL`. */
-function publish(frame: Frame, entry: Entry, taken: Map<string, Entry>): Publication | undefined {
-  const { workload, port, at } = entry;
-  const { protocol, target, mode } = port;
+/** The load balancer has no UDP, and a host port is open on all addresses. */
+function isHostPort(port: Port): boolean {
+  return port.protocol === 'udp' || (port.mode === 'host' && addressOf(port) === undefined);
+}
+
+function checkPort(frame: Frame, { port, at }: Entry): boolean {
+  const { protocol, target, published = '0' } = port;
   const address = addressOf(port);
   if (protocol !== 'tcp' && protocol !== 'udp')
-    return void frame.error(at, `the protocol ${protocol} cannot be published; use tcp or udp`);
-  if (protocol === 'udp' && address !== undefined)
-    return void frame.warn(
-      at,
-      `is not published: a UDP port cannot be opened on ${address} alone. Services still reach it`,
-    );
-  const isOnHost = protocol === 'udp' || (mode === 'host' && address === undefined);
-  if (isOnHost && !Number.parseInt(port.published ?? '0', 10))
-    return void frame.warn(
-      at,
-      `is not published: a host port needs a number, such as "31000:${target}/${protocol}"`,
-    );
+    frame.error(at, `the protocol ${protocol} cannot be published; use tcp or udp`);
+  else if (protocol === 'udp' && address !== undefined)
+    frame.warn(at, `is not published: a UDP port cannot be opened on ${address} alone. Services still reach it`);
+  else if (isHostPort(port) && !Number.parseInt(published, 10))
+    frame.warn(at, `is not published: a host port needs a number, such as "31000:${target}/${protocol}"`);
+  else return true;
+  return false;
+}
+
+/** Undefined if it is not published. `taken` has the numbers that are given out, as `PORT/PROTOCOL`. */
+function publish(frame: Frame, entry: Entry, taken: Map<string, Entry>): Publication | undefined {
+  if (!checkPort(frame, entry)) return undefined;
+  const { workload, port, at } = entry;
+  const { protocol, mode } = port;
+  const address = addressOf(port);
   const candidates = numbersFor(entry);
   const number = candidates.find((one) => !taken.has(`${one}/${protocol}`));
-  if (number === undefined)
-    return void refuseRepeat(frame, entry, taken.get(`${candidates[0]}/${protocol}`)!);
+  if (number === undefined) {
+    refuseRepeat(frame, entry, taken.get(`${candidates[0]}/${protocol}`)!);
+    return undefined;
+  }
   taken.set(`${number}/${protocol}`, entry);
   if (protocol === 'udp' && mode !== 'host')
-    frame.warn(
-      at,
-      `the load balancer has no UDP, so port ${number} is open only on the host that runs ${workload.key}. Write mode: host to accept that`,
-    );
-  if (mode === 'host' && !isOnHost)
-    frame.warn(
-      at,
-      `goes through the load balancer despite mode: host, since a host port cannot be opened on ${address} alone`,
-    );
-  return isOnHost ? { hostPort: number } : { lb: { mode: 'tcp', port: number, ...(address && { address }) } };
+    frame.warn(at, `the load balancer has no UDP, so port ${number} is open only on the host that runs ${workload.key}. Write mode: host to accept that`);
+  if (isHostPort(port)) return { hostPort: number };
+  if (mode === 'host')
+    frame.warn(at, `goes through the load balancer despite mode: host, since a host port cannot be opened on ${address} alone`);
+  return { lb: { mode: 'tcp', port: number, ...(address && { address }) } };
 }
 
 /** In the order of preference. Without a written number they follow from the name, and so stay the same. */
