@@ -1,5 +1,5 @@
 import path from 'node:path';
-import type { Operator, Spec, SpecWarning } from '../client/index.js';
+import type { Operator, Spec, SpecChange, SpecWarning } from '../client/index.js';
 import { literalPath, OFF } from '../node/config/index.js';
 import { TepuiError } from '../base/index.js';
 import type { TlsFiles } from '../net/index.js';
@@ -30,7 +30,13 @@ export interface DevSpecs {
   readonly takeSteps?: (
     operator: Operator,
     masters: string,
-  ) => Promise<{ readonly specs: readonly Spec[]; readonly manager: string; readonly warnings: string }>;
+  ) => Promise<{
+    readonly specs: readonly Spec[];
+    readonly manager: string;
+    readonly warnings: string;
+    /** Once the specs are applied. Resolves with lines about their published ports. */
+    readonly servePorts?: (changes: readonly SpecChange[]) => Promise<string>;
+  }>;
 }
 
 export interface MasterPlan {

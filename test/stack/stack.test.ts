@@ -10,14 +10,12 @@ describe('the cluster network on three hosts, in namespaces of their own', funct
   it('passes the tests of support/stack-suite.ts', () =>
     runNetworkSuite(suite('stack'), [`IMAGES=${buildImages()}`]));
 
-<<<<<<< HEAD
   it('passes the tests of support/access-suite.ts', () => runNetworkSuite(suite('access')));
-=======
+
   it('passes the tests of support/compose-suite.ts', () => {
     debianPackages('buildah', 'podman');
     return runNetworkSuite(suite('compose'), [`IMAGES=${buildImages()}`]);
   });
->>>>>>> e5ed0a46 (Run three Compose projects on three hosts, and describe ports and builds)
 
   it('passes the tests of support/hosts-suite.ts', () => runNetworkSuite(suite('hosts')));
 });

@@ -14,6 +14,7 @@ import { addHostsOfHost, nameMounts, ownHostname, writeNameFiles } from './netwo
 import { networkFor } from './network/networks.js';
 import { readAttachment, writeAttachment } from './runtime/bundle.js';
 import type { ContainerSettings } from './settings.js';
+import { findTool } from './tools.js';
 
 /** Gives a container, with or without an image, a network namespace that CNI plug-ins have connected. */
 export class NetworkIsolator implements Isolator {
@@ -57,13 +58,15 @@ export class NetworkIsolator implements Isolator {
     const isClusterWide = wanted.name === CLUSTER_NETWORK && this.cluster.isOn;
     const joined = isClusterWide ? await this.cluster.admit(container, wanted.ports.length > 0) : undefined;
     const network = joined?.network ?? networkFor(wanted, this.settings);
+    // runc leaves loopback down in a namespace that it did not make. Images have always started without that plug-in.
+    const lacksLoopback = hasImage(info) && findTool('loopback', this.settings.cniPluginDirs) === undefined;
     const planned: Attachment = {
       ...joined,
       containerId: container.id,
       name: wanted.name,
       netns: path.join(bundle, 'net'),
-      // An OCI runtime brings loopback up by itself. The plug-in passes the others' result on.
-      network: hasImage(info) ? network : { ...network, plugins: [...network.plugins, { type: 'loopback' }] },
+      // The plug-in passes the others' result on.
+      network: lacksLoopback ? network : { ...network, plugins: [...network.plugins, { type: 'loopback' }] },
       pluginDirs: this.settings.cniPluginDirs,
       ports: wanted.ports,
     };

@@ -20,7 +20,7 @@ import {
   type Plan,
 } from '../../discovery/balancer/index.js';
 import { parseAddress } from '../../net/index.js';
-import { discoveryService, type api } from '../../wire/index.js';
+import { authService, discoveryService, type api } from '../../wire/index.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
@@ -47,6 +47,10 @@ const SYSTEM_HAPROXY = '/usr/sbin/haproxy';
 /** How often a change that failed is tried again, and a stopped HAProxy started. The saved routes wait as long for newer ones. */
 const RETRY_MS = 2000;
 const LEARN_MS = 30_000;
+const DENIALS: readonly string[] = ['UNAUTHENTICATED', 'PERMISSION_DENIED'];
+const DENIED_RETRY_MS = 5000;
+const DAY_MS = 86_400_000;
+const EXPIRY_NOTICE_MS = 14 * DAY_MS;
 const STOP_GRACE_MS = 5000;
 
 const collect = (value: string, all: readonly string[] = []): string[] => [...all, value];
@@ -86,7 +90,10 @@ export function addLb(program: Command, run: Run): void {
       '--on-demand',
       'open the ports of --listen and --https-port only while a route needs them, and go on if another program has them',
     )
-    .option('--learn-masters', 'also turn to masters that have joined since, at the addresses that they advertise')
+    .option(
+      '--learn-masters',
+      'also turn to masters that have joined since, at the addresses that they advertise',
+    )
     .option('--print', "print HAProxy's configuration, and exit")
     .action((flags: LbFlags) => run(flags, lb));
 }
@@ -221,23 +228,37 @@ async function serve(
   });
   const stopInterrupts = io.onInterrupt(() => wake({ stopped: true }));
   const timer = setInterval(() => wake({ due: true }), RETRY_MS);
-  const learn = (): void => void operator.learnMasters().catch((error: Error) => warn(error.message));
+  const learn = (): void => void operator.learnMasters().catch(() => {});
   const learning = flags.learnMasters === true ? setInterval(learn, LEARN_MS) : undefined;
   // A list may be old, so only what a watch sent is saved.
   let isWatched = false;
   const services = (): Service[] =>
     (isWatched || listed === null ? [...copy.services.values()] : listed.services).flatMap(selected);
-  try {
-    operator.watch(discoveryService.methods.watch, {
+  let again: NodeJS.Timeout | undefined;
+  let refusal = '';
+  const watch = (): void =>
+    void operator.watch(discoveryService.methods.watch, {
       request: () => ({}),
       message: ({ complete, services, removed }) => {
         if (!complete && services.length + removed.length === 0) return;
         copy.apply({ digest: '', complete, services, removed });
-        isWatched = true;
+        [isWatched, refusal] = [true, ''];
         wake({ due: true });
       },
-      ended: (failure) => wake({ stopped: true, failure }),
+      ended: (failure) => {
+        // A token that expires does so on every host at once.
+        if (!DENIALS.includes(failure.code)) return wake({ stopped: true, failure });
+        if (failure.message !== refusal)
+          warn(`the routes stay as they are until the masters accept the token again: ${failure.message}`);
+        refusal = failure.message;
+        again = setTimeout(watch, DENIED_RETRY_MS);
+      },
     });
+  const daily = setInterval(() => void warnOfExpiry(operator, warn), DAY_MS);
+  try {
+    watch();
+    if (flags.learnMasters === true) learn();
+    void warnOfExpiry(operator, warn);
     if (hasSaved) await new Promise<void>((resolve) => (state.wake = resolve));
     if (hasSaved && !isWatched && !state.stopped)
       warn('no master answers yet; starting with the last routes');
@@ -252,7 +273,7 @@ async function serve(
     return EXIT.done;
   } finally {
     clearInterval(timer);
-    clearInterval(learning);
+    for (const one of [learning, daily, again]) clearTimeout(one);
     await copy.close();
     if (isInCharge) {
       await haproxy.stop(STOP_GRACE_MS);
@@ -260,6 +281,13 @@ async function serve(
     }
     stopInterrupts();
   }
+}
+
+async function warnOfExpiry(operator: Operator, warn: (text: string) => void): Promise<void> {
+  const expiresMs =
+    (await operator.invoke(authService.methods.whoAmI, {}).catch(() => null))?.expires_ms ?? 0;
+  if (expiresMs > 0 && expiresMs - Date.now() < EXPIRY_NOTICE_MS)
+    warn(`its credentials expire at ${new Date(expiresMs).toISOString()}, and its routes then stop changing`);
 }
 
 /** HAProxy reports every change of a server; only its alerts are news. */

@@ -6,7 +6,7 @@ import type { Spec } from '../../spec/index.js';
 import { authService } from '../../wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
-import { allServices, report } from '../packages/cluster.js';
+import { allServices } from '../packages/cluster.js';
 import { installDefault } from '../packages/deploy.js';
 import type { ApplyFlags } from '../services/apply-flags.js';
 import { warningLines } from '../services/warnings.js';
@@ -94,9 +94,8 @@ async function whyNotInstall(
 
 /** Resolves with why it failed, or null. */
 async function install(context: Context, operator: Operator): Promise<string | null> {
-  report(
-    context,
-    `No load balancer serves the published ports, so the package ${PACKAGE} is installed on each agent.`,
+  context.io.err(
+    `No load balancer serves the published ports, so the package ${PACKAGE} is installed on each agent.\n`,
   );
   const retry = `Then run \`tepui install ${PACKAGE}\``;
   try {

@@ -1,6 +1,7 @@
 /** What `tepui dev --apply` applies. */
-import type { Operator, SpecWarning } from '../../client/index.js';
+import type { Operator, SpecChange, SpecWarning } from '../../client/index.js';
 import { loadSpecFiles, type ComposeOptions, type VariableSources } from '../../spec/read/index.js';
+import { provideBalancer, showPorts } from '../compose/balancer.js';
 import { perform, prepare } from '../compose/prepare.js';
 import { Context } from '../context.js';
 import type { CliIo } from '../io.js';
@@ -22,6 +23,21 @@ export function devSpecs(name: string, flags: VariableSources & ComposeOptions, 
       specs: project.loaded.map(({ spec }) => spec),
       manager: project.manager,
       warnings: warningLines(warnings.addGeneral(prepared.warnings)),
+      servePorts: async (changes: readonly SpecChange[]) => {
+        // The view of `dev` has the terminal, so the progress of an installation is left out.
+        let text = '';
+        const keep = (lines: string): void => void (text += lines);
+        const writing = (out: CliIo['out']) =>
+          new Context({ ...io, out, err: keep, terminals: { out: false, err: false } }, { masters });
+        const absence = await provideBalancer(
+          writing(() => undefined),
+          operator,
+          specs,
+          changes,
+        );
+        await showPorts(writing(keep), operator, specs, absence, false);
+        return text;
+      },
     };
   };
   return { specs, describe, takeSteps };

@@ -462,6 +462,11 @@ describe('an agent with images', () => {
       assert.deepEqual(await output(docker(plain), script), ['1024 1 0']);
     });
 
+    it('lets a container on the bridge reach itself on loopback', async () => {
+      const value = 'httpd -p 127.0.0.1:80 -h /www && timeout 20 wget -qO- 127.0.0.1';
+      assert.deepEqual(await output(docker(plain, {}, { network: 'BRIDGE' }), value), ['hello']);
+    });
+
     it('connects a container without an image to the bridge', async () => {
       const network_infos = [{ name: 'bridge', port_mappings: [{ host_port: 31_001, container_port: 80 }] }];
       const launched = start(

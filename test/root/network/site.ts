@@ -16,6 +16,7 @@ export interface SiteOptions {
   readonly agent?: readonly string[];
   /** With 3, two more hosts have a master each. */
   readonly masters?: 1 | 3;
+  readonly diskMb?: number;
 }
 
 const flagsOf = (pairs: readonly string[] = []): string[] => pairs.flatMap((pair) => ['--set', pair]);
@@ -27,13 +28,13 @@ export class NetworkSite {
   readonly hosts = [1, 2, 3].map((n) => new Host(`host${n}`, n, this.dir)) as [Host, Host, Host];
   /** It has the master and the operator's commands, and is not in the cluster network. */
   readonly control: Host = new Host('control', 9, this.dir);
-  private masterHosts: readonly Host[] = [this.control];
+  masterHosts: readonly Host[] = [this.control];
   operator!: Operator;
   /** For other clients of the SDK. */
   access!: { addresses: string[]; token: string; tls: { ca: string } };
   private contextFlags: string[] = [];
 
-  async setUp({ master, agent, masters = 1 }: SiteOptions = {}): Promise<void> {
+  async setUp({ master, agent, masters = 1, diskMb = 200 }: SiteOptions = {}): Promise<void> {
     createBridge();
     const others = [10, 11].slice(0, masters - 1).map((n) => new Host(`control${n}`, n, this.dir));
     this.masterHosts = [this.control, ...others];
@@ -57,7 +58,7 @@ export class NetworkSite {
       async () => (await this.operator.status(5000)).members.filter(({ voter }) => voter).length === masters,
     );
     for (const host of this.hosts) {
-      const flags = ['--dir', host.dir, '--resources', 'cpus:4;mem:4096;disk:200', ...flagsOf(agent)];
+      const flags = ['--dir', host.dir, '--resources', `cpus:4;mem:4096;disk:${diskMb}`, ...flagsOf(agent)];
       host.start('agent', [...join.agent.command.split(' ').slice(1), ...flags]);
     }
     await until('each host has an agent', async () => (await this.operator.agents()).items.length === 3);

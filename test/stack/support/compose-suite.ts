@@ -66,7 +66,7 @@ describe('Compose projects on three hosts', () => {
   /** Runs `check` at once, and again under the next leader. Then the master returns. */
   async function killLeader(check: () => Promise<unknown>): Promise<void> {
     const { leader, members } = await site.operator.status();
-    const host = [control, ...hosts].find(({ address }) =>
+    const host = site.masterHosts.find(({ address }) =>
       members.find(({ id }) => id === leader)!.grpc!.startsWith(`${address}:`),
     )!;
     await host.stop('master', 'SIGKILL');
@@ -76,8 +76,10 @@ describe('Compose projects on three hosts', () => {
       async () => ![null, leader].includes((await site.operator.status()).leader),
     );
     await check();
-    site.startMaster(host);
-    await site.untilMastersVote(3);
+    host.start('master', ['master', '--config', path.join(host.dir, 'master.yaml')]);
+    await until('it is back', async () =>
+      (await site.operator.status()).members.every(({ healthy }) => healthy),
+    );
   }
 
   async function deleteAndApply(project: string): Promise<string> {
@@ -126,6 +128,7 @@ describe('Compose projects on three hosts', () => {
       BUILDAH_ISOLATION: 'chroot',
     });
     await site.setUp({ masters: 3, diskMb: 20_000 });
+    await tepui('context refresh default');
     hasFailed = false;
   });
 

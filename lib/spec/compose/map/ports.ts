@@ -69,7 +69,10 @@ function checkPort(frame: Frame, { port, at }: Entry): boolean {
   if (protocol !== 'tcp' && protocol !== 'udp')
     frame.error(at, `the protocol ${protocol} cannot be published; use tcp or udp`);
   else if (protocol === 'udp' && address !== undefined)
-    frame.warn(at, `is not published: a UDP port cannot be opened on ${address} alone. Services still reach it`);
+    frame.warn(
+      at,
+      `is not published: a UDP port cannot be opened on ${address} alone. Services still reach it`,
+    );
   else if (isHostPort(port) && !Number.parseInt(published, 10))
     frame.warn(at, `is not published: a host port needs a number, such as "31000:${target}/${protocol}"`);
   else return true;
@@ -90,10 +93,16 @@ function publish(frame: Frame, entry: Entry, taken: Map<string, Entry>): Publica
   }
   taken.set(`${number}/${protocol}`, entry);
   if (protocol === 'udp' && mode !== 'host')
-    frame.warn(at, `the load balancer has no UDP, so port ${number} is open only on the host that runs ${workload.key}. Write mode: host to accept that`);
+    frame.warn(
+      at,
+      `the load balancer has no UDP, so port ${number} is open only on the host that runs ${workload.key}. Write mode: host to accept that`,
+    );
   if (isHostPort(port)) return { hostPort: number };
   if (mode === 'host')
-    frame.warn(at, `goes through the load balancer despite mode: host, since a host port cannot be opened on ${address} alone`);
+    frame.warn(
+      at,
+      `goes through the load balancer despite mode: host, since a host port cannot be opened on ${address} alone`,
+    );
   return { lb: { mode: 'tcp', port: number, ...(address && { address }) } };
 }
 
