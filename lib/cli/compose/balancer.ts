@@ -67,7 +67,7 @@ function reachLine({ service, containerPort, protocol, addresses, isLocal, isCon
   if (addresses.length === 0) return '';
   const shown =
     addresses.length > 4 ? [...addresses.slice(0, 3), `${addresses.length - 3} more hosts`] : addresses;
-  const where = `${shown.join(', ')}${isLocal ? " on each agent's host, and from no other machine" : ''}`;
+  const where = `${shown.join(', ')}${isLocal ? " on each agent's host, and from nowhere else" : ''}`;
   return `${printable(`${service}: port ${containerPort}${protocol === 'udp' ? '/udp' : ''} is published at ${where}${isConfirmed ? '' : ', if that is free'}`)}\n`;
 }
 
