@@ -419,6 +419,10 @@ function makeTable(
       const container = containers.get(taskProcess(task));
       return container && containers.imageDigest(container);
     },
+    unkeptVolumesOf: (task) => {
+      const container = containers.get(taskProcess(task));
+      return container === undefined ? [] : containers.unkeptVolumes(container);
+    },
     imageHealthcheckOf: (task) => {
       const container = containers.get(taskProcess(task));
       return container && containers.imageHealthcheck(container);

@@ -209,6 +209,7 @@ export interface StatusUpdate extends TaskRef, Status {
   /** Absent in the host's network. */
   readonly networks?: readonly mesos.NetworkInfo[];
   readonly imageDigest?: string;
+  readonly unkeptVolumes?: readonly string[];
   /** Absent for a command task. */
   readonly executorId?: ExecutorId;
   readonly restarts?: RestartReport;

@@ -206,7 +206,9 @@ export {
   filledMountLabel,
   findFilledMounts,
   findImageDigest,
+  findUnkeptVolumes,
   imageDigestLabel,
+  unkeptVolumeLabel,
 } from './mesos/image-labels.js';
 export { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec } from './containers/spec.js';
 export {

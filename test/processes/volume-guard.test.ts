@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Launch } from '../../lib/agent/link.js';
-import type { VolumeUse } from '../../lib/wire/index.js';
+import { ORCHESTRATOR_ID } from '../../lib/base/index.js';
+import { sharedVolumeLabel, type VolumeUse } from '../../lib/wire/index.js';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { launch, statesOf, type LaunchOptions } from '../support/agent/launches.js';
 import { WAIT_MS, ending, linesOf, restarted, written } from '../support/agent/limited-tasks.js';
@@ -58,6 +59,20 @@ describe('a launch whose volume has a user', () => {
     letGo('a1');
     await written(rig, 'a2');
     assert.equal(rig.read('a2', 'data/log'), 'begin a1\nend a1\nbegin a2\n');
+  });
+
+  it('waits for a user of a shared volume only if that has the same lock, and fails if the volume is gone', async () => {
+    const share = (id: string, lock: string, volumes = volume('s')): Launch => {
+      const labels = { labels: [sharedVolumeLabel({ id: 's', path: 'data', readOnly: false, lock })] };
+      return write(id, { volumes, frameworkId: ORCHESTRATOR_ID, task: { labels } });
+    };
+    for (const one of [share('s1', 'db'), share('s2', 'web')])
+      await eventually(() => statesOf(rig.master, one).includes('RUNNING'), WAIT_MS);
+    assert.equal(await waits(share('s3', 'db')), 'Waiting for volume s, which task s1 still uses');
+    assert.match(
+      (await ending(rig, share('s4', 'cache', []))).message,
+      /the shared volume s no longer exists/,
+    );
   });
 
   it('can be killed while it waits, and leaves the volume to the next one alone', async () => {

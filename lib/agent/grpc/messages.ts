@@ -1,5 +1,11 @@
 import type { ErrorCode, TepuiError } from '../../base/index.js';
-import { AGENT_PROTOCOL, imageDigestLabel, mesosCodecs, restartReportLabels } from '../../wire/index.js';
+import {
+  AGENT_PROTOCOL,
+  imageDigestLabel,
+  unkeptVolumeLabel,
+  mesosCodecs,
+  restartReportLabels,
+} from '../../wire/index.js';
 import type * as wire from '../../wire/index.js';
 import type { AgentMessage, MasterMessage } from '../link.js';
 import { runOf, type Exit, type Registration, type StatusUpdate } from '../types.js';
@@ -76,6 +82,7 @@ function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
   const labels = [
     ...((update.restarts && restartReportLabels(update.restarts).labels) ?? []),
     ...(update.imageDigest === undefined ? [] : [imageDigestLabel(update.imageDigest)]),
+    ...(update.unkeptVolumes ?? []).map(unkeptVolumeLabel),
   ];
   return {
     task_id: { value: update.taskId },

@@ -90,6 +90,10 @@ export class ImageIsolator implements Isolator {
     return this.provisions.get(container)?.image.digest ?? readRecord(this.bundleOf(container))?.digest;
   }
 
+  unkeptVolumes(container: Container): readonly string[] | undefined {
+    return hasImage(infoOf(container)) ? readRecord(this.bundleOf(container))?.unkeptVolumes : undefined;
+  }
+
   imageHealthcheck(container: Container): ImageHealthcheck | undefined {
     return hasImage(infoOf(container)) ? readRecord(this.bundleOf(container))?.healthcheck : undefined;
   }

@@ -29,6 +29,7 @@ import { ociConfig, ociProcess, processJson, type OciInput } from './runtime/oci
 import { INIT_PATH, checkSysctls, findInit, shmMbOf, stopOf, tmpfsData } from './runtime/options.js';
 import type { ContainerSettings } from './settings.js';
 import { findRuntime } from './tools.js';
+import { unkeptVolumes } from './unkept-volumes.js';
 
 export interface RuntimeOptions {
   readonly bundles: Bundles;
@@ -109,6 +110,10 @@ export class RuntimeIsolator implements Isolator {
       tmpfs: spec.tmpfs.map((one) => tmpfsData(one, limitOf(container, 'mem'))),
       digest,
       healthcheck: config.healthcheck,
+      unkeptVolumes: unkeptVolumes(config.volumes ?? [], [
+        ...binds.map(({ target }) => target),
+        ...spec.tmpfs.map((one) => one.path),
+      ]),
       process: ociProcess(program, order, capabilitiesOf(spec, order.uid ?? 0), spec.privileged),
       imageEnv,
       hostVariables: ofHost,

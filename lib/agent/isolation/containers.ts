@@ -71,6 +71,10 @@ export class Containers {
     return this.options.isolators.flatMap((isolator) => isolator.imageObstacle?.() ?? [])[0];
   }
 
+  unkeptVolumes(container: Container): string[] {
+    return this.options.isolators.flatMap((isolator) => isolator.unkeptVolumes?.(container) ?? []);
+  }
+
   imageDigest(container: Container): string | undefined {
     return this.options.isolators.flatMap((isolator) => isolator.imageDigest?.(container) ?? [])[0];
   }

@@ -55,6 +55,8 @@ export interface Isolator {
   networks?(container: Container): mesos.NetworkInfo[];
   /** The digest of the container's image. */
   imageDigest?(container: Container): string | undefined;
+  /** The paths at which its image declares a volume, and nothing is mounted. */
+  unkeptVolumes?(container: Container): readonly string[] | undefined;
   imageHealthcheck?(container: Container): ImageHealthcheck | undefined;
   /** Why this agent cannot run images now. */
   imageObstacle?(): string | undefined;

@@ -41,6 +41,7 @@ export interface LedgerOptions {
   readonly random: Random;
   /** The networks in which the task's container has an address. */
   readonly networksOf?: (task: TaskToRun) => readonly mesos.NetworkInfo[];
+  readonly unkeptVolumesOf?: (task: TaskToRun) => readonly string[];
   readonly imageDigestOf?: (task: TaskToRun) => string | undefined;
 }
 
@@ -123,6 +124,8 @@ export class TaskLedger {
     const run = runOfTask(task.record.task);
     const networks = this.options.networksOf?.(task.record.task) ?? [];
     const imageDigest = (task.imageDigest ??= this.options.imageDigestOf?.(task.record.task));
+    const isService = task.record.task.restartPolicy !== undefined;
+    const unkeptVolumes = (isService && this.options.unkeptVolumesOf?.(task.record.task)) || [];
     const update = {
       ...task.ref,
       ...status,
@@ -132,6 +135,7 @@ export class TaskLedger {
       ...(launchRevision === undefined ? {} : { launchRevision }),
       ...(networks.length === 0 ? {} : { networks }),
       ...(imageDigest === undefined ? {} : { imageDigest }),
+      ...(unkeptVolumes.length === 0 ? {} : { unkeptVolumes }),
       ...(run === undefined ? {} : { executorId: run.executorId }),
       ...(restarts && { restarts: restartReport(restarts) }),
     };

@@ -196,10 +196,11 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
       ? is('failed', `${failure}; the rollback failed too: ${deployment.message}`)
       : is('pending', `${failure}; rolling back`);
   }
+  const unkept = service.problems.find(({ kind }) => kind === 'unkept-data');
   if (state === 'complete')
     return is(
       'complete',
-      `version ${version} is deployed, ${counts}${updated < desired && deployment?.message ? `; ${deployment.message}` : ''}`,
+      `version ${version} is deployed, ${counts}${unkept ? `; ${unkept.message}` : ''}${updated < desired && deployment?.message ? `; ${deployment.message}` : ''}`,
     );
   if (state === 'failed') return is('failed', `version ${version} failed: ${deployment?.message}`);
   // The idle side of a blue/green deployment gets no traffic, so it is not counted as `updated`.

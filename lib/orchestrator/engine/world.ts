@@ -32,6 +32,8 @@ export interface TaskFacts {
   readonly restarts?: Restarts | null;
   /** Of the image that it runs, once its agent has said so. */
   readonly imageDigest?: string;
+  /** Where that image declares a volume, and nothing is mounted. */
+  readonly unkeptVolumes?: readonly string[];
 }
 
 export interface Restarts {

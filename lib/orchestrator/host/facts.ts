@@ -8,6 +8,7 @@ import {
   checkPassed,
   findImageDigest,
   findRestartReport,
+  findUnkeptVolumes,
   mesosCodecs,
   type mesos,
 } from '../../wire/index.js';
@@ -21,6 +22,7 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
   const { agentId, role, resources, launchedMs, stateMs, exit, message } = task;
   const network = container?.network_infos?.find(({ name }) => name !== undefined);
   const imageDigest = findImageDigest(status);
+  const unkeptVolumes = findUnkeptVolumes(status);
   return {
     id,
     agentId,
@@ -40,6 +42,7 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
     message,
     restarts: findRestartReport(status),
     ...(imageDigest !== undefined && { imageDigest }),
+    ...(unkeptVolumes.length > 0 && { unkeptVolumes }),
   };
 }
 

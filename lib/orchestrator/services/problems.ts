@@ -24,7 +24,7 @@ export function serviceProblems(world: World, evidence: Evidence): api.ServicePr
   const { instances, ready, desired } = evidence.status;
   const staying = instances.filter(({ draining }) => !draining);
   const inState = (state: string): Instances => staying.filter((one) => one.state === state);
-  return [
+  const urgent = [
     failedDeployment(evidence),
     crashes(evidence, staying),
     // Once they are replaced, they are no problem of this service.
@@ -38,6 +38,21 @@ export function serviceProblems(world: World, evidence: Evidence): api.ServicePr
       instances.filter(({ draining }) => draining),
     ),
   ].flat();
+  return urgent.length + evidence.status.waiting.length > 0 ? urgent : unkeptData(world, staying);
+}
+
+/** Docker would give each VOLUME of an image a directory that outlives the container. */
+function unkeptData(world: World, instances: Instances): api.ServiceProblem[] {
+  const taskIds = instances.find(({ current }) => current)?.task_ids ?? [];
+  const paths = [...new Set(taskIds.flatMap((id) => world.task(id)?.unkeptVolumes ?? []))];
+  if (paths.length === 0) return [];
+  return [
+    problem(
+      'unkept-data',
+      `its image declares a volume at ${paths.join(', ')}, but none is mounted, so data there is lost at each restart`,
+      'Mount a volume there, or list the path in `tmpfs` if its data need not last.',
+    ),
+  ];
 }
 
 function problem(kind: string, message: string, remedy = '', command = ''): api.ServiceProblem {

@@ -5,6 +5,8 @@ import type * as mesos from './index.js';
 export const FILLED_MOUNT_LABEL = 'tepui.fill-volume';
 /** On a TaskStatus. */
 const DIGEST_LABEL = 'tepui.image_digest';
+/** On a TaskStatus, once for each path at which the image declares a volume and nothing is mounted. */
+const UNKEPT_VOLUME_LABEL = 'tepui.unkept-volume';
 
 export interface FilledMount {
   /** The volume's `container_path`. */
@@ -32,4 +34,14 @@ export function imageDigestLabel(digest: string): mesos.Label {
 export function findImageDigest({ labels }: Pick<mesos.TaskStatus, 'labels'>): string | undefined {
   const digest = labels?.labels?.find(({ key }) => key === DIGEST_LABEL)?.value ?? '';
   return /^sha256:[0-9a-f]{64}$/.test(digest) ? digest : undefined;
+}
+
+export function unkeptVolumeLabel(path: string): mesos.Label {
+  return { key: UNKEPT_VOLUME_LABEL, value: path };
+}
+
+export function findUnkeptVolumes({ labels }: Pick<mesos.TaskStatus, 'labels'>): string[] {
+  return (labels?.labels ?? []).flatMap(({ key, value }) =>
+    key === UNKEPT_VOLUME_LABEL ? (value ?? []) : [],
+  );
 }

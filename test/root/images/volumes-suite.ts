@@ -42,7 +42,7 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
     fs.writeFileSync(path.join(project, name), content, { mode });
   }
 
-  async function apply(size?: string): Promise<void> {
+  async function apply(size?: string): Promise<string> {
     const common = { image, network_mode: 'host', stop_grace_period: '0s' };
     const server = { ...common, command: 'sleep 600', 'x-tepui': { update: { stableFor: 0.1 } } };
     const services = {
@@ -67,12 +67,12 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
     };
     const volumes = { data: size === undefined ? {} : { 'x-tepui': { size } } };
     put('compose.yaml', stringify({ services, volumes, configs: { motd: { content: '{{ hello' } } }));
-    await tepui('apply', '-f', file);
+    return tepui('apply', '-f', file);
   }
 
   before(async () => {
     await registry.start();
-    image = registry.push('app');
+    image = registry.push('app', '--config.volume=/var/db');
     master = await LoneMaster.in(scratch.path);
     await master.start();
     const containers = { registries: [{ host: REGISTRY, insecure: true, ...ACCOUNT }] };
@@ -95,13 +95,15 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
   });
 
   after(async () => {
-    await tepui('delete', '-f', file, '--volumes', '--yes').finally(async () => {
+    try {
+      await tepui('delete', '-f', file, '--volumes', '--yes');
+    } finally {
       client.operator.close();
       agent.child.kill('SIGKILL');
       await master.end();
       registry.stop();
       scratch.remove();
-    });
+    }
   });
 
   it('keep the owner that a job has set, and show all users the same files', async () => {
@@ -129,10 +131,14 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
     );
   });
 
-  it('replace only the service whose file has changed', async () => {
+  it("replace only the service whose file has changed, and say that its image's VOLUME is not kept", async () => {
     const db = await taskOf('db');
     put('app.conf', 'two\n');
-    await apply();
+    assert.match(
+      await apply(),
+      /shop\/web: .* is deployed.*declares a volume at \/var\/db, but none is mounted/,
+    );
+    assert.deepEqual((await client.healthy('shop/db')).problems, []);
     assert.deepEqual([await inside('web', 'cat /etc/app.conf'), await taskOf('db')], ['two\n', db]);
   });
 

@@ -148,7 +148,7 @@ describe("a Compose file's volumes and local files", () => {
     fs.symlinkSync('../run', path.join(path.dirname(put('src/sub/file')), 'link'));
     const { specs } = mounting('./src:/app:ro', '/app/node_modules');
     const app = unpacked(specs['web']!, '/app');
-    assert.deepEqual(fs.readdirSync(app, { recursive: true }).sort(), [
+    assert.deepEqual(fs.readdirSync(app, { recursive: true, encoding: 'utf8' }).sort(), [
       'blob',
       'empty',
       'node_modules',

@@ -20,6 +20,7 @@ export interface LaunchOptions {
   readonly executorVolumes?: readonly VolumeUse[];
   readonly authorized?: AuthorizedLaunch;
   readonly group?: string;
+  readonly frameworkId?: FrameworkId;
   readonly reportStarting?: boolean;
   /** Makes it a service's task. */
   readonly restart?: Partial<RestartPolicy>;
@@ -42,7 +43,7 @@ export function launch(master: MasterDouble, taskId: string, options: LaunchOpti
   const { taskInfo } = mesosCodecs;
   const plain = launchOf({
     kind: 'launch',
-    frameworkId: 'F1' as FrameworkId,
+    frameworkId: options.frameworkId ?? ('F1' as FrameworkId),
     task: authorized ? taskInfo.decode(withAuthorizedLaunch(taskInfo.encode(task), authorized)) : task,
     revision,
     frameworkUser: '',

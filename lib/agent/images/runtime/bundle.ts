@@ -29,6 +29,7 @@ export interface BundleRecord {
   readonly tmpfs?: readonly string[];
   /** Of the image. */
   readonly digest?: string | undefined;
+  readonly unkeptVolumes?: readonly string[];
   readonly healthcheck?: ImageHealthcheck | undefined;
   readonly process: OciProcess;
   readonly imageEnv: readonly string[];

@@ -13,6 +13,8 @@ export interface ImageConfig {
   readonly cmd: readonly string[];
   readonly workingDir: string;
   readonly stopSignal?: string | undefined;
+  /** The paths of its VOLUME lines. */
+  readonly volumes?: readonly string[] | undefined;
   readonly healthcheck?: ImageHealthcheck | undefined;
 }
 
@@ -37,6 +39,7 @@ const configSchema = z.object({
       Cmd: strings,
       WorkingDir: z.string().nullish(),
       StopSignal: z.string().nullish(),
+      Volumes: z.record(z.string(), z.unknown()).nullish().catch(null),
       Healthcheck: z
         .object({ Test: strings, Interval: amount, Timeout: amount, StartPeriod: amount, Retries: amount })
         .nullish()
@@ -123,7 +126,7 @@ export class Pull {
 }
 
 function imageConfig({ config }: z.output<typeof configSchema>): ImageConfig {
-  const { User, Env, Entrypoint, Cmd, WorkingDir, StopSignal, Healthcheck } = config ?? {};
+  const { User, Env, Entrypoint, Cmd, WorkingDir, StopSignal, Volumes, Healthcheck } = config ?? {};
   return {
     user: User ?? '',
     env: Env ?? [],
@@ -131,6 +134,7 @@ function imageConfig({ config }: z.output<typeof configSchema>): ImageConfig {
     cmd: Cmd ?? [],
     workingDir: WorkingDir ?? '',
     stopSignal: StopSignal ?? undefined,
+    ...(Volumes && { volumes: Object.keys(Volumes) }),
     ...(Healthcheck && { healthcheck: Healthcheck }),
   };
 }

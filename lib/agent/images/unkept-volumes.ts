@@ -1,0 +1,19 @@
+import path from 'node:path';
+
+/** Each status update repeats them. */
+const LIMITS = { paths: 4, characters: 200 } as const;
+
+/**
+ * The image's VOLUME paths that no mount covers. One beside a covered path is left out: whoever mounts MongoDB's
+ * `/data/db` has no use for `/data/configdb`.
+ */
+export function unkeptVolumes(declared: readonly string[], targets: readonly string[]): string[] {
+  const all = declared.map((one) => path.posix.resolve('/', one));
+  const isCovered = (one: string): boolean => targets.some((target) => `${one}/`.startsWith(`${target}/`));
+  const parents = new Set(all.filter(isCovered).map((one) => path.posix.dirname(one)));
+  parents.delete('/');
+  return all
+    .filter((one) => !isCovered(one) && !parents.has(path.posix.dirname(one)))
+    .slice(0, LIMITS.paths)
+    .map((one) => one.slice(0, LIMITS.characters));
+}
