@@ -83,6 +83,12 @@ describe("a Compose file's volumes and local files", () => {
     assert.deepEqual(after, before);
   });
 
+  it('keep a renamed volume that has its old name under x-tepui', () => {
+    const mounted = (key: string, volume: object) =>
+      read({ services: { db: { image, volumes: [`${key}:/1`] } }, volumes: { [key]: volume } }).specs;
+    assert.deepEqual(mounted('new', { 'x-tepui': { name: 'shop/volumes/old' } }), mounted('old', {}));
+  });
+
   it('pass on subpath, nocopy and tmpfs', () => {
     const volumes = [
       { type: 'volume', source: 'v', target: '/v', volume: { subpath: 'a/b', nocopy: true } },
@@ -117,6 +123,7 @@ describe("a Compose file's volumes and local files", () => {
         { services: { web: { ...web, deploy: { mode: 'global' } } }, volumes: { a_b: {} } },
         /a global service is on all/,
       ],
+      [{ services: { a: { image }, b: { image, volumes_from: ['a'] } } }, /a lists no volumes/],
       [{ services: { web: { image, volumes: ['/data'], scale: 2 } } }, /replicas cannot each have a volume/],
       [
         { services: { web: { image, volumes: ['/var/run/docker.sock:/s'] } } },

@@ -24,7 +24,13 @@ export function usesOf(frame: Frame, workload: Workload, trail: readonly string[
         'can name only a service of this project. Mount a volume with `external: true` instead',
       );
     if (other === undefined || name === key || trail.includes(name)) return [];
-    return usesOf(frame, other, [...trail, key])
+    const theirs = usesOf(frame, other, [...trail, key]);
+    if (theirs.length === 0 && trail.length === 0)
+      frame.error(
+        [...at, 'volumes_from', i],
+        `${name} lists no volumes, and those that only its image declares are not shared. Add their paths to its \`volumes\``,
+      );
+    return theirs
       .filter(({ mount }) => mount.type !== 'tmpfs')
       .map((use) => ({ ...use, readOnly: use.readOnly || mode === 'ro' }));
   });
