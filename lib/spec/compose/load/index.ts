@@ -12,7 +12,7 @@ import { spelling } from './readers.js';
 import { childAt, nearest, toPlain, type Origin, type Tree } from './tree.js';
 import { interpolateTree, parseTrees } from './yaml.js';
 
-export { LOCAL_FILES, NO_FILES, type FileFacts, type ProjectFiles } from './files.js';
+export { LOCAL_FILES, type FileFacts, type ProjectFiles } from './files.js';
 export type { LoadedProject, Place, ProjectOptions } from './loaded.js';
 export type * from './project.js';
 export { defaultFiles, isComposeFile, isComposeText } from './recognize.js';
