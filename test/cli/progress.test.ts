@@ -47,6 +47,13 @@ describe('following a deployment', () => {
     assert.match(status(), /^complete 0: version 2 is deployed/);
   });
 
+  it('says that an instance fails its health check', async () => {
+    cluster.apply(web(SICK));
+    await cluster.run(1_000);
+    cluster.update(cluster.live()[0]!, { healthy: false });
+    assert.match(follow({ version: 1 })(), /^pending 0: .* running; 1 instance fails its health check$/);
+  });
+
   it('a version that awaits promotion is pending while the leader hears none of its instances', async () => {
     cluster.apply(web());
     await cluster.healthy(name);

@@ -6,6 +6,7 @@ import { promoteWrites, restartWrites, scaleWrites, undoWrites } from '../../lib
 import { markSucceeded } from '../../lib/orchestrator/jobs/commands.js';
 import { Draft } from '../../lib/orchestrator/jobs/draft.js';
 import { desiredOf, runsOf } from '../../lib/orchestrator/jobs/records.js';
+import { JobView } from '../../lib/orchestrator/jobs/views.js';
 import { parseSpec } from '../../lib/spec/index.js';
 import type { api } from '../../lib/wire/index.js';
 import { ModelCluster, type ModelTask } from './support/model-cluster.js';
@@ -121,6 +122,15 @@ describe('the dependencies of a service', () => {
       apply([web(2)]);
       await migration();
       assert.deepEqual(migrations(), [1, 1]);
+    });
+
+    it('a job whose deployment has yet to start it is waiting', async () => {
+      apply([service('db', SICK), migrate(1), web(1, { dependsOn: ['db', 'job:migrate'] })]);
+      await cluster.run(5_000);
+      assert.equal(
+        new JobView(cluster.truth, desiredOf(cluster.truth, 'migrate')!).status(false).state,
+        'waiting',
+      );
     });
 
     it('an apply refuses a missing dependency, a cycle, and the removal of what a job needs', () => {

@@ -52,10 +52,11 @@ export function startHint({ name, stop }: Service): string {
   return `\`tepui services start ${name}\` starts ${what}`;
 }
 
-function obstacles({ waiting, lastFailure, deployment, version }: Service): string[] {
+function obstacles({ waiting, lastFailure, deployment, version, problems }: Service): string[] {
   const failed = lastFailure?.version === version && lastFailure.timeMs >= (deployment?.startedMs ?? 0);
   return [
     ...waiting.map(({ reason }) => reason),
+    ...problems.flatMap(({ kind, message }) => (kind === 'unhealthy' ? message : [])),
     ...(failed ? [`${lastFailure.taskId} failed: ${lastFailure.message || lastFailure.state}`] : []),
   ];
 }

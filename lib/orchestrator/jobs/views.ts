@@ -158,7 +158,8 @@ export class JobView {
     if (paused) return 'paused';
     if (this.spec.schedule !== undefined)
       return this.state.schedule?.nextMs === null ? 'finished' : 'scheduled';
-    if (isOneOff(this.spec)) return this.state.onceHash === null ? 'waiting' : 'finished';
+    if (isOneOff(this.spec))
+      return this.state.onceHash === null || this.runs.length === 0 ? 'waiting' : 'finished';
     return 'idle';
   }
 
