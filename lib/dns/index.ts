@@ -6,7 +6,7 @@ export { isOwnAddress, subnetMatcher } from './addresses.js';
 export { ServiceNames } from './service-names.js';
 export type { Endpoint } from './zone.js';
 export {
-  defaultRole,
+  withDefaultRoles,
   groupOf,
   inGroup,
   instanceHostName,

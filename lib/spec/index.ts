@@ -11,7 +11,7 @@ export type { Lookup } from './lookups.js';
 export { groupOf, inGroup, instanceHostName, looksPublic } from './host-names.js';
 export { identityOf, parseSpec, shapeOfKind, type Spec } from './parse.js';
 export { mostInstances, type ServiceInput, type ServiceSpec } from './service.js';
-export { defaultRole } from './workload.js';
+export { withDefaultRoles } from './names.js';
 export {
   decodeSpec,
   encodeSpec,

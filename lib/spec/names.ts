@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { roleFault } from '../resources/index.js';
 import { dependency, line } from './fields.js';
-import { refuseRepeats, type Refuse } from './workload.js';
+import { defaultRole, refuseRepeats, type Refuse } from './workload.js';
 
 /** As in lib/wire, which this module cannot import. */
 export const CLUSTER_NETWORK = 'cluster';
@@ -66,4 +66,10 @@ export function checkNameFields(
   refuseRepeats(spec.aliases ?? [], (i) => ['aliases', i], refuse);
   if (spec.allowFrom?.anyRole === true && spec.allowFrom.roles !== undefined)
     refuse(['allowFrom', 'roles'], 'does not go with anyRole: remove one');
+}
+
+/** Sorted. The roles of specs without `role` admit each other: their author has asked for no wall between a service and its database. */
+export function withDefaultRoles(roles: readonly string[]): string[] {
+  const defaults = [defaultRole(false), defaultRole(true)];
+  return [...new Set(roles.flatMap((one) => (defaults.includes(one) ? defaults : [one])))].sort();
 }

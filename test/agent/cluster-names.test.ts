@@ -53,6 +53,10 @@ describe('names in the cluster network', () => {
     );
   });
 
+  it('never give localhost to a service', () => {
+    assert.equal(resolver([inNetwork('localhost', 1)])('localhost'), '127.0.0.1');
+  });
+
   it('include aliases, which take no name from a service', () => {
     const resolve = resolver([
       inNetwork('shop/db', 1, [], { aliases: ['db_1', 'cache'] }),

@@ -34,6 +34,33 @@ describe('applying specs', () => {
     );
   });
 
+  it('warns of entries of allowFrom.services that admit nobody', () => {
+    apply([
+      { name: 'shop/cli', role: 'shop' },
+      { name: 'other/cli', role: 'other' },
+    ]);
+    const services = ['shop/cli', 'other/cli', 'cli', 'typo', 'job:later'];
+    const spec = parseSpec({
+      name: 'shop/web',
+      role: 'shop',
+      command: 'run',
+      network: 'cluster',
+      allowFrom: { services },
+    });
+    cluster.call((situation) => {
+      const [planned] = planApply(situation, { specs: [{ spec }], remove: [], prune: false, manager: '' });
+      assert.deepEqual(
+        planned!.warnings.map(({ text }) => text),
+        [
+          'other/cli has the role other, and cannot connect; add that to allowFrom.roles',
+          'there is no service cli; write the whole name, shop/cli',
+          'there is no service typo that you may read; check its spelling',
+        ],
+      );
+      return [];
+    });
+  });
+
   it('pruning deletes only what has the same manager', () => {
     apply([{ name: 'a' }, { name: 'b' }, { kind: 'job', name: 'c' }]);
     apply([{ name: 'd' }], { manager: 'marathon' });

@@ -9,6 +9,7 @@ import type { DesiredJob } from '../jobs/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
 import { keyed, type Problem, type Spec } from '../../spec/index.js';
+import { admissionWarnings } from './admission-warnings.js';
 import { checkExpected, isScaling, type Expectation } from './conflicts.js';
 import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
 import { faultsOf } from './faults.js';
@@ -198,6 +199,7 @@ function planSpec(
   const warnings = [
     ...(isTakeover ? [takeoverWarning(before.manager, manager)] : []),
     ...(job?.warnings ?? []),
+    ...admissionWarnings(proposal, spec),
   ];
   const planned = (action: string, version: number, writes: readonly Write[], restarts = false): Planned => ({
     change: { kind, name, action, version, before_json, after_json, restarts, ...effects },

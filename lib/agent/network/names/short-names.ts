@@ -4,9 +4,10 @@ import {
   instanceHostName,
   looksPublic,
   serviceLabels,
+  withDefaultRoles,
   type Endpoint,
 } from '../../../dns/index.js';
-import { withDefaultRoles, type Identity, type Service } from './view.js';
+import type { Identity, Service } from './view.js';
 
 interface Entry {
   readonly role: string;

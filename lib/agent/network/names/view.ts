@@ -1,7 +1,7 @@
 // What the catalogue and the agent's own tasks say about the cluster network.
 import { isIPv4 } from 'node:net';
 import { numberToIpv4, parseSubnet, subnetHas } from '../../../base/index.js';
-import { defaultRole } from '../../../dns/index.js';
+import { withDefaultRoles } from '../../../dns/index.js';
 import type { api } from '../../../wire/index.js';
 
 /** Who a task is. */
@@ -54,9 +54,6 @@ export interface Ranges {
   /** This agent's. */
   readonly subnet: string;
 }
-
-/** What a spec without `role` gets. Its author has asked for no wall between a service and its database. */
-const DEFAULT_ROLES = [defaultRole(false), defaultRole(true)];
 
 /** The services that have a virtual address. An address in the agent's own subnet counts only if `tasks` confirm it. */
 export function clusterServices(
@@ -135,12 +132,6 @@ export function otherGroups(
 
 export function isOfService({ name }: Identity): boolean {
   return name !== '' && !name.startsWith('job:');
-}
-
-export function withDefaultRoles(roles: readonly string[]): string[] {
-  return [
-    ...new Set(roles.flatMap((role) => (DEFAULT_ROLES.includes(role) ? DEFAULT_ROLES : [role]))),
-  ].sort();
 }
 
 export function admits(service: Group, { role, name }: Identity): boolean {
