@@ -37,7 +37,7 @@ export function hostRuleset(
     elements: new Map(tasks.map((one) => [`"${one.cgroup}"`, `goto ${clientChain(ruleset, groups, one)}`])),
     edition: tasks.map(({ inode }) => inode).join(),
   });
-  chains.set('judge', [
+  chains.set('access', [
     ...ALREADY_JUDGED,
     // A published port.
     'ct status dnat accept',
@@ -48,9 +48,9 @@ export function hostRuleset(
   chains.set('output', [
     'type filter hook output priority filter',
     `ip daddr ${range} ip daddr ${isRouterOrHost(subnetPrefix)} accept`,
-    `ip daddr { ${range}, ${virtualRange} } goto judge`,
+    `ip daddr { ${range}, ${virtualRange} } goto access`,
     // Other agents would take a task's datagram for tunnel traffic, with any source inside.
-    ...(mode === 'vxlan' ? [`udp dport ${port} goto judge`] : []),
+    ...(mode === 'vxlan' ? [`udp dport ${port} goto access`] : []),
   ]);
   return ruleset;
 }

@@ -23,7 +23,7 @@ export class HostTable extends KeptTable {
   /** As `update`, and also where a firewall's reload has removed the table. */
   async review(): Promise<void> {
     const listed = await this.router.host.nft([`list chain ${this.name} output`]).catch(() => '');
-    this.isLost ||= !listed.includes('goto judge');
+    this.isLost ||= !listed.includes('goto access');
     await this.update();
   }
 
