@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { hasEnded } from '../../client/internal/index.js';
 import type { mesos } from '../../wire/index.js';
 import { Agenda } from './agenda.js';
@@ -72,6 +73,9 @@ export class Engine {
   changed(changes: Changes): void {
     // The times in these changes may be from after a step of the clock.
     if (this.isConnected) this.world.stopwatch.read(this.ports.clock);
+    // The allocator does not know who is in the cluster network.
+    for (const [id, agent] of changes.agents)
+      if (!isDeepStrictEqual(agent?.network, this.world.agent(id)?.network)) this.planner.agentChanged(id);
     // The engine's own records concern no core.
     const isOwn = ([key]: Changes['records'][number]): boolean =>
       key === waitingKey(ownerOfKey(key)) || key === failuresKey(ownerOfKey(key));

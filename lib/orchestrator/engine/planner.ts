@@ -84,6 +84,12 @@ export class Planner {
     this.reviewSoon();
   }
 
+  /** In a way that the allocator does not report. */
+  agentChanged(agentId: string): void {
+    this.rooms.markChanged(agentId);
+    this.stirred();
+  }
+
   stirred(): void {
     this.isStirred = true;
     if (this.demands.size > 0) this.wake();

@@ -49,6 +49,10 @@ export class Rooms {
     return (this.sortedIds ??= [...this.rooms.keys()].sort());
   }
 
+  markChanged(agentId: string): void {
+    if (this.rooms.has(agentId)) this.changed.add(agentId);
+  }
+
   /** The agents that have changed since the last call. */
   takeChanged(): ReadonlySet<string> {
     const { changed } = this;

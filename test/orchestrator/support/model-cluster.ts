@@ -72,6 +72,13 @@ export class ModelCluster {
     this.setAgent({ ...this.agents.get(id)!, ...changes });
   }
 
+  /** The allocator does not hear of this. */
+  setNetwork(id: string, network: NonNullable<AgentFacts['network']>): void {
+    const agent = { ...this.agents.get(id)!, network };
+    this.agents.set(id, agent);
+    this.publish({ agents: [[id, agent]] }, false);
+  }
+
   setReachable(agentId: string, reachable: boolean): void {
     this.changeAgent(agentId, { status: reachable ? 'connected' : 'unreachable' });
     for (const task of this.live().filter(({ facts }) => facts.agentId === agentId)) {
@@ -231,10 +238,10 @@ export class ModelCluster {
     this.publish({ agents: [[agent.id, agent]] });
   }
 
-  private publish(some: Partial<Changes>): void {
+  private publish(some: Partial<Changes>, concernsAllocator = true): void {
     const changes = { records: [], tasks: [], agents: [], ...some };
     this.truth.apply(changes);
-    this.leader.changed(changes);
+    this.leader.changed(changes, concernsAllocator);
     for (const observer of this.observers) observer();
   }
 }

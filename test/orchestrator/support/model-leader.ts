@@ -85,9 +85,10 @@ export class ModelLeader {
     this.offers.clear();
   }
 
-  changed(changes: Changes): void {
+  changed(changes: Changes, concernsAllocator = true): void {
     if (this.state !== 'leading') return;
     this.unsent.push(changes);
+    if (!concernsAllocator) return this.deliver(() => {});
     for (const [id, agent] of changes.agents)
       if (agent?.status !== 'connected' || agent.mode !== 'active') this.rescind(id);
     const ended = changes.tasks.filter(([, task]) => task?.terminal === true);
