@@ -1,6 +1,5 @@
 // Entries of `allowFrom.services` that admit nobody. Checks come from the host, so no rollout would notice.
-import type { Problem } from '../../documents/index.js';
-import { JOB_PREFIX, groupOf, withDefaultRoles, type Spec } from '../../spec/index.js';
+import { JOB_PREFIX, groupOf, withDefaultRoles, type Problem, type Spec } from '../../spec/index.js';
 import { ownerOf, type Kind } from '../engine/records.js';
 import { standing, type Proposal } from './references.js';
 

@@ -15,6 +15,8 @@ const LIBRARIES = [
   'libxml2',
   'libldap-2.5-0',
   'libpcre2-8-0',
+  'libreadline8',
+  'libssl3',
   'tzdata',
   'libjemalloc2',
   'liblzf1',
