@@ -79,6 +79,19 @@ describe("a service's volume on agents that run as root and enforce limits", fun
     await backUp();
   });
 
+  it('is imported and moved with more than its size if it is shared and unlimited', async () => {
+    const archive = path.join(cluster.dev.dir, 'db.tar');
+    await cluster.succeeds(`volumes export db 0 -f ${archive}`);
+    await cluster.operator.services.apply([
+      { name: 'open', shared: true, volumes: [{ path: 'data', size: 1, unlimited: true }] },
+    ]);
+    await cluster.healthy('open');
+    await cluster.succeeds('services move open 0');
+    await cluster.succeeds(`volumes import open 0 -f ${archive} --yes`);
+    await cluster.succeeds('services move open 0');
+    assert.ok(fs.readFileSync(await cluster.file('open', 'blob')).equals(BLOB));
+  });
+
   it('stops its instance when it holds more than its size, until it has grown', async () => {
     fs.writeFileSync(await cluster.file('db', 'more'), BLOB);
     await eventually(
