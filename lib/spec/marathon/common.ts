@@ -170,8 +170,13 @@ export function withoutNulls(value: unknown, depth = 0): unknown {
 
 /** The paths of problems are in Marathon's terms. */
 export type Translated =
-  | { readonly spec: ServiceSpec; readonly problems?: never }
-  | { readonly spec?: never; readonly problems: readonly Problem[] };
+  | {
+      readonly spec: ServiceSpec;
+      /** What was accepted, but has no effect or another one than in Marathon. */
+      readonly warnings?: readonly Problem[];
+      readonly problems?: never;
+    }
+  | { readonly spec?: never; readonly warnings?: never; readonly problems: readonly Problem[] };
 
 /** Marathon's field for each key of a spec that has another name there. `key[]` is for a list with the same items. */
 export type FieldNames = Readonly<Record<string, KeyPath>>;

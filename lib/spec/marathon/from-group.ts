@@ -82,11 +82,12 @@ export function readGroup(json: unknown): GroupContent {
 /** The app's service with the dependencies of its groups, or its problems at their places in the group. */
 export function fromGroupApp(
   app: GroupApp,
-  { spec, problems }: Translated = fromApp(app.json, app.group),
+  { spec, warnings = [], problems }: Translated = fromApp(app.json, app.group),
 ): Translated {
   if (spec === undefined) return { problems: below(app.at, problems) };
   if (!isInGroup(spec.name, app.group)) return { problems: [outside(app.at, app.group)] };
-  return { spec: { ...spec, dependsOn: [...new Set([...spec.dependsOn, ...app.dependencies])] } };
+  const dependsOn = [...new Set([...spec.dependsOn, ...app.dependencies])];
+  return { spec: { ...spec, dependsOn }, warnings: below(app.at, warnings) };
 }
 
 /** The result replaces each dependency of a spec on a group by dependencies on the group's services, out of `names`. */
