@@ -184,7 +184,7 @@ describe('the load balancer with a real HAProxy', () => {
 
   it('lets no route choose an address that is wider than its own', async () => {
     await balancer.apply([onAddress('sly', '0.0.0.0', port + 10)]);
-    assert.match(plan.conflicts.join(), /sly is not routed: .*it listens only on 127.0.0.1/);
+    assert.match(plan.conflicts.join(), /sly is not routed: .*listens only on 127.0.0.1/);
   });
 
   it('on demand, serves other ports while a program has the shared one, and takes that once it is free', async () => {

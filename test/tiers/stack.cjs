@@ -1,4 +1,4 @@
-// `npm test -- stack`: the cluster network on three hosts: a stack with PostgreSQL, access rules and faults. Needs root on Debian 12.
+// `npm test -- stack`: the cluster network on three hosts: a stack with PostgreSQL, Compose projects, access rules and faults. Needs root on Debian 12.
 const { common, under } = require('./options.cjs');
 
 module.exports = { ...common, spec: [under('stack')], slow: 600_000 };

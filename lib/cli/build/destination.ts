@@ -81,7 +81,7 @@ function otherRegistry(name: string, io: CliIo): Destination {
         if (/manifest unknown|name unknown|: not found$/i.test(fault)) return null;
         faults.push(`${program}: ${fault}`);
       }
-      const advice = `cannot ask which image ${image} is; that needs skopeo or Docker's buildx, and a login. With --build it is not asked`;
+      const advice = `cannot look up the last push of ${image}; that needs skopeo or Docker's buildx, and a login. --build does without it`;
       throw new TepuiError('BUILD_FAILED', [advice, ...faults].join('\n       '));
     },
     push: (builder, repository, scratch) => builder.push(`${name}/${repository}:${TAG}`, scratch),

@@ -113,7 +113,7 @@ function lb(context: Context<LbFlags>): Promise<number> {
     if (print === true) {
       const services = (await operator.invoke(discoveryService.methods.list, {})).services.flatMap(selected);
       const config = renderConfig(
-        planOf(services, { sharedPort: port, onDemand }),
+        planOf(services, { host, sharedPort: port, onDemand }),
         listen.replace(/:\d+$/, ''),
         null,
       );

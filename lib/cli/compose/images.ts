@@ -101,7 +101,7 @@ async function build(
   } catch (cause) {
     if (!(cause instanceof TepuiError)) throw cause;
     const [line] = composeLines(source, [{ path: need.at, text: cause.message }]);
-    throw new TepuiError(cause.code, `${line}\n       No service was changed.`, { cause });
+    throw new TepuiError(cause.code, line!, { cause });
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }

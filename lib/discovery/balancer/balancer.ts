@@ -6,7 +6,7 @@ import type { api } from '../../wire/index.js';
 import type { Certificates } from './certificates.js';
 import { SERVER_OPTIONS, renderConfig, serverName, type Listener } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
-import { listenerKey, planOf, type Plan } from './plan.js';
+import { listenerKey, mayListenOn, planOf, type Plan } from './plan.js';
 import { routesOf as serviceRoutes } from './routes.js';
 
 export interface BalancerOptions {
@@ -41,6 +41,7 @@ export class Balancer {
     const { haproxy, listen, https, onDemand, onApplied } = this.options;
     if (!haproxy.running) this.applied = null;
     const plan = planOf(services, {
+      host: parseAddress(listen).host,
       sharedPort: parseAddress(listen).port,
       httpsPort: https?.port,
       onDemand,
@@ -92,14 +93,11 @@ export class Balancer {
     const wanted = [...routes, ...(routes.some(({ tls }) => tls !== undefined) ? common : [])];
     const obstacles = new Map<string, string>();
     for (const [key, { port, address }] of new Map(wanted.map((one) => [listenerKey(one), one]))) {
-      if (own.has(key)) continue;
+      if (own.has(key) || !mayListenOn(address, host)) continue;
       // A port that moves to another address is closed first, and can be tried at the next call.
-      const why =
-        address !== undefined && !mayListenOn(address, host)
-          ? `it listens only on ${host}`
-          : held.some((one) => one.port === port)
-            ? 'it has that port on another address'
-            : await listenFault(address ?? host, port);
+      const why = held.some((one) => one.port === port)
+        ? 'it has that port on another address'
+        : await listenFault(address ?? host, port);
       const where = address === undefined ? `port ${port}` : `port ${port} of ${address}`;
       if (why !== null) obstacles.set(key, `the load balancer cannot listen on ${where} (${why})`);
     }
@@ -149,13 +147,6 @@ function routesOf({ frontends, https }: Plan): string {
 
 function listenersOf({ frontends, https }: Plan): Listener[] {
   return [...frontends, ...(https === undefined ? [] : [{ port: https.port }])];
-}
-
-/** A route may narrow where the load balancer listens, and never widen it. */
-function mayListenOn(address: string, own: string): boolean {
-  return (
-    own === '0.0.0.0' || own === '::' || address === own || address === '::1' || address.startsWith('127.')
-  );
 }
 
 const LISTEN_FAULTS: Readonly<Record<string, string>> = {

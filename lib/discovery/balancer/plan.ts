@@ -79,12 +79,22 @@ interface Claims {
 }
 
 export interface PlanOptions {
+  /** The load balancer's own address. Default: all. */
+  readonly host?: string;
   readonly sharedPort: number;
   readonly httpsPort?: number | undefined;
   /** Those two are open only while a route needs them, and are otherwise free for a service's own `lb.port`. */
   readonly onDemand?: boolean | undefined;
   /** Why the load balancer cannot listen there, by `listenerKey`. */
   readonly obstacles?: ReadonlyMap<string, string>;
+}
+
+/** A route may narrow where the load balancer listens, and never widen it. */
+export function mayListenOn(address: string | undefined, own: string): boolean {
+  if (address === undefined) return true;
+  return (
+    own === '0.0.0.0' || own === '::' || address === own || address === '::1' || address.startsWith('127.')
+  );
 }
 
 export function listenerKey({ port, address }: Pick<Frontend, 'port' | 'address'>): string {
@@ -126,7 +136,7 @@ export function planOf(services: Iterable<api.DiscoveredService>, options: PlanO
 /** `httpsPort` is undefined if no HTTPS is served. */
 function claimPorts(
   services: Iterable<api.DiscoveredService>,
-  { sharedPort, httpsPort, onDemand = false, obstacles = new Map() }: PlanOptions,
+  { host = '0.0.0.0', sharedPort, httpsPort, onDemand = false, obstacles = new Map() }: PlanOptions,
 ): { claimed: Map<number, Claims>; httpsPort: number | undefined; outcomes: Outcome[] } {
   const claimed = new Map<number, Claims>(onDemand ? [] : [[sharedPort, { mode: 'http', routes: [] }]]);
   const outcomes: Outcome[] = [];
@@ -138,7 +148,9 @@ function claimPorts(
     const { service, portName, port, address, mode } = route;
     const taken = claimed.get(port) ?? { mode, address, routes: [] };
     const wantsHttps = route.tls !== undefined && httpsPort !== undefined;
-    const obstacle = obstacles.get(listenerKey(route));
+    const obstacle = mayListenOn(address, host)
+      ? obstacles.get(listenerKey(route))
+      : `the load balancer listens only on ${host}`;
     const fault = !route.isSafe
       ? 'it has characters that are not allowed'
       : port === httpsPort && servesHttps

@@ -102,7 +102,7 @@ describe('Compose projects on three hosts', () => {
       JSON.stringify({ auths: { [address]: { auth: btoa(`${username}:${password}`) } } }),
     );
     const access = `--dest-cert-dir ${inSite('certs')} --dest-authfile ${inSite('auth.json')}`;
-    for (const name of ['nginx', 'app', 'postgres-password', 'redis'])
+    for (const name of ['nginx', 'app', 'postgres-password', 'redis', 'registry'])
       await control.sh(
         `skopeo copy -q ${access} oci:${process.env['IMAGES']}:${name} docker://${address}/${name}:1`,
       );
@@ -110,17 +110,17 @@ describe('Compose projects on three hosts', () => {
 
   before(async () => {
     hasFailed = true;
+    const registriesConf = path.join(control.dir, '.config/containers/registries.conf');
+    fs.mkdirSync(path.dirname(registriesConf), { recursive: true });
     fs.cpSync(PROJECTS, inSite('projects'), { recursive: true });
     fs.copyFileSync('/bin/busybox', inSite('projects/pages/web/busybox'));
     const storage = `[storage]\ndriver = "vfs"\ngraphroot = "${inSite('graph')}"\nrunroot = "${inSite('run')}"\n`;
     fs.writeFileSync(inSite('storage.conf'), storage);
     fs.writeFileSync(inSite('containers.conf'), '[engine]\nruntime = "runc"\n');
-    fs.writeFileSync(
-      inSite('registries.conf'),
-      '[[registry]]\nlocation = "127.0.0.1:5000"\ninsecure = true\n',
-    );
+    fs.writeFileSync(registriesConf, '[[registry]]\nlocation = "127.0.0.1:5000"\ninsecure = true\n');
     Object.assign(process.env, {
-      CONTAINERS_REGISTRIES_CONF: inSite('registries.conf'),
+      CONTAINERS_REGISTRIES_CONF: registriesConf,
+      PATH: `${path.resolve(process.env['IMAGES']!, '../bin')}:${process.env['PATH']}`,
       BUILD_TOKEN: 'from-the-environment',
       DOCKER_HOST: `unix://${inSite('engine.sock')}`,
       CONTAINERS_STORAGE_CONF: inSite('storage.conf'),
@@ -345,9 +345,23 @@ describe('Compose projects on three hosts', () => {
       );
       await apply('keys', ' --build --builder buildah');
       const { image } = (await site.operator.services.get('keys/tool')).spec!;
-      assert.match(await control.sh(`skopeo inspect docker://${image}`), /"team": "tools"/);
+      assert.match(
+        await control.sh(`skopeo inspect --tls-verify=false docker://${image}`),
+        /"team": "tools"/,
+      );
       assert.equal(await tepui(`diff -f ${fileOf('keys')}`), '');
       await tepui(`registries use ${login.address}`);
+    });
+
+    it('moves to a second registry, which runs from an image, and still has its last push after a prune', async () => {
+      await tepui(`install registry --name second --set image=${login.address}/registry:1`);
+      await apply('pages', ' --build --builder buildah');
+      assert.ok(!(await site.operator.services.get('pages/web')).spec!.image!.startsWith(login.address));
+      await tepui('catalog run second prune');
+      await tepui('services restart second/server');
+      assert.equal(await tepui(`diff -f ${fileOf('pages')}`), '');
+      await check('third');
+      await tepui('uninstall second --volumes --yes');
     });
 
     it('is refused a host port that no agent offers', async () => {
@@ -385,7 +399,8 @@ describe('Compose projects on three hosts', () => {
     it('leaves no token, secret or trust behind, nor does the registry', async () => {
       await tepui('uninstall lb');
       await tepui('uninstall registry');
-      for (const noun of ['tokens', 'secrets', 'registries', 'context'])
+      assert.match(await tepui('tokens list --json'), /"package-lb.api",[^}]*"state":"revoked"/);
+      for (const noun of ['policies', 'secrets', 'registries', 'context'])
         assert.doesNotMatch(
           await tepui(`${noun} list --json`),
           new RegExp(`package-lb|packages/|${login.address}`),

@@ -8,7 +8,7 @@ export const IMAGES = ['nginx', 'app', 'postgres', 'redis'] as const;
 
 const PG = '/usr/lib/postgresql/15';
 /** Unpacked and not installed, since that would start servers on this machine. */
-const SERVERS = ['nginx', 'postgresql-15', 'postgresql-client-15', 'redis-tools'];
+const SERVERS = ['nginx', 'postgresql-15', 'postgresql-client-15', 'redis-tools', 'docker.io'];
 const LIBRARIES = [
   'libpq5',
   'libicu72',
@@ -78,7 +78,7 @@ export function buildImages(): string {
 }
 
 function build(dir: string): void {
-  debianPackages('umoci', 'busybox-static', 'musl-tools', ...LIBRARIES);
+  debianPackages('umoci', 'busybox-static', 'musl-tools', 'docker-registry', ...LIBRARIES);
   const [debian, layout] = [path.join(dir, 'debian'), path.join(dir, 'layout')];
   fs.mkdirSync(debian, { recursive: true });
   const unpack = 'cd "$0"; apt-get download "$@"; for one in *.deb; do dpkg -x "$one" .; done';
@@ -115,6 +115,14 @@ function build(dir: string): void {
   fs.renameSync(redis.at('/usr/bin/redis-check-rdb'), redis.at('/bin/redis-server'));
   fs.renameSync(redis.at('/usr/bin/redis-cli'), redis.at('/bin/redis-cli'));
   redis.pack(layout, []);
+
+  const registry = new Root(dir, 'registry');
+  registry.addProgram('/', '/usr/bin/docker-registry');
+  fs.renameSync(registry.at('/usr/bin/docker-registry'), registry.at('/bin/registry'));
+  registry.pack(layout, []);
+
+  // Docker's client without its engine, beside the layout.
+  fs.cpSync(path.join(debian, 'usr/bin/docker'), path.join(dir, 'bin/docker'));
   fs.rmSync(debian, { recursive: true });
 }
 
