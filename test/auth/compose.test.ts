@@ -17,7 +17,9 @@ describe('a Compose project on a cluster with auth', () => {
   let cluster: SecuredCluster;
   let token: string;
 
-  function apply(as: string, text: string, ...flags: string[]) {
+  const apply = (as: string, text: string) => run('apply', as, text);
+
+  function run(verb: string, as: string, text: string) {
     const access = [
       '--masters',
       cluster.grpc[0]!,
@@ -26,7 +28,7 @@ describe('a Compose project on a cluster with auth', () => {
       '--token',
       as,
     ];
-    const args = ['apply', '--detach', '-f', cluster.write('compose.yaml', text), ...access, ...flags];
+    const args = [verb, '--detach', '-f', cluster.write('compose.yaml', text), ...access];
     return new TepuiProcess(args, { env: { KEY: 'hush', TEPUI_TIMEOUT: '60' } }).whenEnded;
   }
 
@@ -86,6 +88,35 @@ describe('a Compose project on a cluster with auth', () => {
         code: 'PERMISSION_DENIED',
       },
     ));
+
+  it('names a volume that has left the file', async () => {
+    const { stderr } = await apply(token, FILE.replace('volumes: ["data:/data"], ', ''));
+    assert.match(stderr, /no active service of the files uses the volume shop\/volumes\/data/);
+  });
+
+  it('says what an unchanged apply does not pull, and what a deletion leaves', async () => {
+    const admin = cluster.bootstrap.token;
+    const file = 'name: two\nservices:\n  a: {image: app, pull_policy: always}\n  b: {image: app}';
+    await apply(admin, file);
+    assert.match((await apply(admin, file)).stderr, /`tepui services restart two\/a` pulls the newest/);
+    assert.match((await run('delete', admin, file.replace(/\n.*$/, ''))).stderr, /do not include two\/b;/);
+  });
+
+  it('shares a named volume and secret with another project, whose deletion leaves the volume', async () => {
+    const admin = cluster.bootstrap.token;
+    const project = (name: string): string =>
+      `name: ${name}\nservices: {a: {image: app, volumes: ["m:/${name}"], secrets: [k]}}\n` +
+      'volumes: {m: {name: media}}\nsecrets: {k: {environment: KEY, name: both}}';
+    await apply(admin, project('own'));
+    const second = await apply(admin, project('ext'));
+    assert.equal(second.code, 0, second.stderr);
+    assert.doesNotMatch(second.stderr, /passes from/);
+    assert.equal((await cluster.admin.services.get('own/a')).spec?.onChange?.secrets, 'restart');
+    const { stdout, stderr } = await run('delete', admin, project('ext'));
+    assert.match(stderr, /the volume volumes\/media stays, since own\/a uses it/);
+    assert.equal(stdout, '- service ext/a: delete\n');
+    await run('delete', admin, project('own'));
+  });
 
   it('is refused at once if no agent can run images', async () => {
     await cluster.admin.services.apply([], { prune: true, manager: 'compose:shop' });

@@ -5,19 +5,25 @@ import type { Named } from '../services/names.js';
 import { withoutRight } from './role.js';
 
 /** The services of profiles that are not active are still in the files. A volume holds data, and goes only by name. */
-export async function findOrphans(operator: Operator, project: ComposeSpecs): Promise<Named[]> {
+export async function findOrphans(
+  operator: Operator,
+  project: ComposeSpecs,
+): Promise<{ orphans: Named[]; volumes: string[] }> {
   const prefix = `${project.group}/`;
   const [services, jobs] = await Promise.all([
     operator.services.list({ prefix }).then(({ items }) => items, withoutRight),
     operator.jobs.list(prefix).then(({ items }) => items, withoutRight),
   ]);
   const defined = new Set(project.loaded.map(({ spec }) => `${spec.kind} ${spec.name}`));
-  return [
+  const left = [
     ...services.map((one) => ({ ...one, kind: 'service' as const })),
     ...jobs.map((one) => ({ ...one, kind: 'job' as const })),
   ]
     .filter(({ manager, state }) => manager === project.manager && state !== 'deleting')
     .filter(({ kind, name }) => !defined.has(`${kind} ${name}`) && !project.inactive.includes(name))
-    .filter(({ name }) => !name.startsWith(`${prefix}volumes/`))
     .map(({ kind, name }) => ({ kind, name }));
+  const isVolume = ({ name }: Named): boolean => name.startsWith(`${prefix}volumes/`);
+  const orphans = left.filter((one) => !isVolume(one));
+  const mayBeInactive = orphans.length === 0 && project.inactive.length > 0;
+  return { orphans, volumes: mayBeInactive ? [] : left.filter(isVolume).map(({ name }) => name) };
 }

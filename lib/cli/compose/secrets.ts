@@ -21,8 +21,9 @@ export const secretStep: Step = async ({ operator, project }) => {
     // Until it is set, any other version shows which services it replaces.
     versions[name] = equal ? version : version + 1;
     if (equal) continue;
+    const scope = name.startsWith(`${project.group}/`) ? '' : ', for every project that uses it';
     actions.push({
-      description: `secret ${name}: ${version === 0 ? 'create' : 'set to a new value'}`,
+      description: `secret ${name}: ${version === 0 ? 'create' : `set to a new value${scope}`}`,
       async perform() {
         versions[name] = (await operator.invoke(setSecret, { name, value })).updated_ms;
         return { secretVersions: { ...versions } };

@@ -10,7 +10,7 @@ import {
 } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { retryFailedJobs } from '../compose/failed-jobs.js';
-import { runOnceHints } from '../compose/hints.js';
+import { pullHints, runOnceHints, secretHints } from '../compose/hints.js';
 import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare } from '../compose/prepare.js';
 import type { Context } from '../context.js';
@@ -66,9 +66,12 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     const jobs = changes.filter(({ after }) => after?.kind === 'job' && isOneOff(after));
     const code = detach === true ? EXIT.done : await follow(context, operator, awaited, jobs);
     if (code === EXIT.done) await ports?.showPorts(context, operator, specs, absence, detach !== true);
-    if (code === EXIT.endedBadly && files.compose !== undefined && !context.json)
-      for (const hint of await runOnceHints(operator, files.compose))
-        context.io.err(`tepui: ${printable(hint)}\n`);
+    const { compose } = files;
+    if (compose === undefined || context.json) return code;
+    const hints = pullHints(changes);
+    if (code === EXIT.endedBadly)
+      hints.push(...(await runOnceHints(operator, compose)), ...secretHints(compose, steps));
+    for (const hint of hints) context.io.err(`tepui: ${printable(hint)}\n`);
     return code;
   });
 }
@@ -116,7 +119,14 @@ async function submitFiles(
   const steps = prepared.actions.map(({ description }) => description);
   const { manager = compose.manager, prune = false, strict = false, abandonVolumes } = context.flags;
   const isOwn = manager === compose.manager;
-  const orphans = isOwn ? await findOrphans(operator, prepared.project) : [];
+  const { orphans, volumes } = isOwn
+    ? await findOrphans(operator, prepared.project)
+    : { orphans: [], volumes: [] };
+  const unused = volumes.map(
+    (name) =>
+      `no active service of the files uses the volume ${name}. It keeps its data until \`tepui delete ${name} --volumes\``,
+  );
+  warn(context, warnings.addGeneral(unused));
   const left = orphans.map(
     ({ kind, name }) => `the ${kind} ${name} is no longer in the project's files; --prune deletes it`,
   );

@@ -17,6 +17,7 @@ import { describeChanges } from './diff.js';
 import { follow } from './follow.js';
 import { findNamed, isGroup, type Named } from './names.js';
 import { removeAll, type RemoveFlags } from './remove.js';
+import { remainingUsers } from './used-volumes.js';
 import { Warnings, warningLines } from './warnings.js';
 
 export interface DeleteFlags extends RemoveFlags, VariableSources, ComposeOptions {
@@ -46,10 +47,31 @@ export function deleteCommand(context: Context<DeleteFlags>, names: readonly str
       deleteAll(context, operator, await findNamed(operator, ['service', 'job'], names), names.some(isGroup)),
     );
   }
-  const { defined, warnings } = loadSpecNames(flags.file ?? [], { ...flags, environment: context.io.env });
+  const { defined, warnings, isCompose } = loadSpecNames(flags.file ?? [], {
+    ...flags,
+    environment: context.io.env,
+  });
   // What is doubtful in a spec no longer matters, but a variable may decide which names are deleted.
   context.io.err(warningLines(new Warnings([], warnings).all));
-  return withOperator(context, (operator) => deleteAll(context, operator, defined, false));
+  return withOperator(context, async (operator) => {
+    // As with Compose, a volume stays while another project or an inactive profile uses it.
+    const kept = isCompose ? await remainingUsers(operator, defined) : new Map<string, string>();
+    for (const [volume, user] of kept)
+      context.io.err(`warning: ${printable(`the volume ${volume} stays, since ${user} uses it`)}\n`);
+    const doomed = defined.filter(({ kind, name }) => kind === 'job' || !kept.has(name));
+    if (isCompose) await warnOfRest(context, operator, defined);
+    return deleteAll(context, operator, doomed, false);
+  });
+}
+
+/** What has left the files, or belongs to a profile that is not active. */
+async function warnOfRest({ io }: Context, { services }: Operator, defined: readonly Named[]): Promise<void> {
+  const prefix = `${defined[0]?.name.split('/')[0]}/`;
+  const rest = (await services.list({ prefix })).items
+    .filter(({ name, state }) => state !== 'deleting' && !defined.some((one) => one.name === name))
+    .map(({ name }) => name);
+  const text = `the active services of the files do not include ${rest.join(', ')}; \`tepui delete ${prefix}\` deletes the whole project`;
+  if (rest.length > 0) io.err(`warning: ${printable(text)}\n`);
 }
 
 async function deleteAll(

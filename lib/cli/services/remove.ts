@@ -28,7 +28,8 @@ export async function removeAll(
   if (volumes) await confirmDeletion(context, operator, services, { requested: false });
   const result = await operator.services.apply([], { remove });
   for (const name of volumes ? services : []) await deleteVolumes(operator, name);
-  return result;
+  // A request that was sent again after a timeout finds nothing left to delete.
+  return result.changes.length === 0 ? { ...result, changes: preview.changes } : result;
 }
 
 /** It also finds those that an earlier deletion has kept. */

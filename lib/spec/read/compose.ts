@@ -82,7 +82,11 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
         spec,
         locate: (key) => placeIn(source, originOf(key)),
         warnings: [],
-        isExempt: (key) => AS_IN_COMPOSE.has(key[0]) && !originOf(key).includes('x-tepui'),
+        isExempt: (key) =>
+          // Projects that share a named volume take it from each other, and none prunes it.
+          key.join('') === ''
+            ? !spec.name.startsWith(`${group}/`)
+            : AS_IN_COMPOSE.has(key[0]) && !originOf(key).includes('x-tepui'),
       },
     ];
   });

@@ -170,11 +170,15 @@ export function loadSpecFiles(given: readonly string[], options: LoadOptions = {
 export function loadSpecNames(
   given: readonly string[],
   options: LoadOptions,
-): { readonly defined: Pick<Spec, 'kind' | 'name'>[]; readonly warnings: readonly string[] } {
+): {
+  readonly defined: Pick<Spec, 'kind' | 'name'>[];
+  readonly warnings: readonly string[];
+  readonly isCompose: boolean;
+} {
   const source = findProject(given, options);
-  if (source !== null) return { defined: composeNames(source), warnings: source.warnings };
+  if (source !== null) return { defined: composeNames(source), warnings: source.warnings, isCompose: true };
   const { loaded, warnings } = loadNative(pathsOf(given), options);
-  return { defined: loaded.map(({ spec: { kind, name } }) => ({ kind, name })), warnings };
+  return { defined: loaded.map(({ spec: { kind, name } }) => ({ kind, name })), warnings, isCompose: false };
 }
 
 function pathsOf(given: readonly string[]): string[] {

@@ -23,7 +23,9 @@ export function mapSecrets(frame: Frame): void {
     const own = used.filter(({ value }) => value !== null).map(({ name }) => name);
     const versions = [...new Set(own)].sort().flatMap((name) => frame.answers.secretVersions?.[name] ?? []);
     if (versions.length > 0) draft.put('labels', VERSIONS_LABEL, versions.join(' '), [...at, 'secrets']);
-    if (own.length < used.length) draft.put('onChange', 'secrets', 'restart', [...at, 'secrets']);
+    // Somebody else sets an external secret, and another project may set one that has a `name`.
+    if (used.some(({ name, value }) => value === null || !name.startsWith(`${frame.group}/`)))
+      draft.put('onChange', 'secrets', 'restart', [...at, 'secrets']);
   }
   for (const need of needs.values()) {
     if (need === undefined) continue;
