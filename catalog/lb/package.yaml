@@ -44,6 +44,7 @@ services:
     priority: 90
     env:
       TEPUI_MASTERS: "${{ params.masters | join: ',' }}"
+      TEPUI_TIMEOUT: 60s
       TEPUI_PROGRAM: ${{ params.program }}
     secrets:
       TEPUI_TOKEN: ${{ params.tokenSecret }}

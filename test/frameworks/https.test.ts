@@ -162,6 +162,8 @@ describe('HTTPS with a real HAProxy', () => {
       await setSecret('shop', value());
       await warns(new RegExp(`shop.test of shop keeps its last certificate.*${why.source}`));
       assert.equal(await secure('shop.test'), 'CN=shop-2 shop https');
+      // Only a load balancer has an HAProxy to ask.
+      if (why.source.includes('HAProxy')) return;
       const { stdout } = await tepui(['doctor', '--masters', cluster.grpcAddresses.join(), '--json']);
       assert.match(
         stdout,

@@ -6,9 +6,10 @@ import { roleStep } from './role.js';
 import { secretStep } from './secrets.js';
 import type { Action, Step, StepRun } from './steps.js';
 import { supportStep } from './support.js';
+import { takenPortStep } from './taken-ports.js';
 
 /** Actions are performed in this order too, so what is most likely to fail comes first. */
-const STEPS: readonly Step[] = [supportStep, roleStep, hostPortStep, imageStep, secretStep];
+const STEPS: readonly Step[] = [supportStep, roleStep, hostPortStep, takenPortStep, imageStep, secretStep];
 
 export interface Prepared {
   readonly project: ComposeSpecs;

@@ -53,11 +53,11 @@ describe('published ports under tepui dev, whose two agents share a host', () =>
     assert.doesNotMatch(dev.stderr, /warning/);
   });
 
-  it('stay with the older project, of which the newer is told', async () => {
-    assert.match(
-      await tepui('apply', '-f', project('second', 8080)),
-      /warning: port 8080 of second\/web is not served .*first.web/,
-    );
+  it('are refused to a second project', async () => {
+    const args = ['apply', '--masters', MASTER, '-f', project('second', 8080)];
+    const { code, stderr } = await new TepuiProcess(args, { env }).whenEnded;
+    assert.equal(code, 2);
+    assert.match(stderr, /line \d+: port 8080 is already published by first\/web; publish another/);
   });
 
   it('get none that would open the ports of other services, and the command is named', async () => {

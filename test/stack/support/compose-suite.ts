@@ -332,7 +332,17 @@ describe('Compose projects on three hosts', () => {
       await check('third');
     });
 
-    it("honours the other keys of build, and pushes to a registry that is not the cluster's", async () => {
+    it('is refused a host port that no agent offers', async () => {
+      edit('pages', "'9000:80'", "'53:53/udp'");
+      assert.match(
+        await tepui(`apply -f ${fileOf('pages')}`, 2),
+        /53\/udp is a port of the instance's host, and no agent offers it/,
+      );
+    });
+  });
+
+  describe('a project with the rarer keys of build', () => {
+    it("has them honoured, and pushes to a registry that is not the cluster's", async () => {
       const other = '127.0.0.1:5000';
       const storage = `storage: {filesystem: {rootdirectory: ${inSite('other')}}}`;
       fs.writeFileSync(inSite('other.yml'), `{version: 0.1, ${storage}, http: {addr: "${other}"}}`);
@@ -353,23 +363,15 @@ describe('Compose projects on three hosts', () => {
       await tepui(`registries use ${login.address}`);
     });
 
-    it('moves to a second registry, which runs from an image, and still has its last push after a prune', async () => {
+    it('moves to a second registry, which runs from an image, and keeps its last push through a prune', async () => {
       await tepui(`install registry --name second --set image=${login.address}/registry:1`);
-      await apply('pages', ' --build --builder buildah');
-      assert.ok(!(await site.operator.services.get('pages/web')).spec!.image!.startsWith(login.address));
+      await apply('keys', ' --build --builder buildah');
+      const { image } = (await site.operator.services.get('keys/tool')).spec!;
+      assert.ok(!image!.startsWith(login.address) && !image!.startsWith('127.'));
       await tepui('catalog run second prune');
       await tepui('services restart second/server');
-      assert.equal(await tepui(`diff -f ${fileOf('pages')}`), '');
-      await check('third');
+      assert.equal(await tepui(`diff -f ${fileOf('keys')}`), '');
       await tepui('uninstall second --volumes --yes');
-    });
-
-    it('is refused a host port that no agent offers', async () => {
-      edit('pages', "'9000:80'", "'53:53/udp'");
-      assert.match(
-        await tepui(`apply -f ${fileOf('pages')}`, 2),
-        /53\/udp is a port of the instance's host, and no agent offers it/,
-      );
     });
   });
 
