@@ -269,9 +269,10 @@ export function decodeText(
   name: string,
   bytes: Buffer,
   { code, noun }: Purpose,
+  maxBytes: number = MAX_FILE_BYTES,
 ): { readonly text: string; readonly lossy: boolean } {
-  if (bytes.length > MAX_FILE_BYTES)
-    throw new TepuiError(code, `${name} is larger than 1 MiB, the limit for a ${noun} file`);
+  if (bytes.length > maxBytes)
+    throw new TepuiError(code, `${name} is larger than ${maxBytes / 2 ** 20} MiB, the limit for a ${noun} file`);
   const start = bytes.toString('hex', 0, 4);
   let encoding = 'utf-8';
   if (/^(?:fffe|..00)/.test(start)) encoding = 'utf-16le';

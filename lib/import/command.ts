@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { TepuiError } from '../base/index.js';
 import { EXIT, ProgressBar, count, type CliIo, type AddCommands } from '../cli/index.js';
 import { aligned, print, runner, discardPartial, type JsonFlag, type Runner } from '../offline/index.js';
+import { addDefinitionImports } from './definitions/command.js';
 import { hex } from './files.js';
 import { importZooKeeper, type ImportedJson } from './import-zookeeper.js';
 
@@ -17,9 +18,9 @@ export const addImportCommand: AddCommands = (program, _run, { io, finish }) =>
   addImport(program, io, runner(io, finish));
 
 function addImport(program: Command, io: CliIo, run: Runner): void {
-  program
-    .command('import')
-    .description('Convert the data of another system into a snapshot file')
+  const parent = program.command('import').description('Convert the definitions or the data of another system');
+  addDefinitionImports(parent, io, run);
+  parent
     .command('zookeeper')
     .description(
       'Convert the snapshots and transaction logs of a stopped ZooKeeper server, 3.4 to 3.9, for `tepui snapshot restore`',

@@ -14,7 +14,7 @@ export const HOST_COMMANDS: readonly CommandRow[] = [
 
   ['keys', 'access', "List, rotate, export and import the cluster's keys", async () => (await import('../setup/commands.js')).addSetupCommands],
 
-  ['import', 'compatibility', "Convert ZooKeeper's data into a snapshot file", async () => (await import('../import/command.js')).addImportCommand],
+  ['import', 'compatibility', "Move over from Marathon, Chronos or ZooKeeper", async () => (await import('../import/command.js')).addImportCommand],
 
   ['snapshot', 'recovery', 'Save, inspect and restore backups', async () => (await import('../offline/commands.js')).addOfflineCommands],
   ['recover', 'recovery', 'Recover a cluster that has lost its quorum', async () => (await import('../offline/commands.js')).addOfflineCommands],

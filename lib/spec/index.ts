@@ -21,7 +21,7 @@ export {
 } from './stored/index.js';
 export { specRefusals } from './refusals.js';
 export { describeSchedule, type ScheduleDescription } from './schedules/describe.js';
-export { specWarnings } from './warnings.js';
+export { pastScheduleWarnings, specWarnings } from './warnings.js';
 export { certificateSecrets, describeSecretUsers, secretReferences, usesSecret } from './secrets.js';
 export { RENDER_LIMIT_MS, renderSpec, type Endpoint } from './templates.js';
 export {

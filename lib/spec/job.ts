@@ -23,6 +23,10 @@ const fields = z.strictObject({
     .max(256)
     .default([])
     .describe('It runs each time all of these jobs have succeeded.'),
+  startChildrenOnFailure: z
+    .boolean()
+    .default(false)
+    .describe('A run that fails starts the jobs that have this one among their `parents`, as a success does.'),
   dependsOn: z
     .array(dependency)
     .max(256)

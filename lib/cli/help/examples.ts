@@ -161,6 +161,8 @@ export const EXAMPLES: readonly string[] = [
   'tepui frameworks list',
   'tepui frameworks show spark',
   'tepui frameworks remove spark',
+  'tepui import marathon http://marathon.example.org:8080 --out apps',
+  'tepui import chronos jobs.json --out jobs',
   'tepui import zookeeper /var/lib/zookeeper --out zookeeper.snap',
   'tepui zk ls /',
   'tepui zk get /app/config',

@@ -1,7 +1,7 @@
 import type { Write } from '../engine/core.js';
 import type { JobSpec } from '../../spec/index.js';
 import { awaitsRun } from '../services/prerequisites.js';
-import { currentGeneration, withSuccess } from './generations.js';
+import { currentGeneration, passedRuns, withSuccess } from './generations.js';
 import {
   runKey,
   runsOf,
@@ -106,12 +106,16 @@ export class Draft {
   }
 
   close(number: number, outcome: Outcome, message: string): Run {
-    const { successes, failures, failuresInRow } = this.current;
-    if (outcome === 'succeeded') {
+    const { successes, failures, failuresInRow, softFailures } = this.current;
+    const isSoft = outcome === 'failed' && this.spec.startChildrenOnFailure;
+    if (outcome === 'succeeded' || isSoft) {
       const kept = this.successes ?? successesOf(this.records, this.name);
-      this.successes = withSuccess(kept, this.desired, this.runs.get(number)!, successes + 1);
-      this.set({ successes: successes + 1, failuresInRow: 0, lastSuccessMs: this.nowMs });
+      const ordinal = passedRuns(this.current).count + 1;
+      this.successes = withSuccess(kept, this.desired, this.runs.get(number)!, ordinal);
     }
+    if (isSoft) this.set({ softFailures: { count: (softFailures?.count ?? 0) + 1, lastMs: this.nowMs } });
+    if (outcome === 'succeeded')
+      this.set({ successes: successes + 1, failuresInRow: 0, lastSuccessMs: this.nowMs });
     if (outcome === 'failed')
       this.set({ failures: failures + 1, failuresInRow: failuresInRow + 1, lastFailureMs: this.nowMs });
     const endOrder = (this.current.ended ?? 0) + 1;

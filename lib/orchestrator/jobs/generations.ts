@@ -41,7 +41,7 @@ export function parentsOf(records: Records, job: DesiredJob, state: JobState): P
     const all = knownSuccesses(records, name);
     // A new child waits for the next success, except of a one-off parent, which will have no other.
     const isNews =
-      isOneOff(desired.spec) && (stateOf(records, name).lastSuccessMs ?? 0) > (state.lastSuccessMs ?? 0);
+      isOneOff(desired.spec) && passedRuns(stateOf(records, name)).lastMs > (state.lastSuccessMs ?? 0);
     const actedOn = stored.get(name) ?? (all[0] === undefined || isNews ? '' : successId(desired, all[0]));
     const [createdMs, ordinal = 0] = actedOn.split(' ').map(Number);
     const fresh = all.filter((one) => createdMs !== desired.createdMs || one.ordinal > ordinal);
@@ -58,10 +58,18 @@ export function successId({ createdMs }: DesiredJob, { ordinal }: Success): stri
 
 /** The newest first. A leader of an earlier release only counts successes, so the last one may have no lineage. */
 function knownSuccesses(records: Records, name: string): readonly Success[] {
-  const { successes, lastSuccessMs } = stateOf(records, name);
+  const { count, lastMs } = passedRuns(stateOf(records, name));
   const kept = successesOf(records, name);
-  if (successes === (kept[0]?.ordinal ?? 0)) return kept;
-  return [{ ordinal: successes, lineage: [], originMs: lastSuccessMs ?? 0 }];
+  if (count === (kept[0]?.ordinal ?? 0)) return kept;
+  return [{ ordinal: count, lineage: [], originMs: lastMs }];
+}
+
+/** The runs that a job's children take for successes. */
+export function passedRuns({ successes, lastSuccessMs, softFailures }: JobState): { count: number; lastMs: number } {
+  return {
+    count: successes + (softFailures?.count ?? 0),
+    lastMs: Math.max(lastSuccessMs ?? 0, softFailures?.lastMs ?? 0),
+  };
 }
 
 /** One fresh success of each parent, all of one generation and as new as possible. Null if there is no such choice. */

@@ -33,6 +33,8 @@ export interface JobState {
   /** How many runs have ended. */
   readonly ended?: number;
   readonly retries?: number;
+  /** The failures that children took for successes, under `startChildrenOnFailure`. */
+  readonly softFailures?: { readonly count: number; readonly lastMs: number };
   readonly lastFailure?: Attempt & { readonly run: number };
 }
 
@@ -71,7 +73,7 @@ export interface Generation {
 
 /** Its lineage begins with the run that succeeded. */
 export interface Success extends Generation {
-  /** The job's count of successes with this one. */
+  /** The job's count of successes and soft failures with this one. */
   readonly ordinal: number;
 }
 

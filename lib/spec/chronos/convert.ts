@@ -1,13 +1,15 @@
 // Between Chronos's JSON and job specs.
 import path from 'node:path';
-import { TepuiError } from '../../base/index.js';
-import { isRecord } from '../../documents/index.js';
+import { TepuiError, editDistance, shellLine } from '../../base/index.js';
+import { isRecord, type Problem } from '../../documents/index.js';
 import type { JobInput, JobSpec } from '../index.js';
+import { checkSpec } from '../parse.js';
 import { durationOf } from '../schedules/iso-schedule.js';
 import { scheduleFault } from '../schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from '../schedules/time-zones.js';
 import { OWNER, OWNER_NAME } from './environment.js';
-import { parseChronosJob, type ChronosContainer, type ChronosJob } from './schema.js';
+import { keptAnnotations, keptFields, covers } from './kept-fields.js';
+import { CHRONOS_FIELDS, parseChronosJob, unknownKeys, type ChronosContainer, type ChronosJob } from './schema.js';
 
 /** Chronos's defaults. */
 const DEFAULTS = { cpus: 0.1, mem: 128, disk: 256, retryDelay: 60 };
@@ -29,21 +31,82 @@ export function isChronosJob(json: unknown): boolean {
   return isRecord(json) && !('kind' in json) && !('id' in json) && ('schedule' in json || 'parents' in json);
 }
 
+/** What Chronos gives a job that has neither a schedule nor parents: one run, at once. */
+const RUN_ONCE = 'R1//PT24H';
+const MAX_UNKNOWN_KEYS = 100;
+/** Chronos downloads such a command and runs it, in place of fetching the job's other files. */
+const REMOTE_COMMAND = /^(?:http|ftp)s?:\/\/\S+$/;
+
+export interface ChronosTranslation {
+  readonly input: JobInput;
+  /** What was accepted, but has no effect or another one than in Chronos. The paths are Chronos's. */
+  readonly warnings: readonly Problem[];
+}
+
+/** Throws INVALID_ARGUMENT, which names the field. */
+export function translateChronos(json: unknown): ChronosTranslation {
+  const job = parseChronosJob(json);
+  const written = json as Record<string, unknown>;
+  const warnings = unknownKeyWarnings(job);
+  const lacksTrigger = (written['schedule'] ?? written['parents'] ?? undefined) === undefined;
+  if (lacksTrigger) refuseMisspeltTrigger(job);
+  const input = specFields(lacksTrigger ? { ...job, schedule: RUN_ONCE } : job, warnings);
+  // An invalid spec is refused by whoever stores or reads it.
+  const { spec } = checkSpec(input);
+  const kept = spec?.kind === 'job' ? keptAnnotations(job, written, listedFields(spec)) : {};
+  return { input: { ...input, annotations: { ...input.annotations, ...kept } }, warnings };
+}
+
 /** Throws INVALID_ARGUMENT, which names the field. */
 export function fromChronos(json: unknown): JobInput {
-  const job = parseChronosJob(json);
-  return {
+  return translateChronos(json).input;
+}
+
+function unknownKeyWarnings(job: ChronosJob): Problem[] {
+  const paths = unknownKeys(job);
+  if (paths.length > MAX_UNKNOWN_KEYS)
+    throw new TepuiError('INVALID_ARGUMENT', `the job has ${paths.length} unknown keys; the limit is ${MAX_UNKNOWN_KEYS}`);
+  return paths.map((path) => {
+    const meant = path.length === 1 ? CHRONOS_FIELDS.find((field) => resembles(String(path[0]), field)) : undefined;
+    const hint = meant === undefined ? '' : `; did you mean ${meant}?`;
+    return { path, text: `is not a field of Chronos. It is kept, and has no effect${hint}` };
+  });
+}
+
+function resembles(key: string, field: string): boolean {
+  return key.length < 32 && editDistance(key.toLowerCase(), field.toLowerCase()) <= (field.length > 6 ? 2 : 1);
+}
+
+/** Such a job would run at once. */
+function refuseMisspeltTrigger(job: ChronosJob): void {
+  for (const field of ['schedule', 'parents']) {
+    const key = Object.keys(job).find((one) => one !== field && resembles(one, field));
+    if (key !== undefined) refuse(field, `is missing, so the job would run at once; correct the key ${JSON.stringify(key)}`);
+  }
+}
+
+function specFields(job: ChronosJob, warnings: Problem[]): JobInput {
+  if (job.async)
+    warnings.push({
+      path: ['async'],
+      text: 'has no effect, as in Chronos 3: a run ends, and starts its children, when its command exits. A command that reports to /scheduler/task/ID later must wait for its work instead',
+    });
+  if (job.dataProcessingJobType)
+    warnings.push({ path: ['dataProcessingJobType'], text: 'has no effect: progress is not tracked' });
+  const isRemote = REMOTE_COMMAND.test(job.command);
+  const fields: JobInput = {
     kind: 'job',
     name: job.name,
     ...(job.description === '' ? {} : { description: job.description }),
     annotations: { [OWNER]: job.owner, ...(job.ownerName === '' ? {} : { [OWNER_NAME]: job.ownerName }) },
     ...triggerOf(job),
-    ...commandOf(job),
-    ...(job.container === undefined ? {} : containerOf(job.container)),
+    ...(isRemote ? { command: shellLine([`./${path.posix.basename(job.command)}`]) } : commandOf(job)),
+    ...(job.container === undefined ? {} : containerOf(job.container, warnings)),
     ...(job.runAsUser === '' ? {} : { user: job.runAsUser }),
     ...(job.role === '' ? {} : { role: job.role }),
     ...(job.maxCompletionTime === 0 ? {} : { timeLimit: job.maxCompletionTime }),
     paused: job.disabled,
+    ...(job.softError && { startChildrenOnFailure: true }),
     overlap: job.concurrent ? 'allow' : 'skip',
     priority: job.highPriority ? HIGH_PRIORITY : NORMAL_PRIORITY,
     retries: job.retries,
@@ -52,13 +115,14 @@ export function fromChronos(json: unknown): JobInput {
     mem: job.mem || DEFAULTS.mem,
     disk: job.disk || DEFAULTS.disk,
     env: Object.fromEntries(job.environmentVariables.map(({ name, value }) => [name, value])),
-    uris: urisOf(job),
+    uris: isRemote ? [{ uri: job.command, executable: true }] : urisOf(job),
     constraints: job.constraints.map(([field, operator, value]) => ({
       field,
       operator: operator === 'EQUALS' ? 'IS' : (operator as 'LIKE' | 'UNLIKE'),
       value,
     })),
   };
+  return fields;
 }
 
 function refuse(field: string, why: string): never {
@@ -98,7 +162,10 @@ function commandOf({ command, shell, arguments: args, container }: ChronosJob): 
   return { command: [command, ...args.slice(Number(repeated))] };
 }
 
-function containerOf(container: ChronosContainer): Partial<JobInput> {
+function containerOf(container: ChronosContainer, warnings: Problem[]): Partial<JobInput> {
+  const { labels = [], portMappings = [] } = container.networkInfos[0] ?? {};
+  if (labels.length > 0)
+    warnings.push({ path: ['container', 'networkInfos', 0, 'labels'], text: 'are kept, but not passed to the CNI plugin' });
   const named = container.networkInfos[0]?.name ?? container.networkName;
   if (container.network === 'USER' && named === undefined)
     refuse('container.network', 'USER needs networkInfos');
@@ -106,6 +173,12 @@ function containerOf(container: ChronosContainer): Partial<JobInput> {
     image: container.image,
     pull: container.forcePullImage ? 'always' : 'missing',
     network: named ?? container.network.toLowerCase(),
+    ports: portMappings.map(({ hostPort, containerPort, protocol = 'tcp' }, i) => ({
+      name: `port${i}`,
+      ...(hostPort > 0 && { hostPort }),
+      ...(containerPort > 0 && { containerPort }),
+      protocol: protocol.toLowerCase() as 'tcp' | 'udp',
+    })),
     mounts: container.volumes.map(({ hostPath, containerPath, mode }, i) => {
       if (hostPath === '') refuse(`container.volumes.${i}.hostPath`, 'is required');
       return { source: hostPath, path: containerPath, readOnly: mode === 'RO' };
@@ -117,13 +190,38 @@ function containerOf(container: ChronosContainer): Partial<JobInput> {
 function urisOf({ uris, fetch }: ChronosJob): NonNullable<JobInput['uris']> {
   const plain = uris.filter((uri) => !fetch.some((one) => one.uri === uri));
   return [
-    ...fetch.map(({ output_file, ...one }) => ({ ...one, ...(output_file ? { path: output_file } : {}) })),
-    ...plain,
+    ...fetch.map(({ uri, executable, cache, extract, output_file }) => ({
+      uri,
+      executable,
+      cache,
+      extract,
+      ...(output_file ? { path: output_file } : {}),
+    })),
+    ...plain.map((uri) => ({ uri })),
   ];
 }
 
-/** What Chronos's JSON can say of a spec. */
+/** What Chronos's JSON can say of a spec, with each field as it was written. */
 export function toChronos(spec: JobSpec): Partial<ChronosJob> {
+  const listed = listedFields(spec);
+  const { respelt, inert } = keptFields(spec);
+  const isCurrent = Object.keys(respelt).length > 0 && describes({ ...listed, ...respelt }, spec);
+  return { ...listed, ...inert, ...(isCurrent && respelt) };
+}
+
+/** A spec may have been edited in Tepui's own format since it was posted, and so may its annotations. */
+function describes(json: object, spec: JobSpec): boolean {
+  try {
+    const input = specFields(parseChronosJob(json), []);
+    const optional = ['command', 'args', 'image', 'schedule'] as const;
+    return covers(spec, input) && optional.every((key) => (key in input) === (spec[key] !== undefined));
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    return false;
+  }
+}
+
+function listedFields(spec: JobSpec): Partial<ChronosJob> {
   const [command = '', ...args] = typeof spec.command === 'string' ? [spec.command] : (spec.command ?? []);
   const zone = { scheduleTimeZone: spec.timeZone === 'UTC' ? '' : spec.timeZone };
   return {
@@ -147,6 +245,12 @@ export function toChronos(spec: JobSpec): Partial<ChronosJob> {
     disabled: spec.paused,
     concurrent: spec.overlap === 'allow',
     highPriority: spec.priority > NORMAL_PRIORITY,
+    softError: spec.startChildrenOnFailure,
+    async: false,
+    dataProcessingJobType: false,
+    executor: '',
+    executorFlags: '',
+    taskInfoData: '',
     runAsUser: spec.user ?? '',
     ...(spec.role === '*' ? {} : { role: spec.role }),
     uris: spec.uris.map(({ uri }) => uri),
@@ -161,18 +265,20 @@ export function toChronos(spec: JobSpec): Partial<ChronosJob> {
   };
 }
 
-function chronosContainer({ network, pull, mounts }: JobSpec, image: string): ChronosContainer {
+function chronosContainer({ network, pull, mounts, ports }: JobSpec, image: string): ChronosContainer {
   const isNamed = network !== 'host' && network !== 'bridge';
+  const portMappings = ports.map(({ hostPort = 0, containerPort = 0, protocol }) => ({ hostPort, containerPort, protocol }));
   return {
     type: 'DOCKER',
     image,
     network: isNamed ? 'USER' : network.toUpperCase(),
-    networkInfos: isNamed ? [{ name: network }] : [],
+    networkInfos: isNamed ? [{ name: network, labels: [], portMappings }] : [],
     volumes: mounts.map(({ source, path, readOnly }) => ({
       hostPath: source,
       containerPath: path,
       mode: readOnly ? 'RO' : 'RW',
     })),
     forcePullImage: pull === 'always',
+    parameters: [],
   };
 }

@@ -1,3 +1,3 @@
 /** Chronos's JSON, to and from jobs. */
-export { fromChronos, toChronos } from './convert.js';
+export { toChronos, translateChronos } from './convert.js';
 export { chronosVariables } from './environment.js';

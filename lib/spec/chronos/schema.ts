@@ -1,7 +1,7 @@
 // A job in Chronos's JSON, versions 2 and 3.
 import { z } from 'zod';
 import { TepuiError } from '../../base/index.js';
-import { isRecord, keyed, problemsOf, shapeOf } from '../../documents/index.js';
+import { childOf, definedKeys, isRecord, keyed, problemsOf, shapeOf, type KeyPath, type Shape } from '../../documents/index.js';
 
 export interface ChronosJob {
   readonly name: string;
@@ -23,6 +23,12 @@ export interface ChronosJob {
   readonly disabled: boolean;
   readonly concurrent: boolean;
   readonly highPriority: boolean;
+  readonly softError: boolean;
+  readonly async: boolean;
+  readonly dataProcessingJobType: boolean;
+  readonly executor?: unknown;
+  readonly executorFlags: string;
+  readonly taskInfoData: string;
   readonly runAsUser: string;
   /** An extension: Chronos runs all jobs in one role. */
   readonly role: string;
@@ -46,13 +52,27 @@ export interface ChronosContainer {
   readonly image: string;
   readonly network: string;
   readonly networkName?: string | undefined;
-  readonly networkInfos: readonly { readonly name: string }[];
+  readonly networkInfos: readonly {
+    readonly name: string;
+    readonly labels: readonly Pair[];
+    readonly portMappings: readonly {
+      readonly hostPort: number;
+      readonly containerPort: number;
+      readonly protocol?: string | undefined;
+    }[];
+  }[];
   readonly volumes: readonly {
     readonly hostPath: string;
     readonly containerPath: string;
     readonly mode: string;
   }[];
   readonly forcePullImage: boolean;
+  readonly parameters: readonly Pair[];
+}
+
+interface Pair {
+  readonly key: string;
+  readonly value: string;
 }
 
 // Chronos reads "0.5" and "true" as it reads 0.5 and true, and its own examples rely on that.
@@ -70,6 +90,7 @@ const word = z.preprocess(
   z.string(),
 );
 const text = word.default('');
+const pairs = z.array(z.looseObject({ key: z.string(), value: word })).max(256).default([]);
 const readOnly = z.unknown().optional();
 
 function oneOf(...values: [string, ...string[]]) {
@@ -83,25 +104,28 @@ function unsupported(remedy: string) {
   return z.unknown().refine(isUnused, `is not supported: ${remedy}`).optional();
 }
 
-const container = z.strictObject({
+const container = z.looseObject({
   type: oneOf('DOCKER', 'MESOS').default('DOCKER'),
   image: z.string(),
   network: oneOf('HOST', 'BRIDGE', 'USER').default('HOST'),
   networkName: z.string().optional(),
   networkInfos: z
     .array(
-      z.strictObject({
+      z.looseObject({
         name: z.string(),
-        protocol: oneOf('IPV4').optional(),
-        labels: unsupported('remove it'),
-        portMappings: unsupported("use `ports` in Tepui's own format"),
+        protocol: z.string().regex(/^IPv4$/i, 'must be IPv4').optional(),
+        labels: pairs,
+        portMappings: z
+          .array(z.looseObject({ hostPort: number, containerPort: number, protocol: z.string().optional() }))
+          .max(256)
+          .default([]),
       }),
     )
     .max(1)
     .default([]),
   volumes: z
     .array(
-      z.strictObject({
+      z.looseObject({
         hostPath: text,
         containerPath: z.string(),
         mode: oneOf('RW', 'RO').default('RW'),
@@ -110,10 +134,10 @@ const container = z.strictObject({
     )
     .default([]),
   forcePullImage: flag.default(false),
-  parameters: unsupported('there is no Docker daemon to pass them to'),
+  parameters: pairs,
 });
 
-const job = z.strictObject({
+const job = z.looseObject({
   name: z.string(),
   command: text,
   shell: flag.default(true),
@@ -138,7 +162,7 @@ const job = z.strictObject({
   uris: z.array(z.string()).default([]),
   fetch: z
     .array(
-      z.strictObject({
+      z.looseObject({
         uri: z.string(),
         executable: flag.default(false),
         cache: flag.default(false),
@@ -147,7 +171,7 @@ const job = z.strictObject({
       }),
     )
     .default([]),
-  environmentVariables: z.array(z.strictObject({ name: z.string(), value: text })).default([]),
+  environmentVariables: z.array(z.looseObject({ name: z.string(), value: text })).default([]),
   constraints: z.array(z.tuple([z.string(), oneOf('EQUALS', 'LIKE', 'UNLIKE'), word])).default([]),
   container: container.optional(),
   successCount: readOnly,
@@ -155,20 +179,35 @@ const job = z.strictObject({
   errorsSinceLastSuccess: readOnly,
   lastSuccess: readOnly,
   lastError: readOnly,
-  async: unsupported('a run ends when its command exits'),
+  softError: flag.default(false),
+  async: flag.default(false),
   executor: unsupported('jobs run as commands or containers'),
-  executorFlags: unsupported('jobs run as commands or containers'),
-  taskInfoData: unsupported('pass data in environmentVariables'),
-  softError: unsupported('end the command with `|| true` to start its children after a failure'),
-  dataProcessingJobType: unsupported('progress is not tracked'),
-  dataJob: unsupported('progress is not tracked'),
+  // Chronos passes these two only to an executor.
+  executorFlags: text,
+  taskInfoData: text,
+  dataProcessingJobType: flag.default(false),
 });
 
-const MAX_DEPTH = 6;
+export const CHRONOS_FIELDS: readonly string[] = Object.keys(job.shape);
+
+/** The keys of a parsed job, at any depth, that Chronos would ignore. */
+export function unknownKeys(value: unknown, shape: Shape | undefined = shapeOf(job)): KeyPath[] {
+  const below = (step: string | number, child: unknown): KeyPath[] => {
+    const inner = childOf(shape, step);
+    return inner === undefined ? [] : unknownKeys(child, inner).map((path) => [step, ...path]);
+  };
+  if (Array.isArray(value)) return value.flatMap((item, i) => below(i, item));
+  const known = definedKeys(shape);
+  if (!isRecord(value) || known.length === 0) return [];
+  return Object.entries(value).flatMap(([key, child]) => (known.includes(key) ? below(key, child) : [[key]]));
+}
+
+const MAX_DEPTH = 32;
 
 /** Chronos takes null for absent. */
 function withoutNulls(value: unknown, depth: number): unknown {
-  if (depth === MAX_DEPTH) return value;
+  if (depth === MAX_DEPTH)
+    throw new TepuiError('INVALID_ARGUMENT', `the job is nested more than ${MAX_DEPTH} levels deep`);
   if (Array.isArray(value)) return value.map((item) => withoutNulls(item, depth + 1));
   if (!isRecord(value)) return value;
   const entries = Object.entries(value).filter(([, item]) => item !== null);

@@ -10,7 +10,8 @@ import {
   type KeyPath,
   type Problem,
 } from '../../documents/index.js';
-import { fromChronos, isChronosJob } from '../chronos/convert.js';
+import { isChronosJob, translateChronos } from '../chronos/convert.js';
+import { CHRONOS_FIELDS } from '../chronos/schema.js';
 import {
   POD_FIELDS,
   appFields,
@@ -73,7 +74,7 @@ function under(step: string | number, { found, problems }: Contents): Contents {
 }
 
 /** The values as JSON has them; undefined if a YAML alias contains itself. */
-function plain(content: unknown): unknown {
+export function plain(content: unknown): unknown {
   try {
     return JSON.parse(
       JSON.stringify(content, (_, one: unknown) => (one instanceof Unquoted ? one.value : one)),
@@ -124,24 +125,32 @@ function chronosWarnings(content: Record<string, unknown>): Problem[] {
   return [{ path: [], text }];
 }
 
+/** Chronos ignores unknown keys, but here one of Tepui's own more likely means that `kind` was forgotten. */
+function nativeKeyProblems(content: Record<string, unknown>): Problem[] {
+  const native = definedKeys(shapeOfKind('job'));
+  const keys = Object.keys(content);
+  if (keys.some((key) => CHRONOS_FIELDS.includes(key) && !native.includes(key))) return [];
+  return keys
+    .filter((key) => native.includes(key) && !CHRONOS_FIELDS.includes(key))
+    .map((key) => ({
+      path: [],
+      at: [key],
+      text: `${key} is a key of Tepui's jobs, so add \`kind: job\`: without it this is read as a Chronos job`,
+    }));
+}
+
 function readChronos(content: Record<string, unknown>): Contents {
+  const native = nativeKeyProblems(content);
+  if (native.length > 0) return { found: [], problems: native };
   try {
-    const checked = checkSpec(fromChronos(plain(content)));
-    return single(checked, false, (path) => path, chronosWarnings(content));
+    const { input, warnings } = translateChronos(plain(content));
+    return single(checkSpec(input), false, (path) => path, [...chronosWarnings(content), ...warnings]);
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
-    const problems = error.message.split(/; (?=[\w.]+: |unknown key )/).map((one): Problem => {
+    const problems = error.message.split(/; (?=[\w.]+: )/).map((one): Problem => {
       const [, field, text = one] = /^([\w.]+): (.*)$/s.exec(one) ?? [];
       const path = field === undefined ? [] : keyPathOf(field);
-      const key = /^unknown key "(\w+)"/.exec(text)?.[1];
-      const at = key === undefined ? path : [...path, key];
-      if (field === undefined && key !== undefined && definedKeys(shapeOfKind('job')).includes(key))
-        return {
-          path,
-          at,
-          text: `${key} is a key of Tepui's jobs, so add \`kind: job\`: without it this is read as a Chronos job`,
-        };
-      return { path, at, text: `${text} (read as a Chronos job, since it has no \`kind: job\`)` };
+      return { path, text: `${text} (read as a Chronos job, since it has no \`kind: job\`)` };
     });
     return { found: [], problems };
   }

@@ -89,4 +89,5 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['imageCheck', 'failures'], level: 13 },
   { kind: 'job', path: ['dependsOn'], level: 13 },
   { kind: 'job', path: ['oncePerApply'], default: false, level: 13 },
+  { kind: 'job', path: ['startChildrenOnFailure'], default: false, level: 13 },
 ];

@@ -76,20 +76,26 @@ function readsAs(text: string, spec: Spec): boolean {
   }
 }
 
-/** YAML without the defaults. The reader forgives some slips in bare text, so values get quotes where it would alter one. */
-export function formatSpec(spec: Spec): string {
-  const brief = withoutDefaults(spec);
-  const options = { lineWidth: 0, aliasDuplicateObjects: false };
+function toYaml(spec: Spec, isQuoted: boolean): string {
   const escaped = (_: unknown, value: unknown): unknown =>
     typeof value === 'string' ? escapeVariables(value) : value;
-  const plain = stringify(brief, escaped, options);
-  if (readsAs(plain, spec)) return plain;
-  const quoted = stringify(brief, escaped, {
-    ...options,
-    defaultStringType: 'QUOTE_DOUBLE',
-    defaultKeyType: 'PLAIN',
-    doubleQuotedAsJSON: true,
+  return stringify(withoutDefaults(spec), escaped, {
+    lineWidth: 0,
+    aliasDuplicateObjects: false,
+    ...(isQuoted && { defaultStringType: 'QUOTE_DOUBLE', defaultKeyType: 'PLAIN', doubleQuotedAsJSON: true }),
   });
-  // Neither is read if today's rules refuse what an earlier release stored.
-  return readsAs(quoted, spec) ? quoted : plain;
+}
+
+/** YAML without the defaults that reads back as the spec. The reader forgives some slips in bare text, so values get quotes where it would alter one. */
+export function formatSpecExactly(spec: Spec): string | undefined {
+  for (const isQuoted of [false, true]) {
+    const text = toYaml(spec, isQuoted);
+    if (readsAs(text, spec)) return text;
+  }
+  return undefined;
+}
+
+/** Also for what an earlier release stored, and today's rules refuse. */
+export function formatSpec(spec: Spec): string {
+  return formatSpecExactly(spec) ?? toYaml(spec, false);
 }

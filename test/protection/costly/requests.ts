@@ -153,6 +153,7 @@ export function mesosRequests(depth: number): CostlyRequest[] {
 const BELOW: Readonly<Record<string, string>> = {
   '/api/tepui/v1': '/Orchestrator/Apply',
   '/v1/scheduler': '/iso8601',
+  '/scheduler': '/iso8601',
   '/v2': '/apps',
 };
 

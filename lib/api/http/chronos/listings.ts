@@ -13,11 +13,6 @@ export function jobJson(job: api.JobStatus): ReturnType<typeof toChronos> & Reco
     errorsSinceLastSuccess: job.failures_in_row,
     lastSuccess: time(job.last_success_ms),
     lastError: time(job.last_failure_ms),
-    executor: '',
-    executorFlags: '',
-    taskInfoData: '',
-    softError: false,
-    dataProcessingJobType: false,
   };
 }
 

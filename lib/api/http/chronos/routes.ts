@@ -1,7 +1,6 @@
 import type { Route } from '../route.js';
 
 const CHRONOS = {
-  path: '/v1/scheduler',
   match: 'prefix',
   access: 'guarded',
   client: 'visitor',
@@ -9,7 +8,8 @@ const CHRONOS = {
   serve: async (exchange, source) => (await import('./serve.js')).serveChronos(exchange, source),
 } satisfies Partial<Route>;
 
-export const CHRONOS_ROUTES: readonly Route[] = [
-  { ...CHRONOS, methods: ['GET', 'HEAD'], action: 'job.read' },
-  { ...CHRONOS, methods: ['POST', 'PUT', 'DELETE'], action: 'job.write' },
-];
+/** The paths of Chronos 3 and of Chronos 2. */
+export const CHRONOS_ROUTES: readonly Route[] = ['/v1/scheduler', '/scheduler'].flatMap((path): Route[] => [
+  { ...CHRONOS, path, methods: ['GET', 'HEAD'], action: 'job.read' },
+  { ...CHRONOS, path, methods: ['POST', 'PUT', 'DELETE'], action: 'job.write' },
+]);

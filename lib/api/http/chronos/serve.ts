@@ -15,6 +15,7 @@ import { storeJob } from './store-job.js';
 import { CHRONOS_JOB } from './translate.js';
 
 const SEARCH_LIMIT = 10;
+const WARNINGS_SENT = 10;
 const { methods: jobs } = jobsService;
 const { apply } = orchestratorService.methods;
 
@@ -24,6 +25,8 @@ interface Request {
   /** What the pattern of the path captured. */
   readonly name: string;
   readonly body: Buffer;
+  /** Sent in the header `Warning`, since Chronos answers a change without a body. */
+  readonly warnings: string[];
 }
 
 /** Text is sent as it is, nothing as status 204, and all else as JSON. */
@@ -54,15 +57,17 @@ export async function serveChronos(exchange: Exchange, { services = [] }: HttpSo
     return refuse(
       exchange,
       404,
-      `${method} /v1/scheduler${path} is not among the calls of Chronos's API that are served`,
+      `${method} ${path || '/'} is not among the calls of Chronos's API that are served`,
     );
   const body = await exchange.readBody();
   if (body === null) return;
   exchange.takeTime();
   try {
     const name = decoded(pattern.exec(path)![1] ?? '');
-    const reply = await handler({ exchange, call: localCaller(services, exchange.caller), name, body });
-    if (reply === undefined) exchange.send(204);
+    const warnings: string[] = [];
+    const call = localCaller(services, exchange.caller);
+    const reply = await handler({ exchange, call, name, body, warnings });
+    if (reply === undefined) exchange.send(204, warningHeader(warnings));
     else if (typeof reply === 'string')
       exchange.send(200, { 'content-type': 'text/plain; charset=utf-8' }, reply);
     else if (Array.isArray(reply))
@@ -78,6 +83,14 @@ export async function serveChronos(exchange: Exchange, { services = [] }: HttpSo
     // Chronos answers 400 for a job that does not exist.
     refuse(exchange, status === 404 ? 400 : status, error.message);
   }
+}
+
+/** In the form of RFC 7234. A header takes printable ASCII, and clients limit its length. */
+function warningHeader(warnings: readonly string[]): Record<string, string> {
+  const values = warnings
+    .slice(0, WARNINGS_SENT)
+    .map((text) => `299 - ${JSON.stringify(text.slice(0, 300).replaceAll(/[^ -~]/g, '?'))}`);
+  return values.length === 0 ? {} : { warning: values.join(', ') };
 }
 
 function refuse(exchange: Exchange, status: number, message: string): void {
@@ -128,13 +141,14 @@ async function ranking({ call, name: figure }: Request): Promise<object> {
   return times.sort((a, b) => b.time - a.time);
 }
 
-async function put({ exchange, call, name: endpoint, body }: Request): Promise<void> {
+async function put({ exchange, call, name: endpoint, body, warnings }: Request): Promise<void> {
   const client = { principal: exchange.access.principal.name, sizeBytes: body.length };
   const job = (await parserThread.map(client, CHRONOS_JOB, [new TextDecoder().decode(body)]))[0]!;
   const [field, needed] = job.isScheduled ? ['a schedule', 'iso8601'] : ['parents', 'dependency'];
   if (endpoint !== needed)
     throw new TepuiError('INVALID_ARGUMENT', `a job with ${field} goes to /v1/scheduler/${needed}`);
   await storeJob(call, job);
+  warnings.push(...job.warnings);
   // `disabled` also undoes `tepui jobs pause` and `resume`, which it shows.
   await call(jobs.pauseJob, { name: job.name, paused: job.paused });
 }

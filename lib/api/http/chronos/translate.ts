@@ -1,6 +1,7 @@
 import { TepuiError } from '../../../base/index.js';
 import type { Task } from '../../../offload/index.js';
-import { fromChronos } from '../../../spec/chronos/index.js';
+import { translateChronos } from '../../../spec/chronos/index.js';
+import { keyed } from '../../../spec/index.js';
 
 export interface TranslatedJob {
   readonly name: string;
@@ -9,13 +10,14 @@ export interface TranslatedJob {
   readonly hasRole: boolean;
   /** The spec. */
   readonly json: string;
+  readonly warnings: readonly string[];
 }
 
 /** From Chronos's JSON of a job. Throws INVALID_ARGUMENT. */
 export const CHRONOS_JOB: Task<string, TranslatedJob> = {
   name: 'chronos-job',
   run(text) {
-    const job = fromChronos(parseBody(text));
+    const { input: job, warnings } = translateChronos(parseBody(text));
     const { name, schedule, paused, role } = job;
     return {
       name,
@@ -23,6 +25,7 @@ export const CHRONOS_JOB: Task<string, TranslatedJob> = {
       paused: paused === true,
       hasRole: role !== undefined,
       json: JSON.stringify(job),
+      warnings: warnings.map(keyed),
     };
   },
 };
