@@ -38,7 +38,7 @@ describe('the jobs of two teams on a secure cluster', () => {
     path: string,
     body = '',
   ): Promise<{ status: number | undefined; body: string }> {
-    const url = `https://${dev.announcement.masters[0]!.http}/v1/scheduler${path}`;
+    const url = `https://${dev.announcement.masters[0]!.http}${path}`;
     const options = { method, ca: dev.connection.tls!.ca, auth: `starter:${token}` };
     return new Promise((resolve, reject) => {
       request(url, options, (response) =>
@@ -68,16 +68,18 @@ describe('the jobs of two teams on a secure cluster', () => {
     );
   });
 
-  it("Chronos's API applies the same rights", async () => {
-    assert.match((await chronos('GET', '/graph/csv')).body, /^node,of-a,[^\n]*\n$/);
-    const job = JSON.stringify({ name: 'new', command: 'true', schedule: 'R//P1D' });
-    for (const [method, path, body] of [
-      ['GET', '/job/of-b'],
-      ['PUT', '/job/of-b'],
-      ['PUT', '/job/of-a?arguments=x'],
-      ['POST', '/iso8601', job],
-    ] as const)
-      assert.equal((await chronos(method, path, body)).status, 403, path);
-    assert.equal((await chronos('PUT', '/job/of-a')).status, 204);
-  });
+  for (const base of ['/v1/scheduler', '/scheduler']) {
+    it(`Chronos's API applies the same rights under ${base}`, async () => {
+      assert.match((await chronos('GET', `${base}/graph/csv`)).body, /^node,of-a,[^\n]*\n$/);
+      const job = JSON.stringify({ name: 'new', command: 'true', schedule: 'R//P1D' });
+      for (const [method, path, body] of [
+        ['GET', '/job/of-b'],
+        ['PUT', '/job/of-b'],
+        ['PUT', '/job/of-a?arguments=x'],
+        ['POST', '/iso8601', job],
+      ] as const)
+        assert.equal((await chronos(method, base + path, body)).status, 403, path);
+      assert.equal((await chronos('PUT', `${base}/job/of-a`)).status, 204);
+    });
+  }
 });

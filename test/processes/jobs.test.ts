@@ -125,6 +125,21 @@ describe('jobs on a cluster', () => {
     await jobs.remove('theirs');
   });
 
+  it("Chronos 2's paths take a job without a schedule, whose soft error starts its child", async () => {
+    const url = `http://${dev.announcement.masters[0]!.http}/scheduler`;
+    const post = (path: string, job: object) => fetch(url + path, { method: 'POST', body: JSON.stringify(job) });
+    const job = { name: 'soft', command: 'false', retries: 0, disk: 1, softError: true, 'équipe\n': 'data' };
+    const posted = await post('/iso8601', job);
+    assert.equal(posted.status, 204);
+    assert.match(posted.headers.get('warning')!, /^299 - ".*quipe.*is not a field of Chronos/);
+    assert.equal((await ended('soft')).state, 'failed');
+    await post('/dependency', { name: 'after-soft', command: 'true', disk: 1, parents: ['soft'] });
+    await fetch(`${url}/job/soft`, { method: 'PUT' });
+    assert.equal((await ended('after-soft')).state, 'succeeded');
+    const listed = (await (await fetch(`${url}/job/soft`)).json()) as object;
+    assert.deepEqual(listed, { ...listed, ...job, errorCount: 2, successCount: 0 });
+  });
+
   it("Chronos's API adds, runs and lists jobs, and refuses by name", async () => {
     const job = {
       name: 'Sum',
@@ -150,7 +165,7 @@ describe('jobs on a cluster', () => {
     assert.deepEqual([version, paused], [1, false]);
 
     for (const [method, path, body, message] of [
-      ['POST', '/iso8601', { ...job, async: true }, /async: is not supported/],
+      ['POST', '/iso8601', { ...job, executor: 'x' }, /executor: is not supported/],
       ['POST', '/dependency', job, /goes to \/v1\/scheduler\/iso8601/],
       ['POST', '/dependency', { ...job, schedule: '', parents: ['Mail'] }, /is a cycle/],
       ['POST', '/iso8601', undefined, /not JSON/],

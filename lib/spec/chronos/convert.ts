@@ -48,7 +48,7 @@ export function translateChronos(json: unknown): ChronosTranslation {
   const job = parseChronosJob(json);
   const written = json as Record<string, unknown>;
   const warnings = unknownKeyWarnings(job);
-  const lacksTrigger = (written['schedule'] ?? written['parents'] ?? undefined) === undefined;
+  const lacksTrigger = (written['schedule'] ?? written['parents'] ?? null) === null;
   if (lacksTrigger) refuseMisspeltTrigger(job);
   const input = specFields(lacksTrigger ? { ...job, schedule: RUN_ONCE } : job, warnings);
   // An invalid spec is refused by whoever stores or reads it.

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
-import { fromChronos, isChronosJob, toChronos } from '../../../lib/spec/chronos/convert.js';
+import { fromChronos, isChronosJob, toChronos, translateChronos } from '../../../lib/spec/chronos/convert.js';
+import { covers } from '../../../lib/spec/chronos/kept-fields.js';
 import { parseSpec, type JobSpec } from '../../../lib/spec/index.js';
+import { JobRig } from './rig.js';
 
 const SMALL = { name: 'Nightly_report', command: 'make report', schedule: 'R/2030-01-01T02:00:00Z/P1D' };
 
@@ -98,12 +100,88 @@ describe("Chronos's JSON", () => {
     assert.deepEqual(specOf(job).command, ['/bin/echo', 'hello']);
   });
 
+  it('each field reads back as it was written, and posting that changes nothing', () => {
+    const network = { name: 'net', protocol: 'IPv4', labels: [{ key: 'k', value: 'v' }] };
+    const portMappings = [{ hostPort: 8080, containerPort: 80, protocol: 'tcp' }];
+    for (const written of [
+      { epsilon: 'PT15M', scheduleTimeZone: 'PST', schedule: 'R/2030-01-01T02:00:00+01:00/P1D' },
+      { schedule: undefined, parents: ['a'], epsilon: 'PT15M' },
+      { async: true, softError: true, dataProcessingJobType: true, executorFlags: '-v', taskInfoData: 'x' },
+      { maintainer: { team: 'data' }, constructor: 1 },
+      { shell: false, command: '/bin/echo', arguments: ['echo', 'hello'] },
+      { arguments: ['ignored'], uris: ['/srv/a'], fetch: [] },
+      { command: 'https://example.com/run.sh', uris: [] },
+      { container: { type: 'MESOS', image: 'debian', network: 'HOST', note: 'x' } },
+      { container: { image: 'debian', network: 'USER', networkInfos: [{ ...network, portMappings }] } },
+    ]) {
+      const spec = specOf({ ...SMALL, ...written });
+      const listed = JSON.parse(JSON.stringify(toChronos(spec))) as object;
+      assert.ok(covers(listed, written), JSON.stringify([written, listed]));
+      assert.deepEqual(specOf(listed), spec);
+    }
+  });
+
+  it('a job that a release stored gains no annotation by being read and posted', () => {
+    const stored = { ...specOf(FULL), annotations: { 'chronos/owner': '' } };
+    assert.deepEqual(specOf(toChronos(stored)), stored);
+  });
+
+  it('what was written is not listed once the spec says otherwise', () => {
+    const spec = specOf({ ...SMALL, epsilon: 'PT15M', maintainer: 'ops' });
+    const listed = toChronos({ ...spec, startDeadline: 5 });
+    assert.deepEqual(listed, { ...listed, epsilon: 'PT5S', maintainer: 'ops' });
+    for (const kept of ['{"command":"other","role":"b"}', '{"runAsUser":"root"}', '[', 'null'])
+      assert.deepEqual(
+        toChronos({ ...spec, annotations: { 'chronos/written': kept } }),
+        toChronos({ ...spec, annotations: {} }),
+      );
+  });
+
+  it('unknown keys and fields without an effect get a warning', () => {
+    const job = { ...SMALL, async: true, retrys: 1, container: { image: 'debian', note: 'x' } };
+    const { warnings } = translateChronos(job);
+    assert.deepEqual(warnings.map(({ path }) => path.join('.')).sort(), ['async', 'container.note', 'retrys']);
+    assert.ok(warnings.some(({ text }) => text.endsWith('did you mean retries?')));
+    assert.deepEqual(translateChronos(FULL).warnings, []);
+  });
+
+  it('a job without a schedule runs once, at once', () => {
+    const rig = new JobRig();
+    rig.apply(specOf({ name: 'now', command: 'true' }));
+    rig.finish();
+    rig.pass(2 * 86_400);
+    assert.deepEqual(rig.summary('now'), ['succeeded@0']);
+  });
+
+  it('with softError, a run that has failed for good starts its children, and still counts as a failure', () => {
+    for (const softError of [true, false]) {
+      const rig = new JobRig();
+      rig.apply(specOf({ name: 'top', command: 'x', schedule: 'R/2027-01-01T00:10:00Z/PT10M', retries: 1, softError }));
+      rig.apply({ name: 'child', parents: ['top'] });
+      const children: number[] = [];
+      for (const [seconds, code] of [[600, 1], [60, 1], [540, 0], [600, 1], [60, 1]] as const) {
+        rig.pass(seconds);
+        rig.finish(code, 'top');
+        rig.finish(0, 'child');
+        children.push(rig.runs('child').length);
+      }
+      assert.deepEqual(children, softError ? [0, 1, 2, 2, 3] : [0, 0, 1, 1, 1]);
+      const { successes, failures } = rig.status('top');
+      assert.deepEqual([successes, failures], [1, 2]);
+    }
+  });
+
+  it('a command that is a URL is fetched and run', () => {
+    const { command, uris } = specOf({ ...SMALL, command: 'https://example.com/bin/run.sh' });
+    assert.deepEqual([command, uris[0]!.uri, uris[0]!.executable], ['./run.sh', 'https://example.com/bin/run.sh', true]);
+  });
+
   it('unsupported and bad fields are refused by name', () => {
     for (const [change, message] of [
-      [{ async: true }, /async: is not supported/],
-      [{ executor: 'x', softError: true }, /executor: is not supported.*softError: is not supported/],
-      [{ container: { image: 'x', parameters: [{ key: 'a' }] } }, /container\.parameters: is not supported/],
-      [{ shedule: 'x' }, /unknown key "shedule"/],
+      [{ executor: 'x' }, /executor: is not supported/],
+      [{ schedule: null, shedule: 'x' }, /schedule: is missing.*"shedule"/],
+      [{ schedule: '' }, /either a schedule or parents/],
+      [{ notes: JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`) as unknown }, /nested more than 32/],
       [{ cpus: 'many' }, /cpus: /],
       [{ constraints: [['rack', 'UNIQUE', '']] }, /constraints\.0\.1: /],
       [{ parents: ['a'] }, /either a schedule or parents/],
