@@ -272,7 +272,10 @@ export function decodeText(
   maxBytes: number = MAX_FILE_BYTES,
 ): { readonly text: string; readonly lossy: boolean } {
   if (bytes.length > maxBytes)
-    throw new TepuiError(code, `${name} is larger than ${maxBytes / 2 ** 20} MiB, the limit for a ${noun} file`);
+    throw new TepuiError(
+      code,
+      `${name} is larger than ${maxBytes / 2 ** 20} MiB, the limit for a ${noun} file`,
+    );
   const start = bytes.toString('hex', 0, 4);
   let encoding = 'utf-8';
   if (/^(?:fffe|..00)/.test(start)) encoding = 'utf-16le';

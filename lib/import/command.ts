@@ -18,7 +18,9 @@ export const addImportCommand: AddCommands = (program, _run, { io, finish }) =>
   addImport(program, io, runner(io, finish));
 
 function addImport(program: Command, io: CliIo, run: Runner): void {
-  const parent = program.command('import').description('Convert the definitions or the data of another system');
+  const parent = program
+    .command('import')
+    .description('Convert the definitions or the data of another system');
   addDefinitionImports(parent, io, run);
   parent
     .command('zookeeper')

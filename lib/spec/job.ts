@@ -26,7 +26,9 @@ const fields = z.strictObject({
   startChildrenOnFailure: z
     .boolean()
     .default(false)
-    .describe('A run that fails starts the jobs that have this one among their `parents`, as a success does.'),
+    .describe(
+      'A run that fails starts the jobs that have this one among their `parents`, as a success does.',
+    ),
   dependsOn: z
     .array(dependency)
     .max(256)

@@ -27,7 +27,10 @@ describe('tepui import marathon and chronos, from files', () => {
 
   function write(content: unknown, name = 'export.json'): string {
     const file = path.join(folder.path, 'in', name);
-    writeFileSync(file, typeof content === 'string' || Buffer.isBuffer(content) ? content : JSON.stringify(content));
+    writeFileSync(
+      file,
+      typeof content === 'string' || Buffer.isBuffer(content) ? content : JSON.stringify(content),
+    );
     return file;
   }
 
@@ -36,7 +39,12 @@ describe('tepui import marathon and chronos, from files', () => {
 
   it('writes specs that read back as what the API makes of each definition, with their text as it is', async () => {
     const env = { A: '$(var.x)', B: '$$(var.x)', C: 'no', D: ' #x', E: '007' };
-    const status = { version: '2020-01-01T00:00:00.000Z', tasksRunning: 1, deployments: [], tasks: [{ id: 't' }] };
+    const status = {
+      version: '2020-01-01T00:00:00.000Z',
+      tasksRunning: 1,
+      deployments: [],
+      tasks: [{ id: 't' }],
+    };
     const apps = [app('/shop/web', { env, ...status }), app('/compose'), app('/docker-compose')];
     write({ apps });
     write([{ id: '/pod', status: 'STABLE', spec: POD, instances: [] }], 'pods.json');
@@ -120,7 +128,11 @@ describe('tepui import marathon and chronos, from files', () => {
 
   it('no name leaves the directory, shares a file, or reaches the terminal as a control sequence', async () => {
     const good = ['a/b', 'a_b', 'A_B', 'node_modules/x'];
-    const jobs = [...good, '../../up', '.hidden', 'x\u001b[2J'].map((name) => ({ name, command: 'true', schedule: 'R//P1D' }));
+    const jobs = [...good, '../../up', '.hidden', 'x\u001b[2J'].map((name) => ({
+      name,
+      command: 'true',
+      schedule: 'R//P1D',
+    }));
     const { out: text } = await runImport('chronos', write(jobs), '--out', out);
     assert.ok(!text.includes('\u001b'));
     assert.deepEqual(Object.keys(written()).sort(), good.toSorted());
@@ -145,9 +157,14 @@ describe('tepui import marathon and chronos, from files', () => {
 
   it('a large export is split into parts within the limits of an apply, none of which needs a later one', async () => {
     const env = Object.fromEntries(['A', 'B'].map((name) => [name, 'x'.repeat(60_000)]));
-    const apps = Array.from({ length: 10 }, (_, i) => app(`/a${i}`, { env, dependencies: i < 9 ? [`/a${i + 1}`] : [] }));
+    const apps = Array.from({ length: 10 }, (_, i) =>
+      app(`/a${i}`, { env, dependencies: i < 9 ? [`/a${i + 1}`] : [] }),
+    );
     const { commands } = await importReport('marathon', write({ apps }), '--out', out);
-    assert.deepEqual(commands.map((line) => line.split(' ')[3]), ['part-1', 'part-2'].map((one) => path.join(out, one)));
+    assert.deepEqual(
+      commands.map((line) => line.split(' ')[3]),
+      ['part-1', 'part-2'].map((one) => path.join(out, one)),
+    );
     assert.deepEqual(Object.keys(written(path.join(out, 'part-2'))), ['a0', 'a1']);
     const spec = parseSpec({ name: 'a', command: 'serve' });
     const small = { id: '', kind: 'app', source: '', result: 'ok', causes: [], warnings: [] } as const;
@@ -172,6 +189,9 @@ describe('tepui import marathon and chronos, from files', () => {
     for (const spec of Object.values(written(`${out}2`))) rig.apply(spec as JobSpec);
     rig.pass(1800);
     rig.finish();
-    assert.deepEqual(['hourly', 'off', 'once'].map((name) => rig.summary(name)), [['succeeded@7200'], [], []]);
+    assert.deepEqual(
+      ['hourly', 'off', 'once'].map((name) => rig.summary(name)),
+      [['succeeded@7200'], [], []],
+    );
   });
 });

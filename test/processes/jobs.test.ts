@@ -127,7 +127,8 @@ describe('jobs on a cluster', () => {
 
   it("Chronos 2's paths take a job without a schedule, whose soft error starts its child", async () => {
     const url = `http://${dev.announcement.masters[0]!.http}/scheduler`;
-    const post = (path: string, job: object) => fetch(url + path, { method: 'POST', body: JSON.stringify(job) });
+    const post = (path: string, job: object) =>
+      fetch(url + path, { method: 'POST', body: JSON.stringify(job) });
     const job = { name: 'soft', command: 'false', retries: 0, disk: 1, softError: true, 'équipe\n': 'data' };
     const posted = await post('/iso8601', job);
     assert.equal(posted.status, 204);

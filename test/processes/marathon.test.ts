@@ -2,9 +2,12 @@ import assert from 'node:assert/strict';
 import { get, type ClientRequest } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Operator } from '../../lib/client/index.js';
+import { loadSpecs } from '../../lib/spec/read/index.js';
+import { runImport } from '../import/definitions-cli.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { MarathonClient, webApp, type MarathonApp, type MarathonTask } from '../support/marathon-client.js';
+import { tempFolder } from '../support/temp-folder.js';
 
 const PATIENCE_MS = 60_000;
 
@@ -313,6 +316,27 @@ describe("Marathon's API on three masters", () => {
     } finally {
       subscription.destroy();
       await cluster.stop();
+    }
+  });
+
+  it('an import of this API gives specs whose apply changes nothing', async () => {
+    await marathon.send(
+      201,
+      'POST',
+      '/apps',
+      sleeper('/moved/app', { instances: 0, env: { A: '$(var.x)' } }),
+    );
+    const folder = tempFolder();
+    try {
+      await runImport('marathon', marathon.url, '--out', folder.path);
+      const specs = loadSpecs([folder.path]).flatMap(({ spec }) => (spec.name === 'moved/app' ? spec : []));
+      const { changes } = await operator.services.apply(specs, { dryRun: true, manager: 'marathon' });
+      assert.deepEqual(
+        changes.map(({ name, action }) => [name, action]),
+        [['moved/app', 'none']],
+      );
+    } finally {
+      folder.remove();
     }
   });
 });

@@ -42,10 +42,16 @@ function translate(json: unknown, source: string, place: string, { pauses, nowMs
     const warnings = doubts.map(keyed);
     if (input.paused === true && pauses) warnings.push('is disabled in Chronos: leave it paused');
     if ((json['schedule'] ?? json['parents'] ?? null) === null) {
-      const text = 'has no schedule, so Chronos ran it when it was posted. Here it runs only with `tepui jobs run`';
+      const text =
+        'has no schedule, so Chronos ran it when it was posted. Here it runs only with `tepui jobs run`';
       return { ...identity, spec: byHand(spec), causes: [], warnings: [...warnings, text] };
     }
-    return { ...identity, spec, causes: [], warnings: [...warnings, ...pastScheduleWarnings(spec, nowMs).map(keyed)] };
+    return {
+      ...identity,
+      spec,
+      causes: [],
+      warnings: [...warnings, ...pastScheduleWarnings(spec, nowMs).map(keyed)],
+    };
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
     const problems = error.fields['problems'] as string[] | undefined;

@@ -21,8 +21,13 @@ export function addDefinitionImports(parent: Command, io: CliIo, run: Runner): v
   const add = (product: Product, name: string, what: string): Command =>
     parent
       .command(product)
-      .description(`Report which of ${name}'s ${what} move to Tepui, and write them as specs. Needs no cluster`)
-      .argument('<source...>', `${name}'s URL, files of its JSON, directories of them, or - for standard input`)
+      .description(
+        `Report which of ${name}'s ${what} move to Tepui, and write them as specs. Needs no cluster`,
+      )
+      .argument(
+        '<source...>',
+        `${name}'s URL, files of its JSON, directories of them, or - for standard input`,
+      )
       .option('--out <dir>', 'a new or empty directory for the specs (default: only report)')
       .option('--token <token|@file>', `a token for ${name}, or the file that holds it`)
       .option('--user <name>', 'a user for Basic authentication')

@@ -75,10 +75,15 @@ export class Server {
     } catch (error) {
       if (error instanceof TepuiError) throw error;
       if (signal.aborted)
-        throw new TepuiError('UNREACHABLE', `${source} took longer than ${timeoutMs / 1000} s; raise --timeout`);
+        throw new TepuiError(
+          'UNREACHABLE',
+          `${source} took longer than ${timeoutMs / 1000} s; raise --timeout`,
+        );
       const { code = 'unknown error' } = error as NodeJS.ErrnoException;
       if (/CERT|SIGNATURE|ISSUER/.test(code))
-        throw usage(`the certificate of ${source} is not trusted (${code}); check the host name, and give its CA with --ca`);
+        throw usage(
+          `the certificate of ${source} is not trusted (${code}); check the host name, and give its CA with --ca`,
+        );
       throw new TepuiError('UNREACHABLE', `${source} cannot be read (${code})`);
     }
   }
@@ -107,10 +112,15 @@ export class Server {
 
   private refusal(source: string, status: number, at: URL): TepuiError {
     const answer = `${source} answered ${status} ${STATUS_CODES[status] ?? ''}`.trimEnd();
-    if (status !== 401 && status !== 403) return new TepuiError(status >= 500 ? 'UNREACHABLE' : 'USAGE', answer);
+    if (status !== 401 && status !== 403)
+      return new TepuiError(status >= 500 ? 'UNREACHABLE' : 'USAGE', answer);
     if (at.origin !== this.url.origin)
-      return usage(`${answer} after a redirect to another host, which gets no credentials; give the leader's URL`);
-    return usage(`${answer}; ${this.authorization === undefined ? 'give' : 'check'} --token, or --user and --password`);
+      return usage(
+        `${answer} after a redirect to another host, which gets no credentials; give the leader's URL`,
+      );
+    return usage(
+      `${answer}; ${this.authorization === undefined ? 'give' : 'check'} --token, or --user and --password`,
+    );
   }
 
   private request(url: URL, signal: AbortSignal): Promise<IncomingMessage> {
@@ -131,7 +141,8 @@ export class Server {
       chunks.push(chunk);
     }
     const [json] = jsonValues(new TextDecoder().decode(Buffer.concat(chunks))) ?? [];
-    if (json === undefined) throw usage(`${source} did not answer with JSON; check the URL and the credentials`);
+    if (json === undefined)
+      throw usage(`${source} did not answer with JSON; check the URL and the credentials`);
     return json;
   }
 }

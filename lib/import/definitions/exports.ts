@@ -6,7 +6,11 @@ import { readInput } from '../../documents/input/index.js';
 import { listFiles, plain } from '../../spec/read/index.js';
 import type { Export } from './definition.js';
 
-const PURPOSE = { code: 'USAGE', noun: 'definitions', freeText: /^(?:command|cmd|args|env|labels)$/ } as const;
+const PURPOSE = {
+  code: 'USAGE',
+  noun: 'definitions',
+  freeText: /^(?:command|cmd|args|env|labels)$/,
+} as const;
 
 /** One bad file among several is reported like a bad app. Throws USAGE if none can be read. */
 export function readExports(given: readonly string[], maxBytes: number): Export[] {
@@ -35,7 +39,8 @@ export function readExports(given: readonly string[], maxBytes: number): Export[
 function parseExport(source: string, bytes: Buffer, maxBytes: number): Export[] {
   if (bytes.length > maxBytes) throw tooLarge(source, maxBytes);
   const { text, lossy } = decodeText(source, bytes, PURPOSE, maxBytes);
-  if (lossy) throw new TepuiError('USAGE', `${source} is not UTF-8 (Latin-1 or Windows-1252?): save it as UTF-8`);
+  if (lossy)
+    throw new TepuiError('USAGE', `${source} is not UTF-8 (Latin-1 or Windows-1252?): save it as UTF-8`);
   // `curl -i` puts the headers first.
   const body = text.replace(/^(?:HTTP\/[\d.]+ \d{3}[^]*?\n\r?\n)+/, '');
   if (body.trim() === '') throw new TepuiError('USAGE', `${source} is empty`);

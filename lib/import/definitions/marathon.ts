@@ -87,14 +87,20 @@ export function marathonDefinitions(exports: readonly Export[]): Definition[] {
   const all = finder.found.map((found) => translate(found, finder));
   // A dependency on a group is one on its refused apps too.
   const expand = groupExpander(all.flatMap(({ name }) => name ?? []));
-  return [...all.map((one) => ({ ...one, spec: one.spec && expand(one.spec as ServiceSpec) })), ...finder.faults];
+  return [
+    ...all.map((one) => ({ ...one, spec: one.spec && expand(one.spec as ServiceSpec) })),
+    ...finder.faults,
+  ];
 }
 
 function translate({ json, kind, group, source, place }: Found, finder: Finder): Definition {
   const name = typeof json['id'] === 'string' ? resolveId(json['id'], group) : undefined;
   const identity = { id: name === undefined ? source + place : `/${name}`, kind, source, name };
   try {
-    const own = kind === 'pod' ? fromPod(name === undefined ? json : { ...json, id: `/${name}` }) : fromApp(json, group);
+    const own =
+      kind === 'pod'
+        ? fromPod(name === undefined ? json : { ...json, id: `/${name}` })
+        : fromApp(json, group);
     const dependencies = kind === 'pod' ? [] : finder.inherited(name ?? '');
     const { spec, problems = [] } = fromGroupApp({ json, group, at: [], dependencies }, own);
     const warnings = (own.warnings ?? []).map(keyed);

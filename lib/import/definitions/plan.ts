@@ -32,14 +32,16 @@ export function planImport(definitions: readonly Definition[]): Planned[] {
   for (const one of all) {
     const present = needsOf(one).filter((name) => named.has(name));
     awaited.set(one, present.length);
-    for (const name of present) if (dependents.get(name)?.push(one) === undefined) dependents.set(name, [one]);
+    for (const name of present)
+      if (dependents.get(name)?.push(one) === undefined) dependents.set(name, [one]);
   }
   const order = all.filter((one) => awaited.get(one) === 0);
   const decided = new Map<Planned, Planned>();
   for (const one of order) {
     const causes = needsOf(one).flatMap((name) => {
       const needed = named.get(name);
-      if (needed === undefined) return `depends on ${one.kind === 'job' ? '' : '/'}${name}, which is not in this export`;
+      if (needed === undefined)
+        return `depends on ${one.kind === 'job' ? '' : '/'}${name}, which is not in this export`;
       const { id, result } = decided.get(needed)!;
       return result === 'refused' || result === 'blocked' ? `depends on ${id}, which is ${result}` : [];
     });
@@ -52,7 +54,9 @@ export function planImport(definitions: readonly Definition[]): Planned[] {
   const cyclic = all
     .filter((one) => !decided.has(one))
     .map((one) => {
-      const stuck = needsOf(one).flatMap((name) => named.get(name) ?? []).filter((other) => !decided.has(other));
+      const stuck = needsOf(one)
+        .flatMap((name) => named.get(name) ?? [])
+        .filter((other) => !decided.has(other));
       const ids = stuck.slice(0, NAMES_SHOWN).map(({ id }) => id);
       return refused(one, [`its dependencies lead into a cycle, through ${ids.join(', ')}`]);
     });
@@ -65,14 +69,18 @@ function refused({ id, kind, source, name }: Definition, causes: readonly string
 
 /** The replies of /v2/apps and /v2/groups have the same apps. */
 function withoutRepeats(definitions: readonly Definition[]): Definition[] {
-  const content = ({ spec, causes }: Definition): string => (spec === undefined ? causes.join() : encodeSpec(spec));
+  const content = ({ spec, causes }: Definition): string =>
+    spec === undefined ? causes.join() : encodeSpec(spec);
   const first = new Map<string | Definition, Definition>();
   for (const one of definitions) {
     const key = one.name ?? one;
     const earlier = first.get(key);
     if (earlier === undefined) first.set(key, one);
     else if (content(earlier) !== content(one))
-      first.set(key, refused(earlier, [`is defined in ${earlier.source}, and differently in ${one.source}; remove one`]));
+      first.set(
+        key,
+        refused(earlier, [`is defined in ${earlier.source}, and differently in ${one.source}; remove one`]),
+      );
   }
   return [...first.values()];
 }

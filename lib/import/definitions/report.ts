@@ -39,7 +39,15 @@ export function buildReport({ product, plan, layout, warnings, pauses }: Outcome
   return {
     items: sorted.map((one) => {
       const { id, kind, source, result, causes } = one;
-      return { id, kind, source, result, causes, warnings: one.warnings, file: layout?.files.get(one) ?? null };
+      return {
+        id,
+        kind,
+        source,
+        result,
+        causes,
+        warnings: one.warnings,
+        file: layout?.files.get(one) ?? null,
+      };
     }),
     summary: {
       total: plan.length,

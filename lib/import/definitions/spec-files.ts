@@ -26,7 +26,10 @@ export function checkEmpty(directory: string): void {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return;
     throw new TepuiError('USAGE', `--out: ${(cause as Error).message}`, { cause });
   }
-  throw new TepuiError('USAGE', `--out: "${directory}" is not a new or empty directory; an import overwrites nothing`);
+  throw new TepuiError(
+    'USAGE',
+    `--out: "${directory}" is not a new or empty directory; an import overwrites nothing`,
+  );
 }
 
 /** `plan` is in the order of dependencies, and so are the parts. */
@@ -42,8 +45,14 @@ export function layOut(directory: string, plan: readonly Planned[]): Layout {
     });
   return {
     files,
-    parts: place(directory, plan.filter(({ result }) => result === 'ok' || result === 'warning')),
-    blockedParts: place(path.join(directory, BLOCKED), plan.filter(({ result }) => result === 'blocked')),
+    parts: place(
+      directory,
+      plan.filter(({ result }) => result === 'ok' || result === 'warning'),
+    ),
+    blockedParts: place(
+      path.join(directory, BLOCKED),
+      plan.filter(({ result }) => result === 'blocked'),
+    ),
   };
 }
 
@@ -89,6 +98,8 @@ export function writeFiles({ files }: Layout): void {
     }
   } catch (cause) {
     const state = `${written} of ${files.size} files were written; remove them before you import again`;
-    throw new TepuiError('USAGE', `--out: ${(cause as Error).message}${written > 0 ? `. ${state}` : ''}`, { cause });
+    throw new TepuiError('USAGE', `--out: ${(cause as Error).message}${written > 0 ? `. ${state}` : ''}`, {
+      cause,
+    });
   }
 }

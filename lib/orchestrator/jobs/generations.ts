@@ -65,7 +65,10 @@ function knownSuccesses(records: Records, name: string): readonly Success[] {
 }
 
 /** The runs that a job's children take for successes. */
-export function passedRuns({ successes, lastSuccessMs, softFailures }: JobState): { count: number; lastMs: number } {
+export function passedRuns({ successes, lastSuccessMs, softFailures }: JobState): {
+  count: number;
+  lastMs: number;
+} {
   return {
     count: successes + (softFailures?.count ?? 0),
     lastMs: Math.max(lastSuccessMs ?? 0, softFailures?.lastMs ?? 0),

@@ -9,7 +9,13 @@ import { scheduleFault } from '../schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from '../schedules/time-zones.js';
 import { OWNER, OWNER_NAME } from './environment.js';
 import { keptAnnotations, keptFields, covers } from './kept-fields.js';
-import { CHRONOS_FIELDS, parseChronosJob, unknownKeys, type ChronosContainer, type ChronosJob } from './schema.js';
+import {
+  CHRONOS_FIELDS,
+  parseChronosJob,
+  unknownKeys,
+  type ChronosContainer,
+  type ChronosJob,
+} from './schema.js';
 
 /** Chronos's defaults. */
 const DEFAULTS = { cpus: 0.1, mem: 128, disk: 256, retryDelay: 60 };
@@ -65,23 +71,30 @@ export function fromChronos(json: unknown): JobInput {
 function unknownKeyWarnings(job: ChronosJob): Problem[] {
   const paths = unknownKeys(job);
   if (paths.length > MAX_UNKNOWN_KEYS)
-    throw new TepuiError('INVALID_ARGUMENT', `the job has ${paths.length} unknown keys; the limit is ${MAX_UNKNOWN_KEYS}`);
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `the job has ${paths.length} unknown keys; the limit is ${MAX_UNKNOWN_KEYS}`,
+    );
   return paths.map((path) => {
-    const meant = path.length === 1 ? CHRONOS_FIELDS.find((field) => resembles(String(path[0]), field)) : undefined;
+    const meant =
+      path.length === 1 ? CHRONOS_FIELDS.find((field) => resembles(String(path[0]), field)) : undefined;
     const hint = meant === undefined ? '' : `; did you mean ${meant}?`;
     return { path, text: `is not a field of Chronos. It is kept, and has no effect${hint}` };
   });
 }
 
 function resembles(key: string, field: string): boolean {
-  return key.length < 32 && editDistance(key.toLowerCase(), field.toLowerCase()) <= (field.length > 6 ? 2 : 1);
+  return (
+    key.length < 32 && editDistance(key.toLowerCase(), field.toLowerCase()) <= (field.length > 6 ? 2 : 1)
+  );
 }
 
 /** Such a job would run at once. */
 function refuseMisspeltTrigger(job: ChronosJob): void {
   for (const field of ['schedule', 'parents']) {
     const key = Object.keys(job).find((one) => one !== field && resembles(one, field));
-    if (key !== undefined) refuse(field, `is missing, so the job would run at once; correct the key ${JSON.stringify(key)}`);
+    if (key !== undefined)
+      refuse(field, `is missing, so the job would run at once; correct the key ${JSON.stringify(key)}`);
   }
 }
 
@@ -165,7 +178,10 @@ function commandOf({ command, shell, arguments: args, container }: ChronosJob): 
 function containerOf(container: ChronosContainer, warnings: Problem[]): Partial<JobInput> {
   const { labels = [], portMappings = [] } = container.networkInfos[0] ?? {};
   if (labels.length > 0)
-    warnings.push({ path: ['container', 'networkInfos', 0, 'labels'], text: 'are kept, but not passed to the CNI plugin' });
+    warnings.push({
+      path: ['container', 'networkInfos', 0, 'labels'],
+      text: 'are kept, but not passed to the CNI plugin',
+    });
   const named = container.networkInfos[0]?.name ?? container.networkName;
   if (container.network === 'USER' && named === undefined)
     refuse('container.network', 'USER needs networkInfos');
@@ -214,7 +230,7 @@ function describes(json: object, spec: JobSpec): boolean {
   try {
     const input = specFields(parseChronosJob(json), []);
     const optional = ['command', 'args', 'image', 'schedule'] as const;
-    return covers(spec, input) && optional.every((key) => (key in input) === (spec[key] !== undefined));
+    return covers(spec, input) && optional.every((key) => key in input === (spec[key] !== undefined));
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
     return false;
@@ -267,7 +283,11 @@ function listedFields(spec: JobSpec): Partial<ChronosJob> {
 
 function chronosContainer({ network, pull, mounts, ports }: JobSpec, image: string): ChronosContainer {
   const isNamed = network !== 'host' && network !== 'bridge';
-  const portMappings = ports.map(({ hostPort = 0, containerPort = 0, protocol }) => ({ hostPort, containerPort, protocol }));
+  const portMappings = ports.map(({ hostPort = 0, containerPort = 0, protocol }) => ({
+    hostPort,
+    containerPort,
+    protocol,
+  }));
   return {
     type: 'DOCKER',
     image,

@@ -34,7 +34,9 @@ function isInert(key: string): boolean {
 /** Whether `whole` has all that `part` has. Its objects may have more keys, but its lists no more items. */
 export function covers(whole: unknown, part: unknown): boolean {
   if (Array.isArray(part))
-    return Array.isArray(whole) && whole.length === part.length && part.every((one, i) => covers(whole[i], one));
+    return (
+      Array.isArray(whole) && whole.length === part.length && part.every((one, i) => covers(whole[i], one))
+    );
   if (!isRecord(part)) return part === undefined || whole === part;
   return isRecord(whole) && Object.entries(part).every(([key, one]) => covers(whole[key], one));
 }

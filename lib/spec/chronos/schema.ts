@@ -1,7 +1,16 @@
 // A job in Chronos's JSON, versions 2 and 3.
 import { z } from 'zod';
 import { TepuiError } from '../../base/index.js';
-import { childOf, definedKeys, isRecord, keyed, problemsOf, shapeOf, type KeyPath, type Shape } from '../../documents/index.js';
+import {
+  childOf,
+  definedKeys,
+  isRecord,
+  keyed,
+  problemsOf,
+  shapeOf,
+  type KeyPath,
+  type Shape,
+} from '../../documents/index.js';
 
 export interface ChronosJob {
   readonly name: string;
@@ -90,7 +99,10 @@ const word = z.preprocess(
   z.string(),
 );
 const text = word.default('');
-const pairs = z.array(z.looseObject({ key: z.string(), value: word })).max(256).default([]);
+const pairs = z
+  .array(z.looseObject({ key: z.string(), value: word }))
+  .max(256)
+  .default([]);
 const readOnly = z.unknown().optional();
 
 function oneOf(...values: [string, ...string[]]) {
@@ -113,7 +125,10 @@ const container = z.looseObject({
     .array(
       z.looseObject({
         name: z.string(),
-        protocol: z.string().regex(/^IPv4$/i, 'must be IPv4').optional(),
+        protocol: z
+          .string()
+          .regex(/^IPv4$/i, 'must be IPv4')
+          .optional(),
         labels: pairs,
         portMappings: z
           .array(z.looseObject({ hostPort: number, containerPort: number, protocol: z.string().optional() }))

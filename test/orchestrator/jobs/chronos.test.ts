@@ -140,7 +140,11 @@ describe("Chronos's JSON", () => {
   it('unknown keys and fields without an effect get a warning', () => {
     const job = { ...SMALL, async: true, retrys: 1, container: { image: 'debian', note: 'x' } };
     const { warnings } = translateChronos(job);
-    assert.deepEqual(warnings.map(({ path }) => path.join('.')).sort(), ['async', 'container.note', 'retrys']);
+    assert.deepEqual(warnings.map(({ path }) => path.join('.')).sort(), [
+      'async',
+      'container.note',
+      'retrys',
+    ]);
     assert.ok(warnings.some(({ text }) => text.endsWith('did you mean retries?')));
     assert.deepEqual(translateChronos(FULL).warnings, []);
   });
@@ -156,10 +160,24 @@ describe("Chronos's JSON", () => {
   it('with softError, a run that has failed for good starts its children, and still counts as a failure', () => {
     for (const softError of [true, false]) {
       const rig = new JobRig();
-      rig.apply(specOf({ name: 'top', command: 'x', schedule: 'R/2027-01-01T00:10:00Z/PT10M', retries: 1, softError }));
+      rig.apply(
+        specOf({
+          name: 'top',
+          command: 'x',
+          schedule: 'R/2027-01-01T00:10:00Z/PT10M',
+          retries: 1,
+          softError,
+        }),
+      );
       rig.apply({ name: 'child', parents: ['top'] });
       const children: number[] = [];
-      for (const [seconds, code] of [[600, 1], [60, 1], [540, 0], [600, 1], [60, 1]] as const) {
+      for (const [seconds, code] of [
+        [600, 1],
+        [60, 1],
+        [540, 0],
+        [600, 1],
+        [60, 1],
+      ] as const) {
         rig.pass(seconds);
         rig.finish(code, 'top');
         rig.finish(0, 'child');
@@ -173,7 +191,10 @@ describe("Chronos's JSON", () => {
 
   it('a command that is a URL is fetched and run', () => {
     const { command, uris } = specOf({ ...SMALL, command: 'https://example.com/bin/run.sh' });
-    assert.deepEqual([command, uris[0]!.uri, uris[0]!.executable], ['./run.sh', 'https://example.com/bin/run.sh', true]);
+    assert.deepEqual(
+      [command, uris[0]!.uri, uris[0]!.executable],
+      ['./run.sh', 'https://example.com/bin/run.sh', true],
+    );
   });
 
   it('unsupported and bad fields are refused by name', () => {
