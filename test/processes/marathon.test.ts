@@ -291,6 +291,27 @@ describe("Marathon's API", () => {
     await marathon.send(405, 'POST', '/deployments');
     assert.deepEqual(await ids(), before);
   });
+
+  it('an import of this API gives specs whose apply changes nothing', async () => {
+    await marathon.send(
+      201,
+      'POST',
+      '/apps',
+      sleeper('/moved/app', { instances: 0, env: { A: '$(var.x)' } }),
+    );
+    const folder = tempFolder();
+    try {
+      await runImport('marathon', marathon.url, '--out', folder.path);
+      const specs = loadSpecs([folder.path]).flatMap(({ spec }) => (spec.name === 'moved/app' ? spec : []));
+      const { changes } = await operator.services.apply(specs, { dryRun: true, manager: 'marathon' });
+      assert.deepEqual(
+        changes.map(({ name, action }) => [name, action]),
+        [['moved/app', 'none']],
+      );
+    } finally {
+      folder.remove();
+    }
+  });
 });
 
 describe("Marathon's API on three masters", () => {
@@ -316,27 +337,6 @@ describe("Marathon's API on three masters", () => {
     } finally {
       subscription.destroy();
       await cluster.stop();
-    }
-  });
-
-  it('an import of this API gives specs whose apply changes nothing', async () => {
-    await marathon.send(
-      201,
-      'POST',
-      '/apps',
-      sleeper('/moved/app', { instances: 0, env: { A: '$(var.x)' } }),
-    );
-    const folder = tempFolder();
-    try {
-      await runImport('marathon', marathon.url, '--out', folder.path);
-      const specs = loadSpecs([folder.path]).flatMap(({ spec }) => (spec.name === 'moved/app' ? spec : []));
-      const { changes } = await operator.services.apply(specs, { dryRun: true, manager: 'marathon' });
-      assert.deepEqual(
-        changes.map(({ name, action }) => [name, action]),
-        [['moved/app', 'none']],
-      );
-    } finally {
-      folder.remove();
     }
   });
 });

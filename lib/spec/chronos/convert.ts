@@ -8,6 +8,7 @@ import { durationOf } from '../schedules/iso-schedule.js';
 import { scheduleFault } from '../schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from '../schedules/time-zones.js';
 import { OWNER, OWNER_NAME } from './environment.js';
+import { JAVA_ZONES } from './java-zones.js';
 import { keptAnnotations, keptFields, covers } from './kept-fields.js';
 import {
   CHRONOS_FIELDS,
@@ -21,16 +22,6 @@ import {
 const DEFAULTS = { cpus: 0.1, mem: 128, disk: 256, retryDelay: 60 };
 const NORMAL_PRIORITY = 50;
 const HIGH_PRIORITY = 75;
-
-/** Java's abbreviations, which Chronos accepts. */
-const JAVA_ZONES: ReadonlyMap<string, string> = new Map([
-  ['PST', 'America/Los_Angeles'],
-  ['MST', 'Etc/GMT+7'],
-  ['CST', 'America/Chicago'],
-  ['EST', 'Etc/GMT+5'],
-  ['IST', 'Asia/Kolkata'],
-  ['JST', 'Asia/Tokyo'],
-]);
 
 /** A document in Tepui's own format says `kind: job`, and one of Marathon has an `id`. */
 export function isChronosJob(json: unknown): boolean {
@@ -150,7 +141,9 @@ function triggerOf({ schedule, scheduleTimeZone, parents, epsilon }: ChronosJob)
   const zoneFault = timeZoneFault(timeZone);
   if (zoneFault !== null) refuse('scheduleTimeZone', zoneFault);
   // Chronos reads the start's digits in the job's time zone, whatever offset follows them.
-  const local = scheduleTimeZone === '' ? schedule : schedule.replace(/(T[\d:.]+)(Z|[+-][\d:]+)\//, '$1/');
+  const zoned = scheduleTimeZone === '' ? schedule : schedule.replace(/(T[\d:.]+)(Z|[+-][\d:]+)\//, '$1/');
+  // What does not repeat needs no period, and Chronos takes zero for it.
+  const local = zoned.replace(/^(R[01]\/[^/]*\/)PT?0[SMHD]$/, '$1PT24H');
   const fault = scheduleFault(local, timeZone);
   if (fault !== null) refuse('schedule', fault);
   const trigger = { schedule: timeZone === 'UTC' ? withZ(local) : local, timeZone };

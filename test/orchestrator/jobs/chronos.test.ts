@@ -105,6 +105,7 @@ describe("Chronos's JSON", () => {
     const portMappings = [{ hostPort: 8080, containerPort: 80, protocol: 'tcp' }];
     for (const written of [
       { epsilon: 'PT15M', scheduleTimeZone: 'PST', schedule: 'R/2030-01-01T02:00:00+01:00/P1D' },
+      { schedule: 'R1/2030-01-01T02:00:00.000Z/PT0S', scheduleTimeZone: 'AET' },
       { schedule: undefined, parents: ['a'], epsilon: 'PT15M' },
       { async: true, softError: true, dataProcessingJobType: true, executorFlags: '-v', taskInfoData: 'x' },
       { maintainer: { team: 'data' }, constructor: 1 },
