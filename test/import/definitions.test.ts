@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { layOut } from '../../lib/import/definitions/spec-files.js';
-import { encodeSpec, parseSpec, type JobSpec, type Spec } from '../../lib/spec/index.js';
+import { encodeSpec, parseSpec, type Spec } from '../../lib/spec/index.js';
 import { fromApp, fromPod } from '../../lib/spec/marathon/index.js';
 import { loadSpecs } from '../../lib/spec/read/index.js';
 import { JobRig } from '../orchestrator/jobs/rig.js';
@@ -183,10 +183,10 @@ describe('tepui import marathon and chronos, from files', () => {
     assert.deepEqual(results(report), { hourly: 'ok', off: 'warning', once: 'warning' });
     assert.match(report.warnings.join(), /none runs twice/);
     const rig = new JobRig();
-    for (const spec of Object.values(written())) rig.apply(spec as JobSpec);
+    for (const spec of Object.values(written())) rig.apply(spec);
     rig.pass(5400);
     await importReport('chronos', file, '--out', `${out}2`, '--no-pause');
-    for (const spec of Object.values(written(`${out}2`))) rig.apply(spec as JobSpec);
+    for (const spec of Object.values(written(`${out}2`))) rig.apply(spec);
     rig.pass(1800);
     rig.finish();
     assert.deepEqual(

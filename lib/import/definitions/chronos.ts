@@ -44,7 +44,12 @@ function translate(json: unknown, source: string, place: string, { pauses, nowMs
     if ((json['schedule'] ?? json['parents'] ?? null) === null) {
       const text =
         'has no schedule, so Chronos ran it when it was posted. Here it runs only with `tepui jobs run`';
-      return { ...identity, spec: byHand(spec), causes: [], warnings: [...warnings, text] };
+      return {
+        ...identity,
+        spec: { ...spec, schedule: undefined, manual: true },
+        causes: [],
+        warnings: [...warnings, text],
+      };
     }
     return {
       ...identity,
@@ -57,8 +62,4 @@ function translate(json: unknown, source: string, place: string, { pauses, nowMs
     const problems = error.fields['problems'] as string[] | undefined;
     return { ...identity, causes: problems ?? [error.message], warnings: [] };
   }
-}
-
-function byHand({ schedule: _, ...spec }: JobSpec): JobSpec {
-  return { ...spec, manual: true };
 }
