@@ -3,6 +3,7 @@ import type { CallContext } from './calls/context.js';
 import { RelayedCalls } from './calls/relayed.js';
 import { wholeAgentInfo } from './grpc/agent-info.js';
 import type { HolderEvents } from './holder/port.js';
+import { partMetrics } from './host/part-metrics.js';
 import { warnOfShortage } from './isolation/shortage.js';
 import type { AgentMessage, Order, Registered } from './link.js';
 import { AGENT_TIMING, type AgentOptions, type AgentTiming } from './options.js';
@@ -37,6 +38,8 @@ export class Agent {
   private readonly timing: AgentTiming;
   private readonly startedAtMs: number;
   private incarnation: string;
+  /** How long it took to find the tasks of the earlier process; null until then. */
+  private recoveryMs: number | null = null;
   /** Of the present stream to a master. */
   private relayed: RelayedCalls | undefined;
   private state: State = { kind: 'new' };
@@ -168,6 +171,8 @@ export class Agent {
       startedAtMs: this.startedAtMs,
       agentInfo: () => wholeAgentInfo(this.description(parts)),
       isRegistered: () => this.status().registered,
+      advertised: parts.advertised,
+      partMetrics: () => partMetrics(parts, this.recoveryMs),
     };
   }
 
@@ -192,6 +197,7 @@ export class Agent {
     const { state } = this;
     if (state.kind !== 'starting') return;
     this.state = { ...state, kind: 'running' };
+    this.recoveryMs = this.options.clock.wallMs() - this.startedAtMs;
     warnOfShortage(this.options, state.parts.containers.running());
     void state.parts.network.start();
     state.parts.fitness.start();
@@ -282,7 +288,7 @@ export class Agent {
 }
 
 function onRegistered(
-  { checkpoint, table, outbox, volumes, oversubscription, questions, gate }: AgentParts,
+  { checkpoint, table, outbox, volumes, oversubscription, questions, gate, advertised }: AgentParts,
   registered: Registered,
   send: (message: AgentMessage) => void,
 ): void {
@@ -292,6 +298,7 @@ function onRegistered(
   table.abandon(registered.unknownTasks);
   questions.connected(send);
   gate.registered(registered.authMode ?? '');
+  advertised.ip = registered.ip ?? '';
   table.allowStarts();
   volumes.connected(send);
   oversubscription.connected(send);

@@ -26,6 +26,8 @@ export interface Registered {
   readonly servesNames?: boolean;
   readonly servesNetwork?: boolean;
   readonly servesRegistries?: boolean;
+  /** The address that the agent connected from; empty or absent from an older master. */
+  readonly ip?: string;
 }
 
 export interface Launch {

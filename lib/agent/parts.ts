@@ -3,13 +3,14 @@ import path from 'node:path';
 import { must, type TepuiError } from '../base/index.js';
 import type { mesos } from '../wire/index.js';
 import { Gate } from './api/access.js';
+import { AdvertisedNames } from './api/advertised.js';
 import { AgentListener } from './api/listener.js';
 import { Checkpoint } from './checkpoint/checkpoint.js';
 import { AgentDns } from './dns/agent-dns.js';
 import { AgentCatalogue } from './dns/catalogue.js';
 import { hostEnvironment } from './environment.js';
 import { EXECUTOR_TIMING } from './executors/types.js';
-import { createFetcher } from './fetcher/index.js';
+import { createFetcher, type Fetcher } from './fetcher/index.js';
 import { HolderClient } from './holder/client.js';
 import { holderLauncher } from './holder/launcher.js';
 import type { Holder } from './holder/port.js';
@@ -72,6 +73,7 @@ export interface AgentParts {
   readonly lock: FolderLock;
   readonly checkpoint: Checkpoint;
   readonly holder: Holder;
+  readonly fetcher: Fetcher;
   readonly fitness: Fitness;
   readonly containers: Containers;
   readonly volumes: VolumeStore;
@@ -90,6 +92,7 @@ export interface AgentParts {
   readonly catalogue: AgentCatalogue;
   readonly dns: AgentDns | undefined;
   readonly network: ClusterNetwork;
+  readonly advertised: AdvertisedNames;
   readonly gate: Gate;
   readonly table: TaskTable;
   /** Started only if the options ask for it. */
@@ -117,6 +120,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       folder,
       logger,
     });
+    const advertised = new AdvertisedNames(options.hostname, () => listener.port ?? 0);
     const context = orderContext(options, { folder, platform, listener });
     const records = new ContainerRecords(checkpoint.model, context);
     const volumes = new VolumeStore(
@@ -213,6 +217,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       lock,
       checkpoint,
       holder,
+      fetcher,
       fitness,
       containers,
       volumes,
@@ -234,7 +239,8 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       catalogue,
       dns: makeDns(options, catalogue),
       network,
-      gate: new Gate(options.http?.access, questions, folder, logger),
+      advertised,
+      gate: new Gate(options.http?.access, advertised, questions, folder, logger),
       table,
       listener,
     };
@@ -415,6 +421,11 @@ function makeTable(
     taskOrder: (agentId, task) => taskOrder(context, agentId, task),
     executorOrder: (agentId, executor, token) => executorOrder(context, agentId, executor, token),
     networksOf,
+    containerIdOf: (task) =>
+      (
+        containers.get(taskProcess(task)) ??
+        (task.executor && containers.get(executorProcess(task.executor.run)))
+      )?.id,
     imageDigestOf: (task) => {
       const container = containers.get(taskProcess(task));
       return container && containers.imageDigest(container);

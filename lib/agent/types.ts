@@ -206,6 +206,8 @@ export interface StatusUpdate extends TaskRef, Status {
   /** Unix time in milliseconds. */
   readonly timestampMs: number;
   readonly launchRevision?: number;
+  /** Of the task's container, or else of its executor's. Absent while there is none. */
+  readonly containerId?: string;
   /** Absent in the host's network. */
   readonly networks?: readonly mesos.NetworkInfo[];
   readonly imageDigest?: string;

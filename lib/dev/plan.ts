@@ -138,6 +138,17 @@ function taskPorts({ agents, firstTaskPort = TASK_PORTS.first }: DevPlan, agent:
   return `${first}-${first + share - 1}`;
 }
 
+/**
+ * Frameworks merge the offers of one host name, so each agent needs its own. Without root, only spellings of 127.0.0.1
+ * resolve on both Linux and macOS. From the third agent on they differ in leading zeros, such as 127.0.0.01.
+ */
+function agentHostname(agent: number): string {
+  if (agent < 2) return agent === 0 ? HOST : 'localhost';
+  const spelling = agent - 1;
+  const zeros = (count: number): string => '0'.repeat(Math.floor(count));
+  return `127.${zeros(spelling / 9)}0.${zeros((spelling / 3) % 3)}0.${zeros(spelling % 3)}1`;
+}
+
 /** The web UI, the two ways to name this cluster to a Mesos framework, and its credentials, as lines to show. */
 export function mesosAddresses({ masters, security }: DevPlan): string[] {
   const http = masters[0]?.http;
@@ -204,6 +215,7 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       id,
       dataDir: literalPath(folder),
       masters,
+      hostname: agentHostname(i),
       listen,
       ...(security === undefined ? { http: { open: true } } : { tls: tls(folder) }),
       resources,

@@ -22,6 +22,10 @@ export function frameworkLabels(name: string): string {
   return name.split('.').map(mesosLabel).filter(Boolean).join('.');
 }
 
+/** Mesos-DNS also lists a Marathon app under its dotted name: `web.shop` in place of TASK. */
+export const APP_NAME: RegExp =
+  /^(?:(?:_(?<port>[^._]+)\.)?_(?<srv>[^_]+)\._(?<protocol>tcp|udp)|(?<plain>[^_]+))\.marathon(?:\.slave)?$/;
+
 /** `shop/web` is `web-shop`, as a Marathon app is in Mesos-DNS. */
 export function marathonLabel(name: string): string {
   return mesosLabel(serviceLabels(name));

@@ -1,6 +1,6 @@
 import { serviceLabels } from '../spec/index.js';
 import type { api } from '../wire/index.js';
-import { TASK_NAME, marathonLabel } from './names.js';
+import { APP_NAME, marathonLabel } from './names.js';
 import type { Endpoint } from './zone.js';
 
 type Service = api.DiscoveredService;
@@ -25,6 +25,12 @@ export class ServiceNames {
     if (!name.endsWith('.service')) return this.marathon(name);
     const below = name.slice(0, -'.service'.length);
     return this.service(below) ?? (this.isInner(below) ? [] : null);
+  }
+
+  /** Whether dotted names lie below it, as `web.shop.marathon` does below `shop.marathon`. */
+  isMarathonGroup(name: string): boolean {
+    const [, group] = /^([^_]+?)(?:\._(?:tcp|udp))?\.marathon(?:\.slave)?$/.exec(name) ?? [];
+    return group !== undefined && this.isInner(group);
   }
 
   private service(name: string): Endpoint[] | null {
@@ -65,8 +71,9 @@ export class ServiceNames {
 
   /** Every port of the ready instances, as Mesos-DNS lists a Marathon app. */
   private marathon(name: string): Endpoint[] | null {
-    const { port, srv, protocol, plain, framework } = TASK_NAME.exec(name)?.groups ?? {};
-    const service = framework === 'marathon' ? this.dashed.get(srv ?? plain ?? '') : undefined;
+    const { port, srv, protocol, plain } = APP_NAME.exec(name)?.groups ?? {};
+    const spelled = srv ?? plain ?? '';
+    const service = this.dashed.get(spelled) ?? this.dotted.get(spelled);
     if (service === undefined) return null;
     if (protocol === undefined)
       return service.instances.flatMap((one) => (one.ready ? { host: one.address } : []));

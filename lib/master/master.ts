@@ -115,7 +115,12 @@ class MemberMaster implements Master {
     const allocator = { ...limits.allocator, sorter: options.sorter ?? limits.allocator.sorter };
     this.office = new LeaderOffice(this.context, { ...limits, allocator }, this.checkpoints);
     const { settings = { flags: {}, setVerbose: () => {} } } = options;
-    this.operator = new OperatorService(this.context, settings, () => this.office.offers());
+    this.operator = new OperatorService(
+      this.context,
+      settings,
+      () => this.office.offers(),
+      this.scheduler.receivedCalls,
+    );
     this.announcements = new Announcements(this.context, {
       machineLimits,
       retryMs: limits.announceRetryMs,

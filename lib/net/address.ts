@@ -9,3 +9,8 @@ export function parseAddress(address: string): { readonly host: string; readonly
     throw new TepuiError('CONFIG', `not an address host:port: '${address}'`);
   return { host, port };
 }
+
+/** The reverse of `parseAddress`. */
+export function formatAddress(host: string, port: number): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}

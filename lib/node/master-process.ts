@@ -211,7 +211,11 @@ class MasterProcess {
     };
     const guard = this.makeGuard(disk, replica);
     const verdict: VerdictListener = (one, measured) => guard.judged(one, measured);
-    const settings = { flags: flatConfig(config), setVerbose: logger.setVerbose };
+    const settings = {
+      flags: flatConfig(config),
+      setVerbose: logger.setVerbose,
+      metrics: () => this.timings.mesosMetrics(),
+    };
     const probes = { allocation: this.timings.allocation };
     const master = createMaster({
       ...context,

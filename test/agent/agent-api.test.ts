@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { request } from 'node:http';
+import { agentMessage } from '../../lib/agent/grpc/messages.js';
 import { readOutput } from '../../lib/agent/logs/output.js';
+import type { TaskRef } from '../../lib/agent/types.js';
 import {
   RecordIoReader,
   mesosCodecs,
@@ -99,6 +101,40 @@ describe('the HTTP API of an agent with http.open', () => {
     const [{ statistics }] = await get<[{ statistics: Record<string, unknown> }]>('/monitor/statistics');
     assert.equal(statistics['mem_soft_limit_bytes'], 64 << 20);
     assert.equal((await get<Record<string, number>>('/metrics/snapshot'))['slave/cpus_percent'], 0.125);
+  });
+
+  it("names the task's container in its status", async () => {
+    const ref = { frameworkId: 'F1', taskId: 't' } as TaskRef;
+    const update = await eventually(
+      () => rig.master.updatesOf(ref).find(({ state }) => state === 'RUNNING'),
+      WAIT_MS,
+    );
+    const message = agentMessage({ kind: 'update', update });
+    assert.deepEqual(message.kind === 'update' && message.status.container_status, { container_id: parent });
+  });
+
+  it('streams what a task writes after the attach, ends with the task, and takes no input', async () => {
+    run(rig, 'talker', 'cpus:0.1;mem:32', 'mkfifo say; exec 3<>say; echo before; read line <&3; echo $line');
+    await written(rig, 'talker');
+    const { container_id: value } = await eventually(async () => {
+      const containers = await get<{ container_id: string; executor_id: string }[]>('/containers');
+      return containers.find(({ executor_id }) => executor_id === 'talker');
+    }, WAIT_MS);
+    const container_id = { value };
+    const attach = { type: 'ATTACH_CONTAINER_OUTPUT', attach_container_output: { container_id } } as const;
+    const output = await post(attach);
+    const attach_container_input = { type: 'CONTAINER_ID', container_id } as const;
+    const input = await fetch(url('/api/v1'), {
+      method: 'POST',
+      headers: { 'content-type': 'application/recordio', 'message-content-type': PROTOBUF },
+      body: recordIo(
+        mesosCodecs.agentCall.encode({ type: 'ATTACH_CONTAINER_INPUT', attach_container_input }),
+      ),
+    });
+    assert.match(`${input.status} ${await input.text()}`, /^400 .*--no-stdin/);
+    fs.writeFileSync(rig.sandbox('talker', 'say'), 'after\n');
+    assert.equal(await wholeOutputOf(output), 'after\n');
+    assert.equal((await post(attach)).status, 404);
   });
 
   it('answers every call that only reads, in JSON', async () => {

@@ -33,11 +33,12 @@ describe('the owner of a local connection', () => {
     const direct = await connect('exec "$NODE" -e "$CLIENT"');
     const child = await connect('"$NODE" -e "$CLIENT"; true');
     const verdicts = [direct, child].map(({ leader }) =>
-      [direct, child].map(({ socket }) => platform.holdsOtherEnd(leader, socket)),
+      [direct, child].map(({ socket }) => platform.ownerOfOtherEnd([leader], socket) === leader),
     );
     assert.deepEqual(verdicts, [
       [true, false],
       [false, true],
     ]);
+    assert.equal(platform.ownerOfOtherEnd([direct.leader, child.leader], child.socket), child.leader);
   });
 });

@@ -140,6 +140,7 @@ describe('stream of an agent over gRPC', () => {
       servesNames: false,
       servesNetwork: false,
       servesRegistries: false,
+      ip: '10.0.0.7',
     };
     assert.deepEqual(await tell(registered), registered);
     const ref = { frameworkId: 'F1' as FrameworkId, taskId: shellTask('t', '').taskId };

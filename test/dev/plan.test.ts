@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { lookup } from 'node:dns/promises';
 import { agentSchema, masterSchema } from '../../lib/node/config/schema.js';
 import { childSpecs, configFiles, makePlan } from '../../lib/dev/plan.js';
 import { OPTIONS, PLAN } from './pictures.js';
@@ -75,6 +76,17 @@ describe('the plan of dev', () => {
   it('declares the resources of its agents: the sample fits whatever the machine has', () => {
     const { resources } = agentSchema.parse(configFiles(PLAN).get('/dev/a1/config.yaml'));
     assert.deepEqual(resources, { cpus: 4, mem: 4096, disk: 10_240, ports: '31000-31499' });
+  });
+
+  it('gives each agent a host name of its own that resolves to 127.0.0.1', async () => {
+    const plan = makePlan({ ...OPTIONS, dir: '/dev', agents: 100 });
+    const files = configFiles(plan);
+    const names = plan.agents.map(
+      ({ id }) => agentSchema.parse(files.get(`/dev/${id}/config.yaml`)).hostname!,
+    );
+    assert.deepEqual(names.slice(0, 3), ['127.0.0.1', 'localhost', '127.0.0.01']);
+    assert.equal(new Set(names).size, 100);
+    for (const name of names) assert.equal((await lookup(name, 4)).address, '127.0.0.1', name);
   });
 
   it('gives its agents disjoint ports, which move with the port offset', () => {

@@ -81,6 +81,19 @@ describe('the DNS listener', () => {
       );
   });
 
+  it("finds a service under both of Mesos-DNS's spellings of a Marathon app", async () => {
+    for (const app of ['web-shop', 'web.shop']) {
+      assert.deepEqual(await resolver.resolve4(`${app}.marathon.tepui`), ['10.0.0.1']);
+      for (const name of [`_${app}._udp.marathon`, `_stats._${app}._udp.marathon.slave`])
+        assert.deepEqual(
+          await srv(`${name}.tepui`),
+          ['10-0-0-1.addr.tepui:31001', 'fd00--2.addr.tepui:31003'],
+          name,
+        );
+    }
+    await assert.rejects(resolver.resolve4('shop.web.marathon.tepui'), { code: 'ENOTFOUND' });
+  });
+
   it('finds a stateful instance by its ordinal before it is ready', async () => {
     assert.deepEqual(await resolver.resolve4('0.db.service.tepui'), ['10.0.0.9']);
   });

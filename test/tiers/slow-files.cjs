@@ -44,6 +44,7 @@ const SAMPLE = [
   'processes/marathon',
   'processes/jobs-access',
   'processes/mesos-conformance',
+  'processes/mesos-tools',
   'processes/operator-conformance',
   'processes/pods-and-checks',
   'processes/replaced-master',

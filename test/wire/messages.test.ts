@@ -246,6 +246,7 @@ describe('messages that carry Mesos', () => {
       servesNames: false,
       servesNetwork: false,
       servesRegistries: false,
+      ip: '10.0.0.7',
     };
     assert.deepEqual(codec.decode(codec.encode(registered)), registered);
   });

@@ -9,6 +9,7 @@ import type { CallContext } from '../calls/context.js';
 import { allSubjects, containerSubject } from '../calls/subjects.js';
 import type { AgentFolder } from '../names.js';
 import type { Questions } from '../questions.js';
+import type { AdvertisedNames } from './advertised.js';
 import { HttpRefusal } from './exchange.js';
 import { Slots } from './slots.js';
 
@@ -35,7 +36,7 @@ const LISTINGS: ReadonlySet<Action> = new Set<Action>(['task.read', 'framework.r
 
 /** Decides who may use the agent's HTTP listener: by `http.open`, or through the masters once they have `auth`. */
 export class Gate {
-  private readonly rules: AgentAccess | undefined;
+  private readonly rules: HttpAccess | undefined;
   private readonly questions: Questions;
   private readonly file: string;
   private readonly logger: Logger;
@@ -43,8 +44,14 @@ export class Gate {
   private mode: string;
   private readonly waiting: Slots = new Slots(LIMITS.waiting);
 
-  constructor(rules: AgentAccess | undefined, questions: Questions, folder: AgentFolder, logger: Logger) {
-    this.rules = rules;
+  constructor(
+    rules: AgentAccess | undefined,
+    names: AdvertisedNames,
+    questions: Questions,
+    folder: AgentFolder,
+    logger: Logger,
+  ) {
+    this.rules = rules && { ...rules, members: () => names.all() };
     this.questions = questions;
     this.logger = logger;
     this.file = path.join(folder.meta, 'auth-mode');
@@ -109,13 +116,13 @@ export class Gate {
   private refusalWithoutAuth({ headers }: IncomingMessage, action: Action): string | null {
     // Each call behind `agent.call` has an action of its own.
     if (action === 'metrics.read' || action === 'agent.call') return null;
-    return this.rules?.open === true ? accessRefusal(headers, { ...this.rules, members: () => [] }) : CLOSED;
+    return this.rules?.open === true ? accessRefusal(headers, this.rules) : CLOSED;
   }
 
-  /** What `auth.anonymous` allows must not be open to every page in a browser on this host. */
-  private refuseWebPages({ headers }: IncomingMessage, action: Action): void {
+  /** What needs no token must not be open to every page in a browser on this host. */
+  refuseWebPages({ headers }: IncomingMessage, action: Action): void {
     if (this.rules === undefined || action === 'metrics.read' || action === 'agent.call') return;
-    const refusal = accessRefusal(headers, { ...this.rules, open: true, members: () => [] });
+    const refusal = accessRefusal(headers, { ...this.rules, open: true });
     if (refusal !== null) throw new HttpRefusal(403, refusal);
   }
 

@@ -10,10 +10,12 @@ import {
   negotiateResponse,
   recordIo,
   type agent,
+  type mesos,
 } from '../../wire/index.js';
 import type { CallContext } from '../calls/context.js';
 import { callSubject, parentSubject } from '../calls/subjects.js';
 import { rowOf } from '../calls/table.js';
+import { followOutput } from '../logs/follow.js';
 import type { NestedContainer } from '../nested/containers.js';
 import type { Gate } from './access.js';
 import { COMMON_HEADERS, HttpRefusal, agreed, respond, type Exchange } from './exchange.js';
@@ -23,7 +25,11 @@ export interface AgentApiContext {
   readonly gate: Gate;
 }
 
+type Output = AsyncIterable<agent.ProcessIOData>;
+
 const RECORD_IO = 'application/recordio';
+const NO_INPUT =
+  'A task has no standard input. Attach only to its output (`mesos task attach --no-stdin`), or start a command in it (`mesos task exec -i`).';
 const INPUT_RECORD_LIMIT_BYTES = 1 << 20;
 
 export function isStreamed(request: IncomingMessage): boolean {
@@ -47,7 +53,12 @@ export async function serveAgentCall(exchange: Exchange, context: AgentApiContex
   if (call.type === 'ATTACH_CONTAINER_INPUT')
     throw new HttpRefusal(415, `Expecting 'Content-Type' of ${RECORD_IO} for ${call.type}`);
   if (call.type === 'ATTACH_CONTAINER_OUTPUT') {
-    return sendOutput(exchange, nested.get(call.attach_container_output.container_id), scope.signal, false);
+    const id = call.attach_container_output.container_id;
+    const output =
+      id.parent === undefined
+        ? taskOutput(calls, id, scope.signal)
+        : nestedOutput(nested.get(id), scope.signal, false);
+    return sendOutput(exchange, output, scope.signal);
   }
   if (call.type === 'LAUNCH_NESTED_CONTAINER_SESSION') {
     const id = call.launch_nested_container_session.container_id;
@@ -56,7 +67,9 @@ export async function serveAgentCall(exchange: Exchange, context: AgentApiContex
     await row.serve(call, calls, scope);
     const container = nested.get(id);
     container.leasedAtMs = null;
-    return sendOutput(exchange, container, scope.signal, true).finally(() => container.process.stop());
+    return sendOutput(exchange, nestedOutput(container, scope.signal, true), scope.signal).finally(() =>
+      container.process.stop(),
+    );
   }
   const mediaType = agreed(negotiateResponse(request.headers.accept));
   const existed = call.type === 'LAUNCH_CONTAINER' && nested.has(call.launch_container.container_id);
@@ -88,26 +101,39 @@ function outputTypes({ headers }: IncomingMessage): {
   };
 }
 
-/** Only the reader that launched a session sets the pace of its process. */
-async function sendOutput(
-  exchange: Exchange,
-  { process }: NestedContainer,
-  signal: AbortSignal,
-  launched: boolean,
-): Promise<void> {
+async function sendOutput(exchange: Exchange, output: Output, signal: AbortSignal): Promise<void> {
   const { request, response } = exchange;
   const { mediaType, headers } = outputTypes(request);
   exchange.keepConnection();
   response.writeHead(200, { ...COMMON_HEADERS, ...headers }).flushHeaders();
+  for await (const data of output) {
+    if (signal.aborted) return;
+    if (!response.write(recordIo(encodeMesos('processIo', mediaType, { type: 'DATA', data }))))
+      await once(response, 'drain', { signal }).catch(() => {});
+  }
+  response.end();
+}
+
+/** Only the reader that launched a session sets the pace of its process. */
+async function* nestedOutput({ process }: NestedContainer, signal: AbortSignal, launched: boolean): Output {
   for (let position = 0; !signal.aborted;) {
     const output = await process.read(position, signal);
-    for (const data of output.chunks)
-      response.write(recordIo(encodeMesos('processIo', mediaType, { type: 'DATA', data })));
-    if (output.waitStatus !== null) return void response.end();
-    if (response.writableNeedDrain) await once(response, 'drain', { signal }).catch(() => {});
+    yield* output.chunks;
+    if (output.waitStatus !== null) return;
     position = output.position;
     if (launched) process.acknowledge(position);
   }
+}
+
+function taskOutput(
+  { containers, locator }: CallContext,
+  id: mesos.ContainerID,
+  signal: AbortSignal,
+): Output {
+  const container = containers.running().find((one) => one.id === id.value);
+  if (container === undefined)
+    throw new TepuiError('UNKNOWN_CONTAINER', `the container ${id.value.slice(0, 242)} is not running`);
+  return followOutput(locator.resolve(container.sandbox, null).sandbox, () => container.pid !== null, signal);
 }
 
 async function attachInput(exchange: Exchange, { calls, gate }: AgentApiContext): Promise<void> {
@@ -126,6 +152,7 @@ async function attachInput(exchange: Exchange, { calls, gate }: AgentApiContext)
       if (container !== undefined && io !== undefined) await container.process.write(io, signal);
       else if (container === undefined && id !== undefined) {
         await gate.admit(exchange, 'task.exec', calls, parentSubject(calls, id));
+        if (id.parent === undefined) throw new HttpRefusal(400, NO_INPUT);
         container = attach(exchange, calls.nested.get(id), signal);
       } else
         throw new TepuiError(

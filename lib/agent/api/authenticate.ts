@@ -18,9 +18,17 @@ export function isFrom(executor: Executor, request: IncomingMessage, platform: P
   if (executor.pid === null) return false;
   const { socket } = request;
   const known = verdicts.get(socket) ?? new WeakMap<Executor, boolean>();
-  const verdict = known.get(executor) ?? platform.holdsOtherEnd(executor.pid, socket);
+  const verdict = known.get(executor) ?? platform.ownerOfOtherEnd([executor.pid], socket) !== undefined;
   verdicts.set(socket, known.set(executor, verdict));
   return verdict;
+}
+
+export function executorWithToken(
+  executors: readonly Executor[],
+  request: IncomingMessage,
+): Executor | undefined {
+  const token = bearerToken(request);
+  return token === undefined ? undefined : executors.find(({ record }) => sameToken(token, record.token));
 }
 
 /** For a request that comes from no run of the executor that it names. */

@@ -19,8 +19,9 @@ import { executorProcess, taskProcess } from '../processes/names.js';
 
 // The bodies of the unversioned endpoints of a Mesos agent.
 
-export function stateJson(context: CallContext): object {
-  const { id, hostname, port, resources = [], attributes = [] } = agentInfoOf(context);
+/** With `containerId`, no other container is listed. */
+export function stateJson(context: CallContext, containerId?: string): object {
+  const { id, hostname, resources = [], attributes = [] } = agentInfoOf(context);
   const tasks = new Map<Container | undefined, TaskRecord[]>();
   for (const record of visibleTasks(context)) {
     const { executor } = record.task;
@@ -35,7 +36,7 @@ export function stateJson(context: CallContext): object {
     user: info.user,
     checkpoint: info.checkpoint ?? false,
     executors: visibleContainers(context)
-      .filter(({ frameworkId }) => frameworkId === info.id?.value)
+      .filter((one) => one.frameworkId === info.id?.value && one.id === (containerId ?? one.id))
       .map((container) => executorJson(context, container, tasks.get(container) ?? [])),
     completed_executors: [],
   }));
@@ -43,7 +44,7 @@ export function stateJson(context: CallContext): object {
     version: MESOS_VERSION,
     start_time: context.startedAtMs / 1000,
     id: id?.value ?? '',
-    pid: `slave(1)@${hostname}:${port}`,
+    pid: `slave(1)@${context.advertised.pidAddress}`,
     hostname,
     resources: resourcesJson(resources),
     attributes: Object.fromEntries(attributes.map((one) => [one.name, attributeJson(one)])),

@@ -5,9 +5,12 @@ import { TLSSocket } from 'node:tls';
 import { Shares, TepuiError, type Logger } from '../../base/index.js';
 import { Places, acceptTlsToo, listenError, paceRequests, peerOf, type TlsFiles } from '../../net/index.js';
 import { pathSubject } from '../calls/subjects.js';
+import type { Executor } from '../executors/executor.js';
 import type { AgentFolder } from '../names.js';
 import { candidates, isOnThisHost, localAddress, rememberAddress, rememberedAddress } from './address.js';
+import { executorWithToken } from './authenticate.js';
 import { HttpRefusal, guarded, queryOf, respond, respondWithError } from './exchange.js';
+import { executorOnConnection } from './executor-state.js';
 import { routeOf, type Route, type RouteContext } from './routes.js';
 
 export interface ListenerOptions {
@@ -107,19 +110,33 @@ export class AgentListener {
     guarded(response, () => {
       const route = routeOf(request.method ?? '', request.url ?? '');
       if (route.action === 'executor.call') return this.serve(route, request, response, context);
+      const { action, forExecutor } = route;
+      const serveExecutor = (executor: Executor): void => {
+        context.gate.refuseWebPages(request, action);
+        const body = JSON.stringify(forExecutor?.(context.calls, executor));
+        respond(response, 200, body, { 'Content-Type': 'application/json' });
+      };
+      const bearer = forExecutor && executorWithToken(context.executors.allLive(), request);
+      if (bearer !== undefined) return serveExecutor(bearer);
       const exposed = this.isExposed(request.socket);
       if (exposed && request.headers.authorization !== undefined) throw new HttpRefusal(403, NEEDS_TLS);
       const path = queryOf(request).get('path') ?? '';
       const subject = route.action === 'sandbox.read' ? pathSubject(context.calls, path) : null;
       context.gate
         .admit({ request, response }, route.action, context.calls, subject)
-        .then((calls) =>
-          this.serve(
-            route,
-            request,
-            response,
-            route.action === 'agent.call' ? context : { ...context, calls },
-          ),
+        .then(
+          (calls) =>
+            this.serve(
+              route,
+              request,
+              response,
+              route.action === 'agent.call' ? context : { ...context, calls },
+            ),
+          async (refusal: unknown) => {
+            const executor = forExecutor && (await executorOnConnection(request, context));
+            if (executor === undefined) throw refusal;
+            serveExecutor(executor);
+          },
         )
         .catch((error: unknown) => {
           // A challenge would make the client send its token in the clear.

@@ -4,10 +4,12 @@ import { METRICS_TYPE } from '../../metrics/index.js';
 import { mesosVersion } from '../../wire/index.js';
 import type { CallContext } from '../calls/context.js';
 import { flagsOf, metricsOf } from '../calls/state.js';
+import type { Executor } from '../executors/executor.js';
 import { exposeAgent } from '../host/metrics.js';
 import { isStreamed, serveAgentCall, type AgentApiContext } from './agent-api.js';
 import { HttpRefusal, queryOf, respond, type Exchange } from './exchange.js';
 import { serveExecutorCall, type ExecutorApiContext } from './executor-api.js';
+import { executorStateJson } from './executor-state.js';
 import { browseJson, readJson, serveDownload } from './files.js';
 import { containersJson, stateJson } from './legacy.js';
 
@@ -23,6 +25,8 @@ export interface Route {
   readonly action: Action | 'executor.call';
   /** Whether the route reads this request's body itself, for as long as it takes. */
   readonly streams?: (request: IncomingMessage) => boolean;
+  /** The JSON for an executor, which needs no right to `action`. */
+  readonly forExecutor?: (calls: CallContext, executor: Executor) => object;
   readonly serve: (exchange: Exchange, context: RouteContext) => void | Promise<void>;
 }
 
@@ -35,7 +39,7 @@ export const AGENT_ROUTES: readonly Route[] = [
   { path: '/api/v1', methods: ['POST'], action: 'agent.call', streams: isStreamed, serve: serveAgentCall },
   { path: '/metrics', methods: READ, action: 'metrics.read', serve: serveMetrics },
   jsonRoute('/metrics/snapshot', 'metrics.read', metricsOf),
-  jsonRoute('/state', 'task.read', stateJson),
+  { ...jsonRoute('/state', 'task.read', (calls) => stateJson(calls)), forExecutor: executorStateJson },
   jsonRoute('/flags', 'config.read', (calls) => ({ flags: flagsOf(calls) })),
   jsonRoute('/containers', 'task.read', containersJson),
   jsonRoute('/monitor/statistics', 'task.read', containersJson),

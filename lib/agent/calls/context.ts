@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/index.js';
 import type { Subject, TaskTarget, mesos } from '../../wire/index.js';
+import type { AdvertisedNames } from '../api/advertised.js';
 import type { AgentModel } from '../checkpoint/model.js';
 import type { HostMonitor } from '../host/monitor.js';
 import type { Containers } from '../isolation/containers.js';
@@ -28,6 +29,9 @@ export interface CallContext {
   /** Without the id. */
   readonly agentInfo: () => mesos.AgentInfo;
   readonly isRegistered: () => boolean;
+  readonly advertised: AdvertisedNames;
+  /** See `host/part-metrics.ts`. */
+  readonly partMetrics: () => Record<string, number>;
   /** What listings may show. Absent: everything. */
   readonly sees?: (subject: Subject) => boolean;
 }

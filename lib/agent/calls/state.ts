@@ -115,7 +115,7 @@ export function flagsOf({ folder, agentInfo }: CallContext): Record<string, stri
   return { hostname, work_dir: folder.root, ...(port === undefined ? {} : { port: String(port) }) };
 }
 
-/** The gauges of a Mesos agent that mean the same here. */
+/** The metrics of a Mesos agent that mean the same here. */
 export function metricsOf(context: CallContext): Record<string, number> {
   const { model, containers, clock } = context;
   const records = [...model.tasks.values()];
@@ -128,18 +128,26 @@ export function metricsOf(context: CallContext): Record<string, number> {
     'slave/registered': context.isRegistered() ? 1 : 0,
     'slave/uptime_secs': (clock.wallMs() - context.startedAtMs) / 1000,
     'slave/frameworks_active': frameworks.size,
-    'slave/executors_running': containers.running().length,
+    ...context.partMetrics(),
   };
   for (const state of ['STAGING', 'STARTING', 'RUNNING', 'KILLING'])
     metrics[`slave/tasks_${state.toLowerCase()}`] = records.filter(
       ({ lastState }) => (lastState ?? 'STAGING') === state,
     ).length;
   const total = scalarsOf(context.agentInfo().resources ?? []);
-  const used = scalarsOf(containers.running().flatMap(resourcesOf));
+  // A pod's task has a container inside that of its executor, and counts once.
+  const held = [...new Set(containers.running().flatMap(resourcesOf))];
+  const firm = scalarsOf(held.filter((one) => one.revocable === undefined));
+  const revocable = scalarsOf(held.filter((one) => one.revocable !== undefined));
+  const usage = (prefix: string, used: number, all: number): void =>
+    void Object.assign(metrics, {
+      [`${prefix}_total`]: all,
+      [`${prefix}_used`]: used,
+      [`${prefix}_percent`]: all === 0 ? 0 : used / all,
+    });
   for (const name of ['cpus', 'mem', 'disk', 'gpus'] as const) {
-    metrics[`slave/${name}_total`] = total[name];
-    metrics[`slave/${name}_used`] = used[name];
-    metrics[`slave/${name}_percent`] = total[name] === 0 ? 0 : used[name] / total[name];
+    usage(`slave/${name}`, firm[name], total[name]);
+    usage(`slave/${name}_revocable`, revocable[name], metrics[`slave/${name}_revocable_total`]!);
   }
   return metrics;
 }

@@ -22,6 +22,10 @@ export function containerSubject({ frameworkId, executorId, task, executor }: Co
   return { frameworkId, taskId: task?.task_id.value ?? executorId, executorId: '' };
 }
 
+export function isSameSubject(a: Subject, b: Subject): boolean {
+  return a.frameworkId === b.frameworkId && a.taskId === b.taskId && a.executorId === b.executorId;
+}
+
 export function allSubjects({ model }: CallContext): Subject[] {
   return [
     ...[...model.tasks.values()].map(({ task }) => taskSubject(task)),
@@ -45,10 +49,11 @@ export function pathSubject({ locator }: CallContext, given: string): Subject {
   }
 }
 
+/** The task or executor in whose container this one is nested, or whose container it is. */
 export function parentSubject({ containers, nested }: CallContext, id: mesos.ContainerID): Subject {
   const parent = nested.has(id)
     ? nested.get(id).parent
-    : containers.running().find((one) => one.id === id.parent?.value);
+    : containers.running().find((one) => one.id === (id.parent ?? id).value);
   return parent === undefined ? UNKNOWN : containerSubject(parent);
 }
 

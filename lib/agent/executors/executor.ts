@@ -138,8 +138,11 @@ export class Executor implements ProcessOwner {
   }
 
   /** Best effort. */
-  message(data: Uint8Array): void {
-    if (this.acceptsTasks) this.stream?.send({ kind: 'message', data });
+  /** False if it was dropped. */
+  message(data: Uint8Array): boolean {
+    if (!this.acceptsTasks || this.stream === null) return false;
+    this.stream.send({ kind: 'message', data });
+    return true;
   }
 
   /** Sends SHUTDOWN, and SIGKILL after the grace period. `taskStatus` is for the tasks that are left then. */

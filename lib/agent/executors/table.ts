@@ -28,6 +28,8 @@ const TOKEN_BYTES = 32;
 
 /** The executor runs of the agent, from the first launch that names one until the masters have committed its exit. */
 export class ExecutorTable implements TaskRunner {
+  /** Between schedulers and executors, in both directions. An invalid one was dropped. */
+  readonly messages = { valid: 0, invalid: 0 };
   private readonly options: ExecutorTableOptions;
   private readonly context: ExecutorContext;
   private readonly runs: Map<string, Executor> = new Map();
@@ -65,13 +67,13 @@ export class ExecutorTable implements TaskRunner {
 
   /** Runs of custom executors that have not exited. There are two only while one that the masters do not know is shutting down. */
   live({ frameworkId, executorId }: ExecutorRef): Executor[] {
-    return [...this.runs.values()].filter(
-      ({ ref, record }) =>
-        ref.executorId === executorId &&
-        ref.frameworkId === frameworkId &&
-        record.exit === null &&
-        !record.executor.builtin,
+    return this.allLive().filter(
+      ({ ref }) => ref.executorId === executorId && ref.frameworkId === frameworkId,
     );
+  }
+
+  allLive(): Executor[] {
+    return [...this.runs.values()].filter(({ record }) => record.exit === null && !record.executor.builtin);
   }
 
   /** Takes up the runs of an earlier agent process. To be called before their tasks are recovered. */
@@ -212,11 +214,13 @@ export class ExecutorTable implements TaskRunner {
   }
 
   toExecutor(ref: ExecutorRef, data: Uint8Array): void {
-    for (const executor of this.live(ref)) executor.message(data);
+    const delivered = this.live(ref).map((executor) => executor.message(data));
+    this.messages[delivered.includes(true) ? 'valid' : 'invalid']++;
   }
 
   /** Best effort: dropped while the agent has no master. */
   toScheduler({ frameworkId, executorId }: ExecutorRef, data: Uint8Array): void {
+    this.messages[this.send === null ? 'invalid' : 'valid']++;
     this.send?.({ kind: 'executor-message', frameworkId, executorId, data });
   }
 

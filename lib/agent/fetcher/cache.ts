@@ -39,7 +39,8 @@ export class Cache {
   /** Least recently used first. */
   private readonly entries: Map<string, Entry> = new Map<string, Entry>();
   private readonly cleared: Promise<void>;
-  private bytes = 0;
+  /** Of the files that are complete. */
+  bytes = 0;
 
   constructor(directory: string, maxBytes: number, logger: Logger) {
     this.directory = directory;

@@ -36,6 +36,15 @@ export interface Fetcher {
   fetch(request: FetchRequest): Promise<void>;
   /** Deletes the least recently used file of the cache. False if none is unused. */
   reclaim?(): Promise<boolean>;
+  statistics?(): FetcherStatistics;
+}
+
+/** A fetch is that of all URIs of one command. */
+interface FetcherStatistics {
+  readonly succeeded: number;
+  readonly failed: number;
+  readonly cacheBytes: number;
+  readonly cacheLimitBytes: number;
 }
 
 /**
@@ -51,6 +60,7 @@ class ProcessFetcher implements Fetcher {
   private readonly logger: Logger;
   private readonly cache: Cache;
   private readonly workers: Workers;
+  private readonly fetches = { succeeded: 0, failed: 0 };
 
   constructor({ cacheDir, limits, logger }: FetcherOptions) {
     this.limits = { ...FETCHER_LIMITS, ...limits };
@@ -70,9 +80,11 @@ class ProcessFetcher implements Fetcher {
     let current = items[0]!.label;
     try {
       await this.fetchItems(items, { ...request, signal }, (label) => (current = label));
+      this.fetches.succeeded++;
       this.logger.debug({ sandbox, uris: items.map(({ label }) => label) }, 'fetched');
     } catch (error) {
       request.signal.throwIfAborted();
+      this.fetches.failed++;
       throw fetchError(current, error);
     } finally {
       dispose();
@@ -81,6 +93,10 @@ class ProcessFetcher implements Fetcher {
 
   reclaim(): Promise<boolean> {
     return this.cache.reclaim();
+  }
+
+  statistics(): FetcherStatistics {
+    return { ...this.fetches, cacheBytes: this.cache.bytes, cacheLimitBytes: this.limits.cacheMb * MEGABYTE };
   }
 
   private async fetchItems(

@@ -61,19 +61,26 @@ function updateMessage(update: StatusUpdate): wire.AgentMessage {
     frameworkId,
     taskId,
     sequence,
-    status: withNetworks(statusOf(update), update),
+    status: withContainer(statusOf(update), update),
     exit: exit === undefined ? null : wireExit(exit),
     launchRevision,
   };
 }
 
 /** An executor's status that is near the masters' limit on size stays as it is. */
-function withNetworks(
+function withContainer(
   status: wire.mesos.TaskStatus,
-  { networks, encoded = '' }: StatusUpdate,
+  { containerId, networks, encoded = '' }: StatusUpdate,
 ): wire.mesos.TaskStatus {
-  if (networks === undefined || encoded.length > ROOMY_STATUS) return status;
-  return { ...status, container_status: { ...status.container_status, network_infos: networks } };
+  if ((containerId ?? networks) === undefined || encoded.length > ROOMY_STATUS) return status;
+  return {
+    ...status,
+    container_status: {
+      ...status.container_status,
+      ...(containerId !== undefined && { container_id: { value: containerId } }),
+      ...(networks && { network_infos: networks }),
+    },
+  };
 }
 
 function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {

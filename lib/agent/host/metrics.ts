@@ -49,10 +49,13 @@ export async function exposeAgent(context: CallContext, seen: CallContext | null
   const { monitor } = context;
   const gauges = metricsOf(context);
   const states = ['staging', 'starting', 'running', 'killing'];
-  const resources = (suffix: string): Sample[] =>
+  const resources = (...suffixes: string[]): Sample[] =>
     by(
       'resource',
-      ['cpus', 'mem', 'disk', 'gpus'].map((name) => [name, gauges[`slave/${name}_${suffix}`]!]),
+      ['cpus', 'mem', 'disk', 'gpus'].map((name) => [
+        name,
+        suffixes.reduce((sum, suffix) => sum + gauges[`slave/${name}_${suffix}`]!, 0),
+      ]),
     );
   const measured = (seen === null ? [] : containersOf(seen, false).slice(0, MAX_MEASURED)).map(
     (container) => ({
@@ -71,7 +74,7 @@ export async function exposeAgent(context: CallContext, seen: CallContext | null
       states.map((state) => [state, gauges[`slave/tasks_${state}`]!]),
     ),
     tepui_agent_resources_capacity: resources('total'),
-    tepui_agent_resources_allocated: resources('used'),
+    tepui_agent_resources_allocated: resources('used', 'revocable_used'),
     tepui_agent_start_duration_seconds: monitor?.starts ?? [],
     tepui_agent_health_check_failing: by(
       'check',

@@ -29,6 +29,7 @@ const CHECK_MS = 1000;
 
 /** The agent's live containers, and the chain of isolators that each of them passes through. */
 export class Containers {
+  readonly counts = { destroyed: 0, destroyErrors: 0 };
   private readonly options: ContainersOptions;
   private readonly live: Map<string, Container> = new Map();
   private recovered = false;
@@ -176,10 +177,12 @@ export class Containers {
     if (container === undefined) return;
     this.live.delete(taskKey(name));
     container.pid = null;
+    this.counts.destroyed++;
     for (const isolator of this.options.isolators.toReversed()) {
       try {
         await isolator.destroy?.(container);
       } catch (error) {
+        this.counts.destroyErrors++;
         this.failed(container, error);
       }
     }

@@ -13,7 +13,7 @@ export function genericPlatform(): Platform {
     startTime,
     membersOf,
     liveProcesses,
-    holdsOtherEnd,
+    ownerOfOtherEnd,
     switchesUsers: process.getuid?.() === 0,
     userIds: unixUser,
   };
@@ -45,11 +45,13 @@ function membersOf(tasks: readonly TaskMark[]): number[] {
 }
 
 /** By the leader's process group. Without `lsof`, executors must send their tokens. */
-function holdsOtherEnd(leader: number, connection: Connection): boolean {
+function ownerOfOtherEnd(leaders: readonly number[], connection: Connection): number | undefined {
   const client = lsofAddress(connection.remoteAddress, connection.remotePort);
   const server = lsofAddress(connection.localAddress, connection.localPort);
-  const names = run('lsof', ['-nP', '-a', '-g', String(leader), '-iTCP', '-Fn']) ?? '';
-  return names.split('\n').includes(`n${client}->${server}`);
+  return leaders.find((leader) => {
+    const names = run('lsof', ['-nP', '-a', '-g', String(leader), '-iTCP', '-Fn']) ?? '';
+    return names.split('\n').includes(`n${client}->${server}`);
+  });
 }
 
 function lsofAddress(address = '', port = 0): string {

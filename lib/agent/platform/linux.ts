@@ -20,7 +20,7 @@ export function linuxPlatform(): Platform {
     },
     membersOf,
     liveProcesses,
-    holdsOtherEnd,
+    ownerOfOtherEnd,
     switchesUsers: process.getuid?.() === 0,
     userIds: unixUser,
   };
@@ -68,14 +68,24 @@ function membersOf(tasks: readonly TaskMark[]): number[] {
     .map(({ pid }) => pid);
 }
 
-function holdsOtherEnd(leader: number, connection: Connection): boolean {
+function ownerOfOtherEnd(leaders: readonly number[], connection: Connection): number | undefined {
   const socket = clientSocket(connection);
-  if (socket === undefined) return false;
-  if (holdsSocket(leader, socket)) return true;
+  if (socket === undefined) return undefined;
+  const holders = leaders.filter((leader) => holdsSocket(leader, socket));
+  if (holders.length > 0) return onlyOne(holders);
   const all = liveProcesses();
-  const family = new Set(all.filter(({ session }) => session === leader).map(({ pid }) => pid));
-  for (const member of family) for (const { pid, parent } of all) if (parent === member) family.add(pid);
-  return [...family].some((pid) => holdsSocket(pid, socket));
+  return onlyOne(
+    leaders.filter((leader) => {
+      const family = new Set(all.filter(({ session }) => session === leader).map(({ pid }) => pid));
+      for (const member of family) for (const { pid, parent } of all) if (parent === member) family.add(pid);
+      return [...family].some((pid) => holdsSocket(pid, socket));
+    }),
+  );
+}
+
+/** Where `holdsSocket` can only compare users, it cannot tell two tasks of one user apart. */
+function onlyOne(pids: readonly number[]): number | undefined {
+  return pids.length === 1 ? pids[0] : undefined;
 }
 
 function liveProcesses(): ProcessStat[] {

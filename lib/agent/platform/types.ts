@@ -54,10 +54,10 @@ export interface Platform {
   /** All but zombies. */
   liveProcesses(): readonly Kinship[];
   /**
-   * Whether the client's end of the connection is open in the task that `leader` began. That is decided by what an
-   * outsider cannot join: the leader's session and its descendants.
+   * The one of `leaders` that began the task in which the client's end of the connection is open. That is decided by
+   * what an outsider cannot join: the leader's session and its descendants.
    */
-  holdsOtherEnd(leader: number, connection: Connection): boolean;
+  ownerOfOtherEnd(leaders: readonly number[], connection: Connection): number | undefined;
   /** Whether this process may start others as another user. */
   readonly switchesUsers: boolean;
   /** Ids of a user by name or number, undefined when there is no such user. */

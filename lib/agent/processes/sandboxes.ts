@@ -15,6 +15,7 @@ const CHECK_MS = 10_000;
 
 /** Keeps the sandboxes of ended tasks for people to look into, and deletes them, oldest first, by count, age and disk pressure. */
 export class Sandboxes {
+  readonly deletions = { succeeded: 0, failed: 0 };
   private readonly folder: AgentFolder;
   private readonly settings: SandboxSettings;
   private readonly ports: Ports;
@@ -28,6 +29,17 @@ export class Sandboxes {
     this.folder = folder;
     this.settings = settings;
     this.ports = ports;
+  }
+
+  /** How many sandboxes of ended tasks are still there. */
+  get kept(): number {
+    return this.ended.size;
+  }
+
+  /** The age at which a sandbox is deleted, with the disk as full as it is now. */
+  allowedAgeMs(): number {
+    const { maxAgeMs, minAgeMs, minFreePercent } = this.settings;
+    return freePercent(this.folder.tasks) < minFreePercent ? Math.min(minAgeMs, maxAgeMs) : maxAgeMs;
   }
 
   /** Finds what earlier processes left, and removes folders of frameworks without a sandbox. To be called before any task is started. */
@@ -70,7 +82,7 @@ export class Sandboxes {
     if (sandbox === undefined || minFreePercent === 0 || this.ports.clock.wallMs() - endedMs! < minAgeMs)
       return false;
     this.ended.delete(sandbox);
-    await deleteSandbox(sandbox);
+    await this.delete(sandbox);
     return true;
   }
 
@@ -92,7 +104,7 @@ export class Sandboxes {
     }
     this.ended.delete(sandbox);
     this.deleting = true;
-    void deleteSandbox(sandbox)
+    void this.delete(sandbox)
       .catch((error: unknown) =>
         this.ports.logger.warn({ sandbox, error: String(error) }, 'cannot delete a sandbox'),
       )
@@ -100,6 +112,16 @@ export class Sandboxes {
         this.deleting = false;
         this.trim();
       });
+  }
+
+  private async delete(sandbox: string): Promise<void> {
+    try {
+      await deleteSandbox(sandbox);
+      this.deletions.succeeded++;
+    } catch (error) {
+      this.deletions.failed++;
+      throw error;
+    }
   }
 
   private isDue(ageMs: number): boolean {

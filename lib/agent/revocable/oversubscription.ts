@@ -41,9 +41,11 @@ interface Holding {
 
 /** Asks the estimator at intervals, reports the estimate to the masters, and evicts what exceeds it. */
 export class Oversubscription {
+  /** Null before the first one. */
+  estimate: Resources | null = null;
+  evictions = 0;
   private readonly options: OversubscriptionOptions;
   private readonly evicted: WeakSet<Container> = new WeakSet();
-  private estimate: Resources | null = null;
   private estimating = false;
   private send: ((message: AgentMessage) => void) | null = null;
   private timer: TimerHandle | null = null;
@@ -112,6 +114,7 @@ export class Oversubscription {
       if (!revocable.some(({ key }) => excess.some((one) => one.key === key))) continue;
       excess = subtract(excess, revocable);
       this.evicted.add(container);
+      this.evictions++;
       const { frameworkId, executorId } = container;
       this.options.logger.info({ frameworkId, executorId }, 'evicting a container with revocable resources');
       this.options.kill(container, { reason: 'CONTAINER_PREEMPTED', message });

@@ -41,6 +41,7 @@ export interface LedgerOptions {
   readonly random: Random;
   /** The networks in which the task's container has an address. */
   readonly networksOf?: (task: TaskToRun) => readonly mesos.NetworkInfo[];
+  readonly containerIdOf?: (task: TaskToRun) => string | undefined;
   readonly unkeptVolumesOf?: (task: TaskToRun) => readonly string[];
   readonly imageDigestOf?: (task: TaskToRun) => string | undefined;
 }
@@ -57,6 +58,8 @@ interface Watcher {
 
 /** The tasks of the agent, in memory and on disk, and the updates made about them. */
 export class TaskLedger {
+  /** Tasks that have ended in this agent process, by their state and by their reason. */
+  readonly endings: Map<string, number> = new Map();
   private readonly options: LedgerOptions;
   private readonly hooks: LedgerHooks;
   private readonly tasks: Map<string, AgentTask> = new Map<string, AgentTask>();
@@ -123,6 +126,7 @@ export class TaskLedger {
     const { restarts } = task.record;
     const run = runOfTask(task.record.task);
     const networks = this.options.networksOf?.(task.record.task) ?? [];
+    const containerId = this.options.containerIdOf?.(task.record.task);
     const imageDigest = (task.imageDigest ??= this.options.imageDigestOf?.(task.record.task));
     const isService = task.record.task.restartPolicy !== undefined;
     const unkeptVolumes = (isService && this.options.unkeptVolumesOf?.(task.record.task)) || [];
@@ -133,6 +137,7 @@ export class TaskLedger {
       uuid: status.uuid ?? randomHex(random, 16),
       timestampMs: clock.wallMs(),
       ...(launchRevision === undefined ? {} : { launchRevision }),
+      ...(containerId === undefined ? {} : { containerId }),
       ...(networks.length === 0 ? {} : { networks }),
       ...(imageDigest === undefined ? {} : { imageDigest }),
       ...(unkeptVolumes.length === 0 ? {} : { unkeptVolumes }),
@@ -149,6 +154,8 @@ export class TaskLedger {
   end(task: AgentTask, status: Status, onDurable?: () => void): void {
     assert(task.phase !== 'ended', () => `task ${task.ref.taskId} terminates twice`);
     task.phase = 'ended';
+    for (const key of [status.state, status.reason ?? []].flat())
+      this.endings.set(key, (this.endings.get(key) ?? 0) + 1);
     this.update(task, status, onDurable);
     this.hooks.onEnded(task);
     if (task.unwanted) this.remove(task);

@@ -69,6 +69,11 @@ export class TaskTable {
     });
   }
 
+  /** See `TaskLedger.endings`. */
+  get endings(): ReadonlyMap<string, number> {
+    return this.ledger.endings;
+  }
+
   get size(): number {
     return this.ledger.size;
   }

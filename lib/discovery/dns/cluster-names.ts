@@ -12,6 +12,7 @@ import { TaskNames, type NamedTask } from './task-names.js';
 
 /** Names that have only other names below them. Resolvers take "no such name" for all below too. */
 const INNER_NAME = /^(?:service|marathon|marathon\.slave|_(?:tcp|udp)(?:\..+)?)$/;
+const MARATHON_ITSELF = /^(?:_framework\._tcp\.)?marathon$/;
 const AGENT_PORT = 5051;
 
 /** Every name of the cluster: services, tasks, masters and agents. */
@@ -53,9 +54,12 @@ export class ClusterNames {
     const role = srv ?? plain;
     if (role === 'leader' || role === 'master') return this.masters(role === 'leader');
     if (role === 'slave' || role === 'agent') return (this.agents ??= this.listAgents());
+    // The masters serve Marathon's API, unless a real Marathon runs as a framework.
+    if (MARATHON_ITSELF.test(name) && !this.frameworksByName().has('marathon')) return this.masters(false);
     const isService = /\.(?:service|marathon|marathon\.slave)$/.test(name);
-    const found = isService ? (await this.services()).lookup(name) : null;
-    return found ?? (await this.task(name)) ?? (this.isInner(name) ? [] : null);
+    const services = isService ? await this.services() : null;
+    const found = services?.lookup(name) ?? (await this.task(name));
+    return found ?? (this.isInner(name) || services?.isMarathonGroup(name) === true ? [] : null);
   }
 
   private isInner(name: string): boolean {

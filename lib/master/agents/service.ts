@@ -287,6 +287,7 @@ export class AgentService {
       servesNames: this.answers.servesNames === true,
       servesNetwork: this.answers.servesNetwork === true,
       servesRegistries: this.answers.servesRegistries === true,
+      ip: stream.sink.ip ?? '',
     });
     for (const update of committed)
       stream.write({ kind: 'updateCommitted', ...update, revision: machine.revision });

@@ -1,8 +1,10 @@
 // Agents, frameworks and executors as the operator API shows them.
+import { formatAddress } from '../../net/index.js';
 import { toMesos, type Resources } from '../../resources/index.js';
 import type { AgentView, ExecutorView, FeedbackView, FrameworkView, Machine } from '../../state/index.js';
 import { MESOS_VERSION, mesosCodecs, nanosecondsOf, type master, type mesos } from '../../wire/index.js';
 import { seesFrameworkRole } from '../access/framework-roles.js';
+import { agentAddressOf } from '../agents/address.js';
 import { inverseOffers, isDrained, mesosInverseOffer } from '../maintenance/index.js';
 import { agentInfoOf, frameworkInfoOf } from '../mesos/index.js';
 import { mesosOffer } from '../scheduler/offer-events.js';
@@ -43,7 +45,7 @@ export function agentMessage(
     active: isActive(agent),
     deactivated: mode.kind !== 'active',
     version: MESOS_VERSION,
-    pid: `slave(1)@${hostname}:${info.port}`,
+    pid: `slave(1)@${formatAddress(agentAddressOf(agent), info.port)}`,
     registered_time: nanosecondsOf(registeredMs),
     ...(agent.attachment > 1 ? { reregistered_time: nanosecondsOf(reregisteredMs) } : {}),
     total_resources: endpointResources(agent.resources),

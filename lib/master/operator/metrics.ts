@@ -1,9 +1,10 @@
 // The metrics of a master under Mesos's names. They come from this master's copy of the state, so they need no leader.
 import { isRevocable, quantityOf, type Resources } from '../../resources/index.js';
-import { TASK_STATE, isTerminal, type StateEvent, type TaskState } from '../../state/index.js';
+import { TASK_STATE, isTerminal, type Machine, type StateEvent, type TaskState } from '../../state/index.js';
 import { systemMetrics, type Listing, type mesos } from '../../wire/index.js';
 import { taskStateName } from '../mesos/index.js';
 import { roleTree } from '../quota/index.js';
+import { latestStatus } from './task-messages.js';
 import { isActive, isCompleted, type ClusterView } from './cluster-view.js';
 
 const RESOURCES = ['cpus', 'mem', 'disk', 'gpus'];
@@ -20,30 +21,77 @@ export class EventCounters {
       'master/slave_reregistrations',
       'master/slave_removals',
       'master/slave_unreachable_completed',
+      ...[
+        'register_slave',
+        'reregister_slave',
+        'register_framework',
+        'reregister_framework',
+        'exited_executor',
+      ].map(messageMetric),
     ].map((name) => [name, 0]),
   );
 
-  applied(events: readonly StateEvent[]): void {
-    for (const event of events) {
-      const name = counterOf(event);
-      if (name !== null) this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
-    }
+  applied(events: readonly StateEvent[], machine: Machine): void {
+    for (const event of events)
+      for (const name of countersOf(event, machine)) this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
   }
 }
 
-function counterOf(event: StateEvent): string | null {
+function countersOf(event: StateEvent, machine: Machine): string[] {
   switch (event.kind) {
     case 'task-updated':
-      return isTerminal(event.state) ? taskMetric(event.state) : null;
+      return isTerminal(event.state) ? [taskMetric(event.state), ...reasonMetric(event, machine)] : [];
     case 'agent-registered':
-      return event.again ? 'master/slave_reregistrations' : 'master/slave_registrations';
+      return event.again
+        ? ['master/slave_reregistrations', messageMetric('reregister_slave')]
+        : ['master/slave_registrations', messageMetric('register_slave')];
+    case 'framework-subscribed':
+      return [messageMetric(event.again ? 'reregister_framework' : 'register_framework')];
+    case 'executor-exited':
+      return [messageMetric('exited_executor')];
     case 'agent-removed':
-      return 'master/slave_removals';
+      return ['master/slave_removals'];
     case 'agent-unreachable':
-      return 'master/slave_unreachable_completed';
+      return ['master/slave_unreachable_completed'];
     default:
-      return null;
+      return [];
   }
+}
+
+/** Such as `master/task_failed/source_slave/reason_container_launch_failed`, for a task that has ended with a reason. */
+function reasonMetric(
+  { frameworkId, taskId, state }: StateEvent & { kind: 'task-updated' },
+  machine: Machine,
+): string[] {
+  const task = state === TASK_STATE.FINISHED ? null : machine.tasks.get(frameworkId, taskId);
+  if (task?.state !== state) return [];
+  const { source = 'SOURCE_MASTER', reason } = latestStatus(task);
+  if (reason === undefined) return [];
+  return [`master/${taskStateName(state)}/${source}/${reason}`.toLowerCase().replaceAll('_agent', '_slave')];
+}
+
+/** The scheduler calls that Mesos counts, with the names of its older messages. */
+const MESSAGES: Partial<Readonly<Record<mesos.CallType, string>>> = {
+  ACCEPT: 'launch_tasks',
+  ACKNOWLEDGE: 'status_update_acknowledgement',
+  ACKNOWLEDGE_OPERATION_STATUS: 'operation_status_update_acknowledgement',
+  DECLINE: 'decline_offers',
+  KILL: 'kill_task',
+  MESSAGE: 'framework_to_executor',
+  RECONCILE: 'reconcile_tasks',
+  RECONCILE_OPERATIONS: 'reconcile_operations',
+  REQUEST: 'resource_request',
+  REVIVE: 'revive_offers',
+  SUPPRESS: 'suppress_offers',
+  TEARDOWN: 'unregister_framework',
+};
+
+export function callMetrics(received: ReadonlyMap<string, number>): [string, number][] {
+  return Object.entries(MESSAGES).map(([type, name]) => [messageMetric(name), received.get(type) ?? 0]);
+}
+
+function messageMetric(name: string): string {
+  return `master/messages_${name}`;
 }
 
 function taskMetric(state: TaskState): string {

@@ -17,7 +17,7 @@ import { checkChange, checkCommands } from './authorize.js';
 import { ChangeRecord } from './change-record.js';
 import { ClusterView } from './cluster-view.js';
 import { commandsOf, type ChangeCall } from './commands.js';
-import { EventCounters, metricsOf } from './metrics.js';
+import { EventCounters, callMetrics, metricsOf } from './metrics.js';
 import { Subscriptions } from './subscriptions.js';
 import type { MesosOperator, ProcessSettings, SubscribeOptions } from './types.js';
 import { Verbosity } from './verbosity.js';
@@ -37,9 +37,16 @@ export class OperatorService implements MesosOperator {
   private readonly verbosity: Verbosity;
   private readonly counters: EventCounters = new EventCounters();
   private startedMs = 0;
+  private readonly receivedCalls: ReadonlyMap<string, number>;
   private elected: { readonly term: number; readonly atMs: number } | null = null;
 
-  constructor(context: MasterContext, settings: ProcessSettings, ownOffers: () => readonly Offer[]) {
+  constructor(
+    context: MasterContext,
+    settings: ProcessSettings,
+    ownOffers: () => readonly Offer[],
+    receivedCalls: ReadonlyMap<string, number>,
+  ) {
+    this.receivedCalls = receivedCalls;
     this.context = context;
     this.settings = settings;
     this.ownOffers = ownOffers;
@@ -62,7 +69,7 @@ export class OperatorService implements MesosOperator {
   }
 
   applied(events: readonly StateEvent[]): void {
-    this.counters.applied(events);
+    this.counters.applied(events, this.context.replica.machine);
   }
 
   leadership({ kind, term }: LeadershipView): void {
@@ -238,6 +245,8 @@ export class OperatorService implements MesosOperator {
       ['registrar/log/ensemble_size', group?.voters.length ?? 0],
       ['registrar/log/recovered', trouble === null ? 1 : 0],
       ...this.counters.counts,
+      ...callMetrics(this.receivedCalls),
+      ...(this.settings.metrics?.() ?? []),
     ];
   }
 }

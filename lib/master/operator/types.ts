@@ -9,6 +9,8 @@ export interface ProcessSettings {
   readonly flags: Readonly<Record<string, string>>;
   /** Switches debug lines on, or back to the configured level. */
   readonly setVerbose: (verbose: boolean) => void;
+  /** What the process measures, under the names of Mesos's metrics. */
+  readonly metrics?: () => readonly [name: string, value: number][];
 }
 
 export interface SubscribeOptions {

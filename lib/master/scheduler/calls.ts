@@ -37,6 +37,8 @@ type Notify = (frameworkId: FrameworkId, notice: Notice) => void;
 
 /** Runs every call but SUBSCRIBE, whichever protocol it came by. */
 export class SchedulerCalls {
+  /** How many calls of each type this master has taken. */
+  readonly received: Map<string, number> = new Map();
   private readonly context: MasterContext;
   private readonly notify: Notify;
   private readonly leader: LeaderCalls;
@@ -57,6 +59,7 @@ export class SchedulerCalls {
   }
 
   run(job: Job): void {
+    this.received.set(job.call.type, (this.received.get(job.call.type) ?? 0) + 1);
     this.intake.add(job);
   }
 

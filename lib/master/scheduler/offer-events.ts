@@ -3,6 +3,7 @@ import { toMesos } from '../../resources/index.js';
 import { FRAMEWORK_CAPABILITY, type AgentView, type Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { unavailabilityOf } from '../maintenance/index.js';
+import { agentAddressOf } from '../agents/address.js';
 import { agentInfoOf } from '../mesos/index.js';
 import type { Offer } from '../offers/types.js';
 
@@ -70,7 +71,6 @@ function attributesOf(agent: AgentView): mesos.Attribute[] {
 
 function urlOf(agent: AgentView): mesos.URL {
   const { hostname } = agent;
-  // Mesos always sets `ip`, and frameworks use it as the host to connect to. Masters know only the agent's hostname.
-  const address = { hostname, ip: hostname, port: agentInfoOf(agent)?.port ?? AGENT_PORT };
+  const address = { hostname, ip: agentAddressOf(agent), port: agentInfoOf(agent)?.port ?? AGENT_PORT };
   return { scheme: 'http', address, path: '/slave(1)' };
 }

@@ -109,6 +109,10 @@ export class MemberScheduler implements SchedulerService {
     };
   }
 
+  get receivedCalls(): ReadonlyMap<string, number> {
+    return this.calls.received;
+  }
+
   start(): void {
     this.disconnects.start();
     this.forgetSource = this.liveness.addSource((sink) => this.report(sink));

@@ -22,6 +22,10 @@ class RecentHistogram extends Histogram {
     this.next = (this.next + 1) % RECENT.samples;
   }
 
+  get lastMs(): number {
+    return this.durationsMs.at(this.next - 1)!;
+  }
+
   /** In ascending order. */
   recentMs(): number[] {
     const sinceMs = this.clock.monotonicMs() - RECENT.withinMs;
@@ -32,12 +36,39 @@ class RecentHistogram extends Histogram {
 /** The durations that the parts of a master report. It is made before them. */
 export class MasterTimings {
   readonly sync: RecentHistogram;
-  readonly commit = new Histogram();
+  readonly commit: RecentHistogram;
   readonly apply = new Histogram();
-  readonly allocation = new Histogram();
+  readonly allocation: RecentHistogram;
   readonly launch = new Histogram(LONG_MS);
 
   constructor(clock: Clock) {
     this.sync = new RecentHistogram(clock);
+    this.commit = new RecentHistogram(clock);
+    this.allocation = new RecentHistogram(clock);
   }
+
+  /** For `/metrics/snapshot`. */
+  mesosMetrics(): [name: string, value: number][] {
+    return [
+      ['allocator/mesos/allocation_runs', this.allocation.counts.reduce((sum, count) => sum + count, 0)],
+      ...mesosTimer('allocator/mesos/allocation_run_ms', this.allocation),
+      ...mesosTimer('registrar/state_store_ms', this.commit),
+    ];
+  }
+}
+
+const QUANTILES = { min: 0, p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99, p999: 0.999, p9999: 0.9999, max: 1 };
+
+/** The last duration, and statistics of the recent ones. As in Mesos, a timer without samples has no keys. */
+function mesosTimer(name: string, histogram: RecentHistogram): [string, number][] {
+  const sorted = histogram.recentMs();
+  if (sorted.length === 0) return [];
+  return [
+    [name, histogram.lastMs],
+    [`${name}/count`, sorted.length],
+    ...Object.entries(QUANTILES).map(([key, share]): [string, number] => [
+      `${name}/${key}`,
+      sorted[Math.round(share * (sorted.length - 1))]!,
+    ]),
+  ];
 }

@@ -149,6 +149,7 @@ export interface AgentRegistered {
   readonly servesNames?: boolean;
   readonly servesNetwork?: boolean;
   readonly servesRegistries?: boolean;
+  readonly ip?: string;
 }
 
 /** `graceMs` of a kill is null when the task's own kill policy holds. */
@@ -303,6 +304,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       servesNames: bool,
       servesNetwork: bool,
       servesRegistries: bool,
+      ip: text,
       unknownTasks: repeated(struct<TaskRef>({ frameworkId: branded(), taskId: branded() })),
     }),
   ),

@@ -112,6 +112,24 @@ describe('the operator API over HTTP', () => {
     assert.deepEqual([metrics['master/elected'], metrics['master/cpus_total']], [0, 4]);
   });
 
+  it('counts scheduler calls, subscriptions and the reasons for which tasks ended', async () => {
+    launch(small(2));
+    await client.call('MARK_AGENT_GONE', { agent_id });
+    world.masters.advance(1_000);
+    const metrics = (await client.request('/metrics/snapshot')).body as Record<string, number>;
+    const names = [
+      'messages_launch_tasks',
+      'messages_kill_task',
+      'messages_register_framework',
+      'messages_register_slave',
+      'task_gone_by_operator/source_master/reason_slave_removed_by_operator',
+    ];
+    assert.deepEqual(
+      names.map((name) => metrics[`master/${name}`]),
+      [1, 0, 1, 1, 2],
+    );
+  });
+
   it('lists more tasks than fit one slice alike in JSON, protobuf and /state', async () => {
     launch(small(300));
     const json = await client.call('GET_TASKS');

@@ -11,8 +11,8 @@ const DELIBERATE: readonly RegExp[] = [
   /statuses\[\]\.state: "TASK_STARTING"$/,
   /completed_tasks\[\]\.(status_update_|statuses\[\]\.(container_status|executor_id|source|uuid|state: "TASK_RUNNING"))/,
   /completed_tasks\[\]\.(discovery|labels|user|statuses\[\]\.(healthy|labels))/,
-  // Agents add nothing to the status of a task on the host's network.
-  /container_status\./,
+  // Agents add only the container's id to the status of a task on the host's network.
+  /container_status\.(executor_pid|network_infos)/,
   /^\/roles: .*\.ports: /,
   /^GET_OPERATIONS: .*\.info\..*allocation_info/,
   // The tasks of a framework end after FRAMEWORK_REMOVED, when their agent has killed them.

@@ -33,7 +33,7 @@ export class ExecutorHarness extends AgentHarness {
     await this.restart({
       http: { listen: '127.0.0.1:0', release: '9.9.9' },
       // The pids of the supervisor's twin are made up.
-      platform: { ...thisPlatform(), holdsOtherEnd: () => false },
+      platform: { ...thisPlatform(), ownerOfOtherEnd: () => undefined },
       timers: {
         ...SYSTEM.timers,
         after: (ms, callback) => (ms >= LONG_MS ? this.time : SYSTEM.timers).after(ms, callback),

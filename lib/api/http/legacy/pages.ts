@@ -13,17 +13,19 @@ import {
 } from '../../../master/index.js';
 import { NO_RESOURCES, add } from '../../../resources/index.js';
 import type { FrameworkView, TaskView } from '../../../state/index.js';
-import { legacyPartJson, mesosVersion, type maintenance } from '../../../wire/index.js';
+import { legacyPartJson, mesosVersion, type Listing, type maintenance } from '../../../wire/index.js';
 import { inSlices } from '../../operator-encoding.js';
 import type { Exchange } from '../exchange.js';
 import type { HttpSource } from '../route.js';
 import { agentForm, frameworkForms, taskForm, typesOf } from './forms.js';
+import { isMesosDns, withMarathon } from './mesos-dns.js';
 import { quantitySummary } from './values.js';
 
 const DEFAULT_TASK_LIMIT = 100;
 
-export async function state({ operator }: HttpSource, { access }: Exchange): Promise<object> {
-  const cluster = await operator.cluster(access);
+export async function state({ operator }: HttpSource, exchange: Exchange): Promise<object> {
+  const cluster = await operator.cluster(exchange.access);
+  const lists = frameworkLists(cluster, cluster.frameworks());
   const { self, leader, startedMs, electedMs, release, flags } = cluster.master;
   const agents = cluster.agents();
   const active = agents.filter(isActive).length;
@@ -46,7 +48,8 @@ export async function state({ operator }: HttpSource, { access }: Exchange): Pro
     flags,
     slaves: mapListing(agents, (agent) => agentForm(cluster, agent)),
     recovered_slaves: [],
-    ...frameworkLists(cluster, cluster.frameworks()),
+    ...lists,
+    ...(isMesosDns(exchange) && { frameworks: withMarathon(cluster, lists.frameworks) }),
     orphan_tasks: [],
   };
 }
@@ -65,7 +68,10 @@ export async function frameworks({ operator }: HttpSource, exchange: Exchange): 
   return frameworkLists(cluster, wantedFrameworks(cluster.frameworks(), exchange));
 }
 
-function frameworkLists(cluster: ClusterView, all: readonly FrameworkView[]): object {
+function frameworkLists(
+  cluster: ClusterView,
+  all: readonly FrameworkView[],
+): Record<'frameworks' | 'completed_frameworks', Listing<object>> & { unregistered_frameworks: [] } {
   const present = all.filter((framework) => !isCompleted(framework));
   return {
     frameworks: frameworkForms(cluster, present),
