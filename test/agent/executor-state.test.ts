@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import fs from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { thisPlatform } from '../../lib/agent/platform/index.js';
+import { AgentRig } from '../support/agent/agent-process.js';
+import { WAIT_MS } from '../support/agent/limited-tasks.js';
 import { eventually } from '../support/eventually.js';
 import { statusOf } from '../support/agent/executor-client.js';
 import { ExecutorHarness, LIMIT_MS } from '../support/agent/executor-harness.js';
@@ -46,7 +49,7 @@ describe("an agent's listener and Mesos's tools", () => {
       rig.launch('own', { command: { value: './hidden-program', environment } }),
     );
     await rig.running(rig.launch('hidden-task', { executor_id: { value: 'hidden-executor' } }));
-    await rig.states(launch(rig.master, 'hidden-command'), ['STARTING', 'RUNNING']);
+    await rig.states(launch(rig.master, 'hidden-command'), ['RUNNING']);
     return order.env['MESOS_EXECUTOR_AUTHENTICATION_TOKEN']!;
   }
 
@@ -135,5 +138,32 @@ describe("an agent's listener and Mesos's tools", () => {
     await client.update(statusOf('t', 'TASK_FAILED'));
     await eventually(async () => (await metrics('tasks_failed'))[0] === 1, LIMIT_MS);
     assert.deepEqual(await metrics('tasks_finished', 'tasks_killed', 'cpus_revocable_used'), [0, 0, 0]);
+  });
+});
+
+describe("a real executor's request for /state", () => {
+  const access = { open: false, loopback: true, allowedHosts: [] };
+  let rig: AgentRig;
+  before(async () => {
+    rig = new AgentRig({ options: { http: { listen: '127.0.0.1:0', release: '9', access } } });
+    await rig.start();
+  });
+  after(() => rig.stop());
+
+  it('is known by its connection, and the same request from another process is refused', async () => {
+    const script = `fetch('http://' + process.env.MESOS_AGENT_ENDPOINT + '/state')
+      .then((response) => response.text()).then(console.log); setInterval(() => {}, 1000)`;
+    const command = { shell: false, value: process.execPath, arguments: ['node', '-e', script] };
+    const { executor } = launch(rig.master, 't', {
+      task: { executor: { executor_id: { value: 'e' }, command } },
+    });
+    const stdout = `${rig.folder}/tasks/F1/e@${executor!.revision}/stdout`;
+    const body = await eventually(
+      () => fs.existsSync(stdout) && (fs.readFileSync(stdout, 'utf8') || false),
+      WAIT_MS,
+    );
+    const { pid, frameworks } = JSON.parse(body) as State;
+    assert.equal(frameworks[0]!.executors[0]!.id, 'e');
+    assert.equal((await fetch(`http://127.0.0.1:${pid.split(':')[1]}/state`)).status, 403);
   });
 });
