@@ -18,6 +18,7 @@ const TIERS = [
   'ui',
   'deploy',
   'compose',
+  'marathon',
 ];
 const BENCH = path.join(__dirname, '..', 'bench');
 const BENCHMARKS = (existsSync(BENCH) ? readdirSync(BENCH) : []).filter((name) =>

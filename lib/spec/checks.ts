@@ -1,5 +1,7 @@
 import { z } from 'zod';
-import { command, label, line, seconds, withShortForm } from './fields.js';
+import { command, label, line, portNumber, seconds, withShortForm } from './fields.js';
+
+export const MOST_EXTRA_CHECKS = 15;
 
 const probe = {
   type: z
@@ -20,7 +22,10 @@ const probe = {
 type Probe = z.output<z.ZodObject<typeof probe>>;
 type ProbeType = NonNullable<Probe['type']>;
 
-function withType<T extends Probe>(check: T, context: z.RefinementCtx): T & { type: ProbeType } {
+function withType<T extends Probe & { portNumber?: number | undefined }>(
+  check: T,
+  context: z.RefinementCtx,
+): T & { type: ProbeType } {
   const type =
     check.type ?? (check.command !== undefined ? 'command' : check.path !== undefined ? 'http' : 'tcp');
   const isHttp = type === 'http' || type === 'https';
@@ -33,6 +38,8 @@ function withType<T extends Probe>(check: T, context: z.RefinementCtx): T & { ty
   if (!isHttp && check.path !== undefined) refuse('path', `does not belong to a check of type ${type}`);
   if (type === 'command' && check.port !== undefined)
     refuse('port', 'does not belong to a check of type command');
+  if (check.portNumber !== undefined && (type === 'command' || check.port !== undefined))
+    refuse('portNumber', 'does not go with port or command: remove one');
   return { ...check, type, ...(isHttp ? { path: check.path ?? '/' } : {}) };
 }
 
@@ -42,6 +49,9 @@ export const healthCheck = withShortForm(
   z
     .strictObject({
       ...probe,
+      portNumber: portNumber
+        .optional()
+        .describe("In place of `port`: a number that is not among `ports`, in the instance's network."),
       grace: seconds.default(60).describe('Failures do not count for this long, or until the first success.'),
       failures: z
         .int()
@@ -87,6 +97,6 @@ export const imageCheck = z.strictObject({
     .describe("The instance is unhealthy after this many failures in a row. Default: the image's, or 3."),
 });
 
-/** `path` is set for `http` and `https`, `command` for `command`, and `port` for all but `command`. */
+/** `path` is set for `http` and `https`, `command` for `command`, and `port` or `portNumber` for all but `command`. */
 export type HealthCheck = z.output<typeof healthCheck>;
 export type ReadinessCheck = z.output<typeof readinessCheck>;

@@ -34,7 +34,7 @@ export {
   serviceLabels,
 } from './views.js';
 export { JOB_PREFIX } from './fields.js';
-export { marathonVariables } from './marathon/environment.js';
+export { MARATHON_ANNOTATION, marathonVariables } from './marathon/environment.js';
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
 export { portVariable } from './views.js';
 export { dockerKeysInUse, ulimitRange } from './docker-options.js';

@@ -4,6 +4,7 @@ import type { Problem } from '../documents/index.js';
 import { BUNDLE_DIRECTORY } from './bundle.js';
 import type { ContainerSpec } from './container.js';
 import { MARATHON_ANNOTATION } from './marathon/environment.js';
+import { hasMesosContainer } from './marathon/written.js';
 import type { Spec } from './parse.js';
 import { PathMarks } from './path-marks.js';
 import { containerPath, containersOf, volumePaths } from './views.js';
@@ -58,13 +59,15 @@ function contentFinder(spec: Spec): (mount: Mount) => Content {
   }
   const volumes = new Set(spec.kind === 'service' ? spec.volumes.map((volume) => `/${volume.path}`) : []);
   const hasArchive = spec.uris.some(isArchive);
+  // For Mesos a relative source is a directory of the sandbox, and for Docker a volume that keeps its data.
+  const isScratch = spec.kind === 'service' && hasMesosContainer(spec);
   return ({ source }) => {
     const found = marks.overlapping(source);
     if (source.startsWith('/')) return 'provided';
     if (isPod && (found & MARK.VOLUME) !== 0)
       return volumes.has(path.posix.resolve('/', source)) ? 'provided' : 'part';
     if ((found & (MARK.VOLUME | MARK.FETCHED)) !== 0) return 'provided';
-    if (!isPod) return hasArchive ? 'unknown' : 'empty';
+    if (!isPod) return hasArchive || isScratch ? 'unknown' : 'empty';
     const users = found & MARK.CONTAINERS;
     const isShared = (users & (users - 1)) !== 0;
     if (isShared && (found & MARK.WRITTEN) !== 0) return 'provided';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { label, labels, line, portNumber, withShortForm } from './fields.js';
 
-export const MOST_PORTS = 64;
+export const MOST_PORTS = 256;
 
 const HOST_NAME = /^(?:\*\.)?[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z\d-]*[a-z\d])?)*$/;
 

@@ -1,5 +1,6 @@
 import type { Problem } from '../documents/index.js';
 import { commandRefusals } from './commands.js';
+import { marathonRefusals } from './marathon/index.js';
 import { mountRefusals } from './mounts.js';
 import type { Spec } from './parse.js';
 import { sandboxRefusals } from './sandbox.js';
@@ -14,6 +15,7 @@ export function specRefusals(spec: Spec): Problem[] {
   return [
     ...(ambiguity === null ? [] : [{ path: ['schedule'], text: ambiguity }]),
     ...commandRefusals(spec),
+    ...marathonRefusals(spec),
     ...mountRefusals(spec),
     ...sandboxRefusals(spec),
   ];

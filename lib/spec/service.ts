@@ -1,5 +1,11 @@
 import { z } from 'zod';
-import { imageCheck } from './checks.js';
+import {
+  MOST_EXTRA_CHECKS,
+  healthCheck,
+  imageCheck,
+  type HealthCheck,
+  type ReadinessCheck,
+} from './checks.js';
 import { checkFields, container, type ContainerSpec } from './container.js';
 import { dependency, label, listOf, megabytes, sandboxPath, seconds, serviceName, share } from './fields.js';
 import { onChange } from './lookups.js';
@@ -123,6 +129,11 @@ const fields = z.strictObject({
   ...workloadFields,
   ...nameFields,
   ...checkFields,
+  extraHealth: listOf(healthCheck, MOST_EXTRA_CHECKS)
+    .default([])
+    .describe(
+      'More checks like `health`. The instance is healthy if all pass, and each counts its own failures.',
+    ),
   imageCheck: imageCheck
     .optional()
     .describe(
@@ -179,7 +190,22 @@ const fields = z.strictObject({
 
 type Fields = z.output<typeof fields>;
 
-/** Fills in the port of each check that names none. */
+/** Fills in the port of a check that names none. */
+function withPort<T extends HealthCheck | ReadinessCheck>(
+  check: T,
+  ports: readonly PortSpec[],
+  refuse: Refuse,
+): T {
+  if (check.type === 'command' || ('portNumber' in check && check.portNumber !== undefined)) return check;
+  const port = check.port ?? ports[0]?.name;
+  const names = ports.map(({ name }) => name);
+  if (ports.length === 0)
+    refuse([], `is a check of type ${check.type} and needs a port: add \`ports: [http]\``);
+  else if (!names.some((name) => name === port))
+    refuse(['port'], `must be one of the ports: ${names.join(', ')}`);
+  return { ...check, port };
+}
+
 function withCheckPorts<T extends Pick<ContainerSpec, 'health' | 'ready'>>(
   one: T,
   ports: readonly PortSpec[],
@@ -187,14 +213,9 @@ function withCheckPorts<T extends Pick<ContainerSpec, 'health' | 'ready'>>(
 ): T {
   const filled = (['health', 'ready'] as const).flatMap((key) => {
     const check = one[key];
-    if (check === undefined || check.type === 'command') return [];
-    const port = check.port ?? ports[0]?.name;
-    const names = ports.map(({ name }) => name);
-    if (ports.length === 0)
-      refuse([key], `is a check of type ${check.type} and needs a port: add \`ports: [http]\``);
-    else if (!names.some((name) => name === port))
-      refuse([key, 'port'], `must be one of the ports: ${names.join(', ')}`);
-    return [[key, { ...check, port }] as const];
+    return check === undefined
+      ? []
+      : [[key, withPort(check, ports, (path, text) => refuse([key, ...path], text))] as const];
   });
   return { ...one, ...Object.fromEntries(filled) };
 }
@@ -276,6 +297,8 @@ export const serviceSchema = fields.transform((spec, context) => {
   if (spec.imageCheck !== undefined && spec.image === undefined) refuse(['imageCheck'], 'needs an image');
   if (spec.imageCheck !== undefined && spec.health !== undefined)
     refuse(['imageCheck'], 'does not go with health: remove one');
+  if (spec.extraHealth.length > 0 && spec.health === undefined)
+    refuse(['extraHealth'], 'needs health: move the first check there');
   if (spec.dependsOn.includes(spec.name)) refuse(['dependsOn'], 'names the service itself');
   const sidecars = spec.sidecars.map((one, i) => {
     checkProcess(one, ['sidecars', i], refuse);
@@ -289,6 +312,9 @@ export const serviceSchema = fields.transform((spec, context) => {
   const instances = spec.shared ? 0 : spec.instances;
   return {
     ...withCheckPorts(spec, spec.ports, refuse),
+    extraHealth: spec.extraHealth.map((check, i) =>
+      withPort(check, spec.ports, (path, text) => refuse(['extraHealth', i, ...path], text)),
+    ),
     instances,
     role,
     network,

@@ -1,5 +1,6 @@
 import { Unquoted, isRecord, type Problem } from '../documents/index.js';
 import { commandWarnings, shellWarnings, variableWarnings } from './commands.js';
+import { marathonWarnings } from './marathon/index.js';
 import { mountWarnings } from './mounts.js';
 import { nameWarnings } from './host-names.js';
 import type { Spec } from './parse.js';
@@ -13,6 +14,7 @@ import { normalizeTimeZone, timeZoneDoubts } from './schedules/time-zones.js';
 export function specWarnings(spec: Spec): Problem[] {
   return [
     ...specRefusals(spec),
+    ...marathonWarnings(spec),
     ...scheduleWarnings(spec),
     ...commandWarnings(spec),
     ...variableWarnings(spec),

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { get, type ClientRequest } from 'node:http';
+import { once } from 'node:events';
+import { createServer, get, type ClientRequest } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 import { Operator } from '../../lib/client/index.js';
 import { loadSpecs } from '../../lib/spec/read/index.js';
@@ -266,6 +268,64 @@ describe("Marathon's API", () => {
     await event({ eventType: 'pod_deleted_event' });
   });
 
+  it('counts every health check, at its literal port, and lets `check` kill nothing', async () => {
+    const failing = new Set(['/second', '/check']);
+    const calls: string[] = [];
+    const server = createServer(({ url }, response) => {
+      calls.push(url!);
+      response.writeHead(failing.has(url!) ? 500 : 200).end();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    try {
+      const { port } = server.address() as AddressInfo;
+      const healthChecks = ['/first', '/second'].map((path) => ({
+        port,
+        path,
+        intervalSeconds: 0.1,
+        maxConsecutiveFailures: 2,
+      }));
+      const check = { http: { port, path: '/check' }, delaySeconds: 0 };
+      await marathon.send(201, 'POST', '/apps', sleeper('/checked', { healthChecks, check }));
+      const until = (holds: (app: MarathonApp) => boolean, what: string) =>
+        eventually(
+          async () => {
+            const app = await marathon.app('/checked');
+            return holds(app) ? app : undefined;
+          },
+          PATIENCE_MS,
+          what,
+        );
+      const waiting = await until(() => calls.filter((url) => url === '/first').length > 10, 'ten checks');
+      assert.equal(waiting.tasksHealthy, 0);
+      failing.delete('/second');
+      const { tasks } = await until(({ tasksHealthy }) => tasksHealthy === 1, 'a healthy task');
+      assert.equal(tasks[0]!.id, waiting.tasks[0]!.id);
+      failing.add('/second');
+      await eventually(
+        async () =>
+          /health check failed \(2 in a row\)/.test(JSON.stringify(await marathon.app('/checked'))) ||
+          undefined,
+        PATIENCE_MS,
+        'a kill for the second check',
+      );
+      await marathon.send(200, 'DELETE', '/apps/checked?force=true');
+      await marathon.settled();
+    } finally {
+      server.close();
+    }
+  });
+
+  it('keeps an app that is larger than any agent in the queue', async () => {
+    await marathon.send(201, 'POST', '/apps', sleeper('/big', { cpus: 9999 }));
+    const isQueued = async () =>
+      (await marathon.get<{ queue: { app?: { id: string } }[] }>('/queue')).queue.find(
+        ({ app }) => app?.id === '/big',
+      );
+    await eventually(isQueued, PATIENCE_MS, 'the app in the queue');
+    await marathon.send(200, 'DELETE', '/apps/big?force=true');
+    await marathon.settled();
+  });
+
   it('refuses bad requests with their cause, and stores nothing', async () => {
     const before = await ids();
     const { details } = await marathon.send<{ details: unknown }>(
@@ -275,13 +335,13 @@ describe("Marathon's API", () => {
       sleeper('/x', { healthChecks: [{ ipProtocol: 'IPv6' }] }),
     );
     assert.deepEqual(details, [
-      { path: '/healthChecks(0)/ipProtocol', errors: ['is not supported, except as "IPv4": remove it'] },
+      { path: '/healthChecks(0)/ipProtocol', errors: ['IPv6 is not supported: checks connect over IPv4'] },
     ]);
-    const big = await marathon.send<{ message: string }>(422, 'PUT', '/apps', [
+    const bad = await marathon.send<{ message: string }>(422, 'PUT', '/apps', [
       sleeper('/small'),
-      sleeper('/big', { cpus: 9999 }),
+      sleeper('/waits', { dependencies: ['/none'] }),
     ]);
-    assert.match(big.message, /big: cpus: 9999 is more than any agent has/);
+    assert.match(bad.message, /waits: dependsOn/);
     await marathon.send(400, 'POST', '/apps', '{"id": ');
     await marathon.send(400, 'POST', '/apps', '['.repeat(20_000) + ']'.repeat(20_000));
     await marathon.send(422, 'POST', '/apps', sleeper('/'));

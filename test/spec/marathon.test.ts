@@ -224,22 +224,15 @@ describe("Marathon's JSON", () => {
   const REFUSED: readonly (readonly [object, string])[] = [
     [{ executor: '/bin/x' }, 'executor: is not supported'],
     [
-      { container: { docker: { image: 'i', parameters: [{ key: 'a', value: 'b' }] } } },
-      'container.docker.parameters: is not supported',
-    ],
-    [
       { container: { volumes: [{ containerPath: 'v', external: { name: 'v' } }] } },
       'container.volumes.0.external: is not supported',
     ],
-    [{ healthChecks: [{}, {}] }, 'healthChecks: more than one health check is not supported'],
     [{ healthChecks: [{ portIndex: 3 }] }, "healthChecks.0.portIndex: must name one of the app's ports"],
-    [{ acceptedResourceRoles: ['slave_public'] }, 'acceptedResourceRoles: is not supported'],
     [{ env: { A: { secret: 'constructor' } } }, 'env.A.secret: is not defined under secrets'],
     [
       { upgradeStrategy: { minimumHealthCapacity: 2 } },
       'upgradeStrategy.minimumHealthCapacity: must be at most 1',
     ],
-    [{ instance: 2 }, 'unknown key "instance"'],
   ];
   for (const [fields, fault] of REFUSED) {
     it(`is refused with "${fault}"`, () => {

@@ -160,7 +160,7 @@ x-note: ignored
     [`${JOB}schedule: */5 * * * *`, 'line 4: a value that begins with * must be in quotes'],
     [`${WEB}spread: [@zone]`, 'line 3: a value that begins with @ must be in quotes'],
     [`${JOB}timeZone: Mars/Base`, 'line 4: timeZone: '],
-    ['{\n"id": "/a",\n"cmd": "x",\n"tty": true\n}', 'line 4: tty: is not supported'],
+    ['{\n"id": "/a",\n"cmd": "x",\n"executor": "/e"\n}', 'line 4: executor: is not supported'],
     [
       '{"id": "/g", "apps": [{\n"id": "a", "cmd": "x",\n"backoffFactor": 0}]}',
       'line 3: apps.0.backoffFactor: must be at least 1',

@@ -10,6 +10,7 @@ const SEPARATE = [
   under('deploy'),
   under('foreign/compose'),
   under('foreign/clients'),
+  under('foreign/marathon'),
   under('frameworks'),
   under('outages'),
   under('root'),

@@ -39,6 +39,7 @@ describe('the test tiers', () => {
       'frameworks',
       'catalog',
       'compose',
+      'marathon',
       'deploy',
       'outages',
       'stack',

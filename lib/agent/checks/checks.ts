@@ -1,6 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timers } from '../../base/index.js';
-import { checkPassed, findImageCheck, isServiceTask, mesosCodecs, type mesos } from '../../wire/index.js';
+import {
+  checkPassed,
+  findExtraHealth,
+  findImageCheck,
+  isServiceTask,
+  mesosCodecs,
+  type mesos,
+} from '../../wire/index.js';
 import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
 import type { Status, TaskToRun } from '../types.js';
 import { Checker } from './checker.js';
@@ -23,6 +30,8 @@ interface Checked {
   readonly checkers: { start(): void; stop(): void }[];
   /** A deployment waits for its first success. */
   readonly hurried: boolean;
+  /** The health checks that have no result yet, or failed last. The task is healthy once there is none. */
+  readonly notPassing: Set<mesos.HealthCheck>;
   /** As last reported. */
   results: NonNullable<Status['results']>;
   /** Set when the task is killed for it. */
@@ -50,6 +59,7 @@ export class Checks {
     const { check, health_check: health } = decoded;
     const checked: Checked = {
       checkers: [],
+      notPassing: new Set(),
       hurried: isServiceTask(decoded),
       results: {
         ...(check && { check_status: emptyStatus(check) }),
@@ -63,6 +73,8 @@ export class Checks {
     if (health !== undefined && source !== undefined)
       checked.checkers.push(this.imageChecker(task, checked, health, source));
     else if (health !== undefined) checked.checkers.push(this.healthChecker(task, checked, health, 'kill'));
+    for (const extra of checked.hurried && health !== undefined ? findExtraHealth(decoded) : [])
+      checked.checkers.push(this.healthChecker(task, checked, extra, 'kill'));
     this.checked.set(task, checked);
     for (const checker of checked.checkers) checker.start();
   }
@@ -143,6 +155,7 @@ export class Checks {
     const { clock, timers } = this.options;
     let graceEndMs = clock.monotonicMs() + (check.grace_period_seconds ?? 10) * 1000;
     let failures = 0;
+    checked.notPassing.add(check);
     const probe = (signal: AbortSignal): Promise<string | null> =>
       this.probe(task, (target) => healthFault(check, target, signal)).catch(String);
     const onResult = (fault: string | null): void => {
@@ -150,7 +163,9 @@ export class Checks {
       // The grace period ends with the first success.
       graceEndMs = -Infinity;
       failures = fault === null ? 0 : failures + 1;
-      if (fault === null && checked.results.healthy === true) return;
+      if (fault === null) checked.notPassing.delete(check);
+      else checked.notPassing.add(check);
+      if (fault === null && (checked.results.healthy === true || checked.notPassing.size > 0)) return;
       const limit = check.consecutive_failures ?? 3;
       const isKnown = failures > limit && checked.results.healthy === false;
       if (atLimit === 'report' && fault !== null && (failures < limit || isKnown)) return;

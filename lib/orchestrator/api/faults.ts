@@ -5,7 +5,14 @@ import { add, quantityOf, scalars } from '../../resources/index.js';
 import { ORCHESTRATOR_ID } from '../../state/index.js';
 import type { AgentFacts } from '../engine/world.js';
 import { demandOf, launchOperation, requestOf } from '../launch/index.js';
-import { keyed, launchProblems, type ServiceSpec, type Spec } from '../../spec/index.js';
+import {
+  MARATHON_ANNOTATION,
+  keyed,
+  launchProblems,
+  type Problem,
+  type ServiceSpec,
+  type Spec,
+} from '../../spec/index.js';
 
 const SAMPLE_AGENT: AgentFacts = {
   id: 'agent',
@@ -22,7 +29,7 @@ const SAMPLE_AGENT: AgentFacts = {
 /** Each reads `KEY: cause`, as those of `launchFaults` do. */
 export function faultsOf(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): string[] {
   const changes = spec.kind === 'service' && before?.kind === 'service' ? changeFaults(spec, before) : [];
-  return [...changes, ...sizeFaults(spec, before, agents)];
+  return [...changes, ...(waitsForAgent(spec) ? [] : sizeProblems(spec, before, agents).map(keyed))];
 }
 
 function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
@@ -34,8 +41,20 @@ function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
   return [];
 }
 
+/** As in Marathon, an app or pod that no agent is large enough for waits in the queue. */
+function waitsForAgent(spec: Spec): boolean {
+  return spec.kind === 'service' && spec.annotations[MARATHON_ANNOTATION] !== undefined;
+}
+
+export function sizeWarnings(spec: Spec, agents: readonly AgentFacts[]): Problem[] {
+  return (waitsForAgent(spec) ? sizeProblems(spec, null, agents) : []).map(({ path, text }) => ({
+    path,
+    text: `${text}, so instances wait until a larger agent joins`,
+  }));
+}
+
 /** A cluster without agents takes any size, and a spec may keep the size that it has. */
-function sizeFaults(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): string[] {
+function sizeProblems(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): Problem[] {
   const needsOf = (one: Spec): ReturnType<typeof demandOf> =>
     add(
       demandOf(one),
@@ -49,8 +68,11 @@ function sizeFaults(spec: Spec, before: Spec | null, agents: readonly AgentFacts
     const most = agents.reduce((max, { resources }) => Math.max(max, quantityOf(resources, name)), 0);
     const unit = name === 'mem' || name === 'disk' ? ' MB' : '';
     const own = name === 'disk' && spec.disk === 0 ? 'volumes' : name;
-    const key = Object.hasOwn(spec.resources, name) ? `resources.${name}` : own;
-    return `${key}: ${wanted / 1000}${unit} is more than any agent has (at most ${most / 1000}${unit})`;
+    const path = Object.hasOwn(spec.resources, name) ? ['resources', name] : [own];
+    return {
+      path,
+      text: `${wanted / 1000}${unit} is more than any agent has (at most ${most / 1000}${unit})`,
+    };
   });
 }
 

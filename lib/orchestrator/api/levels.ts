@@ -5,6 +5,9 @@ import { laterKeysInUse, requiredJobs, type Spec } from '../../spec/index.js';
 /** A leader below it would wait for a service named `job:NAME`. */
 const JOB_DEPENDENCY_LEVEL = 13;
 
+/** A leader below it would refuse to scale a spec with more ports. */
+const MANY_PORTS = { above: 64, level: 13 };
+
 /** Null if every master knows a command level. Otherwise the ids of those that have reported a lower one. */
 export type MastersBelow = (level: number) => readonly string[] | null;
 
@@ -21,6 +24,13 @@ export function mastersBelowIn(replica: Replica): MastersBelow {
 export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
   for (const { key, level } of laterKeysInUse(spec))
     checkLevel(`${spec.kind} ${spec.name}: ${key}`, level, mastersBelow, 'remove the key');
+  if (spec.ports.length > MANY_PORTS.above)
+    checkLevel(
+      `${spec.kind} ${spec.name}: ports`,
+      MANY_PORTS.level,
+      mastersBelow,
+      `keep ${MANY_PORTS.above} ports`,
+    );
   if (requiredJobs(spec).length > 0)
     checkLevel(`service ${spec.name}: dependsOn`, JOB_DEPENDENCY_LEVEL, mastersBelow, 'remove its jobs');
 }

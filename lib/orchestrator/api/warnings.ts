@@ -12,6 +12,7 @@ import type { AgentFacts } from '../engine/world.js';
 import type { OrchestratorView } from '../host/view.js';
 import type { Situation } from './apply.js';
 import { ownWarnings } from './digest.js';
+import { sizeWarnings } from './faults.js';
 import { sandboxDataWarnings } from './sandbox-data.js';
 
 const MOST_PER_SPEC = 20;
@@ -31,6 +32,7 @@ export function warningFinder(cluster: Cluster): (spec: Spec) => api.SpecWarning
   return (spec) =>
     [
       ...sandboxDataWarnings(world, spec),
+      ...sizeWarnings(spec, agents),
       ...ownWarnings(spec),
       ...secretWarnings(spec, cluster),
       ...portWarnings(spec, offeredTo),

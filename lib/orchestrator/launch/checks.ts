@@ -1,4 +1,4 @@
-import { IMAGE_CHECK_LABEL, type mesos } from '../../wire/index.js';
+import { EXTRA_HEALTH_LABEL, IMAGE_CHECK_LABEL, type mesos } from '../../wire/index.js';
 import type { ContainerSpec, HealthCheck, ReadinessCheck, Spec } from '../../spec/index.js';
 
 const NEVER = 2 ** 31 - 1;
@@ -21,6 +21,14 @@ export function checksOf(
     ...(health && { health_check: healthCheckOf(health, portOf) }),
     ...(ready && { check: readinessCheckOf(ready, portOf) }),
   };
+}
+
+/** For the main container. */
+export function extraHealthLabels(spec: Spec, portOf: PortOf): mesos.Label[] {
+  return (spec.kind === 'job' ? [] : spec.extraHealth).map((check) => ({
+    key: EXTRA_HEALTH_LABEL,
+    value: JSON.stringify(healthCheckOf(check, portOf)),
+  }));
 }
 
 /** For the main container. What is left out here, its agent takes from the image. */
@@ -55,7 +63,7 @@ function healthCheckOf(check: HealthCheck, portOf: PortOf): mesos.HealthCheck {
     consecutive_failures: failures === 0 ? NEVER : failures,
   };
   if (command !== undefined) return { ...common, type: 'COMMAND', command: commandOf(command) };
-  const port = portOf(check.port);
+  const port = check.portNumber ?? portOf(check.port);
   if (type === 'tcp') return { ...common, type: 'TCP', tcp: { port } };
   return { ...common, type: 'HTTP', http: { scheme: type, port, path } };
 }

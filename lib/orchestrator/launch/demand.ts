@@ -62,6 +62,7 @@ export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
   if (lookups === 'signal' || secrets === 'signal')
     return { needs: { protocol: PROTOCOL_OF_REWRITES, key: 'onChange' } };
   const checks = spec.kind === 'service' && spec.imageCheck !== undefined ? ['imageCheck'] : [];
+  if (spec.kind === 'service' && spec.extraHealth.length > 0) checks.push('extraHealth');
   const [key] = [...containersOf(spec).flatMap(dockerKeysInUse), ...checks];
   if (key !== undefined) return { needs: { protocol: PROTOCOL_OF_DOCKER_OPTIONS, key } };
   const isNeeded = containersOf(spec).some(({ workingDir }) => workingDir !== undefined);

@@ -2,6 +2,7 @@ import type { LaunchGrant } from '../../auth/index.js';
 import { add, toMesos, type Resources } from '../../resources/index.js';
 import {
   BORROWED_VOLUME_LABEL,
+  EXTRA_HEALTH_LABEL,
   FILLED_MOUNT_LABEL,
   USED_VOLUME_LABEL,
   JOB_LABEL,
@@ -30,7 +31,7 @@ import {
   type Endpoint,
   type Spec,
 } from '../../spec/index.js';
-import { checksOf, commandOf, imageCheckOf } from './checks.js';
+import { checksOf, commandOf, extraHealthLabels, imageCheckOf } from './checks.js';
 import { networkContainer, pinned, podContainer, taskContainer, withUlimits } from './container.js';
 import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';
 import { isInClusterNetwork, publishedPorts, reachablePorts } from './network.js';
@@ -141,6 +142,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
           ...(isPod ? [] : used),
           ...fillLabels(spec, one),
           ...(imageCheck ? [imageCheck.label] : []),
+          ...(i === 0 ? extraHealthLabels(spec, portOf) : []),
           ...(one.workingDir === undefined ? [] : [{ key: WORKING_DIR_LABEL, value: one.workingDir }]),
         ],
       },
@@ -254,6 +256,7 @@ function labelsOf(spec: Spec, { borrowed = [], shared = [] }: Identity): mesos.L
         FILLED_MOUNT_LABEL,
         USED_VOLUME_LABEL,
         IMAGE_CHECK_LABEL,
+        EXTRA_HEALTH_LABEL,
         WORKING_DIR_LABEL,
       ].includes(key),
   );

@@ -1,47 +1,53 @@
 import { z } from 'zod';
+import { MOST_EXTRA_CHECKS } from '../checks.js';
 import * as common from './common.js';
-import { labels, reported, unsupported } from './common.js';
+import { ignored, labels, reported, unsupported } from './common.js';
+import { REPORTED } from './written.js';
 
 const anyPort = z.int().min(0).max(65_535);
-const protocol = z.enum(['tcp', 'udp']).default('tcp');
+const protocol = z.enum(['tcp', 'udp', 'udp,tcp']).default('tcp');
 
 const portMappings = z
   .array(
-    z.strictObject({
+    z.looseObject({
       containerPort: anyPort.default(0),
-      hostPort: anyPort.default(0),
+      hostPort: anyPort.optional(),
       servicePort: anyPort.default(0),
       name: z.string().optional(),
       protocol,
       labels,
-      networkNames: unsupported(),
+      networkNames: common.networkNames,
     }),
   )
   .optional();
 
-const container = z.strictObject({
+const container = z.looseObject({
   type: z.enum(['DOCKER', 'MESOS']).optional(),
   docker: z
-    .strictObject({
+    .looseObject({
       image: z.string(),
       forcePullImage: z.boolean().default(false),
       privileged: z.boolean().default(false),
       network: z.enum(['BRIDGE', 'HOST', 'NONE', 'USER']).optional(),
       portMappings,
-      parameters: unsupported(),
-      credential: unsupported(),
-      pullConfig: unsupported(),
+      parameters: z.array(z.looseObject({ key: z.string(), value: z.string() })).default([]),
+      credential: unsupported(
+        "Marathon refuses it too. Put the registry's credentials into the agents' configuration",
+      ),
+      pullConfig: common.pullConfig,
     })
     .optional(),
   volumes: z
     .array(
       z
-        .strictObject({
+        .looseObject({
           containerPath: z.string(),
           hostPath: z.string().optional(),
-          mode: z.enum(['RO', 'RW']).default('RW'),
+          mode: z.enum(['RO', 'RW']).optional(),
           persistent: common.persistent.optional(),
-          external: unsupported(),
+          external: unsupported(
+            'use a persistent volume, or mount the storage on the agents and use hostPath',
+          ),
           secret: z.string().optional(),
         })
         .refine(
@@ -55,34 +61,34 @@ const container = z.strictObject({
     )
     .default([]),
   portMappings,
-  linuxInfo: unsupported(),
+  linuxInfo: common.linuxInfo,
 });
 
-const healthCheck = z.strictObject({
+const healthCheck = z.looseObject({
   protocol: z
     .enum(['HTTP', 'HTTPS', 'TCP', 'COMMAND', 'MESOS_HTTP', 'MESOS_HTTPS', 'MESOS_TCP'])
     .default('HTTP'),
-  command: z.strictObject({ value: z.string() }).optional(),
+  command: z.looseObject({ value: z.string() }).optional(),
   path: z.string().optional(),
   port: anyPort.optional(),
   portIndex: anyPort.optional(),
-  ipProtocol: unsupported('IPv4'),
-  ignoreHttp1xx: unsupported(false),
+  ipProtocol: z.enum(['IPv4', 'IPv6']).optional(),
+  ignoreHttp1xx: z.boolean().optional(),
   ...common.checkTiming,
 });
 
-const readinessCheck = z.strictObject({
-  name: z.string().optional(),
+const readinessCheck = z.looseObject({
+  name: z.string().default('readinessCheck'),
   protocol: z.enum(['HTTP', 'HTTPS']).default('HTTP'),
   path: z.string().default('/'),
   portName: z.string().default('http-api'),
   intervalSeconds: z.number().default(30),
   timeoutSeconds: z.number().default(10),
   httpStatusCodesForReady: z.array(z.int()).default([200]),
-  preserveLastResponse: unsupported(false),
+  preserveLastResponse: z.boolean().default(false),
 });
 
-export const appSchema = z.strictObject({
+export const appSchema = z.looseObject({
   id: z.string(),
   cmd: z.string().optional(),
   args: z.array(z.string()).default([]),
@@ -103,15 +109,15 @@ export const appSchema = z.strictObject({
   container: container.optional(),
   networks: common.networks,
   portDefinitions: z
-    .array(z.strictObject({ port: anyPort.default(0), name: z.string().optional(), protocol, labels }))
+    .array(z.looseObject({ port: anyPort.default(0), name: z.string().optional(), protocol, labels }))
     .optional(),
   ports: z.array(anyPort).optional(),
   requirePorts: z.boolean().default(false),
-  healthChecks: z.array(healthCheck).max(1, 'more than one health check is not supported').default([]),
-  readinessChecks: z
-    .array(readinessCheck)
-    .max(1, 'more than one readiness check is not supported')
+  healthChecks: z
+    .array(healthCheck)
+    .max(MOST_EXTRA_CHECKS + 1)
     .default([]),
+  readinessChecks: z.array(readinessCheck).max(1, 'may have only one check, as in Marathon').default([]),
   constraints: z.array(z.array(z.string()).min(2).max(3)).default([]),
   dependencies: z.array(z.string()).default([]),
   backoffSeconds: z.number().default(1),
@@ -121,37 +127,35 @@ export const appSchema = z.strictObject({
   upgradeStrategy: common.upgrade,
   unreachableStrategy: common.unreachableStrategy,
   residency: z
-    .strictObject({
-      taskLostBehavior: unsupported('WAIT_FOREVER'),
-      relaunchEscalationTimeoutSeconds: reported,
+    .looseObject({
+      taskLostBehavior: z.enum(['WAIT_FOREVER', 'RELAUNCH_AFTER_TIMEOUT']).optional(),
+      relaunchEscalationTimeoutSeconds: z.int().optional(),
     })
     .optional(),
   killSelection: common.killSelection,
-  executor: unsupported('', '//cmd'),
+  executor: unsupported('services have no custom executors. Write cmd or args', '', '//cmd').default(''),
   executorResources: common.executorResources,
-  check: unsupported(),
+  check: ignored,
   ipAddress: z
-    .strictObject({
+    .looseObject({
       networkName: z.string().optional(),
-      groups: unsupported(),
-      labels: unsupported(),
-      discovery: unsupported({ ports: [] }),
+      groups: z.array(z.string()).optional(),
+      labels,
+      discovery: z
+        .looseObject({
+          ports: z
+            .array(z.looseObject({ number: anyPort.default(0), name: z.string(), protocol, labels }))
+            .default([]),
+        })
+        .optional(),
     })
     .optional(),
-  storeUrls: unsupported(),
-  tty: unsupported(false),
-  version: reported,
-  versionInfo: reported,
-  tasks: reported,
-  tasksStaged: reported,
-  tasksRunning: reported,
-  tasksHealthy: reported,
-  tasksUnhealthy: reported,
-  taskStats: reported,
-  tasksStats: reported,
-  deployments: reported,
-  readinessCheckResults: reported,
-  lastTaskFailure: reported,
+  storeUrls: z.array(z.string()).optional(),
+  tty: z.boolean().optional(),
+  ...(Object.fromEntries(REPORTED.map((key) => [key, reported])) as Record<
+    (typeof REPORTED)[number],
+    typeof reported
+  >),
 });
 
 export type App = z.output<typeof appSchema>;

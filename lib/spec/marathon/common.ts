@@ -1,99 +1,183 @@
 /** What Marathon's apps and pods have in common. Names and defaults follow the RAML files of Marathon 1.11. */
 import path from 'node:path';
 import { z } from 'zod';
-import { isRecord, problemsOf, shapeOf, type KeyPath, type Problem } from '../../documents/index.js';
+import type { KeyPath } from '../../documents/index.js';
 import { canonicalJson } from '../canonical.js';
-import { checkSpec, sizeProblem } from '../parse.js';
-import type { ServiceSpec } from '../service.js';
-import type { Refuse } from '../workload.js';
+import { CLUSTER_NETWORK } from '../names.js';
+import { defaultRole, type Refuse } from '../workload.js';
+import { isEmpty } from './reading.js';
+import type { Json } from './written.js';
 
-/** A field that Tepui does not have. It passes only if it is empty or has one of the values that change nothing. */
-export function unsupported(...harmless: unknown[]) {
+export interface Notes {
+  readonly refuse: Refuse;
+  /** For what is accepted, but has no effect or another one than in Marathon. */
+  readonly warn: Refuse;
+}
+
+/** A field without which a task would run wrongly. It passes only if it is empty or has a value that changes nothing. */
+export function unsupported(remedy: string, ...harmless: unknown[]) {
   const allowed = new Set([[], {}, ...harmless].map(canonicalJson));
-  const except = harmless.length === 0 ? '' : `, except as ${harmless.map(canonicalJson).join(' or ')}`;
   return z
     .unknown()
-    .refine((value) => allowed.has(canonicalJson(value)), `is not supported${except}: remove it`)
+    .refine((value) => allowed.has(canonicalJson(value)), `is not supported: ${remedy}`)
     .optional();
 }
 
 /** A field that Marathon only reports, so that what a client read can be sent back. */
 export const reported = z.unknown().optional();
 
+/** A section that has no effect. It is only kept, to be read back. */
+export const ignored = z.record(z.string(), z.unknown()).optional();
+
+export const executorResources = z
+  .looseObject({ cpus: z.number().optional(), mem: z.number().optional(), disk: z.number().optional() })
+  .optional();
+
 export const labels = z.record(z.string(), z.string()).default({});
-export const secrets = z.record(z.string(), z.strictObject({ source: z.string() })).default({});
+export const secrets = z.record(z.string(), z.looseObject({ source: z.string() })).default({});
 export const variables = z
-  .record(z.string(), z.union([z.string(), z.strictObject({ secret: z.string() })]))
+  .record(z.string(), z.union([z.string(), z.looseObject({ secret: z.string() })]))
   .default({});
 
 export const artifacts = z
   .array(
-    z
-      .strictObject({
-        uri: z.string(),
-        extract: z.boolean().optional(),
-        executable: z.boolean().optional(),
-        cache: z.boolean().optional(),
-        destPath: z.string().optional(),
-      })
-      .transform(({ destPath, ...rest }) => ({ ...rest, path: destPath })),
+    z.looseObject({
+      uri: z.string(),
+      extract: z.boolean().default(true),
+      executable: z.boolean().default(false),
+      cache: z.boolean().default(false),
+      destPath: z.string().optional(),
+    }),
   )
   .default([]);
 
+export function urisOf(all: z.output<typeof artifacts>, at: KeyPath, { warn }: Notes): object[] {
+  return all.flatMap(({ uri, extract, executable, cache, destPath }, i) => {
+    if (uri !== '') return { uri, extract, executable, cache, path: destPath };
+    warn([...at, i], 'has no effect, since its URI is empty');
+    return [];
+  });
+}
+
 const limit = z.union([z.number(), z.literal('unlimited')]).optional();
-export const resourceLimits = z.strictObject({ cpus: limit, mem: limit }).optional();
+export const resourceLimits = z.looseObject({ cpus: limit, mem: limit }).optional();
+
+export function limitsOf(limits: z.output<typeof resourceLimits>): object {
+  return { cpus: limits?.cpus, mem: limits?.mem };
+}
 
 export const networks = z
   .array(
-    z
-      .strictObject({
-        name: z.string().optional(),
-        mode: z.enum(['host', 'container', 'container/bridge']).default('container'),
-        labels: unsupported(),
-      })
-      .refine(
-        ({ name, mode }) => mode !== 'container' || name !== undefined,
-        'needs the name of a CNI network',
-      )
-      .transform(({ name, mode }) => (mode === 'container' ? name : mode.replace('container/', ''))),
+    z.looseObject({
+      name: z.string().optional(),
+      mode: z.enum(['host', 'container', 'container/bridge']).default('container'),
+      labels,
+    }),
   )
   .max(1, 'more than one network is not supported')
   .default([]);
 
+export type Network = z.output<typeof networks>[number];
+
+/** DC/OS's overlay network, and its default for a container network. */
+const OVERLAY = 'dcos';
+
+export function networkOf([network]: readonly Network[], { warn }: Notes): string {
+  if (network === undefined) return 'host';
+  const { mode, name = OVERLAY } = network;
+  if (!isEmpty(network.labels)) warn(['networks', 0, 'labels'], 'have no effect: no CNI plugin gets them');
+  if (mode !== 'container') return mode.replace('container/', '');
+  if (name !== OVERLAY) return name;
+  warn(
+    ['networks', 0],
+    'becomes the cluster network, which must be turned on. It admits only tasks of the same role, and publishes only a fixed hostPort',
+  );
+  return CLUSTER_NETWORK;
+}
+
+export const networkNames = z.array(z.string()).optional();
+
+export function checkPortLabels(all: Readonly<Record<string, string>>, at: KeyPath, { warn }: Notes): void {
+  const vip = Object.keys(all).find((key) => /^VIP_?\d*$/i.test(key));
+  if (vip !== undefined)
+    warn(
+      [...at, 'labels', vip],
+      "is only a label: DC/OS's virtual address does not exist. Clients use the service's DNS name",
+    );
+}
+
+/** A port of a spec has one protocol. The twins go last, so that each `$PORTn` stays what it is in Marathon. */
+export function udpTwins<
+  Port extends { name: string; hostPort: number | undefined; containerPort?: number | undefined },
+>(both: readonly (readonly [Port, KeyPath])[], network: string, { refuse, warn }: Notes): object[] {
+  return both.flatMap(([{ name, hostPort, containerPort }, at]) => {
+    const twin = { name: `${name}-udp`, protocol: 'udp', hostPort, containerPort };
+    if (hostPort !== undefined) return twin;
+    if (network === 'host') warn(at, 'is open for both, but discovery lists it only for TCP');
+    else if (containerPort === undefined)
+      refuse(at, 'needs a containerPort or a hostPort for both TCP and UDP');
+    else
+      warn(
+        at,
+        `becomes two ports with different host ports; that for UDP is ${twin.name}. Set hostPort to have one`,
+      );
+    return network === 'host' ? [] : twin;
+  });
+}
+
 export const upgrade = z
-  .strictObject({ minimumHealthCapacity: z.number().default(1), maximumOverCapacity: z.number().default(1) })
-  // Marathon's deployments have no deadline, and never turn back by themselves.
-  .transform(({ minimumHealthCapacity: minHealthy, maximumOverCapacity: maxSurge }) => ({
-    minHealthy,
-    maxSurge,
+  .looseObject({ minimumHealthCapacity: z.number().default(1), maximumOverCapacity: z.number().default(1) })
+  .prefault({});
+
+/** Marathon's deployments have no deadline, and never turn back by themselves. */
+export function updateOf({ minimumHealthCapacity, maximumOverCapacity }: z.output<typeof upgrade>): object {
+  return {
+    minHealthy: minimumHealthCapacity,
+    maxSurge: maximumOverCapacity,
     autoRollback: false,
     maxFailures: 0,
     deadline: 0,
-  }))
-  .prefault({});
+  };
+}
 
 export const unreachableStrategy = z
   .union([
     z.literal('disabled'),
-    z.strictObject({
+    z.looseObject({
       inactiveAfterSeconds: z.number().default(0),
       expungeAfterSeconds: z.number().default(0),
     }),
   ])
-  .transform((strategy) =>
-    strategy === 'disabled'
-      ? { replaceAfter: 'never', forgetAfter: 'never' }
-      : { replaceAfter: strategy.inactiveAfterSeconds, forgetAfter: strategy.expungeAfterSeconds },
-  )
   .prefault({});
 
-export const persistent = z.strictObject({
+export function unreachableOf(strategy: z.output<typeof unreachableStrategy>): object {
+  return strategy === 'disabled'
+    ? { replaceAfter: 'never', forgetAfter: 'never' }
+    : { replaceAfter: strategy.inactiveAfterSeconds, forgetAfter: strategy.expungeAfterSeconds };
+}
+
+export const persistent = z.looseObject({
   size: z.number(),
-  type: unsupported('root'),
-  maxSize: unsupported(),
-  profileName: unsupported(),
-  constraints: unsupported(),
+  type: z.enum(['root', 'path', 'mount']).default('root'),
+  maxSize: z.int().optional(),
+  profileName: z.string().optional(),
+  constraints: z.array(z.array(z.string())).optional(),
 });
+
+export function volumeOf(
+  name: string,
+  volume: z.output<typeof persistent>,
+  at: KeyPath,
+  { warn }: Notes,
+): object {
+  const choices = (['maxSize', 'profileName', 'constraints'] as const).filter((key) => !isEmpty(volume[key]));
+  for (const key of [...(volume.type === 'root' ? [] : ['type']), ...choices])
+    warn(
+      [...at, 'persistent', key],
+      "has no effect: the volume is made on the agent's root disk, with its size",
+    );
+  return { path: name, size: volume.size };
+}
 
 export const checkTiming = {
   gracePeriodSeconds: z.number().default(300),
@@ -103,33 +187,129 @@ export const checkTiming = {
   delaySeconds: z.number().optional(),
 };
 
-/** `delaySeconds` has a default only for the checks that Marathon leaves to Mesos. */
-export function timingOf(check: z.output<z.ZodObject<typeof checkTiming>>, byMesos: boolean): object {
+const SHORTEST_INTERVAL_SECONDS = 0.1;
+const DAY_SECONDS = 86_400;
+
+/** In Mesos, a timeout of 0 is none. */
+export function timingOf(check: z.output<z.ZodObject<typeof checkTiming>>): object {
   return {
     grace: check.gracePeriodSeconds,
-    interval: check.intervalSeconds,
+    interval: check.intervalSeconds || SHORTEST_INTERVAL_SECONDS,
     failures: check.maxConsecutiveFailures,
-    timeout: check.timeoutSeconds,
-    delay: check.delaySeconds ?? (byMesos ? 15 : 0),
+    timeout: check.timeoutSeconds || DAY_SECONDS,
+    delay: check.delaySeconds,
   };
 }
 
-export const executorResources = unsupported({ cpus: 0.1, mem: 32, disk: 10 });
-export const killSelection = unsupported('YOUNGEST_FIRST');
+export const killSelection = z.enum(['YOUNGEST_FIRST', 'OLDEST_FIRST']).default('YOUNGEST_FIRST');
+export const pullConfig = z.looseObject({ secret: z.string() }).optional();
+
+export function checkPullConfig(
+  config: z.output<typeof pullConfig>,
+  defined: z.output<typeof secrets>,
+  at: KeyPath,
+  notes: Notes,
+): void {
+  if (config === undefined) return;
+  if (!Object.hasOwn(defined, config.secret))
+    notes.refuse([...at, 'pullConfig', 'secret'], 'is not defined under secrets');
+  notes.warn(
+    [...at, 'pullConfig'],
+    'has no effect: agents pull images with the credentials of their own configuration',
+  );
+}
+
+export const linuxInfo = z
+  .looseObject({
+    seccomp: z
+      .looseObject({ profileName: z.string().optional(), unconfined: z.boolean().optional() })
+      .optional(),
+    ipcInfo: z
+      .looseObject({ mode: z.enum(['PRIVATE', 'SHARE_PARENT']), shmSize: z.number().optional() })
+      .optional(),
+  })
+  .optional();
+
+/** Returns the spec's `shmSize`. */
+export function readLinuxInfo(
+  info: z.output<typeof linuxInfo>,
+  hasImage: boolean,
+  at: KeyPath,
+  { refuse, warn }: Notes,
+): number | undefined {
+  const { seccomp, ipcInfo } = info ?? {};
+  if (seccomp?.profileName !== undefined || (hasImage && seccomp?.unconfined === true))
+    warn(
+      [...at, 'linuxInfo', 'seccomp'],
+      "has no effect: a container with an image has Tepui's seccomp profile unless it is privileged, and any other task has none",
+    );
+  if (ipcInfo?.mode === 'SHARE_PARENT')
+    refuse(
+      [...at, 'linuxInfo', 'ipcInfo', 'mode'],
+      'SHARE_PARENT is not supported: a container cannot share its IPC namespace',
+    );
+  else if (ipcInfo !== undefined && !hasImage)
+    warn([...at, 'linuxInfo', 'ipcInfo'], 'has no effect except on a container with an image');
+  return hasImage ? ipcInfo?.shmSize : undefined;
+}
+
+const DEFAULT_EXECUTOR: Json = { cpus: 0.1, mem: 32, disk: 10 };
+
+/** The fields that apps and pods have in different places, and that have no effect. */
+export function warnOfIgnored(
+  section: {
+    check?: Json | undefined;
+    tty?: boolean | undefined;
+    killSelection?: string;
+    executorResources?: Json | undefined;
+  },
+  at: KeyPath,
+  { warn }: Notes,
+): void {
+  if (!isEmpty(section.check))
+    warn(
+      [...at, 'check'],
+      'is not run, so tasks have no result of it. In Marathon too, only a health check replaces a task',
+    );
+  if (section.tty === true) warn([...at, 'tty'], 'has no effect: the task has no terminal');
+  if (section.killSelection === 'OLDEST_FIRST')
+    warn(
+      [...at, 'killSelection'],
+      'has no effect: it does not decide which instances stop when the service is scaled down',
+    );
+  if (
+    Object.entries(section.executorResources ?? {}).some(([key, amount]) => amount !== DEFAULT_EXECUTOR[key])
+  )
+    warn([...at, 'executorResources'], 'have no effect: the agent runs the task itself');
+}
 
 /** Mesos's default. */
 export const STOP_GRACE_SECONDS = 3;
 
-/** Instances use unreserved resources and those of their role; Marathon's narrower choices cannot be kept. */
-export function checkAcceptedRoles(
+/** Instances use unreserved resources and those of their role, so the one role that Marathon may accept becomes theirs. */
+export function roleOf(
   accepted: readonly string[],
-  role: string | undefined,
+  given: string | undefined,
   at: KeyPath,
-  refuse: Refuse,
-): void {
+  { refuse, warn }: Notes,
+): string | undefined {
+  const role = given ?? accepted.find((one) => one !== '*');
   const other = accepted.find((one) => one !== '*' && one !== role);
   if (other !== undefined)
-    refuse(at, `is not supported, except as * or the role: set "role": ${JSON.stringify(other)}`);
+    refuse(at, `may hold only * and the role, as in Marathon: set "role": ${JSON.stringify(other)}`);
+  else if (accepted.length > 0 && !accepted.includes('*'))
+    warn(
+      at,
+      `does not keep instances off other agents: they have the role ${role}, and use unreserved resources too. Add a constraint, such as ["public_ip", "IS", "true"]`,
+    );
+  else if (
+    accepted.length > 0 &&
+    role !== undefined &&
+    role !== defaultRole(true) &&
+    !accepted.includes(role)
+  )
+    warn(at, `has no effect: instances also use what is reserved for the role ${role}`);
+  return role;
 }
 
 /** Splits Marathon's variables into plain ones and secrets. */
@@ -155,66 +335,4 @@ export function environmentOf(
 /** The name for an id, which may be relative to `group`. The root group's name is empty. */
 export function resolveId(id: string, group: string): string {
   return path.posix.resolve('/', group, id).slice(1);
-}
-
-const MAX_DEPTH = 64;
-
-/** Marathon reads null as absent. What is nested too deeply to be valid is left to the schema. */
-export function withoutNulls(value: unknown, depth = 0): unknown {
-  if (depth > MAX_DEPTH) return '(nested too deeply)';
-  if (Array.isArray(value)) return value.map((one) => withoutNulls(one, depth + 1));
-  if (!isRecord(value)) return value;
-  const entries = Object.entries(value).filter(([, one]) => one !== null && one !== undefined);
-  return Object.fromEntries(entries.map(([key, one]) => [key, withoutNulls(one, depth + 1)]));
-}
-
-/** The paths of problems are in Marathon's terms. */
-export type Translated =
-  | {
-      readonly spec: ServiceSpec;
-      /** What was accepted, but has no effect or another one than in Marathon. */
-      readonly warnings?: readonly Problem[];
-      readonly problems?: never;
-    }
-  | { readonly spec?: never; readonly warnings?: never; readonly problems: readonly Problem[] };
-
-/** Marathon's field for each key of a spec that has another name there. `key[]` is for a list with the same items. */
-export type FieldNames = Readonly<Record<string, KeyPath>>;
-
-const MAX_ISSUES = 100;
-
-export function parsed<T extends z.ZodType>(
-  schema: T,
-  json: unknown,
-): { value?: z.output<T>; problems: Problem[] } {
-  const result = schema.safeParse(withoutNulls(json), { reportInput: true });
-  return result.success
-    ? { value: result.data, problems: [] }
-    : { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOf(schema)) };
-}
-
-export function marathonPath(path: KeyPath, names: FieldNames): KeyPath {
-  const [key, index] = path;
-  const named = names[path.slice(0, 2).join('.')] ?? names[String(key)];
-  const items = typeof index === 'number' ? names[`${key}[]`] : undefined;
-  return items === undefined ? (named ?? path) : [...items, ...path.slice(1)];
-}
-
-/** Checks the spec that `build` makes of Marathon's JSON. */
-export function translate<T extends z.ZodType>(
-  schema: T,
-  json: unknown,
-  names: FieldNames,
-  build: (value: z.output<T>, refuse: Refuse) => object,
-): Translated {
-  const definition = isRecord(json) ? { ...json, tasks: undefined, readinessCheckResults: undefined } : {};
-  const tooLarge = sizeProblem(JSON.stringify(definition));
-  if (tooLarge !== undefined) return { problems: [tooLarge] };
-  const { value, problems } = parsed(schema, json);
-  if (value === undefined) return { problems };
-  const input = build(value, (path, text) => problems.push({ path, text }));
-  if (problems.length > 0) return { problems };
-  const checked = checkSpec(withoutNulls(input));
-  if (checked.spec !== undefined) return { spec: checked.spec as ServiceSpec };
-  return { problems: checked.problems.map(({ path, text }) => ({ path: marathonPath(path, names), text })) };
 }

@@ -3,6 +3,11 @@ import type { ServiceSpec } from '../service.js';
 /** Set on the services that were written as Marathon's JSON: `app` or `pod`. */
 export const MARATHON_ANNOTATION = 'marathon';
 
+/** Ports belong to the whole instance, so an annotation remembers which container declared each. */
+export function endpointAnnotation(port: string): string {
+  return `marathon/endpoint/${port}`;
+}
+
 /** The variables that programs under Marathon rely on, beside `HOST` and the ports. */
 export function marathonVariables(
   spec: ServiceSpec,

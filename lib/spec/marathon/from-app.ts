@@ -1,19 +1,21 @@
 import { isRecord } from '../../documents/index.js';
-import type { Refuse } from '../workload.js';
+import { checksOf } from './app-checks.js';
 import { appSchema, type App } from './app-schema.js';
-import {
-  checkAcceptedRoles,
-  environmentOf,
-  resolveId,
-  timingOf,
-  translate,
-  type FieldNames,
-  type Translated,
-} from './common.js';
+import * as common from './common.js';
+import { environmentOf, type Notes } from './common.js';
+import { PARAMETER_KEYS, readParameters, type DockerOptions } from './docker-parameters.js';
 import { MARATHON_ANNOTATION } from './environment.js';
+import { normalizeApp } from './normalize-app.js';
+import { plainApp } from './to-marathon.js';
+import { translate, type FieldNames, type Translated } from './translate.js';
+
+const PARAMETERS = ['container', 'docker', 'parameters'];
 
 const APP_FIELDS: FieldNames = {
+  ...Object.fromEntries(PARAMETER_KEYS.map((key) => [key, PARAMETERS])),
   name: ['id'],
+  secretFiles: ['container', 'volumes'],
+  extraHealth: ['healthChecks'],
   command: ['cmd'],
   image: ['container', 'docker', 'image'],
   limits: ['resourceLimits'],
@@ -60,149 +62,149 @@ function balancer(servicePort: number, protocol: string): object | undefined {
   return servicePort === 0 || protocol !== 'tcp' ? undefined : { mode: 'tcp', port: servicePort };
 }
 
-/** Before Marathon 1.5, the network was in `docker.network` and `ipAddress`. */
-function networkOf({ networks, ipAddress, container }: App, refuse: Refuse): string {
-  const older = container?.docker?.network;
-  const named = networks[0] ?? ipAddress?.networkName;
-  if (named === undefined && (older === 'USER' || ipAddress !== undefined))
-    refuse(['ipAddress', 'networkName'], 'is required, since there is no default CNI network');
-  return named ?? older?.toLowerCase() ?? 'host';
-}
-
-function portsOf(app: App, network: string, refuse: Refuse): Port[] {
-  const mappings = app.container?.portMappings ?? app.container?.docker?.portMappings ?? [];
-  if (network !== 'host') {
-    if (app.portDefinitions?.length && mappings.length === 0)
-      refuse(['portDefinitions'], 'need the host network: use container.portMappings');
-    return mappings.map(({ name, protocol, labels, hostPort, containerPort, servicePort }, i) => ({
-      name: name ?? `port${i}`,
+function portsOf(app: App, network: string, notes: Notes): { ports: Port[]; twins: object[] } {
+  const mappings = app.container?.portMappings;
+  const at = mappings === undefined ? ['portDefinitions'] : ['container', 'portMappings'];
+  const given =
+    mappings ??
+    (app.portDefinitions ?? []).map(({ name, protocol, labels, port }) => ({
+      name,
       protocol,
       labels,
-      hostPort: hostPort || undefined,
-      containerPort: containerPort || undefined,
-      lb: balancer(servicePort, protocol),
+      containerPort: 0,
+      hostPort: app.requirePorts ? port : 0,
+      servicePort: app.requirePorts ? 0 : port,
     }));
-  }
-  if (mappings.length > 0)
-    refuse(['container', 'portMappings'], 'need a network of mode container/bridge or container');
-  const plain = (port: number, name?: string) => ({ port, name, protocol: 'tcp', labels: {} });
-  const definitions = app.portDefinitions ?? app.ports?.map((port) => plain(port)) ?? [plain(0, 'default')];
-  return definitions.map(({ name, protocol, labels, port }, i) => ({
-    name: name ?? `port${i}`,
-    protocol,
-    labels,
-    hostPort: app.requirePorts ? port || undefined : undefined,
-    lb: app.requirePorts ? undefined : balancer(port, protocol),
-  }));
-}
-
-function healthOf([check]: App['healthChecks'], ports: readonly Port[], refuse: Refuse): object | undefined {
-  if (check === undefined) return undefined;
-  const type = check.protocol.replace('MESOS_', '').toLowerCase();
-  const timing = timingOf(check, /^MESOS_|^COMMAND$/.test(check.protocol));
-  if (type === 'command') return { ...timing, type, command: check.command?.value };
-  const port =
-    check.port === undefined
-      ? ports[check.portIndex ?? 0]
-      : ports.find((one) => (one.containerPort ?? one.hostPort) === check.port);
-  if (port === undefined)
-    refuse(
-      ['healthChecks', 0, check.port === undefined ? 'portIndex' : 'port'],
-      "must name one of the app's ports",
-    );
-  return {
-    ...timing,
-    type,
-    port: port?.name,
-    path: type === 'tcp' ? undefined : check.path?.replace(/^\/?/, '/'),
-  };
-}
-
-function readinessOf([check]: App['readinessChecks']): object | undefined {
-  return (
-    check && {
-      type: check.protocol.toLowerCase(),
-      path: check.path,
-      port: check.portName,
-      interval: check.intervalSeconds,
-      timeout: check.timeoutSeconds,
-      statuses: check.httpStatusCodesForReady,
-    }
+  const ports = given.map(
+    ({ name, protocol: all, labels, hostPort, containerPort, servicePort }, i): Port => {
+      const protocol = all === 'udp' ? all : 'tcp';
+      common.checkPortLabels(labels, [...at, i], notes);
+      return {
+        name: name ?? `port${i}`,
+        protocol,
+        labels,
+        hostPort: hostPort || undefined,
+        containerPort: containerPort || undefined,
+        lb: balancer(servicePort, protocol),
+      };
+    },
   );
+  const both = ports.flatMap((port, i) =>
+    given[i]!.protocol === 'udp,tcp' ? [[port, [...at, i, 'protocol']] as const] : [],
+  );
+  return { ports, twins: common.udpTwins(both, network, notes) };
 }
 
-function processOf(app: App, refuse: Refuse): object {
-  const docker = app.container?.docker;
-  const cmd = app.cmd || undefined;
+function processOf(app: App, { keys, entrypoint }: DockerOptions, notes: Notes): object {
+  const { cmd, container } = app;
+  const { refuse, warn } = notes;
+  const docker = container?.docker;
   const args = app.args.length > 0 ? app.args : undefined;
+  const shmSize = common.readLinuxInfo(container?.linuxInfo, docker !== undefined, ['container'], notes);
+  const user = app.user || undefined;
   if (cmd !== undefined && args !== undefined) refuse(['args'], 'do not go with cmd: remove one');
   if (docker === undefined) {
     if (cmd === undefined && args === undefined)
       refuse(['cmd'], 'is required, unless there are args or an image');
-    return { command: cmd ?? args };
+    return { command: cmd ?? args, user };
   }
-  const pull = docker.forcePullImage ? 'always' : 'missing';
-  return { command: cmd, args, image: docker.image, pull, privileged: docker.privileged };
+  if (container?.type === 'MESOS' && docker.parameters.length > 0)
+    refuse(PARAMETERS, 'need type DOCKER, as in Marathon');
+  if (container?.type === 'DOCKER' && docker.pullConfig !== undefined)
+    refuse(['container', 'docker', 'pullConfig'], 'needs type MESOS, as in Marathon');
+  if (entrypoint !== undefined && cmd !== undefined)
+    refuse(PARAMETERS, '"entrypoint" does not go with cmd: write args');
+  common.checkPullConfig(docker.pullConfig, app.secrets, ['container', 'docker'], notes);
+  const hasImageUser = keys['imageUser'] !== undefined;
+  if (hasImageUser && user !== undefined) warn(['user'], 'has no effect beside the parameter "user"');
+  return {
+    ...(entrypoint === undefined
+      ? { command: cmd, args }
+      : { command: [entrypoint || [], args ?? []].flat() }),
+    image: docker.image,
+    pull: docker.forcePullImage ? 'always' : 'missing',
+    privileged: docker.privileged,
+    user: hasImageUser ? undefined : user,
+    shmSize,
+    ...keys,
+  };
+}
+
+function storageOf(app: App, options: DockerOptions, notes: Notes): object {
+  const volumes = app.container?.volumes ?? [];
+  const at = ['container', 'volumes'];
+  const files = volumes.flatMap(({ containerPath, secret }) =>
+    secret === undefined ? [] : [[containerPath, { secret }] as const],
+  );
+  const mounts = volumes.flatMap(({ hostPath, containerPath, mode }) =>
+    hostPath === undefined ? [] : { source: hostPath, path: containerPath, readOnly: mode === 'RO' },
+  );
+  if (app.residency?.taskLostBehavior === 'RELAUNCH_AFTER_TIMEOUT')
+    notes.warn(
+      ['residency', 'taskLostBehavior'],
+      'has no effect: an instance waits for the agent that has its volumes',
+    );
+  return {
+    ...(files.length > 0 && {
+      secretFiles: environmentOf(Object.fromEntries(files), app.secrets, at, notes.refuse).secrets,
+    }),
+    mounts: [...mounts, ...options.mounts],
+    volumes: volumes.flatMap(({ containerPath, persistent }, i) =>
+      persistent === undefined ? [] : common.volumeOf(containerPath, persistent, [...at, i], notes),
+    ),
+  };
+}
+
+/** What Mesos gives a container at least. */
+const LEAST_MEM = 32;
+
+function build(app: App, notes: Notes): object {
+  const network = common.networkOf(app.networks, notes);
+  const { ports, twins } = portsOf(app, network, notes);
+  const options = readParameters(app.container?.docker?.parameters ?? [], network, PARAMETERS, notes);
+  const { instances, cpus, mem, disk, gpus, labels } = app;
+  common.warnOfIgnored(app, [], notes);
+  if (app.storeUrls?.length)
+    notes.warn(['storeUrls'], 'have no effect, as in Marathon 1.5 and later: use fetch');
+  if (mem === 0) notes.warn(['mem'], `is 0, so ${LEAST_MEM} MB are set aside`);
+  return {
+    name: app.id,
+    role: common.roleOf(app.acceptedResourceRoles, app.role, ['acceptedResourceRoles'], notes),
+    instances,
+    cpus,
+    mem: mem || LEAST_MEM,
+    disk,
+    gpus,
+    labels,
+    network,
+    ports: [...ports, ...twins],
+    ...processOf(app, options, notes),
+    ...environmentOf({ ...app.env, ...options.env }, app.secrets, ['env'], notes.refuse),
+    ...storageOf(app, options, notes),
+    ...checksOf(app, ports, notes),
+    limits: common.limitsOf(app.resourceLimits),
+    uris: common.urisOf(app.fetch, ['fetch'], notes),
+    annotations: { [MARATHON_ANNOTATION]: 'app' },
+    startOrder: 'parallel',
+    constraints: app.constraints.map(([field, operator, value]) => ({
+      field,
+      operator: operator?.toUpperCase(),
+      value: value || undefined,
+    })),
+    dependsOn: app.dependencies,
+    restart: { delay: app.backoffSeconds, factor: app.backoffFactor, maxDelay: app.maxLaunchDelaySeconds },
+    stopGrace: app.taskKillGracePeriodSeconds,
+    update: common.updateOf(app.upgradeStrategy),
+    unreachable: common.unreachableOf(app.unreachableStrategy),
+  };
 }
 
 /** The service for one of Marathon's apps, whose id and dependencies may be relative to `group`. */
 export function fromApp(json: unknown, group = ''): Translated {
-  return translate(appSchema, json, appFields(json), (app, refuse) => {
-    const network = networkOf(app, refuse);
-    const ports = portsOf(app, network, refuse);
-    const volumes = app.container?.volumes ?? [];
-    checkAcceptedRoles(app.acceptedResourceRoles, app.role, ['acceptedResourceRoles'], refuse);
-    const files = volumes.flatMap(({ containerPath, secret }) =>
-      secret === undefined ? [] : [[containerPath, { secret }] as const],
-    );
-    const { secrets: secretFiles } = environmentOf(
-      Object.fromEntries(files),
-      app.secrets,
-      ['container', 'volumes'],
-      refuse,
-    );
-    const { role, instances, cpus, mem, disk, gpus, labels } = app;
-    return {
-      name: resolveId(app.id, group),
-      user: app.user || undefined,
-      role,
-      instances,
-      cpus,
-      mem,
-      disk,
-      gpus,
-      labels,
-      network,
-      ports,
-      ...processOf(app, refuse),
-      ...environmentOf(app.env, app.secrets, ['env'], refuse),
-      limits: app.resourceLimits,
-      uris: app.fetch.length > 0 ? app.fetch : app.uris,
-      ...(files.length > 0 && { secretFiles }),
-      mounts: volumes
-        .filter(({ hostPath }) => hostPath !== undefined)
-        .map(({ hostPath, containerPath, mode }) => ({
-          source: hostPath,
-          path: containerPath,
-          readOnly: mode === 'RO',
-        })),
-      volumes: volumes.flatMap(({ containerPath, persistent }) =>
-        persistent === undefined ? [] : [{ path: containerPath, size: persistent.size }],
-      ),
-      annotations: { [MARATHON_ANNOTATION]: 'app' },
-      startOrder: 'parallel',
-      health: healthOf(app.healthChecks, ports, refuse),
-      ready: readinessOf(app.readinessChecks),
-      constraints: app.constraints.map(([field, operator, value]) => ({
-        field,
-        operator,
-        value: value || undefined,
-      })),
-      dependsOn: app.dependencies.map((id) => resolveId(id, group)),
-      restart: { delay: app.backoffSeconds, factor: app.backoffFactor, maxDelay: app.maxLaunchDelaySeconds },
-      stopGrace: app.taskKillGracePeriodSeconds,
-      update: app.upgradeStrategy,
-      unreachable: app.unreachableStrategy,
-    };
+  return translate(appSchema, json, {
+    names: appFields(json),
+    normalize: (app, notes) => normalizeApp(app, group, notes),
+    build,
+    plain: plainApp,
   });
 }

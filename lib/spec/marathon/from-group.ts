@@ -1,16 +1,18 @@
 import { z } from 'zod';
 import { index } from '../../base/index.js';
-import type { KeyPath, Problem } from '../../documents/index.js';
+import { isRecord, type KeyPath, type Problem } from '../../documents/index.js';
 import type { ServiceSpec } from '../service.js';
-import { parsed, reported, resolveId, unsupported, type Translated } from './common.js';
+import { reported, resolveId } from './common.js';
 import { fromApp } from './from-app.js';
+import { parsed } from './reading.js';
+import type { Translated } from './translate.js';
 
-const groupSchema = z.strictObject({
+const groupSchema = z.looseObject({
   id: z.string().default('.'),
   apps: z.array(z.unknown()).optional(),
   groups: z.array(z.unknown()).optional(),
   dependencies: z.array(z.string()).max(256).default([]),
-  enforceRole: unsupported(false),
+  enforceRole: z.boolean().default(false),
   pods: reported,
   version: reported,
 });
@@ -34,6 +36,8 @@ export interface GroupContent {
   /** Outer groups come first. */
   readonly groups: { readonly name: string; readonly listsApps: boolean; readonly listsGroups: boolean }[];
   readonly problems: Problem[];
+  /** About the groups themselves. */
+  readonly warnings: Problem[];
 }
 
 function below(at: KeyPath, problems: readonly Problem[]): Problem[] {
@@ -52,18 +56,33 @@ const MAX_GROUPS = 1000;
 
 /** The apps of a group and of the groups in it. */
 export function readGroup(json: unknown): GroupContent {
-  const content: GroupContent = { apps: [], groups: [], problems: [] };
+  const content: GroupContent = { apps: [], groups: [], problems: [], warnings: [] };
   let count = 0;
+  const enforcing = new Set<string>();
   const walk = (node: unknown, above: string, at: KeyPath, inherited: readonly string[]): unknown => {
     if (++count > MAX_GROUPS)
       return (
         count === MAX_GROUPS + 1 &&
         content.problems.push({ path: at, text: `is beyond the limit of ${MAX_GROUPS} groups` })
       );
-    const { value: group, problems } = parsed(groupSchema, node);
+    const { value: group, problems, warnings } = parsed(groupSchema, node);
     if (group === undefined) return content.problems.push(...below(at, problems));
     const name = resolveId(group.id, above);
     if (name !== above && !isInGroup(name, above)) return content.problems.push(outside(at, above));
+    if (group.enforceRole) {
+      if (name === '' || name.includes('/'))
+        return content.problems.push({
+          path: [...at, 'enforceRole'],
+          text: 'is only for a top-level group, as in Marathon',
+        });
+      enforcing.add(name);
+      const text = `gives the role ${name} to the apps here that name none, but does not restrict later ones`;
+      warnings.push({ path: ['enforceRole'], text });
+    }
+    content.warnings.push(...below(at, warnings));
+    const role = name.split('/')[0]!;
+    const withRole = (app: unknown): unknown =>
+      enforcing.has(role) && isRecord(app) ? { role, ...app } : app;
     content.groups.push({
       name,
       listsApps: group.apps !== undefined,
@@ -71,7 +90,7 @@ export function readGroup(json: unknown): GroupContent {
     });
     const dependencies = [...inherited, ...group.dependencies.map((id) => resolveId(id, name))];
     group.apps?.forEach((app, i) =>
-      content.apps.push({ json: app, group: name, at: [...at, 'apps', i], dependencies }),
+      content.apps.push({ json: withRole(app), group: name, at: [...at, 'apps', i], dependencies }),
     );
     return group.groups?.forEach((inner, i) => walk(inner, name, [...at, 'groups', i], dependencies));
   };

@@ -1,9 +1,12 @@
 /** Marathon's JSON, to and from services. */
-export { marathonPath, resolveId, withoutNulls, type Translated } from './common.js';
+export { resolveId } from './common.js';
+export { withoutNulls } from './reading.js';
+export { marathonPath, type Translated } from './translate.js';
 export { appSchema } from './app-schema.js';
 export { podSchema } from './pod-schema.js';
 export { appFields, fromApp } from './from-app.js';
 export { fromGroupApp, readGroup, isInGroup, groupExpander, type GroupContent } from './from-group.js';
 export { POD_FIELDS, fromPod, isPod } from './from-pod.js';
 export { withChanges } from './merge.js';
-export { endpointsOf, toApp, toPod } from './to-marathon.js';
+export { marathonRefusals, marathonWarnings, toApp, toPod } from './read-back.js';
+export { endpointsOf } from './to-marathon.js';

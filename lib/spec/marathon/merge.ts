@@ -1,8 +1,11 @@
 import { isRecord } from '../../documents/index.js';
-import { canonicalJson } from '../canonical.js';
+import { canonicalJson, instanceHash } from '../canonical.js';
 import { checkSpec } from '../parse.js';
 import type { ServiceSpec } from '../service.js';
-import type { Translated } from './common.js';
+import { isPod } from './from-pod.js';
+import { plainApp, plainPod } from './to-marathon.js';
+import { asWritten, type Translated } from './translate.js';
+import { differences, withoutWritten } from './written.js';
 
 function same(a: unknown, b: unknown): boolean {
   return canonicalJson(a) === canonicalJson(b);
@@ -39,5 +42,15 @@ export function withChanges(current: ServiceSpec, shown: Translated, sent: Trans
   const update = { ...current.update };
   for (const key of ['minHealthy', 'maxSurge'] as const)
     if (shown.spec.update[key] !== sent.spec.update[key]) update[`${key}Count`] = 'auto';
-  return checkSpec(merged({ ...current, update }, shown.spec, sent.spec)) as Translated;
+  const checked = checkSpec(
+    merged({ ...current, update }, withoutWritten(shown.spec), withoutWritten(sent.spec)),
+  );
+  if (checked.spec === undefined) return checked;
+  const spec = checked.spec as ServiceSpec;
+  const { written = {}, warnings = [] } = sent;
+  // Scaling must not become an update by way of the annotation.
+  const isScaling =
+    instanceHash(spec) === instanceHash(current) && differences(shown.written, written).length === 0;
+  if (isScaling) return { spec, warnings, written };
+  return asWritten(spec, (isPod(spec) ? plainPod : plainApp)(spec, 1), written, warnings);
 }

@@ -1,33 +1,34 @@
 import { z } from 'zod';
 import * as common from './common.js';
-import { labels, reported, unsupported } from './common.js';
+import { ignored, labels, reported } from './common.js';
 
 const command = z
-  .strictObject({ shell: z.string().optional(), argv: z.array(z.string()).optional() })
+  .looseObject({ shell: z.string().optional(), argv: z.array(z.string()).optional() })
   .refine(({ shell, argv }) => (shell === undefined) !== (argv === undefined), 'needs either shell or argv');
 
 const healthCheck = z
-  .strictObject({
+  .looseObject({
     http: z
-      .strictObject({
+      .looseObject({
         endpoint: z.string(),
         path: z.string().optional(),
         scheme: z.enum(['HTTP', 'HTTPS']).default('HTTP'),
       })
       .optional(),
-    tcp: z.strictObject({ endpoint: z.string() }).optional(),
-    exec: z.strictObject({ command }).optional(),
+    tcp: z.looseObject({ endpoint: z.string() }).optional(),
+    exec: z.looseObject({ command }).optional(),
     ...common.checkTiming,
+    delaySeconds: z.number().default(15),
   })
   .refine(
     ({ http, tcp, exec }) => [http, tcp, exec].filter(Boolean).length === 1,
     'needs one of http, tcp and exec',
   );
 
-const container = z.strictObject({
+const container = z.looseObject({
   name: z.string(),
-  exec: z.strictObject({ command, overrideEntrypoint: z.boolean().default(false) }).optional(),
-  resources: z.strictObject({
+  exec: z.looseObject({ command, overrideEntrypoint: z.boolean().default(false) }).optional(),
+  resources: z.looseObject({
     cpus: z.number().default(1),
     mem: z.number().default(128),
     disk: z.number().default(0),
@@ -36,47 +37,44 @@ const container = z.strictObject({
   resourceLimits: common.resourceLimits,
   endpoints: z
     .array(
-      z.strictObject({
+      z.looseObject({
         name: z.string(),
         containerPort: z.int().optional(),
-        hostPort: z.int().default(0),
-        protocol: z
-          .array(z.enum(['tcp', 'udp', 'http', 'https']))
-          .max(1, 'more than one protocol is not supported')
-          .default([]),
+        hostPort: z.int().optional(),
+        protocol: z.array(z.string()).default(['tcp']),
         labels,
-        networkNames: unsupported(),
+        networkNames: common.networkNames,
       }),
     )
     .default([]),
   image: z
-    .strictObject({
+    .looseObject({
       kind: z.literal('DOCKER'),
       id: z.string(),
       forcePull: z.boolean().default(false),
-      pullConfig: unsupported(),
-      labels: unsupported(),
+      pullConfig: common.pullConfig,
+      labels,
     })
     .optional(),
   environment: common.variables,
   user: z.string().optional(),
   healthCheck: healthCheck.optional(),
   volumeMounts: z
-    .array(z.strictObject({ name: z.string(), mountPath: z.string(), readOnly: z.boolean().default(false) }))
+    .array(z.looseObject({ name: z.string(), mountPath: z.string(), readOnly: z.boolean().default(false) }))
     .default([]),
   artifacts: common.artifacts,
   lifecycle: z
-    .strictObject({ killGracePeriodSeconds: z.number().default(common.STOP_GRACE_SECONDS) })
+    .looseObject({ killGracePeriodSeconds: z.number().default(common.STOP_GRACE_SECONDS) })
     .prefault({}),
-  labels: unsupported(),
-  check: unsupported(),
-  linuxInfo: unsupported(),
-  tty: unsupported(false),
+  labels,
+  check: ignored,
+  linuxInfo: common.linuxInfo,
+  tty: z.boolean().optional(),
 });
 
-const scheduling = z.strictObject({
+const scheduling = z.looseObject({
   backoff: z
-    .strictObject({
+    .looseObject({
       backoff: z.number().default(1),
       backoffFactor: z.number().default(1.15),
       maxLaunchDelay: z.number().default(300),
@@ -84,9 +82,9 @@ const scheduling = z.strictObject({
     .prefault({}),
   upgrade: common.upgrade,
   placement: z
-    .strictObject({
+    .looseObject({
       constraints: z
-        .array(z.strictObject({ fieldName: z.string(), operator: z.string(), value: z.string().optional() }))
+        .array(z.looseObject({ fieldName: z.string(), operator: z.string(), value: z.string().optional() }))
         .default([]),
       acceptedResourceRoles: z.array(z.string()).default([]),
     })
@@ -95,7 +93,7 @@ const scheduling = z.strictObject({
   unreachableStrategy: common.unreachableStrategy,
 });
 
-export const podSchema = z.strictObject({
+export const podSchema = z.looseObject({
   id: z.string(),
   labels,
   user: z.string().optional(),
@@ -105,26 +103,25 @@ export const podSchema = z.strictObject({
   containers: z.array(container).min(1),
   volumes: z
     .array(
-      z.strictObject({
+      z.looseObject({
         name: z.string(),
         host: z.string().optional(),
         persistent: common.persistent.optional(),
-        secret: unsupported(),
+        secret: z.string().optional(),
       }),
     )
     .default([]),
   networks: common.networks,
   scaling: z
-    .strictObject({
-      kind: z.literal('fixed').optional(),
+    .looseObject({
+      kind: z.literal('fixed').default('fixed'),
       instances: z.number().default(1),
-      maxInstances: unsupported(),
     })
     .prefault({}),
   scheduling: scheduling.prefault({}),
   executorResources: common.executorResources,
-  linuxInfo: unsupported(),
-  legacySharedCgroups: unsupported(false),
+  linuxInfo: common.linuxInfo,
+  legacySharedCgroups: z.boolean().optional(),
   version: reported,
 });
 

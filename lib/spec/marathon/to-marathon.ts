@@ -1,15 +1,20 @@
-/** A service as Marathon's app or pod. Clients decode seconds as integers, so they are rounded up. */
+/** What a spec says, as Marathon's app or pod. Clients decode seconds as integers, so they are rounded up. */
 import { shellQuote } from '../../base/index.js';
 import type { HealthCheck } from '../checks.js';
 import type { ContainerSpec } from '../container.js';
 import { CLUSTER_NETWORK } from '../names.js';
 import type { ServiceSpec } from '../service.js';
 import { containersOf } from '../views.js';
-import { endpointAnnotation } from './from-pod.js';
-
-type Json = Record<string, unknown>;
+import { toParameters } from './docker-parameters.js';
+import { endpointAnnotation } from './environment.js';
+import type { Json } from './written.js';
 
 const { ceil } = Math;
+
+/** Storing a spec sorts its keys, and a list must read back in one order before and after that. */
+function sorted(files: ContainerSpec['secretFiles'] = {}): [string, string][] {
+  return Object.entries(files).sort(([a], [b]) => (a < b ? -1 : 1));
+}
 
 function variablesOf({ env, secrets }: ContainerSpec): Json {
   return {
@@ -77,14 +82,23 @@ function shellLine(command: string | readonly string[]): string {
   return typeof command === 'string' ? command : command.map(shellQuote).join(' ');
 }
 
-function appHealthOf({ health, ports }: ServiceSpec): Json[] {
-  if (health === undefined) return [];
-  if (health.command !== undefined)
-    return [{ protocol: 'COMMAND', command: { value: shellLine(health.command) }, ...timingOf(health) }];
-  const portIndex = ports.findIndex(({ name }) => name === health.port);
-  return [
-    { protocol: `MESOS_${health.type.toUpperCase()}`, path: health.path, portIndex, ...timingOf(health) },
-  ];
+function appHealthOf({ health, extraHealth, ports }: ServiceSpec): Json[] {
+  return (health === undefined ? [] : [health, ...extraHealth]).map((check, i) => {
+    const { type, command, path, port, portNumber } = check;
+    if (command !== undefined)
+      return { protocol: 'COMMAND', command: { value: shellLine(command) }, ...timingOf(check) };
+    const target =
+      portNumber === undefined
+        ? { portIndex: ports.findIndex(({ name }) => name === port) }
+        : { port: portNumber };
+    // Marathon leaves only one such check to Mesos.
+    return {
+      protocol: `${i === 0 ? 'MESOS_' : ''}${type.toUpperCase()}`,
+      path,
+      ...target,
+      ...timingOf(check),
+    };
+  });
 }
 
 function appReadinessOf({ ready }: ServiceSpec): Json[] {
@@ -116,14 +130,14 @@ function appContainerOf(spec: ServiceSpec): Json | undefined {
       hostPath: source,
       mode: readOnly ? 'RO' : 'RW',
     })),
-    ...Object.entries(spec.secretFiles ?? {}).map(([containerPath, secret]) => ({ containerPath, secret })),
+    ...sorted(spec.secretFiles).map(([containerPath, secret]) => ({ containerPath, secret })),
   ];
   if (image === undefined && network === 'host' && volumes.length === 0) return undefined;
   const docker = {
     image,
     forcePullImage: spec.pull === 'always',
     privileged: spec.privileged,
-    parameters: [],
+    parameters: toParameters(containersOf(spec)[0]!),
   };
   const portMappings = ports.map(
     ({ name, protocol, labels, containerPort = 0, hostPort = anyHostPort(spec), lb }) => ({
@@ -142,8 +156,7 @@ function appContainerOf(spec: ServiceSpec): Json | undefined {
   };
 }
 
-/** `instances` is the number that the service wants now, which autoscaling or `per-agent` decide. */
-export function toApp(spec: ServiceSpec, instances: number): Json {
+export function plainApp(spec: ServiceSpec, instances: number): Json {
   const [main] = containersOf(spec) as [ContainerSpec];
   const { command, user, role, cpus, mem, disk, gpus, labels, ports, restart } = spec;
   const requirePorts = spec.network === 'host' && ports.some(({ hostPort }) => hostPort !== undefined);
@@ -211,12 +224,16 @@ export function endpointsOf(spec: ServiceSpec, container: string): ServiceSpec['
   );
 }
 
-export function toPod(spec: ServiceSpec, instances: number): Json {
+export function plainPod(spec: ServiceSpec, instances: number): Json {
   const containers = containersOf(spec);
   const mounted = containers.flatMap(({ mounts }) => mounts.map(({ source }) => source));
   const sources = [...new Set([...spec.volumes.map(({ path }) => path), ...mounted])];
   const volumeName = (source: string): string =>
     source.startsWith('/') ? `host${sources.indexOf(source)}` : source;
+  const secrets = [
+    ...new Set(containers.flatMap(({ secretFiles = {} }) => Object.values(secretFiles))),
+  ].sort();
+  const secretVolume = (secret: string): string => `secret${secrets.indexOf(secret)}`;
   const { restart } = spec;
   return {
     id: `/${spec.name}`,
@@ -244,20 +261,31 @@ export function toPod(spec: ServiceSpec, instances: number): Json {
         ),
         environment: variablesOf(one),
         healthCheck: podHealthOf(one),
-        volumeMounts: one.mounts.map(({ source, path, readOnly }) => ({
-          name: volumeName(source),
-          mountPath: path,
-          readOnly,
-        })),
+        volumeMounts: [
+          ...one.mounts.map(({ source, path, readOnly }) => ({
+            name: volumeName(source),
+            mountPath: path,
+            readOnly,
+          })),
+          ...sorted(one.secretFiles).map(([mountPath, secret]) => ({
+            name: secretVolume(secret),
+            mountPath,
+            readOnly: false,
+          })),
+        ],
+        linuxInfo: one.shmSize && { ipcInfo: { mode: 'PRIVATE', shmSize: ceil(one.shmSize) } },
         artifacts: artifactsOf(one),
         lifecycle: { killGracePeriodSeconds: one.stopGrace },
       };
     }),
-    volumes: sources.map((source) => {
-      const size = spec.volumes.find(({ path }) => path === source)?.size;
-      const host = source.startsWith('/') ? source : undefined;
-      return { name: volumeName(source), host, persistent: size && { type: 'root', size: ceil(size) } };
-    }),
+    volumes: [
+      ...sources.map((source) => {
+        const size = spec.volumes.find(({ path }) => path === source)?.size;
+        const host = source.startsWith('/') ? source : undefined;
+        return { name: volumeName(source), host, persistent: size && { type: 'root', size: ceil(size) } };
+      }),
+      ...secrets.map((secret) => ({ name: secretVolume(secret), secret })),
+    ],
     networks: networksOf(spec),
     scaling: { kind: 'fixed', instances },
     scheduling: {

@@ -6,6 +6,7 @@ import {
   definedKeys,
   isRecord,
   keyPathOf,
+  keyed,
   shapeOf,
   type KeyPath,
   type Problem,
@@ -20,8 +21,10 @@ import {
   fromGroupApp,
   fromPod,
   marathonPath,
+  marathonWarnings,
   podSchema,
   readGroup,
+  type Translated,
 } from '../marathon/index.js';
 import { checkSpec, shapeOfKind, type Checked, type Spec } from '../parse.js';
 import { shareWarnings } from '../warnings.js';
@@ -84,23 +87,37 @@ export function plain(content: unknown): unknown {
   }
 }
 
-function readApp(content: unknown, translate: (json: unknown) => Checked): Contents {
+/** Every command finds the warnings that the spec still shows; these are the others, such as those about older fields. */
+function fileWarnings({ spec, warnings = [] }: Translated): Problem[] {
+  const found = new Set(spec && warnings.length > 0 ? marathonWarnings(spec).map(keyed) : []);
+  return warnings.filter((one) => !found.has(keyed(one)));
+}
+
+function readApp(content: unknown, group = '', finish = (app: Translated) => app): Contents {
   const json = plain(coerce(content, shapeOf(appSchema)).value);
-  return single(translate(json), true, (path) => marathonPath(path, appFields(json)));
+  const app = fromApp(json, group);
+  return single(finish(app), true, (path) => marathonPath(path, appFields(json)), fileWarnings(app));
 }
 
 function readMarathon(content: Record<string, unknown>): Contents {
-  if ('containers' in content)
-    return single(fromPod(plain(coerce(content, shapeOf(podSchema)).value)), true, (path) =>
-      marathonPath(path, POD_FIELDS),
-    );
-  if (!('apps' in content || 'groups' in content)) return readApp(content, fromApp);
-  const { apps, problems } = readGroup(plain(content));
-  const each = apps.map((app): Contents => {
-    const { found, problems } = readApp(app.json, (json) => fromGroupApp(app, fromApp(json, app.group)));
+  if ('containers' in content) {
+    const pod = fromPod(plain(coerce(content, shapeOf(podSchema)).value));
+    return single(pod, true, (path) => marathonPath(path, POD_FIELDS), fileWarnings(pod));
+  }
+  const has = (...keys: string[]): boolean => keys.some((key) => key in content);
+  if (!has('apps', 'groups') || has('cmd', 'args', 'container')) return readApp(content);
+  const { apps, problems, warnings } = readGroup(plain(content));
+  const each = apps.map((app, i): Contents => {
+    const { found, problems } = readApp(app.json, app.group, (one) => fromGroupApp(app, one));
     return {
       problems,
-      found: found.map((one) => ({ ...one, placeOf: (path) => [...app.at, ...one.placeOf(path)] })),
+      found: found.map((one) => ({
+        ...one,
+        // The first app carries those of the groups, whose paths begin at the document.
+        warnings: i === 0 ? [...warnings, ...one.warnings] : one.warnings,
+        placeOf: (path) =>
+          warnings.some((own) => own.path === path) ? path : [...app.at, ...one.placeOf(path)],
+      })),
     };
   });
   return joined([{ found: [], problems }, ...each]);

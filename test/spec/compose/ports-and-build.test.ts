@@ -87,9 +87,9 @@ describe("a Compose file's", () => {
       );
     });
 
-    it('are refused beyond 64, where those of expose are left out', () => {
-      assert.throws(() => publishing('1000-1064:1000-1064'), /has 65 ports, and the limit is 64/);
-      assert.equal(read({ web: { image, expose: ['1000-9000'] } }).specs[0]!.ports.length, 64);
+    it('are refused beyond 256, where those of expose are left out', () => {
+      assert.throws(() => publishing('1000-1256:1000-1256'), /has 257 ports, and the limit is 256/);
+      assert.equal(read({ web: { image, expose: ['1000-9000'] } }).specs[0]!.ports.length, 256);
     });
 
     it('of expose are declared once, and not published', () => {
