@@ -272,4 +272,5 @@ export {
   type SharedVolumeUse,
 } from './mesos/shared-volumes.js';
 export { BORROWED_VOLUME_LABEL, borrowedVolumeIds } from './mesos/borrowed-volumes.js';
+export { SHARED_VOLUME_SUFFIX, isSharedVolumeId } from './mesos/shared-volume-id.js';
 export { USED_VOLUME_LABEL, isUsedVolume } from './mesos/used-volumes.js';

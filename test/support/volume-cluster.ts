@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
+import { isGate } from '../../lib/agent/volumes/gates.js';
 import { main } from '../../lib/cli/index.js';
 import { Operator, type StoredVolume } from '../../lib/client/index.js';
 import { systemPorts } from '../../lib/client/internal/index.js';
@@ -99,8 +100,8 @@ export class VolumeCluster {
   async file(service: string, name: string, ordinal = 0): Promise<string> {
     const { id, agentId } = await this.volumeOf(service, ordinal);
     const own = this.directories(service).find(
-      (one) => one.includes(`/${agentId}/${id}@`) && /@\d+$/.test(one),
+      (one) => one.includes(`/${agentId}/${id}@`) && /@\d+(?:\.gate)?$/.test(one),
     );
-    return path.join(own!, name);
+    return path.join(own!, isGate(own!) ? 'data' : '', name);
   }
 }

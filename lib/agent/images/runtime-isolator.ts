@@ -12,7 +12,7 @@ import { infoOf, type Provision } from './image-isolator.js';
 import type { Attachment } from './network/cni.js';
 import { addExtraHosts, nameMounts, ownHostname, writeNameFiles } from './network/name-files.js';
 import { argsOf, environmentOf, hostVariables, workingDirOf } from './process.js';
-import { bindsOf, parentsFirst } from './runtime/binds.js';
+import { bindsOf, giveFetchedFiles, parentsFirst } from './runtime/binds.js';
 import {
   keepInMemory,
   makeLayers,
@@ -58,6 +58,7 @@ export class RuntimeIsolator implements Isolator {
     const owner = { uid: given.uid ?? 0, gid: given.gid ?? 0 };
     makeRoot(given.sandbox);
     const binds = bindsOf(provision.spec, given, owner, settings);
+    await giveFetchedFiles(binds, given.sandbox, owner);
     const record = this.recordOf(container, given, provision, binds);
     const { order, hooks } = withLateQuota(await bundles.open(container, given));
     const memory = this.options.memoryOf(container);

@@ -6,6 +6,7 @@ import type { SpawnOrder } from '../holder/port.js';
 import type { VolumeLimit } from '../isolation/disk.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import { endFreshness, fill, finishFill, hasEntries, isFresh } from './first-content.js';
+import { findGate } from './gates.js';
 
 export interface FillerOptions {
   /** The persistent volumes that a container may write. */
@@ -30,7 +31,7 @@ export class VolumeFiller implements Isolator {
   }
 
   async prepare(container: Container, order: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
-    const { volumesOf, podExecutorOf, imageDirectory, isPrivate } = this.options;
+    const { volumesOf, podExecutorOf, imageDirectory } = this.options;
     // A pod's executor does this for its tasks, so what a quick sidecar writes does not count.
     for (const { directory } of volumesOf(container).filter((one) => isFresh(one.directory)))
       await this.inTurn(directory, () => {
@@ -43,6 +44,7 @@ export class VolumeFiller implements Isolator {
       const source = imageDirectory(container, mount.path);
       if (volume === undefined || source === undefined) continue;
       const { directory, limitMb = Infinity } = volume;
+      const isPrivate = this.options.isPrivate && findGate(directory) === undefined;
       this.filling.add(container);
       try {
         await this.inTurn(directory, async () => {

@@ -5,6 +5,7 @@ import { addEntry, giveRoot, makeRoot, removeLink, statEntry } from '../confined
 import type { Mount, Owner, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { AttachedVolume } from '../types.js';
+import { findGate } from './gates.js';
 import type { VolumeStore } from './store.js';
 
 /** The directory of each volume, by `container_path`. */
@@ -81,8 +82,13 @@ export class VolumeIsolator implements Isolator {
     );
   }
 
+  /** Those that its user must be let into. An image gets a shared volume by a mount, and so does not pass the gate. */
   directoriesOf(container: Container): string[] {
-    return [...(this.attached.get(container)?.values() ?? [])];
+    const inImage = hasImage((container.task ?? container.executor)?.container);
+    return [...(this.attached.get(container)?.values() ?? [])].flatMap((directory) => {
+      const gate = findGate(directory);
+      return gate === undefined ? directory : inImage ? [] : gate;
+    });
   }
 
   /** The directory of the volume that a container may write at this path. */

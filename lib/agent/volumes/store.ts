@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { must, type AgentId, type Logger } from '../../base/index.js';
-import type { VolumeName, api } from '../../wire/index.js';
+import { isSharedVolumeId, type VolumeName, type api } from '../../wire/index.js';
 import { closeToOthers, makeRoot, openToAll, removeTree } from '../confined/index.js';
 import type { AgentMessage } from '../link.js';
 import { fileName, foldersIn } from '../names.js';
@@ -14,6 +14,7 @@ import {
   stagingOf,
   syncDirectory,
 } from './first-content.js';
+import { behindGate, findGate, isGate, withoutGate } from './gates.js';
 import type { VolumeSettings } from './settings.js';
 
 /** Beside a volume: its former content while an import is swapped in, and what an import has unpacked. */
@@ -47,15 +48,26 @@ export class VolumeStore {
   /** Agents may share a disk, and an instance is unique only under one agent id. */
   pathOf({ id, instance, root }: VolumeName): string {
     const agentId = must(this.agentId(), 'only a registered agent has volumes');
-    return path.join(root || this.dataDir, 'volumes', fileName(agentId), `${fileName(id)}@${instance}`);
+    const plain = path.join(
+      root || this.dataDir,
+      'volumes',
+      fileName(agentId),
+      `${fileName(id)}@${instance}`,
+    );
+    return isSharedVolumeId(id) ? behindGate(plain) : plain;
   }
 
   /** Those that must be private: all in the data directory, and this agent's on `disks`, which other agents may use too. */
   privateDirectories(disks: readonly string[]): string[] {
-    return this.settings.private ? this.directories(disks) : [];
+    return this.settings.private ? this.tops(disks) : [];
   }
 
+  /** Volumes, and what lies beside them. */
   private directories(disks: readonly string[]): string[] {
+    return this.tops(disks).flatMap((one) => (isGate(one) ? foldersIn(one) : one));
+  }
+
+  private tops(disks: readonly string[]): string[] {
     const agentId = this.agentId();
     const onDisks =
       agentId === null ? [] : disks.map((root) => path.join(root, 'volumes', fileName(agentId)));
@@ -91,15 +103,14 @@ export class VolumeStore {
   stage(volume: VolumeName): string {
     const staging = stagingOf(this.open(volume));
     makeRoot(staging);
+    if (isSharedVolumeId(volume.id)) openToAll(staging);
     return staging;
   }
 
   /** Exchanges the volume's directory with `staging`. After a crash the volume has all of the one or all of the other. */
   swap(volume: VolumeName, staging: string): void {
     const directory = this.open(volume);
-    // As for any volume, a directory that all may write is its owner's choice.
-    if (!this.settings.private) openToAll(staging);
-    else if ((fs.statSync(staging).mode & 0o002) === 0) closeToOthers(staging);
+    if (findGate(directory) === undefined) this.setPrivacy(staging);
     fs.renameSync(directory, directory + REPLACED);
     try {
       fs.renameSync(staging, directory);
@@ -111,13 +122,20 @@ export class VolumeStore {
     fs.renameSync(directory + REPLACED, staging);
   }
 
+  /** As for any volume, a directory that all may write is its owner's choice. */
+  private setPrivacy(directory: string): void {
+    if (!this.settings.private) openToAll(directory);
+    else if ((fs.statSync(directory).mode & 0o002) === 0) closeToOthers(directory);
+  }
+
   /** The volumes in the data directory, newest first. Of those under the present agent id, only the masters can tell which are orphans. */
   possibleOrphans(): api.VolumeAnswerOrphan[] {
     const own = fileName(this.agentId() ?? '');
     return this.directories([])
       .flatMap((directory) => {
-        const formerId = path.basename(path.dirname(directory));
-        const [, id, instance] = /^(.+)@(\d+)$/.exec(path.basename(directory)) ?? [];
+        const plain = withoutGate(directory);
+        const formerId = path.basename(path.dirname(plain));
+        const [, id, instance] = /^(.+)@(\d+)$/.exec(path.basename(plain)) ?? [];
         if (id === undefined || this.deleting.has(directory)) return [];
         return { former_agent_id: formerId, id, directory, instance: Number(instance) };
       })
@@ -131,9 +149,12 @@ export class VolumeStore {
     const orphan = this.possibleOrphans().find((one) => one.directory === directory);
     if (orphan === undefined && this.exists(volume)) return;
     if (orphan === undefined) throw new Error(`the agent has no orphaned volume ${directory}`);
+    const gate = findGate(orphan.directory);
+    if (gate !== undefined && !isSharedVolumeId(volume.id)) this.setPrivacy(orphan.directory);
     fs.renameSync(orphan.directory, this.open(volume));
     for (const one of [this.pathOf(volume), orphan.directory]) endFreshness(one);
     for (const moved of [this.pathOf(volume), orphan.directory]) syncDirectory(path.dirname(moved));
+    if (gate !== undefined && !hasEntries(gate)) fs.rmdirSync(gate);
     this.logger.info({ directory: orphan.directory }, 'adopted an orphaned volume');
   }
 
@@ -142,13 +163,16 @@ export class VolumeStore {
     const directory = this.pathOf(volume);
     if (this.exists(volume)) return directory;
     this.checkRoot(volume);
+    const top = findGate(directory) ?? directory;
+    if (top !== directory) makeRoot(top);
     if (mayBeFilled) markFresh(directory);
     makeRoot(directory);
     // Whatever the umask, tasks of other users must be able to reach it.
-    for (const made of ['..', '../..']) openToAll(path.join(directory, made));
-    if (!this.settings.private) openToAll(directory);
+    for (const made of ['..', '../..']) openToAll(path.join(top, made));
+    if (top !== directory) openToAll(directory);
+    if (!this.settings.private) openToAll(top);
     // What a task syncs inside the volume must not vanish with the volume's own entry.
-    for (const parent of ['..', '../..', '../../..']) syncDirectory(path.join(directory, parent));
+    for (const parent of ['.', '..', '../..', '../../..']) syncDirectory(path.join(top, parent));
     return directory;
   }
 
@@ -161,7 +185,7 @@ export class VolumeStore {
       this.checkRoot(volume);
       endFreshness(directory);
       await finishFill(directory);
-      await removeTree(directory);
+      await removeTree(findGate(directory) ?? directory);
       this.logger.info({ directory }, 'deleted a destroyed volume');
       this.send?.({ ...volume, kind: 'volumeDeleted' });
     } catch (error) {

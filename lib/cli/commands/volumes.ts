@@ -119,17 +119,17 @@ function list(context: Context<ClientFlags & { readonly role?: string }>): Promi
     // An older master has no such list, and no moves.
     const stored = operator.volumeData.list().catch(() => []);
     const [volumes, names] = await Promise.all([operator.volumes.list(), agentNames(operator)]);
-    const moved = (await stored).filter(({ move }) => move !== '');
+    const known = new Map((await stored).map((one) => [`${one.agentId} ${one.role} ${one.id}`, one]));
     const items = volumes
       .filter(({ role }) => role === (context.flags.role ?? role))
       .map((one) => {
-        const move = moved.find(
-          (its) => its.agentId === one.agentId && its.id === one.id && its.role === one.role,
-        )?.move;
+        const { move = '', inUse = false } = known.get(`${one.agentId} ${one.role} ${one.id}`) ?? {};
         return {
           ...one,
+          // A task borrows a shared volume, and has none of its resources.
+          inUse: one.inUse || inUse,
           agentName: names.get(one.agentId) ?? one.agentId,
-          ...(move !== undefined && { move }),
+          ...(move !== '' && { move }),
         };
       });
     context.print({ items }, () => table(COLUMNS, items.map(volumeRow)));

@@ -12,7 +12,7 @@ import {
   type Resource,
   type Resources,
 } from '../../resources/index.js';
-import type { mesos } from '../../wire/index.js';
+import { SHARED_VOLUME_SUFFIX, type mesos } from '../../wire/index.js';
 import type { Want } from '../engine/core.js';
 import { PRINCIPAL, RESERVATION_LABEL, footprintOf } from '../engine/placement.js';
 import type { World } from '../engine/world.js';
@@ -116,7 +116,9 @@ export function reserveWant(
         ports: { ...place.ports, ...kept, ...added },
       };
       const form = { allocatedTo: slot.role };
-      const created = volumes.flatMap(({ path, size }, i) => volumeOf(slot, `${unique}-${i}`, path, size));
+      const created = volumes.flatMap(({ path, size }, i) =>
+        volumeOf(slot, `${unique}-${spec.shared ? SHARED_VOLUME_SUFFIX : i}`, path, size),
+      );
       const operations: mesos.OfferOperation[] = [
         {
           type: 'RESERVE',

@@ -47,7 +47,7 @@ function namePrefix(service: string, { ordinal }: Slot): string {
 }
 
 function idPrefix(id: string): string | undefined {
-  return /^(.+)\.[0-9a-f]+-\d+$/.exec(id)?.[1];
+  return /^(.+)\.[0-9a-f]+-\w+$/.exec(id)?.[1];
 }
 
 /** The record of a removed agent keeps its resources. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -54,18 +55,18 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
       db: {
         ...server,
         user: 'app',
-        volumes: ['data:/var/db'],
+        volumes: ['data:/var/db', './site:/app'],
         depends_on: { chown: { condition: 'service_completed_successfully' } },
       },
       admin: { ...server, volumes: ['data:/d'], depends_on: ['db'] },
       reader: { ...server, user: 'web', volumes_from: ['db:ro'] },
       web: {
         ...server,
-        volumes: ['./site:/srv:ro', '/srv/seed', './app.conf:/etc/app.conf'],
+        volumes: ['./site:/srv:ro', '/srv/seed', './app.conf:/etc/app.conf', 'uploads:/uploads'],
         configs: ['motd'],
       },
     };
-    const volumes = { data: size === undefined ? {} : { 'x-tepui': { size } } };
+    const volumes = { data: size === undefined ? {} : { 'x-tepui': { size } }, uploads: {} };
     put('compose.yaml', stringify({ services, volumes, configs: { motd: { content: '{{ hello' } } }));
     return tepui('apply', '-f', file);
   }
@@ -115,6 +116,21 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
     const readOnly =
       'cat /var/db/made/table 2>&1; touch /var/db/x $MESOS_SANDBOX/volumes/*/x 2>&1 | grep -c Read-only; true';
     assert.match(await inside('reader', readOnly), /^row\n[12]\n$/);
+  });
+
+  it("are open to a user that a container switches to, but not to the host's", async () => {
+    const script = 'umask 022; echo up > /uploads/f; su app -c "cat /uploads/f"; stat -c %a /uploads';
+    assert.equal(await inside('web', script), 'up\n755\n');
+    const [found] = execFileSync('find', [path.join(scratch.path, 'a1/volumes'), '-name', 'f'])
+      .toString()
+      .split('\n');
+    const gate = fs.statSync(path.resolve(found!, '../..'));
+    assert.deepEqual([gate.uid, gate.mode & 0o777], [0, 0o700]);
+    assert.doesNotMatch(await tepui('volumes'), /free/);
+  });
+
+  it("give local files to the container's user", async () => {
+    assert.equal(await inside('db', 'touch /app/bin/new && stat -c %u /app /app/bin/run'), '1234\n1234\n');
   });
 
   it("mount local files for any of the image's users, with the image's files in a volume inside them", async () => {

@@ -5,6 +5,7 @@ import { makeDirectories, statEntry } from '../../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../../holder/port.js';
 import { SANDBOX } from '../process.js';
 import type { ContainerSettings } from '../settings.js';
+import { runTool } from '../tools.js';
 
 /**
  * What a container sees of the host: its sandbox, the mounts of other isolators, and its volumes. Each source is a path
@@ -35,6 +36,20 @@ export function bindsOf(
     target: path.resolve(SANDBOX, target),
   }));
   return [...mounted, ...volumes].sort(parentsFirst);
+}
+
+/** Files are fetched before the image names its user. No process has run in the sandbox yet, and `chown` follows no link. */
+export async function giveFetchedFiles(
+  binds: readonly Mount[],
+  sandbox: string,
+  owner: Owner,
+): Promise<void> {
+  const real = fs.realpathSync(sandbox);
+  const fetched = binds
+    .map(({ source }) => source)
+    .filter((source) => source !== real && contains(real, source) && fs.lstatSync(source).uid === 0);
+  if (owner.uid === 0 || fetched.length === 0) return;
+  await runTool('chown', ['-hR', `${owner.uid}:${owner.gid}`, '--', ...fetched]);
 }
 
 type Source = Omit<Mount, 'target'>;
