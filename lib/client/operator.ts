@@ -83,8 +83,10 @@ export class Operator {
     (frameworkId, taskId, endedOn, timeoutMs = this.timeoutMs) =>
       this.askAgentOf(frameworkId, taskId, timeoutMs, endedOn),
   );
-  readonly services: Services = new Services((method, request, waitMs = 0) =>
-    this.invoke(method, request, this.timeoutMs + waitMs, Math.max(READ_TIMEOUT_MS, waitMs)),
+  readonly services: Services = new Services(
+    (method, request, waitMs = 0) =>
+      this.invoke(method, request, this.timeoutMs + waitMs, Math.max(READ_TIMEOUT_MS, waitMs)),
+    () => randomHex(this.ports.world.random, 16),
   );
   readonly logs: Logs = new Logs(
     this,

@@ -75,8 +75,10 @@ function serviceOf({ spec_json, ...status }: api.ServiceStatus): Service {
 /** The built-in orchestrator's services. A change resolves once it is committed; the deployment follows. */
 export class Services {
   private readonly invoke: Invoke;
+  private readonly newId: (() => string) | undefined;
 
-  constructor(invoke: Invoke) {
+  constructor(invoke: Invoke, newId?: () => string) {
+    this.newId = newId;
     this.invoke = invoke;
   }
 
@@ -92,6 +94,7 @@ export class Services {
       remove: remove?.map(({ kind, name }) => ({ kind, name })),
       strict,
       abandon_volumes: abandonVolumes,
+      request_id: this.newId?.(),
     };
     const checkMs =
       specs.length * MS_PER_SPEC + Math.ceil(JSON.stringify(request.specs).length / 1024) * MS_PER_KIB;

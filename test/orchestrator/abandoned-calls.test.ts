@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { FULL_ACCESS } from '../../lib/auth/index.js';
 import type { Caller } from '../../lib/net/index.js';
+import type { api as wire } from '../../lib/wire/index.js';
 import { Events } from '../sim/services/events.js';
 import { Masters } from '../sim/services/masters.js';
 import { Time } from '../sim/services/time.js';
@@ -8,6 +9,28 @@ import { Time } from '../sim/services/time.js';
 const WAITING: Caller = { peer: '', certificate: null, access: FULL_ACCESS, metadata: () => null };
 
 describe('a call that its client has given up and repeated', () => {
+  it('reports what its first attempt has changed', async () => {
+    const time = new Time(1, {});
+    await time.run(async () => {
+      const masters = new Masters(time, new Events((error) => time.fail(error)), 1);
+      masters.elect();
+      await time.sleep(1000);
+      const send = async (request_id: string, more: object) => {
+        const flags = { prune: false, dry_run: false, strict: false, abandon_volumes: false };
+        const request = { specs: [], remove: [], manager: '', ...flags, request_id, ...more };
+        const reply = (await masters.leader!.api.apply(request, WAITING)) as wire.ApplyReply;
+        return reply.changes.map(({ action }) => action).join();
+      };
+      const create = { specs: [{ json: JSON.stringify({ name: 'db', command: 'db' }) }] };
+      const remove = { remove: [{ kind: 'service', name: 'db' }] };
+      const actions = [];
+      for (const id of ['a', 'a', 'b']) actions.push(await send(id, create));
+      for (const id of ['c', 'c', 'd']) actions.push(await send(id, remove));
+      assert.deepEqual(actions, ['create', 'create', 'none', 'delete', 'delete', '']);
+    });
+    assert.ifError(time.violation);
+  });
+
   it('does not bring back a service that the client has removed since', async () => {
     const time = new Time(1, {});
     await time.run(async () => {

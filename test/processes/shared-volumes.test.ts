@@ -154,10 +154,13 @@ describe('shared volumes on a secure cluster', function () {
       async () => /has held data, but .* is missing/.test((await cluster.succeeds('services show b')).out),
       PATIENCE_MS,
     );
-    assert.deepEqual(cluster.directories('v2'), []);
+    assert.ok(!fs.existsSync(await cluster.file('v2', '')));
   });
 
-  it('are deleted together with their users', async () => {
+  it('are deleted only together with their users, and a refusal deletes nothing', async () => {
+    const refused = await cluster.tepui('delete a b v1 v2 --volumes --yes');
+    assert.match(refused.err, /the job seed uses the volume v\d, so nothing was deleted/);
+    assert.equal((await cluster.operator.services.get('a')).state, 'healthy');
     await cluster.succeeds('delete a b seed v1 v2 --volumes --yes');
     await eventually(() => cluster.directories('v1').length === 0, PATIENCE_MS);
   });

@@ -1,6 +1,8 @@
 /** Deletes several services and jobs in one commit. The masters stop dependents first. */
 import { TepuiError } from '../../base/index.js';
 import type { ApplyResult, Operator } from '../../client/index.js';
+import type { Spec } from '../../spec/index.js';
+import { withoutRight } from '../compose/role.js';
 import type { Context } from '../context.js';
 import { printable } from '../table.js';
 import { confirmDeletion, type ConfirmFlags } from '../volumes/confirm.js';
@@ -22,6 +24,7 @@ export async function removeAll(
   const { volumes = false, dryRun = false } = context.flags;
   // Nobody is asked about a deletion that would be refused.
   const preview = await operator.services.apply([], { remove, dryRun: true });
+  if (volumes) await checkNotShared(operator, remove);
   if (dryRun) return preview;
   const services = remove.flatMap(({ kind, name }) => (kind === 'service' ? name : []));
   if (isGroup) await confirmGroup(context, preview.changes);
@@ -30,6 +33,25 @@ export async function removeAll(
   for (const name of volumes ? services : []) await deleteVolumes(operator, name);
   // A request that was sent again after a timeout finds nothing left to delete.
   return result.changes.length === 0 ? { ...result, changes: preview.changes } : result;
+}
+
+/** The masters would refuse too, but only after the services are gone. */
+async function checkNotShared(operator: Operator, remove: readonly Named[]): Promise<void> {
+  const going = new Set(remove.map(({ kind, name }) => `${kind} ${name}`));
+  const { items: services } = await operator.services.list({ details: true });
+  const isDoomed = (name: string): boolean => going.has(`service ${name}`);
+  if (!services.some(({ name, spec }) => spec?.shared === true && isDoomed(name))) return;
+  const specs: (Spec | null)[] = services.flatMap((one) => (one.state === 'deleting' ? [] : one.spec));
+  for (const { name } of await operator.jobs.list().then(({ items }) => items, withoutRight))
+    if (!going.has(`job ${name}`)) specs.push((await operator.jobs.get(name)).spec);
+  for (const spec of specs) {
+    const used = spec?.sharedVolumes.find(({ from }) => isDoomed(from));
+    if (spec && used && !going.has(`${spec.kind} ${spec.name}`))
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        `the ${spec.kind} ${spec.name} uses the volume ${used.from}, so nothing was deleted. Delete or change that first, or leave out --volumes`,
+      );
+  }
 }
 
 /** It also finds those that an earlier deletion has kept. */

@@ -197,7 +197,10 @@ function planSpec(
     ...(isTakeover && { manager_before: before.manager, manager_after: manager }),
   };
   const warnings = [
-    ...(isTakeover ? [takeoverWarning(before.manager, manager)] : []),
+    // Projects that share a volume apply it in turn, and a prune keeps its data.
+    ...(isTakeover && !(spec.kind === 'service' && spec.shared)
+      ? [takeoverWarning(before.manager, manager)]
+      : []),
     ...(job?.warnings ?? []),
     ...admissionWarnings(proposal, spec),
   ];

@@ -26,6 +26,7 @@ import { jsonOf } from './digest.js';
 import { readApplication } from './intake.js';
 import { mastersBelowIn } from './levels.js';
 import { withTargets } from './references.js';
+import { RecentApplies } from './repeats.js';
 import { findService } from './rights.js';
 import { readServices } from './service-views.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
@@ -72,8 +73,9 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
       );
       return { services: planned.services, warnings: planned.warnings, index };
     };
+  const recent = new RecentApplies();
   return {
-    apply: (request, caller) => apply(parts, caller, request),
+    apply: (request, caller) => apply(parts, recent, caller, request),
     deleteService: change(deleteWrites),
     scaleService: change(scaleWrites),
     stopServices: switching(planStop),
@@ -189,7 +191,12 @@ export function commitWrites(
   return updateRecords(replica, change, ATTEMPTS);
 }
 
-async function apply(parts: ApiParts, caller: Caller, request: api.ApplyRequest): Promise<api.ApplyReply> {
+async function apply(
+  parts: ApiParts,
+  recent: RecentApplies,
+  caller: Caller,
+  request: api.ApplyRequest,
+): Promise<api.ApplyReply> {
   const application = await readApplication(parts.view, caller, request);
   let planned: Planned[] = [];
   let warnings: api.SpecWarning[] = [];
@@ -203,7 +210,11 @@ async function apply(parts: ApiParts, caller: Caller, request: api.ApplyRequest)
     if (request.strict) refuseWarnings(warnings);
     return request.dry_run ? [] : planned.flatMap(({ writes }) => writes);
   });
-  return { changes: planned.map(({ change }) => change), index, warnings, checked_warnings: true };
+  const changes = recent.report(
+    request.dry_run ? '' : (request.request_id ?? ''),
+    planned.map(({ change }) => change),
+  );
+  return { changes, index, warnings, checked_warnings: true };
 }
 
 /** Resolves once the owner, or any owner, has changed after the request's index or its wait is over. */
