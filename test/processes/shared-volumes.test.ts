@@ -159,7 +159,7 @@ describe('shared volumes on a secure cluster', function () {
 
   it('are deleted only together with their users, and a refusal deletes nothing', async () => {
     const refused = await cluster.tepui('delete a b v1 v2 --volumes --yes');
-    assert.match(refused.err, /the job seed uses the volume v\d, so nothing was deleted/);
+    assert.match(refused.err, /seed uses the volume v\d, so nothing was deleted/);
     assert.equal((await cluster.operator.services.get('a')).state, 'healthy');
     await cluster.succeeds('delete a b seed v1 v2 --volumes --yes');
     await eventually(() => cluster.directories('v1').length === 0, PATIENCE_MS);

@@ -1,4 +1,5 @@
 import type { Operator, SpecChange } from '../../client/index.js';
+import { isOneOff } from '../../spec/index.js';
 import type { ComposeSpecs } from '../../spec/read/index.js';
 
 /** After a deployment that failed: nothing in a Compose file has to say that a service runs only once. */
@@ -28,5 +29,17 @@ export function pullHints(changes: readonly SpecChange[]): string[] {
     .map(
       ({ name }) =>
         `${name} is unchanged, and keeps its build of the image. \`tepui services restart ${name}\` pulls the newest`,
+    );
+}
+
+/** An apply waits for a job, so one that was taken for a job by mistake would hold it without a word. */
+export function newJobHints(changes: readonly SpecChange[]): string[] {
+  const awaited = new Set(changes.flatMap(({ after }) => after?.dependsOn ?? []));
+  return changes
+    .filter(({ action, after }) => action === 'create' && after?.kind === 'job' && isOneOff(after))
+    .filter(({ name }) => !awaited.has(`job:${name}`))
+    .map(
+      ({ name }) =>
+        `${name} runs once, as a job. If it is a server, add \`x-tepui: {kind: service}\` to it, and apply with --prune`,
     );
 }

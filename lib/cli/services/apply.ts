@@ -10,7 +10,7 @@ import {
 } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { retryFailedJobs } from '../compose/failed-jobs.js';
-import { pullHints, runOnceHints, secretHints } from '../compose/hints.js';
+import { newJobHints, pullHints, runOnceHints, secretHints } from '../compose/hints.js';
 import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare } from '../compose/prepare.js';
 import type { Context } from '../context.js';
@@ -64,6 +64,8 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
       .filter(({ kind }) => kind === 'service')
       .map(({ name, action, version }) => ({ name, version: action === 'delete' ? null : version }));
     const jobs = changes.filter(({ after }) => after?.kind === 'job' && isOneOff(after));
+    const say = (hint: string): void => context.io.err(`tepui: ${printable(hint)}\n`);
+    if (files.compose !== undefined && !context.json) newJobHints(changes).forEach(say);
     const code = detach === true ? EXIT.done : await follow(context, operator, awaited, jobs);
     if (code === EXIT.done) await ports?.showPorts(context, operator, specs, absence, detach !== true);
     const { compose } = files;
@@ -71,7 +73,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     const hints = pullHints(changes);
     if (code === EXIT.endedBadly)
       hints.push(...(await runOnceHints(operator, compose)), ...secretHints(compose, steps));
-    for (const hint of hints) context.io.err(`tepui: ${printable(hint)}\n`);
+    hints.forEach(say);
     return code;
   });
 }

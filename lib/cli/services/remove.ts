@@ -1,12 +1,11 @@
 /** Deletes several services and jobs in one commit. The masters stop dependents first. */
 import { TepuiError } from '../../base/index.js';
 import type { ApplyResult, Operator } from '../../client/index.js';
-import type { Spec } from '../../spec/index.js';
-import { withoutRight } from '../compose/role.js';
 import type { Context } from '../context.js';
 import { printable } from '../table.js';
 import { confirmDeletion, type ConfirmFlags } from '../volumes/confirm.js';
 import type { Named } from './names.js';
+import { remainingUsers } from './used-volumes.js';
 
 export interface RemoveFlags extends ConfirmFlags {
   readonly volumes?: boolean;
@@ -31,27 +30,18 @@ export async function removeAll(
   if (volumes) await confirmDeletion(context, operator, services, { requested: false });
   const result = await operator.services.apply([], { remove });
   for (const name of volumes ? services : []) await deleteVolumes(operator, name);
-  // A request that was sent again after a timeout finds nothing left to delete.
+  // A request that was sent again to a new leader finds nothing left to delete.
   return result.changes.length === 0 ? { ...result, changes: preview.changes } : result;
 }
 
 /** The masters would refuse too, but only after the services are gone. */
 async function checkNotShared(operator: Operator, remove: readonly Named[]): Promise<void> {
-  const going = new Set(remove.map(({ kind, name }) => `${kind} ${name}`));
-  const { items: services } = await operator.services.list({ details: true });
-  const isDoomed = (name: string): boolean => going.has(`service ${name}`);
-  if (!services.some(({ name, spec }) => spec?.shared === true && isDoomed(name))) return;
-  const specs: (Spec | null)[] = services.flatMap((one) => (one.state === 'deleting' ? [] : one.spec));
-  for (const { name } of await operator.jobs.list().then(({ items }) => items, withoutRight))
-    if (!going.has(`job ${name}`)) specs.push((await operator.jobs.get(name)).spec);
-  for (const spec of specs) {
-    const used = spec?.sharedVolumes.find(({ from }) => isDoomed(from));
-    if (spec && used && !going.has(`${spec.kind} ${spec.name}`))
-      throw new TepuiError(
-        'INVALID_ARGUMENT',
-        `the ${spec.kind} ${spec.name} uses the volume ${used.from}, so nothing was deleted. Delete or change that first, or leave out --volumes`,
-      );
-  }
+  const [used] = await remainingUsers(operator, remove);
+  if (used !== undefined)
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `${used[1]} uses the volume ${used[0]}, so nothing was deleted. Delete or change that first, or leave out --volumes`,
+    );
 }
 
 /** It also finds those that an earlier deletion has kept. */

@@ -11,6 +11,8 @@ export async function remainingUsers(
 ): Promise<Map<string, string>> {
   const going = new Set(doomed.map(({ kind, name }) => `${kind} ${name}`));
   const { items } = await operator.services.list({ details: true });
+  if (!items.some(({ name, spec }) => spec?.shared === true && going.has(`service ${name}`)))
+    return new Map();
   const jobs = await operator
     .invoke(jobsService.methods.listJobs, { details: true })
     .then((reply) => reply.jobs, withoutRight);
