@@ -135,6 +135,11 @@ describe('the HTTP API of an agent with http.open', () => {
     fs.writeFileSync(rig.sandbox('talker', 'say'), 'after\n');
     assert.equal(await wholeOutputOf(output), 'after\n');
     assert.equal((await post(attach)).status, 404);
+    const counted = ['slave/tasks_finished', 'slave/executors_terminated', 'gc/path_removals_pending'];
+    await eventually(async () => {
+      const metrics = await get<Record<string, number>>('/metrics/snapshot');
+      return counted.every((name) => metrics[name] === 1);
+    }, WAIT_MS);
   });
 
   it('answers every call that only reads, in JSON', async () => {
