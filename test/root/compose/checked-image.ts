@@ -9,9 +9,9 @@ export function pushWithHealthcheck(directory: string, base: string, healthcheck
   const account = `${ACCOUNT.username}:${ACCOUNT.password}`;
   const access = ['src', 'dest'].flatMap((end) => [`--${end}-tls-verify=false`, `--${end}-creds=${account}`]);
   runTool('skopeo', ['copy', '--quiet', '--format=v2s2', ...access, `docker://${base}`, `dir:${directory}`]);
-  const read = <T>(name: string): T => JSON.parse(fs.readFileSync(path.join(directory, name), 'utf8')) as T;
-  const manifest = read<{ config: { digest: string; size: number } }>('manifest.json');
-  const image = read<{ config: object }>(manifest.config.digest.replace('sha256:', ''));
+  const read = (name: string): unknown => JSON.parse(fs.readFileSync(path.join(directory, name), 'utf8'));
+  const manifest = read('manifest.json') as { config: { digest: string; size: number } };
+  const image = read(manifest.config.digest.replace('sha256:', '')) as { config: object };
   const text = JSON.stringify({ ...image, config: { ...image.config, Healthcheck: healthcheck } });
   const digest = createHash('sha256').update(text).digest('hex');
   fs.writeFileSync(path.join(directory, digest), text);
