@@ -13,6 +13,11 @@ parameters:
     description: The port of routes with a certificate. 0 if a proxy in front ends TLS, and sets X-Forwarded-For.
   address: { default: 0.0.0.0, values: [0.0.0.0, 127.0.0.1], description: The IP address that it listens on. }
   label: { default: '', description: 'With `KEY=VALUE`, only services with that label are routed to.' }
+  groups:
+    type: list
+    default: ''
+    pattern: '[\w.-]+|\*'
+    description: The values of `HAPROXY_GROUP` whose Marathon apps are served, as by marathon-lb. `*` is all.
   masters:
     type: list
     default: ''
@@ -59,5 +64,5 @@ services:
       exec "$TEPUI_PROGRAM" lb --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
         ${% if params.httpsPort > 0 %}--https-port ${{ params.httpsPort }}${% endif %} \
         ${% if params.masters == empty %}--learn-masters${% endif %} \
-        --no-saved-keys --state-file routes --status-file status.json${% if params.label != '' %} --label ${{ params.label }}${% endif %}
+        ${% for group in params.groups %}--group='${{ group }}' ${% endfor %}--no-saved-keys --state-file routes --status-file status.json${% if params.label != '' %} --label ${{ params.label }}${% endif %}
     ready: { command: test -e status.json }

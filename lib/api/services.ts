@@ -130,6 +130,7 @@ export const SERVICES: readonly ServiceRow[] = [
     restartService: 'service.write',
     undoService: 'service.write',
     promoteService: 'service.write',
+    cancelDeployment: 'service.write',
     killInstance: 'service.write',
   }),
   row(specsService, { parse: 'spec.parse', format: 'state.read', getSchemas: 'spec.parse' }),

@@ -1,7 +1,7 @@
 // A service's entry in the catalogue.
 import { isDeepStrictEqual } from 'node:util';
 import { ServiceRecords, serviceView, type ServiceView, type World } from '../orchestrator/index.js';
-import type { ServiceSpec } from '../spec/index.js';
+import { keyed, labelRoutes, type ServiceSpec } from '../spec/index.js';
 import { CLUSTER_NETWORK, type api } from '../wire/index.js';
 
 export function describeService(world: World, name: string): api.DiscoveredService | null {
@@ -9,7 +9,7 @@ export function describeService(world: World, name: string): api.DiscoveredServi
   if (view === null) return null;
   const { spec, status } = view;
   const records = new ServiceRecords(world, name);
-  const current = declaredIn(world, spec);
+  const current = declaredIn(world, records, spec);
   const { earlier, indexes } = earlierVersions(world, records, view, current);
   const network = networkOf(records, view);
   const earlierRole = ([taskId = '']: readonly string[]): { role?: string } => {
@@ -63,13 +63,23 @@ function networkOf(
   };
 }
 
-function declaredIn(world: World, { labels, ports }: ServiceSpec): api.DiscoveredServiceEarlier {
+function declaredIn(world: World, records: ServiceRecords, spec: ServiceSpec): api.DiscoveredServiceEarlier {
+  const { labels, ports } = spec;
+  const labelled = labelRoutes(spec, records.desired()?.servicePorts).map(
+    (one) =>
+      one && {
+        groups: one.groups,
+        routes: one.routes.map((route) => ({ port: 0, path: '', ...route })),
+        warnings: one.warnings.map(keyed),
+      },
+  );
   return {
     labels,
-    ports: ports.map(({ name, protocol, labels, lb }) => ({
+    ports: ports.map(({ name, protocol, labels, lb }, i) => ({
       name,
       protocol,
       labels,
+      ...(labelled[i] && { labelled: labelled[i] }),
       ...(lb?.address === undefined
         ? lb && { lb: routeOf(world, lb) }
         : { address_lb: { address: lb.address, port: lb.port! } }),
@@ -107,7 +117,7 @@ function earlierVersions(
   const instances = records.instances();
   for (const { hash, spec } of records.versions()) {
     const own = instances.filter((one) => one.hash === hash && old.delete(one.id));
-    const declared = declaredIn(world, spec);
+    const declared = declaredIn(world, records, spec);
     if (own.length === 0 || isDeepStrictEqual(declared, current)) continue;
     for (const { id } of own) indexes.set(id, earlier.length);
     earlier.push(declared);

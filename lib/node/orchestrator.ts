@@ -5,6 +5,7 @@ import {
   OrchestratorHost,
   OrchestratorView,
   VolumeMover,
+  numberStoredApps,
   spawnWorker,
   type ApiParts,
 } from '../orchestrator/index.js';
@@ -48,7 +49,12 @@ export function makeOrchestrator(
     clock,
     timers,
     start() {
-      const stops = [view.start(), host.start(), mover.start()];
+      const stops = [
+        view.start(),
+        host.start(),
+        mover.start(),
+        numberStoredApps({ replica, view, clock, timers }, logger),
+      ];
       return () => stops.forEach((stop) => stop());
     },
   };

@@ -35,6 +35,14 @@ export {
 } from './views.js';
 export { JOB_PREFIX } from './fields.js';
 export { MARATHON_ANNOTATION, marathonVariables } from './marathon/environment.js';
+export { labelRoutes } from './marathon/haproxy-labels.js';
+export {
+  assignedTo,
+  hasServicePorts,
+  namedServicePort,
+  withoutAssignedPorts,
+  type AssignedPorts,
+} from './marathon/service-ports.js';
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
 export { portVariable } from './views.js';
 export { dockerKeysInUse, ulimitRange } from './docker-options.js';

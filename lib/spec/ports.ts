@@ -3,7 +3,8 @@ import { label, labels, line, portNumber, withShortForm } from './fields.js';
 
 export const MOST_PORTS = 256;
 
-const HOST_NAME = /^(?:\*\.)?[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z\d-]*[a-z\d])?)*$/;
+export const HOST_NAME = /^(?:\*\.)?[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z\d-]*[a-z\d])?)*$/;
+export const URL_PATH = /^\/[\w.~%/@:+=-]*$/;
 
 const loadBalancer = z
   .strictObject({
@@ -31,7 +32,7 @@ const loadBalancer = z
     path: z
       .string()
       .max(1024)
-      .regex(/^\/[\w.~%/@:+=-]*$/, 'must be a URL path such as /api')
+      .regex(URL_PATH, 'must be a URL path such as /api')
       .optional()
       .describe('Only requests whose path begins with this are routed here.'),
     certificate: line

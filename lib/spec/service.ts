@@ -28,7 +28,7 @@ const count = z.int().min(0).max(MOST_INSTANCES);
 const never = z.literal('never');
 
 /** Long enough for a load balancer, and each agent's virtual addresses, to see that the instance is no longer ready. */
-const BALANCED_DRAIN_SECONDS = 2;
+export const BALANCED_DRAIN_SECONDS = 2;
 
 /** Each instance is told where all the others are. */
 const MOST_STATEFUL = 1000;

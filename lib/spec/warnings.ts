@@ -1,6 +1,7 @@
 import { Unquoted, isRecord, type Problem } from '../documents/index.js';
 import { commandWarnings, shellWarnings, variableWarnings } from './commands.js';
 import { marathonWarnings } from './marathon/index.js';
+import { labelWarnings } from './marathon/haproxy-labels.js';
 import { mountWarnings } from './mounts.js';
 import { nameWarnings } from './host-names.js';
 import type { Spec } from './parse.js';
@@ -24,6 +25,7 @@ export function specWarnings(spec: Spec): Problem[] {
     ...sandboxWarnings(spec),
     ...surgeWarnings(spec),
     ...sidecarUserWarnings(spec),
+    ...(spec.kind === 'service' ? labelWarnings(spec) : []),
   ];
 }
 

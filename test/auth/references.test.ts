@@ -199,6 +199,41 @@ describe("references to another team's services and jobs", () => {
     await a!.services.apply([{ ...api, mem: 64 }]);
   });
 
+  it("cannot take another team's route with marathon-lb's labels, or a route that those labels make", async () => {
+    const labelled = (role: string, name: string, labels: object) =>
+      service(role, name, { ports: ['http'], labels: { HAPROXY_GROUP: role, ...labels } });
+    await b!.services.apply([
+      labelled('b', 'by-label', { HAPROXY_0_VHOST: 'label.example', HAPROXY_0_PORT: '7000' }),
+      routed('b', 'by-key', { hosts: ['key.example'] }),
+    ]);
+    for (const taker of [
+      labelled('a', 'taker', { HAPROXY_0_VHOST: 'own.example,KEY.example', HAPROXY_0_PATH: '/login' }),
+      labelled('a', 'taker', { HAPROXY_0_PORT: '7000' }),
+      routed('a', 'taker', { hosts: ['label.example'] }),
+    ])
+      await assert.rejects(a!.services.apply([taker]), /would take requests from a service/);
+    await assert.rejects(
+      a!.services.apply([labelled('a', 'taker', { HAPROXY_0_PORT: '10000' })]),
+      /10000 is the service port of another service/,
+    );
+  });
+
+  it("cannot see or delete another team's empty group of Marathon's", async () => {
+    const [own, other] = [await cluster.token('a', ['a']), await cluster.token('c', ['c'])];
+    const status = async (token: string, method: string): Promise<number> =>
+      (await cluster.request('/v2/groups/plans', { token, method, ...(method === 'POST' && { body: {} }) }))
+        .status;
+    assert.deepEqual(
+      [
+        await status(own, 'POST'),
+        await status(other, 'GET'),
+        await status(other, 'DELETE'),
+        await status(own, 'GET'),
+      ],
+      [201, 404, 404, 200],
+    );
+  });
+
   it("cannot take another team's port with the other mode", async () => {
     await b!.services.apply([
       routed('b', 'site', { port: 8080, hosts: ['site.example'] }),

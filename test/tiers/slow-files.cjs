@@ -42,6 +42,7 @@ const SAMPLE = [
   'processes/http',
   'processes/jobs',
   'processes/marathon',
+  'processes/marathon-calls',
   'processes/jobs-access',
   'processes/mesos-conformance',
   'processes/mesos-tools',

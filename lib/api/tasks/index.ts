@@ -20,6 +20,7 @@ export const API_TASKS: readonly Task<never, unknown>[] = [
   marathon.GROUP_APP,
   marathon.INSTANCE_IDS,
   marathon.NEW_APP,
+  marathon.GROUP_PATCH,
   marathon.NEW_POD,
   marathon.SPLIT_APPS,
   marathon.SPLIT_GROUP,

@@ -10,6 +10,8 @@ import { CatalogueCopy } from '../../client/internal/index.js';
 import {
   Balancer,
   Certificates,
+  inGroups,
+  labelWarnings,
   listenFault,
   renderConfig,
   newHaproxy,
@@ -32,6 +34,7 @@ interface LbFlags extends ClientFlags {
   readonly haproxy?: string;
   readonly include?: readonly string[];
   readonly label?: readonly string[];
+  readonly group?: readonly string[];
   readonly stateFile?: string;
   readonly statusFile?: string;
   readonly savedKeys: boolean;
@@ -72,6 +75,11 @@ export function addLb(program: Command, run: Run): void {
     )
     .option('--label <key=value>', 'only services with this label; may be repeated', collect)
     .option(
+      '--group <name>',
+      "serve the Marathon apps with this HAPROXY_GROUP and no others, as marathon-lb does; '*' is all; may be repeated",
+      collect,
+    )
+    .option(
       '--include <file>',
       'a file of further HAProxy sections, such as a statistics page; may be repeated',
       collect,
@@ -99,7 +107,7 @@ export function addLb(program: Command, run: Run): void {
 }
 
 function lb(context: Context<LbFlags>): Promise<number> {
-  const { listen, label = [], print, onDemand } = context.flags;
+  const { listen, label = [], group = [], print, onDemand } = context.flags;
   if (!/^(?:[\d.]+|\[[\da-f:]+\]):\d{1,5}$/i.test(listen) || listen.endsWith(':0')) {
     throw new TepuiError(
       'USAGE',
@@ -108,10 +116,14 @@ function lb(context: Context<LbFlags>): Promise<number> {
   }
   const { host, port } = parseAddress(listen);
   const httpsPort = httpsPortOf(context.flags);
-  const selected = selector(label);
+  if (group.some((name) => !/^[^,\s](?:[^,]*[^,\s])?$/.test(name)))
+    throw new TepuiError('USAGE', '--group must be one name, such as external; repeat it for several');
+  const labelled = selector(label);
+  const selected = (service: Service): Service[] => labelled(service).map((one) => inGroups(one, group));
   return withOperator(context, async (operator) => {
     if (print === true) {
       const services = (await operator.invoke(discoveryService.methods.list, {})).services.flatMap(selected);
+      labelReporter(context)(services);
       const config = renderConfig(
         planOf(services, { host, sharedPort: port, onDemand }),
         listen.replace(/:\d+$/, ''),
@@ -232,8 +244,14 @@ async function serve(
   const learning = flags.learnMasters === true ? setInterval(learn, LEARN_MS) : undefined;
   // A list may be old, so only what a watch sent is saved.
   let isWatched = false;
-  const services = (): Service[] =>
-    (isWatched || listed === null ? [...copy.services.values()] : listed.services).flatMap(selected);
+  const reportLabels = labelReporter(context);
+  const services = (): Service[] => {
+    const all = (isWatched || listed === null ? [...copy.services.values()] : listed.services).flatMap(
+      selected,
+    );
+    reportLabels(all);
+    return all;
+  };
   let again: NodeJS.Timeout | undefined;
   let refusal = '';
   const watch = (): void =>
@@ -297,6 +315,16 @@ function alertsOf(output: string): string {
     .filter((line) => line.startsWith('[ALERT]'))
     .map((line) => `haproxy: ${line}\n`)
     .join('');
+}
+
+/** Prints each warning about the labels of the apps in `--group` once. */
+function labelReporter({ flags, io }: Context<LbFlags>): (services: readonly Service[]) => void {
+  let before = new Set<string>();
+  return (services) => {
+    const warnings = labelWarnings(flags.group === undefined ? [] : services);
+    for (const text of warnings) if (!before.has(text)) io.err(`tepui: warning: ${printable(text)}\n`);
+    before = warnings;
+  };
 }
 
 /** Prints the backends whose servers changed, and each conflict once. */

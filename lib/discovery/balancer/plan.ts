@@ -180,7 +180,10 @@ function claimsOf(routes: readonly Route[], hasHttps: boolean, conflicts: Set<st
     service: { name, created_ms },
     host,
     tls,
+    redirects,
   } of routes) {
+    if (redirects && tls === undefined && !hasHttps)
+      conflicts.add(`${name} asks for a redirect to HTTPS, and gets plain HTTP: no HTTPS is served`);
     if (tls === undefined || host === '') continue;
     const { secret, version } = tls;
     const first = claims.get(host);
@@ -218,8 +221,8 @@ function rulesOf(routes: readonly Route[], backends: Map<string, Backend>, hasHt
   for (const route of routes) index(byService, route.service, route);
   const rules = new Map<string, Rule>();
   for (const route of routes) {
-    const { service, host, mode, tls } = route;
-    const redirects = hasHttps && tls?.allow_http === false;
+    const { service, host, mode } = route;
+    const redirects = hasHttps && route.redirects;
     const own = [...byService.get(service)!];
     // Another version may serve only a part of this route: a longer path, for more hosts.
     const parts = own

@@ -20,6 +20,8 @@ export interface Route extends Match {
   readonly address: string | undefined;
   readonly mode: 'http' | 'tcp';
   readonly tls: api.DiscoveredServiceTls | undefined;
+  /** To HTTPS, where that is served. */
+  readonly redirects: boolean;
   readonly isSafe: boolean;
 }
 
@@ -56,6 +58,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
         host,
         path,
         tls: lb.tls,
+        redirects: lb.redirect === true || lb.tls?.allow_http === false,
         isSafe,
       }));
     }),

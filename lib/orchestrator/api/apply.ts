@@ -28,6 +28,7 @@ import {
   type Proposal,
 } from './references.js';
 import { checkRun, checkWrite, mayWrite, renewedGrant } from './rights.js';
+import { servicePortFaults, withoutEchoedPorts } from './service-ports.js';
 import { sharingFaults } from './sharing-faults.js';
 import { borrowFaults, resizeFaults, volumeFaults } from './volume-faults.js';
 
@@ -66,8 +67,10 @@ export interface Situation {
 }
 
 /** What an apply would change. Throws if any part of it is not allowed or cannot work. */
-export function planApply(situation: Situation, application: Application): Planned[] {
+export function planApply(situation: Situation, sent: Application): Planned[] {
   const { world, agents, access } = situation;
+  const specs = sent.specs.map((one) => ({ ...one, spec: withoutEchoedPorts(world, one.spec) }));
+  const application = { ...sent, specs };
   const given = new Map<Owner, Spec>();
   const grants = new Map<Spec, SpecGrant | undefined>();
   const faults: string[] = [];
@@ -103,6 +106,7 @@ export function planApply(situation: Situation, application: Application): Plann
     ...jobDependencyFaults(proposal),
     ...jobWaitFaults(proposal),
     ...lookupFaults(proposal),
+    ...servicePortFaults(proposal),
   );
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
   const runForServices = new Set(

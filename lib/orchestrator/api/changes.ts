@@ -12,14 +12,18 @@ import {
 } from '../services/records.js';
 import { jobsDone } from '../services/prerequisites.js';
 import { goodVersions } from '../services/verdicts.js';
-import { rescaled, revertedTo, versionWrites } from '../services/versions.js';
+import { changeIdOf, rescaled, revertedTo, versionWrites } from '../services/versions.js';
 import { encodeSpec, mostInstances } from '../../spec/index.js';
 import { FAULTS_SHOWN, planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
 import { authorizeJobs } from './job-dependencies.js';
+import { checkLevel } from './levels.js';
 import { checkRun, findService, narrowedGrant, unknownService } from './rights.js';
 import { checkNoSharers } from './sharing-faults.js';
 import { secretWarnings } from './warnings.js';
+
+/** A leader below it would go on with the deployment. */
+const CANCEL_LEVEL = 13;
 
 function invalid(message: string): never {
   throw new TepuiError('INVALID_ARGUMENT', message);
@@ -183,6 +187,18 @@ export function promoteWrites({ world, access }: Situation, { name }: api.Servic
   if (desired.spec.update.strategy === 'rolling' || over)
     invalid(`service ${records.name} has no canary or blue/green deployment under way`);
   return [{ key: records.key, value: { ...desired, promoted: true } }];
+}
+
+export function cancelWrites(
+  { world, access, mastersBelow }: Situation,
+  { names, change_id: cancelled }: api.CancelDeploymentRequest,
+): Write[] {
+  checkLevel('cancelling a deployment', CANCEL_LEVEL, mastersBelow, 'roll it back');
+  return [...new Set(names.map((name) => name.replace(/^\//, '')))].flatMap((name) => {
+    const { records, desired } = findService(world, access, 'service.write', name);
+    if (changeIdOf(desired) !== cancelled || desired.cancelled === cancelled) return [];
+    return { key: records.key, value: { ...desired, cancelled } };
+  });
 }
 
 export function killWrites({ world, access, nowMs }: Situation, request: api.KillInstanceRequest): Write[] {

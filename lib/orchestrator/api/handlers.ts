@@ -11,10 +11,11 @@ import { NAMESPACE, encodeRecord, ownerOf, type Owner } from '../engine/records.
 import { agentFacts } from '../host/facts.js';
 import type { OrchestratorView } from '../host/view.js';
 import { ServiceRecords } from '../services/records.js';
-import { serviceView, versionVerdicts, waitingOf } from '../services/view.js';
+import { refusalsOf, serviceView, versionVerdicts, waitingOf } from '../services/view.js';
 import type { Spec } from '../../spec/index.js';
 import { planApply, type Planned, type Situation } from './apply.js';
 import {
+  cancelWrites,
   deleteWrites,
   killWrites,
   promoteWrites,
@@ -28,6 +29,7 @@ import { mastersBelowIn } from './levels.js';
 import { withTargets } from './references.js';
 import { RecentApplies } from './repeats.js';
 import { findService } from './rights.js';
+import { SERVICE_PORT_LEVEL, lacksServicePorts, withServicePorts } from './service-ports.js';
 import { readServices } from './service-views.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
 import { serviceNetwork, withVirtualNumbers } from './virtual-numbers.js';
@@ -74,8 +76,9 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
       return { services: planned.services, warnings: planned.warnings, index };
     };
   const recent = new RecentApplies();
+  const portTakers = { last: Promise.resolve() };
   return {
-    apply: (request, caller) => apply(parts, recent, caller, request),
+    apply: (request, caller) => apply(parts, recent, portTakers, caller, request),
     deleteService: change(deleteWrites),
     scaleService: change(scaleWrites),
     stopServices: switching(planStop),
@@ -83,6 +86,9 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
     restartService: change(restartWrites),
     undoService: change(undoWrites),
     promoteService: change(promoteWrites),
+    cancelDeployment: async (request, caller) => ({
+      index: await commitWrites(parts, caller, (situation) => cancelWrites(situation, request)),
+    }),
     killInstance: change(killWrites),
 
     async listServices(request, { access }) {
@@ -140,7 +146,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         const desired = name.includes('#') ? null : world.record<Desired<Spec>>(owner);
         if (desired === null || ![kind, ''].includes(request.kind)) continue;
         access.check(`${kind}.read`, { role: desired.value.spec.role, name });
-        return { kind, waiting: waitingOf(world, owner) };
+        return { kind, waiting: waitingOf(world, owner), ...refusalsOf(world, owner) };
       }
       throw new TepuiError(
         'UNKNOWN_SERVICE',
@@ -180,13 +186,16 @@ export function commitWrites(
       hasSecret: (name) => hasSecret(machine, name),
     });
     const numbered = withVirtualNumbers(machine, world, withTargets(world, writes));
-    const own = numbered.writes.map(({ key, value }) => ({
+    const ported = replica.allKnow(SERVICE_PORT_LEVEL)
+      ? withServicePorts(machine, world, numbered.writes)
+      : { writes: numbered.writes, guard: [] };
+    const own = ported.writes.map(({ key, value }) => ({
       namespace: NAMESPACE,
       key,
       expectedVersion: world.record(key)?.version ?? 0,
       value: value && encodeRecord(stamped(key, value)),
     }));
-    return [...own, ...numbered.cursor];
+    return [...own, ...numbered.cursor, ...ported.guard];
   };
   return updateRecords(replica, change, ATTEMPTS);
 }
@@ -194,22 +203,30 @@ export function commitWrites(
 async function apply(
   parts: ApiParts,
   recent: RecentApplies,
+  portTakers: { last: Promise<unknown> },
   caller: Caller,
   request: api.ApplyRequest,
 ): Promise<api.ApplyReply> {
   const application = await readApplication(parts.view, caller, request);
   let planned: Planned[] = [];
   let warnings: api.SpecWarning[] = [];
-  const index = await commitWrites(parts, caller, (situation) => {
-    planned = planApply(situation, application);
-    const find = warningFinder(situation);
-    warnings = [
-      ...planned.flatMap((one) => one.warnings.map((problem) => toWarning(one.change, problem))),
-      ...application.specs.flatMap(({ spec }) => find(spec)),
-    ];
-    if (request.strict) refuseWarnings(warnings);
-    return request.dry_run ? [] : planned.flatMap(({ writes }) => writes);
-  });
+  const commit = (): Promise<number> =>
+    commitWrites(parts, caller, (situation) => {
+      planned = planApply(situation, application);
+      const find = warningFinder(situation);
+      warnings = [
+        ...planned.flatMap((one) => one.warnings.map((problem) => toWarning(one.change, problem))),
+        ...application.specs.flatMap(({ spec }) => find(spec)),
+      ];
+      if (request.strict) refuseWarnings(warnings);
+      return request.dry_run ? [] : planned.flatMap(({ writes }) => writes);
+    });
+  // Applies that need new service ports would all conflict, so on one master they take turns.
+  const world = parts.view.world();
+  const takesPorts = !request.dry_run && application.specs.some(({ spec }) => lacksServicePorts(world, spec));
+  const committed = takesPorts ? portTakers.last.then(commit) : commit();
+  if (takesPorts) portTakers.last = committed.catch(() => {});
+  const index = await committed;
   const changes = recent.report(
     request.dry_run ? '' : (request.request_id ?? ''),
     planned.map(({ change }) => change),

@@ -1,7 +1,7 @@
 // A new route of the load balancer must not take the requests of a service that the caller may not change.
 import type { Access } from '../../auth/index.js';
 import { TepuiError, index } from '../../base/index.js';
-import type { Spec } from '../../spec/index.js';
+import { labelRoutes, type Spec } from '../../spec/index.js';
 import { mayWrite } from './rights.js';
 
 interface Route {
@@ -85,12 +85,13 @@ function wildcardsAbove(host: string): string[] {
   return labels.slice(1).map((_, i) => ['*', ...labels.slice(i + 1)].join('.'));
 }
 
-function routesOf({ ports }: Spec): Route[] {
-  return ports.flatMap(({ lb }) => {
-    if (lb === undefined) return [];
+/** Those of labels count in every group: the masters do not know which groups a load balancer serves. */
+function routesOf(spec: Spec): Route[] {
+  const labelled = spec.kind === 'service' ? labelRoutes(spec).flatMap((one) => one?.routes ?? []) : [];
+  return [...spec.ports.flatMap(({ lb }) => lb ?? []), ...labelled].flatMap((lb) => {
     const path = (lb.path ?? '').replace(/\/+$/, '');
     const { port = 0, mode } = lb;
-    const hasCertificate = lb.certificate !== undefined;
+    const hasCertificate = 'certificate' in lb && lb.certificate !== undefined;
     return (lb.hosts.length === 0 ? [port] : lb.hosts).map((entrance) => ({
       entrance,
       path,

@@ -127,6 +127,15 @@ export interface Desired<Spec> {
 export interface WaitingRecord {
   readonly sinceMs: number;
   readonly reasons: readonly { readonly reason: string; readonly count: number }[];
+  /** Why the agents did not take the first of those wants, when `reasons` last changed. */
+  readonly refused?: { readonly atMs: number; readonly refusals: readonly AgentRefusal[] };
+}
+
+export interface AgentRefusal {
+  readonly reason: string;
+  readonly agents: number;
+  /** Some of them. */
+  readonly agentIds: readonly string[];
 }
 
 export const WAITING_PART = 'waiting';

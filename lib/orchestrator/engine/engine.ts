@@ -200,8 +200,9 @@ export class Engine {
     const matched = new Set(matches.map(({ owner }) => owner));
     for (const owner of matched) extend(plans, owner);
     const reasons = this.review(plans, unmet ?? []);
+    const explainers = new Map(unmet?.toReversed().map(({ request, explain }) => [request.owner, explain]));
     for (const [owner, all] of reasons) {
-      const writes = matched.has(owner) ? [] : this.waitingWrites(owner, all);
+      const writes = matched.has(owner) ? [] : this.waitingWrites(owner, all, explainers.get(owner));
       if (writes.length > 0) extend(plans, owner).writes.push(...writes);
     }
     // Records may change while the allocator is asked.
@@ -215,7 +216,7 @@ export class Engine {
     for (const owner of unmet === null ? [] : matched) {
       const all = [...(refusals.get(owner) ?? []), ...(reasons.get(owner) ?? [])];
       if (all.length > 0 || (launching.has(owner) && !this.suspects.has(owner)))
-        plans.get(owner)!.writes.push(...this.waitingWrites(owner, all));
+        plans.get(owner)!.writes.push(...this.waitingWrites(owner, all, explainers.get(owner)));
     }
 
     const pending = new Set([...plans.keys()].filter((owner) => planner.demandOf(owner) !== undefined));
@@ -313,14 +314,19 @@ export class Engine {
   }
 
   /** No reasons delete the record. */
-  private waitingWrites(owner: Owner, all: readonly string[]): Write[] {
+  private waitingWrites(owner: Owner, all: readonly string[], explain?: Unmet['explain']): Write[] {
     const counts = new Map<string, number>();
     for (const reason of all) counts.set(reason, (counts.get(reason) ?? 0) + 1);
     const reasons = [...counts].slice(0, REASONS_KEPT).map(([reason, count]) => ({ reason, count }));
     const before = this.world.record<WaitingRecord>(waitingKey(owner))?.value;
     if (JSON.stringify(before?.reasons ?? []) === JSON.stringify(reasons)) return [];
     if (reasons.length === 0) return [{ key: waitingKey(owner), value: null }];
-    const value: WaitingRecord = { sinceMs: before?.sinceMs ?? this.ports.clock.wallMs(), reasons };
+    const atMs = this.ports.clock.wallMs();
+    const value: WaitingRecord = {
+      sinceMs: before?.sinceMs ?? atMs,
+      reasons,
+      ...(explain && { refused: { atMs, refusals: explain() } }),
+    };
     return [{ key: waitingKey(owner), value }];
   }
 

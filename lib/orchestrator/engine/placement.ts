@@ -22,9 +22,10 @@ import {
   type Resource,
   type Resources,
 } from '../../resources/index.js';
-import type { Grant, Step, Want } from './core.js';
+import type { AgentRefusal, Grant, Step, Want } from './core.js';
 import type { Hold } from './holds.js';
 import { splitOwner, type Owner } from './records.js';
+import { agentRefusals } from './refusals.js';
 import { Pool, type Rooms } from './rooms.js';
 import { Turns } from './turns.js';
 import type { Claim, Mirror, TaskFacts, World } from './world.js';
@@ -77,6 +78,8 @@ export interface Unmet {
   readonly victims: readonly string[];
   /** Where it will fit once the victims, and the tasks that are stopping, have ended. */
   readonly hold: Hold | null;
+  /** It looks at some agents again, so it is called only for a record that is written. */
+  readonly explain?: (() => AgentRefusal[]) | undefined;
 }
 
 export interface Request extends LeaningRequest {
@@ -143,6 +146,7 @@ export class Placement {
         ? request.id
         : `${want.reserved === undefined}${want.request.needs?.key}${want.request.clusterNetwork}${shapeOf(request)}`;
       let reason = failed.get(shape);
+      let explain: Unmet['explain'];
       if (reason === undefined) {
         beyondQuota = this.quotaTest(request);
         const choice = placer.place({ ...request, role: sourceRole(request) });
@@ -156,8 +160,18 @@ export class Placement {
         }
         reason = choice.reasons.length === 0 ? 'no agent is registered' : describeWait(choice);
         failed.set(shape, reason);
+        const test = beyondQuota;
+        explain = () => {
+          beyondQuota = test;
+          return agentRefusals(
+            placer,
+            { ...request, role: sourceRole(request) },
+            hosts.keys(),
+            choice.reasons,
+          );
+        };
       }
-      this.unmet.push({ request, reason, victims: [], hold: null });
+      this.unmet.push({ request, reason, victims: [], hold: null, explain });
     }
   }
 

@@ -5,7 +5,7 @@ import { stepSharedVolume } from '../sharing/keeper.js';
 import { volumeOwners } from '../sharing/lookup.js';
 import { autoscale } from './autoscale.js';
 import { withFailures } from './blame.js';
-import { advance, begin } from './deployment.js';
+import { advance, begin, unlessCancelled } from './deployment.js';
 import { Inputs } from './inputs.js';
 import { stepMoves } from './moves.js';
 import { observe } from './observe.js';
@@ -54,7 +54,12 @@ export function stepService(name: string, world: World, nowMs: number): Step {
     retriesAfter(pass, spec, failed),
     before?.deployment.version !== desired.version || inputs.isRepair,
   );
-  const pinned = withPins(pass, desired, before, begin(pass, desired, before));
+  const pinned = withPins(
+    pass,
+    desired,
+    before,
+    unlessCancelled(pass, desired, begin(pass, desired, before)),
+  );
   const begun = counted(pass, desired, withFailures(pass, desired, pinned, failed));
   markSteady(pass, spec, begun, inputs);
   const rollout = new Rollout(pass, desired, begun, retries, inputs);

@@ -15,7 +15,7 @@ import {
 } from './records.js';
 import type { Rollout } from './rollout.js';
 import { goodVersions, verdictsOf, withVerdict } from './verdicts.js';
-import { revertedTo, versionWrites } from './versions.js';
+import { CANCELLED, isCancelled, revertedTo, versionWrites } from './versions.js';
 import { beginWatch, stepWatch } from './watch.js';
 
 const DEADLINE_PARTS = 20;
@@ -56,6 +56,14 @@ export function begin(pass: Pass, desired: DesiredService, before: Status | null
     ...(last?.hash !== hash && { restarts: 0, blamedMs: {} }),
     idle: idleOf(pass, desired, before),
   });
+}
+
+/** A deployment that is cancelled has failed, but its version gets no verdict, so nothing is rolled back. */
+export function unlessCancelled({ nowMs }: Pass, desired: DesiredService, status: Status): Status {
+  const { deployment } = status;
+  if (!isCancelled(desired) || deployment.finishedMs !== 0) return status;
+  const held = isHeld(deployment) ? { ...deployment, unmet: true as const } : deployment;
+  return failedWith({ ...status, deployment: held }, CANCELLED, nowMs);
 }
 
 function idleOf(pass: Pass, { hash, spec }: DesiredService, before: Status | null): string[] {

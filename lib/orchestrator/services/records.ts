@@ -4,7 +4,7 @@ import { ownerOf, partKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobIdentity } from '../jobs/records.js';
 import type { Share } from '../sharing/share.js';
-import type { Endpoint, ServiceSpec } from '../../spec/index.js';
+import type { AssignedPorts, Endpoint, ServiceSpec } from '../../spec/index.js';
 
 /** A spec as it was deployed. The current one is in the main record, and earlier ones are `#version/N`. */
 export interface Version {
@@ -23,6 +23,10 @@ export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly promoted?: true;
   /** Its virtual address is this far into the virtual range. It keeps the number until its records are deleted. */
   readonly virtualNumber?: number;
+  /** The service ports that the masters assigned, also to the ports of earlier versions. */
+  readonly servicePorts?: AssignedPorts | undefined;
+  /** The id of a change whose deployment was cancelled. */
+  readonly cancelled?: string;
   /** It runs no instance, whatever the spec says. */
   readonly stopped?: { readonly sinceMs: number };
   /** What the same call stopped, deleted or started, and goes first. See `sequence.ts`. */

@@ -35,6 +35,7 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     ...(before?.promoted === true && before.hash === hash && { promoted: true }),
     ...(before?.stopped && before.deleted !== true && { stopped: before.stopped }),
     ...(before?.virtualNumber !== undefined && { virtualNumber: before.virtualNumber }),
+    ...(before?.servicePorts && before.deleted !== true && { servicePorts: before.servicePorts }),
     ...(rollback && { rollback }),
     ...(jobs && { jobs }),
     ...(readable && { readable }),
@@ -86,4 +87,11 @@ export function rescaled(
 /** Differs after every change of the spec, scaling included. */
 export function changeIdOf({ changeId, spec, version }: DesiredService): string {
   return changeId ?? `${spec.name.replaceAll('/', '_')}.${version}`;
+}
+
+export const CANCELLED = 'it was cancelled';
+
+/** It holds until the next change. */
+export function isCancelled(desired: DesiredService): boolean {
+  return desired.cancelled === changeIdOf(desired);
 }

@@ -16,7 +16,7 @@ import {
   type Version,
 } from './records.js';
 import { ranWell, verdictsOf } from './verdicts.js';
-import { changeIdOf } from './versions.js';
+import { CANCELLED, changeIdOf, isCancelled } from './versions.js';
 
 export interface ServiceView {
   readonly spec: ServiceSpec;
@@ -61,6 +61,7 @@ export function serviceView(
   const ready = known.filter((one) => one.ready);
   const deployment: api.DeploymentStatus = {
     ...deploymentView(desired, status, ready.length >= count),
+    ...cancelledView(desired, status),
     ...(stop && stoppingView(instances)),
   };
   const failure = status?.lastFailure ?? null;
@@ -86,6 +87,7 @@ export function serviceView(
     updated_ms: desired.updatedMs,
     version_ms: desired.versionMs,
     change_id: changeIdOf(desired),
+    ...(desired.servicePorts && { service_ports: { assigned: desired.servicePorts } }),
     pinned_images: Object.entries(status?.pins?.[desired.hash] ?? {}).map((pin) => pin.join('@')),
   };
   const problems = serviceProblems(world, {
@@ -121,6 +123,12 @@ function stopView(
 function stoppingView(instances: readonly api.InstanceStatus[]): Partial<api.DeploymentStatus> {
   const isOver = instances.every(({ state }) => state === 'unreachable');
   return { state: isOver ? 'complete' : 'running', message: '', awaits_promotion_of: '' };
+}
+
+/** Clients need not wait until the core has ended a deployment that is cancelled. */
+function cancelledView(desired: DesiredService, status: Status | null): Partial<api.DeploymentStatus> {
+  const isOver = isOf(status?.deployment, desired) && status!.deployment.finishedMs !== 0;
+  return isCancelled(desired) && !isOver ? { state: 'failed', message: CANCELLED } : {};
 }
 
 /** The verdict on a service. */
@@ -177,6 +185,19 @@ export function waitingOf(world: World, owner: Owner): api.Waiting[] {
     ...(records?.status()?.notes ?? []),
   ];
   return [...unplaced, ...notes.map((reason) => ({ count: 1, reason, since_ms: 0 }))];
+}
+
+export function refusalsOf(
+  world: World,
+  owner: Owner,
+): Pick<api.ExplainWaitingReply, 'refusals' | 'refused_ms'> {
+  const refused = world.record<WaitingRecord>(partKey(owner, WAITING_PART))?.value.refused;
+  const refusals = (refused?.refusals ?? []).map(({ reason, agents, agentIds }) => ({
+    reason,
+    agents,
+    examples: agentIds.map((id) => ({ agent_id: id, host: world.agent(id)?.hostname ?? '' })),
+  }));
+  return { refusals, ...(refused && { refused_ms: refused.atMs }) };
 }
 
 /** A replacement starts before the old instance stops, so they cannot have one agent's fixed port in turn. */

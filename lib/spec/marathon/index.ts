@@ -10,3 +10,9 @@ export { POD_FIELDS, fromPod, isPod } from './from-pod.js';
 export { withChanges } from './merge.js';
 export { marathonRefusals, marathonWarnings, toApp, toPod } from './read-back.js';
 export { endpointsOf } from './to-marathon.js';
+export {
+  servicePortsOf,
+  withServicePorts,
+  withoutAssignedPorts,
+  type AssignedPorts,
+} from './service-ports.js';

@@ -1,13 +1,13 @@
 // /v2/apps
 import { mapInSlices } from '../../../offload/index.js';
 import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
-import { isInGroup, isPod, toApp } from '../../../spec/marathon/index.js';
-import { checkUnlocked, commit, deployedFor, deploymentAnswer } from './changes.js';
+import { isInGroup, isPod } from '../../../spec/marathon/index.js';
+import { checkUnlocked, commit, createdAnswer, deployedFor, deploymentAnswer } from './changes.js';
 import { LazyList } from './long-json.js';
 import { Refusal, type Answer, type Entry, type MarathonRequest, type Sort } from './request.js';
 import { labelSelector } from './selectors.js';
 import { NEW_APP, SPLIT_APPS, UPDATE_APP, currentOf, type AppText } from './translate.js';
-import { appInfoOf, embedsOf, timestamp, versionOf, versionTimes } from './views.js';
+import { appInfoOf, appOf, embedsOf, timestamp, versionOf, versionTimes } from './views.js';
 
 async function infoMaker(
   request: MarathonRequest,
@@ -52,8 +52,10 @@ export async function createApp(request: MarathonRequest): Promise<Answer> {
     throw new Refusal(409, `An app with id [/${spec.name}] already exists.`);
   const deployed = await commit(request, known, [spec]);
   const app = await infoOf(request, spec.name);
-  const answer = deploymentAnswer(deployed, 201, { ...app, deployments: [{ id: deployed.deploymentId }] });
-  return { ...answer, headers: { ...answer.headers, location: `/v2/apps/${spec.name}` } };
+  return createdAnswer(deployed, `apps/${spec.name}`, {
+    ...app,
+    deployments: [{ id: deployed.deploymentId }],
+  });
 }
 
 /** The versions of a service by their times, newest first. Scaling gives the current one a later time too. */
@@ -105,10 +107,10 @@ export function updateApp(isPatch: boolean) {
   return async (request: MarathonRequest, name: string): Promise<Answer> => {
     const known = await request.all();
     const specs = await updated(request, known, [{ name, text: request.text }], isPatch);
-    return deploymentAnswer(
-      await commit(request, known, specs),
-      known.some((one) => one.name === name) ? 200 : 201,
-    );
+    const deployed = await commit(request, known, specs);
+    return known.some((one) => one.name === name)
+      ? deploymentAnswer(deployed)
+      : createdAnswer(deployed, `apps/${name}`);
   };
 }
 
@@ -143,6 +145,6 @@ export async function showAppVersion(
   const entry = await request.get(name, 'App');
   const spec = await specAt(request, entry, 'App', version);
   return {
-    body: { ...toApp(spec, spec.instances === 'per-agent' ? entry.desired : spec.instances), version },
+    body: { ...appOf(entry, spec, spec.instances === 'per-agent' ? entry.desired : spec.instances), version },
   };
 }

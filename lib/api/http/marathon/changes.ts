@@ -34,6 +34,12 @@ export function deploymentAnswer(deployed: Deployed, status = 200, body: unknown
   return { status, headers: { 'marathon-deployment-id': deployed.deploymentId }, body };
 }
 
+/** `path` is below `/v2`. */
+export function createdAnswer(deployed: Deployed, path: string, body: unknown = deployed): Answer {
+  const answer = deploymentAnswer(deployed, 201, body);
+  return { ...answer, headers: { ...answer.headers, location: `/v2/${path}` } };
+}
+
 /** Writes `specs` and deletes `removed`, unless one of them has changed since `known` was listed. */
 export async function applyRequestOf(
   known: readonly Entry[],

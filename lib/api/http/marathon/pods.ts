@@ -1,7 +1,7 @@
 // /v2/pods
 import { toPod } from '../../../spec/marathon/index.js';
 import { specAt, versionsOf } from './apps.js';
-import { commit, deploymentAnswer } from './changes.js';
+import { commit, createdAnswer, deploymentAnswer } from './changes.js';
 import { LazyList } from './long-json.js';
 import { podInstanceOf, podOf, podStatusOf } from './pod-views.js';
 import { Refusal, type Answer, type MarathonRequest } from './request.js';
@@ -30,7 +30,7 @@ export async function createPod(request: MarathonRequest): Promise<Answer> {
   if (known.some(({ name }) => name === spec.name))
     throw new Refusal(409, `A pod or app with id [/${spec.name}] already exists.`);
   const deployed = await commit(request, known, [spec]);
-  return deploymentAnswer(deployed, 201, podOf(await request.get(spec.name, 'Pod')));
+  return createdAnswer(deployed, `pods/${spec.name}`, podOf(await request.get(spec.name, 'Pod')));
 }
 
 export async function updatePod(request: MarathonRequest, name: string): Promise<Answer> {

@@ -6,6 +6,7 @@ import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
 import { isPod } from '../../../spec/marathon/index.js';
 import { orchestratorService, type api, type Given, type Unary } from '../../../wire/index.js';
 import type { LocalCall } from '../../local-calls.js';
+import type { EmptyGroups } from './empty-groups.js';
 
 export interface Answer {
   readonly status?: number;
@@ -68,11 +69,19 @@ export class MarathonRequest {
   readonly query: URLSearchParams;
   /** The body. Only the parser thread reads it. */
   readonly text: string;
+  readonly emptyGroups: EmptyGroups;
   private readonly local: LocalCall;
   private readonly principal: string;
 
-  constructor(local: LocalCall, principal: string, query: URLSearchParams, text: string) {
+  constructor(
+    local: LocalCall,
+    emptyGroups: EmptyGroups,
+    principal: string,
+    query: URLSearchParams,
+    text: string,
+  ) {
     this.local = local;
+    this.emptyGroups = emptyGroups;
     this.principal = principal;
     this.query = query;
     this.text = text;

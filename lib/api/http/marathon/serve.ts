@@ -6,10 +6,12 @@ import { httpStatusOf } from '../json-answers.js';
 import type { HttpSource } from '../route.js';
 import * as apps from './apps.js';
 import * as deployments from './deployments.js';
+import { EmptyGroups } from './empty-groups.js';
 import { serveEvents } from './events.js';
 import * as groups from './groups.js';
 import { piecesOf } from './long-json.js';
 import * as pods from './pods.js';
+import * as queue from './queue.js';
 import { MarathonRequest, Refusal, type Answer } from './request.js';
 import * as tasks from './tasks.js';
 
@@ -33,9 +35,17 @@ const RESOURCES: readonly (readonly [RegExp, Readonly<Record<string, Handler>>])
     { GET: apps.showApp, PUT: apps.updateApp(false), PATCH: apps.updateApp(true), DELETE: apps.deleteApp },
   ],
   [/^groups\/(?:(.+)\/)?versions$/, { GET: groups.listGroupVersions }],
+  [/^groups\/(?:(.+)\/)?versions\/(\d{4}-[^/]+)$/, { GET: groups.showGroupVersion }],
+  [/^groups\/(?:(.+)\/)?apps$/, { GET: groups.listGroupApps }],
   [
     /^groups(?:\/(.+))?$/,
-    { GET: groups.showGroup, POST: groups.createGroup, PUT: groups.updateGroup, DELETE: groups.deleteGroup },
+    {
+      GET: groups.showGroup,
+      POST: groups.createGroup,
+      PUT: groups.updateGroup,
+      PATCH: groups.patchGroup,
+      DELETE: groups.deleteGroup,
+    },
   ],
   [/^pods$/, { GET: pods.listPods, POST: pods.createPod }],
   [/^pods\/::status$/, { GET: pods.listPodStatuses }],
@@ -49,8 +59,9 @@ const RESOURCES: readonly (readonly [RegExp, Readonly<Record<string, Handler>>])
   [/^tasks\/delete$/, { POST: tasks.killTasks }],
   [/^deployments$/, { GET: deployments.listDeployments }],
   [/^deployments\/(.+)$/, { DELETE: deployments.cancelDeployment }],
-  [/^queue$/, { GET: deployments.listQueue }],
-  [/^queue\/(.+)\/delay$/, { DELETE: deployments.resetDelay }],
+  [/^queue$/, { GET: queue.listQueue }],
+  [/^queue\/(.+)\/delay$/, { DELETE: queue.resetDelay }],
+  [/^plugins$/, { GET: () => Promise.resolve({ body: { plugins: [] } }) }],
 ];
 
 function pathOf({ rest }: Exchange): string {
@@ -86,13 +97,17 @@ function refusalOf(error: unknown): Answer {
   return { status: httpStatusOf(error), body: { message } };
 }
 
-export async function serveMarathon(exchange: Exchange, { services = [] }: HttpSource): Promise<void> {
+export async function serveMarathon(
+  exchange: Exchange,
+  { services = [], replica }: HttpSource,
+): Promise<void> {
   const method = exchange.method === 'HEAD' ? 'GET' : exchange.method;
   const bytes = await exchange.readBody();
   if (bytes === null) return;
   exchange.takeTime();
   const request = new MarathonRequest(
     localCaller(services, exchange.caller),
+    new EmptyGroups(replica, exchange.access),
     exchange.access.principal.name,
     exchange.query,
     new TextDecoder().decode(bytes),

@@ -12,7 +12,10 @@ import {
   toApp,
   toPod,
   withChanges,
+  withServicePorts,
+  withoutAssignedPorts,
   withoutNulls,
+  type AssignedPorts,
   type GroupContent,
   type Translated,
 } from '../../../spec/marathon/index.js';
@@ -24,10 +27,19 @@ const MAX_IDS = 100_000;
 const MAX_GROUP_CHARACTERS = 16 << 20;
 
 /** What translation needs to know of an existing service. */
-export type Current = Pick<Entry, 'name' | 'spec_json' | 'desired'>;
+export type Current = Pick<Entry, 'name' | 'spec_json' | 'desired'> & {
+  readonly assigned: AssignedPorts | undefined;
+};
 
 export function currentOf(entry: Entry | undefined): Current | undefined {
-  return entry && { name: entry.name, spec_json: entry.spec_json, desired: entry.desired };
+  return (
+    entry && {
+      name: entry.name,
+      spec_json: entry.spec_json,
+      desired: entry.desired,
+      assigned: entry.service_ports?.assigned,
+    }
+  );
 }
 
 /** A Refusal leaves the thread as the field `answer` of an error. */
@@ -99,8 +111,12 @@ function updatedApp(
   if (current === undefined) return fromApp(update, group);
   const spec = decodeSpec(current.spec_json) as ServiceSpec;
   if (sortOf({ spec }) === 'Pod') throw new Refusal(409, `'/${current.name}' is a pod: use /v2/pods`);
-  const shown = toApp(spec, current.desired);
-  return withChanges(spec, fromApp(shown), fromApp(partial ? overlaid(shown, update) : update, group));
+  const shown = withServicePorts(toApp(spec, current.desired), spec, current.assigned);
+  const read = (json: unknown, within = ''): Translated => {
+    const one = fromApp(json, within);
+    return one.spec === undefined ? one : { ...one, spec: withoutAssignedPorts(one.spec, current.assigned) };
+  };
+  return withChanges(spec, read(shown), read(partial ? overlaid(shown, update) : update, group));
 }
 
 export const NEW_APP = task('new-app', (text: string) => valid(fromApp(parseObject(text))));
@@ -187,6 +203,13 @@ export const SPLIT_GROUP = task(
     return { name, scaleBy, groups, apps: texts };
   },
 );
+
+/** Groups cannot enforce a role, so there is nothing to change. */
+export const GROUP_PATCH = task('group-patch', (text: string): null => {
+  if (parseObject(text)['enforceRole'] === true)
+    throw invalid([{ path: ['enforceRole'], text: 'is not supported: give each app its role' }]);
+  return null;
+});
 
 function isNamed(json: unknown): json is Record<string, unknown> & { id: string } {
   return isRecord(json) && typeof json['id'] === 'string';

@@ -1,7 +1,9 @@
 /** Apps, tasks and deployments as Marathon reports them. */
-import { toApp } from '../../../spec/marathon/index.js';
+import type { ServiceSpec } from '../../../spec/index.js';
+import { servicePortsOf, toApp, withServicePorts } from '../../../spec/marathon/index.js';
 import type { api } from '../../../wire/index.js';
 import { isLive, sortOf, type Entry, type MarathonRequest } from './request.js';
+import { taskStatsOf } from './task-stats.js';
 
 export function timestamp(ms: number): string {
   return new Date(ms).toISOString();
@@ -92,7 +94,7 @@ export function taskOf(entry: Entry, instance: api.InstanceStatus, times: Versio
     slaveId: agent_id,
     state: taskStateOf(instance),
     ports: hostPortsOf(entry, instance).map(({ port }) => port),
-    servicePorts: entry.spec.ports.flatMap(({ lb }) => lb?.port ?? []),
+    servicePorts: servicePortsOf(entry.spec, entry.service_ports?.assigned).filter((port) => port !== 0),
     ipAddresses: ipAddressesOf(instance),
     stagedAt: timestamp(launched_ms),
     startedAt: state === 'starting' ? undefined : timestamp(launched_ms),
@@ -130,11 +132,16 @@ function lastFailureOf(entry: Entry): object | undefined {
   };
 }
 
+/** `spec` may be one of the service's earlier versions. */
+export function appOf(entry: Entry, spec: ServiceSpec, instances: number): Record<string, unknown> {
+  return withServicePorts(toApp(spec, instances), spec, entry.service_ports?.assigned);
+}
+
 export function definitionOf(entry: Entry): Record<string, unknown> {
   const version = versionOf(entry);
   const lastConfigChangeAt = timestamp(entry.version_ms);
   return {
-    ...toApp(entry.spec, entry.desired),
+    ...appOf(entry, entry.spec, entry.desired),
     version,
     versionInfo: { lastScalingAt: version, lastConfigChangeAt },
   };
@@ -155,6 +162,7 @@ export function appInfoOf(entry: Entry, embeds: ReadonlySet<string>, times: Vers
       embeds.has('tasks') || withFailures
         ? entry.instances.map((one) => taskOf(entry, one, times))
         : undefined,
+    taskStats: embeds.has('taskStats') ? taskStatsOf(entry, Date.now()) : undefined,
     readinessCheckResults: embeds.has('readiness') ? readinessResultsOf(entry) : undefined,
     lastTaskFailure: embeds.has('lastTaskFailure') || withFailures ? lastFailureOf(entry) : undefined,
   };

@@ -1,0 +1,121 @@
+/** The routes that marathon-lb's labels ask for. Labels are users' text, so each value is checked as the same key of `lb` is. */
+import type { Problem } from '../../documents/index.js';
+import { HOST_NAME, URL_PATH, type PortSpec } from '../ports.js';
+import type { ServiceSpec } from '../service.js';
+import {
+  hasHaproxyLabels,
+  hasServicePorts,
+  isBareRoute,
+  servicePortsOf,
+  type AssignedPorts,
+} from './service-ports.js';
+
+interface LabelRoute {
+  readonly mode: 'http' | 'tcp';
+  /** Absent for the shared port. */
+  readonly port?: number;
+  readonly hosts: readonly string[];
+  readonly path?: string;
+  /** To HTTPS. */
+  readonly redirect?: boolean;
+}
+
+/** What a load balancer with one of `groups` does for a port. */
+interface PortRoutes {
+  readonly groups: readonly string[];
+  readonly routes: readonly LabelRoute[];
+  readonly warnings: readonly Problem[];
+}
+
+/** Of hosts times paths, for one port. */
+const MOST_ROUTES = 100;
+const MOST_WARNINGS = 10;
+const KNOWN = new Set(['GROUP', 'ENABLED', 'PORT', 'MODE', 'VHOST', 'PATH', 'REDIRECT_TO_HTTPS']);
+/** They limit who may connect, so a port is not served without them. */
+const PROTECTIONS = ['AUTH', 'BACKEND_NETWORK_ALLOWED_ACL', 'BIND_ADDR', 'BIND_OPTIONS', 'SSL_CERT'];
+
+/** One for each port; undefined where labels have no say, as for UDP or a route that only `lb` can express. */
+export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortRoutes | undefined)[] {
+  if (!hasServicePorts(spec)) return [];
+  const numbers = servicePortsOf(spec, assigned);
+  const isLabelled = hasHaproxyLabels(spec);
+  const ignored = ignoredLabels(spec);
+  return spec.ports.map((port, i) => {
+    if (port.protocol !== 'tcp' || (port.lb !== undefined && !isBareRoute(port))) return undefined;
+    // Apps on different agents may have the same host port, and do not claim it on the load balancer by that alone.
+    const own = portRoutes(spec, i, !isLabelled && isHostPort(spec, port) ? 0 : numbers[i]!);
+    return { ...own, warnings: [...own.warnings, ...ignored] };
+  });
+}
+
+/** Each warning once. */
+export function labelWarnings(spec: ServiceSpec): Problem[] {
+  return [...new Set(labelRoutes(spec).flatMap((one) => one?.warnings ?? []))];
+}
+
+function isHostPort({ network }: ServiceSpec, { lb, hostPort }: PortSpec): boolean {
+  return network === 'host' && lb === undefined && hostPort !== undefined;
+}
+
+function ignoredLabels({ labels }: ServiceSpec): Problem[] {
+  const isIgnored = (key: string): boolean => {
+    const name = /^HAPROXY_\d+_(.*)$/.exec(key)?.[1] ?? '';
+    return (
+      key.startsWith('HAPROXY_') && key !== 'HAPROXY_GROUP' && !KNOWN.has(name) && !PROTECTIONS.includes(name)
+    );
+  };
+  return Object.keys(labels)
+    .filter(isIgnored)
+    .slice(0, MOST_WARNINGS)
+    .map((key) => ({ path: ['labels', key.slice(0, 100)], text: '`tepui lb` ignores this label' }));
+}
+
+function isTrue(text: string): boolean {
+  return ['true', 't', 'yes', 'y'].includes(text.toLowerCase());
+}
+
+function listIn(text: string | undefined, separator: string | RegExp): string[] {
+  return [...new Set(text?.split(separator).map((one) => one.trim()))].filter((one) => one !== '');
+}
+
+function portRoutes({ labels }: ServiceSpec, index: number, servicePort: number): PortRoutes {
+  const keyOf = (name: string): string => `HAPROXY_${index}_${name}`;
+  const label = (name: string): string | undefined => labels[keyOf(name)];
+  const groups = listIn(label('GROUP') ?? labels['HAPROXY_GROUP'], ',');
+  const closed = (name: string, why: string): PortRoutes => ({
+    groups,
+    routes: [],
+    warnings: [
+      { path: ['labels', keyOf(name)], text: `${why}, so \`tepui lb --group\` does not serve this port` },
+    ],
+  });
+  if (!isTrue(label('ENABLED') ?? 'true')) return { groups, routes: [], warnings: [] };
+  const protection = PROTECTIONS.find((name) => label(name));
+  if (protection !== undefined) return closed(protection, 'is not supported');
+
+  const port = Number(label('PORT') ?? servicePort);
+  if (label('PORT') !== undefined && !(/^\d+$/.test(label('PORT')!) && port >= 1 && port <= 65_535))
+    return closed('PORT', 'is not a port from 1 to 65535');
+  const hosts = listIn(label('VHOST')?.toLowerCase(), ',');
+  if (!hosts.every((host) => host.length <= 253 && !host.startsWith('*') && HOST_NAME.test(host)))
+    return closed('VHOST', 'is not a list of host names such as a.example.com,b.example.com');
+  const mode = label('MODE')?.toLowerCase() ?? (hosts.length > 0 ? 'http' : 'tcp');
+  if (mode !== 'http' && mode !== 'tcp') return closed('MODE', 'is neither http nor tcp');
+  const own: LabelRoute[] = port === 0 ? [] : [{ mode, port, hosts: [] }];
+  if (hosts.length === 0) return { groups, routes: own, warnings: [] };
+  if (mode === 'tcp') {
+    const text = 'needs the mode http, so `tepui lb` serves only the service port';
+    return { groups, routes: own, warnings: [{ path: ['labels', keyOf('VHOST')], text }] };
+  }
+
+  // HAProxy's flag -i may come before the paths.
+  const given = listIn(label('PATH'), /\s+/).filter((one) => one !== '-i');
+  if (!given.every((path) => path.length <= 1024 && URL_PATH.test(path)))
+    return closed('PATH', 'is not a list of URL paths such as /api /docs');
+  const paths = given.length === 0 ? [''] : [...new Set(given.map((path) => path.replace(/\/+$/, '')))];
+  if (hosts.length * paths.length > MOST_ROUTES)
+    return closed('VHOST', `makes more than ${MOST_ROUTES} pairs of a host and a path`);
+  const redirect = isTrue(label('REDIRECT_TO_HTTPS') ?? '');
+  const shared = paths.map((path): LabelRoute => ({ mode, hosts, path, redirect }));
+  return { groups, routes: [...own, ...shared], warnings: [] };
+}
