@@ -7,16 +7,11 @@ import { checkSpec } from '../parse.js';
 import { durationOf } from '../schedules/iso-schedule.js';
 import { scheduleFault } from '../schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from '../schedules/time-zones.js';
+import { chronosContainer, containerFields } from './container.js';
 import { OWNER, OWNER_NAME } from './environment.js';
 import { JAVA_ZONES } from './java-zones.js';
 import { keptAnnotations, keptFields, covers } from './kept-fields.js';
-import {
-  CHRONOS_FIELDS,
-  parseChronosJob,
-  unknownKeys,
-  type ChronosContainer,
-  type ChronosJob,
-} from './schema.js';
+import { CHRONOS_FIELDS, parseChronosJob, unknownKeys, refuse, type ChronosJob } from './schema.js';
 
 /** Chronos's defaults. */
 const DEFAULTS = { cpus: 0.1, mem: 128, disk: 256, retryDelay: 60 };
@@ -105,7 +100,6 @@ function specFields(job: ChronosJob, warnings: Problem[]): JobInput {
     annotations: { [OWNER]: job.owner, ...(job.ownerName === '' ? {} : { [OWNER_NAME]: job.ownerName }) },
     ...triggerOf(job),
     ...(isRemote ? { command: shellLine([`./${path.posix.basename(job.command)}`]) } : commandOf(job)),
-    ...(job.container === undefined ? {} : containerOf(job.container, warnings)),
     ...(job.runAsUser === '' ? {} : { user: job.runAsUser }),
     ...(job.role === '' ? {} : { role: job.role }),
     ...(job.maxCompletionTime === 0 ? {} : { timeLimit: job.maxCompletionTime }),
@@ -126,11 +120,7 @@ function specFields(job: ChronosJob, warnings: Problem[]): JobInput {
       value,
     })),
   };
-  return fields;
-}
-
-function refuse(field: string, why: string): never {
-  throw new TepuiError('INVALID_ARGUMENT', `${field}: ${why}`);
+  return job.container === undefined ? fields : containerFields(fields, job, job.container, warnings);
 }
 
 function triggerOf({ schedule, scheduleTimeZone, parents, epsilon }: ChronosJob): Partial<JobInput> {
@@ -168,33 +158,6 @@ function commandOf({ command, shell, arguments: args, container }: ChronosJob): 
   return { command: [command, ...args.slice(Number(repeated))] };
 }
 
-function containerOf(container: ChronosContainer, warnings: Problem[]): Partial<JobInput> {
-  const { labels = [], portMappings = [] } = container.networkInfos[0] ?? {};
-  if (labels.length > 0)
-    warnings.push({
-      path: ['container', 'networkInfos', 0, 'labels'],
-      text: 'are kept, but not passed to the CNI plugin',
-    });
-  const named = container.networkInfos[0]?.name ?? container.networkName;
-  if (container.network === 'USER' && named === undefined)
-    refuse('container.network', 'USER needs networkInfos');
-  return {
-    image: container.image,
-    pull: container.forcePullImage ? 'always' : 'missing',
-    network: named ?? container.network.toLowerCase(),
-    ports: portMappings.map(({ hostPort, containerPort, protocol = 'tcp' }, i) => ({
-      name: `port${i}`,
-      ...(hostPort > 0 && { hostPort }),
-      ...(containerPort > 0 && { containerPort }),
-      protocol: protocol.toLowerCase() as 'tcp' | 'udp',
-    })),
-    mounts: container.volumes.map(({ hostPath, containerPath, mode }, i) => {
-      if (hostPath === '') refuse(`container.volumes.${i}.hostPath`, 'is required');
-      return { source: hostPath, path: containerPath, readOnly: mode === 'RO' };
-    }),
-  };
-}
-
 /** A listing has each file in both `uris` and `fetch`. */
 function urisOf({ uris, fetch }: ChronosJob): NonNullable<JobInput['uris']> {
   const plain = uris.filter((uri) => !fetch.some((one) => one.uri === uri));
@@ -222,8 +185,10 @@ export function toChronos(spec: JobSpec): Partial<ChronosJob> {
 function describes(json: object, spec: JobSpec): boolean {
   try {
     const input = specFields(parseChronosJob(json), []);
-    const optional = ['command', 'args', 'image', 'schedule'] as const;
-    return covers(spec, input) && optional.every((key) => key in input === (spec[key] !== undefined));
+    const optional = ['command', 'args', 'image', 'schedule', 'user'] as const;
+    return (
+      covers(spec, input) && optional.every((key) => (input[key] !== undefined) === (spec[key] !== undefined))
+    );
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
     return false;
@@ -271,27 +236,5 @@ function listedFields(spec: JobSpec): Partial<ChronosJob> {
       value,
     ]),
     ...(spec.image === undefined ? {} : { container: chronosContainer(spec, spec.image) }),
-  };
-}
-
-function chronosContainer({ network, pull, mounts, ports }: JobSpec, image: string): ChronosContainer {
-  const isNamed = network !== 'host' && network !== 'bridge';
-  const portMappings = ports.map(({ hostPort = 0, containerPort = 0, protocol }) => ({
-    hostPort,
-    containerPort,
-    protocol,
-  }));
-  return {
-    type: 'DOCKER',
-    image,
-    network: isNamed ? 'USER' : network.toUpperCase(),
-    networkInfos: isNamed ? [{ name: network, labels: [], portMappings }] : [],
-    volumes: mounts.map(({ source, path, readOnly }) => ({
-      hostPath: source,
-      containerPath: path,
-      mode: readOnly ? 'RO' : 'RW',
-    })),
-    forcePullImage: pull === 'always',
-    parameters: [],
   };
 }

@@ -18,6 +18,7 @@ const RESPELT: ReadonlySet<string> = new Set<keyof ChronosJob>([
   'fetch',
   'environmentVariables',
   'container',
+  'runAsUser',
 ]);
 
 const WITHOUT_EFFECT: ReadonlySet<string> = new Set<keyof ChronosJob>([

@@ -236,3 +236,7 @@ export function parseChronosJob(json: unknown): ChronosJob {
   const problems = problemsOf(result.error.issues.slice(0, 20), shapeOf(job)).slice(0, 20);
   throw new TepuiError('INVALID_ARGUMENT', problems.map(keyed).join('; '));
 }
+
+export function refuse(field: string, why: string): never {
+  throw new TepuiError('INVALID_ARGUMENT', `${field}: ${why}`);
+}

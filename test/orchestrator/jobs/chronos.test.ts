@@ -190,6 +190,37 @@ describe("Chronos's JSON", () => {
     }
   });
 
+  it("a container's parameters become keys of the spec, and read back", () => {
+    const parameters = Object.entries({
+      'cap-add': 'NET_BIND_SERVICE',
+      ulimit: 'nofile=1024:2048',
+      'shm-size': '65536k',
+      env: 'A=1',
+      volume: '/srv:/data:ro',
+      user: '1000',
+      'log-driver': 'syslog',
+    }).map(([key, value]) => ({ key, value }));
+    const job = { ...SMALL, runAsUser: 'root', container: { image: 'debian', parameters } };
+    const spec = specOf(job);
+    assertHas(spec, {
+      capAdd: ['NET_BIND_SERVICE'],
+      ulimits: { nofile: { soft: 1024, hard: 2048 } },
+      shmSize: 64,
+      env: { A: '1' },
+      mounts: [{ source: '/srv', path: '/data', readOnly: true, noCopy: false }],
+      imageUser: '1000',
+    });
+    assert.ok(covers(toChronos(spec), job), JSON.stringify(toChronos(spec)));
+    assert.deepEqual(specOf(toChronos(spec)), spec);
+    assert.match(translateChronos(job).warnings[0]!.text, /"log-driver" has no effect/);
+    const container = { image: 'debian', parameters: [{ key: 'entrypoint', value: '/start' }] };
+    assert.deepEqual(specOf({ ...SMALL, command: '', arguments: ['-v'], container }).command, [
+      '/start',
+      '-v',
+    ]);
+    assert.throws(() => specOf({ ...SMALL, container }), /"entrypoint" does not go with a shell/);
+  });
+
   it('a command that is a URL is fetched and run', () => {
     const { command, uris } = specOf({ ...SMALL, command: 'https://example.com/bin/run.sh' });
     assert.deepEqual(
@@ -204,6 +235,7 @@ describe("Chronos's JSON", () => {
       [{ schedule: null, shedule: 'x' }, /schedule: is missing.*"shedule"/],
       [{ schedule: '' }, /either a schedule or parents/],
       [{ notes: JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`) as unknown }, /nested more than 32/],
+      [{ container: { image: 'x', parameters: [{ key: 'pid', value: 'host' }] } }, /parameters\.0: "pid"/],
       [{ cpus: 'many' }, /cpus: /],
       [{ constraints: [['rack', 'UNIQUE', '']] }, /constraints\.0\.1: /],
       [{ parents: ['a'] }, /either a schedule or parents/],
