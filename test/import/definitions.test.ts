@@ -117,6 +117,16 @@ describe('tepui import marathon and chronos, from files', () => {
     assert.match(text, /^11 read: 2 ok, 0 with a warning, 3 blocked by a dependency, 6 refused\.$/m);
   });
 
+  it('a group with enforceRole gives its role to the apps that name none', async () => {
+    await importReport(
+      'marathon',
+      write({ id: '/shop', enforceRole: true, apps: [app('web')] }),
+      '--out',
+      out,
+    );
+    assert.equal(written()['shop/web']!.role, 'shop');
+  });
+
   it('lists the secrets to store, and warns that the data of volumes stays behind', async () => {
     const volumes = [{ containerPath: 'data', mode: 'RW', persistent: { size: 10 } }];
     const secret = { env: { PW: { secret: 's' } }, secrets: { s: { source: '/db/password' } } };

@@ -7,6 +7,7 @@ import type { Server } from './download.js';
 
 const MAX_DEPTH = 100;
 const LISTS = ['apps', 'pods', 'groups'] as const;
+const APP_KEYS = ['cmd', 'args', 'container'];
 const VOLUME_WARNING =
   'the data in its persistent volumes does not move: the instances start with empty ones. Copy it with `tepui volumes import`';
 
@@ -37,6 +38,8 @@ class Finder {
   readonly faults: Definition[] = [];
   /** By the name of the group. */
   readonly dependencies: Map<string, string[]> = new Map();
+  /** The groups with `enforceRole`, whose name is the default role of their apps. */
+  readonly enforcing: Set<string> = new Set();
 
   /** `list` is the key of the list that has it. */
   visit(json: unknown, at: Pick<Found, 'group' | 'source' | 'place'>, list = '', depth = 0): void {
@@ -51,7 +54,8 @@ class Finder {
     if (isRecord(app) && !('id' in json)) return below('.app', app, 'apps');
     if (isRecord(spec) && 'containers' in spec) return below('.spec', spec, 'pods');
     if (list === 'pods' || 'containers' in json) return void this.found.push({ ...at, json, kind: 'pod' });
-    const isGroup = list === 'groups' || (list === '' && LISTS.some((key) => Array.isArray(json[key])));
+    const hasLists = LISTS.some((key) => Array.isArray(json[key]));
+    const isGroup = list === 'groups' || (list === '' && hasLists && !APP_KEYS.some((key) => key in json));
     if (!isGroup) {
       if (list === '' && !('id' in json))
         return refuse(
@@ -66,6 +70,7 @@ class Finder {
     if (!Array.isArray(dependencies) || !dependencies.every((one) => typeof one === 'string'))
       return refuse("a group's dependencies must be a list of ids");
     const name = resolveId(id, at.group);
+    if (json['enforceRole'] === true) this.enforcing.add(name);
     const known = this.dependencies.get(name) ?? [];
     this.dependencies.set(name, [...known, ...dependencies.map((one) => resolveId(one, name))]);
     for (const key of LISTS) below(`.${key}`, json[key] ?? [], key, name);
@@ -96,11 +101,13 @@ export function marathonDefinitions(exports: readonly Export[]): Definition[] {
 function translate({ json, kind, group, source, place }: Found, finder: Finder): Definition {
   const name = typeof json['id'] === 'string' ? resolveId(json['id'], group) : undefined;
   const identity = { id: name === undefined ? source + place : `/${name}`, kind, source, name };
+  const role = name?.split('/').slice(0, -1)[0] ?? '';
+  const whole = role !== '' && finder.enforcing.has(role) ? { role, ...json } : json;
   try {
     const own =
       kind === 'pod'
-        ? fromPod(name === undefined ? json : { ...json, id: `/${name}` })
-        : fromApp(json, group);
+        ? fromPod(name === undefined ? whole : { ...whole, id: `/${name}` })
+        : fromApp(whole, group);
     const dependencies = kind === 'pod' ? [] : finder.inherited(name ?? '');
     const { spec, problems = [] } = fromGroupApp({ json, group, at: [], dependencies }, own);
     const warnings = (own.warnings ?? []).map(keyed);
