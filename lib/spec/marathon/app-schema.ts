@@ -3,6 +3,8 @@ import { MOST_EXTRA_CHECKS } from '../checks.js';
 import * as common from './common.js';
 import { ignored, labels, reported, unsupported } from './common.js';
 import { REPORTED } from './written.js';
+import { networkNames, networks } from './networks.js';
+import { killSelection, linuxInfo, pullConfig } from './without-effect.js';
 
 const anyPort = z.int().min(0).max(65_535);
 const protocol = z.enum(['tcp', 'udp', 'udp,tcp']).default('tcp');
@@ -16,7 +18,7 @@ const portMappings = z
       name: z.string().optional(),
       protocol,
       labels,
-      networkNames: common.networkNames,
+      networkNames,
     }),
   )
   .optional();
@@ -34,7 +36,7 @@ const container = z.looseObject({
       credential: unsupported(
         "Marathon refuses it too. Put the registry's credentials into the agents' configuration",
       ),
-      pullConfig: common.pullConfig,
+      pullConfig,
     })
     .optional(),
   volumes: z
@@ -61,7 +63,7 @@ const container = z.looseObject({
     )
     .default([]),
   portMappings,
-  linuxInfo: common.linuxInfo,
+  linuxInfo,
 });
 
 const healthCheck = z.looseObject({
@@ -107,7 +109,7 @@ export const appSchema = z.looseObject({
   fetch: common.artifacts,
   uris: z.array(z.string()).default([]),
   container: container.optional(),
-  networks: common.networks,
+  networks,
   portDefinitions: z
     .array(z.looseObject({ port: anyPort.default(0), name: z.string().optional(), protocol, labels }))
     .optional(),
@@ -132,7 +134,7 @@ export const appSchema = z.looseObject({
       relaunchEscalationTimeoutSeconds: z.int().optional(),
     })
     .optional(),
-  killSelection: common.killSelection,
+  killSelection,
   executor: unsupported('services have no custom executors. Write cmd or args', '', '//cmd').default(''),
   executorResources: common.executorResources,
   check: ignored,

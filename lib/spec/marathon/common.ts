@@ -3,10 +3,8 @@ import path from 'node:path';
 import { z } from 'zod';
 import type { KeyPath } from '../../documents/index.js';
 import { canonicalJson } from '../canonical.js';
-import { CLUSTER_NETWORK } from '../names.js';
 import { defaultRole, type Refuse } from '../workload.js';
 import { isEmpty } from './reading.js';
-import type { Json } from './written.js';
 
 export interface Notes {
   readonly refuse: Refuse;
@@ -64,65 +62,6 @@ export const resourceLimits = z.looseObject({ cpus: limit, mem: limit }).optiona
 
 export function limitsOf(limits: z.output<typeof resourceLimits>): object {
   return { cpus: limits?.cpus, mem: limits?.mem };
-}
-
-export const networks = z
-  .array(
-    z.looseObject({
-      name: z.string().optional(),
-      mode: z.enum(['host', 'container', 'container/bridge']).default('container'),
-      labels,
-    }),
-  )
-  .max(1, 'more than one network is not supported')
-  .default([]);
-
-export type Network = z.output<typeof networks>[number];
-
-/** DC/OS's overlay network, and its default for a container network. */
-const OVERLAY = 'dcos';
-
-export function networkOf([network]: readonly Network[], { warn }: Notes): string {
-  if (network === undefined) return 'host';
-  const { mode, name = OVERLAY } = network;
-  if (!isEmpty(network.labels)) warn(['networks', 0, 'labels'], 'have no effect: no CNI plugin gets them');
-  if (mode !== 'container') return mode.replace('container/', '');
-  if (name !== OVERLAY) return name;
-  warn(
-    ['networks', 0],
-    'becomes the cluster network, which must be turned on. It admits only tasks of the same role, and publishes only a fixed hostPort',
-  );
-  return CLUSTER_NETWORK;
-}
-
-export const networkNames = z.array(z.string()).optional();
-
-export function checkPortLabels(all: Readonly<Record<string, string>>, at: KeyPath, { warn }: Notes): void {
-  const vip = Object.keys(all).find((key) => /^VIP_?\d*$/i.test(key));
-  if (vip !== undefined)
-    warn(
-      [...at, 'labels', vip],
-      "is only a label: DC/OS's virtual address does not exist. Clients use the service's DNS name",
-    );
-}
-
-/** A port of a spec has one protocol. The twins go last, so that each `$PORTn` stays what it is in Marathon. */
-export function udpTwins<
-  Port extends { name: string; hostPort: number | undefined; containerPort?: number | undefined },
->(both: readonly (readonly [Port, KeyPath])[], network: string, { refuse, warn }: Notes): object[] {
-  return both.flatMap(([{ name, hostPort, containerPort }, at]) => {
-    const twin = { name: `${name}-udp`, protocol: 'udp', hostPort, containerPort };
-    if (hostPort !== undefined) return twin;
-    if (network === 'host') warn(at, 'is open for both, but discovery lists it only for TCP');
-    else if (containerPort === undefined)
-      refuse(at, 'needs a containerPort or a hostPort for both TCP and UDP');
-    else
-      warn(
-        at,
-        `becomes two ports with different host ports; that for UDP is ${twin.name}. Set hostPort to have one`,
-      );
-    return network === 'host' ? [] : twin;
-  });
 }
 
 export const upgrade = z
@@ -199,88 +138,6 @@ export function timingOf(check: z.output<z.ZodObject<typeof checkTiming>>): obje
     timeout: check.timeoutSeconds || DAY_SECONDS,
     delay: check.delaySeconds,
   };
-}
-
-export const killSelection = z.enum(['YOUNGEST_FIRST', 'OLDEST_FIRST']).default('YOUNGEST_FIRST');
-export const pullConfig = z.looseObject({ secret: z.string() }).optional();
-
-export function checkPullConfig(
-  config: z.output<typeof pullConfig>,
-  defined: z.output<typeof secrets>,
-  at: KeyPath,
-  notes: Notes,
-): void {
-  if (config === undefined) return;
-  if (!Object.hasOwn(defined, config.secret))
-    notes.refuse([...at, 'pullConfig', 'secret'], 'is not defined under secrets');
-  notes.warn(
-    [...at, 'pullConfig'],
-    'has no effect: agents pull images with the credentials of their own configuration',
-  );
-}
-
-export const linuxInfo = z
-  .looseObject({
-    seccomp: z
-      .looseObject({ profileName: z.string().optional(), unconfined: z.boolean().optional() })
-      .optional(),
-    ipcInfo: z
-      .looseObject({ mode: z.enum(['PRIVATE', 'SHARE_PARENT']), shmSize: z.number().optional() })
-      .optional(),
-  })
-  .optional();
-
-/** Returns the spec's `shmSize`. */
-export function readLinuxInfo(
-  info: z.output<typeof linuxInfo>,
-  hasImage: boolean,
-  at: KeyPath,
-  { refuse, warn }: Notes,
-): number | undefined {
-  const { seccomp, ipcInfo } = info ?? {};
-  if (seccomp?.profileName !== undefined || (hasImage && seccomp?.unconfined === true))
-    warn(
-      [...at, 'linuxInfo', 'seccomp'],
-      "has no effect: a container with an image has Tepui's seccomp profile unless it is privileged, and any other task has none",
-    );
-  if (ipcInfo?.mode === 'SHARE_PARENT')
-    refuse(
-      [...at, 'linuxInfo', 'ipcInfo', 'mode'],
-      'SHARE_PARENT is not supported: a container cannot share its IPC namespace',
-    );
-  else if (ipcInfo !== undefined && !hasImage)
-    warn([...at, 'linuxInfo', 'ipcInfo'], 'has no effect except on a container with an image');
-  return hasImage ? ipcInfo?.shmSize : undefined;
-}
-
-const DEFAULT_EXECUTOR: Json = { cpus: 0.1, mem: 32, disk: 10 };
-
-/** The fields that apps and pods have in different places, and that have no effect. */
-export function warnOfIgnored(
-  section: {
-    check?: Json | undefined;
-    tty?: boolean | undefined;
-    killSelection?: string;
-    executorResources?: Json | undefined;
-  },
-  at: KeyPath,
-  { warn }: Notes,
-): void {
-  if (!isEmpty(section.check))
-    warn(
-      [...at, 'check'],
-      'is not run, so tasks have no result of it. In Marathon too, only a health check replaces a task',
-    );
-  if (section.tty === true) warn([...at, 'tty'], 'has no effect: the task has no terminal');
-  if (section.killSelection === 'OLDEST_FIRST')
-    warn(
-      [...at, 'killSelection'],
-      'has no effect: it does not decide which instances stop when the service is scaled down',
-    );
-  if (
-    Object.entries(section.executorResources ?? {}).some(([key, amount]) => amount !== DEFAULT_EXECUTOR[key])
-  )
-    warn([...at, 'executorResources'], 'have no effect: the agent runs the task itself');
 }
 
 /** Mesos's default. */

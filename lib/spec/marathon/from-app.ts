@@ -8,6 +8,8 @@ import { MARATHON_ANNOTATION } from './environment.js';
 import { normalizeApp } from './normalize-app.js';
 import { plainApp } from './to-marathon.js';
 import { translate, type FieldNames, type Translated } from './translate.js';
+import { checkPortLabels, networkOf, udpTwins } from './networks.js';
+import { checkPullConfig, readLinuxInfo, warnOfIgnored } from './without-effect.js';
 
 const PARAMETERS = ['container', 'docker', 'parameters'];
 
@@ -78,7 +80,7 @@ function portsOf(app: App, network: string, notes: Notes): { ports: Port[]; twin
   const ports = given.map(
     ({ name, protocol: all, labels, hostPort, containerPort, servicePort }, i): Port => {
       const protocol = all === 'udp' ? all : 'tcp';
-      common.checkPortLabels(labels, [...at, i], notes);
+      checkPortLabels(labels, [...at, i], notes);
       return {
         name: name ?? `port${i}`,
         protocol,
@@ -92,7 +94,7 @@ function portsOf(app: App, network: string, notes: Notes): { ports: Port[]; twin
   const both = ports.flatMap((port, i) =>
     given[i]!.protocol === 'udp,tcp' ? [[port, [...at, i, 'protocol']] as const] : [],
   );
-  return { ports, twins: common.udpTwins(both, network, notes) };
+  return { ports, twins: udpTwins(both, network, notes) };
 }
 
 function processOf(app: App, { keys, entrypoint }: DockerOptions, notes: Notes): object {
@@ -100,7 +102,7 @@ function processOf(app: App, { keys, entrypoint }: DockerOptions, notes: Notes):
   const { refuse, warn } = notes;
   const docker = container?.docker;
   const args = app.args.length > 0 ? app.args : undefined;
-  const shmSize = common.readLinuxInfo(container?.linuxInfo, docker !== undefined, ['container'], notes);
+  const shmSize = readLinuxInfo(container?.linuxInfo, docker !== undefined, ['container'], notes);
   const user = app.user || undefined;
   if (cmd !== undefined && args !== undefined) refuse(['args'], 'do not go with cmd: remove one');
   if (docker === undefined) {
@@ -114,7 +116,7 @@ function processOf(app: App, { keys, entrypoint }: DockerOptions, notes: Notes):
     refuse(['container', 'docker', 'pullConfig'], 'needs type MESOS, as in Marathon');
   if (entrypoint !== undefined && cmd !== undefined)
     refuse(PARAMETERS, '"entrypoint" does not go with cmd: write args');
-  common.checkPullConfig(docker.pullConfig, app.secrets, ['container', 'docker'], notes);
+  checkPullConfig(docker.pullConfig, app.secrets, ['container', 'docker'], notes);
   const hasImageUser = keys['imageUser'] !== undefined;
   if (hasImageUser && user !== undefined) warn(['user'], 'has no effect beside the parameter "user"');
   return {
@@ -159,11 +161,11 @@ function storageOf(app: App, options: DockerOptions, notes: Notes): object {
 const LEAST_MEM = 32;
 
 function build(app: App, notes: Notes): object {
-  const network = common.networkOf(app.networks, notes);
+  const network = networkOf(app.networks, notes);
   const { ports, twins } = portsOf(app, network, notes);
   const options = readParameters(app.container?.docker?.parameters ?? [], network, PARAMETERS, notes);
   const { instances, cpus, mem, disk, gpus, labels } = app;
-  common.warnOfIgnored(app, [], notes);
+  warnOfIgnored(app, [], notes);
   if (app.storeUrls?.length)
     notes.warn(['storeUrls'], 'have no effect, as in Marathon 1.5 and later: use fetch');
   if (mem === 0) notes.warn(['mem'], `is 0, so ${LEAST_MEM} MB are set aside`);

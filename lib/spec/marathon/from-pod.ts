@@ -7,6 +7,8 @@ import { podSchema, type Pod } from './pod-schema.js';
 import { isEmpty } from './reading.js';
 import { plainPod } from './to-marathon.js';
 import { translate, type FieldNames, type Translated } from './translate.js';
+import { checkPortLabels, networkOf, udpTwins } from './networks.js';
+import { checkPullConfig, readLinuxInfo, warnOfIgnored } from './without-effect.js';
 
 /** Marathon has pods of one container too. */
 export function isPod(spec: ServiceSpec): boolean {
@@ -82,8 +84,8 @@ function containerOf(pod: Pod, one: Container, index: number, notes: Notes): obj
   const { cpus, mem, disk, gpus } = one.resources;
   const keepsEntrypoint = image !== undefined && argv !== undefined && exec?.overrideEntrypoint !== true;
   if (exec === undefined && image === undefined) notes.refuse(at, 'needs exec or an image');
-  common.warnOfIgnored({ check: one.check, tty: one.tty }, at, notes);
-  common.checkPullConfig(image?.pullConfig, pod.secrets, [...at, 'image'], notes);
+  warnOfIgnored({ check: one.check, tty: one.tty }, at, notes);
+  checkPullConfig(image?.pullConfig, pod.secrets, [...at, 'image'], notes);
   if (!isEmpty(one.labels))
     notes.warn([...at, 'labels'], "have no effect: tasks carry only the pod's labels");
   if (!isEmpty(image?.labels)) notes.warn([...at, 'image', 'labels'], 'have no effect');
@@ -104,7 +106,7 @@ function containerOf(pod: Pod, one: Container, index: number, notes: Notes): obj
     pull: image?.forcePull === true ? 'always' : 'missing',
     user: one.user ?? pod.user,
     limits: common.limitsOf(one.resourceLimits),
-    shmSize: common.readLinuxInfo(one.linuxInfo, image !== undefined, at, notes),
+    shmSize: readLinuxInfo(one.linuxInfo, image !== undefined, at, notes),
     uris: common.urisOf(one.artifacts, [...at, 'artifacts'], notes),
     health: healthOf(one.healthCheck),
     stopGrace: one.lifecycle.killGracePeriodSeconds,
@@ -123,14 +125,14 @@ function portsOf({ containers }: Pod, network: string, notes: Notes): object[] {
         hostPort: hostPort || undefined,
         protocol: isUdp.includes(true) && !isUdp.includes(false) ? 'udp' : 'tcp',
       };
-      common.checkPortLabels(labels, at, notes);
+      checkPortLabels(labels, at, notes);
       return { port, at, hasBoth: isUdp.includes(true) && isUdp.includes(false) };
     }),
   );
   const both = all
     .filter(({ hasBoth }) => hasBoth)
     .map(({ port, at }) => [port, [...at, 'protocol']] as const);
-  return [...all.map(({ port }) => port), ...common.udpTwins(both, network, notes)];
+  return [...all.map(({ port }) => port), ...udpTwins(both, network, notes)];
 }
 
 /** As Marathon's PodNormalization. */
@@ -157,10 +159,10 @@ function build(pod: Pod, notes: Notes): object {
   const owners = others.flatMap(({ name, endpoints }) =>
     endpoints.map((one) => [endpointAnnotation(one.name), name]),
   );
-  const network = common.networkOf(pod.networks, notes);
-  common.warnOfIgnored({ executorResources: pod.executorResources }, [], notes);
-  common.warnOfIgnored({ killSelection: pod.scheduling.killSelection }, ['scheduling'], notes);
-  common.readLinuxInfo(pod.linuxInfo, false, [], notes);
+  const network = networkOf(pod.networks, notes);
+  warnOfIgnored({ executorResources: pod.executorResources }, [], notes);
+  warnOfIgnored({ killSelection: pod.scheduling.killSelection }, ['scheduling'], notes);
+  readLinuxInfo(pod.linuxInfo, false, [], notes);
   if (pod.legacySharedCgroups === true)
     notes.warn(['legacySharedCgroups'], 'has no effect: each container has its own limits');
   return {

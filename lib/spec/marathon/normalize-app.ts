@@ -1,6 +1,7 @@
 /** Rewrites an app's older fields and fills in the defaults that depend on others, as Marathon's AppNormalization does. */
 import type { App } from './app-schema.js';
-import { resolveId, type Network, type Notes } from './common.js';
+import { resolveId, type Notes } from './common.js';
+import type { Network } from './networks.js';
 
 type Container = NonNullable<App['container']>;
 type Mapping = NonNullable<Container['portMappings']>[number];

@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import * as common from './common.js';
 import { ignored, labels, reported } from './common.js';
+import { networkNames, networks } from './networks.js';
+import { killSelection, linuxInfo, pullConfig } from './without-effect.js';
 
 const command = z
   .looseObject({ shell: z.string().optional(), argv: z.array(z.string()).optional() })
@@ -43,7 +45,7 @@ const container = z.looseObject({
         hostPort: z.int().optional(),
         protocol: z.array(z.string()).default(['tcp']),
         labels,
-        networkNames: common.networkNames,
+        networkNames,
       }),
     )
     .default([]),
@@ -52,7 +54,7 @@ const container = z.looseObject({
       kind: z.literal('DOCKER'),
       id: z.string(),
       forcePull: z.boolean().default(false),
-      pullConfig: common.pullConfig,
+      pullConfig,
       labels,
     })
     .optional(),
@@ -68,7 +70,7 @@ const container = z.looseObject({
     .prefault({}),
   labels,
   check: ignored,
-  linuxInfo: common.linuxInfo,
+  linuxInfo,
   tty: z.boolean().optional(),
 });
 
@@ -89,7 +91,7 @@ const scheduling = z.looseObject({
       acceptedResourceRoles: z.array(z.string()).default([]),
     })
     .prefault({}),
-  killSelection: common.killSelection,
+  killSelection,
   unreachableStrategy: common.unreachableStrategy,
 });
 
@@ -111,7 +113,7 @@ export const podSchema = z.looseObject({
       }),
     )
     .default([]),
-  networks: common.networks,
+  networks,
   scaling: z
     .looseObject({
       kind: z.literal('fixed').default('fixed'),
@@ -120,7 +122,7 @@ export const podSchema = z.looseObject({
     .prefault({}),
   scheduling: scheduling.prefault({}),
   executorResources: common.executorResources,
-  linuxInfo: common.linuxInfo,
+  linuxInfo,
   legacySharedCgroups: z.boolean().optional(),
   version: reported,
 });

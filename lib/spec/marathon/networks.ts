@@ -1,0 +1,66 @@
+/** The networks and ports of apps and pods. */
+import { z } from 'zod';
+import type { KeyPath } from '../../documents/index.js';
+import { CLUSTER_NETWORK } from '../names.js';
+import { labels, type Notes } from './common.js';
+import { isEmpty } from './reading.js';
+
+export const networks = z
+  .array(
+    z.looseObject({
+      name: z.string().optional(),
+      mode: z.enum(['host', 'container', 'container/bridge']).default('container'),
+      labels,
+    }),
+  )
+  .max(1, 'more than one network is not supported')
+  .default([]);
+
+export type Network = z.output<typeof networks>[number];
+
+/** DC/OS's overlay network, and its default for a container network. */
+const OVERLAY = 'dcos';
+
+export function networkOf([network]: readonly Network[], { warn }: Notes): string {
+  if (network === undefined) return 'host';
+  const { mode, name = OVERLAY } = network;
+  if (!isEmpty(network.labels)) warn(['networks', 0, 'labels'], 'have no effect: no CNI plugin gets them');
+  if (mode !== 'container') return mode.replace('container/', '');
+  if (name !== OVERLAY) return name;
+  warn(
+    ['networks', 0],
+    'becomes the cluster network, which must be turned on. It admits only tasks of the same role, and publishes only a fixed hostPort',
+  );
+  return CLUSTER_NETWORK;
+}
+
+export const networkNames = z.array(z.string()).optional();
+
+export function checkPortLabels(all: Readonly<Record<string, string>>, at: KeyPath, { warn }: Notes): void {
+  const vip = Object.keys(all).find((key) => /^VIP_?\d*$/i.test(key));
+  if (vip !== undefined)
+    warn(
+      [...at, 'labels', vip],
+      "is only a label: DC/OS's virtual address does not exist. Clients use the service's DNS name",
+    );
+}
+
+/** A port of a spec has one protocol. The twins go last, so that each `$PORTn` stays what it is in Marathon. */
+export function udpTwins<
+  Port extends { name: string; hostPort: number | undefined; containerPort?: number | undefined },
+>(both: readonly (readonly [Port, KeyPath])[], network: string, { refuse, warn }: Notes): object[] {
+  return both.flatMap(([{ name, hostPort, containerPort }, at]) => {
+    const twin = { name: `${name}-udp`, protocol: 'udp', hostPort, containerPort };
+    if (hostPort !== undefined) return twin;
+    if (network === 'host') warn(at, 'is open for both, but discovery lists it only for TCP');
+    else if (containerPort === undefined)
+      refuse(at, 'needs a containerPort or a hostPort for both TCP and UDP');
+    else
+      warn(
+        at,
+        `becomes two ports with different host ports; that for UDP is ${twin.name}. Set hostPort to have one`,
+      );
+    return network === 'host' ? [] : twin;
+  });
+}
+
