@@ -8,11 +8,7 @@ import { containerPath, containersOf } from './views.js';
 export function launchProblems(spec: Spec): Problem[] {
   const containers = containersOf(spec);
   const problems = lookupProblems(spec);
-  for (const [i, { ready, image }] of containers.entries()) {
-    if (ready?.type === 'https') {
-      const text = 'a readiness check cannot use https; use http, tcp or a command';
-      problems.push({ path: [...containerPath(i), 'ready'], text });
-    }
+  for (const [i, { image }] of containers.entries()) {
     if (image !== undefined && imageReferenceOf(image) === null) {
       const remedy = image.includes('$')
         ? 'No $NAME in a spec is replaced: write the value itself, or fill it in first, as with envsubst'

@@ -138,7 +138,6 @@ describe('a spec file', () => {
     ['name: web\nimage: app:${TAG}', /^line 2: image: .* No \$NAME in a spec is replaced/],
     [`${WEB}sidecars: [{name: s, image: App}]`, /^line 3: sidecars.0.image: .* lower case/],
     [`${WEB}network: none`, /^line 3: network: none needs an image/],
-    [`${WEB}ports: [http]\nready: https`, /^line 4: ready: .* cannot use https/],
     [`${WEB}env: &e {A: b}\n---\n${DB}env: *e`, /^line 7: .* anchors end at ---/],
     [`${WEB}x-a: &a [1]\nenv:\n  <<: *a`, /^line 5: << merges sections only/],
     [`${WEB}env:\n  <<: defaults`, /^line 4: << merges sections only/],

@@ -4,6 +4,7 @@ import {
   checkPassed,
   findExtraHealth,
   findImageCheck,
+  hasHttpsCheck,
   isServiceTask,
   mesosCodecs,
   type mesos,
@@ -68,7 +69,8 @@ export class Checks {
       },
       fatal: null,
     };
-    if (check !== undefined) checked.checkers.push(this.checker(task, checked, check));
+    const scheme = checked.hurried && hasHttpsCheck(decoded) ? 'https' : 'http';
+    if (check !== undefined) checked.checkers.push(this.checker(task, checked, check, scheme));
     const source = checked.hurried ? findImageCheck(decoded) : undefined;
     if (health !== undefined && source !== undefined)
       checked.checkers.push(this.imageChecker(task, checked, health, source));
@@ -102,9 +104,9 @@ export class Checks {
     for (const task of this.checked.keys()) this.forget(task);
   }
 
-  private checker(task: AgentTask, checked: Checked, check: mesos.CheckInfo): Checker<mesos.CheckStatusInfo> {
+  private checker(task: AgentTask, checked: Checked, check: mesos.CheckInfo, scheme: 'http' | 'https'): Checker<mesos.CheckStatusInfo> {
     const probe = (signal: AbortSignal): Promise<mesos.CheckStatusInfo> =>
-      this.probe(task, (target) => checkStatus(check, target, signal)).catch(() => emptyStatus(check));
+      this.probe(task, (target) => checkStatus(check, target, signal, scheme)).catch(() => emptyStatus(check));
     const onResult = (status: mesos.CheckStatusInfo): void => {
       if (isDeepStrictEqual(status, checked.results.check_status)) return;
       this.report(

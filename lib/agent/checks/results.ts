@@ -13,13 +13,14 @@ export async function checkStatus(
   check: mesos.CheckInfo,
   target: ProbeTarget,
   signal: AbortSignal,
+  scheme: 'http' | 'https',
 ): Promise<mesos.CheckStatusInfo> {
   const { type, command, http, tcp } = check;
   if (type === 'COMMAND' && command !== undefined) {
     const code = await probeCommand(target, command.command, signal);
     if (code !== null) return { type, command: { exit_code: code } };
   } else if (type === 'HTTP' && http !== undefined) {
-    const code = await probeHttp(urlOf(target, http), signal);
+    const code = await probeHttp(urlOf(target, { ...http, scheme }), signal);
     if (code !== null) return { type, http: { status_code: code } };
   } else if (type === 'TCP' && tcp !== undefined) {
     const succeeded = await probeTcp(hostOf(target), tcp.port, signal);

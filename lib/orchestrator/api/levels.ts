@@ -1,12 +1,15 @@
 import { TepuiError } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
-import { laterKeysInUse, requiredJobs, type Spec } from '../../spec/index.js';
+import { containersOf, laterKeysInUse, requiredJobs, type Spec } from '../../spec/index.js';
 
 /** A leader below it would wait for a service named `job:NAME`. */
 const JOB_DEPENDENCY_LEVEL = 13;
 
 /** A leader below it would refuse to scale a spec with more ports. */
 const MANY_PORTS = { above: 64, level: 13 };
+
+/** A leader below it would have the check made without TLS. */
+const HTTPS_READINESS_LEVEL = 13;
 
 /** Null if every master knows a command level. Otherwise the ids of those that have reported a lower one. */
 export type MastersBelow = (level: number) => readonly string[] | null;
@@ -31,6 +34,8 @@ export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
       mastersBelow,
       `keep ${MANY_PORTS.above} ports`,
     );
+  if (containersOf(spec).some(({ ready }) => ready?.type === 'https'))
+    checkLevel(`service ${spec.name}: ready`, HTTPS_READINESS_LEVEL, mastersBelow, 'use http');
   if (requiredJobs(spec).length > 0)
     checkLevel(`service ${spec.name}: dependsOn`, JOB_DEPENDENCY_LEVEL, mastersBelow, 'remove its jobs');
 }

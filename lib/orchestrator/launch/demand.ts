@@ -63,6 +63,7 @@ export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
     return { needs: { protocol: PROTOCOL_OF_REWRITES, key: 'onChange' } };
   const checks = spec.kind === 'service' && spec.imageCheck !== undefined ? ['imageCheck'] : [];
   if (spec.kind === 'service' && spec.extraHealth.length > 0) checks.push('extraHealth');
+  if (containersOf(spec).some(({ ready }) => ready?.type === 'https')) checks.push('ready.type');
   const [key] = [...containersOf(spec).flatMap(dockerKeysInUse), ...checks];
   if (key !== undefined) return { needs: { protocol: PROTOCOL_OF_DOCKER_OPTIONS, key } };
   const isNeeded = containersOf(spec).some(({ workingDir }) => workingDir !== undefined);

@@ -15,6 +15,7 @@ import {
   SHARED_VOLUME_LABEL,
   sharedVolumeLabel,
   type SharedVolumeUse,
+  HTTPS_CHECK_LABEL,
   IMAGE_CHECK_LABEL,
   WORKING_DIR_LABEL,
   type DelegatedTask,
@@ -142,6 +143,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
           ...(isPod ? [] : used),
           ...fillLabels(spec, one),
           ...(imageCheck ? [imageCheck.label] : []),
+          ...(one.ready?.type === 'https' ? [{ key: HTTPS_CHECK_LABEL, value: 'true' }] : []),
           ...(i === 0 ? extraHealthLabels(spec, portOf) : []),
           ...(one.workingDir === undefined ? [] : [{ key: WORKING_DIR_LABEL, value: one.workingDir }]),
         ],
@@ -257,6 +259,7 @@ function labelsOf(spec: Spec, { borrowed = [], shared = [] }: Identity): mesos.L
         USED_VOLUME_LABEL,
         IMAGE_CHECK_LABEL,
         EXTRA_HEALTH_LABEL,
+        HTTPS_CHECK_LABEL,
         WORKING_DIR_LABEL,
       ].includes(key),
   );

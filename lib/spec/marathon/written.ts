@@ -56,7 +56,7 @@ function isLive(path: KeyPath): boolean {
 function isFilledIn([path, shown, written]: Difference, definition: Json): boolean {
   const key = path.at(-1);
   if (typeof written !== 'number') return false;
-  if (key !== 'servicePort' && !(key === 'port' && path[0] === 'portDefinitions'))
+  if (key !== (path[0] === 'portDefinitions' ? 'port' : 'servicePort') || typeof shown !== 'number')
     return shown === Math.ceil(written);
   return written === 0 || [...path.slice(0, -1), 'protocol'].reduce<unknown>(childAt, definition) !== 'udp';
 }
