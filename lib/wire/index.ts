@@ -200,7 +200,12 @@ export {
 } from './containers/network.js';
 export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from '../base/index.js';
 export { IMAGE_PROBE, PROTOCOL_OF_DOCKER_OPTIONS, addsCapabilities } from './containers/parameters.js';
-export { EXTRA_HEALTH_LABEL, HTTPS_CHECK_LABEL, findExtraHealth, hasHttpsCheck } from './mesos/check-labels.js';
+export {
+  EXTRA_HEALTH_LABEL,
+  HTTPS_CHECK_LABEL,
+  findExtraHealth,
+  hasHttpsCheck,
+} from './mesos/check-labels.js';
 export { IMAGE_CHECK_LABEL, findImageCheck } from './mesos/image-check-label.js';
 export {
   FILLED_MOUNT_LABEL,

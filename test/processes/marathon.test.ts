@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline';
 import { Operator } from '../../lib/client/index.js';
 import { loadSpecs } from '../../lib/spec/read/index.js';
 import { runImport } from '../import/definitions-cli.js';
+import { authority, certificate } from '../support/certificates.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { MarathonClient, webApp, type MarathonApp, type MarathonTask } from '../support/marathon-client.js';
@@ -313,6 +314,22 @@ describe("Marathon's API", () => {
     } finally {
       server.close();
     }
+  });
+
+  it('finishes a deployment whose readiness check uses HTTPS', async () => {
+    const { cert, key } = certificate('web', ['127.0.0.1'], authority('ca'), 'ca');
+    const server = `const { CERT: cert, KEY: key, PORT } = process.env;
+      require('https').createServer({ cert, key }, (_, response) => response.end()).listen(PORT, '127.0.0.1')`;
+    const app = webApp('/tls', '', {
+      args: [process.execPath, '-e', server],
+      env: { CERT: cert.toString(), KEY: key.toString() },
+      healthChecks: [],
+      readinessChecks: [{ protocol: 'HTTPS', portName: 'default' }],
+    });
+    await marathon.send(201, 'POST', '/apps', app);
+    await marathon.settled();
+    await marathon.send(200, 'DELETE', '/apps/tls');
+    await marathon.settled();
   });
 
   it('keeps an app that is larger than any agent in the queue', async () => {

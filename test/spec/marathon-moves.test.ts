@@ -64,7 +64,11 @@ const ACCEPTED: Record<string, readonly [Json, Json, ...string[]]> = {
     'upgradeStrategy.x',
     'maintainer',
   ],
-  'a service port in the wrong place': [app({ portDefinitions: [{ servicePort: 5000 }] }), {}, 'portDefinitions.0.servicePort'],
+  'a service port in the wrong place': [
+    app({ portDefinitions: [{ servicePort: 5000 }] }),
+    {},
+    'portDefinitions.0.servicePort',
+  ],
   'words in any case': [
     app({
       healthChecks: [{ protocol: 'mesos_http' }],

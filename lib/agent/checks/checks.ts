@@ -104,9 +104,16 @@ export class Checks {
     for (const task of this.checked.keys()) this.forget(task);
   }
 
-  private checker(task: AgentTask, checked: Checked, check: mesos.CheckInfo, scheme: 'http' | 'https'): Checker<mesos.CheckStatusInfo> {
+  private checker(
+    task: AgentTask,
+    checked: Checked,
+    check: mesos.CheckInfo,
+    scheme: 'http' | 'https',
+  ): Checker<mesos.CheckStatusInfo> {
     const probe = (signal: AbortSignal): Promise<mesos.CheckStatusInfo> =>
-      this.probe(task, (target) => checkStatus(check, target, signal, scheme)).catch(() => emptyStatus(check));
+      this.probe(task, (target) => checkStatus(check, target, signal, scheme)).catch(() =>
+        emptyStatus(check),
+      );
     const onResult = (status: mesos.CheckStatusInfo): void => {
       if (isDeepStrictEqual(status, checked.results.check_status)) return;
       this.report(

@@ -63,4 +63,3 @@ export function udpTwins<
     return network === 'host' ? [] : twin;
   });
 }
-

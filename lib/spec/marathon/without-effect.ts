@@ -86,4 +86,3 @@ export function warnOfIgnored(
   )
     warn([...at, 'executorResources'], 'have no effect: the agent runs the task itself');
 }
-
