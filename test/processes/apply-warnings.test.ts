@@ -128,6 +128,31 @@ describe("apply's warnings and guards on a cluster", () => {
     assert.deepEqual([ended.exitCode, ended.err, await services('port')], [0, '', ['port']]);
   });
 
+  it("Docker's parameters in Marathon's API need the rights of their keys, and `services show` warns of the others", async () => {
+    const put = async (key: string, value: string): Promise<number> => {
+      const container = { docker: { image: 'app', parameters: [{ key, value }] } };
+      const response = await cluster.open(
+        `https://${cluster.dev.master('m1').http}/v2/apps/moved?force=true`,
+        {
+          method: 'PUT',
+          token: team,
+          body: { role: 'team', user: 'nobody', instances: 0, container },
+        },
+      );
+      return response.resume().statusCode!;
+    };
+    assert.equal(await put('label', 'a=b'), 201);
+    for (const [key, value] of [
+      ['cap-add', 'SYS_ADMIN'],
+      ['volume', '/:/host'],
+      ['privileged', 'true'],
+    ] as const)
+      assert.equal(await put(key, value), 403, key);
+    const { err } = await tepui(['services', 'show', 'moved']);
+    assert.match(err, /^warning: container.docker.parameters.0: "label" has no effect/);
+    assert.equal((await tepui(['delete', 'moved', '--yes'])).exitCode, 0);
+  });
+
   it('a caller learns nothing about a secret that they may not use', async () => {
     await tepui(['secrets', 'set', 'shared']);
     const answer = async (secret: string): Promise<string> => {

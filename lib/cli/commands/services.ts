@@ -63,8 +63,18 @@ export async function printVersions(context: Context, services: Services, name: 
 async function show(context: Context<ShowFlags>, services: Services, name: string): Promise<void> {
   const { spec: wantsSpec, at } = context.flags;
   const service = await services.get(name);
-  if (wantsSpec !== true && at === undefined)
-    return context.print(service, () => describeService(service, Date.now()));
+  if (wantsSpec !== true && at === undefined) {
+    context.print(service, () => describeService(service, Date.now()));
+    // Marathon's API has no place for warnings. The schemas take long to load, so other services do without.
+    if (service.spec?.annotations['marathon'] === undefined || context.json) return;
+    const [{ keyed, specWarnings }, { warningLines }] = await Promise.all([
+      import('../../spec/index.js'),
+      import('../services/warnings.js'),
+    ]);
+    return context.io.err(
+      warningLines(specWarnings(service.spec).map((one) => ({ kind: 'service', name, message: keyed(one) }))),
+    );
+  }
   const wanted = at === undefined ? null : wholeNumber('--at', at, 1);
   const spec =
     wanted === null

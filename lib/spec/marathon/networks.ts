@@ -45,10 +45,18 @@ export function checkPortLabels(all: Readonly<Record<string, string>>, at: KeyPa
     );
 }
 
+interface Port {
+  readonly name: string;
+  readonly hostPort: number | undefined;
+  readonly containerPort?: number | undefined;
+}
+
 /** A port of a spec has one protocol. The twins go last, so that each `$PORTn` stays what it is in Marathon. */
-export function udpTwins<
-  Port extends { name: string; hostPort: number | undefined; containerPort?: number | undefined },
->(both: readonly (readonly [Port, KeyPath])[], network: string, { refuse, warn }: Notes): object[] {
+export function udpTwins(
+  both: readonly (readonly [Port, KeyPath])[],
+  network: string,
+  { refuse, warn }: Notes,
+): object[] {
   return both.flatMap(([{ name, hostPort, containerPort }, at]) => {
     const twin = { name: `${name}-udp`, protocol: 'udp', hostPort, containerPort };
     if (hostPort !== undefined) return twin;
