@@ -198,7 +198,7 @@ export const PLANTED: readonly PlantedBug[] = [
     patches: [
       {
         file: 'lib/agent/volumes/isolator.js',
-        find: 'this.store.open(volume, mounts.length > 0);',
+        find: 'this.store.open(volume, isShared || mounts.length > 0);',
         replace:
           '(fs.rmSync(this.store.pathOf(volume), { recursive: true, force: true }), this.store.open(volume, false));',
       },
