@@ -44,6 +44,14 @@ describe('a package', () => {
       assert.match(render(name, REQUIRED[name])[0]!.name, /^one\//, name);
   });
 
+  it('lb passes each of its groups to the load balancer, quoted', () => {
+    assert.match(
+      String(render('lb', { groups: 'external,*' })[0]!.command),
+      / --group='external' --group='\*' --no-saved-keys/,
+    );
+    assert.doesNotMatch(String(render('lb')[0]!.command), /--group/);
+  });
+
   it('of the catalogue that has ports without a password declares them as unauthenticated, and its page says how to restrict access', () => {
     for (const name of packages.catalogNames()) {
       const specs = render(name, REQUIRED[name]);

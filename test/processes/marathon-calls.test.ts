@@ -3,6 +3,7 @@ import { Operator } from '../../lib/client/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { MarathonClient, type MarathonApp } from '../support/marathon-client.js';
+import { tepui } from '../support/tepui-process.js';
 
 const PATIENCE_MS = 60_000;
 
@@ -62,6 +63,18 @@ describe("the calls of Marathon's API", () => {
       for (const query of ['', '?partialUpdate=false'])
         await marathon.send(200, 'PUT', `/apps/shop/web${query}`, body);
     assert.deepEqual(await operator.services.get('shop/web'), before);
+  });
+
+  it('give an app a port that only a load balancer of its group opens', async () => {
+    const labels = { HAPROXY_GROUP: 'external' };
+    await marathon.send(201, 'POST', '/apps', sleeper('/shop/public', { instances: 0, labels }));
+    const ports = async (...flags: string[]): Promise<unknown> => {
+      const { stdout } = await tepui(['lb', '--print', '--masters', cluster.grpcAddresses.join(), ...flags]);
+      return stdout.match(/(?<=^frontend port-)\d+/gm);
+    };
+    assert.deepEqual([await ports(), await ports('--group', 'external')], [['8080'], ['8080', '10001']]);
+    await marathon.send(200, 'DELETE', '/apps/shop/public?force=true');
+    await marathon.settled();
   });
 
   it('keep a group without apps until it is deleted, or left out of its parent', async () => {
