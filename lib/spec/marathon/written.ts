@@ -80,13 +80,23 @@ export function differences(shown: unknown, written: unknown, path: KeyPath = []
   return [[path, withoutNulls(shown) ?? null, withoutNulls(written) ?? null]];
 }
 
-/** A list only ever loses items at its end. */
-function replaced(node: unknown, [step, ...rest]: KeyPath, value: unknown): unknown {
+/** A list only ever loses items at its end. Each node is copied once, into `copies`, and changed in place from then on. */
+function replaced(node: unknown, [step, ...rest]: KeyPath, value: unknown, copies: Set<unknown>): unknown {
   if (step === undefined) return value ?? undefined;
-  const child = replaced(childAt(node, step), rest, value);
-  if (isRecord(node)) return { ...node, [step]: child };
+  const child = replaced(childAt(node, step), rest, value, copies);
+  if (isRecord(node)) {
+    const section = copies.has(node) ? node : { ...node };
+    copies.add(section);
+    // An assignment to `__proto__` would not make a key.
+    const property = { value: child, enumerable: true, writable: true, configurable: true };
+    return Object.defineProperty(section, step, property);
+  }
   if (!Array.isArray(node) || typeof step !== 'number' || step < 0 || step > node.length) return node;
-  return child === undefined ? node.slice(0, step) : node.toSpliced(step, 1, child);
+  const list: unknown[] = copies.has(node) ? node : node.slice();
+  copies.add(list);
+  if (child === undefined) list.length = step;
+  else list[step] = child;
+  return list;
 }
 
 /** Those that still count. An item that a list loses need not be the same: its service port may have been assigned since. */
@@ -99,7 +109,8 @@ export function holding(shown: Json, all: readonly Difference[]): Difference[] {
 }
 
 export function withDifferences(shown: Json, all: readonly Difference[]): Json {
-  return all.reduce((json, [path, , written]) => replaced(json, path, written) as Json, shown);
+  const copies = new Set<unknown>();
+  return all.reduce((json, [path, , written]) => replaced(json, path, written, copies) as Json, shown);
 }
 
 function isDifference(one: unknown): one is Difference {
