@@ -137,6 +137,10 @@ describe('jobs on a cluster', () => {
     await post('/dependency', { name: 'after-soft', command: 'true', disk: 1, parents: ['soft'] });
     await fetch(`${url}/job/soft`, { method: 'PUT' });
     assert.equal((await ended('after-soft')).state, 'succeeded');
+    for (const path of ['/iso8601', '/dependency']) {
+      const partial = await post(path, { name: 'after-soft', command: 'true', owner: 'new' });
+      assert.match(`${partial.status} ${await partial.text()}`, /^400 .*parents: is missing/);
+    }
     const listed = (await (await fetch(`${url}/job/soft`)).json()) as object;
     assert.deepEqual(listed, { ...listed, ...job, errorCount: 2, successCount: 0 });
   });

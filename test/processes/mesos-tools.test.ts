@@ -95,7 +95,8 @@ describe("what Mesos's own tools need of a cluster", () => {
       async () => (await srv('_http._web.shop._tcp.marathon.mesos')).length === 1,
       PATIENCE_MS,
     );
-    assert.deepEqual(await resolver.resolve4('marathon.mesos'), ['127.0.0.1']);
+    for (const name of ['marathon', 'chronos', 'master0'])
+      assert.deepEqual(await resolver.resolve4(`${name}.mesos`), ['127.0.0.1']);
     await assert.rejects(resolver.resolve4('shop.marathon.mesos'), { code: 'ENODATA' });
     await assert.rejects(resolver.resolve4('other.marathon.mesos'), { code: 'ENOTFOUND' });
   });

@@ -12,7 +12,7 @@ import { TaskNames, type NamedTask } from './task-names.js';
 
 /** Names that have only other names below them. Resolvers take "no such name" for all below too. */
 const INNER_NAME = /^(?:service|marathon|marathon\.slave|_(?:tcp|udp)(?:\..+)?)$/;
-const MARATHON_ITSELF = /^(?:_framework\._tcp\.)?marathon$/;
+const BUILT_IN = /^(?:_framework\._tcp\.)?(marathon|chronos)$/;
 const AGENT_PORT = 5051;
 
 /** Every name of the cluster: services, tasks, masters and agents. */
@@ -54,8 +54,11 @@ export class ClusterNames {
     const role = srv ?? plain;
     if (role === 'leader' || role === 'master') return this.masters(role === 'leader');
     if (role === 'slave' || role === 'agent') return (this.agents ??= this.listAgents());
-    // The masters serve Marathon's API, unless a real Marathon runs as a framework.
-    if (MARATHON_ITSELF.test(name) && !this.frameworksByName().has('marathon')) return this.masters(false);
+    const [, position] = /^master(0|[1-9]\d?)$/.exec(name) ?? [];
+    if (position !== undefined) return this.nthMaster(Number(position));
+    // The masters serve the APIs of Marathon and Chronos, unless the real one runs as a framework.
+    const [, scheduler] = BUILT_IN.exec(name) ?? [];
+    if (scheduler !== undefined && !this.frameworksByName().has(scheduler)) return this.masters(false);
     const isService = /\.(?:service|marathon|marathon\.slave)$/.test(name);
     const services = isService ? await this.services() : null;
     const found = services?.lookup(name) ?? (await this.task(name));
@@ -96,6 +99,11 @@ export class ClusterNames {
       if (http !== null) return [parseAddress(http)];
       return hello.doors.peer === null ? [] : [{ host: parseAddress(hello.doors.peer).host }];
     });
+  }
+
+  private nthMaster(position: number): Endpoint[] | null {
+    const master = this.masters(false)[position];
+    return master === undefined ? null : [master];
   }
 
   private listAgents(): Endpoint[] {

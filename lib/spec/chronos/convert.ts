@@ -23,8 +23,6 @@ export function isChronosJob(json: unknown): boolean {
   return isRecord(json) && !('kind' in json) && !('id' in json) && ('schedule' in json || 'parents' in json);
 }
 
-/** What Chronos gives a job that has neither a schedule nor parents: one run, at once. */
-const RUN_ONCE = 'R1//PT24H';
 const MAX_UNKNOWN_KEYS = 100;
 /** Chronos downloads such a command and runs it, in place of fetching the job's other files. */
 const REMOTE_COMMAND = /^(?:http|ftp)s?:\/\/\S+$/;
@@ -42,7 +40,7 @@ export function translateChronos(json: unknown): ChronosTranslation {
   const warnings = unknownKeyWarnings(job);
   const lacksTrigger = (written['schedule'] ?? written['parents'] ?? null) === null;
   if (lacksTrigger) refuseMisspeltTrigger(job);
-  const input = specFields(lacksTrigger ? { ...job, schedule: RUN_ONCE } : job, warnings);
+  const input = specFields(job, warnings, lacksTrigger);
   // An invalid spec is refused by whoever stores or reads it.
   const { spec } = checkSpec(input);
   const kept = spec?.kind === 'job' ? keptAnnotations(job, written, listedFields(spec)) : {};
@@ -84,7 +82,8 @@ function refuseMisspeltTrigger(job: ChronosJob): void {
   }
 }
 
-function specFields(job: ChronosJob, warnings: Problem[]): JobInput {
+/** `isOneOff`: it runs at once, and again when its work changes. */
+function specFields(job: ChronosJob, warnings: Problem[], isOneOff = false): JobInput {
   if (job.async)
     warnings.push({
       path: ['async'],
@@ -98,7 +97,7 @@ function specFields(job: ChronosJob, warnings: Problem[]): JobInput {
     name: job.name,
     ...(job.description === '' ? {} : { description: job.description }),
     annotations: { [OWNER]: job.owner, ...(job.ownerName === '' ? {} : { [OWNER_NAME]: job.ownerName }) },
-    ...triggerOf(job),
+    ...(!isOneOff && triggerOf(job)),
     ...(isRemote ? { command: shellLine([`./${path.posix.basename(job.command)}`]) } : commandOf(job)),
     ...(job.runAsUser === '' ? {} : { user: job.runAsUser }),
     ...(job.role === '' ? {} : { role: job.role }),
@@ -124,8 +123,10 @@ function specFields(job: ChronosJob, warnings: Problem[]): JobInput {
 }
 
 function triggerOf({ schedule, scheduleTimeZone, parents, epsilon }: ChronosJob): Partial<JobInput> {
-  if ((schedule === '') === (parents.length === 0))
-    refuse('schedule', 'a job needs either a schedule or parents');
+  if (schedule === '' && parents.length === 0)
+    refuse('schedule', 'is empty. Give a schedule or parents, or leave both out to run the job once');
+  if (schedule !== '' && parents.length > 0)
+    refuse('schedule', 'a job has either a schedule or parents; remove one of them');
   if (schedule === '') return { parents: [...new Set(parents)] };
   const timeZone = JAVA_ZONES.get(scheduleTimeZone) ?? normalizeTimeZone(scheduleTimeZone || 'UTC');
   const zoneFault = timeZoneFault(timeZone);
@@ -184,7 +185,11 @@ export function toChronos(spec: JobSpec): Partial<ChronosJob> {
 /** A spec may have been edited in Tepui's own format since it was posted, and so may its annotations. */
 function describes(json: object, spec: JobSpec): boolean {
   try {
-    const input = specFields(parseChronosJob(json), []);
+    const input = specFields(
+      parseChronosJob(json),
+      [],
+      spec.schedule === undefined && spec.parents.length === 0,
+    );
     const optional = ['command', 'args', 'image', 'schedule', 'user'] as const;
     return (
       covers(spec, input) && optional.every((key) => (input[key] !== undefined) === (spec[key] !== undefined))

@@ -150,12 +150,15 @@ describe("Chronos's JSON", () => {
     assert.deepEqual(translateChronos(FULL).warnings, []);
   });
 
-  it('a job without a schedule runs once, at once', () => {
+  it('a job without a schedule runs once, at once, and again with another command', () => {
     const rig = new JobRig();
     rig.apply(specOf({ name: 'now', command: 'true' }));
     rig.finish();
     rig.pass(2 * 86_400);
     assert.deepEqual(rig.summary('now'), ['succeeded@0']);
+    rig.apply(specOf({ name: 'now', command: 'true again' }));
+    rig.finish();
+    assert.equal(rig.summary('now').length, 2);
   });
 
   it('with softError, a run that has failed for good starts its children, and still counts as a failure', () => {
@@ -233,7 +236,7 @@ describe("Chronos's JSON", () => {
     for (const [change, message] of [
       [{ executor: 'x' }, /executor: is not supported/],
       [{ schedule: null, shedule: 'x' }, /schedule: is missing.*"shedule"/],
-      [{ schedule: '' }, /either a schedule or parents/],
+      [{ schedule: '' }, /is empty. Give a schedule or parents/],
       [{ notes: JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`) as unknown }, /nested more than 32/],
       [{ container: { image: 'x', parameters: [{ key: 'pid', value: 'host' }] } }, /parameters\.0: "pid"/],
       [{ cpus: 'many' }, /cpus: /],

@@ -144,7 +144,9 @@ async function ranking({ call, name: figure }: Request): Promise<object> {
 async function put({ exchange, call, name: endpoint, body, warnings }: Request): Promise<void> {
   const client = { principal: exchange.access.principal.name, sizeBytes: body.length };
   const job = (await parserThread.map(client, CHRONOS_JOB, [new TextDecoder().decode(body)]))[0]!;
-  const [field, needed] = job.isScheduled ? ['a schedule', 'iso8601'] : ['parents', 'dependency'];
+  if (job.trigger === null && endpoint === 'dependency')
+    throw new TepuiError('INVALID_ARGUMENT', 'parents: is missing; name the jobs that this one follows');
+  const [field, needed] = job.trigger === 'parents' ? ['parents', 'dependency'] : ['a schedule', 'iso8601'];
   if (endpoint !== needed)
     throw new TepuiError('INVALID_ARGUMENT', `a job with ${field} goes to /v1/scheduler/${needed}`);
   await storeJob(call, job);

@@ -11,6 +11,7 @@ const ATTEMPTS = 20;
 
 /** Adds or replaces a job. One that names no role keeps the role of the job that it replaces. */
 export async function storeJob(call: LocalCall, job: TranslatedJob): Promise<void> {
+  if (job.trigger === null) await refuseLostTrigger(call, job.name);
   for (let attempt = 1; ; attempt++) {
     const { role, version } = job.hasRole ? {} : await storedJob(call, job);
     // The spec may be large, so it is not parsed again.
@@ -25,6 +26,22 @@ export async function storeJob(call: LocalCall, job: TranslatedJob): Promise<voi
       if (!(error instanceof TepuiError && error.code === 'BAD_VERSION') || attempt === ATTEMPTS) throw error;
     }
   }
+}
+
+/** A client that sends only the fields that it changes would end the job's runs, and start one now. */
+async function refuseLostTrigger(call: LocalCall, name: string): Promise<void> {
+  const stored = await call(jobsService.methods.getJob, { name }).catch((error: unknown) => {
+    if (error instanceof TepuiError && ['UNKNOWN_SERVICE', 'PERMISSION_DENIED'].includes(error.code))
+      return null;
+    throw error;
+  });
+  if (stored === null || stored.state === 'deleting') return;
+  const lost = stored.parents.length > 0 ? 'parents' : /^(?!R0\/)./.test(stored.schedule) ? 'schedule' : null;
+  if (lost !== null)
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `${lost}: is missing, so the job would lose that and run at once. Send the whole job, or delete it first`,
+    );
 }
 
 /** The version is 0 if there is no such job. */

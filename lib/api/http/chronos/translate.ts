@@ -5,7 +5,7 @@ import { keyed } from '../../../spec/index.js';
 
 export interface TranslatedJob {
   readonly name: string;
-  readonly isScheduled: boolean;
+  readonly trigger: 'schedule' | 'parents' | null;
   readonly paused: boolean;
   readonly hasRole: boolean;
   /** The spec. */
@@ -18,10 +18,10 @@ export const CHRONOS_JOB: Task<string, TranslatedJob> = {
   name: 'chronos-job',
   run(text) {
     const { input: job, warnings } = translateChronos(parseBody(text));
-    const { name, schedule, paused, role } = job;
+    const { name, schedule, parents, paused, role } = job;
     return {
       name,
-      isScheduled: schedule !== undefined,
+      trigger: schedule !== undefined ? 'schedule' : parents !== undefined ? 'parents' : null,
       paused: paused === true,
       hasRole: role !== undefined,
       json: JSON.stringify(job),
