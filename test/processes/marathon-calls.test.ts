@@ -145,8 +145,24 @@ describe("the calls of Marathon's API", () => {
       [spec?.constraints.length, deployment?.state, instances.map(({ id }) => id)],
       [1, 'failed', [tasks[0]!.id]],
     );
-    await marathon.send(200, 'PUT', '/apps/shop/web', { constraints: [], env: { V: '2' } });
+    const queue = async () => (await marathon.get<{ queue: Queued[] }>('/queue')).queue;
+    await eventually(async () => (await queue()).length === 0, PATIENCE_MS);
+    await marathon.send(200, 'PUT', '/apps/shop/web', { constraints: [['rack', 'IS', 'moon']] });
+    assert.equal((await marathon.get<unknown[]>('/deployments')).length, 1);
+    await marathon.send(200, 'PUT', '/apps/shop/web?force=true', { constraints: [], env: { V: '2' } });
     await marathon.settled();
     assert.equal((await operator.services.get('shop/web')).state, 'healthy');
+  });
+
+  it('roll a scaling back to the number before it', async () => {
+    const app = { cmd: 'exec sleep 600', cpus: 0.01, mem: 16, constraints: [['hostname', 'UNIQUE']] };
+    await marathon.send(201, 'PUT', '/apps/few', { ...app, instances: 0 });
+    await marathon.settled();
+    const { deploymentId } = await marathon.send<{ deploymentId: string }>(200, 'PUT', '/apps/few', {
+      instances: 9,
+    });
+    await eventually(async () => (await operator.services.get('few')).ready === 1, PATIENCE_MS);
+    await marathon.send(200, 'DELETE', `/deployments/${deploymentId}`);
+    assert.equal((await operator.services.get('few')).spec?.instances, 0);
   });
 });

@@ -35,6 +35,8 @@ export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly jobs?: readonly (JobIdentity & { readonly name: string })[] | undefined;
   /** Present once this version was scaled: the numbers that it had since an apply with a condition last set one. */
   readonly scaledFrom?: readonly ServiceSpec['instances'][];
+  /** What the last scaling of this version has replaced. */
+  readonly instancesBefore?: ServiceSpec['instances'];
   readonly rollback?: { readonly of: number; readonly reason: string };
 }
 

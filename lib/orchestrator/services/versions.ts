@@ -81,7 +81,8 @@ export function rescaled(
   const scaledFrom = isConditional
     ? []
     : [...(desired.scaledFrom ?? []), desired.spec.instances].slice(-COUNTS_KEPT);
-  return { ...desired, spec, updatedMs: nowMs, scaledFrom, after: undefined };
+  const instancesBefore = desired.spec.instances;
+  return { ...desired, spec, updatedMs: nowMs, scaledFrom, instancesBefore, after: undefined };
 }
 
 /** Differs after every change of the spec, scaling included. */

@@ -62,6 +62,7 @@ export function serviceView(
   const deployment: api.DeploymentStatus = {
     ...deploymentView(desired, status, ready.length >= count),
     ...cancelledView(desired, status),
+    ...(typeof desired.instancesBefore === 'number' && { instances_before: desired.instancesBefore }),
     ...(stop && stoppingView(instances)),
   };
   const failure = status?.lastFailure ?? null;

@@ -7,6 +7,8 @@ import { CLIENT_MESSAGE_LIMIT_BYTES, type Given, type api } from '../../../wire/
 import { Refusal, type Answer, type Entry, type MarathonRequest } from './request.js';
 import { deploymentIdOf, isDeploying, timestamp, versionOf } from './views.js';
 
+const MANAGER = 'marathon';
+
 /** As in Marathon, a service that is being deployed is changed only with `force=true`. */
 export function checkUnlocked(request: MarathonRequest, entries: readonly Entry[]): void {
   const ids = [...new Set(entries.filter(isDeploying).map(deploymentIdOf))];
@@ -69,7 +71,7 @@ export async function applyRequestOf(
     });
   });
   return {
-    manager: 'marathon',
+    manager: MANAGER,
     specs: changed,
     remove: removed.map(({ name }) => ({ kind: 'service', name })),
   };
@@ -84,8 +86,18 @@ export async function commit(
   const change = await applyRequestOf(known, specs, removed);
   const written = new Set(change.specs.map(({ name }) => name));
   checkUnlocked(request, [...known.filter(({ name }) => written.has(name)), ...removed]);
-  await request.call('apply', { ...change, abandon_volumes: request.flag('abandonVolumes') });
-  const changed = [...change.specs, ...removed];
+  const { changes } = await request.call('apply', {
+    ...change,
+    abandon_volumes: request.flag('abandonVolumes'),
+  });
+  const updated = new Set(changes.flatMap(({ action, name }) => (action === 'update' ? name : [])));
+  const sent = new Set(specs.flatMap(({ name }) => (updated.has(name) ? [] : name)));
+  // Otherwise a client that sends a cancelled version again would find no deployment, and take it for deployed.
+  const retried = known.filter(
+    (one) => sent.has(one.name) && one.manager === MANAGER && one.state === 'failed',
+  );
+  for (const { name, version } of retried) await request.call('undoService', { name, version });
+  const changed = [...change.specs, ...removed, ...retried];
   return deployedFor(
     request,
     (changed.length > 0 ? changed : specs).map(({ name }) => name),

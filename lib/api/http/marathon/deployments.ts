@@ -11,11 +11,12 @@ export async function listDeployments(request: MarathonRequest): Promise<Answer>
 
 /** The spec before the deployment, or null if the deployment created the service. */
 async function specBefore(request: MarathonRequest, entry: Entry): Promise<ServiceSpec | null> {
-  const { name, spec, ready, version } = entry;
+  const { name, spec, ready, version, deployment } = entry;
+  if (deployment?.instances_before !== undefined) return { ...spec, instances: deployment.instances_before };
   const { versions } = await request.call('listVersions', { name });
   const before = versions.find(({ stable }) => stable) ?? versions.find((one) => one.version < version);
   if (before === undefined) return null;
-  // Scaling has no version to return to, so it stops at the instances that are ready.
+  // An earlier release did not record the number before a scaling.
   if (before.version === version)
     return typeof spec.instances === 'number' ? { ...spec, instances: ready } : spec;
   return decodeSpec(before.spec_json) as ServiceSpec;

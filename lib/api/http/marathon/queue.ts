@@ -86,7 +86,9 @@ const NO_REFUSALS: api.ExplainWaitingReply = { kind: 'service', waiting: [], ref
 
 export async function listQueue(request: MarathonRequest): Promise<Answer> {
   const withOffers = embedsOf(request).has('lastUnusedOffers');
-  const queued = (await request.all()).filter((one) => missingOf(one) > 0);
+  const queued = (await request.all()).filter(
+    (one) => missingOf(one) > 0 && (one.state !== 'failed' || one.waiting.length > 0),
+  );
   const items = await Promise.all(
     await mapInSlices(queued, async (entry) => {
       if (entry.waiting.length === 0) return { entry, why: NO_REFUSALS };
