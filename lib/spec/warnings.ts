@@ -48,7 +48,7 @@ export function shareWarnings({ update }: Record<string, unknown>): Problem[] {
 export function pastScheduleWarnings(spec: Spec, nowMs: number): Problem[] {
   if (spec.kind !== 'job' || spec.schedule === undefined) return [];
   if (parseSchedule(spec.schedule, spec.timeZone, nowMs)(nowMs - 1) !== null) return [];
-  const text = `has no time left in the future (the time zone is ${spec.timeZone}), so it starts no run. Write a later time, or remove \`schedule\` to run the job once, now`;
+  const text = `has no time left in the future (the time zone is ${spec.timeZone}), so it starts no run. Write a later time, or \`manual: true\` in its place to run the job only on request, or remove \`schedule\` to run the job once, now`;
   return [{ path: ['schedule'], text }];
 }
 

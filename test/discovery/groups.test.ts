@@ -1,5 +1,11 @@
 import assert from 'node:assert/strict';
-import { inGroups, labelWarnings, planOf, renderConfig } from '../../lib/discovery/balancer/index.js';
+import {
+  inGroups,
+  labelWarnings,
+  planOf,
+  renderConfig,
+  ungroupedWarnings,
+} from '../../lib/discovery/balancer/index.js';
 import { describeService } from '../../lib/discovery/describe.js';
 import { planApply } from '../../lib/orchestrator/api/apply.js';
 import { assignServicePorts } from '../../lib/orchestrator/api/service-ports.js';
@@ -22,7 +28,9 @@ function served(groups: string[], specs: Spec[], httpsPort?: number) {
       planApply(situation, application).flatMap(({ writes }) => writes),
     ),
   );
-  const services = specs.map(({ name }) => inGroups(describeService(cluster.truth, name)!, groups));
+  const services = specs.map(({ name }) =>
+    inGroups(describeService(cluster.truth, name)!, groups, [80, httpsPort ?? []].flat()),
+  );
   const plan = planOf(services, { sharedPort: 80, httpsPort });
   const routes = plan.frontends.flatMap(({ port, mode, rules }) =>
     rules.map(
@@ -30,7 +38,7 @@ function served(groups: string[], specs: Spec[], httpsPort?: number) {
         `${mode} ${host}:${port}${path} ${redirects ? 'redirect' : backend}`,
     ),
   );
-  return { plan, routes, warnings: [...labelWarnings(services)] };
+  return { plan, routes, warnings: [...(groups.length === 0 ? ungroupedWarnings : labelWarnings)(services)] };
 }
 
 describe("marathon-lb's labels", () => {
@@ -44,6 +52,37 @@ describe("marathon-lb's labels", () => {
 
   it('open nothing on a load balancer without --group', () => {
     assert.deepEqual(served([], mixed).routes, ['http :80 e:http', 'tcp :9000 d:port0']);
+  });
+
+  it('draw a warning from a load balancer without --group, for each port that it opens', () => {
+    const specs = [...mixed, app('f', { HAPROXY_0_AUTH: 'realm:user:hash' }, { ports: [9001, 0, 9002] })];
+    assert.deepEqual(
+      served([], specs).warnings.map((text) => /^(.*) is open to every client.*--group/.exec(text)?.[1]),
+      ['f: port 9001', 'f: port 9002'],
+    );
+  });
+
+  it('give an app with a host no other requests of a shared port', () => {
+    const on = (id: string, port: string): Spec =>
+      app(id, { HAPROXY_0_VHOST: `${id}.test`, HAPROXY_0_PORT: port });
+    const named = app('d', { HAPROXY_0_VHOST: 'd.test' }, { ports: [80] });
+    const { routes, plan } = served(['*'], [on('a', '80'), on('b', '80'), on('c', '443'), named], 443);
+    assert.deepEqual(routes, [
+      'http a.test:80 a:default',
+      'http b.test:80 b:default',
+      'http c.test:80 c:default',
+      'http d.test:80 d:port0',
+    ]);
+    assert.deepEqual(plan.conflicts, []);
+  });
+
+  it('are named in the remedy for a conflict', () => {
+    const specs = ['a', 'b'].map((id) => app(id, { HAPROXY_0_VHOST: 'a.test', HAPROXY_0_PORT: '8000' }));
+    const tcp = [app('c', { HAPROXY_0_PORT: '80' }), app('d', { HAPROXY_0_PORT: '443' })];
+    assert.deepEqual(
+      served(['*'], [...specs, ...tcp], 443).plan.conflicts.map((text) => text.split(' another ')[1]),
+      ['HAPROXY_n_PORT', 'HAPROXY_n_VHOST or HAPROXY_n_PATH', 'HAPROXY_n_PORT', 'HAPROXY_n_PORT'],
+    );
   });
 
   it("open only the ports of the load balancer's groups, or with * those of every app", () => {
@@ -91,6 +130,10 @@ describe("marathon-lb's labels", () => {
       HAPROXY_0_AUTH: 'realm:user:hash',
       HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL: '10.0.0.0/8',
       HAPROXY_0_BIND_ADDR: '127.0.0.1',
+      HAPROXY_0_BACKEND_HTTP_OPTIONS: '  http-request deny if !office\n',
+      HAPROXY_0_FRONTEND_HEAD: 'frontend a\n  tcp-request connection reject',
+      HAPROXY_0_BACKEND_HEAD: 'backend a\n  http-request auth realm a\n',
+      HAPROXY_0_HTTP_FRONTEND_ACL: '  use_backend {backend} if {{ src 10.0.0.0/8 }}\n',
     };
     for (const [key, value] of Object.entries(bad)) {
       const { routes, warnings } = served(['*'], [external({ HAPROXY_0_VHOST: 'a.test', [key]: value })]);
@@ -100,7 +143,9 @@ describe("marathon-lb's labels", () => {
   });
 
   it('that override a template are ignored, with a warning', () => {
-    const spec = external({ HAPROXY_0_BACKEND_HEAD: 'backend own\n' });
+    const spec = external({
+      HAPROXY_0_BACKEND_HEAD: 'backend own\n  option httpchk GET /auth\n  stick on src\n',
+    });
     const { plan, routes, warnings } = served(['external'], [spec]);
     assert.deepEqual(routes, ['tcp :10000 a:default']);
     assert.doesNotMatch(renderConfig(plan, '127.0.0.1', null), /backend own/);

@@ -117,6 +117,44 @@ describe('tepui import marathon and chronos, from files', () => {
     assert.match(text, /^11 read: 2 ok, 0 with a warning, 3 blocked by a dependency, 6 refused\.$/m);
   });
 
+  it('says which groups to give the load balancers, and why, if an app has a service port', async () => {
+    const db = app('/db', { ports: [12_002] });
+    const web = app('/web', { ports: [12_001], labels: { HAPROXY_GROUP: 'internal,edge' } });
+    const commandsFor = async (...apps: object[]) =>
+      (await importReport('marathon', write(apps))).balancerCommands;
+    assert.deepEqual(await commandsFor(app('/a')), []);
+    assert.deepEqual(await commandsFor(db, web), ['tepui lb --group edge', 'tepui lb --group internal']);
+    const { out: text } = await runImport('marathon', write(db), '--out', out);
+    assert.match(
+      text,
+      /without --group opens the service ports[^]*\n {2}tepui lb --group external\n[^]*tepui apply/,
+    );
+  });
+
+  it('the files of an app without warnings draw none when they are read', async () => {
+    await importReport('marathon', write(app('/a')), '--out', out);
+    assert.deepEqual(
+      loadSpecs([out]).map(({ warnings }) => warnings),
+      [[]],
+    );
+  });
+
+  it('a job with no repetition left becomes a manual one', async () => {
+    const job = {
+      name: 'done',
+      command: 'true',
+      schedule: 'R0//PT1H',
+      epsilon: 'PT60S',
+      scheduleTimeZone: 'Europe/Paris',
+    };
+    const { items } = await importReport('chronos', write(job), '--out', out);
+    assert.match(
+      items[0]!.warnings.join(),
+      /^has no repetition left \(R0\). It gets `manual: true`[^,]*, and runs only with `tepui jobs run`$/,
+    );
+    assert.match(readFileSync(items[0]!.file!, 'utf8'), /^manual: true$/m);
+  });
+
   it('a group with enforceRole gives its role to the apps that name none', async () => {
     await importReport(
       'marathon',

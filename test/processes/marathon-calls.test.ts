@@ -65,6 +65,14 @@ describe("the calls of Marathon's API", () => {
     assert.deepEqual(await operator.services.get('shop/web'), before);
   });
 
+  it('name a key that is not stored in the header Warning', async () => {
+    const { headers } = await fetch(`${marathon.url}/v2/apps/shop/web`, {
+      method: 'PUT',
+      body: '{"Env": {"A": "b"}}',
+    });
+    assert.match(headers.get('warning')!, /^299 - "\/shop\/web: Env: .*write env"$/);
+  });
+
   it('give an app a port that only a load balancer of its group opens', async () => {
     const labels = { HAPROXY_GROUP: 'external' };
     await marathon.send(201, 'POST', '/apps', sleeper('/shop/public', { instances: 0, labels }));

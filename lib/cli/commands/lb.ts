@@ -17,6 +17,7 @@ import {
   newHaproxy,
   planOf,
   takeOver,
+  ungroupedWarnings,
   type Haproxy,
   type HaproxySettings,
   type Plan,
@@ -119,7 +120,9 @@ function lb(context: Context<LbFlags>): Promise<number> {
   if (group.some((name) => !/^[^,\s](?:[^,]*[^,\s])?$/.test(name)))
     throw new TepuiError('USAGE', '--group must be one name, such as external; repeat it for several');
   const labelled = selector(label);
-  const selected = (service: Service): Service[] => labelled(service).map((one) => inGroups(one, group));
+  const sharedPorts = [port, httpsPort ?? []].flat();
+  const selected = (service: Service): Service[] =>
+    labelled(service).map((one) => inGroups(one, group, sharedPorts));
   return withOperator(context, async (operator) => {
     if (print === true) {
       const services = (await operator.invoke(discoveryService.methods.list, {})).services.flatMap(selected);
@@ -317,11 +320,11 @@ function alertsOf(output: string): string {
     .join('');
 }
 
-/** Prints each warning about the labels of the apps in `--group` once. */
+/** Prints each warning about `HAPROXY_` labels once. */
 function labelReporter({ flags, io }: Context<LbFlags>): (services: readonly Service[]) => void {
   let before = new Set<string>();
   return (services) => {
-    const warnings = labelWarnings(flags.group === undefined ? [] : services);
+    const warnings = flags.group === undefined ? ungroupedWarnings(services) : labelWarnings(services);
     for (const text of warnings) if (!before.has(text)) io.err(`tepui: warning: ${printable(text)}\n`);
     before = warnings;
   };

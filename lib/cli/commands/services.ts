@@ -85,16 +85,11 @@ async function show(context: Context<ShowFlags>, services: Services, name: strin
       'USAGE',
       `${name} has no version ${wanted}; see \`tepui services versions ${name}\``,
     );
-  const [{ stringify }, { withoutDefaults }, { escapeVariables }] = await Promise.all([
+  const [{ stringify }, { withoutDefaults }, { asWritten }] = await Promise.all([
     import('yaml'),
     import('../../spec/index.js'),
     import('../../spec/read/index.js'),
   ]);
-  const asWritten = (key: unknown, value: unknown): unknown => {
-    if (typeof value === 'string') return escapeVariables(value);
-    // Applied again, a bare 1 would be warned about.
-    return key === 'maxSurge' && value === 1 ? '100%' : value;
-  };
   context.print(spec, () => stringify(withoutDefaults(spec), asWritten, { lineWidth: 0 }));
 }
 

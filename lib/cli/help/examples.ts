@@ -82,6 +82,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui registries use ghcr.io/acme',
   'tepui registries remove 10.0.0.7:31000',
   'tepui lb --listen 0.0.0.0:80',
+  'tepui lb --listen 0.0.0.0:80 --group external',
   'tepui completion bash',
 
   'tepui master --config /etc/tepui/master.yaml',

@@ -1,7 +1,7 @@
 /** The load balancer, which runs in the CLI and needs nothing of a master. */
 export { Balancer, listenFault } from './balancer.js';
 export { Certificates } from './certificates.js';
-export { inGroups, labelWarnings } from './groups.js';
+export { inGroups, labelWarnings, ungroupedWarnings } from './groups.js';
 export { renderConfig } from './haproxy-config.js';
 export type { Haproxy } from './haproxy.js';
 export { planOf, type Outcome, type Plan } from './plan.js';

@@ -154,7 +154,7 @@ function claimPorts(
     const fault = !route.isSafe
       ? 'it has characters that are not allowed'
       : port === httpsPort && servesHttps
-        ? `port ${port} serves HTTPS; use lb.certificate, or choose another lb.port`
+        ? `port ${port} serves HTTPS; ${route.isLabelled ? '' : 'use lb.certificate, or '}choose another ${portKey(route)}`
         : ((wantsHttps ? httpsObstacle(httpsPort) : obstacle) ?? conflictOf(taken, route));
     if (fault === '') continue;
     if (fault === null) claimed.set(port, taken).get(port)!.routes.push(route);
@@ -203,12 +203,20 @@ function claimsOf(routes: readonly Route[], hasHttps: boolean, conflicts: Set<st
 function conflictOf({ mode, address, routes }: Claims, route: Route): string | null {
   const isSibling = (one: Route): boolean => one.service === route.service && one.version !== route.version;
   if (mode !== route.mode)
-    return routes.some(isSibling) ? '' : `port ${route.port} serves ${mode}; choose another lb.port`;
+    return routes.some(isSibling)
+      ? ''
+      : `port ${route.port} serves ${mode}; choose another ${portKey(route)}`;
   if (address !== route.address) return `an older service has port ${route.port} on another address`;
   const rival = routes.find((one) => one.host === route.host && one.path === route.path && !isSibling(one));
   if (rival === undefined) return null;
   const which = route.host === '' ? '' : ` for ${route.host}`;
-  return `${backendName(rival.service, [rival.portName])} has the same route on port ${route.port}${which}; give it other lb.hosts, lb.path or lb.port`;
+  const labels = route.host === '' ? 'another HAPROXY_n_PORT' : 'another HAPROXY_n_VHOST or HAPROXY_n_PATH';
+  const remedy = route.isLabelled ? labels : 'other lb.hosts, lb.path or lb.port';
+  return `${backendName(rival.service, [rival.portName])} has the same route on port ${route.port}${which}; give it ${remedy}`;
+}
+
+function portKey({ isLabelled }: Route): string {
+  return isLabelled ? 'HAPROXY_n_PORT' : 'lb.port';
 }
 
 /**

@@ -23,6 +23,8 @@ export interface Route extends Match {
   /** To HTTPS, where that is served. */
   readonly redirects: boolean;
   readonly isSafe: boolean;
+  /** It comes from `HAPROXY_` labels, not from `lb`. */
+  readonly isLabelled: boolean;
 }
 
 /** Masters validate these too. They are checked again because they go into HAProxy's configuration. */
@@ -36,7 +38,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
   // The newest version with a port says where it is open, so that a rollout cannot expose new instances on an old address.
   const addresses = new Map<number, string | undefined>();
   const routes = [service, ...service.earlier].flatMap(({ ports }, version) =>
-    ports.flatMap(({ name: portName, lb: plain, address_lb: narrow }): Route[] => {
+    ports.flatMap(({ name: portName, lb: plain, address_lb: narrow, labelled }): Route[] => {
       const lb = narrow === undefined ? plain : { mode: 'tcp', port: narrow.port, hosts: [], path: '' };
       if (lb === undefined) return [];
       const isSafe =
@@ -60,6 +62,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
         tls: lb.tls,
         redirects: lb.redirect === true || lb.tls?.allow_http === false,
         isSafe,
+        isLabelled: labelled?.routes.includes(lb) === true,
       }));
     }),
   );

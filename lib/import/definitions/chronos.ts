@@ -41,9 +41,12 @@ function translate(json: unknown, source: string, place: string, { pauses, nowMs
     const spec = parseSpec({ ...input, paused: pauses || input.paused }) as JobSpec;
     const warnings = doubts.map(keyed);
     if (input.paused === true && pauses) warnings.push('is disabled in Chronos: leave it paused');
-    if ((json['schedule'] ?? json['parents'] ?? null) === null) {
-      const text =
-        'has no schedule, so Chronos ran it when it was posted. Here it runs only with `tepui jobs run`';
+    const isUsedUp = spec.schedule?.startsWith('R0/') === true;
+    if (isUsedUp || (json['schedule'] ?? json['parents'] ?? null) === null) {
+      const why = isUsedUp
+        ? 'has no repetition left (R0)'
+        : 'has no schedule, so Chronos ran it when it was posted';
+      const text = `${why}. It gets \`manual: true\`, and runs only with \`tepui jobs run\``;
       return {
         ...identity,
         spec: { ...spec, schedule: undefined, manual: true },

@@ -1,11 +1,12 @@
 import { shellLine } from '../../base/index.js';
 import { count, printable } from '../../cli/index.js';
-import { secretReferences } from '../../spec/index.js';
+import { labelRoutes, secretReferences } from '../../spec/index.js';
 import type { Product } from './command.js';
 import type { Planned } from './plan.js';
 import type { Layout } from './spec-files.js';
 
 const IDS_SHOWN = 3;
+const GROUPS_SHOWN = 10;
 
 export interface Report {
   readonly items: readonly (Pick<Planned, 'id' | 'kind' | 'source' | 'result' | 'causes' | 'warnings'> & {
@@ -16,6 +17,8 @@ export interface Report {
   readonly secrets: readonly { readonly name: string; readonly usedBy: readonly string[] }[];
   /** About the import as a whole. */
   readonly warnings: readonly string[];
+  /** One for each group of marathon-lb, to be run in place of a `tepui lb` without a group. */
+  readonly balancerCommands: readonly string[];
   /** In the order in which to run them. */
   readonly commands: readonly string[];
   readonly blockedCommands: readonly string[];
@@ -36,6 +39,7 @@ export function buildReport({ product, plan, layout, warnings, pauses }: Outcome
   const apply = (directory: string): string =>
     shellLine(['tepui', 'apply', '-f', directory, '--manager', product, '--detach']);
   const movesJobs = product === 'chronos' && plan.some(({ result }) => result !== 'refused');
+  const balancerCommands = balancerCommandsFor(plan);
   return {
     items: sorted.map((one) => {
       const { id, kind, source, result, causes } = one;
@@ -57,10 +61,30 @@ export function buildReport({ product, plan, layout, warnings, pauses }: Outcome
       refused: total('refused'),
     },
     secrets: secretsOf(sorted),
-    warnings: [...warnings, ...(movesJobs ? jobWarnings(pauses) : [])],
+    warnings: [
+      ...warnings,
+      ...(movesJobs ? jobWarnings(pauses) : []),
+      ...(balancerCommands.length > 0 ? [PORTS_WARNING] : []),
+    ],
+    balancerCommands,
     commands: layout?.parts.map(apply) ?? [],
     blockedCommands: layout?.blockedParts.map(apply) ?? [],
   };
+}
+
+const PORTS_WARNING =
+  'A `tepui lb` without --group opens the service ports of these apps to every client, whatever their HAPROXY_GROUP or HAPROXY_n_AUTH says.';
+
+/** None if no spec names a service port or has a group. */
+function balancerCommandsFor(plan: readonly Planned[]): string[] {
+  const services = plan.flatMap(({ spec }) => (spec?.kind === 'service' ? spec : []));
+  const groups = new Set(services.flatMap((spec) => labelRoutes(spec).flatMap((one) => one?.groups ?? [])));
+  if (groups.size === 0 && services.some(({ ports }) => ports.some(({ lb }) => lb !== undefined)))
+    groups.add('external');
+  return [...groups]
+    .sort()
+    .slice(0, GROUPS_SHOWN)
+    .map((group) => shellLine(['tepui', 'lb', '--group', group]));
 }
 
 function jobWarnings(pauses: boolean): string[] {
@@ -82,7 +106,8 @@ function secretsOf(plan: readonly Planned[]): Report['secrets'] {
   return [...users.keys()].sort().map((name) => ({ name, usedBy: [...users.get(name)!] }));
 }
 
-export function reportText({ items, summary, secrets, warnings, commands, blockedCommands }: Report): string {
+export function reportText(report: Report): string {
+  const { items, summary, secrets, warnings, balancerCommands, commands, blockedCommands } = report;
   const section = (title: string, lines: readonly string[]): string[] =>
     lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  ${line}`)];
   const setSecret = ({ name, usedBy }: Report['secrets'][number]): string => {
@@ -100,6 +125,7 @@ export function reportText({ items, summary, secrets, warnings, commands, blocke
     `${count(total)} read: ${count(ok)} ok, ${count(warning)} with a warning, ${count(blocked)} blocked by a dependency, ${count(refused)} refused.`,
     ...warnings,
     ...section('Store these secrets first; an export does not have their values:', secrets.map(setSecret)),
+    ...section('Before you apply, give every load balancer the group that it is to serve:', balancerCommands),
     ...section(commands.length > 1 ? 'Apply the parts in this order:' : 'Apply the specs:', commands),
     ...section('Apply the blocked ones once the cluster has what they depend on:', blockedCommands),
     ...(isUnwritten ? ['', 'Nothing was written. Add --out DIR to write the specs.'] : []),

@@ -33,17 +33,26 @@ const MOST_WARNINGS = 10;
 const KNOWN = new Set(['GROUP', 'ENABLED', 'PORT', 'MODE', 'VHOST', 'PATH', 'REDIRECT_TO_HTTPS']);
 /** They limit who may connect, so a port is not served without them. */
 const PROTECTIONS = ['AUTH', 'BACKEND_NETWORK_ALLOWED_ACL', 'BIND_ADDR', 'BIND_OPTIONS', 'SSL_CERT'];
+/** In a template: an action of HAProxy that turns clients away, or a test of their password or address. */
+const ACCESS_RULE = /\s(?:deny|reject|auth|tarpit|silent-drop)(?:\s|$)|http_auth|(?:\{|\bacl\s+\S+)\s+src\s/;
 
 /** One for each port; undefined where labels have no say, as for UDP or a route that only `lb` can express. */
 export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortRoutes | undefined)[] {
   if (!hasServicePorts(spec)) return [];
   const numbers = servicePortsOf(spec, assigned);
   const isLabelled = hasHaproxyLabels(spec);
-  const ignored = ignoredLabels(spec);
+  const unknown = Object.keys(spec.labels).filter(isUnknown);
+  const rules = new Set(
+    unknown.filter((key) => /^HAPROXY_\d+_/.test(key) && ACCESS_RULE.test(spec.labels[key]!)),
+  );
+  const ignored = unknown
+    .filter((key) => !rules.has(key))
+    .slice(0, MOST_WARNINGS)
+    .map((key) => ({ path: ['labels', key.slice(0, 100)], text: '`tepui lb` ignores this label' }));
   return spec.ports.map((port, i) => {
     if (port.protocol !== 'tcp' || (port.lb !== undefined && !isBareRoute(port))) return undefined;
     // Apps on different agents may have the same host port, and do not claim it on the load balancer by that alone.
-    const own = portRoutes(spec, i, !isLabelled && isHostPort(spec, port) ? 0 : numbers[i]!);
+    const own = portRoutes(spec, i, !isLabelled && isHostPort(spec, port) ? 0 : numbers[i]!, rules);
     return { ...own, warnings: [...own.warnings, ...ignored] };
   });
 }
@@ -57,17 +66,11 @@ function isHostPort({ network }: ServiceSpec, { lb, hostPort }: PortSpec): boole
   return network === 'host' && lb === undefined && hostPort !== undefined;
 }
 
-function ignoredLabels({ labels }: ServiceSpec): Problem[] {
-  const isIgnored = (key: string): boolean => {
-    const name = /^HAPROXY_\d+_(.*)$/.exec(key)?.[1] ?? '';
-    return (
-      key.startsWith('HAPROXY_') && key !== 'HAPROXY_GROUP' && !KNOWN.has(name) && !PROTECTIONS.includes(name)
-    );
-  };
-  return Object.keys(labels)
-    .filter(isIgnored)
-    .slice(0, MOST_WARNINGS)
-    .map((key) => ({ path: ['labels', key.slice(0, 100)], text: '`tepui lb` ignores this label' }));
+function isUnknown(key: string): boolean {
+  const name = /^HAPROXY_\d+_(.*)$/.exec(key)?.[1] ?? '';
+  return (
+    key.startsWith('HAPROXY_') && key !== 'HAPROXY_GROUP' && !KNOWN.has(name) && !PROTECTIONS.includes(name)
+  );
 }
 
 function isTrue(text: string): boolean {
@@ -78,7 +81,13 @@ function listIn(text: string | undefined, separator: string | RegExp): string[] 
   return [...new Set(text?.split(separator).map((one) => one.trim()))].filter((one) => one !== '');
 }
 
-function portRoutes({ labels }: ServiceSpec, index: number, servicePort: number): PortRoutes {
+/** `rules` are the labels with an access rule. */
+function portRoutes(
+  { labels }: ServiceSpec,
+  index: number,
+  servicePort: number,
+  rules: ReadonlySet<string>,
+): PortRoutes {
   const keyOf = (name: string): string => `HAPROXY_${index}_${name}`;
   const label = (name: string): string | undefined => labels[keyOf(name)];
   const groups = listIn(label('GROUP') ?? labels['HAPROXY_GROUP'], ',');
@@ -92,6 +101,9 @@ function portRoutes({ labels }: ServiceSpec, index: number, servicePort: number)
   if (!isTrue(label('ENABLED') ?? 'true')) return { groups, routes: [], warnings: [] };
   const protection = PROTECTIONS.find((name) => label(name));
   if (protection !== undefined) return closed(protection, 'is not supported');
+  const rule = [...rules].find((key) => key.startsWith(keyOf('')));
+  if (rule !== undefined)
+    return closed(rule.slice(keyOf('').length, 100), 'has an access rule, and templates are not supported');
 
   const port = Number(label('PORT') ?? servicePort);
   if (label('PORT') !== undefined && !(/^\d+$/.test(label('PORT')!) && port >= 1 && port <= 65_535))

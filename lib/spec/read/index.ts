@@ -310,4 +310,4 @@ export { isDirectory, listFiles } from './list-files.js';
 export { plain } from './formats.js';
 export { readNative } from './native.js';
 export type { VariableSources } from './variable-sources.js';
-export { escapeVariables } from './variables.js';
+export { asWritten, escapeVariables } from './variables.js';

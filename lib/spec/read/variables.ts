@@ -96,3 +96,9 @@ function similarName(name: string, others: readonly string[]): string | undefine
   const limit = name.length > 4 ? 1 : 0;
   return others.find((other) => editDistance(plain(name), plain(other)) <= limit);
 }
+
+/** A replacer for writing a spec file that is applied as it was, and without a warning about a bare 1. */
+export function asWritten(key: unknown, value: unknown): unknown {
+  if (typeof value === 'string') return escapeVariables(value);
+  return key === 'maxSurge' && value === 1 ? '100%' : value;
+}

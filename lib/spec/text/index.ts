@@ -6,7 +6,7 @@ import { withoutDefaults } from '../brief.js';
 import type { Spec } from '../parse.js';
 import { encodeSpec } from '../stored/index.js';
 import { specWarnings } from '../warnings.js';
-import { escapeVariables, loadText, withPlaces, type LoadedSpec } from '../read/index.js';
+import { asWritten, loadText, withPlaces, type LoadedSpec } from '../read/index.js';
 
 /** Stands for the file's name in messages. */
 const NAME = 'the text';
@@ -77,9 +77,7 @@ function readsAs(text: string, spec: Spec): boolean {
 }
 
 function toYaml(spec: Spec, isQuoted: boolean): string {
-  const escaped = (_: unknown, value: unknown): unknown =>
-    typeof value === 'string' ? escapeVariables(value) : value;
-  return stringify(withoutDefaults(spec), escaped, {
+  return stringify(withoutDefaults(spec), asWritten, {
     lineWidth: 0,
     aliasDuplicateObjects: false,
     ...(isQuoted && { defaultStringType: 'QUOTE_DOUBLE', defaultKeyType: 'PLAIN', doubleQuotedAsJSON: true }),

@@ -9,13 +9,13 @@ import type { Exchange } from '../exchange.js';
 import { httpStatusOf, sendJsonText } from '../json-answers.js';
 import { LazyList, piecesOf } from '../marathon/long-json.js';
 import type { HttpSource } from '../route.js';
+import { warningHeader } from '../warning-header.js';
 import { graphCsv, graphDot, jobJson, summaryJson } from './listings.js';
 import { PERCENTILES, histogramOf, taskStatsOf } from './stats.js';
 import { storeJob } from './store-job.js';
 import { CHRONOS_JOB } from './translate.js';
 
 const SEARCH_LIMIT = 10;
-const WARNINGS_SENT = 10;
 const { methods: jobs } = jobsService;
 const { apply } = orchestratorService.methods;
 
@@ -83,14 +83,6 @@ export async function serveChronos(exchange: Exchange, { services = [] }: HttpSo
     // Chronos answers 400 for a job that does not exist.
     refuse(exchange, status === 404 ? 400 : status, error.message);
   }
-}
-
-/** In the form of RFC 7234. A header takes printable ASCII, and clients limit its length. */
-function warningHeader(warnings: readonly string[]): Record<string, string> {
-  const values = warnings
-    .slice(0, WARNINGS_SENT)
-    .map((text) => `299 - ${JSON.stringify(text.slice(0, 300).replaceAll(/[^ -~]/g, '?'))}`);
-  return values.length === 0 ? {} : { warning: values.join(', ') };
 }
 
 function refuse(exchange: Exchange, status: number, message: string): void {

@@ -65,11 +65,19 @@ type Methods = typeof orchestratorService.methods;
 type RequestOf<K extends keyof Methods> = Methods[K] extends Unary<infer Request, infer _> ? Request : never;
 type ReplyOf<K extends keyof Methods> = Methods[K] extends Unary<infer _, infer Reply> ? Reply : never;
 
+/** A task that also says what has no effect in the definition that it read. */
+export type Translation<Input, Output> = Task<
+  Input,
+  { readonly output: Output; readonly warnings: readonly string[] }
+>;
+
 export class MarathonRequest {
   readonly query: URLSearchParams;
   /** The body. Only the parser thread reads it. */
   readonly text: string;
   readonly emptyGroups: EmptyGroups;
+  /** Sent in the header `Warning` if the request succeeds. */
+  readonly warnings: string[] = [];
   private readonly local: LocalCall;
   private readonly principal: string;
 
@@ -95,9 +103,18 @@ export class MarathonRequest {
   }
 
   /** Runs a task of `translate.ts` for each input. */
-  async translate<Input, Output>(task: Task<Input, Output>, inputs: readonly Input[]): Promise<Output[]> {
+  async translate<Input, Output>(
+    task: Translation<Input, Output>,
+    inputs: readonly Input[],
+  ): Promise<Output[]> {
     try {
-      return await parserThread.map({ principal: this.principal, sizeBytes: this.text.length }, task, inputs);
+      const results = await parserThread.map(
+        { principal: this.principal, sizeBytes: this.text.length },
+        task,
+        inputs,
+      );
+      for (const { warnings } of results) this.warnings.push(...warnings);
+      return results.map(({ output }) => output);
     } catch (error) {
       const answer =
         error instanceof TepuiError ? (error.fields['answer'] as Required<Answer> | undefined) : undefined;
@@ -107,7 +124,7 @@ export class MarathonRequest {
     }
   }
 
-  async translateOne<Input, Output>(task: Task<Input, Output>, input: Input): Promise<Output> {
+  async translateOne<Input, Output>(task: Translation<Input, Output>, input: Input): Promise<Output> {
     return (await this.translate(task, [input]))[0]!;
   }
 

@@ -4,6 +4,7 @@ import { localCaller } from '../../local-calls.js';
 import type { Exchange } from '../exchange.js';
 import { httpStatusOf } from '../json-answers.js';
 import type { HttpSource } from '../route.js';
+import { warningHeader } from '../warning-header.js';
 import * as apps from './apps.js';
 import * as deployments from './deployments.js';
 import { EmptyGroups } from './empty-groups.js';
@@ -117,6 +118,7 @@ export async function serveMarathon(
     const path = pathOf(exchange);
     if (exchange.method === 'GET' && path === 'events') return await serveEvents(request, exchange);
     result = await answer(method, path, request);
+    result = { ...result, headers: { ...result.headers, ...warningHeader(request.warnings) } };
   } catch (error) {
     result = refusalOf(error);
   }

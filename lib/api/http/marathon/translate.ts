@@ -1,7 +1,6 @@
 // Reads the bodies of requests and translates them to specs. All of it runs in the parser thread.
 import { TepuiError } from '../../../base/index.js';
-import { isRecord } from '../../../documents/index.js';
-import type { Task } from '../../../offload/index.js';
+import { isRecord, keyed } from '../../../documents/index.js';
 import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
 import {
   fromApp,
@@ -19,7 +18,8 @@ import {
   type GroupContent,
   type Translated,
 } from '../../../spec/marathon/index.js';
-import { Refusal, invalid, sortOf, type Entry } from './request.js';
+import { WARNINGS_SENT } from '../warning-header.js';
+import { Refusal, invalid, sortOf, type Entry, type Translation } from './request.js';
 
 const MAX_APPS = 1000;
 const MAX_IDS = 100_000;
@@ -43,12 +43,16 @@ export function currentOf(entry: Entry | undefined): Current | undefined {
 }
 
 /** A Refusal leaves the thread as the field `answer` of an error. */
-function task<Input, Output>(name: string, run: (input: Input) => Output): Task<Input, Output> {
+function task<Input, Output>(
+  name: string,
+  run: (input: Input, warnings: string[]) => Output,
+): Translation<Input, Output> {
   return {
     name: `marathon-${name}`,
     run(input) {
       try {
-        return run(input);
+        const warnings: string[] = [];
+        return { output: run(input, warnings), warnings };
       } catch (error) {
         if (!(error instanceof Refusal)) throw error;
         throw new TepuiError('INVALID_ARGUMENT', error.message, { fields: { answer: error.answer } });
@@ -71,8 +75,10 @@ function parseObject(text: string): Record<string, unknown> {
   return json;
 }
 
-function valid({ spec, problems }: Translated): ServiceSpec {
+/** Adds the definition's warnings to `sent`. */
+function valid({ spec, problems, warnings = [] }: Translated, sent: string[]): ServiceSpec {
   if (spec === undefined) throw invalid(problems);
+  sent.push(...warnings.slice(0, WARNINGS_SENT).map((one) => `/${spec.name}: ${keyed(one)}`));
   return spec;
 }
 
@@ -119,7 +125,9 @@ function updatedApp(
   return withChanges(spec, read(shown), read(partial ? overlaid(shown, update) : update, group));
 }
 
-export const NEW_APP = task('new-app', (text: string) => valid(fromApp(parseObject(text))));
+export const NEW_APP = task('new-app', (text: string, warnings) =>
+  valid(fromApp(parseObject(text)), warnings),
+);
 
 /** The JSON that a request has for one app. */
 export interface AppText {
@@ -145,27 +153,29 @@ interface AppUpdate extends AppText {
 }
 
 /** Gives the new spec, or the version that the app is to return to. */
-export const UPDATE_APP = task('update-app', (update: AppUpdate): ServiceSpec | string => {
+export const UPDATE_APP = task('update-app', (update: AppUpdate, warnings): ServiceSpec | string => {
   const { name, current, isPatch, partial } = update;
   const { id: _, version, ...rest } = parseObject(update.text);
   const isRollback = typeof version === 'string' && Object.keys(rest).length === 0;
   if (current === undefined && (isPatch || isRollback))
     throw new Refusal(404, `App '/${name}' does not exist`);
-  return isRollback ? version : valid(updatedApp(current, { ...rest, id: `/${name}` }, partial));
+  return isRollback ? version : valid(updatedApp(current, { ...rest, id: `/${name}` }, partial), warnings);
 });
 
-export const NEW_POD = task('new-pod', (text: string) => valid(fromPod(parseObject(text))));
+export const NEW_POD = task('new-pod', (text: string, warnings) =>
+  valid(fromPod(parseObject(text)), warnings),
+);
 
 export const UPDATE_POD = task(
   'update-pod',
-  ({ name, text, current }: AppText & { readonly current: Current | undefined }) => {
+  ({ name, text, current }: AppText & { readonly current: Current | undefined }, warnings) => {
     const sent = fromPod({ id: `/${name}`, ...parseObject(text) });
-    if (valid(sent).name !== name)
+    if (valid(sent, []).name !== name)
       throw new Refusal(400, `'/${name}' does not match the id of the definition, '/${sent.spec?.name}'`);
-    if (current === undefined) return valid(sent);
+    if (current === undefined) return valid(sent, warnings);
     const spec = decodeSpec(current.spec_json) as ServiceSpec;
     if (sortOf({ spec }) === 'App') throw new Refusal(409, `'/${name}' is an app: use /v2/apps`);
-    return valid(withChanges(spec, fromPod(toPod(spec, current.desired)), sent));
+    return valid(withChanges(spec, fromPod(toPod(spec, current.desired)), sent), warnings);
   },
 );
 
@@ -229,10 +239,13 @@ function scaleFactor({ scaleBy, ...rest }: Record<string, unknown>): number | un
 
 export const GROUP_APP = task(
   'group-app',
-  ({ text, current }: { text: string; current: Current | undefined }) => {
+  ({ text, current }: { text: string; current: Current | undefined }, warnings) => {
     const app = JSON.parse(text) as GroupContent['apps'][number];
     const { json, group } = app;
-    return valid(fromGroupApp(app, isNamed(json) ? updatedApp(current, json, false, group) : undefined));
+    return valid(
+      fromGroupApp(app, isNamed(json) ? updatedApp(current, json, false, group) : undefined),
+      warnings,
+    );
   },
 );
 

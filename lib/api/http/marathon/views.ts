@@ -100,10 +100,15 @@ export function taskOf(entry: Entry, instance: api.InstanceStatus, times: Versio
     startedAt: state === 'starting' ? undefined : timestamp(launched_ms),
     version: times(entry, instance.version),
     role: entry.role,
+    // Clients wait for a result of each check. The agent reports only whether all pass.
     healthCheckResults:
       healthy === undefined
         ? []
-        : [{ alive: healthy, consecutiveFailures: Number(!healthy), instanceId: id }],
+        : Array.from({ length: 1 + entry.spec.extraHealth.length }, () => ({
+            alive: healthy,
+            consecutiveFailures: Number(!healthy),
+            instanceId: id,
+          })),
   };
 }
 
