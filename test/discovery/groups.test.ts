@@ -142,6 +142,13 @@ describe("marathon-lb's labels", () => {
     }
   });
 
+  it('of a pod draw a warning', () => {
+    const pod = { name: 'p', command: 'serve', sidecars: [{ name: 'log', command: 'ship' }] };
+    assert.deepEqual(specWarnings(parseSpec(pod)), []);
+    const [warning] = specWarnings(parseSpec({ ...pod, labels: { HAPROXY_GROUP: 'external' } }));
+    assert.match(warning!.text, /ignores the HAPROXY_ labels of a pod/);
+  });
+
   it('that override a template are ignored, with a warning', () => {
     const spec = external({
       HAPROXY_0_BACKEND_HEAD: 'backend own\n  option httpchk GET /auth\n  stick on src\n',

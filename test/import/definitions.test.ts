@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { layOut } from '../../lib/import/definitions/spec-files.js';
-import { encodeSpec, parseSpec, type Spec } from '../../lib/spec/index.js';
+import { encodeSpec, parseSchedule, parseSpec, type JobSpec, type Spec } from '../../lib/spec/index.js';
 import { fromApp, fromPod } from '../../lib/spec/marathon/index.js';
 import { loadSpecs } from '../../lib/spec/read/index.js';
 import { JobRig } from '../orchestrator/jobs/rig.js';
@@ -137,6 +137,20 @@ describe('tepui import marathon and chronos, from files', () => {
       loadSpecs([out]).map(({ warnings }) => warnings),
       [[]],
     );
+  });
+
+  it("a job in a zone such as GMT+2 runs at that offset's time", async () => {
+    const zones = ['GMT+2', 'GMT-08:00', 'GMT+0100', 'GMT-0'];
+    const jobs = zones.map((scheduleTimeZone, i) => ({
+      name: `j${i}`,
+      command: 'true',
+      schedule: 'R/2100-01-01T12:00:00Z/P1D',
+      scheduleTimeZone,
+    }));
+    await importReport('chronos', write(jobs), '--out', out);
+    const first = ({ schedule, timeZone }: JobSpec): number =>
+      new Date(parseSchedule(schedule!, timeZone, 0)(0)!).getUTCHours();
+    assert.deepEqual((Object.values(written()) as JobSpec[]).map(first), [10, 20, 11, 12]);
   });
 
   it('a job with no repetition left becomes a manual one', async () => {

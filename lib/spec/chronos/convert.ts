@@ -128,7 +128,10 @@ function triggerOf({ schedule, scheduleTimeZone, parents, epsilon }: ChronosJob)
   if (schedule !== '' && parents.length > 0)
     refuse('schedule', 'a job has either a schedule or parents; remove one of them');
   if (schedule === '') return { parents: [...new Set(parents)] };
-  const timeZone = JAVA_ZONES.get(scheduleTimeZone) ?? normalizeTimeZone(scheduleTimeZone || 'UTC');
+  const timeZone =
+    JAVA_ZONES.get(scheduleTimeZone) ??
+    offsetZone(scheduleTimeZone) ??
+    normalizeTimeZone(scheduleTimeZone || 'UTC');
   const zoneFault = timeZoneFault(timeZone);
   if (zoneFault !== null) refuse('scheduleTimeZone', zoneFault);
   // Chronos reads the start's digits in the job's time zone, whatever offset follows them.
@@ -242,4 +245,11 @@ function listedFields(spec: JobSpec): Partial<ChronosJob> {
     ]),
     ...(spec.image === undefined ? {} : { container: chronosContainer(spec, spec.image) }),
   };
+}
+
+/** The zone for Java's `GMT+2` or `GMT-08:00`. Only whole hours have one, and its name has the opposite sign. */
+function offsetZone(written: string): string | undefined {
+  const [, sign, hours] = /^GMT([+-])(\d\d?)(?::?00)?$/.exec(written) ?? [];
+  if (hours === undefined) return undefined;
+  return Number(hours) === 0 ? 'UTC' : `Etc/GMT${sign === '+' ? '-' : '+'}${Number(hours)}`;
 }

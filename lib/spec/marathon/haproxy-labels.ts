@@ -59,6 +59,11 @@ export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortR
 
 /** Each warning once. */
 export function labelWarnings(spec: ServiceSpec): Problem[] {
+  if (hasHaproxyLabels(spec) && !hasServicePorts(spec)) {
+    const text =
+      "`tepui lb` ignores the HAPROXY_ labels of a pod. Route to it with a port's `lb` in a spec file";
+    return [{ path: ['labels'], text }];
+  }
   return [...new Set(labelRoutes(spec).flatMap((one) => one?.warnings ?? []))];
 }
 

@@ -17,14 +17,14 @@ const INSTANCE = {
 } as unknown as api.InstanceStatus;
 
 describe("the answers of Marathon's API", () => {
-  it('warn of unknown keys, also of those that are not stored', async () => {
+  it('warn of unknown keys, also of those that are not stored', () => {
     const keysIn = ({ warnings }: { warnings: readonly string[] }) =>
       warnings.map((text) => text.split(': is not a field')[0]);
-    const created = await NEW_APP.run(JSON.stringify({ ...APP, Env: { A: 'b' }, dbPassword: 'x' }));
+    const created = NEW_APP.run(JSON.stringify({ ...APP, Env: { A: 'b' }, dbPassword: 'x' }));
     assert.deepEqual(keysIn(created), ['/a: Env', '/a: dbPassword']);
     const current = { name: 'a', spec_json: encodeSpec(created.output), desired: 1, assigned: undefined };
     const update = { name: 'a', text: '{"instance": 3}', current, isPatch: false, partial: true };
-    assert.deepEqual(keysIn(await UPDATE_APP.run(update)), ['/a: instance']);
+    assert.deepEqual(keysIn(UPDATE_APP.run(update)), ['/a: instance']);
   });
 
   it('have a result for each health check', () => {
