@@ -34,7 +34,7 @@ export {
   serviceLabels,
 } from './views.js';
 export { JOB_PREFIX } from './fields.js';
-export { MARATHON_ANNOTATION, marathonVariables } from './marathon/environment.js';
+export { MARATHON_ANNOTATION, marathonVariables, podVariables } from './marathon/environment.js';
 export { labelRoutes } from './marathon/haproxy-labels.js';
 export {
   assignedTo,

@@ -173,4 +173,37 @@ describe("the calls of Marathon's API", () => {
     await marathon.send(200, 'DELETE', `/deployments/${deploymentId}`);
     assert.equal((await operator.services.get('few')).spec?.instances, 0);
   });
+
+  it('return to the number of instances that a version began with', async () => {
+    const version = (await marathon.get<{ versions: string[] }>('/apps/few/versions')).versions.at(-1);
+    await marathon.send(200, 'PUT', '/apps/few?force=true', { instances: 5 });
+    await marathon.send(200, 'PUT', '/apps/few?force=true', { version });
+    assert.equal((await operator.services.get('few')).spec?.instances, 0);
+  });
+
+  it("roll back the finished parts of a group's deployment too", async () => {
+    const app = (id: string, more: object = {}) => ({ id, cmd: 'exec sleep 600', instances: 0, ...more });
+    await marathon.send(201, 'POST', '/groups', { id: '/g', apps: [app('stuck'), app('done')] });
+    await marathon.settled();
+    const never = { instances: 1, constraints: [['rack', 'IS', 'moon']] };
+    const { deploymentId } = await marathon.send<{ deploymentId: string }>(200, 'PUT', '/groups/g', {
+      apps: [app('stuck', never), app('done', { env: { V: '2' } }), app('added')],
+    });
+    const states = async () =>
+      (await operator.services.list({ prefix: 'g/' })).items.map(({ state }) => state);
+    await eventually(
+      async () => (await states()).filter((one) => one === 'deploying').length === 1,
+      PATIENCE_MS,
+    );
+    await marathon.send(200, 'DELETE', `/deployments/${deploymentId}`);
+    await marathon.settled();
+    const { items } = await operator.services.list({ prefix: 'g/', details: true });
+    assert.deepEqual(
+      items.map(({ name, spec }) => [name, spec?.instances, spec?.env]),
+      [
+        ['g/done', 0, {}],
+        ['g/stuck', 0, {}],
+      ],
+    );
+  });
 });

@@ -247,7 +247,11 @@ describe("Marathon's API", () => {
   it('runs a pod, and takes back its definition', async () => {
     const container = (name: string): object => ({
       name,
-      exec: { command: { shell: 'exec sleep 600' } },
+      exec: {
+        command: {
+          shell: `[ "$MARATHON_CONTAINER_ID $ENDPOINT_A $EP_HOST_B" = "${name} $PORT_A $PORT_B" ] && exec sleep 600`,
+        },
+      },
       resources: { cpus: 0.01, mem: 32 },
       endpoints: [{ name, hostPort: 0 }],
     });

@@ -130,6 +130,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         version: one.version,
         spec_json: jsonOf(one.spec),
         created_ms: one.versionMs,
+        ...(typeof one.firstInstances === 'number' && { first_instances: one.firstInstances }),
         cause: one.cause,
         stable: stable === one.version,
         verdict: verdictOf(one),

@@ -24,6 +24,7 @@ import {
 import type { Grant } from '../engine/core.js';
 import {
   BUNDLE_DIRECTORY,
+  podVariables,
   renderSpec,
   containersOf,
   portVariable,
@@ -114,6 +115,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const portOf = (name: string | undefined): number =>
     spec.ports.find((port) => port.name === name)?.containerPort ?? ports[name ?? '']!;
   const published = { ...spec, ports: publishedPorts(spec, agent) };
+  const onHost = new Map(published.ports.map(({ name }) => [name, hostPorts[name]!]));
   const containers = containersOf(spec).map((one) => pinned(one, identity.pins ?? {}));
   const isPod = containers.length > 1;
   const paths = volumes.map(({ traits }) => traits?.disk?.volume?.containerPath ?? '');
@@ -134,7 +136,11 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
       task_id: { value: taskIds[i]! },
       agent_id: { value: agent.id },
       resources: allocated(add(grant.take(own), isPod ? [] : volumes)),
-      command: processOf(one, env, i === 0 ? spec.bundle : undefined),
+      command: processOf(
+        one,
+        { ...env, ...podVariables(spec, one, onHost) },
+        i === 0 ? spec.bundle : undefined,
+      ),
       kill_policy: { grace_period: nanosecondsOf(one.stopGrace * 1000) },
       labels: {
         labels: [

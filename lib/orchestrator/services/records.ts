@@ -17,6 +17,8 @@ export interface Version {
   readonly restart: number;
   readonly cause: 'apply' | 'restart' | 'undo' | 'rollback';
   readonly versionMs: number;
+  /** Present once it was scaled: the number that it began with. */
+  readonly firstInstances?: ServiceSpec['instances'] | undefined;
 }
 
 export interface DesiredService extends Desired<ServiceSpec>, Version {

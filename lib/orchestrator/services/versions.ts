@@ -58,8 +58,18 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
   ];
 }
 
-function archived({ spec, grant, hash, restart, cause, version, versionMs }: Version): Version {
-  return { spec, ...(grant && { grant }), hash, restart, cause, version, versionMs };
+function archived({
+  spec,
+  grant,
+  hash,
+  restart,
+  cause,
+  version,
+  versionMs,
+  firstInstances,
+}: Version): Version {
+  const scaled = firstInstances !== undefined && { firstInstances };
+  return { spec, ...(grant && { grant }), hash, restart, cause, version, versionMs, ...scaled };
 }
 
 /** An earlier version as the next one. It keeps the present number of instances, unless that is of another kind. */
@@ -82,7 +92,16 @@ export function rescaled(
     ? []
     : [...(desired.scaledFrom ?? []), desired.spec.instances].slice(-COUNTS_KEPT);
   const instancesBefore = desired.spec.instances;
-  return { ...desired, spec, updatedMs: nowMs, scaledFrom, instancesBefore, after: undefined };
+  const firstInstances = desired.firstInstances ?? instancesBefore;
+  return {
+    ...desired,
+    spec,
+    updatedMs: nowMs,
+    scaledFrom,
+    instancesBefore,
+    firstInstances,
+    after: undefined,
+  };
 }
 
 /** Differs after every change of the spec, scaling included. */

@@ -1,3 +1,5 @@
+import type { ContainerSpec } from '../container.js';
+import type { Spec } from '../parse.js';
 import type { ServiceSpec } from '../service.js';
 
 /** Set on the services that were written as Marathon's JSON: `app` or `pod`. */
@@ -6,6 +8,41 @@ export const MARATHON_ANNOTATION = 'marathon';
 /** Ports belong to the whole instance, so an annotation remembers which container declared each. */
 export function endpointAnnotation(port: string): string {
   return `marathon/endpoint/${port}`;
+}
+
+const RESOURCES = ['cpus', 'mem', 'disk', 'gpus'] as const;
+type Resource = (typeof RESOURCES)[number];
+
+/** Marathon prints doubles, and start scripts cut at the point. */
+function printAmount(amounts: Readonly<Record<Resource, number>>, name: Resource): string {
+  return name !== 'gpus' && Number.isInteger(amounts[name])
+    ? amounts[name].toFixed(1)
+    : String(amounts[name]);
+}
+
+/** What each container of a Marathon pod gets besides `marathonVariables`. `hostPorts` has the published ports, by name. */
+export function podVariables(
+  spec: Spec,
+  container: Pick<ContainerSpec, Resource> & { readonly name: string },
+  hostPorts: ReadonlyMap<string, number>,
+): Record<string, string> {
+  if (spec.annotations[MARATHON_ANNOTATION] !== 'pod') return {};
+  const endpoints = spec.ports.flatMap(({ name, containerPort }) => {
+    const hostPort = hostPorts.get(name);
+    const numbers = {
+      ENDPOINT: spec.network === 'host' ? hostPort : (containerPort ?? hostPort),
+      EP_HOST: hostPort,
+      EP_CONTAINER: containerPort,
+    };
+    const suffix = name.toUpperCase().replaceAll(/\W+/g, '_');
+    return Object.entries(numbers).flatMap(([prefix, port]) =>
+      port === undefined ? [] : [[`${prefix}_${suffix}`, String(port)] as const],
+    );
+  });
+  const amounts = RESOURCES.map(
+    (name) => [`MARATHON_CONTAINER_RESOURCE_${name.toUpperCase()}`, printAmount(container, name)] as const,
+  );
+  return { MARATHON_CONTAINER_ID: container.name, ...Object.fromEntries([...amounts, ...endpoints]) };
 }
 
 /** The variables that programs under Marathon rely on, beside `HOST` and the ports. */
@@ -27,11 +64,7 @@ export function marathonVariables(
     MARATHON_APP_VERSION: new Date(versionMs).toISOString(),
     ...(spec.image === undefined ? {} : { MARATHON_APP_DOCKER_IMAGE: spec.image }),
     ...Object.fromEntries(
-      (['cpus', 'mem', 'disk', 'gpus'] as const).map((name) => [
-        `MARATHON_APP_RESOURCE_${name.toUpperCase()}`,
-        // Marathon prints doubles, and start scripts cut at the point.
-        name !== 'gpus' && Number.isInteger(spec[name]) ? spec[name].toFixed(1) : String(spec[name]),
-      ]),
+      RESOURCES.map((name) => [`MARATHON_APP_RESOURCE_${name.toUpperCase()}`, printAmount(spec, name)]),
     ),
     MARATHON_APP_LABELS: labels.map(([key]) => key).join(' '),
     ...Object.fromEntries([

@@ -61,10 +61,10 @@ export async function createApp(request: MarathonRequest): Promise<Answer> {
 /** The versions of a service by their times, newest first. Scaling gives the current one a later time too. */
 export async function versionsOf(request: MarathonRequest, entry: Entry): Promise<Map<string, ServiceSpec>> {
   const { versions } = await request.call('listVersions', { name: entry.name });
-  const earlier = await mapInSlices(
-    versions,
-    ({ created_ms, spec_json }) => [timestamp(created_ms), decodeSpec(spec_json) as ServiceSpec] as const,
-  );
+  const earlier = await mapInSlices(versions, ({ created_ms, spec_json, first_instances }) => {
+    const spec = decodeSpec(spec_json) as ServiceSpec;
+    return [timestamp(created_ms), { ...spec, instances: first_instances ?? spec.instances }] as const;
+  });
   return new Map([[versionOf(entry), entry.spec], ...earlier]);
 }
 

@@ -3,7 +3,7 @@ import { decodeSpec, type ServiceSpec } from '../../../spec/index.js';
 import { commit, deploymentAnswer } from './changes.js';
 import { LazyList } from './long-json.js';
 import { Refusal, isLive, type Answer, type Entry, type MarathonRequest } from './request.js';
-import { deploymentOf, deploymentsOf } from './views.js';
+import { deploymentIdOf, deploymentOf, deploymentsOf } from './views.js';
 
 export async function listDeployments(request: MarathonRequest): Promise<Answer> {
   return { body: new LazyList([...deploymentsOf((await request.list()).entries).values()], deploymentOf) };
@@ -11,15 +11,15 @@ export async function listDeployments(request: MarathonRequest): Promise<Answer>
 
 /** The spec before the deployment, or null if the deployment created the service. */
 async function specBefore(request: MarathonRequest, entry: Entry): Promise<ServiceSpec | null> {
-  const { name, spec, ready, version, deployment } = entry;
+  const { name, spec, ready, version, deployment, updated_ms } = entry;
   if (deployment?.instances_before !== undefined) return { ...spec, instances: deployment.instances_before };
   const { versions } = await request.call('listVersions', { name });
-  const before = versions.find(({ stable }) => stable) ?? versions.find((one) => one.version < version);
-  if (before === undefined) return null;
-  // An earlier release did not record the number before a scaling.
-  if (before.version === version)
+  // The change made no version: an earlier release has scaled it, and did not record the number before.
+  if (versions.find((one) => one.version === version)?.created_ms !== updated_ms)
     return typeof spec.instances === 'number' ? { ...spec, instances: ready } : spec;
-  return decodeSpec(before.spec_json) as ServiceSpec;
+  const earlier = versions.filter((one) => one.version < version);
+  const before = earlier.find(({ stable }) => stable) ?? earlier[0];
+  return before === undefined ? null : (decodeSpec(before.spec_json) as ServiceSpec);
 }
 
 /** Rolls the deployment back, or with `force` ends it where it is. */
@@ -32,9 +32,11 @@ export async function cancelDeployment(request: MarathonRequest, id: string): Pr
     return { status: 202 };
   }
   if (members.length === 0) throw new Refusal(409, 'A deletion cannot be rolled back: create the app again');
-  const before = await Promise.all(members.map((one) => specBefore(request, one)));
+  // Those whose part of it is complete are taken back too.
+  const changed = entries.filter((one) => isLive(one) && deploymentIdOf(one) === id);
+  const before = await Promise.all(changed.map((one) => specBefore(request, one)));
   request.query.set('force', 'true');
-  const created = members.filter((_, i) => before[i] === null);
+  const created = changed.filter((_, i) => before[i] === null);
   return deploymentAnswer(
     await commit(
       request,
