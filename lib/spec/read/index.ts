@@ -306,7 +306,7 @@ export { DEFAULT_ROLE, type Answers } from '../compose/map/index.js';
 export { refusal } from './refusal.js';
 export { composeLines, composeSpecs, type ComposeSpecs } from './compose.js';
 export type { LoadedSpec } from './loaded.js';
-export { isDirectory, listFiles } from './list-files.js';
+export { listFiles } from './list-files.js';
 export { plain } from './formats.js';
 export { readNative } from './native.js';
 export type { VariableSources } from './variable-sources.js';
