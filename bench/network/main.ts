@@ -60,10 +60,14 @@ async function measure(site: NetworkSite): Promise<Record<string, number>> {
 
 if (process.env['IN_BOX'] === '1') {
   const site = new NetworkSite();
-  const result = await measure(site).finally(() => site.close());
-  const columns = ['CLUSTER GBIT/S', 'BY HAND GBIT/S', 'RATIO'].map((title) => ({ title, right: true }));
-  const rows = [Object.values(result).map(String)];
-  process.stdout.write(json === true ? `${JSON.stringify(result)}\n` : table(columns, rows));
+  try {
+    const result = await measure(site);
+    const columns = ['CLUSTER GBIT/S', 'BY HAND GBIT/S', 'RATIO'].map((title) => ({ title, right: true }));
+    const rows = [Object.values(result).map(String)];
+    process.stdout.write(json === true ? `${JSON.stringify(result)}\n` : table(columns, rows));
+  } finally {
+    await site.close();
+  }
 } else {
   debianPackages('containernetworking-plugins', 'iproute2', 'nftables', 'iptables', 'iperf3');
   process.exitCode = (await runInBox(process.argv)) ?? 1;
