@@ -132,7 +132,7 @@ describe("the process of a service's task", () => {
   it('causes few updates however often it ends while the masters are down', async () => {
     const launched = serve(
       'busy',
-      'until [ -e go ]; do sleep 0.02; done; echo x; [ $(wc -l < stdout) = 9 ] && exec sleep 600',
+      'until [ -e go ]; do sleep 0.02; done; echo x | tee -a runs; [ $(wc -l < runs) = 9 ] && exec sleep 600',
     );
     await eventually(() => rig.master.lastOf(launched.task), WAIT_MS);
     await withoutMasters(async () => {

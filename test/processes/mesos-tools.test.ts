@@ -64,7 +64,7 @@ describe("what Mesos's own tools need of a cluster", () => {
   it('runs a command in the container that /tasks names, on the agent that /slaves names', async () => {
     const { pid } = (await read<State>('/slaves')).slaves.find(({ id }) => id === task.slave_id)!;
     const container_id = { value: 'session', parent: task.statuses[0]!.container_status.container_id };
-    const command = { shell: false, value: 'printenv', arguments: ['printenv', 'MARATHON_APP_ID'] };
+    const command = { shell: false, value: 'sh', arguments: ['sh', '-c', 'echo $MARATHON_APP_ID'] };
     const response = await fetch(`http://${pid.split('@')[1]}/api/v1`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
