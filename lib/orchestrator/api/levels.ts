@@ -1,6 +1,7 @@
 import { TepuiError } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
 import { containersOf, laterKeysInUse, requiredJobs, type Spec } from '../../spec/index.js';
+import { COMMAND_LEVEL } from '../../state/index.js';
 
 /** A leader below it would wait for a service named `job:NAME`. */
 const JOB_DEPENDENCY_LEVEL = 13;
@@ -25,6 +26,8 @@ export function mastersBelowIn(replica: Replica): MastersBelow {
 
 /** Refuses a spec with a key that some master would ignore if it became the leader. */
 export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
+  // Finding the keys in use would take 0.3 s of one turn for 1,000 specs.
+  if (mastersBelow(COMMAND_LEVEL) === null) return;
   for (const { key, level } of laterKeysInUse(spec))
     checkLevel(`${spec.kind} ${spec.name}: ${key}`, level, mastersBelow, 'remove the key');
   if (spec.ports.length > MANY_PORTS.above)

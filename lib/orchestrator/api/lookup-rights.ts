@@ -54,7 +54,7 @@ function targetFaults({ world, access, given }: Proposal, spec: Spec, specOf: Sp
 }
 
 function cycleFaults(spec: Spec, specOf: SpecByName): string[] {
-  if (spec.kind === 'job') return [];
+  if (spec.kind === 'job' || spec.lookups === undefined) return [];
   const at = (service: string | undefined): string | undefined =>
     Object.entries(spec.lookups ?? {}).find(
       ([, one]) => one.service === service && service !== spec.name,
