@@ -152,7 +152,12 @@ const ACCEPTED: Record<string, readonly [Json, Json, ...string[]]> = {
   ],
   "DC/OS's overlay": [
     app({ ipAddress: { networkName: 'dcos', discovery: { ports: [{ number: 80, name: 'web' }] } } }),
-    { network: 'cluster', ports: [{ containerPort: 80 }] },
+    { network: 'dcos', ports: [{ containerPort: 80 }] },
+    'networks.0',
+  ],
+  'a container network without a name': [
+    { ...docker({}), networks: [{ mode: 'container' }] },
+    { network: 'cluster' },
     'networks.0',
   ],
   'a port for both protocols': [

@@ -18,15 +18,20 @@ export const networks = z
 
 export type Network = z.output<typeof networks>[number];
 
-/** DC/OS's overlay network, and its default for a container network. */
+/** DC/OS's overlay network. Agents may have a CNI network of that name, so it is not taken for the cluster network. */
 const OVERLAY = 'dcos';
 
 export function networkOf([network]: readonly Network[], { warn }: Notes): string {
   if (network === undefined) return 'host';
-  const { mode, name = OVERLAY } = network;
+  const { mode, name } = network;
   if (!isEmpty(network.labels)) warn(['networks', 0, 'labels'], 'have no effect: no CNI plugin gets them');
   if (mode !== 'container') return mode.replace('container/', '');
-  if (name !== OVERLAY) return name;
+  if (name === OVERLAY)
+    warn(
+      ['networks', 0],
+      `needs a CNI network named ${OVERLAY} on the agents. For the cluster network, write the name ${CLUSTER_NETWORK}`,
+    );
+  if (name !== undefined) return name;
   warn(
     ['networks', 0],
     'becomes the cluster network, which must be turned on. It admits only tasks of the same role, and publishes only a fixed hostPort',

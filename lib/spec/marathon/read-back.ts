@@ -1,7 +1,6 @@
 /** A service as Marathon's clients read it: what its spec says, in the words in which it was written. */
 import type { Problem } from '../../documents/index.js';
 import { instanceHash } from '../canonical.js';
-import { CLUSTER_NETWORK } from '../names.js';
 import type { Spec } from '../parse.js';
 import type { ServiceSpec } from '../service.js';
 import { fromApp } from './from-app.js';
@@ -61,6 +60,5 @@ export function marathonRefusals(spec: Spec): Problem[] {
 export function marathonWarnings(spec: Spec): readonly Problem[] {
   if (spec.kind !== 'service' || findWritten(spec) === undefined) return [];
   const { warnings = [] } = isPod(spec) ? fromPod(toPod(spec, 1)) : fromApp(toApp(spec, 1));
-  // A service that was stored with a CNI network named dcos stays in it.
-  return warnings.filter(({ path }) => spec.network === CLUSTER_NETWORK || path.join() !== 'networks,0');
+  return warnings;
 }
