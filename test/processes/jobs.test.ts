@@ -136,6 +136,7 @@ describe('jobs on a cluster', () => {
     assert.equal((await ended('soft')).state, 'failed');
     await post('/dependency', { name: 'after-soft', command: 'true', disk: 1, parents: ['soft'] });
     await fetch(`${url}/job/soft`, { method: 'PUT' });
+    assert.equal((await ended('soft', 2)).state, 'failed');
     assert.equal((await ended('after-soft')).state, 'succeeded');
     for (const path of ['/iso8601', '/dependency']) {
       const partial = await post(path, { name: 'after-soft', command: 'true', owner: 'new' });
