@@ -24,11 +24,11 @@ function whole(text: string): number {
 
 interface Flags extends Pick<
   RunOptions,
-  'agents' | 'tasks' | 'frameworks' | 'protocol' | 'limitSeconds' | 'nodeFlags'
+  'agents' | 'tasks' | 'frameworks' | 'protocol' | 'limitSeconds' | 'nodeFlags' | 'stopAfter'
 > {
   readonly busyLoops: number;
   readonly readState?: boolean;
-  readonly compare?: boolean;
+  readonly compare?: true | string;
   readonly json?: boolean;
 }
 
@@ -39,7 +39,16 @@ const flags = new Command('npm run bench -- cluster')
   .addOption(new Option('--protocol <name>', 'of the frameworks').choices(['grpc', 'http']).default('grpc'))
   .option('--busy-loops <count>', 'processes that compete for the processors', whole, 0)
   .option('--read-state', 'read /state from the leader during the launches')
-  .option('--compare', 'also run the masters of release 0.1.0')
+  .option(
+    '--compare [program]',
+    'also run the masters of another bin/tepui; by default, those of release 0.1.0',
+    (text) => path.resolve(text),
+  )
+  .addOption(
+    new Option('--stop-after <phase>', 'the last phase')
+      .choices(['launches', 'failover'])
+      .default('failover'),
+  )
   .option('--limit-seconds <seconds>', 'the time that each phase may take', whole, 900)
   .option(
     '--node-flags <flags>',
@@ -67,18 +76,20 @@ results['current'] = current;
 if (flags.compare === true) {
   const directory = mkdtempSync(path.join(tmpdir(), 'tepui-bench-'));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-  results['0.1.0'] = await Run.measure({
+  const program = buildOldRelease(directory);
+  results['0.1.0'] = await Run.measure({ ...common, protocol: 'grpc', program, readState: false });
+} else if (flags.compare !== undefined) {
+  results['other'] = await Run.measure({
     ...common,
-    protocol: 'grpc',
-    program: buildOldRelease(directory),
-    readState: false,
+    program: flags.compare,
+    readState: flags.readState === true,
   });
 }
 
 const cell = (value: number | string | undefined): string =>
   (typeof value === 'number' ? String(Number(value.toPrecision(3))) : (value ?? '-')).padStart(10);
 const names = new Set(Object.values(results).flatMap((figures) => Object.keys(figures)));
-const row = (name: string, cells: readonly string[]): string => `${name.padEnd(30)}${cells.join('  ')}`;
+const row = (name: string, cells: readonly string[]): string => `${name.padEnd(32)}${cells.join('  ')}`;
 const rows = [...names].map((name) =>
   row(
     name,

@@ -13,16 +13,6 @@ export interface Master {
   readonly process: ChildProcess;
 }
 
-const TICKS_PER_SECOND = 100;
-
-/** Seconds of user and system time. Linux only. */
-export function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    .replace(/^.*\) /s, '')
-    .split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
-}
-
 /** Three real masters on loopback. */
 export class Masters {
   readonly all: readonly Master[];
@@ -69,8 +59,15 @@ export class Masters {
     return this.operator.statusOnceLed();
   }
 
-  cpuSeconds(): number {
-    return this.living.reduce((sum, master) => sum + cpuSeconds(master.process.pid!), 0);
+  /** The process ids of the living masters: `leader`, `follower1` and `follower2`. */
+  async pidsByRole(): Promise<Record<string, number>> {
+    const { leader } = await this.status();
+    let followers = 0;
+    return Object.fromEntries(
+      this.living
+        .toSorted((a, b) => Number(b.id === leader) - Number(a.id === leader))
+        .map(({ id, process }) => [id === leader ? 'leader' : `follower${++followers}`, process.pid!]),
+    );
   }
 
   /** Of the largest master. */

@@ -1,7 +1,8 @@
 import { fork } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
+import { CpuMeter } from './cpu-meter.js';
 import { Launcher, TASK, type Tally } from './frameworks.js';
-import { Masters, cpuSeconds } from './masters.js';
+import { Masters } from './masters.js';
 import type { AgentCounts } from './simulated-agent.js';
 
 export interface RunOptions {
@@ -14,6 +15,7 @@ export interface RunOptions {
   /** For each phase. */
   readonly limitSeconds: number;
   readonly readState: boolean;
+  readonly stopAfter: 'launches' | 'failover';
   readonly nodeFlags: string;
   readonly say: (line: string) => void;
 }
@@ -24,29 +26,33 @@ export type Figures = Record<string, number | string>;
 const IDLE_MS = 3000;
 const PROGRESS_MS = 5000;
 
+const tasksPerAgent = ({ tasks, agents }: RunOptions): number => Math.ceil(tasks / agents);
+
 /** Registers the agents, launches the tasks, kills the leader, and reconciles. */
 export class Run {
   private readonly options: RunOptions;
   private readonly masters: Masters;
+  private readonly agentsPid: number;
   private readonly figures: Figures = {};
   private readonly tally: Tally = { acknowledged: 0, disconnects: [], unreachable: new Set() };
   private readonly launchers: Launcher[] = [];
   private counts: AgentCounts = { attached: 0, losses: {} };
 
-  private constructor(options: RunOptions, masters: Masters) {
+  private constructor(options: RunOptions, masters: Masters, agentsPid: number) {
+    this.agentsPid = agentsPid;
     this.options = options;
     this.masters = masters;
   }
 
   static async measure(options: RunOptions): Promise<Figures> {
     const masters = await Masters.start(options.program, options.timing, options.nodeFlags);
-    const run = new Run(options, masters);
-    const room = 2 * run.share + 1;
+    const room = 2 * tasksPerAgent(options) + 1;
     const args = [String(options.agents), `cpus:${(room * TASK.cpus).toFixed(1)};mem:${room * TASK.memMb}`];
     const agents = fork(new URL('agents-main.js', import.meta.url), [
       ...args,
       ...masters.all.map(({ grpc }) => grpc),
     ]);
+    const run = new Run(options, masters, agents.pid!);
     agents.on('message', (counts: AgentCounts) => (run.counts = counts));
     const progress = setInterval(() => options.say(run.progress()), PROGRESS_MS);
     try {
@@ -55,9 +61,6 @@ export class Run {
       run.figures['incomplete'] = `${(error as Error).message}: ${run.progress()}`;
     } finally {
       clearInterval(progress);
-      options.say(
-        `simulated agents used ${cpuSeconds(agents.pid!)} s of processor, frameworks ${cpuSeconds(process.pid)} s`,
-      );
       options.say(`agents' streams that ended: ${JSON.stringify(run.counts.losses)}`);
       options.say(`frameworks' first streams that ended: ${run.tally.disconnects.slice(0, 3).join('; ')}`);
       agents.kill('SIGKILL');
@@ -67,8 +70,17 @@ export class Run {
     return { ...run.figures, agentsDeclaredUnreachable: run.tally.unreachable.size };
   }
 
-  private get share(): number {
-    return Math.ceil(this.options.tasks / this.options.agents);
+  private meter(): CpuMeter {
+    const masters = this.masters.living.map((master) => master.process.pid!);
+    return new CpuMeter([...masters, this.agentsPid, process.pid]);
+  }
+
+  /** Adds a figure for each process, such as `cpuMsPerLaunch.leader`. A master is named for the role that it has now. */
+  private async recordCpu(name: string, meter: CpuMeter, factor = 1): Promise<void> {
+    const seconds = meter.read();
+    const pids = { ...(await this.masters.pidsByRole()), agents: this.agentsPid, frameworks: process.pid };
+    for (const [role, pid] of Object.entries(pids))
+      this.figures[`${name}.${role}`] = factor * seconds.get(pid)!;
   }
 
   private progress(): string {
@@ -84,38 +96,40 @@ export class Run {
     const { masters, figures, options } = this;
     const firstTerm = await this.term();
     const emptyMb = masters.residentMb();
+    const registering = this.meter();
     figures['registerSeconds'] = await this.until(
       'registration',
       () => this.counts.attached === options.agents,
     );
+    await this.recordCpu('registerCpuSeconds', registering);
     const agentsMb = masters.residentMb();
     figures['kbPerAgent'] = (1024 * (agentsMb - emptyMb)) / options.agents;
     await this.launch();
-    const before = masters.cpuSeconds();
+    const idle = this.meter();
     await delay(IDLE_MS);
-    figures['idlePercentOfCorePerMaster'] = (100_000 * (masters.cpuSeconds() - before)) / IDLE_MS / 3;
+    await this.recordCpu('idlePercentOfCore', idle, 100_000 / IDLE_MS);
     figures['kbPerTask'] = (1024 * (masters.residentMb() - agentsMb)) / options.tasks;
     figures['residentMb'] = masters.residentMb();
     figures['frameworksSentAway'] = this.tally.disconnects.length;
     figures['electionsBeforeKill'] = (await this.term()) - firstTerm;
-    await this.failOver();
+    if (options.stopAfter === 'failover') await this.failOver();
   }
 
   private async launch(): Promise<void> {
-    const { masters, figures, options, tally } = this;
+    const { figures, options, tally } = this;
     const launchers = await Promise.all(
       Array.from({ length: options.frameworks }, (_, i) => this.launcher(`f${i}`, i)),
     );
     await this.until('subscription', () => launchers.every((one) => one.subscribed));
     await delay(1000);
     this.signalProfilers();
-    const before = masters.cpuSeconds();
+    const meter = this.meter();
     for (const [i, one] of launchers.entries())
       one.launch(Math.floor((options.tasks + i) / options.frameworks));
     const reading = options.readState ? this.readState() : null;
     const seconds = await this.until('launches', () => tally.acknowledged >= options.tasks);
     figures['launchesPerSecond'] = options.tasks / seconds;
-    figures['masterCpuMsPerLaunch'] = (1000 * (masters.cpuSeconds() - before)) / options.tasks;
+    await this.recordCpu('cpuMsPerLaunch', meter, 1000 / options.tasks);
     this.signalProfilers();
     await reading;
   }
@@ -145,6 +159,7 @@ export class Run {
     const term = await this.term();
     masters.all.find(({ id }) => id === leader)!.process.kill('SIGKILL');
     const killedAtMs = performance.now();
+    const meter = this.meter();
     const since = async (what: string, done: () => boolean): Promise<number> => {
       await this.until(what, done);
       return (performance.now() - killedAtMs) / 1000;
@@ -160,6 +175,7 @@ export class Run {
         since('reconciliation', () => this.reconciled() >= options.tasks),
         agentsBack,
       ]);
+    await this.recordCpu('failoverCpuSeconds', meter);
     // No agent can be declared unreachable sooner.
     await delay(Math.max(0, killedAtMs + options.timing.agentTimeoutMs + IDLE_MS - performance.now()));
     for (const { id, state } of (await masters.operator.agents()).items)
@@ -174,7 +190,13 @@ export class Run {
     const leader = number === 0 ? (await this.masters.status()).leader : null;
     const first = leader === null ? number : all.findIndex(({ id }) => id === leader);
     const addresses = all.map((_, i) => all[(first + i) % all.length]![protocol]);
-    const launcher = new Launcher({ name, protocol, addresses, perAccept: this.share, tally: this.tally });
+    const launcher = new Launcher({
+      name,
+      protocol,
+      addresses,
+      perAccept: tasksPerAgent(this.options),
+      tally: this.tally,
+    });
     this.launchers.push(launcher);
     return launcher;
   }
