@@ -5,7 +5,7 @@ import { checkSpec, shapeOfKind, type Spec } from './parse.js';
 const DERIVED = /^(?:\.(?:role|network|stateful|drainDelay)|(?:health|ready)\.(?:type|port))$/;
 
 /** Sections that are absent by default, and so mean something even when empty. */
-const OPTIONAL: ReadonlySet<string> = new Set(['health', 'ready', 'imageCheck', 'lb']);
+const OPTIONAL: ReadonlySet<string> = new Set(['health', 'ready', 'imageCheck', 'lb', 'gang']);
 
 /** Stands for a parse that fills in whatever may be a default. */
 const GUESS = Symbol('guess');

@@ -4,6 +4,7 @@ export { withoutDefaults } from './brief.js';
 export { canonicalJson, instanceHash } from './canonical.js';
 export type { HealthCheck, ReadinessCheck } from './checks.js';
 export type { ContainerSpec } from './container.js';
+export { MOST_RANKS, type GangSpec } from './gang.js';
 export type { JobInput, JobSpec } from './job.js';
 export { launchProblems } from './launch.js';
 export { keepsAddresses, onChangeOf } from './lookup-rules.js';

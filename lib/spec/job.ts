@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
 import { checkWorkload, defaultRole, refuseRepeats, refusing, workloadFields } from './workload.js';
+import { checkGang, gang } from './gang.js';
 import { JOB_PREFIX, dependency, jobName, line, seconds, serviceName } from './fields.js';
 
 const fields = z.strictObject({
@@ -47,13 +48,14 @@ const fields = z.strictObject({
     .min(1)
     .max(10_000)
     .default(1)
-    .describe('The number of tasks in a run. Above 1 it is an array job.'),
+    .describe('The number of tasks in a run. Above 1 it is an array job, or a gang.'),
   parallelism: z
     .int()
     .min(1)
     .max(10_000)
     .optional()
     .describe('How many tasks of a run may run at once. Default: all.'),
+  gang,
   retries: z.int().min(0).max(1000).default(0).describe('How often a task that failed is tried again.'),
   retryDelay: seconds.default(10).describe('The wait before a retry.'),
   timeLimit: seconds
@@ -104,7 +106,9 @@ export const jobSchema = fields.transform((spec, context) => {
   const hasShared = spec.sharedVolumes.length > 0;
   if (hasShared && spec.volumesFrom !== undefined)
     refuse(['volumesFrom'], 'does not go with sharedVolumes: remove one');
-  return { ...spec, role: spec.role ?? defaultRole(hasShared), network: checkWorkload(spec, refuse) };
+  const network = checkWorkload(spec, refuse);
+  checkGang(spec, network, refuse);
+  return { ...spec, role: spec.role ?? defaultRole(hasShared), network };
 });
 
 /** A job with its defaults filled in. Durations are in seconds, sizes in megabytes. */

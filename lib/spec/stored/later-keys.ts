@@ -103,4 +103,10 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['extraHealth', '*', 'portNumber'], level: 13 },
   { kind: 'service', path: ['extraHealth', '*', 'grace'], default: 60, level: 13 },
   { kind: 'service', path: ['extraHealth', '*', 'failures'], default: 3, level: 13 },
+  { kind: 'job', path: ['gang'], level: 13 },
+  { kind: 'job', path: ['gang', 'within'], level: 13 },
+  { kind: 'job', path: ['gang', 'rankZeroCommand'], level: 13 },
+  { kind: 'job', path: ['gang', 'until'], default: 'all', level: 13 },
+  { kind: 'job', path: ['gang', 'startTimeLimit'], default: 600, level: 13 },
+  { kind: 'job', path: ['gang', 'mpi'], default: false, level: 13 },
 ];

@@ -1,0 +1,55 @@
+/** Jobs whose tasks start together or not at all. */
+import { z } from 'zod';
+import { command, line, seconds } from './fields.js';
+import type { Refuse } from './workload.js';
+
+/** The records of all ranks fit one commit, and their addresses fit one environment variable. */
+export const MOST_RANKS = 512;
+
+const section = z.strictObject({
+  within: line
+    .optional()
+    .describe('A field, such as `@zone` or `rack`, that has one value on the agents of all ranks.'),
+  rankZeroCommand: command.optional().describe('What rank 0 runs in place of `command`.'),
+  until: z
+    .enum(['all', 'rankZero'])
+    .default('all')
+    .describe('Whose success completes the run. With `rankZero`, the other ranks are then stopped.'),
+  startTimeLimit: seconds
+    .gt(0)
+    .default(600)
+    .describe('How long the placed ranks may take to fetch their files and images. The attempt then fails.'),
+  mpi: z
+    .boolean()
+    .default(false)
+    .describe('Gives the ranks a host file, and a launcher with which `mpirun` needs no SSH.'),
+});
+
+export type GangSpec = z.output<typeof section>;
+
+export const gang = z
+  .union([z.boolean(), section])
+  .transform((value) => (value === true ? section.parse({}) : value || undefined))
+  .optional()
+  .describe(
+    'With `true` or a section, the `count` tasks of a run are placed, started, stopped and retried together.',
+  );
+
+interface GangJob {
+  readonly gang?: GangSpec | undefined;
+  readonly count: number;
+  readonly parallelism?: number | undefined;
+}
+
+export function checkGang({ gang, count, parallelism }: GangJob, network: string, refuse: Refuse): void {
+  if (gang === undefined) return;
+  if (count > MOST_RANKS)
+    refuse(['count'], `must be at most ${MOST_RANKS} in a gang. Run several processes in each task`);
+  if (parallelism !== undefined && parallelism < count)
+    refuse(['parallelism'], 'does not go with gang, whose tasks all run at once: remove one');
+  if (network === 'bridge' || network === 'none')
+    refuse(
+      ['network'],
+      `must not be ${network} in a gang, whose ranks connect to each other on any port: use host or cluster`,
+    );
+}
