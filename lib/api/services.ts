@@ -116,6 +116,7 @@ export const SERVICES: readonly ServiceRow[] = [
     runJob: 'job.write',
     stopRuns: 'job.write',
     pauseJob: 'job.write',
+    listQueue: 'job.read',
   }),
   row(orchestratorService, {
     apply: 'spec.apply',

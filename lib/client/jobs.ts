@@ -10,6 +10,7 @@ import { TaskFiles, type AskAgent } from './task-files.js';
 export type JobStatus = Camel<Omit<api.JobStatus, 'spec_json'>> & { readonly spec: JobSpec | null };
 export type JobRun = Camel<api.JobRun>;
 export type JobTask = Camel<api.JobTask>;
+export type GangQueue = Camel<api.ListQueueReply>;
 
 type AskAgentOf = (frameworkId: string, taskId: string, endedOn: string, timeoutMs?: number) => AskAgent;
 
@@ -55,6 +56,11 @@ export class Jobs {
   /** A run with its tasks. Default: the newest that was not missed or skipped. */
   async getRun(name: string, number: number = 0): Promise<JobRun> {
     return camel(await this.operator.invoke(methods.getRun, { name, number }));
+  }
+
+  /** The gangs that wait for resources, in their order: all that the caller may read, or those of one job. */
+  async queue(name: string = ''): Promise<GangQueue> {
+    return camel(await this.operator.invoke(methods.listQueue, { name }));
   }
 
   /** The output and the sandbox of a run's task, for as long as its agent keeps them. */

@@ -26,6 +26,7 @@ import {
 import { jsonOf } from './digest.js';
 import { readApplication } from './intake.js';
 import { mastersBelowIn } from './levels.js';
+import { keptFor } from './queue.js';
 import { withTargets } from './references.js';
 import { RecentApplies } from './repeats.js';
 import { findService } from './rights.js';
@@ -147,7 +148,12 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         const desired = name.includes('#') ? null : world.record<Desired<Spec>>(owner);
         if (desired === null || ![kind, ''].includes(request.kind)) continue;
         access.check(`${kind}.read`, { role: desired.value.spec.role, name });
-        return { kind, waiting: waitingOf(world, owner), ...refusalsOf(world, owner) };
+        return {
+          kind,
+          waiting: waitingOf(world, owner),
+          ...refusalsOf(world, owner),
+          kept_for: keptFor(world, access, owner),
+        };
       }
       throw new TepuiError(
         'UNKNOWN_SERVICE',

@@ -21,6 +21,8 @@ export interface Step {
   readonly kills?: readonly string[];
   /** They stand until the next step. */
   readonly wants?: readonly Want[];
+  /** They stand until the next step too. At most one of them is granted between two steps. */
+  readonly gangs?: readonly GangWant[];
   /** It has left ended tasks for the next step, so their updates must not be acknowledged yet. */
   readonly partial?: boolean;
   readonly wakeAtMs?: number | null;
@@ -69,6 +71,8 @@ export interface Want {
   readonly hash?: string;
   /** Constraints too count only those, because two versions are kept up side by side. */
   readonly amongEquals?: boolean;
+  /** For a run that has had no task yet: when it began to wait. Gangs that came later keep nothing from it. */
+  readonly queuedMs?: number | undefined;
   /**
    * Called at most once, in no particular order among the wants of a step. The writes are committed with those of the
    * step, and of two writes of one key the later counts. Only then are the operations sent.
@@ -91,6 +95,34 @@ export interface Grant {
   readonly renderMs?: number;
   /** Draws plain resources from what was granted, and returns them with their reservations. */
   take(wanted: Resources): Resources;
+}
+
+/** Equal members that get their resources together, or not at all. Their records name the gang in `Claim.gang`. */
+export interface GangWant {
+  /** The number of the job's run. */
+  readonly run: number;
+  /** Of one member. Its `needs` must keep members from agents that cannot hold a task. */
+  readonly request: Want['request'];
+  readonly count: number;
+  /** All members go to agents with one value of this field. */
+  readonly within?: string | undefined;
+  /** Its age in the queue. It comes from a record, so that it outlives the leader. */
+  readonly queuedMs: number;
+  /** See `Want.isRetry`. */
+  readonly isRetry?: boolean;
+  /** As `Want.grant`. The writes of all members are one commit. */
+  grant(grant: GangGrant): {
+    readonly writes: readonly Write[];
+    /** By rank. Empty to launch nothing. */
+    readonly operations: readonly (readonly mesos.OfferOperation[])[];
+  };
+}
+
+export interface GangGrant {
+  /** By rank. Ranks on one agent are consecutive. */
+  readonly members: readonly Grant[];
+  /** A further port on the agent of rank 0. It is not among that member's `ports`, but its `take` has it. */
+  readonly masterPort: number;
 }
 
 /** What the caller who wrote a spec may launch. It is no part of the spec, so a change of it restarts nothing. */
@@ -129,6 +161,24 @@ export interface WaitingRecord {
   readonly reasons: readonly { readonly reason: string; readonly count: number }[];
   /** Why the agents did not take the first of those wants, when `reasons` last changed. */
   readonly refused?: { readonly atMs: number; readonly refusals: readonly AgentRefusal[] };
+  /** The owner's gangs in the queue. */
+  readonly gangs?: readonly QueueEntry[];
+  /** The jobs whose gangs keep resources that its wants could use. Reasons name none, since other teams read them. */
+  readonly keptFor?: readonly Owner[];
+}
+
+/** See `QueuedGang` in jobs.proto. */
+export interface QueueEntry {
+  readonly run: number;
+  readonly position: number;
+  readonly queuedMs: number;
+  readonly members: number;
+  readonly fitting: number;
+  readonly lacking: Readonly<Record<string, number>>;
+  readonly kept: Readonly<Record<string, number>>;
+  readonly keptAgents: number;
+  readonly reason: string;
+  readonly expectedMs?: number;
 }
 
 export interface AgentRefusal {

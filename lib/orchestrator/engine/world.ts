@@ -95,6 +95,10 @@ export interface Claim {
   readonly priority?: number;
   /** See `Want.hash`. */
   readonly hash?: string;
+  /** An owner's records with the same value are one gang, which is preempted whole or not at all. */
+  readonly gang?: string;
+  /** Of a job's task: when it was launched. With the job's `timeLimit`, that says when it will have ended. */
+  readonly atMs?: number;
 }
 
 export interface StoredRecord<T = object> {

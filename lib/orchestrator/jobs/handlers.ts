@@ -6,6 +6,7 @@ import type { Caller, Handlers } from '../../net/index.js';
 import { inSlice, mapInSlices } from '../../offload/index.js';
 import type { JobsMethods } from '../../wire/index.js';
 import { commitWrites, type ApiParts } from '../api/handlers.js';
+import { listQueue } from '../api/queue.js';
 import { checkRun } from '../api/rights.js';
 import type { Desired } from '../engine/core.js';
 import { splitOwner } from '../engine/records.js';
@@ -85,6 +86,11 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
     async pauseJob({ name, paused }, caller) {
       await change(caller, name, (draft) => setPaused(draft, paused));
       return {};
+    },
+
+    async listQueue({ name }, { access }) {
+      await currentState(replica);
+      return inSlice(() => listQueue(view.world(), access, name.replace(/^\//, '')));
     },
   };
 }

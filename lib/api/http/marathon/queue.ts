@@ -82,7 +82,7 @@ function itemOf(entry: Entry, why: api.ExplainWaitingReply, withOffers: boolean)
   };
 }
 
-const NO_REFUSALS: api.ExplainWaitingReply = { kind: 'service', waiting: [], refusals: [] };
+const NO_REFUSALS: api.ExplainWaitingReply = { kind: 'service', waiting: [], refusals: [], kept_for: [] };
 
 export async function listQueue(request: MarathonRequest): Promise<Answer> {
   const withOffers = embedsOf(request).has('lastUnusedOffers');
