@@ -166,6 +166,7 @@ export class Agent {
       tunnels: parts.tunnels,
       network: parts.network,
       rewrites: parts.rewrites,
+      barrier: parts.barrier,
       monitor: this.options.monitor,
       clock: this.options.clock,
       startedAtMs: this.startedAtMs,

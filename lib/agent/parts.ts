@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { must, type TepuiError } from '../base/index.js';
+import { must, type TaskId, type TepuiError } from '../base/index.js';
 import type { mesos } from '../wire/index.js';
 import { Gate } from './api/access.js';
 import { AdvertisedNames } from './api/advertised.js';
@@ -11,6 +11,7 @@ import { AgentCatalogue } from './dns/catalogue.js';
 import { hostEnvironment } from './environment.js';
 import { EXECUTOR_TIMING } from './executors/types.js';
 import { createFetcher, type Fetcher } from './fetcher/index.js';
+import { Barrier } from './gangs/barrier.js';
 import { HolderClient } from './holder/client.js';
 import { holderLauncher } from './holder/launcher.js';
 import type { Holder } from './holder/port.js';
@@ -81,6 +82,7 @@ export interface AgentParts {
   readonly transfers: VolumeTransfers;
   readonly tunnels: Tunnels;
   readonly rewrites: Rewrites;
+  readonly barrier: Barrier;
   readonly oversubscription: Oversubscription;
   readonly nested: NestedContainers;
   readonly locator: Locator;
@@ -158,6 +160,12 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       },
     );
     network.use(names);
+    const barrier: Barrier = new Barrier({
+      directory: path.join(folder.meta, 'releases'),
+      addressOf: (one) => containers.networks(one)[0]?.ip_addresses?.[0]?.ip_address,
+      onPrepared: ({ frameworkId, executorId }) =>
+        table.prepared({ frameworkId, taskId: executorId as TaskId }),
+    });
     const containers = new Containers({
       isolators: [
         network,
@@ -187,6 +195,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
             records
               .volumesOf(one)
               .flatMap((use) => (use.readOnly ? [] : { ...use, directory: volumes.pathOf(use.volume) })),
+          [barrier],
         ),
       ],
       records,
@@ -232,6 +241,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       }),
       tunnels: new Tunnels((task, port) => taskEndpoint(locator.record(task), containers, port), timers),
       rewrites,
+      barrier,
       oversubscription,
       outbox,
       questions,

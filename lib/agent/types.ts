@@ -120,6 +120,8 @@ export interface TaskToRun extends TaskRef {
   readonly restartPolicy?: RestartPolicy;
   /** Of a service's or job's task. See `SpawnOrder`. */
   readonly workingDir?: string;
+  /** Of a gang's task: see `gangs/barrier.ts`. */
+  readonly held?: true;
   /** For a command task that was launched in a group. */
   readonly pod?: Pod;
   /** The run that gets the task instead of a command, and the TaskInfo for it: protobuf as base64. */
@@ -191,6 +193,8 @@ export interface Status {
   readonly reason?: Reason;
   readonly exit?: Exit;
   readonly results?: Pick<mesos.TaskStatus, 'healthy' | 'check_status'>;
+  /** The task is held at the barrier. */
+  readonly prepared?: true;
   /** Chosen by an executor; otherwise the agent draws one. */
   readonly uuid?: string;
   /** An executor's whole TaskStatus, which goes to the masters as it is: protobuf as base64. */

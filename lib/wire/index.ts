@@ -206,6 +206,14 @@ export {
   findExtraHealth,
   hasHttpsCheck,
 } from './mesos/check-labels.js';
+export {
+  BARRIER_LABEL,
+  PROTOCOL_OF_BARRIERS,
+  findPrepared,
+  hasBarrier,
+  preparedLabel,
+  type Prepared,
+} from './mesos/barrier-labels.js';
 export { IMAGE_CHECK_LABEL, findImageCheck } from './mesos/image-check-label.js';
 export {
   FILLED_MOUNT_LABEL,

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/index.js';
 import type { Subject, TaskTarget, mesos } from '../../wire/index.js';
 import type { AdvertisedNames } from '../api/advertised.js';
 import type { AgentModel } from '../checkpoint/model.js';
+import type { Barrier } from '../gangs/barrier.js';
 import type { HostMonitor } from '../host/monitor.js';
 import type { Containers } from '../isolation/containers.js';
 import type { Locator } from '../logs/locator.js';
@@ -23,6 +24,7 @@ export interface CallContext {
   readonly tunnels: Tunnels;
   readonly network?: ClusterNetwork;
   readonly rewrites: Rewrites;
+  readonly barrier: Barrier;
   readonly monitor?: HostMonitor | undefined;
   readonly clock: Clock;
   readonly startedAtMs: number;

@@ -103,10 +103,9 @@ async function serve(
   if (request.kind === 'rewrite') {
     const call = rewriteCall.decode(request.value);
     const ids = { frameworkId: ORCHESTRATOR_ID, taskId: call.task_id, executorId: '' };
-    await context.rewrites.serve(
-      context.locator.container({ ...ids, launchRevision: 0, terminal: false }),
-      call,
-    );
+    const container = context.locator.container({ ...ids, launchRevision: 0, terminal: false });
+    if (call.release) context.barrier.release(container, call);
+    else await context.rewrites.serve(container, call);
     return {};
   }
   if (task === null) throw new TepuiError('INVALID_ARGUMENT', "this request needs 'task'");

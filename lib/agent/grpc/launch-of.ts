@@ -5,6 +5,7 @@ import {
   findRestartPolicy,
   findSharedVolumes,
   findWorkingDir,
+  hasBarrier,
   hasImage,
   isSecretVolume,
   mesosCodecs,
@@ -72,6 +73,7 @@ function commandTaskOf(message: WireLaunch): TaskToRun {
     ...(checked ? { checked } : {}),
     ...(restartPolicy && { restartPolicy }),
     ...(workingDir !== undefined && { workingDir }),
+    ...(message.frameworkId === ORCHESTRATOR_ID && hasBarrier(kept) && { held: true }),
   };
 }
 

@@ -2,6 +2,7 @@ import type { ErrorCode, TepuiError } from '../../base/index.js';
 import {
   AGENT_PROTOCOL,
   imageDigestLabel,
+  preparedLabel,
   unkeptVolumeLabel,
   mesosCodecs,
   restartReportLabels,
@@ -90,6 +91,7 @@ function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
     ...((update.restarts && restartReportLabels(update.restarts).labels) ?? []),
     ...(update.imageDigest === undefined ? [] : [imageDigestLabel(update.imageDigest)]),
     ...(update.unkeptVolumes ?? []).map(unkeptVolumeLabel),
+    ...(update.prepared ? [preparedLabel({ sequence: update.sequence })] : []),
   ];
   return {
     task_id: { value: update.taskId },

@@ -26,8 +26,10 @@ export { RegistryLogins } from './store/logins.js';
 export interface ImageIsolators {
   /** Before the isolators that need to know the container's user. */
   readonly image: Isolator;
-  /** After all others. */
-  readonly last: readonly Isolator[];
+  /** After all that add mounts or namespaces. */
+  readonly network: readonly Isolator[];
+  /** After all that change the command or its environment. */
+  readonly runtime: Isolator;
   /** The directory with what a container has written over its image, if it has one. */
   readonly layersOf: (container: Container) => string[];
   /** The uids of the service accounts of a container's image, if it has one. */
@@ -65,7 +67,8 @@ export function imageIsolators(
   });
   return {
     image,
-    last: [bundles, network, runtime],
+    network: [bundles, network],
+    runtime,
     accountsOf: (container) => {
       const rootfs = image.provisionOf(container)?.image.rootfs ?? imageOfBundle(bundles.pathOf(container));
       return rootfs === undefined ? [] : serviceAccounts(rootfs);

@@ -30,6 +30,7 @@ export function isolatorChain(
   logins: RegistryLogins,
   hostTasks: Isolator,
   writableVolumes: FillerOptions['volumesOf'],
+  gangs: readonly Isolator[],
 ): Isolator[] {
   const { clock, logger } = options;
   const settings = { ...ISOLATION_SETTINGS, ...options.isolation };
@@ -65,7 +66,9 @@ export function isolatorChain(
     new DiskIsolator(settings, clock, logger, images.layersOf, volumeLimits),
     devices,
     processLimitsIsolator,
-    ...images.last,
+    ...images.network,
+    ...gangs,
+    images.runtime,
     new SavedOrders(path.join(folder.meta, 'orders'), (container) => secrets.directoryOf(container)),
   ];
 }

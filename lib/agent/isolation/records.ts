@@ -104,6 +104,7 @@ export class ContainerRecords {
       sandbox: sandboxOf(folder, task),
       ...(info === undefined ? {} : { task: info }),
       ...(task.restartPolicy && { restartable: true }),
+      ...(task.held && { held: true }),
       pid: null,
       tasks: () => [this.demandOf(task)],
     };

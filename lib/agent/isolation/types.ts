@@ -21,6 +21,8 @@ export interface Container {
   readonly executor?: mesos.ExecutorInfo;
   /** It outlives its process, which is started again in it, and lasts until its task ends. */
   readonly restartable?: true;
+  /** It waits at the barrier before its start. */
+  readonly held?: true;
   /** The process that the supervisor started; null while there is none. */
   pid: number | null;
   /** The command task, or the executor's tasks that are not terminal. */

@@ -13,7 +13,7 @@ import type { CommandToRun, ExecutorToRun, TaskRef, TaskToRun, Unrunnable } from
 import { identityFor, type Subject } from './identity.js';
 import { executorProcess, taskProcess } from './names.js';
 
-/** An order for the task supervisor, and what to fetch first. With an image to pull, `uris` is set even if it is empty. */
+/** An order for the task supervisor, and what to fetch first. With an image to pull or a barrier to wait at, `uris` is set even if it is empty. */
 export type StartOrder = SpawnOrder &
   Pick<CommandToRun, 'uris'> & {
     /** Its container and sandbox are there from an earlier process. */
@@ -37,6 +37,7 @@ interface Program {
   readonly command: CommandToRun;
   readonly subject: Subject;
   readonly workingDir?: string | undefined;
+  readonly held?: boolean | undefined;
   readonly environment: (setting: ProcessSetting) => Record<string, string>;
 }
 
@@ -54,6 +55,7 @@ export function taskOrder(context: OrderContext, agentId: AgentId, task: TaskToR
       command,
       subject: task,
       workingDir: task.workingDir,
+      held: task.held,
       environment: (setting) => taskEnvironment(setting, task),
     })
   );
@@ -104,7 +106,7 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
     ...(user === undefined || !platform.switchesUsers ? {} : { groups: user.groups }),
     ...(limited ? { limited } : {}),
     ...(limited && !context.allowNewPrivileges && process.platform === 'linux' ? { noNewPrivs: true } : {}),
-    ...(command.uris === undefined && !command.inImage ? {} : { uris: command.uris ?? [] }),
+    ...(command.uris === undefined && !command.inImage && !program.held ? {} : { uris: command.uris ?? [] }),
   };
 }
 

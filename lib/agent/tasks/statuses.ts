@@ -9,6 +9,15 @@ export function startingStatus(): Status {
   return { state: 'STARTING', source: 'EXECUTOR', message: 'Starting the command' };
 }
 
+export function preparedStatus(): Status {
+  return {
+    state: 'STARTING',
+    source: 'AGENT',
+    message: 'Prepared; waiting for the other ranks',
+    prepared: true,
+  };
+}
+
 export function volumeWaitStatus(volumeId: string, user: string): Status {
   return {
     state: 'STARTING',

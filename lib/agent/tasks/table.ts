@@ -8,7 +8,7 @@ import { VolumeGuard, type GuardOptions } from '../volumes/guard.js';
 import { CommandTasks, type CommandOptions } from './commands.js';
 import { TaskLedger, type AgentTask, type LedgerOptions } from './ledger.js';
 import type { TaskRunner } from './runner.js';
-import { agentFaultStatus, killedUnstartedStatus, overLimitStatus } from './statuses.js';
+import { agentFaultStatus, killedUnstartedStatus, overLimitStatus, preparedStatus } from './statuses.js';
 
 export interface TableOptions
   extends LedgerOptions, ProcessesOptions, CommandOptions, ChecksOptions, ExecutorTableOptions, GuardOptions {
@@ -148,6 +148,12 @@ export class TaskTable {
     const overrides = graceMs !== undefined;
     this.options.checkpoint.write({ op: 'kill', ref: task.ref, graceMs: grace, overrides, revision });
     this.stop(task, grace);
+  }
+
+  /** The task is held at the barrier. */
+  prepared(ref: TaskRef): void {
+    const task = this.ledger.get(ref);
+    if (task?.phase === 'active') this.ledger.update(task, preparedStatus());
   }
 
   /** This update of the task, and all before it, are replicated. */

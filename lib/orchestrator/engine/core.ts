@@ -38,7 +38,7 @@ export interface Step {
   readonly outcomes?: readonly { readonly agentId: string; readonly ok: boolean }[];
 }
 
-/** New files for a running instance. It may arrive more than once. */
+/** New files for a running instance, or the release of a held task. It may arrive more than once. */
 export interface Delivery {
   readonly instanceId: string;
   /** Differs for other content. */

@@ -2,7 +2,7 @@
 import { index, unindex } from '../../base/index.js';
 import type { Resources } from '../../resources/index.js';
 import { secretReferences, type Spec } from '../../spec/index.js';
-import type { mesos } from '../../wire/index.js';
+import type { Prepared, mesos } from '../../wire/index.js';
 import { decodeRecord, ownerOfKey, type Owner } from './records.js';
 import { Stopwatch } from './stopwatch.js';
 
@@ -34,6 +34,8 @@ export interface TaskFacts {
   readonly imageDigest?: string;
   /** Where that image declares a volume, and nothing is mounted. */
   readonly unkeptVolumes?: readonly string[];
+  /** Only while its agent holds it, in TASK_STARTING: see `launch/release.ts`. It has its `address` by then. */
+  readonly prepared?: Prepared;
 }
 
 export interface Restarts {

@@ -7,6 +7,7 @@ import { ORCHESTRATOR_ID, isTerminal, type Machine } from '../../state/index.js'
 import {
   checkPassed,
   findImageDigest,
+  findPrepared,
   findRestartReport,
   findUnkeptVolumes,
   mesosCodecs,
@@ -23,12 +24,14 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
   const network = container?.network_infos?.find(({ name }) => name !== undefined);
   const imageDigest = findImageDigest(status);
   const unkeptVolumes = findUnkeptVolumes(status);
+  const state = taskStateName(task.state);
+  const prepared = state === 'TASK_STARTING' ? findPrepared(status) : undefined;
   return {
     id,
     agentId,
     role,
     resources,
-    state: taskStateName(task.state),
+    state,
     terminal: isTerminal(task.state),
     launchedMs,
     stateMs,
@@ -43,6 +46,7 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
     restarts: findRestartReport(status),
     ...(imageDigest !== undefined && { imageDigest }),
     ...(unkeptVolumes.length > 0 && { unkeptVolumes }),
+    ...(prepared && { prepared }),
   };
 }
 

@@ -1,6 +1,7 @@
 import type { LaunchGrant } from '../../auth/index.js';
 import { add, toMesos, type Resources } from '../../resources/index.js';
 import {
+  BARRIER_LABEL,
   BORROWED_VOLUME_LABEL,
   EXTRA_HEALTH_LABEL,
   FILLED_MOUNT_LABEL,
@@ -67,6 +68,8 @@ export interface Identity {
   readonly pins?: Readonly<Record<string, string>> | undefined;
   /** What whoever wrote the spec may launch. Absent: everything. */
   readonly allowed?: LaunchGrant | undefined;
+  /** Its agent prepares it, and then waits for `releaseTask`. Needs `PROTOCOL_OF_BARRIERS`. */
+  readonly held?: boolean | undefined;
 }
 
 type Place = Pick<Grant, 'agent' | 'role' | 'ports' | 'take' | 'renderMs'>;
@@ -253,11 +256,12 @@ function ownerLabel({ kind, name }: Spec): mesos.Label {
   return { key: kind === 'service' ? SERVICE_LABEL : JOB_LABEL, value: name };
 }
 
-function labelsOf(spec: Spec, { borrowed = [], shared = [] }: Identity): mesos.Label[] {
+function labelsOf(spec: Spec, { borrowed = [], shared = [], held }: Identity): mesos.Label[] {
   const own = Object.entries(spec.labels).filter(
     ([key]) =>
       ![
         SERVICE_LABEL,
+        BARRIER_LABEL,
         RESTART_POLICY_LABEL,
         BORROWED_VOLUME_LABEL,
         SHARED_VOLUME_LABEL,
@@ -274,6 +278,7 @@ function labelsOf(spec: Spec, { borrowed = [], shared = [] }: Identity): mesos.L
     ownerLabel(spec),
     ...borrowed.map((value) => ({ key: BORROWED_VOLUME_LABEL, value })),
     ...shared.map(sharedVolumeLabel),
+    ...(held ? [{ key: BARRIER_LABEL, value: 'true' }] : []),
   ];
 }
 

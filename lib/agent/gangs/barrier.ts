@@ -1,0 +1,110 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import { TepuiError } from '../../base/index.js';
+import type { api } from '../../wire/index.js';
+import { makeRoot, removeFile, rewriteFile } from '../confined/index.js';
+import type { SpawnOrder } from '../holder/port.js';
+import type { Container, Isolator } from '../isolation/types.js';
+
+type Variables = Readonly<Record<string, string>>;
+
+export interface BarrierOptions {
+  /** For the variables of each release, which checks and `exec` need too. Nothing is synced, since a reboot ends the task. */
+  readonly directory: string;
+  /** Undefined in the host's network. */
+  readonly addressOf: (container: Container) => string | undefined;
+  readonly onPrepared: (container: Container) => void;
+}
+
+/**
+ * Holds a task of a gang between its preparation and its start, until the orchestrator releases it. The wait leaves no
+ * record: the next agent process prepares the task again, and reports that again.
+ */
+export class Barrier implements Isolator {
+  private readonly options: BarrierOptions;
+  private readonly waiting: WeakMap<Container, (call: api.RewriteCall) => void> = new WeakMap();
+  private readonly released: WeakSet<Container> = new WeakSet();
+
+  constructor(options: BarrierOptions) {
+    this.options = options;
+  }
+
+  recover(containers: readonly Container[]): void {
+    const { directory } = this.options;
+    const live = new Map(containers.map((container) => [container.id, container]));
+    for (const id of fs.existsSync(directory) ? fs.readdirSync(directory) : []) {
+      const container = live.get(id);
+      if (container === undefined) removeFile(directory, id);
+      else this.released.add(container);
+    }
+  }
+
+  async prepare(container: Container, order: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
+    if (container.held !== true) return order;
+    const { files, release } = await this.wait(container, signal);
+    const address = this.options.addressOf(container) ?? '';
+    if (address !== release!.address)
+      throw new Error(
+        `the agent prepared the task again, at the address ${address}, after the other ranks were given ${release!.address}`,
+      );
+    writeFiles(order, files);
+    fs.mkdirSync(this.options.directory, { recursive: true, mode: 0o700 });
+    fs.writeFileSync(this.fileOf(container), JSON.stringify(release!.env), { mode: 0o600 });
+    this.released.add(container);
+    return { ...order, env: { ...order.env, ...release!.env } };
+  }
+
+  /** A repeat has no effect. Throws UNKNOWN_TASK if the task is not prepared. */
+  release(container: Container | undefined, call: api.RewriteCall): void {
+    if (container !== undefined && this.released.has(container)) return;
+    const proceed = container && this.waiting.get(container);
+    if (proceed === undefined) throw new TepuiError('UNKNOWN_TASK', `task ${call.task_id} is not prepared`);
+    proceed(call);
+  }
+
+  /** The gang's `startTimeLimit` bounds the wait. */
+  isProgressing(container: Container): boolean {
+    return this.waiting.has(container);
+  }
+
+  enter(container: Container, order: SpawnOrder): SpawnOrder {
+    if (!this.released.has(container)) return order;
+    const variables = JSON.parse(fs.readFileSync(this.fileOf(container), 'utf8')) as Variables;
+    return { ...order, env: { ...order.env, ...variables } };
+  }
+
+  destroy(container: Container): void {
+    if (this.released.delete(container)) removeFile(this.options.directory, container.id);
+  }
+
+  private async wait(container: Container, signal: AbortSignal): Promise<api.RewriteCall> {
+    signal.throwIfAborted();
+    try {
+      return await new Promise((resolve, reject) => {
+        signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
+        this.waiting.set(container, resolve);
+        this.options.onPrepared(container);
+      });
+    } finally {
+      this.waiting.delete(container);
+    }
+  }
+
+  private fileOf({ id }: Container): string {
+    return path.join(this.options.directory, id);
+  }
+}
+
+function writeFiles(order: SpawnOrder, files: api.RewriteCall['files']): void {
+  if (files.length === 0) return;
+  makeRoot(order.sandbox, order);
+  const { uid = process.getuid!(), gid = process.getgid!() } = order;
+  for (const { path: file, content, executable } of files) {
+    const mode = executable ? 0o755 : 0o644;
+    try {
+      rewriteFile(order.sandbox, file, content, { owner: { uid, gid }, mode, inPlace: false });
+    } catch (cause) {
+      throw new Error(`${file} cannot be written: ${(cause as Error).message}`, { cause });
+    }
+  }
+}
