@@ -27,6 +27,8 @@ export interface TemplateContext extends Omit<TemplatePeer, 'name'> {
   readonly instance: string;
   /** The service's instances by ordinal, this one included. */
   readonly peers: readonly TemplatePeer[];
+  /** Of a gang. */
+  readonly masterPort?: number;
   /** By the names in the spec's `lookups`. */
   readonly lookups?: Readonly<Record<string, readonly Endpoint[]>> | undefined;
 }

@@ -6,6 +6,8 @@ import type { Attempt, Run, TaskRecord } from './records.js';
 const ATTEMPTS_KEPT = 50;
 const LONGEST_MESSAGE = 300;
 
+export const TIMED_OUT = 'it exceeded its time limit';
+
 export type Verdict =
   | { readonly kind: 'never-launched' }
   | {
@@ -39,14 +41,9 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
   const isUnreachable = task.state === 'TASK_UNREACHABLE';
   if (run.stop !== null && (task.terminal || isUnreachable)) return ended('stopped', run.stop);
   if (task.terminal) {
-    if (record.timedOut) return ended('failed', 'it exceeded its time limit', false);
-    const agent = world.agent(agentId);
-    if (agent === null) return ended('failed', `its agent on ${hostname} was removed`);
-    if (task.killRequested || task.state === 'TASK_KILLED')
-      return ended(
-        'failed',
-        agent.mode === 'draining' ? `its agent on ${hostname} was drained` : killMessage(task),
-      );
+    if (record.timedOut) return ended('failed', TIMED_OUT, false);
+    if (world.agent(agentId) === null) return ended('failed', `its agent on ${hostname} was removed`);
+    if (task.killRequested || task.state === 'TASK_KILLED') return ended('failed', killCause(world, record, task));
     return ended('failed', task.message || task.state, false);
   }
   const lostMs = isUnreachable ? (record.lostMs ?? nowMs) : undefined;
@@ -62,8 +59,9 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
   return { kind: 'live', timedOut, lostMs, wakeAtMs: earliest([lostAtMs, timedOut ? null : limitMs]) };
 }
 
-function killMessage({ state, killRequested, message }: TaskFacts): string {
-  return killRequested ? 'the task was killed or preempted' : message || state;
+export function killCause(world: World, { agentId, hostname }: TaskRecord, task: TaskFacts): string {
+  if (world.agent(agentId)?.mode === 'draining') return `its agent on ${hostname} was drained`;
+  return task.killRequested ? 'the task was killed or preempted' : task.message || task.state;
 }
 
 /** What the clock, as it is set now, will show when `durationMs` have passed since the core wrote `stampMs`. */

@@ -33,6 +33,8 @@ export const stepJob: Core = (name, world, nowMs) => {
     writes: [...draft.writes(), ...progress.writes],
     kills: progress.kills,
     wants: progress.wants,
+    gangs: progress.gangs,
+    deliveries: progress.deliveries,
     outcomes: progress.outcomes,
     partial: progress.partial,
     wakeAtMs: earliest([isDeleted ? null : nextSlotMs(draft), ...progress.alarmsMs]),

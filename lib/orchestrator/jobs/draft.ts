@@ -1,6 +1,7 @@
 import type { Write } from '../engine/core.js';
 import type { JobSpec } from '../../spec/index.js';
 import { awaitsRun } from '../services/prerequisites.js';
+import { newGang } from './gang/state.js';
 import { currentGeneration, passedRuns, withSuccess } from './generations.js';
 import {
   runKey,
@@ -93,6 +94,7 @@ export class Draft {
       version: this.desired.version,
       openedMs: this.nowMs,
       generation,
+      ...(this.spec.gang && { gang: newGang(this.nowMs) }),
       startedMs: null,
       endedMs: null,
       outcome: null,

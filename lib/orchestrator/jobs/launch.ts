@@ -1,93 +1,133 @@
 import { commonGrant } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
-import type { Desired, Want } from '../engine/core.js';
+import type { mesos } from '../../wire/index.js';
+import type { Desired, Grant, Want } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { findEndpoints } from '../launch/endpoints.js';
-import { launchOperation, requestOf } from '../launch/index.js';
+import { launchOperation, requestOf, type Identity } from '../launch/index.js';
 import type { Endpoint, JobSpec } from '../../spec/index.js';
 import { chronosVariables } from '../../spec/chronos/index.js';
 import { taskKey, type Run, type TaskRecord } from './records.js';
 import type { Located, Unavailable } from '../sharing/lookup.js';
-import type { Borrowed } from './volumes.js';
+import { borrowedVolumes, type Borrowed } from './volumes.js';
 
-/** The next attempt at one index of a run. */
-export function wantOf(
-  world: World,
-  job: Desired<JobSpec>,
-  run: Run,
-  index: number,
-  failures: number,
-  borrowed: Borrowed | null,
-  sharing: Located | Unavailable | null,
-): Want {
-  const { spec } = job;
-  const located = sharing !== null && 'agentId' in sharing ? sharing : undefined;
-  const agentId = borrowed !== null && 'agentId' in borrowed ? borrowed.agentId : located?.agentId;
-  return {
-    request: { ...requestOf(spec), ...(agentId !== undefined && { agentId }) },
-    isRetry: failures > 0,
-    grant(grant) {
-      // As for a lookup, the engine shows why, and no attempt is used up.
-      if (sharing !== null && 'obstacle' in sharing) throw new TepuiError('UNKNOWN_VOLUME', sharing.obstacle);
-      const lookups = lookupsOf(world, job);
-      const id = `${spec.name.replaceAll('/', '_')}.${run.number}.${index}.${grant.unique}`;
-      const record: TaskRecord = {
-        run: run.number,
-        index,
-        failures,
-        taskIds: [id],
-        agentId: grant.agent.id,
-        hostname: grant.agent.hostname,
-        atMs: grant.nowMs,
-        launched: false,
-        timedOut: false,
-        ...(located && { shares: located.shares }),
-        // Only a job with a retry left has said that its task may be started again.
-        ...(failures < spec.retries ? { priority: spec.priority } : {}),
-      };
-      const env = {
-        ...chronosVariables(spec, { id, dueMs: run.dueMs, failures }),
-        TEPUI_JOB: spec.name,
-        TEPUI_JOB_RUN: String(run.number),
-        TEPUI_JOB_DUE: new Date(run.dueMs).toISOString(),
-        TEPUI_JOB_GENERATION: new Date(run.generation?.originMs ?? run.dueMs).toISOString(),
-        ...(run.service && {
-          TEPUI_JOB_SERVICE: run.service.name,
-          TEPUI_JOB_SERVICE_VERSION: String(run.service.version),
-        }),
-        TEPUI_JOB_INDEX: String(index),
-        TEPUI_JOB_COUNT: String(run.count),
-        TEPUI_JOB_ATTEMPT: String(failures + 1),
-      };
-      const key = taskKey(spec.name, record);
-      try {
-        if (run.grant !== undefined && run.grant.version !== job.version)
-          throw new TepuiError(
-            'PERMISSION_DENIED',
-            'the job has changed since the arguments of this run were authorized; run it again',
-          );
-        if (borrowed && 'fault' in borrowed) throw new TepuiError('UNKNOWN_VOLUME', borrowed.fault);
-        const allowed = (job.grant ?? run.grant) && commonGrant(job.grant, run.grant);
-        const operation = launchOperation(withArguments(spec, run.arguments), grant, {
-          id,
-          env,
-          allowed,
-          lookups,
-          borrowed: borrowed?.ids,
-          shared: located?.shared,
-          used: located?.used,
-        });
-        return { writes: [{ key, value: record }], operations: [operation] };
-      } catch (error) {
-        if (!(error instanceof TepuiError) || error.code === 'DEADLINE') throw error;
-        return { writes: [{ key, value: { ...record, fault: error.message } }], operations: [] };
-      }
-    },
-  };
+/** Makes the requests, records and launches of a job's tasks. */
+export class Launcher {
+  readonly job: Desired<JobSpec>;
+  private readonly world: World;
+  private readonly borrowed: Borrowed | null;
+  private readonly sharing: Located | Unavailable | null;
+  private readonly located: Located | undefined;
+
+  constructor(world: World, job: Desired<JobSpec>, sharing: Located | Unavailable | null) {
+    this.world = world;
+    this.job = job;
+    this.borrowed = borrowedVolumes(world, job.spec);
+    this.sharing = sharing;
+    this.located = sharing !== null && 'agentId' in sharing ? sharing : undefined;
+  }
+
+  /** The next attempt at one index of a run. */
+  want(run: Run, index: number, failures: number): Want {
+    return {
+      request: this.request(),
+      isRetry: failures > 0,
+      grant: (grant) => {
+        const lookups = this.inputs();
+        const record = this.record(run, index, failures, grant);
+        const key = taskKey(this.job.spec.name, record);
+        try {
+          const operation = this.operation(run, record, grant, { lookups });
+          return { writes: [{ key, value: record }], operations: [operation] };
+        } catch (error) {
+          if (!isLaunchFault(error)) throw error;
+          return { writes: [{ key, value: { ...record, fault: error.message } }], operations: [] };
+        }
+      },
+    };
+  }
+
+  request(): Want['request'] {
+    const { borrowed, located } = this;
+    const agentId = borrowed !== null && 'agentId' in borrowed ? borrowed.agentId : located?.agentId;
+    return { ...requestOf(this.job.spec), ...(agentId !== undefined && { agentId }) };
+  }
+
+  /** Returns the lookups. Throws if one of them, or a shared volume, is not available, which uses up no attempt. */
+  inputs(): Record<string, readonly Endpoint[]> {
+    const { sharing } = this;
+    if (sharing !== null && 'obstacle' in sharing) throw new TepuiError('UNKNOWN_VOLUME', sharing.obstacle);
+    return lookupsOf(this.world, this.job);
+  }
+
+  record(run: Run, index: number, failures: number, grant: Grant, retries = failures): TaskRecord {
+    const { spec } = this.job;
+    return {
+      run: run.number,
+      index,
+      failures,
+      taskIds: [`${spec.name.replaceAll('/', '_')}.${run.number}.${index}.${grant.unique}`],
+      agentId: grant.agent.id,
+      hostname: grant.agent.hostname,
+      atMs: grant.nowMs,
+      launched: false,
+      timedOut: false,
+      ...(this.located && { shares: this.located.shares }),
+      // Only a job with a retry left has said that its task may be started again.
+      ...(retries < spec.retries ? { priority: spec.priority } : {}),
+    };
+  }
+
+  /** Throws an error that `isLaunchFault` if no task can be made from the spec. */
+  operation(
+    run: Run,
+    { taskIds, index, failures }: TaskRecord,
+    grant: Grant,
+    identity: Omit<Identity, 'id'>,
+    spec = this.job.spec,
+  ): mesos.OfferOperation {
+    const { job, borrowed, located } = this;
+    const id = taskIds[0]!;
+    const env = {
+      ...chronosVariables(spec, { id, dueMs: run.dueMs, failures }),
+      TEPUI_JOB: spec.name,
+      TEPUI_JOB_RUN: String(run.number),
+      TEPUI_JOB_DUE: new Date(run.dueMs).toISOString(),
+      TEPUI_JOB_GENERATION: new Date(run.generation?.originMs ?? run.dueMs).toISOString(),
+      ...(run.service && {
+        TEPUI_JOB_SERVICE: run.service.name,
+        TEPUI_JOB_SERVICE_VERSION: String(run.service.version),
+      }),
+      TEPUI_JOB_INDEX: String(index),
+      TEPUI_JOB_COUNT: String(run.count),
+      TEPUI_JOB_ATTEMPT: String(failures + 1),
+      ...identity.env,
+    };
+    if (run.grant !== undefined && run.grant.version !== job.version)
+      throw new TepuiError(
+        'PERMISSION_DENIED',
+        'the job has changed since the arguments of this run were authorized; run it again',
+      );
+    if (borrowed && 'fault' in borrowed) throw new TepuiError('UNKNOWN_VOLUME', borrowed.fault);
+    return launchOperation(withArguments(spec, run.arguments), grant, {
+      ...identity,
+      id,
+      env,
+      allowed: (job.grant ?? run.grant) && commonGrant(job.grant, run.grant),
+      borrowed: borrowed?.ids,
+      shared: located?.shared,
+      used: located?.used,
+    });
+  }
+}
+
+/** Whether the error fails the attempt. After any other, the engine asks again. */
+export function isLaunchFault(error: unknown): error is TepuiError {
+  return error instanceof TepuiError && error.code !== 'DEADLINE';
 }
 
 /** Throws if a required service is down. The engine then shows why, and tries again without using up an attempt. */
-function lookupsOf(world: World, job: Desired<JobSpec>): Record<string, readonly Endpoint[]> {
+export function lookupsOf(world: World, job: Desired<JobSpec>): Record<string, readonly Endpoint[]> {
   return Object.fromEntries(
     Object.entries(job.spec.lookups ?? {}).map(([name, lookup]) => {
       const { endpoints, fault } = findEndpoints(world, job, lookup);

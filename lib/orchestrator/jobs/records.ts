@@ -6,6 +6,7 @@ import type { Share } from '../sharing/share.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobSpec } from '../../spec/index.js';
+import type { GangState } from './gang/state.js';
 
 export interface JobState {
   readonly nextRun: number;
@@ -111,6 +112,7 @@ export interface Run {
   readonly retries?: number;
   /** Only while the run is open. Absent from records that an earlier release wrote. */
   readonly generation?: Generation | undefined;
+  readonly gang?: GangState | undefined;
   readonly startedMs: number | null;
   readonly endedMs: number | null;
   /** Null while the run is open. */
@@ -227,7 +229,7 @@ export function runsOf(records: Records, name: string): Run[] {
   return runs.sort((a, b) => a.number - b.number);
 }
 
-export function tasksOf(records: Records, name: string, run: number): TaskRecord[] {
-  const tasks = records.parts<TaskRecord>(ownerOf('job', name), `task/${run}/`).map(({ value }) => value);
+export function tasksOf<T extends TaskRecord = TaskRecord>(records: Records, name: string, run: number): T[] {
+  const tasks = records.parts<T>(ownerOf('job', name), `task/${run}/`).map(({ value }) => value);
   return tasks.sort((a, b) => a.index - b.index);
 }

@@ -1,15 +1,18 @@
 // Advances the open runs of a job: records what their tasks did, and asks for the next tasks.
 import { mergeRanges } from '../../resources/index.js';
-import type { Step, Want, Write } from '../engine/core.js';
+import type { Delivery, GangWant, Step, Want, Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { endOfDuration, verdictOn, withAttempt } from './attempts.js';
 import { obstacleOf } from './dependencies.js';
 import type { Draft } from './draft.js';
-import { wantOf } from './launch.js';
+import { GangAttempt } from './gang/attempt.js';
+import { gangWant } from './gang/launch.js';
+import { followShape } from './gang/shape.js';
+import { isGangRun, type GangRun, type Member } from './gang/state.js';
+import { Launcher } from './launch.js';
 import { taskKey, tasksOf, type Attempt, type Run, type TaskRecord } from './records.js';
 import { tooLate } from './triggers.js';
 import { locateShared } from '../sharing/lookup.js';
-import { borrowedVolumes } from './volumes.js';
 
 /** These keep a step's writes within one command of the record store. The rest follows in the next step. */
 const TASK_WRITES_PER_STEP = 200;
@@ -22,6 +25,8 @@ export class Progress {
   readonly writes: Write[] = [];
   readonly kills: string[] = [];
   readonly wants: Want[] = [];
+  readonly gangs: GangWant[] = [];
+  readonly deliveries: Delivery[] = [];
   readonly outcomes: NonNullable<Step['outcomes']>[number][] = [];
   readonly alarmsMs: (number | null)[] = [];
   /** Some tasks were not looked at. */
@@ -37,56 +42,73 @@ export class Progress {
   /** Records ended tasks, and closes the runs that are over. Returns the tasks of the others. */
   settle(): Map<number, TaskRecord[]> {
     const tasksByRun = new Map<number, TaskRecord[]>();
-    for (let run of this.draft.openRuns()) {
-      const tasks: TaskRecord[] = [];
+    for (const run of this.draft.openRuns()) {
       this.partial ||= this.draft.changedRuns >= RUNS_PER_STEP;
-      for (const before of tasksOf(this.world, this.draft.name, run.number)) {
-        let after: TaskRecord | null = before;
-        this.partial ||= this.writes.length >= TASK_WRITES_PER_STEP;
-        if (!this.partial) [run, after] = this.follow(run, before);
-        if (after !== before) this.writes.push({ key: taskKey(this.draft.name, before), value: after });
-        if (after !== null) tasks.push(after);
-      }
-      if (
-        !this.partial &&
-        tasks.length > 0 &&
-        tasks.every(({ taskIds }) => taskIds.length === 0) &&
-        this.isAbandoned(run)
-      )
-        this.draft.stop([run], ABANDONED);
-      if (tasks.length > 0 || this.partial || !this.close(run)) tasksByRun.set(run.number, tasks);
+      const tasks = isGangRun(run) ? this.settleGang(run) : this.settleArray(run);
+      if (tasks !== null) tasksByRun.set(run.number, tasks);
     }
     return tasksByRun;
+  }
+
+  /** Null if the run has been closed. */
+  private settleArray(opened: Run): TaskRecord[] | null {
+    let run = opened;
+    const tasks: TaskRecord[] = [];
+    for (const before of tasksOf(this.world, this.draft.name, run.number)) {
+      let after: TaskRecord | null = before;
+      this.partial ||= this.writes.length >= TASK_WRITES_PER_STEP;
+      if (!this.partial) [run, after] = this.follow(run, before);
+      if (after !== before) this.writes.push({ key: taskKey(this.draft.name, before), value: after });
+      if (after !== null) tasks.push(after);
+    }
+    if (this.partial || tasks.some(({ taskIds }) => taskIds.length > 0)) return tasks;
+    if (tasks.length === 0 && this.close(run)) return null;
+    if (tasks.length > 0 && this.isAbandoned(run)) this.draft.stop([run], ABANDONED);
+    else followShape(this.draft, run);
+    return tasks;
+  }
+
+  /** All ranks are followed in one step. One that deletes their records still returns them, and so asks for nothing. */
+  private settleGang(run: GangRun): TaskRecord[] | null {
+    const members = tasksOf<Member>(this.world, this.draft.name, run.number);
+    this.partial ||= this.writes.length >= TASK_WRITES_PER_STEP;
+    if (this.partial) return members;
+    if (members.length > 0) new GangAttempt(this.draft, this.world, this, run).follow(members);
+    else if (this.close(run)) return null;
+    else followShape(this.draft, run);
+    return members;
   }
 
   /** Unless overlap is allowed, only the oldest open run gets tasks. */
   ask(tasksByRun: ReadonlyMap<number, readonly TaskRecord[]>): void {
     const { spec, nowMs } = this.draft;
     const sharing = locateShared(this.world, spec);
+    const launcher = new Launcher(this.world, this.draft.desired, sharing);
     for (const [position, run] of this.draft.openRuns().entries()) {
       const tasks = tasksByRun.get(run.number) ?? [];
       if (tasks.length === 0) this.alarmsMs.push(this.deadlineOf(run));
       if (run.stop !== null || (position > 0 && spec.overlap !== 'allow' && run.startedMs === null)) continue;
       if (sharing !== null && 'isBrief' in sharing) continue;
       if (tasks.length === 0 && run.startedMs === null && obstacleOf(this.world, spec) !== null) continue;
+      if (isGangRun(run) && tasks.length === 0 && !this.partial) this.askForGang(launcher, run);
+      if (isGangRun(run) || spec.gang !== undefined) continue;
       const idle = tasks.filter(({ taskIds }) => taskIds.length === 0);
       const live = tasks.length - idle.length;
       const capacity = Math.min((spec.parallelism ?? run.count) - live, WANTS_PER_STEP - this.wants.length);
       this.alarmsMs.push(...idle.map((one) => this.retryAtMs(one)).filter((atMs) => atMs > nowMs));
       const ready = [...idle.filter((one) => this.retryAtMs(one) <= nowMs), ...untried(run, tasks, capacity)];
       for (const { index, failures } of ready.slice(0, Math.max(0, capacity)))
-        this.wants.push(
-          wantOf(
-            this.world,
-            this.draft.desired,
-            run,
-            index,
-            failures,
-            borrowedVolumes(this.world, this.draft.spec),
-            sharing,
-          ),
-        );
+        this.wants.push(launcher.want(run, index, failures));
     }
+  }
+
+  private askForGang(launcher: Launcher, run: GangRun): void {
+    const { spec, nowMs } = this.draft;
+    if (run.gang.phase !== 'queued' || spec.gang === undefined) return;
+    const { sinceMs, delaySeconds } = run.gang;
+    const atMs = delaySeconds === 0 ? nowMs : endOfDuration(this.world, sinceMs, delaySeconds * 1000, nowMs);
+    if (atMs > nowMs) this.alarmsMs.push(atMs);
+    else this.gangs.push(gangWant(launcher, run, spec.gang));
   }
 
   private retryAtMs({ atMs, failedMs }: TaskRecord): number {

@@ -5,17 +5,19 @@ import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { isOneOff, withoutLaterDefaults, type JobSpec } from '../../spec/index.js';
 import { obstacleOf } from './dependencies.js';
+import { isGangRun, type Member } from './gang/state.js';
+import { explainGang, gangStatus, rankTask } from './gang/view.js';
 import { parentsOf } from './generations.js';
 import {
   runsOf,
   stateOf,
   tasksOf,
-  type Attempt,
   type DesiredJob,
   type JobState,
   type Run,
   type TaskRecord,
 } from './records.js';
+import { endedTask, liveTask } from './task-views.js';
 import { workHash } from './triggers.js';
 
 export type JobWorld = Pick<World, 'record' | 'parts' | 'task'>;
@@ -79,13 +81,14 @@ export class JobView {
   }
 
   run(run: Run, tasks: 'none' | 'last' | 'all'): api.JobRun {
-    const live = this.recordsOf(run).filter(({ taskIds }) => taskIds.length > 0);
+    const records = this.recordsOf<Member>(run);
+    const live = records.filter(({ taskIds }) => taskIds.length > 0);
     const shown =
       tasks === 'none'
         ? []
         : [
             ...run.attempts.map(endedTask),
-            ...live.slice(0, LIVE_TASKS_SHOWN).map((one) => this.liveTask(one)),
+            ...live.slice(0, LIVE_TASKS_SHOWN).flatMap((one) => isGangRun(run) ? rankTask(this.world, run, one) : liveTask(this.world, one)),
           ];
     return {
       job: this.spec.name,
@@ -100,12 +103,13 @@ export class JobView {
       message: run.message,
       count: run.count,
       running: live.length,
-      succeeded: run.succeeded,
+      succeeded: run.succeeded + records.filter(({ ended }) => ended?.outcome === 'succeeded').length,
       failed: run.failed,
       tasks: tasks === 'last' ? shown.slice(-1) : shown,
       retries: run.retries ?? 0,
       service: run.service?.name ?? '',
       service_version: run.service?.version ?? 0,
+      ...(isGangRun(run) && { gang: gangStatus(this.world, run, records, tasks === 'all') }),
     };
   }
 
@@ -124,8 +128,8 @@ export class JobView {
     return { ...run.attempts.findLast(({ outcome }) => outcome === 'failed')!, run: run.number };
   }
 
-  private recordsOf(run: Run): TaskRecord[] {
-    return run.outcome === null ? tasksOf(this.world, this.spec.name, run.number) : [];
+  private recordsOf<T extends TaskRecord>(run: Run): T[] {
+    return run.outcome === null ? tasksOf<T>(this.world, this.spec.name, run.number) : [];
   }
 
   private openState(run: Run, live: number): string {
@@ -134,22 +138,6 @@ export class JobView {
     return run !== this.open[0] && this.spec.overlap !== 'allow' && run.startedMs === null
       ? 'queued'
       : 'waiting';
-  }
-
-  private liveTask({ taskIds, index, failures, agentId, hostname, atMs }: TaskRecord): api.JobTask {
-    const task = this.world.task(taskIds[0]!);
-    const starting = task === null || task.state === 'TASK_STAGING' || task.state === 'TASK_STARTING';
-    return {
-      task_id: taskIds[0]!,
-      index,
-      attempt: failures + 1,
-      agent_id: agentId,
-      host: hostname,
-      state: starting ? 'starting' : task.state === 'TASK_UNREACHABLE' ? 'unreachable' : 'running',
-      started_ms: atMs,
-      ended_ms: 0,
-      message: '',
-    };
   }
 
   private stateName(active: readonly api.JobRun[], paused: boolean): string {
@@ -184,7 +172,7 @@ export class JobView {
         `${queued === 1 ? 'A run waits' : `${queued} runs wait`} for run ${active[0]!.number} to end.`,
       );
     for (const run of this.open) {
-      const tasks = this.recordsOf(run);
+      const tasks = this.recordsOf<Member>(run);
       const lost = tasks.find(
         ({ taskIds: [id] }) => id !== undefined && this.world.task(id)?.state === 'TASK_UNREACHABLE',
       );
@@ -192,8 +180,9 @@ export class JobView {
         lines.push(
           `Run ${run.number} waits for the agent on ${lost.hostname}, which is unreachable. After ${this.spec.lostAfter} s of that (lostAfter), the attempt counts as failed.`,
         );
+      if (isGangRun(run)) lines.push(...explainGang(this.world, run, tasks));
       const retry = tasks.find(({ taskIds }) => taskIds.length === 0);
-      if (retry === undefined) continue;
+      if (retry === undefined || isGangRun(run)) continue;
       const why = run.attempts.findLast(({ index }) => index === retry.index)?.message ?? 'a failure';
       lines.push(`Run ${run.number} retries a task from ${timeOf(retry.atMs)} on, after: ${why}.`);
     }
@@ -233,20 +222,6 @@ export class JobView {
 /** Whether it was to run, as opposed to an entry for missed or skipped slots. */
 export function wasAdmitted({ outcome }: Run): boolean {
   return outcome !== 'missed' && outcome !== 'skipped';
-}
-
-function endedTask(one: Attempt): api.JobTask {
-  return {
-    task_id: one.taskId,
-    index: one.index,
-    attempt: one.attempt,
-    agent_id: one.agentId,
-    host: one.hostname,
-    state: one.outcome,
-    started_ms: one.startedMs,
-    ended_ms: one.endedMs,
-    message: one.message,
-  };
 }
 
 function timeOf(ms: number): string {

@@ -88,13 +88,15 @@ function renderProblems(spec: Spec): Problem[] {
     ports,
   });
   const { name, host, ip } = peer(0);
-  const count = spec.kind === 'service' && spec.instances !== 'per-agent' ? spec.instances : 1;
+  const isGang = spec.kind === 'job' && spec.gang !== undefined;
+  const instances = spec.kind === 'service' && spec.instances !== 'per-agent' ? spec.instances : 1;
+  const count = isGang ? spec.count : instances;
   const peers = Array.from({ length: Math.min(Math.max(count, 1), 100) }, (_, i) => peer(i));
   // Enough for a template that names the members of a quorum by their index.
   const endpoints = Array.from({ length: 9 }, (_, ordinal) => ({ ip, port: 32_000 + ordinal, ordinal }));
   const lookups = Object.fromEntries(Object.keys(spec.lookups ?? {}).map((key) => [key, endpoints]));
   try {
-    const context = { ordinal: 0, instance: name, host, ip, ports, peers, lookups };
+    const context = { ordinal: 0, instance: name, host, ip, ports, peers, lookups, ...(isGang && { masterPort: 31_999 }) };
     return printedObjects(spec, renderSpec(spec, context));
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;

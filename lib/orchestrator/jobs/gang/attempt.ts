@@ -1,0 +1,175 @@
+// One step of a gang's attempt, from the commit of its records until they are deleted.
+import type { Delivery, Step, Write } from '../../engine/core.js';
+import type { World } from '../../engine/world.js';
+import { endOfDuration, verdictOn, withAttempt } from '../attempts.js';
+import type { Draft } from '../draft.js';
+import { taskKey, type Attempt, type Run } from '../records.js';
+import {
+  firstLoss,
+  hasSucceeded,
+  isPrepared,
+  isStarting,
+  slowStart,
+  timeLimitCause,
+  type Sight,
+} from './causes.js';
+import { releases } from './release.js';
+import type { Cause, GangRun, GangState, Member, Placed, Stopping } from './state.js';
+
+/** What a step adds to. */
+export interface Effects {
+  readonly writes: Write[];
+  readonly kills: string[];
+  readonly deliveries: Delivery[];
+  readonly outcomes: NonNullable<Step['outcomes']>[number][];
+  readonly alarmsMs: (number | null)[];
+}
+
+export class GangAttempt {
+  private readonly draft: Draft;
+  private readonly world: World;
+  private readonly effects: Effects;
+  private run: GangRun;
+
+  constructor(draft: Draft, world: World, effects: Effects, run: GangRun) {
+    this.draft = draft;
+    this.world = world;
+    this.effects = effects;
+    this.run = run;
+  }
+
+  /** `stored` is by rank, and not empty. */
+  follow(stored: readonly Member[]): void {
+    const { gang } = this.run;
+    const wasRunning = gang.phase === 'running';
+    const state = this.advance(
+      gang.phase === 'preparing' || gang.phase === 'running' || gang.phase === 'stopping'
+        ? gang
+        : { phase: 'preparing', attempt: gang.attempt, sinceMs: stored[0]!.atMs },
+      stored,
+    );
+    if (state !== gang) this.update({ gang: state });
+    const members = this.observe(stored, state).map((sight) => this.track(sight, state));
+    const isOver = state.phase === 'stopping' && members.every(({ taskIds }) => taskIds.length === 0);
+    for (const [i, member] of members.entries())
+      if (isOver || member !== stored[i])
+        this.effects.writes.push({ key: taskKey(this.draft.name, member), value: isOver ? null : member });
+    if (isOver) this.conclude(state, members);
+    else if (wasRunning && state.phase === 'running')
+      this.effects.deliveries.push(...releases(this.world, this.draft.desired, members));
+  }
+
+  private advance(state: Placed | Stopping, members: readonly Member[]): Placed | Stopping {
+    if (state.phase === 'stopping') return state;
+    const sights = this.observe(members, state);
+    const next = { attempt: state.attempt, sinceMs: this.draft.nowMs };
+    if (this.run.startedMs === null && sights.every(({ verdict }) => verdict?.kind !== 'never-launched'))
+      this.update({ startedMs: members[0]!.atMs });
+    const cause = this.findCause(state, sights);
+    if (cause?.kind === 'failure' && cause.agentId !== undefined)
+      this.effects.outcomes.push({ agentId: cause.agentId, ok: false });
+    if (cause !== null) return { ...next, phase: 'stopping', cause, wasReleased: state.phase === 'running' };
+    return state.phase === 'preparing' && sights.every(isPrepared) ? { ...next, phase: 'running' } : state;
+  }
+
+  private findCause({ phase, sinceMs }: Placed, sights: readonly Sight[]): Cause | null {
+    const { world, run } = this;
+    const { spec, desired, nowMs } = this.draft;
+    const { until, version = desired.version } = sights[0]!.member;
+    if (sights.every(hasSucceeded) || (until === 'rankZero' && hasSucceeded(sights[0]!)))
+      return { kind: 'completion', message: 'rank 0 has succeeded' };
+    if (run.stop !== null) return { kind: 'request', message: run.stop };
+    const loss = firstLoss(world, sights, phase === 'running') ?? timeLimitCause(sights);
+    if (loss !== null) return loss;
+    if (version !== desired.version && sights.some(isStarting))
+      return { kind: 'interruption', message: 'the job was changed while its ranks were starting' };
+    const late = sights.filter((sight) => (phase === 'running' ? isStarting(sight) : !isPrepared(sight)));
+    if (late.length === 0) return null;
+    const limit = spec.gang?.startTimeLimit;
+    if (limit === undefined) return { kind: 'interruption', message: 'the job is no longer a gang' };
+    const limitMs = endOfDuration(world, sinceMs, limit * 1000, nowMs);
+    if (nowMs >= limitMs) return slowStart(world, late, limit);
+    this.effects.alarmsMs.push(limitMs);
+    return null;
+  }
+
+  private observe(members: readonly Member[], state: Placed | Stopping): Sight[] {
+    const { world, draft } = this;
+    const run = { ...this.run, stop: this.run.stop ?? waiver(state) };
+    return members.map((member) =>
+      member.taskIds.length === 0
+        ? { member, task: null, verdict: null }
+        : {
+            member,
+            task: world.task(member.taskIds[0]!),
+            verdict: verdictOn(world, member, draft.spec, run, draft.nowMs),
+          },
+    );
+  }
+
+  /** The rank's record after this step. */
+  private track({ member, task, verdict }: Sight, state: Placed | Stopping): Member {
+    if (verdict === null) return member;
+    if (verdict.kind === 'never-launched') return { ...member, taskIds: [] };
+    if (verdict.kind === 'ended') return this.end(member, verdict.attempt, state);
+    const { lostMs, wakeAtMs } = verdict;
+    this.effects.alarmsMs.push(wakeAtMs);
+    if (state.phase === 'stopping' && !task!.killRequested) this.effects.kills.push(task!.id);
+    const address = member.address ?? (state.phase === 'running' ? task!.address : null) ?? undefined;
+    if (member.launched && member.lostMs === lostMs && member.address === address) return member;
+    return { ...member, launched: true, lostMs, ...(address !== undefined && { address }) };
+  }
+
+  private end(member: Member, seen: Attempt, state: Placed | Stopping): Member {
+    const ended = state.phase === 'stopping' && seen.outcome !== 'succeeded' ? blame(seen, state.cause) : seen;
+    if (ended.outcome === 'succeeded') this.effects.outcomes.push({ agentId: member.agentId, ok: true });
+    if (ended.outcome === 'failed') this.draft.set({ lastFailure: { ...ended, run: this.run.number } });
+    this.update({ attempts: withAttempt(this.run.attempts, ended) });
+    return { ...member, taskIds: [], ended };
+  }
+
+  /** No task of the attempt can still run. */
+  private conclude({ attempt, cause, wasReleased }: Stopping, members: readonly Member[]): void {
+    const { draft, run } = this;
+    const { retries = 0 } = run;
+    const ranks = members.flatMap(({ ended }) => ended ?? []);
+    const count = (outcome: Attempt['outcome']): number => ranks.filter((one) => one.outcome === outcome).length;
+    const idle = { attempt, sinceMs: draft.nowMs, delaySeconds: 0, message: cause.message, ranks };
+    const close = (outcome: 'succeeded' | 'failed' | 'stopped', message: string): void => {
+      const gang: GangState = { ...idle, phase: 'ended', message };
+      this.update({ gang, succeeded: count('succeeded'), failed: count('failed') });
+      draft.close(run.number, outcome, message);
+    };
+    // Workers may fail when rank 0 exits, and be reported before it.
+    const { until, ended } = members[0]!;
+    if (count('succeeded') === run.count || (until === 'rankZero' && ended?.outcome === 'succeeded'))
+      return close('succeeded', '');
+    if (cause.kind === 'failure' && retries >= draft.spec.retries) return close('failed', cause.message);
+    if (run.stop !== null) return close('stopped', run.stop);
+    if (cause.kind !== 'failure')
+      return this.update({ gang: { ...idle, phase: 'queued', attempt: attempt + Number(wasReleased) } });
+    draft.set({ retries: (draft.state.retries ?? 0) + 1 });
+    this.update({
+      retries: retries + 1,
+      gang: { ...idle, phase: 'queued', attempt: attempt + 1, delaySeconds: draft.spec.retryDelay },
+    });
+  }
+
+  private update(change: Partial<Run>): void {
+    this.run = this.draft.update(this.run.number, change) as GangRun;
+  }
+}
+
+/** Null while an unreachable task is waited for, which is while it may run a command that another attempt would repeat. */
+function waiver(state: Placed | Stopping): string | null {
+  if (state.phase !== 'stopping') return null;
+  return state.wasReleased && state.cause.kind !== 'completion' ? null : state.cause.message;
+}
+
+/** Only the rank of the cause has failed, however the others exit. */
+function blame(attempt: Attempt, cause: Cause): Attempt {
+  if (cause.kind !== 'failure') return { ...attempt, outcome: 'stopped', message: cause.message };
+  return cause.rank === attempt.index
+    ? { ...attempt, outcome: 'failed', message: cause.why }
+    : { ...attempt, outcome: 'stopped', message: `stopped because rank ${cause.rank} failed` };
+}

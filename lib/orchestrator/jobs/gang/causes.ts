@@ -1,0 +1,88 @@
+// Finds the first reason to stop all ranks of an attempt.
+import type { TaskFacts, World } from '../../engine/world.js';
+import { TIMED_OUT, killCause, type Verdict } from '../attempts.js';
+import type { Cause, Member } from './state.js';
+
+/** A rank as one step sees it. `verdict` is null once its end is recorded. */
+export interface Sight {
+  readonly member: Member;
+  readonly task: TaskFacts | null;
+  readonly verdict: Verdict | null;
+}
+
+interface Loss {
+  readonly member: Member;
+  readonly why: string;
+  /** The task itself has failed, as opposed to being taken away. */
+  readonly isOwn: boolean;
+  readonly atMs: number;
+}
+
+export function hasSucceeded({ member, verdict }: Sight): boolean {
+  return (verdict?.kind === 'ended' ? verdict.attempt : member.ended)?.outcome === 'succeeded';
+}
+
+/** Whether its command has not started. */
+export function isStarting({ task, verdict }: Sight): boolean {
+  return verdict?.kind === 'live' && (task!.state === 'TASK_STAGING' || task!.state === 'TASK_STARTING');
+}
+
+export function isPrepared(sight: Sight): boolean {
+  return !isStarting(sight) || sight.task!.prepared !== undefined;
+}
+
+/** Before the release nothing has run, so only a task's own failure then uses a retry. */
+export function firstLoss(world: World, sights: readonly Sight[], isReleased: boolean): Cause | null {
+  const losses = sights.flatMap((sight) => lossOf(world, sight, isReleased) ?? []);
+  // Ranks fail when a peer is taken away, and may be reported before it. Before the release they cannot notice.
+  const order = ({ isOwn }: Loss): number => Number(isOwn === isReleased);
+  const [first] = losses.sort((a, b) => order(a) - order(b) || a.atMs - b.atMs);
+  if (first === undefined) return null;
+  const { member, why, isOwn } = first;
+  if (!isReleased && !isOwn) return { kind: 'interruption', message: `${title(member)}: ${why}` };
+  const lost = isOwn ? sights.find(({ task }) => task?.state === 'TASK_UNREACHABLE') : undefined;
+  const context = lost && isReleased ? `, while ${title(lost.member)} was unreachable` : '';
+  const agentId = isOwn && lost === undefined && member.fault === undefined ? member.agentId : undefined;
+  return { kind: 'failure', rank: member.index, why, message: `${title(member)} failed${context}: ${why}`, agentId };
+}
+
+function lossOf(world: World, { member, task, verdict }: Sight, isReleased: boolean): Loss | null {
+  const taken = (why: string): Loss => ({ member, why, isOwn: false, atMs: task?.stateMs ?? 0 });
+  if (verdict === null) return null;
+  if (verdict.kind === 'never-launched') return taken('its task was not launched');
+  if (verdict.kind === 'ended') {
+    const { outcome, message, endedMs } = verdict.attempt;
+    const isOwn = verdict.agentOk === false || member.fault !== undefined;
+    return outcome === 'succeeded' ? null : { member, why: message, isOwn, atMs: endedMs };
+  }
+  // The gang's own kills follow its cause, so this is another's.
+  if (task!.killRequested) return taken(killCause(world, member, task!));
+  return !isReleased && task!.state === 'TASK_UNREACHABLE' ? taken('its agent is unreachable') : null;
+}
+
+export function timeLimitCause(sights: readonly Sight[]): Cause | null {
+  const late = sights.find(({ verdict }) => verdict?.kind === 'live' && verdict.timedOut);
+  return late === undefined
+    ? null
+    : { kind: 'failure', rank: late.member.index, why: TIMED_OUT, message: 'the gang exceeded its time limit' };
+}
+
+/** `late` are the ranks that have missed the limit for the start. */
+export function slowStart(world: World, late: readonly Sight[], limitSeconds: number): Cause {
+  const { member } = late[0]!;
+  const why = `it was not ready within ${limitSeconds} s (gang.startTimeLimit): ${delayOf(world, late[0]!)}`;
+  const others = late.length === 1 ? '' : `; ${late.length} ranks were not ready`;
+  const message = `${title(member)} failed: ${why}${others}`;
+  return { kind: 'failure', rank: member.index, why, message, agentId: member.agentId };
+}
+
+function delayOf(world: World, { member, task }: Sight): string {
+  if (world.agent(member.agentId)?.status !== 'connected') return 'its agent is not connected';
+  if (task!.prepared === undefined) return task!.message || 'its agent is still fetching its files or image';
+  const fault = world.delivery(task!.id)?.fault;
+  return `it was prepared, but ${fault ? `could not be started: ${fault}` : 'its agent has not started it'}`;
+}
+
+function title({ index, hostname }: Member): string {
+  return `rank ${index} on ${hostname}`;
+}

@@ -1,0 +1,42 @@
+import type { Delivery } from '../../engine/core.js';
+import type { World } from '../../engine/world.js';
+import { reachablePorts, releaseTask, renderFor, type Release } from '../../launch/index.js';
+import { lookupsOf } from '../launch.js';
+import type { DesiredJob } from '../records.js';
+import { Roster } from './peers.js';
+import type { Member } from './state.js';
+
+/** Lets the held tasks start. A delivery does not wait for its step's commit, so the phase `running` must be stored already. */
+export function releases(world: World, job: DesiredJob, members: readonly Member[]): Delivery[] {
+  let roster: Roster | undefined;
+  return members.flatMap((member) => {
+    const task = member.taskIds.length === 0 ? null : world.task(member.taskIds[0]!);
+    if (task === null) return [];
+    return releaseTask(task, () =>
+      member.version === undefined
+        ? { address: null, env: {}, files: [] }
+        : addressedRelease(world, job, (roster ??= new Roster(job.spec, members)), member),
+    );
+  });
+}
+
+/** In a container network the addresses were unknown at the launch. */
+function addressedRelease(world: World, job: DesiredJob, roster: Roster, member: Member): Release {
+  const { spec } = job;
+  const agent = world.agent(member.agentId)!;
+  const identity = {
+    ...roster.identity(member.index),
+    id: member.taskIds[0]!,
+    lookups: lookupsOf(world, job),
+  };
+  const { env, files } = renderFor(spec, agent, reachablePorts(spec, agent, member.seat.ports), identity);
+  const addresses = Object.entries(roster.addresses).filter(
+    ([name]) => !Object.hasOwn(env, name) && !Object.hasOwn(spec.secrets, name),
+  );
+  const templates = Object.keys(spec.envTemplates ?? {}).map((name) => [name, env[name]!] as const);
+  return {
+    address: member.address ?? null,
+    env: Object.fromEntries([...addresses, ...templates]),
+    files: files.filter((_, i) => spec.files[i]!.template),
+  };
+}

@@ -1,0 +1,16 @@
+import type { Draft } from '../draft.js';
+import type { Run } from '../records.js';
+import { isGangRun, newGang } from './state.js';
+
+/**
+ * For an open run without live tasks. Its next tasks have the job's present command, and one that was written for a gang
+ * must not run as an array, nor the other way round.
+ */
+export function followShape(draft: Draft, run: Run): void {
+  const { gang, count } = draft.spec;
+  if (run.stop !== null) return;
+  if ((gang !== undefined) === isGangRun(run)) {
+    if (isGangRun(run) && run.count !== count) draft.update(run.number, { count });
+  } else if (run.startedMs === null) draft.update(run.number, { count, gang: gang && newGang(draft.nowMs) });
+  else draft.stop([run], gang === undefined ? 'the job is no longer a gang' : 'the job has become a gang');
+}
