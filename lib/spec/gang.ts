@@ -6,6 +6,9 @@ import type { Refuse } from './workload.js';
 /** The records of all ranks fit one commit, and their addresses fit one environment variable. */
 export const MOST_RANKS = 512;
 
+/** Each rank's variables list the named ports of all. */
+const MOST_PORTS_IN_ALL = 2048;
+
 const section = z.strictObject({
   within: line
     .optional()
@@ -38,13 +41,16 @@ export const gang = z
 interface GangJob {
   readonly gang?: GangSpec | undefined;
   readonly count: number;
+  readonly ports: readonly unknown[];
   readonly parallelism?: number | undefined;
 }
 
-export function checkGang({ gang, count, parallelism }: GangJob, network: string, refuse: Refuse): void {
+export function checkGang({ gang, count, ports, parallelism }: GangJob, network: string, refuse: Refuse): void {
   if (gang === undefined) return;
   if (count > MOST_RANKS)
     refuse(['count'], `must be at most ${MOST_RANKS} in a gang. Run several processes in each task`);
+  else if (count * ports.length > MOST_PORTS_IN_ALL)
+    refuse(['ports'], `must be at most ${Math.floor(MOST_PORTS_IN_ALL / count)} in a gang of ${count} ranks`);
   if (parallelism !== undefined && parallelism < count)
     refuse(['parallelism'], 'does not go with gang, whose tasks all run at once: remove one');
   if (network === 'bridge' || network === 'none')

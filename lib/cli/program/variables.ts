@@ -28,19 +28,21 @@ const SURROUNDINGS = [
   'TEPUI_INSTANCE_ID',
   'TEPUI_INSTANCE_NAME',
   'TEPUI_ORDINAL',
-  'TEPUI_PEERS',
   'TEPUI_JOB',
   'TEPUI_JOB_RUN',
   'TEPUI_JOB_DUE',
   'TEPUI_JOB_INDEX',
   'TEPUI_JOB_COUNT',
   'TEPUI_JOB_ATTEMPT',
-  'TEPUI_GANG_PEERS',
   'TEPUI_LIFELINE_FD',
 ];
+
+/** Also set for tasks, and once more for each named port. */
+const PEER_LISTS = /^TEPUI_(?:GANG_)?PEERS(?:_|$)/;
 
 export function unknownVariables(env: CliIo['env'], known: readonly string[]): string[] {
   return Object.keys(env)
     .filter((name) => name.startsWith('TEPUI_') && !known.includes(name) && !SURROUNDINGS.includes(name))
+    .filter((name) => !PEER_LISTS.test(name))
     .sort();
 }

@@ -11,7 +11,7 @@ import type { api, mesos } from '../../../lib/wire/index.js';
 
 export const START_MS = Date.parse('2027-01-01T00:00:00Z');
 
-const AGENT: AgentFacts = {
+export const AGENT: AgentFacts = {
   id: 'a1',
   hostname: 'host1',
   ip: '192.0.2.1',
@@ -39,7 +39,7 @@ export class JobRig {
   nowMs: number = START_MS;
   /** How many tasks fit on the agents. */
   capacity = Infinity;
-  private revision = 0;
+  protected revision = 0;
   private readonly alarmsMs: Map<string, number> = new Map();
 
   constructor() {
@@ -160,7 +160,7 @@ export class JobRig {
     );
   }
 
-  private carryOut({ writes = [], kills = [], wants = [] }: Step, reach: Reach): void {
+  protected carryOut({ writes = [], kills = [], wants = [] }: Step, reach: Reach): void {
     const granted = wants.slice(0, Math.max(0, this.capacity - this.live().length)).map((want, i) =>
       want.grant({
         agent: AGENT,
@@ -178,7 +178,7 @@ export class JobRig {
       this.launch(launch!.task_infos![0]!);
   }
 
-  private launch({ task_id: { value: id }, command = {} }: mesos.TaskInfo): void {
+  protected launch({ task_id: { value: id }, agent_id, command = {} }: mesos.TaskInfo): void {
     const variables = command.environment?.variables ?? [];
     this.started.push({
       id,
@@ -193,11 +193,11 @@ export class JobRig {
       exit: null,
       reason: null,
     } as const;
-    const place = { agentId: AGENT.id, role: '*', resources: [] };
+    const place = { agentId: agent_id.value, role: '*', resources: [] };
     this.report(id, { id, ...place, ...running, ...unchecked, launchedMs: this.nowMs, message: '' });
   }
 
-  private commit(writes: readonly Write[]): void {
+  protected commit(writes: readonly Write[]): void {
     if (writes.length === 0) return;
     const version = ++this.revision;
     const latest = new Map(writes.map(({ key, value }) => [key, value]));
