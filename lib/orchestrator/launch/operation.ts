@@ -53,9 +53,11 @@ export interface Identity {
   readonly id: string;
   /** The spec's own variables win over these. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Of a stateful instance. Its ports are not those of the grant. */
+  /** Of a stateful instance or a rank. Its ports are not those of the grant. */
   readonly self?: Peer;
   readonly peers?: readonly Peer[];
+  /** Of a gang. The task of rank 0 holds it. */
+  readonly masterPort?: number;
   /** By the names in the spec's `lookups`. */
   readonly lookups?: Readonly<Record<string, readonly Endpoint[]>>;
   readonly volumes?: Resources;
@@ -85,7 +87,7 @@ export function renderFor(
   spec: Spec,
   { hostname: host, ip }: Place['agent'],
   ports: Readonly<Record<string, number>>,
-  { id, self, peers = [], lookups }: Identity,
+  { id, self, peers = [], masterPort, lookups }: Identity,
   limitMs?: number,
 ): Spec {
   const context = {
@@ -95,6 +97,7 @@ export function renderFor(
     ip,
     ports,
     peers,
+    ...(masterPort !== undefined && { masterPort }),
     lookups,
   };
   return renderSpec(spec, context, limitMs);
@@ -103,7 +106,7 @@ export function renderFor(
 /** The LAUNCH of a task, or the LAUNCH_GROUP of a pod. Throws INVALID_ARGUMENT if a template cannot be rendered. */
 export function launchOperation(given: Spec, grant: Place, identity: Identity): mesos.OfferOperation {
   const { agent, role } = grant;
-  const { id, self, volumes = [] } = identity;
+  const { id, self, masterPort, volumes = [] } = identity;
   const hostPorts = self?.ports ?? hostPortsOf(given, grant.ports);
   const ports = reachablePorts(given, agent, hostPorts);
   const { hostname: host, ip } = agent;
@@ -123,11 +126,13 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const isPod = containers.length > 1;
   const paths = volumes.map(({ traits }) => traits?.disk?.volume?.containerPath ?? '');
   const used = (identity.used ?? []).map((value) => ({ key: USED_VOLUME_LABEL, value }));
+  const heldPorts = new Set(Object.values(hostPorts));
+  if (masterPort !== undefined && self?.ordinal === 0) heldPorts.add(masterPort);
   const taskIds = taskIdsOf(spec, id);
   const tasks = containers.map((one, i): DelegatedTask => {
     const own = add(
       containerDemand(one),
-      i === 0 ? portResources([...new Set(Object.values(hostPorts))]) : [],
+      i === 0 ? portResources([...heldPorts]) : [],
     );
     const container = withSecretFiles(
       one,

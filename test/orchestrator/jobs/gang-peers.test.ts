@@ -41,7 +41,7 @@ describe('the ranks of a gang', () => {
   it('leave MASTER_PORT in the resources of rank 0 alone', () => {
     apply({});
     const ports = rig.launches.map(({ resources = [] }) => resources.find(({ name }) => name === 'ports')?.ranges?.range);
-    assert.deepEqual(ports, [[{ begin: MASTER_PORT, end: MASTER_PORT }], undefined, undefined]);
+    assert.deepEqual(ports, [[{ begin: `${MASTER_PORT}`, end: `${MASTER_PORT}` }], undefined, undefined]);
   });
 
   it('are nodes by themselves if they have GPUs, so that LOCAL_RANK names a GPU that they see', () => {

@@ -199,7 +199,7 @@ describe('a gang', () => {
     start({ gang: { until: 'rankZero' } });
     change(2, { state: 'TASK_UNREACHABLE' });
     exit(0, 0);
-    assert.equal(rig.run().state, 'stopping');
+    assert.equal(rig.run().gang!.phase, 'stopping');
     rig.obeyKills();
     assert.deepEqual([outcome(), rig.rankStates()], ['succeeded: ', ['succeeded', 'stopped', 'stopped']]);
     assert.equal(rig.status('g').last_failure, undefined);
@@ -240,7 +240,7 @@ describe('a gang', () => {
       reach();
       const before = rig.live().length;
       rig.capacity = Infinity;
-      apply({ gang: { rankZeroCommand: 'other' } });
+      apply({ retries: 5, gang: { rankZeroCommand: 'other' } });
       assert.equal(rig.live().length, before || 3);
       rig.obeyKills();
       assert.deepEqual(rig.summary('g'), ['stopped@0', 'running@0']);

@@ -57,7 +57,6 @@ function launchGang(
         {
           ...roster.identity(rank),
           env: { ...roster.variables(rank), ...(!hasOwnAddresses && roster.addresses) },
-          extraPorts: rank === 0 ? [masterPort] : [],
           lookups,
           held: true,
         },
