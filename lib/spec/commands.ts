@@ -14,13 +14,23 @@ function eachCommand(
 ): Problem[] {
   return containersOf(spec).flatMap((container, index) => {
     const { command, image, health, ready } = container;
-    const judged = (one: Command | undefined, at: KeyPath, isEntrypoint = false, key = 'command'): Problem[] => {
+    const judged = (
+      one: Command | undefined,
+      at: KeyPath,
+      isEntrypoint = false,
+      key = 'command',
+    ): Problem[] => {
       const text = one !== undefined && judge(one, isEntrypoint, container);
       return text === false ? [] : [{ path: [...containerPath(index), ...at, key], text }];
     };
     return [
       ...judged(command, [], image !== undefined),
-      ...judged(spec.kind === 'job' ? spec.gang?.rankZeroCommand : undefined, ['gang'], image !== undefined, 'rankZeroCommand'),
+      ...judged(
+        spec.kind === 'job' ? spec.gang?.rankZeroCommand : undefined,
+        ['gang'],
+        image !== undefined,
+        'rankZeroCommand',
+      ),
       ...judged(health?.command, ['health']),
       ...judged(ready?.command, ['ready']),
     ];

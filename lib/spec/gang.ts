@@ -45,7 +45,11 @@ interface GangJob {
   readonly parallelism?: number | undefined;
 }
 
-export function checkGang({ gang, count, ports, parallelism }: GangJob, network: string, refuse: Refuse): void {
+export function checkGang(
+  { gang, count, ports, parallelism }: GangJob,
+  network: string,
+  refuse: Refuse,
+): void {
   if (gang === undefined) return;
   if (count > MOST_RANKS)
     refuse(['count'], `must be at most ${MOST_RANKS} in a gang. Run several processes in each task`);

@@ -43,7 +43,8 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
   if (task.terminal) {
     if (record.timedOut) return ended('failed', TIMED_OUT, false);
     if (world.agent(agentId) === null) return ended('failed', `its agent on ${hostname} was removed`);
-    if (task.killRequested || task.state === 'TASK_KILLED') return ended('failed', killCause(world, record, task));
+    if (task.killRequested || task.state === 'TASK_KILLED')
+      return ended('failed', killCause(world, record, task));
     return ended('failed', task.message || task.state, false);
   }
   const lostMs = isUnreachable ? (record.lostMs ?? nowMs) : undefined;

@@ -88,7 +88,11 @@ export class JobView {
         ? []
         : [
             ...run.attempts.map(endedTask),
-            ...live.slice(0, LIVE_TASKS_SHOWN).flatMap((one) => isGangRun(run) ? rankTask(this.world, run, one) : liveTask(this.world, one)),
+            ...live
+              .slice(0, LIVE_TASKS_SHOWN)
+              .flatMap((one) =>
+                isGangRun(run) ? rankTask(this.world, run, one) : liveTask(this.world, one),
+              ),
           ];
     return {
       job: this.spec.name,

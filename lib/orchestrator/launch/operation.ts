@@ -130,10 +130,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   if (masterPort !== undefined && self?.ordinal === 0) heldPorts.add(masterPort);
   const taskIds = taskIdsOf(spec, id);
   const tasks = containers.map((one, i): DelegatedTask => {
-    const own = add(
-      containerDemand(one),
-      i === 0 ? portResources([...heldPorts]) : [],
-    );
+    const own = add(containerDemand(one), i === 0 ? portResources([...heldPorts]) : []);
     const container = withSecretFiles(
       one,
       withUlimits(one, isPod ? podContainer(one, paths) : taskContainer(published, one, hostPorts)),

@@ -96,7 +96,16 @@ function renderProblems(spec: Spec): Problem[] {
   const endpoints = Array.from({ length: 9 }, (_, ordinal) => ({ ip, port: 32_000 + ordinal, ordinal }));
   const lookups = Object.fromEntries(Object.keys(spec.lookups ?? {}).map((key) => [key, endpoints]));
   try {
-    const context = { ordinal: 0, instance: name, host, ip, ports, peers, lookups, ...(isGang && { masterPort: 31_999 }) };
+    const context = {
+      ordinal: 0,
+      instance: name,
+      host,
+      ip,
+      ports,
+      peers,
+      lookups,
+      ...(isGang && { masterPort: 31_999 }),
+    };
     return printedObjects(spec, renderSpec(spec, context));
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;

@@ -58,7 +58,8 @@ describe('a gang under failovers', () => {
         }
         const attempts = new Map(rig.released.map(({ id, env }) => [grantOf(id), env['TEPUI_JOB_ATTEMPT']]));
         assert.deepEqual([...attempts.values()], ['1', '2', '3']);
-        for (const { id, env } of rig.released) assert.equal(env['TEPUI_JOB_ATTEMPT'], attempts.get(grantOf(id)));
+        for (const { id, env } of rig.released)
+          assert.equal(env['TEPUI_JOB_ATTEMPT'], attempts.get(grantOf(id)));
         assert.equal(new Set(rig.released.map(({ id }) => id)).size, rig.released.length);
         assert.match(rig.run().message, /^rank \d on host\d failed: exit code 1$/);
         partialLaunches += Number(rig.started.length > RANKS * (RETRIES + 1));

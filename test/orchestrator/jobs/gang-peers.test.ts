@@ -17,7 +17,10 @@ describe('the ranks of a gang', () => {
   };
 
   it("have PyTorch's variables, and each other's addresses and ports", () => {
-    apply({ ports: ['http'], files: [{ path: 'f', content: `{{ ordinal }}/{{ instances }} {{ masterPort }} ${PEERS}` }] });
+    apply({
+      ports: ['http'],
+      files: [{ path: 'f', content: `{{ ordinal }}/{{ instances }} {{ masterPort }} ${PEERS}` }],
+    });
     rig.start();
     const expected = {
       RANK: '0 1 2',
@@ -40,14 +43,20 @@ describe('the ranks of a gang', () => {
 
   it('leave MASTER_PORT in the resources of rank 0 alone', () => {
     apply({});
-    const ports = rig.launches.map(({ resources = [] }) => resources.find(({ name }) => name === 'ports')?.ranges?.range);
+    const ports = rig.launches.map(
+      ({ resources = [] }) => resources.find(({ name }) => name === 'ports')?.ranges?.range,
+    );
     assert.deepEqual(ports, [[{ begin: `${MASTER_PORT}`, end: `${MASTER_PORT}` }], undefined, undefined]);
   });
 
   it('are nodes by themselves if they have GPUs, so that LOCAL_RANK names a GPU that they see', () => {
     apply({ gpus: 1 });
     rig.start();
-    assert.deepEqual(['LOCAL_RANK', 'LOCAL_WORLD_SIZE', 'NODE_RANK'].map(values), ['0 0 0', '1 1 1', '0 1 2']);
+    assert.deepEqual(['LOCAL_RANK', 'LOCAL_WORLD_SIZE', 'NODE_RANK'].map(values), [
+      '0 0 0',
+      '1 1 1',
+      '0 1 2',
+    ]);
   });
 
   it('in a container network get the addresses that their tasks were prepared with', () => {
@@ -62,7 +71,13 @@ describe('the ranks of a gang', () => {
     const { env, files } = rig.released[2]!;
     assert.deepEqual(
       [env['MASTER_ADDR'], env['HEAD'], env['TEPUI_GANG_PEERS'], env['TEPUI_GANG_PEERS_HTTP'], files['f']],
-      ['10.9.0.1', '10.9.0.1', 'mine', '10.9.0.1:80,10.9.0.2:80,10.9.0.3:80', '0=10.9.0.1:80 1=10.9.0.2:80 2=10.9.0.3:80 '],
+      [
+        '10.9.0.1',
+        '10.9.0.1',
+        'mine',
+        '10.9.0.1:80,10.9.0.2:80,10.9.0.3:80',
+        '0=10.9.0.1:80 1=10.9.0.2:80 2=10.9.0.3:80 ',
+      ],
     );
   });
 
@@ -75,7 +90,9 @@ describe('the ranks of a gang', () => {
     rig.obeyKills();
     startWithAddresses();
     assert.deepEqual(
-      rig.released.map(({ files, command }) => `${files['f']} ${atob(command.uris![0]!.value.split(',')[1]!)}`),
+      rig.released.map(
+        ({ files, command }) => `${files['f']} ${atob(command.uris![0]!.value.split(',')[1]!)}`,
+      ),
       Array(3).fill('new new'),
     );
   });

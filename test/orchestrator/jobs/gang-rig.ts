@@ -39,7 +39,11 @@ export class GangRig extends JobRig {
   /** The agents report these tasks as prepared. It does not step. */
   prepare(tasks: readonly TaskFacts[] = this.live(), address?: (task: TaskFacts) => string): void {
     for (const task of tasks.filter(({ state }) => state === 'TASK_STAGING'))
-      this.report(task.id, { state: 'TASK_STARTING', prepared: { sequence: 1 }, address: address?.(task) ?? null });
+      this.report(task.id, {
+        state: 'TASK_STARTING',
+        prepared: { sequence: 1 },
+        address: address?.(task) ?? null,
+      });
   }
 
   /** Lets the placed ranks run. */

@@ -8,7 +8,8 @@ describe('a gang', () => {
   let rig: GangRig;
   beforeEach(() => void (rig = new GangRig()));
 
-  const apply = (more: Partial<JobInput> = {}): void => rig.apply({ name: 'g', count: 3, gang: true, ...more });
+  const apply = (more: Partial<JobInput> = {}): void =>
+    rig.apply({ name: 'g', count: 3, gang: true, ...more });
   const start = (more: Partial<JobInput> = {}): void => {
     apply(more);
     rig.start();
@@ -30,7 +31,10 @@ describe('a gang', () => {
     rig.pass(1000);
     assert.deepEqual([rig.live(), rig.run().gang!.phase], [[], 'queued']);
     const [{ count, within, queuedMs, request }] = rig.wanted as [(typeof rig.wanted)[number]];
-    assert.deepEqual([count, within, queuedMs, request.needs], [3, 'rack', START_MS, { protocol: 2, key: 'gang' }]);
+    assert.deepEqual(
+      [count, within, queuedMs, request.needs],
+      [3, 'rack', START_MS, { protocol: 2, key: 'gang' }],
+    );
     rig.capacity = 3;
     rig.settle();
     rig.start();
@@ -73,7 +77,10 @@ describe('a gang', () => {
     rig.start();
     rig.world.deliveries.set(rig.rank(0).id, { id: '', fault: 'no route' });
     rig.pass(30);
-    assert.match(rig.run().gang!.message, /^rank 0 .*could not be started: no route; 3 ranks were not ready$/);
+    assert.match(
+      rig.run().gang!.message,
+      /^rank 0 .*could not be started: no route; 3 ranks were not ready$/,
+    );
   });
 
   it('stops all ranks when one fails, and blames only the first', () => {
@@ -81,7 +88,10 @@ describe('a gang', () => {
     rig.end(rig.rank(2), 7);
     rig.nowMs += 5;
     exit(0, 1);
-    assert.deepEqual([rig.run().gang!.phase, rig.rankStates()], ['stopping', ['stopped', 'stopping', 'failed']]);
+    assert.deepEqual(
+      [rig.run().gang!.phase, rig.rankStates()],
+      ['stopping', ['stopped', 'stopping', 'failed']],
+    );
     rig.obeyKills();
     assert.equal(outcome(), 'failed: rank 2 on host2 failed: exit code 7');
     assert.deepEqual([rig.run().failed, rig.status('g').last_failure!.index], [1, 2]);

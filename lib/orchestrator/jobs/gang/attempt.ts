@@ -121,7 +121,8 @@ export class GangAttempt {
   }
 
   private end(member: Member, seen: Attempt, state: Placed | Stopping): Member {
-    const ended = state.phase === 'stopping' && seen.outcome !== 'succeeded' ? blame(seen, state.cause) : seen;
+    const ended =
+      state.phase === 'stopping' && seen.outcome !== 'succeeded' ? blame(seen, state.cause) : seen;
     if (ended.outcome === 'succeeded') this.effects.outcomes.push({ agentId: member.agentId, ok: true });
     if (ended.outcome === 'failed') this.draft.set({ lastFailure: { ...ended, run: this.run.number } });
     this.update({ attempts: withAttempt(this.run.attempts, ended) });
@@ -133,7 +134,8 @@ export class GangAttempt {
     const { draft, run } = this;
     const { retries = 0 } = run;
     const ranks = members.flatMap(({ ended }) => ended ?? []);
-    const count = (outcome: Attempt['outcome']): number => ranks.filter((one) => one.outcome === outcome).length;
+    const count = (outcome: Attempt['outcome']): number =>
+      ranks.filter((one) => one.outcome === outcome).length;
     const idle = { attempt, sinceMs: draft.nowMs, delaySeconds: 0, message: cause.message, ranks };
     const close = (outcome: 'succeeded' | 'failed' | 'stopped', message: string): void => {
       const gang: GangState = { ...idle, phase: 'ended', message };

@@ -43,7 +43,13 @@ export function firstLoss(world: World, sights: readonly Sight[], isReleased: bo
   const lost = isOwn ? sights.find(({ task }) => task?.state === 'TASK_UNREACHABLE') : undefined;
   const context = lost && isReleased ? `, while ${title(lost.member)} was unreachable` : '';
   const agentId = isOwn && lost === undefined && member.fault === undefined ? member.agentId : undefined;
-  return { kind: 'failure', rank: member.index, why, message: `${title(member)} failed${context}: ${why}`, agentId };
+  return {
+    kind: 'failure',
+    rank: member.index,
+    why,
+    message: `${title(member)} failed${context}: ${why}`,
+    agentId,
+  };
 }
 
 function lossOf(world: World, { member, task, verdict }: Sight, isReleased: boolean): Loss | null {
@@ -64,7 +70,12 @@ export function timeLimitCause(sights: readonly Sight[]): Cause | null {
   const late = sights.find(({ verdict }) => verdict?.kind === 'live' && verdict.timedOut);
   return late === undefined
     ? null
-    : { kind: 'failure', rank: late.member.index, why: TIMED_OUT, message: 'the gang exceeded its time limit' };
+    : {
+        kind: 'failure',
+        rank: late.member.index,
+        why: TIMED_OUT,
+        message: 'the gang exceeded its time limit',
+      };
 }
 
 /** `late` are the ranks that have missed the limit for the start. */

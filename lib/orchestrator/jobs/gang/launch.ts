@@ -34,15 +34,13 @@ function launchGang(
   const { spec, version } = launcher.job;
   const lookups = launcher.inputs();
   const hasOwnAddresses = spec.network !== 'host';
-  const members = grants.map(
-    (grant, rank): Member => ({
-      ...launcher.record(run, rank, run.gang.attempt - 1, grant, run.retries ?? 0),
-      gang: String(run.number),
-      seat: { ip: grant.agent.ip, ports: hostPortsOf(spec, grant.ports), masterPort },
-      until,
-      ...(hasOwnAddresses && { version }),
-    }),
-  );
+  const members = grants.map((grant, rank): Member => ({
+    ...launcher.record(run, rank, run.gang.attempt - 1, grant, run.retries ?? 0),
+    gang: String(run.number),
+    seat: { ip: grant.agent.ip, ports: hostPortsOf(spec, grant.ports), masterPort },
+    until,
+    ...(hasOwnAddresses && { version }),
+  }));
   const roster = new Roster(spec, members);
   const write = (value: Member) => ({ key: taskKey(spec.name, value), value });
   const operations = [];

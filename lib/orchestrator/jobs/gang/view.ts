@@ -44,7 +44,9 @@ export function explainGang(world: Tasks, run: GangRun, members: readonly Member
     const from = new Date(gang.sinceMs + gang.delaySeconds * 1000).toISOString().replace(/\.\d+/, '');
     return [`Run ${number} starts its ranks again from ${from} on, after: ${gang.message}.`];
   }
-  const late = members.flatMap((one) => rankTask(world, run, one)).filter(({ state }) => state === 'starting');
+  const late = members
+    .flatMap((one) => rankTask(world, run, one))
+    .filter(({ state }) => state === 'starting');
   if (gang.phase === 'running' || late.length === 0) return [];
   const others = late.length === 1 ? '' : ` and ${late.length - 1} more`;
   return [
