@@ -38,6 +38,7 @@ const SAMPLE = [
   'processes/example-framework',
   'processes/fault-domains',
   'processes/first-steps',
+  'processes/gang',
   'processes/host-health',
   'processes/http',
   'processes/jobs',

@@ -6,7 +6,6 @@ import type { Share } from '../sharing/share.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobSpec } from '../../spec/index.js';
-import type { GangState } from './gang/state.js';
 
 export interface JobState {
   readonly nextRun: number;
@@ -165,6 +164,50 @@ export interface TaskRecord {
   /** Absent for a task that may not be preempted. */
   readonly priority?: number;
 }
+
+interface GangPhase {
+  /** 1, 2, 3, … */
+  readonly attempt: number;
+  readonly sinceMs: number;
+}
+
+/** It has no tasks, unless a grant has just recorded them. */
+interface GangIdle extends GangPhase {
+  readonly phase: 'queued' | 'ended';
+  /** Before it asks for resources. */
+  readonly delaySeconds: number;
+  /** Why the last attempt was stopped, and its tasks. */
+  readonly message: string;
+  readonly ranks: readonly Attempt[];
+}
+
+/** Tasks are released only while the stored phase is `running`. */
+export interface GangPlaced extends GangPhase {
+  readonly phase: 'preparing' | 'running';
+}
+
+export interface GangStopping extends GangPhase {
+  readonly phase: 'stopping';
+  readonly cause: GangCause;
+  /** Whether a command may have started. */
+  readonly wasReleased: boolean;
+}
+
+export type GangState = GangIdle | GangPlaced | GangStopping;
+
+/** Why an attempt is stopped. It is committed before the first kill, and never replaced. */
+export type GangCause =
+  | {
+      readonly kind: 'failure';
+      readonly message: string;
+      readonly rank: number;
+      /** The message of that rank's task. */
+      readonly why: string;
+      /** The agent that the failure counts against. */
+      readonly agentId?: string | undefined;
+    }
+  /** An interruption is nobody's failure, and uses no retry. */
+  | { readonly kind: 'interruption' | 'completion' | 'request'; readonly message: string };
 
 /** A job as it was when the author of another spec was allowed to refer to it. */
 export interface JobIdentity {

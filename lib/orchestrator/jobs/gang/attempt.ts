@@ -3,7 +3,15 @@ import type { Delivery, Step, Write } from '../../engine/core.js';
 import type { World } from '../../engine/world.js';
 import { endOfDuration, verdictOn, withAttempt } from '../attempts.js';
 import type { Draft } from '../draft.js';
-import { taskKey, type Attempt, type Run } from '../records.js';
+import {
+  taskKey,
+  type Attempt,
+  type GangCause,
+  type GangState,
+  type GangPlaced,
+  type Run,
+  type GangStopping,
+} from '../records.js';
 import {
   firstLoss,
   hasSucceeded,
@@ -14,7 +22,7 @@ import {
   type Sight,
 } from './causes.js';
 import { releases } from './release.js';
-import type { Cause, GangRun, GangState, Member, Placed, Stopping } from './state.js';
+import type { GangRun, Member } from './state.js';
 
 /** What a step adds to. */
 export interface Effects {
@@ -59,7 +67,7 @@ export class GangAttempt {
       this.effects.deliveries.push(...releases(this.world, this.draft.desired, members));
   }
 
-  private advance(state: Placed | Stopping, members: readonly Member[]): Placed | Stopping {
+  private advance(state: GangPlaced | GangStopping, members: readonly Member[]): GangPlaced | GangStopping {
     if (state.phase === 'stopping') return state;
     const sights = this.observe(members, state);
     const next = { attempt: state.attempt, sinceMs: this.draft.nowMs };
@@ -72,7 +80,7 @@ export class GangAttempt {
     return state.phase === 'preparing' && sights.every(isPrepared) ? { ...next, phase: 'running' } : state;
   }
 
-  private findCause({ phase, sinceMs }: Placed, sights: readonly Sight[]): Cause | null {
+  private findCause({ phase, sinceMs }: GangPlaced, sights: readonly Sight[]): GangCause | null {
     const { world, run } = this;
     const { spec, desired, nowMs } = this.draft;
     const { until, version = desired.version } = sights[0]!.member;
@@ -93,7 +101,7 @@ export class GangAttempt {
     return null;
   }
 
-  private observe(members: readonly Member[], state: Placed | Stopping): Sight[] {
+  private observe(members: readonly Member[], state: GangPlaced | GangStopping): Sight[] {
     const { world, draft } = this;
     const run = { ...this.run, stop: this.run.stop ?? waiver(state) };
     return members.map((member) =>
@@ -108,7 +116,7 @@ export class GangAttempt {
   }
 
   /** The rank's record after this step. */
-  private track({ member, task, verdict }: Sight, state: Placed | Stopping): Member {
+  private track({ member, task, verdict }: Sight, state: GangPlaced | GangStopping): Member {
     if (verdict === null) return member;
     if (verdict.kind === 'never-launched') return { ...member, taskIds: [] };
     if (verdict.kind === 'ended') return this.end(member, verdict.attempt, state);
@@ -120,7 +128,7 @@ export class GangAttempt {
     return { ...member, launched: true, lostMs, ...(address !== undefined && { address }) };
   }
 
-  private end(member: Member, seen: Attempt, state: Placed | Stopping): Member {
+  private end(member: Member, seen: Attempt, state: GangPlaced | GangStopping): Member {
     const ended =
       state.phase === 'stopping' && seen.outcome !== 'succeeded' ? blame(seen, state.cause) : seen;
     if (ended.outcome === 'succeeded') this.effects.outcomes.push({ agentId: member.agentId, ok: true });
@@ -130,7 +138,7 @@ export class GangAttempt {
   }
 
   /** No task of the attempt can still run. */
-  private conclude({ attempt, cause, wasReleased }: Stopping, members: readonly Member[]): void {
+  private conclude({ attempt, cause, wasReleased }: GangStopping, members: readonly Member[]): void {
     const { draft, run } = this;
     const { retries = 0 } = run;
     const ranks = members.flatMap(({ ended }) => ended ?? []);
@@ -163,13 +171,13 @@ export class GangAttempt {
 }
 
 /** Null while an unreachable task is waited for, which is while it may run a command that another attempt would repeat. */
-function waiver(state: Placed | Stopping): string | null {
+function waiver(state: GangPlaced | GangStopping): string | null {
   if (state.phase !== 'stopping') return null;
   return state.wasReleased && state.cause.kind !== 'completion' ? null : state.cause.message;
 }
 
 /** Only the rank of the cause has failed, however the others exit. */
-function blame(attempt: Attempt, cause: Cause): Attempt {
+function blame(attempt: Attempt, cause: GangCause): Attempt {
   if (cause.kind !== 'failure') return { ...attempt, outcome: 'stopped', message: cause.message };
   return cause.rank === attempt.index
     ? { ...attempt, outcome: 'failed', message: cause.why }

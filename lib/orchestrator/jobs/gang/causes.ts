@@ -1,7 +1,8 @@
 // Finds the first reason to stop all ranks of an attempt.
 import type { TaskFacts, World } from '../../engine/world.js';
 import { TIMED_OUT, killCause, type Verdict } from '../attempts.js';
-import type { Cause, Member } from './state.js';
+import type { GangCause } from '../records.js';
+import type { Member } from './state.js';
 
 /** A rank as one step sees it. `verdict` is null once its end is recorded. */
 export interface Sight {
@@ -32,7 +33,7 @@ export function isPrepared(sight: Sight): boolean {
 }
 
 /** Before the release nothing has run, so only a task's own failure then uses a retry. */
-export function firstLoss(world: World, sights: readonly Sight[], isReleased: boolean): Cause | null {
+export function firstLoss(world: World, sights: readonly Sight[], isReleased: boolean): GangCause | null {
   const losses = sights.flatMap((sight) => lossOf(world, sight, isReleased) ?? []);
   // Ranks fail when a peer is taken away, and may be reported before it. Before the release they cannot notice.
   const order = ({ isOwn }: Loss): number => Number(isOwn === isReleased);
@@ -66,7 +67,7 @@ function lossOf(world: World, { member, task, verdict }: Sight, isReleased: bool
   return !isReleased && task!.state === 'TASK_UNREACHABLE' ? taken('its agent is unreachable') : null;
 }
 
-export function timeLimitCause(sights: readonly Sight[]): Cause | null {
+export function timeLimitCause(sights: readonly Sight[]): GangCause | null {
   const late = sights.find(({ verdict }) => verdict?.kind === 'live' && verdict.timedOut);
   return late === undefined
     ? null
@@ -79,7 +80,7 @@ export function timeLimitCause(sights: readonly Sight[]): Cause | null {
 }
 
 /** `late` are the ranks that have missed the limit for the start. */
-export function slowStart(world: World, late: readonly Sight[], limitSeconds: number): Cause {
+export function slowStart(world: World, late: readonly Sight[], limitSeconds: number): GangCause {
   const { member } = late[0]!;
   const why = `it was not ready within ${limitSeconds} s (gang.startTimeLimit): ${delayOf(world, late[0]!)}`;
   const others = late.length === 1 ? '' : `; ${late.length} ranks were not ready`;

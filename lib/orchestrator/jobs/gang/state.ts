@@ -1,50 +1,6 @@
-// What a gang adds to the records of a run and of its tasks.
+// The records of a gang's run and ranks.
 import type { GangSpec } from '../../../spec/index.js';
-import type { Attempt, Run, TaskRecord } from '../records.js';
-
-interface Phase {
-  /** 1, 2, 3, … */
-  readonly attempt: number;
-  readonly sinceMs: number;
-}
-
-/** It has no tasks, unless a grant has just recorded them. */
-export interface Idle extends Phase {
-  readonly phase: 'queued' | 'ended';
-  /** Before it asks for resources. */
-  readonly delaySeconds: number;
-  /** Why the last attempt was stopped, and its tasks. */
-  readonly message: string;
-  readonly ranks: readonly Attempt[];
-}
-
-/** Tasks are released only while the stored phase is `running`. */
-export interface Placed extends Phase {
-  readonly phase: 'preparing' | 'running';
-}
-
-export interface Stopping extends Phase {
-  readonly phase: 'stopping';
-  readonly cause: Cause;
-  /** Whether a command may have started. */
-  readonly wasReleased: boolean;
-}
-
-export type GangState = Idle | Placed | Stopping;
-
-/** Why an attempt is stopped. It is committed before the first kill, and never replaced. */
-export type Cause =
-  | {
-      readonly kind: 'failure';
-      readonly message: string;
-      readonly rank: number;
-      /** The message of that rank's task. */
-      readonly why: string;
-      /** The agent that the failure counts against. */
-      readonly agentId?: string | undefined;
-    }
-  /** An interruption is nobody's failure, and uses no retry. */
-  | { readonly kind: 'interruption' | 'completion' | 'request'; readonly message: string };
+import type { Attempt, GangState, Run, TaskRecord } from '../records.js';
 
 export type GangRun = Run & { readonly gang: GangState };
 
@@ -74,6 +30,6 @@ export function isGangRun(run: Run): run is GangRun {
   return run.gang !== undefined;
 }
 
-export function newGang(nowMs: number): Idle {
+export function newGang(nowMs: number): GangState {
   return { phase: 'queued', attempt: 1, sinceMs: nowMs, delaySeconds: 0, message: '', ranks: [] };
 }
