@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { CpuMeter } from './cpu-meter.js';
 import { Launcher, TASK, type Tally } from './frameworks.js';
 import { Masters } from './masters.js';
+import { ServiceLoad } from './services.js';
 import type { AgentCounts } from './simulated-agent.js';
 
 export interface RunOptions {
@@ -10,6 +11,8 @@ export interface RunOptions {
   readonly agents: number;
   readonly tasks: number;
   readonly frameworks: number;
+  /** Unless 0, the tasks are the instances of this many services, and the run stops after their launches. */
+  readonly services: number;
   readonly protocol: 'grpc' | 'http';
   readonly timing: { readonly agentTimeoutMs: number };
   /** For each phase. */
@@ -104,7 +107,7 @@ export class Run {
     await this.recordCpu('registerCpuSeconds', registering);
     const agentsMb = masters.residentMb();
     figures['kbPerAgent'] = (1024 * (agentsMb - emptyMb)) / options.agents;
-    await this.launch();
+    await (options.services > 0 ? this.deploy() : this.launch());
     const idle = this.meter();
     await delay(IDLE_MS);
     await this.recordCpu('idlePercentOfCore', idle, 100_000 / IDLE_MS);
@@ -112,7 +115,7 @@ export class Run {
     figures['residentMb'] = masters.residentMb();
     figures['frameworksSentAway'] = this.tally.disconnects.length;
     figures['electionsBeforeKill'] = (await this.term()) - firstTerm;
-    if (options.stopAfter === 'failover') await this.failOver();
+    if (options.stopAfter === 'failover' && options.services === 0) await this.failOver();
   }
 
   private async launch(): Promise<void> {
@@ -132,6 +135,24 @@ export class Run {
     await this.recordCpu('cpuMsPerLaunch', meter, 1000 / options.tasks);
     this.signalProfilers();
     await reading;
+  }
+
+  /** Until every deployment is complete, which includes the trial of its instances. */
+  private async deploy(): Promise<void> {
+    const { figures, options } = this;
+    const load = await ServiceLoad.open(this.masters);
+    this.signalProfilers();
+    const meter = this.meter();
+    try {
+      [figures['deploySeconds']] = await Promise.all([
+        this.until('deployments', () => load.deployed >= options.tasks),
+        load.deploy(options.services, options.tasks),
+      ]);
+    } finally {
+      load.close();
+    }
+    await this.recordCpu('cpuMsPerLaunch', meter, 1000 / options.tasks);
+    this.signalProfilers();
   }
 
   private signalProfilers(): void {
