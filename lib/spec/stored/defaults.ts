@@ -13,16 +13,57 @@ function isSection(value: unknown): value is Section {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Replaces each value at `path` whose section exists. Undefined stands for an absent key. Copies only what changes. */
-function mapAt(node: unknown, path: readonly string[], change: (value: unknown) => unknown): unknown {
-  const [step, ...rest] = path;
-  if (step === undefined) return change(node);
-  if (step === '*') return Array.isArray(node) ? node.map((item) => mapAt(item, rest, change)) : node;
+/** The paths of one kind's keys, joined where they begin alike, so that a spec is walked once. */
+interface Branch {
+  /** Absent if no later key ends here, or if it has no default. */
+  default?: unknown;
+  readonly below: Map<string, Branch>;
+}
+
+const trees = new WeakMap<readonly LaterKey[], Map<string, Branch>>();
+
+function treeFor({ kind = 'service' }: Kinded, keys: readonly LaterKey[]): Branch {
+  if (!trees.has(keys)) {
+    const root: Branch = { below: new Map() };
+    for (const key of keys.filter((one) => one.default !== undefined)) {
+      let branch = root;
+      for (const step of [key.kind, ...key.path])
+        branch = branch.below.get(step) ?? branch.below.set(step, { below: new Map() }).get(step)!;
+      branch.default = key.default;
+    }
+    trees.set(keys, root.below);
+  }
+  return trees.get(keys)!.get(kind) ?? { below: new Map() };
+}
+
+/** Replaces the values of a section or list. Undefined stands for an absent key. Copies a section only if it changes. */
+function mapBelow(
+  node: unknown,
+  { below }: Branch,
+  change: (value: unknown, at: Branch) => unknown,
+): unknown {
+  const items = below.get('*');
+  if (Array.isArray(node)) return items === undefined ? node : node.map((item) => change(item, items));
   if (!isSection(node)) return node;
-  const value = mapAt(node[step], rest, change);
-  if (value === node[step]) return node;
-  const { [step]: _, ...others } = node;
-  return value === undefined ? others : { ...node, [step]: value };
+  const changed = new Map<string, unknown>();
+  for (const [step, branch] of below) {
+    const value = change(node[step], branch);
+    if (value !== node[step]) changed.set(step, value);
+  }
+  if (changed.size === 0) return node;
+  const entries = [...new Map([...Object.entries(node), ...changed])];
+  return Object.fromEntries(entries.filter(([step, value]) => value !== undefined || !changed.has(step)));
+}
+
+function filled(value: unknown, branch: Branch): unknown {
+  const given = branch.default;
+  const own = value !== undefined ? value : typeof given === 'object' ? structuredClone(given) : given;
+  return mapBelow(own, branch, filled);
+}
+
+function stripped(value: unknown, branch: Branch): unknown {
+  const own = mapBelow(value, branch, stripped);
+  return branch.default !== undefined && isDeepStrictEqual(own, branch.default) ? undefined : own;
 }
 
 /** The places, such as `ports.0.name`, at which `path` has a value. */
@@ -38,26 +79,18 @@ function keysFor({ kind = 'service' }: Kinded, keys: readonly LaterKey[]): Later
 
 /** A stored spec as this release's schema would have completed it. Keys of newer releases are kept. */
 export function withLaterDefaults<T extends Kinded>(spec: T, keys = LATER_KEYS): T {
-  return keysFor(spec, keys).reduce(
-    (filled, key) =>
-      mapAt(filled, key.path, (value) => (value === undefined ? structuredClone(key.default) : value)) as T,
-    spec,
-  );
+  return filled(spec, treeFor(spec, keys)) as T;
 }
 
 /** The form in which a spec is stored, sent and hashed: what an earlier release makes of the same file. */
 export function withoutLaterDefaults<T extends Kinded>(spec: T, keys = LATER_KEYS): T {
-  return keysFor(spec, keys).reduceRight(
-    (stripped, key) =>
-      mapAt(stripped, key.path, (value) => (isDeepStrictEqual(value, key.default) ? undefined : value)) as T,
-    spec,
-  );
+  return stripped(spec, treeFor(spec, keys)) as T;
 }
 
 /** The later keys that do not hold their default, each with the command level that it needs. */
 export function laterKeysInUse(spec: Kinded, keys = LATER_KEYS): { key: string; level: number }[] {
-  const stripped = withoutLaterDefaults(spec, keys);
+  const stored = withoutLaterDefaults(spec, keys);
   return keysFor(spec, keys).flatMap(({ path, level }) =>
-    placesOf(stripped, path).map((key) => ({ key, level })),
+    placesOf(stored, path).map((key) => ({ key, level })),
   );
 }
