@@ -20,6 +20,8 @@ export interface AgentRoom {
   readonly unused: Resources;
   /** Why the allocator grants nothing of it; null if it does. */
   readonly withheld: string | null;
+  /** When the oldest task of another framework was launched there; absent if there is none. */
+  readonly foreignSinceMs?: number | undefined;
 }
 
 /** Where a role stands in the fair order and against quota. */
@@ -28,6 +30,8 @@ export interface RoleStanding {
   readonly path: readonly { readonly name: string; readonly rank: number; readonly weight: number }[];
   /** For each unreserved scalar that quota bounds: how much more the role may have, if no offer were outstanding. */
   readonly allowances: ReadonlyMap<string, RoleAllowance>;
+  /** Its part of the cluster by weight, among the roles that want resources now. Default 1. */
+  readonly fairShare?: number;
 }
 
 /** In thousandths. */

@@ -1,7 +1,9 @@
 /** The placer, for the orchestrator's thread. */
 export { fieldOf } from './agent-facts.js';
-export { valueTest } from './constraints.js';
+export { countTest, countsTasks, describeConstraint, valueTest } from './constraints.js';
 export { describeWait } from './place.js';
 export { Placer, shapeOf } from './placer.js';
+export { PortSet } from './port-set.js';
 export { stockedHosts, type Stock } from './stocks.js';
+export { Tallies } from './tallies.js';
 export type { LeaningRequest, PlacedTask, PlacementRequest, PlacementRule } from './types.js';

@@ -32,6 +32,7 @@ export interface AllocatorHost {
   readonly inventory: () => Inventory;
   readonly nowMs: () => number;
   readonly refused: AllocationInput['refused'];
+  readonly setAside: NonNullable<AllocationInput['setAside']>;
   /** Whether the agent is offered to nobody for now. */
   readonly isKept: (agentId: AgentId) => boolean;
   /** Makes the grant an offer and counts it in the inventory, or keeps its agent. */
@@ -152,6 +153,7 @@ export class Allocator implements LeaderLoop {
       ledger,
       minimum: this.limits.minimum,
       refused: this.host.refused,
+      setAside: this.host.setAside,
       silent: filters.silent(this.host.nowMs()),
     };
   }

@@ -5,6 +5,8 @@ import {
   isSubrole,
   isUnreservedScalar,
   reservedRole,
+  subtract,
+  take,
   type Resource,
   type Resources,
 } from '../../resources/index.js';
@@ -19,6 +21,8 @@ export interface OfferRules {
   readonly minimum: Minimum;
   /** Whether the framework declined these resources, or more of them, not long ago. */
   readonly refused: (frameworkId: FrameworkId, role: string, agentId: AgentId, offered: Resources) => boolean;
+  /** What the client must leave on the agent for gangs. */
+  readonly setAside?: (client: Client, agentId: AgentId) => Resources | undefined;
 }
 
 /** All that the client may be offered of the agent now, or why that is nothing. */
@@ -46,6 +50,11 @@ export function offerable(
     offered = offered.filter((resource) => (neededFor(resource) & ~capabilities) === 0);
     if (!enough(offered)) return 'revocable, shared or refined, and the framework lacks the capability';
   }
+  const aside = rules.setAside?.(client, agent.agentId);
+  if (aside !== undefined) {
+    offered = subtract(offered, take(offered.filter(isPlain), aside).taken);
+    if (!enough(offered)) return 'kept for a gang in the queue';
+  }
   if (rules.ledger.inForce) {
     const allowed = within(rules.ledger, role, offered, 'most');
     if (!enough(allowed)) {
@@ -58,6 +67,10 @@ export function offerable(
   return rules.refused(client.frameworkId, role, agent.agentId, offered)
     ? 'declined, and the filter has not expired'
     : offered;
+}
+
+function isPlain({ traits }: Resource): boolean {
+  return traits === null || (traits.disk === null && !traits.revocable);
 }
 
 function isFor(role: string, resource: Resource): boolean {

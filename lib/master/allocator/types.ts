@@ -60,5 +60,6 @@ export type NoOfferReason =
   | 'revocable, shared or refined, and the framework lacks the capability'
   | 'the quota limit is reached'
   | 'held back for the quota guarantees of other roles'
+  | 'kept for a gang in the queue'
   | 'below the minimum allocatable resources'
   | 'declined, and the filter has not expired';

@@ -68,6 +68,7 @@ export class OfferDesk implements LeaderLoop {
         requests.isRequester(frameworkId)
           ? !requests.wants(role, agentId)
           : this.filters.refused(frameworkId, role, agentId, offered),
+      setAside: (client, agentId) => requests.setAside(client, agentId),
       isKept: (agentId) => requests.keeps(agentId),
       grant: (grant) =>
         requests.isRequester(grant.frameworkId) ? requests.keep(grant) : group(this.unsent, this.add(grant)),

@@ -1,5 +1,12 @@
 import type { AgentId, FrameworkId } from '../../base/index.js';
-import type { RequestAnswer, ResourceRequest, Survey } from '../../resources/index.js';
+import {
+  add,
+  equal,
+  type RequestAnswer,
+  type ResourceRequest,
+  type Resources,
+  type Survey,
+} from '../../resources/index.js';
 import { FRAMEWORK_CAPABILITY } from '../../state/index.js';
 import type { Allocator } from '../allocator/allocator.js';
 import type { Inventory } from '../allocator/inventory.js';
@@ -7,7 +14,7 @@ import { clientKey, type Client, type Grant } from '../allocator/types.js';
 import type { MasterContext } from '../context.js';
 import type { Offer, OfferLimits } from '../offers/types.js';
 import { clear, type Situation } from './clearance.js';
-import { agentRoom, roleStanding } from './standing.js';
+import { agentRoom, foreignSinceMs, roleStandings } from './standing.js';
 import type { RequestService, Requester } from './types.js';
 
 /** Read in one turn of the event loop. */
@@ -48,6 +55,8 @@ export class RequestDesk implements RequestService {
   private readonly seen: Set<AgentId> = new Set();
   private awaited: Awaited = new Map();
   private readonly kept: Set<AgentId> = new Set();
+  /** For the requester's gangs. */
+  private aside: Map<AgentId, Resources> = new Map();
   private keptSinceMs = 0;
   private retryAtMs = Infinity;
   private isStirred = false;
@@ -70,9 +79,9 @@ export class RequestDesk implements RequestService {
     };
     return {
       survey: (waiting) => (isOpen() ? this.survey(frameworkId, waiting) : this.later(null)),
-      obtain: (waiting, requests) =>
+      obtain: (waiting, requests, aside = []) =>
         isOpen()
-          ? this.obtain(frameworkId, waiting, requests)
+          ? this.obtain(frameworkId, waiting, requests, aside)
           : this.later(requests.map(() => ({ kind: 'refused', reason: 'the allocator is paused' }))),
       close: () => {
         if (this.requester === requester) this.reset();
@@ -106,6 +115,15 @@ export class RequestDesk implements RequestService {
     return this.kept.has(agentId);
   }
 
+  /** A role whose guarantee is unmet may have it all the same, since the ledger counts it as free. */
+  setAside({ frameworkId, role }: Client, agentId: AgentId): Resources | undefined {
+    const aside = this.aside.get(agentId);
+    if (aside === undefined || this.isRequester(frameworkId)) return undefined;
+    const { ledger } = this.desk.inventory;
+    const isOwed = ledger.inForce && aside.some(({ name }) => ledger.allowance(role, name).guaranteed > 0);
+    return isOwed ? undefined : aside;
+  }
+
   /** `grown`: it may have room for more than before. */
   agentChanged(agentId: AgentId, grown: boolean): void {
     this.changed?.add(agentId);
@@ -132,19 +150,25 @@ export class RequestDesk implements RequestService {
 
   private survey(frameworkId: FrameworkId, waiting: readonly string[]): Survey {
     const { inventory } = this.desk;
+    const { machine } = this.context.replica;
     this.setWaiting(frameworkId, waiting);
     const changed = (this.changed ??= new Set(inventory.agents.keys()));
+    const isAlone = inventory.frameworks.size === 1;
     const agents: Survey['agents'][number][] = [];
     for (const agentId of changed) {
       if (agents.length === AGENTS_PER_SURVEY) break;
       const agent = inventory.agents.get(agentId);
-      agents.push([agentId, agent === undefined ? null : agentRoom(agent)]);
+      const room = agent && {
+        ...agentRoom(agent),
+        foreignSinceMs: isAlone ? undefined : foreignSinceMs(machine, agentId, frameworkId),
+      };
+      agents.push([agentId, room ?? null]);
       changed.delete(agentId);
       if (this.unseen.delete(agentId)) this.seen.add(agentId);
     }
     this.isStirred = false;
     inventory.rerankBeyond(0);
-    const roles = new Map(waiting.map((role) => [role, roleStanding(inventory, role)]));
+    const roles = roleStandings(inventory, waiting);
     return { agents, complete: changed.size === 0, total: inventory.order.total, roles };
   }
 
@@ -152,6 +176,7 @@ export class RequestDesk implements RequestService {
     frameworkId: FrameworkId,
     waiting: readonly string[],
     requests: readonly ResourceRequest[],
+    aside: ResourceRequest['parts'],
   ): RequestAnswer[] {
     const { desk } = this;
     const nowMs = this.nowMs();
@@ -184,8 +209,18 @@ export class RequestDesk implements RequestService {
     this.retryAtMs = awaited.size > 0 ? nowMs + RETRY_MS : Infinity;
     this.seen.clear();
     if (this.clients.size === 0) this.unseen.clear();
+    this.putAside(aside);
     this.giveBack();
     return answers;
+  }
+
+  private putAside(parts: ResourceRequest['parts']): void {
+    const before = this.aside;
+    this.aside = new Map();
+    for (const { agentId, resources } of parts)
+      this.aside.set(agentId as AgentId, add(this.aside.get(agentId as AgentId) ?? [], resources));
+    for (const [agentId, resources] of before)
+      if (!equal(resources, this.aside.get(agentId) ?? [])) this.desk.allocator.offerAgent(agentId);
   }
 
   private situation(frameworkId: FrameworkId, nowMs: number): Situation {
@@ -223,6 +258,7 @@ export class RequestDesk implements RequestService {
     this.unseen.clear();
     this.seen.clear();
     this.awaited.clear();
+    this.putAside([]);
     this.giveBack();
   }
 

@@ -8,8 +8,15 @@ import type { RequestAnswer, ResourceRequest, Survey } from '../../resources/ind
 export interface Requester {
   /** Null while the allocator does not work. */
   survey(waiting: readonly string[]): Survey | null;
-  /** Answers in order. What was kept for the requester since before its survey goes to other frameworks again. */
-  obtain(waiting: readonly string[], requests: readonly ResourceRequest[]): RequestAnswer[];
+  /**
+   * Answers in order. What was kept for the requester since before its survey goes to other frameworks again, except
+   * `aside`: until the next call, so much of what is or becomes free on those agents is left out of offers.
+   */
+  obtain(
+    waiting: readonly string[],
+    requests: readonly ResourceRequest[],
+    aside?: ResourceRequest['parts'],
+  ): RequestAnswer[];
   close(): void;
 }
 

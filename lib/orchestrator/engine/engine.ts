@@ -2,33 +2,36 @@ import { isDeepStrictEqual } from 'node:util';
 import { hasEnded } from '../../client/internal/index.js';
 import type { mesos } from '../../wire/index.js';
 import { Agenda } from './agenda.js';
-import { WAITING_PART, type Core, type Step, type WaitingRecord, type Write } from './core.js';
+import type { Core, Step, Write } from './core.js';
 import { Deliveries } from './deliveries.js';
 import { acknowledge, carryOut, type Outcome, type Plan } from './effects.js';
 import { Failures, failuresKey } from './failures.js';
 import { Granter, type Granted } from './grants.js';
 import { bundle, type Obtained } from './launches.js';
+import type { Match } from './matches.js';
 import { Pauses } from './pauses.js';
-import type { Match, Unmet } from './placement.js';
-import { Planner, type Planned } from './planner.js';
+import type { Unmet } from './placement.js';
+import { Planner, type Planned, type QueuedGang } from './planner.js';
 import type { EnginePorts } from './ports.js';
-import { ownerOfKey, partKey, splitOwner, type Kind, type Owner } from './records.js';
+import { ownerOfKey, splitOwner, type Kind, type Owner } from './records.js';
 import { UsageSampler } from './usage.js';
+import { waitingKey, waitingWrites, type Findings } from './waiting.js';
 import { Mirror, type Changes } from './world.js';
 
 /** Owners whose effects may be under way at once. */
 const BUSY_OWNERS = 256;
 /** An owner whose core threw is tried again after this long. */
 const PENALTY_MS = 5_000;
-const REASONS_KEPT = 10;
 
 interface Answered {
   readonly obtained: Obtained[];
   /** A reason for each want that the allocator refused. */
   readonly refusals: Map<Owner, string[]>;
+  /** The run of each gang that was granted. */
+  readonly started: Map<Owner, number>;
 }
 
-const NOTHING_ASKED: Answered = { obtained: [], refusals: new Map() };
+const NOTHING_ASKED: Answered = { obtained: [], refusals: new Map(), started: new Map() };
 
 /** Runs the cores for one term of one leader. It starts nothing before `connected`. */
 export class Engine {
@@ -165,12 +168,12 @@ export class Engine {
       this.planner.stepped(owner, null);
       return null;
     }
-    const { kills = [], wants = [], partial = false } = step;
+    const { kills = [], wants = [], gangs = [], partial = false } = step;
     const failures = this.failures.after(owner, step, this.world.stopwatch.read(this.ports.clock));
-    const isWanting = wants.length > 0 && !this.pauses.has(owner);
+    const isWanting = wants.length + gangs.length > 0 && !this.pauses.has(owner);
     this.planner.stepped(owner, isWanting ? { owner, step, failures: failures.counts } : null);
     const writes = [...(step.writes ?? []), ...failures.writes];
-    if (wants.length === 0) writes.push(...this.waitingWrites(owner, []));
+    if (wants.length + gangs.length === 0) writes.push(...this.waitingWrites(owner, { reasons: [] }));
     const updates = partial ? [] : (this.updates.get(owner) ?? []);
     if (!partial) this.updates.delete(owner);
     return writes.length + kills.length + updates.length > 0 ? { writes, kills, updates } : null;
@@ -195,14 +198,13 @@ export class Engine {
 
   private async perform(plans: Map<Owner, Plan>, planned: Planned | null): Promise<void> {
     const { planner } = this;
-    const { matches = [], unmet = null } = planned ?? {};
+    const { matches = [], unmet = null, queued = [], kept = [] } = planned ?? {};
     const { made, faults, waitsMs } = this.granter.grant(matches);
     const matched = new Set(matches.map(({ owner }) => owner));
     for (const owner of matched) extend(plans, owner);
-    const reasons = this.review(plans, unmet ?? []);
-    const explainers = new Map(unmet?.toReversed().map(({ request, explain }) => [request.owner, explain]));
-    for (const [owner, all] of reasons) {
-      const writes = matched.has(owner) ? [] : this.waitingWrites(owner, all, explainers.get(owner));
+    const findings = this.review(plans, unmet ?? [], queued);
+    for (const [owner, found] of findings) {
+      const writes = matched.has(owner) ? [] : this.waitingWrites(owner, found);
       if (writes.length > 0) extend(plans, owner).writes.push(...writes);
     }
     // Records may change while the allocator is asked.
@@ -210,13 +212,16 @@ export class Engine {
     const versions = new Map(written.map(({ key }) => [key, this.versionOf(key)]));
     for (const owner of plans.keys()) this.agenda.begin(owner);
     const asked = matches.filter((match) => made.has(match));
-    const { obtained, refusals } = planned === null ? NOTHING_ASKED : await this.obtain(plans, asked, made);
+    const { obtained, refusals, started } =
+      planned === null ? NOTHING_ASKED : await this.obtain(plans, asked, made, kept);
     const launching = new Set(obtained.map(({ owner }) => owner));
     for (const owner of refusals.keys()) planner.wasRefused(owner, !launching.has(owner));
     for (const owner of unmet === null ? [] : matched) {
-      const all = [...(refusals.get(owner) ?? []), ...(reasons.get(owner) ?? [])];
-      if (all.length > 0 || (launching.has(owner) && !this.suspects.has(owner)))
-        plans.get(owner)!.writes.push(...this.waitingWrites(owner, all, explainers.get(owner)));
+      const found = findings.get(owner);
+      const reasons = [...(refusals.get(owner) ?? []), ...(found?.reasons ?? [])];
+      const gangs = (found?.gangs ?? []).filter(({ run }) => run !== started.get(owner));
+      if (reasons.length > 0 || (launching.has(owner) && !this.suspects.has(owner)))
+        plans.get(owner)!.writes.push(...this.waitingWrites(owner, { ...found, reasons, gangs }));
     }
 
     const pending = new Set([...plans.keys()].filter((owner) => planner.demandOf(owner) !== undefined));
@@ -238,25 +243,28 @@ export class Engine {
     plans: ReadonlyMap<Owner, Plan>,
     matches: readonly Match[],
     made: Granted['made'],
+    kept: NonNullable<Planned['kept']>,
   ): Promise<Answered> {
-    const requests = matches.map(({ grant: { role, agent }, resources }) => ({
-      role,
-      parts: [{ agentId: agent.id, resources }],
-    }));
-    const answers = await this.ports.obtain(this.planner.roles(), requests);
-    const answered: Answered = { obtained: [], refusals: new Map() };
+    const requests = matches.map(({ role, parts }) => ({ role, parts }));
+    const answers = await this.ports.obtain(this.planner.roles(), requests, kept);
+    const answered: Answered = { obtained: [], refusals: new Map(), started: new Map() };
     for (const [i, match] of matches.entries()) {
-      const { owner, grant } = match;
+      const { owner, role, parts, gang } = match;
       const answer = answers[i]!;
       if (answer.kind === 'refused') {
-        append(answered.refusals, owner, answer.reason);
+        for (let task = 0; task < (gang?.count ?? 1); task++) append(answered.refusals, owner, answer.reason);
         continue;
       }
       const { writes, operations } = made.get(match)!;
-      const agentId = grant.agent.id;
-      this.planner.holds.granted(owner, agentId);
       plans.get(owner)!.writes.push(...writes);
-      answered.obtained.push({ owner, agentId, role: grant.role, offerIds: answer.offerIds, operations });
+      for (const [part, { agentId }] of parts.entries()) {
+        this.planner.holds.granted(owner, agentId);
+        const offerIds = [answer.offerIds[part]!];
+        answered.obtained.push({ owner, agentId, role, offerIds, operations: operations[part]! });
+      }
+      if (gang === undefined) continue;
+      answered.started.set(owner, gang.run);
+      this.planner.gangGranted(owner, gang);
     }
     return answered;
   }
@@ -276,7 +284,7 @@ export class Engine {
       this.pauses.pause(owner, waitMs);
       reason = 'its templates are slow to render, so its launches take turns';
     } else return this.agenda.end(owner, pauseMs);
-    const writes = this.waitingWrites(owner, [reason]);
+    const writes = this.waitingWrites(owner, { reasons: [reason] });
     const plans = new Map([[owner, { writes, kills: [], updates: [] }]]);
     carryOut(
       this.ports,
@@ -288,46 +296,44 @@ export class Engine {
   }
 
   /** Preempts where that helps. Returns why each owner's unmet wants wait. */
-  private review(plans: Map<Owner, Plan>, unmet: readonly Unmet[]): Map<Owner, string[]> {
-    const byOwner = new Map<Owner, Unmet[]>();
-    for (const one of unmet) append(byOwner, one.request.owner, one);
-    const reasons = new Map<Owner, string[]>();
-    for (const [owner, all] of byOwner) {
+  private review(
+    plans: Map<Owner, Plan>,
+    unmet: readonly Unmet[],
+    queued: readonly QueuedGang[],
+  ): Map<Owner, Findings> {
+    const [wants, gangs] = [new Map<Owner, Unmet[]>(), new Map<Owner, QueuedGang[]>()];
+    for (const one of unmet) append(wants, one.request.owner, one);
+    for (const one of queued) append(gangs, one.owner, one);
+    const findings = new Map<Owner, Findings>();
+    for (const owner of new Set([...wants.keys(), ...gangs.keys()])) {
+      const [all = [], inQueue = []] = [wants.get(owner), gangs.get(owner)];
       const holds = all.flatMap(({ hold }) => hold ?? []);
       if (holds.length > 0) this.planner.holds.renew(owner, holds);
-      const kills = all.flatMap(({ victims }) => victims);
+      const kills = [...all, ...inQueue].flatMap(({ victims }) => victims);
       if (kills.length > 0) {
         this.ports.logger.info({ owner, tasks: kills }, 'preempting tasks');
         const plan = extend(plans, owner);
         plans.set(owner, { ...plan, kills: [...plan.kills, ...kills] });
       }
-      reasons.set(
-        owner,
-        all.flatMap(({ reason, request }) => Array.from({ length: request.count }, () => reason)),
-      );
+      findings.set(owner, {
+        reasons: [
+          ...all.flatMap(({ reason, request }) => Array<string>(request.count).fill(reason)),
+          ...inQueue.flatMap(({ entry, fits }) => Array<string>(fits ? 0 : entry.members).fill(entry.reason)),
+        ],
+        explain: all[0]?.explain,
+        gangs: inQueue.map(({ entry }) => entry),
+        keptFor: [...new Set(all.flatMap(({ keptFor = [] }) => keptFor))],
+      });
     }
-    return reasons;
+    return findings;
   }
 
   private versionOf(key: string): number {
     return this.world.record(key)?.version ?? 0;
   }
 
-  /** No reasons delete the record. */
-  private waitingWrites(owner: Owner, all: readonly string[], explain?: Unmet['explain']): Write[] {
-    const counts = new Map<string, number>();
-    for (const reason of all) counts.set(reason, (counts.get(reason) ?? 0) + 1);
-    const reasons = [...counts].slice(0, REASONS_KEPT).map(([reason, count]) => ({ reason, count }));
-    const before = this.world.record<WaitingRecord>(waitingKey(owner))?.value;
-    if (JSON.stringify(before?.reasons ?? []) === JSON.stringify(reasons)) return [];
-    if (reasons.length === 0) return [{ key: waitingKey(owner), value: null }];
-    const atMs = this.ports.clock.wallMs();
-    const value: WaitingRecord = {
-      sinceMs: before?.sinceMs ?? atMs,
-      reasons,
-      ...(explain && { refused: { atMs, refusals: explain() } }),
-    };
-    return [{ key: waitingKey(owner), value }];
+  private waitingWrites(owner: Owner, findings: Findings): Write[] {
+    return waitingWrites(this.world, owner, findings, this.ports.clock.wallMs());
   }
 
   private keepUpdates(owner: Owner, updates: readonly mesos.TaskStatus[]): void {
@@ -355,8 +361,4 @@ function extend(plans: Map<Owner, Plan>, owner: Owner): Plan {
 
 function append<T>(lists: Map<Owner, T[]>, owner: Owner, item: T): void {
   if (lists.get(owner)?.push(item) === undefined) lists.set(owner, [item]);
-}
-
-function waitingKey(owner: Owner): string {
-  return partKey(owner, WAITING_PART);
 }

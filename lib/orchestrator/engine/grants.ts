@@ -1,8 +1,8 @@
 // Turns matches into launches. That renders templates, whose cost their authors choose, so the thread's time is shared out.
 import { TepuiError, randomHex } from '../../base/index.js';
 import { RENDER_LIMIT_MS } from '../../spec/index.js';
-import type { Want } from './core.js';
-import type { Match } from './placement.js';
+import type { Grant } from './core.js';
+import type { Made, Match, Seat } from './matches.js';
 import type { EnginePorts } from './ports.js';
 import type { Owner } from './records.js';
 import type { Stopwatch } from './stopwatch.js';
@@ -11,10 +11,12 @@ import type { Stopwatch } from './stopwatch.js';
 const ROLE_SLICE_MS = 100;
 /** After a slow owner's launch, no slow owner has a turn for this many times as long. */
 const REST_FACTOR = 9;
+/** For the templates of all members of a gang, which cannot take turns. */
+const GANG_RENDER_MS = 5_000;
 
 export interface Granted {
   /** What is missing here is wanted again in a later round. */
-  readonly made: ReadonlyMap<Match, ReturnType<Want['grant']>>;
+  readonly made: ReadonlyMap<Match, Made>;
   /** Why owners could not make their launch, as when a template fails. */
   readonly faults: ReadonlyMap<Owner, string>;
   /** How long slow owners must wait for their turn. */
@@ -42,32 +44,44 @@ export class Granter {
 
   grant(matches: readonly Match[]): Granted {
     const { clock, random } = this.ports;
-    const made = new Map<Match, ReturnType<Want['grant']>>();
+    const made = new Map<Match, Made>();
     const faults = new Map<Owner, string>();
     const waitsMs = new Map<Owner, number>();
     const spentMs = new Map<string, number>();
     const costMs = ({ owner }: Match): number => this.costsMs.get(owner) ?? 0;
     for (const matched of matches.toSorted((a, b) => costMs(a) - costMs(b))) {
-      const { owner, want, grant } = matched;
+      const { owner, role, gang } = matched;
       const startMs = clock.monotonicMs();
       const isSlow = this.slow.has(owner);
-      const usedMs = spentMs.get(grant.role) ?? 0;
+      const usedMs = spentMs.get(role) ?? 0;
       if (faults.has(owner) || waitsMs.has(owner)) continue;
       if (isSlow && startMs < this.restsUntilMs) waitsMs.set(owner, this.restsUntilMs - startMs);
       if (waitsMs.has(owner) || usedMs >= ROLE_SLICE_MS) continue;
       const renderMs = isSlow ? RENDER_LIMIT_MS : ROLE_SLICE_MS;
+      const nowMs = this.stopwatch.read(clock);
+      const leftMs = (): number => Math.max(1, Math.floor(startMs + GANG_RENDER_MS - clock.monotonicMs()));
+      const complete = (seat: Seat): Grant => ({
+        ...seat,
+        unique: randomHex(random, 4),
+        nowMs,
+        get renderMs() {
+          return gang === undefined ? renderMs : Math.min(renderMs, leftMs());
+        },
+      });
       let ranOut = false;
       try {
-        made.set(
-          matched,
-          want.grant({ ...grant, unique: randomHex(random, 4), nowMs: this.stopwatch.read(clock), renderMs }),
-        );
+        made.set(matched, matched.make(complete));
       } catch (error) {
         ranOut = error instanceof TepuiError && error.code === 'DEADLINE';
         if (!ranOut) faults.set(owner, error instanceof Error ? error.message : String(error));
+        else if (gang !== undefined && isSlow)
+          faults.set(
+            owner,
+            `the templates of all its tasks take longer than ${GANG_RENDER_MS / 1000} s to render`,
+          );
       }
       const tookMs = ranOut ? renderMs : clock.monotonicMs() - startMs;
-      spentMs.set(grant.role, usedMs + tookMs);
+      spentMs.set(role, usedMs + tookMs);
       this.costsMs.set(owner, Math.floor(tookMs));
       if (ranOut) this.slow.add(owner);
       else if (tookMs < ROLE_SLICE_MS) this.slow.delete(owner);

@@ -8,25 +8,19 @@ import {
   type PlacedTask,
   type PlacementRule,
 } from '../../client/placement/index.js';
-import {
-  add,
-  contains,
-  makeResource,
-  normalize,
-  quantityOf,
-  quotaShortage,
-  reservedRole,
-  scalars,
-  subtract,
-  take,
-  type Resource,
-  type Resources,
-} from '../../resources/index.js';
-import type { AgentRefusal, Grant, Step, Want } from './core.js';
+import { add, contains, quantityOf, quotaShortage, subtract, type Resources } from '../../resources/index.js';
+import { portResources, scalarsOf, taker } from './amounts.js';
+import type { AgentRefusal, Step, Want } from './core.js';
+import { Barrier, KEPT, QUOTA_KEPT, isOwed, outranks, type Claimant } from './gangs/keeps.js';
+import { matchGang } from './gangs/members.js';
+import { GangQueue } from './gangs/queue.js';
+import { measure, needOf } from './gangs/sites.js';
+import { longestRunMs } from './gangs/tenants.js';
 import type { Hold } from './holds.js';
+import type { Match } from './matches.js';
 import { splitOwner, type Owner } from './records.js';
 import { agentRefusals } from './refusals.js';
-import { Pool, type Rooms } from './rooms.js';
+import { KEPT_FOR_PRIORITY, Pool, unsuitable, type Rooms } from './rooms.js';
 import { Turns } from './turns.js';
 import type { Claim, Mirror, TaskFacts, World } from './world.js';
 
@@ -50,6 +44,8 @@ export interface Demand {
   readonly step: Step;
   /** By agent id: how often in a row the owner's tasks have failed there. */
   readonly failures: ReadonlyMap<string, number>;
+  /** Its step is out of date. Its gangs keep their resources meanwhile, and nothing else counts. */
+  readonly isStale?: boolean;
 }
 
 export interface Cluster {
@@ -61,14 +57,9 @@ export interface Cluster {
   readonly suspects: ReadonlyMap<string, number>;
   /** Varies the ports, so that a task that found its port in use gets another the next time. */
   readonly seed: number;
-}
-
-export interface Match {
-  readonly owner: Owner;
-  readonly want: Want;
-  readonly grant: Omit<Grant, 'unique' | 'nowMs' | 'renderMs'>;
-  /** What to ask the allocator for. */
-  readonly resources: Resources;
+  readonly nowMs: number;
+  /** `GangQueue.keepers` of the last round. */
+  readonly keepers: ReadonlySet<string>;
 }
 
 export interface Unmet {
@@ -80,6 +71,8 @@ export interface Unmet {
   readonly hold: Hold | null;
   /** It looks at some agents again, so it is called only for a record that is written. */
   readonly explain?: (() => AgentRefusal[]) | undefined;
+  /** The jobs whose gangs keep resources from it. */
+  readonly keptFor?: readonly Owner[] | undefined;
 }
 
 export interface Request extends LeaningRequest {
@@ -102,18 +95,44 @@ export class Placement {
   /** The tasks that constraints, spreads and affinities count, with those of the matches. They have no size. */
   readonly counted: PlacedTask[] = [];
   readonly turns: Turns<Request>;
+  /** Null if no gang waits. */
+  readonly queue: GangQueue | null;
   readonly rule: PlacementRule = (request, { agent }) => this.ruledOut(request as Request, agent.id);
   private readonly cluster: Cluster;
+  /** Of the matches. */
+  private readonly roles: Set<string> = new Set();
   private readonly pools: Map<string, Pool | null> = new Map();
 
   /** `only`: all other agents are known to have no room. */
   constructor(cluster: Cluster, demands: readonly Demand[], only: ReadonlySet<string> | null = null) {
     this.cluster = cluster;
-    const requests = this.requestsOf(demands);
+    const hasGangs = demands.some(({ step }) => (step.gangs?.length ?? 0) > 0);
+    this.queue = hasGangs ? new GangQueue(cluster, demands, this.poolsOf(cluster.rooms.ids())) : null;
+    const requests = this.requestsOf(demands.filter(({ step, isStale }) => !isStale && step.wants?.length));
     this.turns = new Turns(cluster.rooms, requests);
     const named = requests.flatMap(({ agentId }) => agentId ?? []);
     const ids = only ?? (named.length === requests.length ? named : null);
     this.run(ids === null ? cluster.rooms.ids() : [...ids]);
+    this.matchGangs();
+  }
+
+  /** The keeps that the request must respect, or with `all` those too that it may use if nothing else fits. */
+  barrierFor(request: Request, all = false): Barrier | null {
+    if (this.queue === null) return null;
+    const { world, nowMs } = this.cluster;
+    const { owner, role, priority = 0, want } = request;
+    const need = needOf(request);
+    const claimant: Claimant = {
+      role,
+      priority,
+      isService: splitOwner(owner).kind === 'service',
+      endsMs: nowMs + longestRunMs(world, owner),
+      queuedMs: want.queuedMs,
+      isOwed: isOwed(need, this.turns.allowances(role)),
+      isBehind: (other) => this.turns.wasBehind(role, other),
+    };
+    const keeps = this.queue.keeps.filter((keep) => all || !outranks(claimant, keep));
+    return keeps.length === 0 ? null : new Barrier(claimant, need, keeps);
   }
 
   /** The pools of these agents, and of those that have a counted task. */
@@ -130,11 +149,16 @@ export class Placement {
     const hosts = stockedHosts(this.poolsOf(agentIds), running);
     let beyondQuota: ((pool: Pool) => string | null) | null = null;
     const quota: PlacementRule = (_, { agent }) => beyondQuota?.(this.pool(agent.id)!) ?? null;
-    const placer = new Placer(hosts, { running, rules: [this.rule, quota] });
+    let barrier: Barrier | null = null;
+    const kept: PlacementRule = (request, { agent }) =>
+      barrier?.bars(agent.id, (name) => measure(this.pool(agent.id)!.left, request.role!, name))
+        ? KEPT
+        : null;
+    const placer = new Placer(hosts, { running, rules: [this.rule, quota, kept] });
     const granted = new Map<Owner, number>();
-    const roles = new Set<string>();
+    const { roles } = this;
     /** Room only shrinks in a round, so a want fails like an earlier one of its owner. */
-    const failed = new Map<string, string>();
+    const failed = new Map<string, Pick<Unmet, 'reason' | 'keptFor'>>();
     for (let request = turns.next(); request; request = turns.next()) {
       const { owner, want, role } = request;
       if (granted.get(owner) === PER_ROUND.grantsOfOwner) continue;
@@ -144,12 +168,18 @@ export class Placement {
       }
       const shape = want.reserved?.length
         ? request.id
-        : `${want.reserved === undefined}${want.request.needs?.key}${want.request.clusterNetwork}${shapeOf(request)}`;
-      let reason = failed.get(shape);
+        : `${want.reserved === undefined}${want.request.needs?.key}${want.request.clusterNetwork}${want.queuedMs}${shapeOf(request)}`;
+      let failure = failed.get(shape);
       let explain: Unmet['explain'];
-      if (reason === undefined) {
-        beyondQuota = this.quotaTest(request);
-        const choice = placer.place({ ...request, role: sourceRole(request) });
+      if (failure === undefined) {
+        const [binding, wide] = [this.barrierFor(request), this.barrierFor(request, true)];
+        const isQuotaKept = binding?.barsQuota(role, turns.allowances(role)) === true;
+        beyondQuota = this.quotaTest(request) ?? (isQuotaKept ? () => QUOTA_KEPT : null);
+        barrier = wide;
+        let choice = placer.place({ ...request, role: sourceRole(request) });
+        barrier = binding;
+        if (choice.bin === undefined && wide !== null && wide.met.size > 0)
+          choice = placer.place({ ...request, role: sourceRole(request) });
         if (choice.bin !== undefined) {
           const { id } = choice.bin.agent;
           this.assign(request, this.pool(id)!, choice.ports);
@@ -158,11 +188,12 @@ export class Placement {
           roles.add(role);
           continue;
         }
-        reason = choice.reasons.length === 0 ? 'no agent is registered' : describeWait(choice);
-        failed.set(shape, reason);
+        const reason = choice.reasons.length === 0 ? 'no agent is registered' : describeWait(choice);
+        failure = { reason, keptFor: [...(binding?.met ?? [])] };
+        failed.set(shape, failure);
         const test = beyondQuota;
         explain = () => {
-          beyondQuota = test;
+          [beyondQuota, barrier] = [test, binding];
           return agentRefusals(
             placer,
             { ...request, role: sourceRole(request) },
@@ -171,7 +202,29 @@ export class Placement {
           );
         };
       }
-      this.unmet.push({ request, reason, victims: [], hold: null, explain });
+      this.unmet.push({ request, ...failure, victims: [], hold: null, explain });
+    }
+  }
+
+  /** After the single tasks, of which some go before a gang. */
+  private matchGangs(): void {
+    const { roles, cluster } = this;
+    const owners = new Set<Owner>();
+    let members = 0;
+    for (const decision of this.queue?.decisions ?? []) {
+      const { owner, role, want, places, demand } = decision;
+      if (places === null || demand.isStale) continue;
+      const hasTurn =
+        !owners.has(owner) && members < PER_ROUND.grants && (roles.size < ROLES_AT_ONCE || roles.has(role));
+      const match = hasTurn ? matchGang(decision, (id) => this.pool(id)!, cluster.seed) : null;
+      if (match === null) {
+        this.isPartial = true;
+        continue;
+      }
+      this.matches.push(match);
+      owners.add(owner);
+      roles.add(role);
+      members += want.count;
     }
   }
 
@@ -182,24 +235,24 @@ export class Placement {
     pool.left = subtract(pool.left, resources);
     this.turns.count(role, resources);
     this.count(owner, pool.agent.id);
+    const seat = { agent: pool.facts, role, ports, take: taker(drawn) };
     this.matches.push({
       owner,
-      want,
-      resources,
-      grant: { agent: pool.facts, role, ports, take: taker(drawn) },
+      role,
+      parts: [{ agentId: pool.facts.id, resources }],
+      make(complete) {
+        const { writes, operations } = want.grant(complete(seat));
+        return { writes, operations: [operations] };
+      },
     });
   }
 
   private ruledOut({ want }: Request, agentId: string): string | null {
-    const { priority = 0, needs, clusterNetwork } = want.request;
+    const { priority = 0 } = want.request;
     const { closed, left, facts } = this.pool(agentId)!;
-    if (closed !== null) return closed;
-    if (needs !== undefined && (facts.protocol ?? 0) < needs.protocol)
-      return `needs an upgrade for ${needs.key}`;
-    if (clusterNetwork && facts.network?.joined === false)
-      return `not in the cluster network${facts.network.fault === '' ? ' yet' : ` (${facts.network.fault})`}`;
-    if (priority < (this.cluster.floors.get(agentId) ?? priority))
-      return 'kept for a task with a higher priority';
+    const reason = closed ?? unsuitable(want.request, facts);
+    if (reason !== null) return reason;
+    if (priority < (this.cluster.floors.get(agentId) ?? priority)) return KEPT_FOR_PRIORITY;
     return want.reserved === undefined || contains(left, want.reserved) ? null : 'its reservation is in use';
   }
 
@@ -301,43 +354,4 @@ export function sourceRole({ want, role }: Request): string {
 
 export function liveTasks(world: World, { taskIds = [] }: Claim): TaskFacts[] {
   return taskIds.flatMap((id) => world.task(id) ?? []).filter(({ terminal }) => !terminal);
-}
-
-export function scalarsOf({ cpus, memMb, scalars: others }: Want['request']): Resources {
-  return scalars({ cpus, mem: memMb, ...others });
-}
-
-export function portResources(ports: readonly number[]): Resources {
-  return normalize(
-    ports.map((port) => makeResource('ports', { type: 'RANGES', ranges: [{ begin: port, end: port }] })),
-  );
-}
-
-/** Draws from `pool`, reserved resources first. */
-export function taker(pool: Resources): Grant['take'] {
-  let left = pool;
-  return (wanted) => {
-    const rank = (resource: Resource): number => Number(reservedRole(resource) === null);
-    const { taken, missing } = take(
-      left.toSorted((a, b) => rank(a) - rank(b)),
-      wanted,
-    );
-    left = subtract(left, taken);
-    // The masters then refuse the launch, with the numbers.
-    return add(taken, missing);
-  };
-}
-
-/** Resources as the placer counts them. */
-export function footprintOf(resources: Resources): Pick<PlacedTask, 'cpus' | 'memMb' | 'scalars' | 'ports'> {
-  const scalars: Record<string, number> = {};
-  const ports: number[] = [];
-  for (const { name, amount } of resources) {
-    if (amount.type === 'SCALAR') scalars[name] = quantityOf(resources, name) / 1000;
-    else if (amount.type === 'RANGES' && name === 'ports')
-      for (const { begin, end } of amount.ranges)
-        for (let port = begin; port <= end; port++) ports.push(port);
-  }
-  const { cpus = 0, mem: memMb = 0, ...others } = scalars;
-  return { cpus, memMb, scalars: others, ports };
 }

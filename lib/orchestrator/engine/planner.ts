@@ -1,6 +1,11 @@
 import type { TimerHandle } from '../../base/index.js';
+import type { ResourceRequest } from '../../resources/index.js';
+import type { GangWant, QueueEntry, Step } from './core.js';
+import { keptFromOffers } from './gangs/keeps.js';
+import type { GangQueue } from './gangs/queue.js';
 import { Holds } from './holds.js';
-import { Placement, type Demand, type Match, type Unmet } from './placement.js';
+import type { Match } from './matches.js';
+import { Placement, type Demand, type Unmet } from './placement.js';
 import type { EnginePorts } from './ports.js';
 import { makeRoom } from './preemption.js';
 import type { Owner } from './records.js';
@@ -20,6 +25,18 @@ export interface Planned {
   readonly matches: readonly Match[];
   /** Null unless this is a review. */
   readonly unmet: readonly Unmet[] | null;
+  /** Empty unless this is a review. */
+  readonly queued?: readonly QueuedGang[];
+  /** What is kept for gangs. */
+  readonly kept?: ResourceRequest['parts'];
+}
+
+export interface QueuedGang {
+  readonly owner: Owner;
+  readonly entry: QueueEntry;
+  /** It is among the matches, or will be in the next round. */
+  readonly fits: boolean;
+  readonly victims: readonly string[];
 }
 
 /** Knows what is wanted, and decides when that is worth a look at the cluster. */
@@ -35,6 +52,7 @@ export class Planner {
   private readonly renewed: Set<Owner> = new Set();
   /** The allocator refused all that they asked for. To ask again before it stirs would only spin. */
   private readonly refused: Set<Owner> = new Set();
+  private keepers: ReadonlySet<string> = new Set();
   private meetsQuota = false;
   private isStirred = false;
   private review: { readonly atMs: number; readonly timer: TimerHandle } | 'due' | null = null;
@@ -55,13 +73,14 @@ export class Planner {
   /** Those that want something. */
   roles(): string[] {
     const roles = new Set<string>();
-    for (const { step } of this.demands.values())
-      for (const { request } of step.wants!) roles.add(request.role);
+    for (const { step } of this.demands.values()) for (const role of rolesOf(step)) roles.add(role);
     return [...roles];
   }
 
   /** Null: the owner wants nothing. */
   stepped(owner: Owner, demand: Demand | null): void {
+    // What was kept for its gangs may be free for others.
+    if (hasGangs(this.demands.get(owner))) this.isStirred = true;
     if (demand !== null) {
       this.demands.set(owner, demand);
       if (!this.refused.has(owner)) this.renewed.add(owner);
@@ -72,6 +91,15 @@ export class Planner {
     this.refused.delete(owner);
     this.holds.end(owner);
     if (this.demands.size === 0) this.cancelReview();
+  }
+
+  /** Nothing is kept for the gang any more, even if its owner's next step takes long. */
+  gangGranted(owner: Owner, gang: GangWant): void {
+    const demand = this.demands.get(owner);
+    if (demand === undefined) return;
+    const gangs = demand.step.gangs?.filter((one) => one !== gang) ?? [];
+    this.demands.set(owner, { ...demand, step: { ...demand.step, gangs } });
+    this.stirred();
   }
 
   /** A record, task or agent of the owner has. */
@@ -106,9 +134,9 @@ export class Planner {
     const roles = this.roles();
     const isSurveyed = (role: string): boolean => rooms.standings.has(role);
     if (!roles.every(isSurveyed)) this.wake();
-    const demands = [...this.demands.values()].filter(
-      ({ owner, step }) => isSettled(owner) && step.wants!.every(({ request }) => isSurveyed(request.role)),
-    );
+    const surveyed = [...this.demands.values()].filter(({ step }) => rolesOf(step).every(isSurveyed));
+    const demands = surveyed.filter(({ owner }) => isSettled(owner));
+    const stale = surveyed.filter((one) => hasGangs(one) && !isSettled(one.owner));
     const isNews = this.isStirred || roles.length !== rooms.standings.size;
     const isReview = this.review === 'due';
     const isRenewed = demands.filter(({ owner }) => this.renewed.delete(owner)).length > 0;
@@ -117,21 +145,36 @@ export class Planner {
     const changed = rooms.takeChanged();
     if (isReview) this.reviewIn(TIMING.reviewMs);
     // Wants that fitted nowhere can fit only where something has changed, unless quota or the allocator held them up.
-    const isStuck = !isRenewed && !isReview && !this.meetsQuota && this.refused.size === 0;
+    const isQueued = this.keepers.size > 0 || surveyed.some(hasGangs);
+    const isStuck = !isRenewed && !isReview && !isQueued && !this.meetsQuota && this.refused.size === 0;
     this.refused.clear();
-    if (demands.length === 0) return { matches: [], unmet: null };
+    const { keepers } = this;
+    this.keepers = new Set();
+    if (demands.length + stale.length === 0) return { matches: [], unmet: null };
+    const nowMs = world.stopwatch.read(this.ports.clock);
     const seed = this.ports.random.uint32();
-    const cluster = { world, rooms, floors: this.holds.floors(), suspects: suspects(), seed };
+    const cluster = { world, rooms, floors: this.holds.floors(), suspects: suspects(), seed, nowMs, keepers };
     if (isStuck && new Placement(cluster, demands, changed).matches.length === 0) {
       this.reviewSoon();
       return { matches: [], unmet: null };
     }
-    const placement = new Placement(cluster, demands);
+    const placement = new Placement(cluster, [
+      ...demands,
+      ...stale.map((one) => ({ ...one, isStale: true })),
+    ]);
+    const { matches, queue } = placement;
+    if (queue !== null) this.keepers = queue.keepers;
     this.meetsQuota = placement.meetsQuota;
     if (placement.isPartial) for (const { owner } of demands) this.renewed.add(owner);
     // The room of a match that is not launched after all may be enough for an unmet want.
-    if (placement.unmet.length > 0 && (!isReview || placement.matches.length > 0)) this.reviewSoon();
-    return { matches: placement.matches, unmet: isReview ? makeRoom(world, placement) : null };
+    const isWaiting = placement.unmet.length > 0 || queue?.decisions.some(({ places }) => places === null);
+    if (isWaiting && (!isReview || matches.length > 0)) this.reviewSoon();
+    return {
+      matches,
+      unmet: isReview ? makeRoom(world, placement) : null,
+      queued: isReview && queue !== null ? queuedGangs(queue) : [],
+      kept: keptFromOffers(queue?.keeps ?? []),
+    };
   }
 
   private reviewSoon(): void {
@@ -154,4 +197,18 @@ export class Planner {
     if (this.review !== 'due') this.review?.timer.cancel();
     this.review = null;
   }
+}
+
+function rolesOf({ wants = [], gangs = [] }: Step): string[] {
+  return [...wants, ...gangs].map(({ request }) => request.role);
+}
+
+function hasGangs(demand: Demand | undefined): boolean {
+  return (demand?.step.gangs?.length ?? 0) > 0;
+}
+
+function queuedGangs({ decisions }: GangQueue): QueuedGang[] {
+  return decisions.flatMap(({ owner, demand, places, victims, entry }, i) =>
+    demand.isStale ? [] : { owner, entry: entry(i + 1), fits: places !== null, victims },
+  );
 }

@@ -26,7 +26,11 @@ export interface EnginePorts {
   acknowledge(status: mesos.TaskStatus): Promise<unknown>;
   /** As of the changes that the engine has been given. See `Requester`. Neither of these two rejects. */
   survey(waiting: readonly string[]): Promise<Survey | null>;
-  obtain(waiting: readonly string[], requests: readonly ResourceRequest[]): Promise<readonly RequestAnswer[]>;
+  obtain(
+    waiting: readonly string[],
+    requests: readonly ResourceRequest[],
+    kept: ResourceRequest['parts'],
+  ): Promise<readonly RequestAnswer[]>;
   rewrite(agentId: string, call: api.RewriteCall): Promise<unknown>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
 }

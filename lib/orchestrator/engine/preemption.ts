@@ -9,7 +9,10 @@ import {
   type Resources,
   type RoleAllowance,
 } from '../../resources/index.js';
-import { footprintOf, liveTasks, scalarsOf, sourceRole, type Placement, type Unmet } from './placement.js';
+import { footprintOf, scalarsOf } from './amounts.js';
+import { KEPT, type Barrier } from './gangs/keeps.js';
+import { unitKey, victimRank } from './gangs/tenants.js';
+import { liveTasks, sourceRole, type Placement, type Unmet } from './placement.js';
 import { ownerOfKey, type Owner } from './records.js';
 import { placerFacts, usableBy } from './rooms.js';
 import { takesTasks, type Claim, type Mirror, type StoredRecord, type TaskFacts } from './world.js';
@@ -17,10 +20,20 @@ import { takesTasks, type Claim, type Mirror, type StoredRecord, type TaskFacts 
 interface Tenant {
   readonly record: StoredRecord<Claim>;
   readonly tasks: readonly TaskFacts[];
-  readonly stopping: boolean;
+  /** The same object for all members of a gang. */
+  readonly unit: Unit;
 }
 
-type Victim = PlacedTask & { readonly taskIds: readonly string[] };
+/** Tasks that are killed together. */
+interface Unit {
+  readonly isGang: boolean;
+  readonly taskIds: string[];
+  /** The highest of its records. */
+  priority: number;
+  stopping: boolean;
+}
+
+type Victim = PlacedTask & { readonly unit: Unit };
 
 /** The placement's unmet wants, with victims and holds. It looks at every task, so it is for reviews only. */
 export function makeRoom(world: Mirror, placement: Placement): Unmet[] {
@@ -43,21 +56,27 @@ function makeRoomFor(world: Mirror, placement: Placement, all: readonly Tenant[]
   const allowances = placement.turns.allowances(role);
   // The end of another role's task does not lift a limit.
   const tenants = isAtLimit(placement, batch[0]!) ? all.filter(({ tasks }) => tasks[0]!.role === role) : all;
-  const victims = tenants.map((tenant) => asVictim(world, tenant, source));
-  const stocks = placement.poolsOf(victims.map(({ agent }) => agent.id)).map((pool) => ({
-    agent: pool.agent,
-    used: pool.used,
-    isUniform: true,
-    free: () => within(allowances, pool.free(source)),
-  }));
-  const running = [...placement.counted, ...victims];
-  const placer = new Placer(stockedHosts(stocks, running), {
-    running,
-    rules: [placement.rule],
-    preempt: true,
-  });
+  let barrier: Barrier | null = null;
+  const newPlacer = (): Placer => {
+    const victims = tenants.map((tenant) => asVictim(world, tenant, source));
+    const stocks = placement.poolsOf(victims.map(({ agent }) => agent.id)).map((pool) => ({
+      agent: pool.agent,
+      used: pool.used,
+      isUniform: true,
+      free: () => within(allowances, pool.free(source)),
+    }));
+    const running = [...placement.counted, ...victims];
+    return new Placer(stockedHosts(stocks, running), {
+      running,
+      rules: [placement.rule, (_, { agent }) => (barrier?.covers(agent.id) ? KEPT : null)],
+      preempt: true,
+    });
+  };
+  let placer = newPlacer();
   return batch.map((unmet): Unmet => {
     const { request } = unmet;
+    barrier = placement.barrierFor(request);
+    if (barrier?.barsQuota(role, allowances)) return unmet;
     const { preempt = false, priority = 0 } = request;
     // A want that may not preempt is below every task, so it can only wait for those that are stopping.
     const choice = placer.place({
@@ -68,10 +87,16 @@ function makeRoomFor(world: Mirror, placement: Placement, all: readonly Tenant[]
     });
     if (choice.bin !== undefined || choice.preemption === undefined) return unmet;
     const { agentId, victims: chosen } = choice.preemption;
+    const units = [...new Set(chosen.map((victim) => (victim as Victim).unit))];
+    if (units.some(({ isGang }) => isGang)) {
+      // Its other members make room too. The new placer forgets earlier claims, for which the next review makes up.
+      for (const unit of units) unit.stopping = true;
+      placer = newPlacer();
+    }
     return {
       request,
       reason: describeWait(choice),
-      victims: chosen.flatMap((victim) => (victim as Victim).taskIds),
+      victims: units.flatMap(({ taskIds }) => taskIds),
       hold: preempt ? { agentId, priority } : null,
     };
   });
@@ -80,28 +105,38 @@ function makeRoomFor(world: Mirror, placement: Placement, all: readonly Tenant[]
 /** What is stopping, or may be preempted by this priority. Sorted, so that equals are chosen alike by every leader. */
 function tenantsBelow(world: Mirror, priority: number): Tenant[] {
   const tenants = new Map<string, Tenant>();
-  for (const { id, agentId, terminal, killRequested } of world.tasks()) {
+  const units = new Map<string, Unit>();
+  for (const { id, terminal, killRequested } of world.tasks()) {
     if (terminal || (!killRequested && priority === -Infinity)) continue;
     const record = world.claimOf(id);
-    if (record === null || tenants.has(record.key) || !takesTasks(world.agent(agentId))) continue;
+    if (record === null || tenants.has(record.key)) continue;
     const tasks = liveTasks(world, record.value);
-    const stopping = tasks.some((task) => task.killRequested);
-    if (stopping || (record.value.priority ?? Infinity) < priority)
-      tenants.set(record.key, { record, tasks, stopping });
+    const key = unitKey(record);
+    const unit = units.get(key) ?? { isGang: key !== record.key, taskIds: [], priority: 0, stopping: false };
+    units.set(key, unit);
+    for (const task of tasks) unit.taskIds.push(task.id);
+    unit.priority = Math.max(unit.priority, record.value.priority ?? Infinity);
+    unit.stopping ||= tasks.some((task) => task.killRequested);
+    tenants.set(record.key, { record, tasks, unit });
   }
-  return [...tenants.values()].sort((a, b) => (a.record.key < b.record.key ? -1 : 1));
+  return [...tenants.values()]
+    .filter(
+      ({ tasks, unit }) =>
+        (unit.stopping || unit.priority < priority) && takesTasks(world.agent(tasks[0]!.agentId)),
+    )
+    .sort((a, b) => (a.record.key < b.record.key ? -1 : 1));
 }
 
-function asVictim(world: Mirror, { record, tasks, stopping }: Tenant, role: string): Victim {
+function asVictim(world: Mirror, { record, tasks, unit }: Tenant, role: string): Victim {
   const held = tasks.reduce<Resources>((sum, { resources }) => add(sum, resources), []);
   return {
     id: tasks[0]!.id,
-    taskIds: tasks.map(({ id }) => id),
+    unit,
     group: victimGroup(ownerOfKey(record.key)),
     agent: placerFacts(world.agent(tasks[0]!.agentId)!),
     ...footprintOf(usableBy(role, held)),
-    priority: record.value.priority,
-    stopping,
+    priority: victimRank(unit.priority, unit.isGang ? unit.taskIds.length : 1),
+    stopping: unit.stopping,
   };
 }
 

@@ -9,11 +9,14 @@ import {
   type RoleStanding,
   type Survey,
 } from '../../resources/index.js';
+import type { Want } from './core.js';
 import type { EnginePorts } from './ports.js';
 import type { AgentFacts } from './world.js';
 
 /** The key of the label on each reservation of a stateful instance. No other task may use those resources. */
 export const RESERVATION_LABEL = 'tepui.instance';
+
+export const KEPT_FOR_PRIORITY = 'kept for a task with a higher priority';
 
 /** What the allocator says of every agent, and of the roles that want something. It is as old as the last `refresh`. */
 export class Rooms {
@@ -94,10 +97,22 @@ export function placerFacts({ id, hostname, attributes, region, zone }: AgentFac
 
 /** What any task of the role may use. */
 export function usableBy(role: string, resources: Resources): Resources {
-  return resources.filter((resource) => {
-    const reserved = reservedRole(resource);
-    return isOrdinary(resource) && (reserved === null || reserved === role || isSubrole(role, reserved));
-  });
+  return resources.filter((resource) => isUsableBy(role, resource));
+}
+
+export function isUsableBy(role: string, resource: Resource): boolean {
+  if (resource.traits === null) return true;
+  const reserved = reservedRole(resource);
+  return isOrdinary(resource) && (reserved === null || reserved === role || isSubrole(role, reserved));
+}
+
+/** What the agent lacks for the request, apart from resources; null if nothing. */
+export function unsuitable({ needs, clusterNetwork }: Want['request'], facts: AgentFacts): string | null {
+  if (needs !== undefined && (facts.protocol ?? 0) < needs.protocol)
+    return `needs an upgrade for ${needs.key}`;
+  if (clusterNetwork && facts.network?.joined === false)
+    return `not in the cluster network${facts.network.fault === '' ? ' yet' : ` (${facts.network.fault})`}`;
+  return null;
 }
 
 function isOrdinary({ traits }: Resource): boolean {

@@ -7,6 +7,8 @@ import {
 } from '../../resources/index.js';
 import type { Rooms } from './rooms.js';
 
+type Node = RoleStanding['path'][number];
+
 interface Queue<R> {
   readonly path: RoleStanding['path'];
   readonly allowances: Map<string, RoleAllowance>;
@@ -17,6 +19,7 @@ interface Queue<R> {
 /** Serves roles as the allocator would, and counts what each gets in this round against its share and its quota. */
 export class Turns<R extends { readonly role: string }> {
   private readonly total: Rooms['total'];
+  private readonly standings: Rooms['standings'];
   private readonly queues: Map<string, Queue<R>> = new Map();
   /** By node of the role tree: what it has got in this round, and the dominant share of that. */
   private readonly gains: Map<string, { readonly milli: Map<string, number>; share: number }> = new Map();
@@ -25,6 +28,7 @@ export class Turns<R extends { readonly role: string }> {
   /** Each role's requests are served in the given order. */
   constructor({ total, standings }: Rooms, requests: readonly R[]) {
     this.total = total;
+    this.standings = standings;
     for (const request of requests.toReversed()) {
       const { path, allowances } = standings.get(request.role)!;
       const queue = this.queues.get(request.role) ?? { path, allowances: new Map(allowances), requests: [] };
@@ -39,6 +43,17 @@ export class Turns<R extends { readonly role: string }> {
     const first = this.waiting.reduce((a, b) => (this.compare(a, b) <= 0 ? a : b));
     if (first.requests.length === 1) this.waiting = this.waiting.filter((queue) => queue !== first);
     return first.requests.pop();
+  }
+
+  /** Below 0 if role `a` is served before `b` now, and 0 if only their names decide. */
+  order(a: string, b: string): number {
+    return a === b ? 0 : this.precedence(this.queues.get(a)!, this.queues.get(b)!);
+  }
+
+  /** Whether the role came after `other` when the round began. */
+  wasBehind(role: string, other: string): boolean {
+    const [left, right] = fork(this.standings.get(role)!.path, this.standings.get(other)!.path);
+    return left.rank > right.rank;
   }
 
   allowances(role: string): ReadonlyMap<string, RoleAllowance> {
@@ -67,15 +82,24 @@ export class Turns<R extends { readonly role: string }> {
   }
 
   private compare(a: Queue<R>, b: Queue<R>): number {
-    const at = a.path.findIndex(({ name }, i) => name !== b.path[i]?.name);
-    const [left, right] = [a.path[at]!, b.path[at]!];
-    const owed = Number(isOwed(b)) - Number(isOwed(a));
-    return owed || this.rank(left) - this.rank(right) || (left.name < right.name ? -1 : 1);
+    const [left, right] = fork(a.path, b.path);
+    return this.precedence(a, b) || (left.name < right.name ? -1 : 1);
   }
 
-  private rank({ name, rank, weight }: RoleStanding['path'][number]): number {
+  private precedence(a: Queue<R>, b: Queue<R>): number {
+    const [left, right] = fork(a.path, b.path);
+    return Number(isOwed(b)) - Number(isOwed(a)) || this.rank(left) - this.rank(right);
+  }
+
+  private rank({ name, rank, weight }: Node): number {
     return rank + (this.gains.get(name)?.share ?? 0) / weight;
   }
+}
+
+/** The siblings at which the paths of two roles part. */
+function fork(a: RoleStanding['path'], b: RoleStanding['path']): [Node, Node] {
+  const at = a.findIndex(({ name }, i) => name !== b[i]?.name);
+  return [a[at]!, b[at]!];
 }
 
 function isOwed({ allowances }: Queue<unknown>): boolean {

@@ -91,7 +91,7 @@ export class Thread {
   }
 
   private readonly calls: Omit<Calls, 'survey'> = {
-    obtain: ({ waiting, requests }) => Promise.resolve(this.requester.obtain(waiting, requests)),
+    obtain: ({ waiting, requests, kept }) => Promise.resolve(this.requester.obtain(waiting, requests, kept)),
     write: (writes) =>
       commit(this.parts.replica, {
         kind: 'records-write',

@@ -7,7 +7,7 @@ import {
   PROTOCOL_OF_WORKING_DIRS,
 } from '../../wire/index.js';
 import type { Want } from '../engine/core.js';
-import { footprintOf } from '../engine/placement.js';
+import { footprintOf } from '../engine/amounts.js';
 import { ownerOf } from '../engine/records.js';
 import {
   containersOf,
@@ -17,7 +17,7 @@ import {
   type Spec,
 } from '../../spec/index.js';
 
-export { portResources } from '../engine/placement.js';
+export { portResources } from '../engine/amounts.js';
 
 /** The least that the executor of a pod may have. */
 export const POD_OVERHEAD: Resources = scalars({ cpus: 0.01, mem: 32 });

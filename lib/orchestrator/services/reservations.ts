@@ -14,7 +14,8 @@ import {
 } from '../../resources/index.js';
 import { SHARED_VOLUME_SUFFIX, type mesos } from '../../wire/index.js';
 import type { Want } from '../engine/core.js';
-import { PRINCIPAL, RESERVATION_LABEL, footprintOf } from '../engine/placement.js';
+import { footprintOf } from '../engine/amounts.js';
+import { PRINCIPAL, RESERVATION_LABEL } from '../engine/placement.js';
 import type { World } from '../engine/world.js';
 import { demandOf, portResources, requestOf } from '../launch/index.js';
 import type { ServiceSpec } from '../../spec/index.js';

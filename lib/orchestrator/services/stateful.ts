@@ -1,7 +1,7 @@
 // A service whose instances have an ordinal, and a reservation on one agent that they return to.
 import { add, subtract } from '../../resources/index.js';
 import type { Want } from '../engine/core.js';
-import { taker } from '../engine/placement.js';
+import { taker } from '../engine/amounts.js';
 import {
   agentNeeds,
   demandOf,

@@ -2,7 +2,7 @@
 import { add, scalars, type Resources } from '../../resources/index.js';
 import type { ServiceSpec, Spec } from '../../spec/index.js';
 import type { Want } from '../engine/core.js';
-import { footprintOf } from '../engine/placement.js';
+import { footprintOf } from '../engine/amounts.js';
 import type { World } from '../engine/world.js';
 import { demandOf, networkNeeds } from '../launch/index.js';
 import { volumeSpec } from './users.js';

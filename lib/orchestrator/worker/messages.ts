@@ -13,6 +13,7 @@ export interface Calls {
   obtain(call: {
     readonly waiting: readonly string[];
     readonly requests: readonly ResourceRequest[];
+    readonly kept: ResourceRequest['parts'];
   }): Promise<readonly RequestAnswer[]>;
   openSession(request: { readonly timeoutMs: number }): Promise<object>;
   /** The SDK asks for it as a sign of life while its calls are slow, and ignores the answer. */

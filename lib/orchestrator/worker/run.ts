@@ -64,6 +64,7 @@ export async function runOrchestrator(
   async function obtain(
     waiting: readonly string[],
     requests: readonly ResourceRequest[],
+    kept: ResourceRequest['parts'],
   ): ReturnType<EnginePorts['obtain']> {
     const needed = requests.map(({ role }) => role);
     if (!needed.every((role) => subscribedRoles.includes(role))) {
@@ -73,13 +74,13 @@ export async function runOrchestrator(
         await framework.setRoles(roles);
       } catch (error) {
         system.timers.after(RETRY_MS, () => engine.stirred());
-        await link.call('obtain', { waiting, requests: [] });
+        await link.call('obtain', { waiting, requests: [], kept });
         const reason = `the orchestrator could not subscribe to its role: ${String(error)}`;
         return requests.map(() => ({ kind: 'refused', reason }));
       }
       subscribedRoles = roles;
     }
-    return link.call('obtain', { waiting, requests });
+    return link.call('obtain', { waiting, requests, kept });
   }
 
   link.listen(

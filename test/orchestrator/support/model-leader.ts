@@ -249,19 +249,23 @@ export class ModelLeader {
   }
 
   private obtain({ role, parts }: ResourceRequest): RequestAnswer {
-    const { agentId, resources } = parts[0]!;
-    const offered = [...this.offers.values()].filter((offer) => offer.agentId === agentId);
-    const wanted = offered.reduce((sum, offer) => add(sum, offer.resources), resources);
-    if (
-      !takesTasks(this.cluster.agents.get(agentId) ?? null) ||
-      !contains(this.cluster.free(agentId), wanted)
-    ) {
+    const isFree = ({ agentId, resources }: ResourceRequest['parts'][number]): boolean => {
+      const offered = [...this.offers.values()].filter((offer) => offer.agentId === agentId);
+      const wanted = offered.reduce((sum, offer) => add(sum, offer.resources), resources);
+      return (
+        takesTasks(this.cluster.agents.get(agentId) ?? null) && contains(this.cluster.free(agentId), wanted)
+      );
+    };
+    if (!parts.every(isFree)) {
       this.timers.after(250, () => this.engine.stirred());
       return { kind: 'refused', reason: 'the agent has changed' };
     }
-    const id = `offer-${++this.offerCount}`;
-    this.offers.set(id, { agentId, role, resources });
-    return { kind: 'granted', offerIds: [id] };
+    const offerIds = parts.map((part) => {
+      const id = `offer-${++this.offerCount}`;
+      this.offers.set(id, { ...part, role });
+      return id;
+    });
+    return { kind: 'granted', offerIds };
   }
 
   /** `usage` is the whole service's, and is shared evenly between its tasks. */

@@ -1,0 +1,158 @@
+// Where a gang that does not fit now will fit soonest, as the tasks of jobs and of other frameworks end.
+import type { Rooms } from '../rooms.js';
+import { openingsOn, pack, type Opening, type Seats, type Shape } from './packing.js';
+import { measure, slotsIn, type Need, type Sites, type Supply } from './sites.js';
+import type { Tenancy } from './tenants.js';
+
+/** A gang, and what is left for it on each site. That is below zero where gangs ahead of it keep more than is free. */
+export interface Prospect {
+  readonly sites: Sites;
+  readonly shape: Shape;
+  readonly need: Need;
+  readonly suited: readonly number[];
+  readonly left: (name: string) => Float64Array;
+}
+
+export interface Target {
+  /** Those that are free already come first. */
+  readonly seats: Seats;
+  /** When the last of the awaited tasks that have a time limit reaches it. */
+  readonly knownMs: number;
+  /** One of them has no time limit. */
+  readonly isOpenEnded: boolean;
+  /** One of them is old. */
+  readonly isStalled: boolean;
+}
+
+/** Something that will give resources back. */
+interface Leaver {
+  readonly endsMs: number;
+  readonly isOld: boolean;
+  amountOf(name: string): number;
+}
+
+/** Slots that are free once some leavers are gone. */
+interface Later extends Opening, Omit<Leaver, 'amountOf'> {
+  readonly knownMs: number;
+  /** How much of the first slot leavers without a time limit hold, from 0 to 1. */
+  readonly missing: number;
+}
+
+export class Outlook {
+  private readonly sites: Sites;
+  private readonly tenancy: Tenancy;
+  private readonly rooms: Rooms;
+  private readonly nowMs: number;
+  /** What is in use, but not by services that stay. */
+  private readonly leaving: Supply;
+
+  constructor(sites: Sites, tenancy: Tenancy, rooms: Rooms, nowMs: number) {
+    this.sites = sites;
+    this.tenancy = tenancy;
+    this.rooms = rooms;
+    this.nowMs = nowMs;
+    this.leaving = sites.supply((at, role, name) => {
+      let amount = this.foreign(at, role, name);
+      for (const { task, unit, isService } of tenancy.bySite[at]!)
+        if (!isService || unit.isStopping) amount += measure(task.resources, role, name);
+      return amount;
+    });
+  }
+
+  /** Null if it would not fit even then, or waits for no task. Tasks that were launched before `oldMs` are old. */
+  target({ sites, shape, need, suited, left }: Prospect, oldMs: number): Target | null {
+    const { role } = shape.request;
+    // The spreads apply when it is launched. Here they would only make it wait for more tasks.
+    const packed = { ...shape, request: { ...shape.request, spread: [] } };
+    const atLast = openingsOn(suited, need, (name) => {
+      const leaving = this.leaving(role, name);
+      return left(name).map((amount, at) => amount + leaving[at]!);
+    });
+    if (pack(sites, packed, atLast).whole.length === 0) return null;
+    const columns = [...need.keys()].map(left);
+    const openings = atLast.flatMap(({ at }) =>
+      laterOn(
+        at,
+        need,
+        columns.map((column) => column[at]!),
+        this.leaversOn(at, role, oldMs),
+      ),
+    );
+    const choices = pack(sites, packed, openings, { order: bySoonest }).whole.map(({ seats, used }) => ({
+      seats,
+      used,
+      last: used.at(-1)!,
+      awaited: used.reduce((sum, { missing, slots }) => sum + missing * slots, 0),
+    }));
+    const [best] = choices.sort((a, b) => byEnd(a.last, b.last) || a.awaited - b.awaited);
+    if (best === undefined || best.last.endsMs === -Infinity) return null;
+    return {
+      seats: best.seats,
+      knownMs: best.used.reduce((latest, { knownMs }) => Math.max(latest, knownMs), -Infinity),
+      isOpenEnded: best.used.some(({ endsMs }) => endsMs === Infinity),
+      isStalled: best.last.isOld,
+    };
+  }
+
+  private leaversOn(at: number, role: string, oldMs: number): Leaver[] {
+    const leavers: Leaver[] = [];
+    for (const { task, unit, isService, endsMs } of this.tenancy.bySite[at]!) {
+      if (isService && !unit.isStopping) continue;
+      leavers.push({
+        endsMs: unit.isStopping ? this.nowMs : endsMs,
+        // A task that is about to reach its time limit is no reason to give up.
+        isOld: !unit.isStopping && task.launchedMs < oldMs && endsMs - this.nowMs > this.nowMs - oldMs,
+        amountOf: (name) => measure(task.resources, role, name),
+      });
+    }
+    const sinceMs = this.rooms.of(this.sites.facts[at]!.id)?.foreignSinceMs;
+    if (sinceMs !== undefined)
+      leavers.push({
+        endsMs: Infinity,
+        isOld: sinceMs < oldMs,
+        amountOf: (name) => this.foreign(at, role, name),
+      });
+    return leavers.sort(byEnd);
+  }
+
+  /** What other frameworks use. */
+  private foreign(at: number, role: string, name: string): number {
+    const { id, resources } = this.sites.facts[at]!;
+    const room = this.rooms.of(id);
+    if (room?.foreignSinceMs === undefined) return 0;
+    let amount = measure(resources, role, name) - measure(room.unused, role, name);
+    for (const { task } of this.tenancy.bySite[at]!) amount -= measure(task.resources, role, name);
+    return Math.max(0, amount);
+  }
+}
+
+/** `free` is in the order of `need`, and is used up. */
+function laterOn(at: number, need: Need, free: number[], leavers: readonly Leaver[]): Later[] {
+  const [names, amounts] = [[...need.keys()], [...need.values()]];
+  const openings: Later[] = [];
+  let certain = [...free];
+  let [opened, knownMs] = [0, -Infinity];
+  const open = (endsMs: number, isOld: boolean): void => {
+    const slots = slotsIn(amounts, (i) => free[i]!) - opened;
+    if (slots <= 0) return;
+    const missing = amounts.reduce((most, amount, i) => Math.max(most, opened + 1 - certain[i]! / amount), 0);
+    openings.push({ at, slots, endsMs, isOld, knownMs, missing });
+    opened += slots;
+  };
+  open(-Infinity, false);
+  for (const leaver of leavers) {
+    for (const [i, name] of names.entries()) free[i]! += leaver.amountOf(name);
+    if (leaver.endsMs < Infinity && !leaver.isOld) [certain, knownMs] = [[...free], leaver.endsMs];
+    open(leaver.isOld ? Infinity : leaver.endsMs, leaver.isOld);
+  }
+  return openings;
+}
+
+function byEnd(a: Omit<Leaver, 'amountOf'>, b: Omit<Leaver, 'amountOf'>): number {
+  return Number(a.isOld) - Number(b.isOld) || (a.endsMs === b.endsMs ? 0 : a.endsMs - b.endsMs);
+}
+
+/** Nothing without a time limit joins a kept slot, so it only moves up in this order, and the choice is stable. */
+function bySoonest(a: Later, b: Later): number {
+  return byEnd(a, b) || a.missing - b.missing;
+}

@@ -1,0 +1,50 @@
+// The record `#waiting`, which says why an owner's wants are not met.
+import { isDeepStrictEqual } from 'node:util';
+import { WAITING_PART, type QueueEntry, type WaitingRecord, type Write } from './core.js';
+import type { Unmet } from './placement.js';
+import { partKey, type Owner } from './records.js';
+import type { World } from './world.js';
+
+const REASONS_KEPT = 10;
+const GANGS_KEPT = 100;
+
+/** What a review has found out about one owner. */
+export interface Findings {
+  /** One for each task. */
+  readonly reasons: readonly string[];
+  readonly explain?: Unmet['explain'];
+  readonly gangs?: readonly QueueEntry[];
+  readonly keptFor?: readonly Owner[];
+}
+
+export function waitingKey(owner: Owner): string {
+  return partKey(owner, WAITING_PART);
+}
+
+/** No reasons delete the record. */
+export function waitingWrites(world: World, owner: Owner, findings: Findings, atMs: number): Write[] {
+  const key = waitingKey(owner);
+  const before = world.record<WaitingRecord>(key)?.value;
+  if (findings.reasons.length === 0) return before === undefined ? [] : [{ key, value: null }];
+  const { explain, gangs = [], keptFor = [] } = findings;
+  const counts = new Map<string, number>();
+  for (const reason of findings.reasons) counts.set(reason, (counts.get(reason) ?? 0) + 1);
+  const said = {
+    reasons: [...counts].slice(0, REASONS_KEPT).map(([reason, count]) => ({ reason, count })),
+    ...(gangs.length > 0 && { gangs: gangs.slice(0, GANGS_KEPT) }),
+    ...(keptFor.length > 0 && { keptFor }),
+  };
+  if (
+    isDeepStrictEqual(
+      [before?.reasons, before?.gangs, before?.keptFor],
+      [said.reasons, said.gangs, said.keptFor],
+    )
+  )
+    return [];
+  const value: WaitingRecord = {
+    sinceMs: before?.sinceMs ?? atMs,
+    ...said,
+    ...(explain && { refused: { atMs, refusals: explain() } }),
+  };
+  return [{ key, value }];
+}
