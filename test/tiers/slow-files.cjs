@@ -21,6 +21,7 @@ const SAMPLE = [
   'orchestrator/fairness',
   'orchestrator/failover',
   'orchestrator/failovers.property',
+  'orchestrator/gang-queue',
   'orchestrator/lookups',
   'orchestrator/lookups-live',
   'orchestrator/services',

@@ -13,6 +13,7 @@ import { admissionWarnings } from './admission-warnings.js';
 import { checkExpected, isScaling, type Expectation } from './conflicts.js';
 import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
 import { faultsOf } from './faults.js';
+import { gangFaultFinder } from './gang-faults.js';
 import { jobEffects, leftToService } from './job-changes.js';
 import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './job-dependencies.js';
 import { jobWaitFaults } from './job-waits.js';
@@ -64,6 +65,8 @@ export interface Situation {
   readonly nowMs: number;
   readonly mastersBelow: MastersBelow;
   readonly hasSecret: (name: string) => boolean;
+  /** In thousandths. */
+  readonly quotaLimit?: (role: string, resource: string) => number | undefined;
 }
 
 /** What an apply would change. Throws if any part of it is not allowed or cannot work. */
@@ -74,6 +77,7 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
   const given = new Map<Owner, Spec>();
   const grants = new Map<Spec, SpecGrant | undefined>();
   const faults: string[] = [];
+  const gangFaults = gangFaultFinder(situation);
   for (const { spec, ...expectation } of application.specs) {
     const owner = ownerOf(spec.kind, spec.name);
     const before = standing(world, owner);
@@ -86,9 +90,10 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
     if (jsonOf(spec) === (before && jsonOf(before.spec))) continue;
     checkKeysKnown(spec, situation.mastersBelow);
     const refusals = newRefusals(spec, () => storedVersions(world, before)).map(keyed);
+    const taskFaults = faultsOf(spec, stored?.spec ?? null, agents);
     const own = [
       ...refusals,
-      ...faultsOf(spec, stored?.spec ?? null, agents),
+      ...(taskFaults.length > 0 ? taskFaults : gangFaults(spec, before?.spec ?? null)),
       ...resizeFaults(situation, spec, stored?.spec ?? null, application.undoTo !== undefined),
       ...launchFaultsOf(spec),
     ];

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { TepuiError, type Clock, type Timers } from '../../base/index.js';
-import { askSilentAgents } from '../../master/index.js';
+import { askSilentAgents, quotaOf } from '../../master/index.js';
 import { hasSecret } from '../../master/secrets/index.js';
 import { currentState, updateRecords, type Replica } from '../../replica/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
@@ -26,7 +26,7 @@ import {
 import { jsonOf } from './digest.js';
 import { readApplication } from './intake.js';
 import { mastersBelowIn } from './levels.js';
-import { keptFor } from './queue.js';
+import { keptFor, keptNotes } from './queue.js';
 import { withTargets } from './references.js';
 import { RecentApplies } from './repeats.js';
 import { findService } from './rights.js';
@@ -113,8 +113,18 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
       const { records } = findService(world, access, 'service.read', request.name);
       const { spec, status } = serviceView(world, records.name, silent)!;
       const network = serviceNetwork(replica.machine, records.desired()!);
+      const notes = keptNotes(world, access, records.key).map((reason) => ({
+        count: 1,
+        reason,
+        since_ms: 0,
+      }));
       return {
-        service: { ...status, spec_json: jsonOf(spec), ...(network && { network }) },
+        service: {
+          ...status,
+          waiting: [...status.waiting, ...notes],
+          spec_json: jsonOf(spec),
+          ...(network && { network }),
+        },
         index: replica.machine.revision,
       };
     },
@@ -191,6 +201,7 @@ export function commitWrites(
       nowMs,
       mastersBelow: mastersBelowIn(replica),
       hasSecret: (name) => hasSecret(machine, name),
+      quotaLimit: (role, resource) => quotaOf(machine, role)?.limits.get(resource),
     });
     const numbered = withVirtualNumbers(machine, world, withTargets(world, writes));
     const ported = replica.allKnow(SERVICE_PORT_LEVEL)

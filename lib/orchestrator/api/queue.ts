@@ -27,6 +27,15 @@ export function keptFor(world: World, access: Access, owner: Owner): string[] {
   );
 }
 
+/** `keptFor` in words; empty if it names none. */
+export function keptNotes(world: World, access: Access, owner: Owner): string[] {
+  const names = keptFor(world, access, owner);
+  if (names.length === 0) return [];
+  return [
+    `resources are kept for ${names.length === 1 ? 'the gang of job' : 'the gangs of the jobs'} ${names.join(', ')}`,
+  ];
+}
+
 function queuedGang({ name, role, priority }: Spec, entry: QueueEntry, position: number): api.QueuedGang {
   const amounts = (byName: QueueEntry['kept']): api.QueuedGangAmount[] =>
     Object.entries(byName).map(([resource, value]) => ({ name: resource, value }));

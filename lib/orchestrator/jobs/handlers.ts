@@ -6,10 +6,10 @@ import type { Caller, Handlers } from '../../net/index.js';
 import { inSlice, mapInSlices } from '../../offload/index.js';
 import type { JobsMethods } from '../../wire/index.js';
 import { commitWrites, type ApiParts } from '../api/handlers.js';
-import { listQueue } from '../api/queue.js';
+import { keptNotes, listQueue } from '../api/queue.js';
 import { checkRun } from '../api/rights.js';
 import type { Desired } from '../engine/core.js';
-import { splitOwner } from '../engine/records.js';
+import { ownerOf, splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobSpec } from '../../spec/index.js';
 import { markSucceeded, setPaused, startRun, stopRuns } from './commands.js';
@@ -47,7 +47,14 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
       return { jobs: jobs.flat(), index };
     },
 
-    getJob: async ({ name }, { access }) => (await read(access, name)).status(true),
+    async getJob({ name }, { access }) {
+      const status = (await read(access, name)).status(true);
+      const notes = keptNotes(view.world(), access, ownerOf('job', status.name));
+      return {
+        ...status,
+        explanation: [...status.explanation, ...notes.map((note) => `It waits because ${note}.`)],
+      };
+    },
 
     async listRuns({ name, limit, before }, { access }) {
       const job = await read(access, name);

@@ -32,6 +32,7 @@ export class Launcher {
     return {
       request: this.request(),
       isRetry: failures > 0,
+      queuedMs: run.startedMs === null ? (run.openedMs ?? run.dueMs) : undefined,
       grant: (grant) => {
         const lookups = this.inputs();
         const record = this.record(run, index, failures, grant);

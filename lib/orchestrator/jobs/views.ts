@@ -5,6 +5,7 @@ import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { isOneOff, withoutLaterDefaults, type JobSpec } from '../../spec/index.js';
 import { obstacleOf } from './dependencies.js';
+import { explainQueued } from './gang/queue-view.js';
 import { isGangRun, type Member } from './gang/state.js';
 import { explainGang, gangStatus, rankTask } from './gang/view.js';
 import { parentsOf } from './generations.js';
@@ -155,11 +156,12 @@ export class JobView {
     return 'idle';
   }
 
+  private waitingRecord(): WaitingRecord | undefined {
+    return this.world.record<WaitingRecord>(partKey(ownerOf('job', this.spec.name), WAITING_PART))?.value;
+  }
+
   private waitingReasons(): WaitingRecord['reasons'] {
-    return (
-      this.world.record<WaitingRecord>(partKey(ownerOf('job', this.spec.name), WAITING_PART))?.value
-        .reasons ?? []
-    );
+    return this.waitingRecord()?.reasons ?? [];
   }
 
   private explainRuns(active: readonly api.JobRun[]): string[] {
@@ -167,6 +169,7 @@ export class JobView {
       ({ reason, count }) =>
         `${count === 1 ? 'A task waits' : `${count} tasks wait`} for an agent: ${reason}.`,
     );
+    lines.push(...(this.waitingRecord()?.gangs ?? []).flatMap(explainQueued));
     const unstarted = active.find(({ state, started_ms }) => state === 'waiting' && started_ms === 0);
     const obstacle = unstarted && obstacleOf(this.world, this.spec);
     if (obstacle?.fails === false) lines.push(`Run ${unstarted!.number} waits for ${obstacle.message}.`);

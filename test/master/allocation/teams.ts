@@ -113,6 +113,7 @@ export function addAgent(
   name: string,
   resources: string | Resources,
   info: Pick<mesos.AgentInfo, 'attributes' | 'domain'> = {},
+  protocol: number = 1,
 ): AgentId {
   const at = world.masters.length;
   const agentId = name as AgentId;
@@ -120,7 +121,7 @@ export function addAgent(
   const result = world.commit({
     kind: 'agent-register',
     commandVersion: 2,
-    protocol: 1,
+    protocol,
     agentId,
     hostname,
     bootId: 'boot',

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { FULL_ACCESS } from '../../../lib/auth/index.js';
 import { SeededRandom, between, type AgentId, type TaskId } from '../../../lib/base/index.js';
 import { CoordinationService } from '../../../lib/coordination/index.js';
+import { quotaOf } from '../../../lib/master/index.js';
 import { planApply } from '../../../lib/orchestrator/api/apply.js';
 import type { WaitingRecord } from '../../../lib/orchestrator/engine/core.js';
-import { NAMESPACE, encodeRecord, splitOwner } from '../../../lib/orchestrator/engine/records.js';
+import { NAMESPACE, encodeRecord, splitOwner, type Kind } from '../../../lib/orchestrator/engine/records.js';
 import type { Mirror, TaskFacts } from '../../../lib/orchestrator/engine/world.js';
 import type { Spawned } from '../../../lib/orchestrator/host/thread.js';
 import { OrchestratorHost, OrchestratorView, ownerOf } from '../../../lib/orchestrator/index.js';
@@ -17,6 +18,13 @@ import {
   type StateEvent,
   type TaskState,
 } from '../../../lib/state/index.js';
+import {
+  PROTOCOL_OF_BARRIERS,
+  mesosCodecs,
+  preparedLabel,
+  rewriteCall,
+  type AgentRequest,
+} from '../../../lib/wire/index.js';
 import { addAgent } from '../../master/allocation/teams.js';
 import { World } from '../../master/world.js';
 import { quiet } from '../../support/quiet.js';
@@ -33,6 +41,10 @@ export class AllocatedCluster {
   readonly launches: Launched[] = [];
   /** How a task ends soon after its start; null if it runs on. */
   fate: (task: Launched) => 'FAILED' | 'FINISHED' | null = () => null;
+  /** How long after its launch, or its release, a task meets its fate. */
+  lastsMs: (task: Launched) => number = () => 50;
+  /** Starts each task that waits at the barrier. */
+  private readonly held: Map<string, () => void> = new Map();
   private readonly view: OrchestratorView;
   private readonly random: SeededRandom;
   private readonly sequences: Map<string, number> = new Map();
@@ -41,7 +53,7 @@ export class AllocatedCluster {
   constructor(agents: Readonly<Record<string, string>>, seed = 1) {
     this.world = new World({ seed });
     this.random = new SeededRandom(seed);
-    for (const [id, resources] of Object.entries(agents)) addAgent(this.world, id, resources);
+    for (const [id, resources] of Object.entries(agents)) this.addAgent(id, resources);
     const { group } = this.world;
     const [replica, master] = [group.member(1), this.world.master(1)];
     this.view = new OrchestratorView(replica, group.time);
@@ -51,7 +63,15 @@ export class AllocatedCluster {
       scheduler: master.scheduler,
       requests: master.requests,
       sessions: new CoordinationService(replica, this.random, master.liveness),
-      relay: { call: () => assert.fail('nothing here measures usage') } as never,
+      relay: {
+        call: ({ request }: AgentRequest, done: (answer: Uint8Array) => void) => {
+          assert.ok(request?.kind === 'rewrite', 'nothing here measures usage');
+          const { task_id: id } = rewriteCall.decode(request.value);
+          this.held.get(id)?.();
+          this.held.delete(id);
+          done(new Uint8Array(0));
+        },
+      } as never,
       timers: group.time,
       logger: { ...quiet, error: (fields, message) => assert.fail(`${message}: ${JSON.stringify(fields)}`) },
       spawn: (onFailure) => this.spawn(onFailure),
@@ -61,6 +81,20 @@ export class AllocatedCluster {
 
   get mirror(): Mirror {
     return this.view.world() as Mirror;
+  }
+
+  addAgent(
+    id: string,
+    resources: string,
+    attributes: Readonly<Record<string, string>> = {},
+    protocol: number = PROTOCOL_OF_BARRIERS,
+  ): void {
+    const texts = Object.entries(attributes).map(([name, value]) => ({
+      name,
+      type: 'TEXT' as const,
+      text: { value },
+    }));
+    addAgent(this.world, id, resources, { attributes: texts }, protocol);
   }
 
   /** In one commit. The command of each defaults to `work`. */
@@ -73,6 +107,7 @@ export class AllocatedCluster {
       nowMs: this.world.group.time.wallMs(),
       mastersBelow: () => null,
       hasSecret: () => false,
+      quotaLimit: (role: string, name: string) => quotaOf(this.world.machine, role)?.limits.get(name),
     };
     const specs = inputs.map((one) => ({ spec: parseSpec({ command: 'work', ...one }) }));
     const planned = planApply(situation, { specs, remove: [], prune: false, manager: '' });
@@ -103,8 +138,8 @@ export class AllocatedCluster {
     return this.launches.filter((one) => one.name === name).map(({ agentId }) => agentId);
   }
 
-  reasons(name: string): string[] {
-    const record = this.mirror.record<WaitingRecord>(`${ownerOf('service', name)}#waiting`);
+  reasons(name: string, kind: Kind = 'service'): string[] {
+    const record = this.mirror.record<WaitingRecord>(`${ownerOf(kind, name)}#waiting`);
     return record?.value.reasons.map(({ reason }) => reason) ?? [];
   }
 
@@ -137,17 +172,33 @@ export class AllocatedCluster {
       const task = { name: this.nameOf(taskId), agentId };
       const fate = this.fate(task);
       this.launches.push(task);
-      if (fate !== 'FAILED') report(20, TASK_STATE.RUNNING);
-      if (fate !== null) report(50, TASK_STATE[fate]);
+      const start = (): void => {
+        if (fate !== 'FAILED') report(20, TASK_STATE.RUNNING);
+        if (fate !== null) report(this.lastsMs(task), TASK_STATE[fate]);
+      };
+      if (this.mirror.claimOf(taskId)?.value.gang === undefined) return start();
+      this.held.set(taskId, start);
+      const labels = { labels: [preparedLabel({ sequence: 1 })] };
+      const status = mesosCodecs.taskStatus.encode({
+        task_id: { value: taskId },
+        state: 'TASK_STARTING',
+        labels,
+      });
+      time.after(10, () => this.report(agentId, taskId, TASK_STATE.STARTING, status));
     });
   }
 
-  private report(agentId: AgentId, taskId: TaskId, state: TaskState): void {
+  private report(
+    agentId: AgentId,
+    taskId: TaskId,
+    state: TaskState,
+    status: Uint8Array = new Uint8Array(0),
+  ): void {
     const { world } = this;
     const sequence = (this.sequences.get(taskId) ?? 0) + 1;
     this.sequences.set(taskId, sequence);
     const names = { frameworkId: ORCHESTRATOR_ID, taskId, agentId, attachment: world.attachment(agentId) };
-    const details = { reason: -1, message: '', status: new Uint8Array(0), source: 2, exit: null } as const;
+    const details = { reason: -1, message: '', status, source: 2, exit: null } as const;
     const update = { sequence, uuid: world.uuid(), state, timeMs: world.group.time.wallMs() };
     world.group
       .member(1)

@@ -45,6 +45,13 @@ export function describeRules({ request: { constraints = [] }, within }: Shape):
   return [...(within === undefined ? [] : [`within one ${within}`]), ...counting].join(', ');
 }
 
+/** Such as `cpus 2, mem 512 MB`. */
+export function describeAmounts(amounts: Readonly<Record<string, number>>): string {
+  return Object.entries(amounts)
+    .map(([name, value]) => `${name} ${value}${name === 'mem' || name === 'disk' ? ' MB' : ''}`)
+    .join(', ');
+}
+
 function reasonOf(facts: Facts): string {
   const { standing, keep } = facts;
   if (standing.kind === 'fits') return 'all members fit, and the allocator is asked for their resources';

@@ -14,7 +14,7 @@ export interface Prospect {
 }
 
 export interface Target {
-  /** Those that are free already come first. */
+  /** The site whose first slot is free soonest comes first. */
   readonly seats: Seats;
   /** When the last of the awaited tasks that have a time limit reaches it. */
   readonly knownMs: number;
