@@ -80,7 +80,8 @@ export class Planner {
   /** Null: the owner wants nothing. */
   stepped(owner: Owner, demand: Demand | null): void {
     // What was kept for its gangs may be free for others.
-    if (hasGangs(this.demands.get(owner))) this.isStirred = true;
+    if (hasGangs(this.demands.get(owner)) && (demand === null || !this.refused.has(owner)))
+      this.isStirred = true;
     if (demand !== null) {
       this.demands.set(owner, demand);
       if (!this.refused.has(owner)) this.renewed.add(owner);

@@ -1,11 +1,15 @@
 import { between, type ClusterId, type Random } from '../../../lib/base/index.js';
 import {
   AGENT_PROTOCOL,
+  agentReply,
+  agentRequest,
   hostReport,
+  rewriteCall,
   type AgentMessage,
   type api,
   type MasterMessage,
   type mesos,
+  type RelayedCall,
 } from '../../../lib/wire/index.js';
 import type { Events } from './events.js';
 import { HostState } from './host-state.js';
@@ -195,8 +199,26 @@ export class Agent extends HostState {
         return this.confirmed(this.tasks.get(message.taskId), message.sequence);
       case 'deleteVolume':
         return this.link?.send({ ...message, kind: 'volumeDeleted' });
+      case 'relayedCall':
+        return this.serve(message);
       default:
     }
+  }
+
+  /** Only the release of a held task is answered. */
+  private serve(call: RelayedCall): void {
+    const { request } = agentRequest.decode(call.body);
+    const rewrite = request.kind === 'rewrite' ? rewriteCall.decode(request.value) : null;
+    if (!rewrite?.release) return;
+    const isReleased = this.tasks.get(rewrite.task_id)?.letStart() === true;
+    this.link?.send({
+      ...call,
+      kind: 'relayedReply',
+      body: agentReply.encode({ response: null, output: null, session: null, busy: false }),
+      refused: isReleased
+        ? null
+        : { code: 'UNKNOWN_TASK', message: 'it is not prepared', outcomeUnknown: false },
+    });
   }
 
   private taskPorts(): TaskPorts {

@@ -1,5 +1,6 @@
 // From a seed to a scenario. Each seed has only some kinds of faults, so that rare states are not drowned by common ones.
 import { SeededRandom, between, chance, pick, type Random } from '../../../lib/base/index.js';
+import { drawGangs } from './draw-gangs.js';
 import { drawJobs, drawMigration } from './draw-jobs.js';
 import { ServiceDraw } from './draw-services.js';
 import type { Action, AgentPlan, Scenario, Step } from './scenario.js';
@@ -37,7 +38,27 @@ const FAULTS: readonly Fault[] = [
   ],
 ];
 
+/** Every fifth seed is about gangs. */
 export function drawScenario(seed: number): Scenario {
+  return seed % 5 === 4 ? drawGangScenario(seed) : drawServiceScenario(seed);
+}
+
+function drawGangScenario(seed: number): Scenario {
+  const random = new SeededRandom(seed);
+  const agents = drawAgents(random).map(({ old, ...agent }, i) => ({
+    ...agent,
+    cpus: Math.min(agent.cpus!, 4),
+    ...(old && i === 1 && { old }),
+  }));
+  const calmAt = between(random, 60, 130);
+  const steps = drawGangs(random, agents, calmAt);
+  const applied = steps.flatMap(([at, kind]) => (kind === 'apply' ? at : []));
+  const faults = drawFaults(random, agents, ['train'], applied, calmAt);
+  const neglected = chance(random, 0.2) ? [pick(random, agents).name] : [];
+  return arrange(random, { seed, agents, steps: [...steps, ...faults], calmAt, neglected });
+}
+
+function drawServiceScenario(seed: number): Scenario {
   const random = new SeededRandom(seed);
   const agents = drawAgents(random);
   const calmAt = between(random, 50, 130);
@@ -72,28 +93,43 @@ export function drawScenario(seed: number): Scenario {
     if (!hasty.includes(at)) service = pick(random, services);
     steps.push([at, ...service.change()]);
   }
+  steps.push(...drawFaults(random, agents, names, changes, calmAt));
+  const neglected = plot === 'host-lost' ? ['a1'] : chance(random, 0.3) ? [pick(random, agents).name] : [];
+  return arrange(random, { seed, agents, steps: [...steps, ...(jobs?.steps ?? [])], calmAt, neglected });
+}
+
+/** Many come close to one of the `changes`. */
+function drawFaults(
+  random: Random,
+  agents: readonly AgentPlan[],
+  names: readonly string[],
+  changes: readonly number[],
+  calmAt: number,
+): Step[] {
+  const steps: Step[] = [];
   const share = pick(random, [0, 0.15, 0.3, 0.3, 0.5, 0.7]);
   for (const fault of FAULTS.filter(() => chance(random, share))) {
     for (let left = between(random, 1, 3); left > 0; left--) {
       const at = chance(random, 0.4)
         ? Math.max(0.9, pick(random, [1, ...changes]) + pick(random, [-2, 0.01, 0.1, 1, 4]))
-        : second(1);
+        : between(random, 10, calmAt * 10) / 10;
       const [action, undo] = fault(random, pick(random, agents).name, pick(random, names));
       steps.push([at, ...action]);
       if (undo !== undefined) steps.push([at + undo[0], ...undo[1]]);
     }
   }
-  const neglected = plot === 'host-lost' ? ['a1'] : chance(random, 0.3) ? [pick(random, agents).name] : [];
+  return steps;
+}
+
+/** Puts the steps in order, and draws the time of a commit. */
+function arrange(random: Random, scenario: Scenario & { readonly calmAt: number }): Scenario {
   return {
-    seed,
+    ...scenario,
     commitMs: pick(random, [1, 5, 5, 30, 100]),
-    agents,
-    steps: [...steps, ...(jobs?.steps ?? [])]
-      .filter(([at]) => at < calmAt)
+    steps: scenario.steps
+      .filter(([at]) => at < scenario.calmAt)
       .map(([at, ...action]): Step => [Math.round(at * 100) / 100, ...action])
       .sort(([a], [b]) => a - b),
-    calmAt,
-    neglected,
   };
 }
 

@@ -51,6 +51,8 @@ export class Masters {
   /** How far the leader's clock is ahead, and when that last changed. */
   skewMs = 0;
   steppedMs = -Infinity;
+  /** How often the orchestrator has asked the allocator for resources. */
+  obtains = 0;
   private readonly time: Time;
   private readonly events: Events;
   private readonly random: Random;
@@ -126,7 +128,11 @@ export class Masters {
     const [down, up] = [this.pipe(thread), this.pipe(master)];
     const system = { clock: thread, timers: thread, random: this.random };
     thread.soon(() => {
-      const port: Pipe = { on: down.on, postMessage: (message) => thread.alive && up.postMessage(message) };
+      const postMessage = (message: unknown): unknown => {
+        if ((message as { method?: string }).method === 'obtain') this.obtains++;
+        return thread.alive && up.postMessage(message);
+      };
+      const port: Pipe = { on: down.on, postMessage };
       runOrchestrator(port, system, ORCHESTRATOR_ID).catch(onFailure);
     });
     return { on: up.on, postMessage: down.postMessage, terminate };

@@ -191,4 +191,28 @@ export const MUTANTS: readonly Mutant[] = [
     '!jobsDone(desired, status)',
     'false',
   ),
+  mutant(
+    'gangs',
+    'no-barrier',
+    'a rank starts while another still fetches its files',
+    `${JOBS}/gang/attempt`,
+    'sights.every(isPrepared)',
+    'sights.some(isPrepared)',
+  ),
+  mutant(
+    'gangs',
+    'ranks-left-running',
+    'the other ranks go on after one has failed',
+    `${JOBS}/gang/attempt`,
+    'this.effects.kills.push(task.id)',
+    'void 0',
+  ),
+  mutant(
+    'gang-queue',
+    'nothing-kept',
+    'small jobs take whatever comes free',
+    `${ENGINE}/gangs/queue`,
+    '>= RULES.keepers',
+    '>= 0',
+  ),
 ];

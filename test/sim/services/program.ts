@@ -1,5 +1,7 @@
 /** How a process behaves. A spec's `command` says it, such as `serve start=2 stop=5` or `work for=3 exit=1`. */
 export interface Program {
+  /** The longest that an agent takes to prepare a rank of a gang. */
+  readonly fetchMs: number;
   /** It answers requests and checks from then on. */
   readonly startMs: number;
   /** From SIGTERM to its exit. */
@@ -25,5 +27,5 @@ export function parseProgram(command: unknown): Program {
     verb === 'work'
       ? lifeMs < Infinity && exitCode === 0
       : startMs < Infinity && lifeMs === Infinity && flapMs === Infinity;
-  return { startMs, stopMs: ms('stop', 0), lifeMs, exitCode, flapMs, isGood };
+  return { fetchMs: ms('fetch', 0), startMs, stopMs: ms('stop', 0), lifeMs, exitCode, flapMs, isGood };
 }

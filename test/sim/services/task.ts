@@ -2,6 +2,8 @@ import type { FrameworkId, TaskId, TimerHandle } from '../../../lib/base/index.j
 import { restartWaitMs } from '../../../lib/agent/tasks/restarts.js';
 import {
   findRestartPolicy,
+  hasBarrier,
+  preparedLabel,
   restartReportLabels,
   type MasterMessage,
   type RestartPolicy,
@@ -52,6 +54,8 @@ export class Task {
   readonly updates: StatusUpdate[] = [];
   /** How many of them the masters have confirmed. */
   committed = 0;
+  /** When it began to wait for the other ranks of its gang. */
+  preparedMs = Infinity;
   killedMs = Infinity;
   endedMs = Infinity;
   /** It ended without being asked to, and not with status 0. */
@@ -106,9 +110,17 @@ export class Task {
         ? 'a URI could not be fetched'
         : null;
     this.after(SPAWN_MS, () => {
-      if (obstacle === null) this.spawn();
-      else this.end('TASK_FAILED', obstacle, { reason: 'REASON_CONTAINER_LAUNCH_FAILED' });
+      if (obstacle !== null) this.end('TASK_FAILED', obstacle, { reason: 'REASON_CONTAINER_LAUNCH_FAILED' });
+      else if (hasBarrier(this.launch.task) && this.agent.plan.old !== true) this.prepare();
+      else this.spawn();
     });
+  }
+
+  /** False unless it has been prepared. A repeat has no effect. */
+  letStart(): boolean {
+    if (this.preparedMs === Infinity || !this.isLive) return false;
+    if (this.processes.length === 0) this.spawn();
+    return true;
   }
 
   kill(graceMs: number | null): void {
@@ -133,6 +145,17 @@ export class Task {
     if (this.process !== null) this.exit('failed');
     this.end('TASK_FAILED', 'The host restarted; the task was lost with it', {
       reason: 'REASON_AGENT_RESTARTED',
+    });
+  }
+
+  /** Later ranks take longer, so that a start without the barrier shows. */
+  private prepare(): void {
+    const share = (Number(this.env['RANK']) + 1) / Number(this.env['WORLD_SIZE']);
+    this.after(this.program.fetchMs * share, () => {
+      this.preparedMs = this.ports.time.nowMs;
+      this.note(() => 'is prepared');
+      const labels = [preparedLabel({ sequence: this.updates.length + 1 })];
+      this.update('TASK_STARTING', 'Prepared', { labels: { labels } });
     });
   }
 

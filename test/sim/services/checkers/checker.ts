@@ -12,7 +12,9 @@ export type Rule =
   | 'progress'
   | 'generations'
   | 'truth'
-  | 'durations';
+  | 'durations'
+  | 'gangs'
+  | 'gang-queue';
 
 export abstract class Checker {
   protected abstract readonly rule: Rule;

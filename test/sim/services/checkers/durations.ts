@@ -2,7 +2,16 @@ import type { Observer } from '../events.js';
 import { AGENT_TIMEOUT_MS } from '../masters.js';
 import type { Task } from '../task.js';
 import { Checker, seconds } from './checker.js';
-import { earlierAttempts, failuresOf, isReplicated, jobOf, serviceOf, standing, wasSteady } from './facts.js';
+import {
+  earlierAttempts,
+  failuresOf,
+  isRank,
+  isReplicated,
+  jobOf,
+  serviceOf,
+  standing,
+  wasSteady,
+} from './facts.js';
 
 /** An agent is last heard up to a heartbeat before it is lost, and deadlines are looked at once a second. */
 const [EARLY_MS, LATE_MS] = [4_000, 4_000];
@@ -23,7 +32,7 @@ export class Durations extends Checker implements Observer {
     }
     for (const { spec } of this.cluster.releases.jobs())
       for (const task of this.cluster.tasksOf(spec.name))
-        if (task.failed && task.release!.untilMs === Infinity) this.checkRetried(task);
+        if (task.failed && task.release!.untilMs === Infinity && !isRank(task)) this.checkRetried(task);
   }
 
   launched(task: Task): void {
@@ -49,6 +58,8 @@ export class Durations extends Checker implements Observer {
     if (job !== null) {
       const isStopped =
         job.untilMs < Infinity ||
+        isRank(task) ||
+        releases.jobs().some(({ spec }) => spec.preempt && spec.priority > job.spec.priority) ||
         operator.stoppedRunsAt.some((atMs) => atMs > task.launchedMs - 5_000) ||
         task.agent.drainedMs > task.launchedMs;
       const limitMs = (job.spec.timeLimit ?? Infinity) * 1000;

@@ -14,6 +14,10 @@ export function jobOf({ release }: Task): Release<JobSpec> | null {
   return release?.spec.kind === 'job' ? (release as Release<JobSpec>) : null;
 }
 
+export function isRank(task: Task): boolean {
+  return jobOf(task)?.spec.gang !== undefined;
+}
+
 /** Most ticks find the state as it was. */
 let listing = { view: {}, revision: 0, services: new Map<string, ServiceView | null>() };
 

@@ -2,6 +2,8 @@ import type { Cluster } from '../cluster.js';
 import type { Observer } from '../events.js';
 import { Blame } from './blame.js';
 import { Durations } from './durations.js';
+import { GangQueue } from './gang-queue.js';
+import { Gangs } from './gangs.js';
 import { Generations } from './generations.js';
 import { LastGood } from './last-good.js';
 import { LocalFailure } from './local-failure.js';
@@ -24,6 +26,8 @@ const CHECKERS = [
   Generations,
   Truth,
   Durations,
+  Gangs,
+  GangQueue,
 ];
 
 export function checkersOf(cluster: Cluster): Observer[] {

@@ -1,7 +1,16 @@
 import type { Observer } from '../events.js';
 import type { Process, Task } from '../task.js';
 import { Checker, seconds } from './checker.js';
-import { earlierAttempts, failuresOf, isReplicated, jobOf, serviceOf, standing, wasSteady } from './facts.js';
+import {
+  earlierAttempts,
+  failuresOf,
+  isRank,
+  isReplicated,
+  jobOf,
+  serviceOf,
+  standing,
+  wasSteady,
+} from './facts.js';
 
 const RESTART_MS = 3_000;
 
@@ -11,7 +20,7 @@ export class LocalFailure extends Checker implements Observer {
 
   launched(task: Task): void {
     const job = jobOf(task);
-    if (job === null) return;
+    if (job === null || isRank(task)) return;
     const { capacity, nowMs, lagMs } = this.cluster;
     const failed = earlierAttempts(this.cluster, task).filter(
       (one) => one.agent === task.agent && one.failed && one.processes.length === 0,

@@ -3,6 +3,7 @@ import { desiredOf } from '../../../../lib/orchestrator/jobs/records.js';
 import type { JobSpec, ServiceSpec } from '../../../../lib/spec/index.js';
 import { matches } from '../capacity.js';
 import type { Observer, Open } from '../events.js';
+import { gangFits } from '../gang-room.js';
 import type { Leader } from '../leader.js';
 import type { Release } from '../release.js';
 import type { Task } from '../task.js';
@@ -82,7 +83,9 @@ export class Progress extends Checker implements Observer {
     if (desired === null) return undefined;
     if (deleted === true) return `${spec.name} has not been removed`;
     const { active, next_run_ms: nextMs } = new JobView(view.world(), desired).status(false);
-    const hasRoom = this.cluster.capacity.takers(spec, this.cluster.nowMs).length > 0;
+    const hasRoom = spec.gang
+      ? gangFits(this.cluster, spec)
+      : this.cluster.capacity.takers(spec, this.cluster.nowMs).length > 0;
     if (active.length > 0 && hasRoom)
       return `run ${active[0]!.number} of ${spec.name} is ${active[0]!.state}`;
     const dueInMs = nextMs - this.cluster.time.wallMs;

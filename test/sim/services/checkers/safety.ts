@@ -2,7 +2,7 @@ import { requiredJobs } from '../../../../lib/spec/index.js';
 import type { Observer } from '../events.js';
 import type { Process, Task } from '../task.js';
 import { Checker } from './checker.js';
-import { earlierAttempts, jobOf } from './facts.js';
+import { earlierAttempts, isRank, jobOf } from './facts.js';
 
 /** Nothing runs twice, and nothing is given out twice. */
 export class Safety extends Checker implements Observer {
@@ -63,7 +63,7 @@ export class Safety extends Checker implements Observer {
         (jobOf(task) !== null || rival.release!.createdMs !== task.release.createdMs);
       this.expect(wasGivenUp || rival.process === null, () => `${task.id} started while ${rival.id} runs`);
       this.expect(
-        wasGivenUp || rival.processes.at(-1)?.ending !== 'finished' || jobOf(task) === null,
+        wasGivenUp || rival.processes.at(-1)?.ending !== 'finished' || jobOf(task) === null || isRank(task),
         () => `${task.id} repeats the work of ${rival.id}`,
       );
     }

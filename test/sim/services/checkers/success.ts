@@ -3,7 +3,7 @@ import type { ServiceSpec } from '../../../../lib/spec/index.js';
 import type { Answer, Observer, Open } from '../events.js';
 import type { Release } from '../release.js';
 import { Checker, seconds } from './checker.js';
-import { isChecked, longestUpMs } from './facts.js';
+import { isChecked, jobOf, longestUpMs } from './facts.js';
 
 /** How long a new version's instance must stay up before its deployment counts it. */
 export function trialMs(spec: ServiceSpec): number {
@@ -24,8 +24,11 @@ export class Success extends Checker implements Observer {
           ({ env, processes }) => env['TEPUI_JOB_RUN'] === String(run) && processes[0]?.ending === 'finished',
         );
       const { size } = new Set(finished.map(({ env }) => env['TEPUI_JOB_INDEX']));
+      const hasLeadFinished = finished.some(
+        (one) => jobOf(one)!.spec.gang?.until === 'rankZero' && one.env['RANK'] === '0',
+      );
       return this.expect(
-        size === desired && size > 0,
+        (size === desired && size > 0) || hasLeadFinished,
         () => `${command} says that run ${run} of ${name} succeeded, but ${size} tasks have finished`,
       );
     }
