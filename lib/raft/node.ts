@@ -3,6 +3,7 @@ import { advanceCommit } from './commit.js';
 import { checkConfig, type RaftConfig } from './config.js';
 import { Core, peerOf } from './core.js';
 import { doubtAnswers, forgetLeader, hintLeaderGone, renewTerm, tickElection } from './election.js';
+import { idleTicks } from './idle.js';
 import { quorumActiveWithin, tickLeader } from './leader-clock.js';
 import { leaseAge } from './lease.js';
 import type { Progress } from './progress.js';
@@ -74,6 +75,11 @@ export class RaftNode {
     this.core.now++;
     if (this.core.state.role === 'leader') tickLeader(this.core, this.core.state);
     else tickElection(this.core);
+  }
+
+  /** How many of the next ticks would have no effect but to count. The host may give them late, before its next input. */
+  idleTicks(): number {
+    return idleTicks(this.core);
   }
 
   /** Appends one entry for each of `datas`, in order, or none. The result has the first one's index. */

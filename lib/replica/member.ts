@@ -151,7 +151,11 @@ export class Member implements Replica {
       led: () => (this.leadership().kind === 'leading' ? (this.running()?.present ?? null) : null),
       set: (leaseMs) => this.setLease(leaseMs),
     });
-    this.ticker = new Ticker(options.timers, options.limits.tickMs, () => this.tick());
+    this.ticker = new Ticker(options.timers, options.clock, options.limits.tickMs, {
+      tick: () => this.tick(),
+      idleTicks: () => this.running()?.idleTicks() ?? 0,
+      count: () => this.running()?.countTick(),
+    });
   }
 
   get laneLoad(): number {
@@ -341,7 +345,7 @@ export class Member implements Replica {
   /** `founded`: the group was formed just now, so nobody can have acknowledged anything yet. */
   private run(founded: boolean): void {
     if (this.ended) return;
-    const running = new RunningMember(this.options, this.transport, this.roster, {
+    const running = new RunningMember(this.options, this.transport, this.roster, this.ticker, {
       event: (event) => {
         for (const one of this.listeners) one.changed?.(event);
       },

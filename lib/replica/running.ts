@@ -35,6 +35,7 @@ import { Reads } from './reads/reads.js';
 import type { Roster } from './peers/roster.js';
 import { Standing } from './startup/standing.js';
 import { StateInForce } from './apply/state-in-force.js';
+import type { Ticker } from './loop/ticker.js';
 import { Turn } from './loop/turn.js';
 import type { Interruptions, LeadershipView, LeaseStatus, PresentConfiguration } from './types.js';
 
@@ -60,12 +61,15 @@ export interface RunningHooks {
 
 /** Election timeouts without a leader, after which a member stands although its state is not written. */
 const STAND_BACK_TIMEOUTS = 5;
+/** Ticks without a new entry, after which the ticker may sleep. */
+const TICKS_BEFORE_SLEEP = 10;
 
 /** A member of a formed group: the parts of it, wired together, and what others ask of them. */
 export class RunningMember {
   private readonly options: ReplicaOptions;
   private readonly transport: Transport;
   private readonly roster: Roster;
+  private readonly ticker: Ticker;
   private readonly hooks: RunningHooks;
   private readonly log: RaftLog;
   private readonly raft: RaftNode;
@@ -84,16 +88,25 @@ export class RunningMember {
   private readonly condition: Condition;
   private readonly turn: Turn;
   private wasStuck = false;
+  /** The applied index at the last tick, and for how many ticks it has been the same. */
+  private readonly unchanged = { index: 0, ticks: 0 };
   readonly reads: Reads;
   readonly boots: Boots;
   readonly peers: PeerKnowledge;
 
-  constructor(options: ReplicaOptions, transport: Transport, roster: Roster, hooks: RunningHooks) {
+  constructor(
+    options: ReplicaOptions,
+    transport: Transport,
+    roster: Roster,
+    ticker: Ticker,
+    hooks: RunningHooks,
+  ) {
     const { disk, limits, clock, timers, logger } = options;
     const log = must(disk.log, 'a running member needs a data directory that belongs to a cluster');
     this.options = options;
     this.transport = transport;
     this.roster = roster;
+    this.ticker = ticker;
     this.hooks = hooks;
     this.log = log;
     const nowMs = () => clock.monotonicMs();
@@ -101,7 +114,7 @@ export class RunningMember {
     this.boots = new Boots(log, hooks.fatal);
     this.raft = makeConsensus(options, log);
     const { raft, boots, node } = this;
-    this.gaps = new LoopGaps(nowMs, electionMs(limits) / 2, (gapMs) => this.paused(gapMs));
+    this.gaps = new LoopGaps(nowMs, electionMs(limits) / 2, (gapMs, stallMs) => this.paused(gapMs, stallMs));
     this.lease = new Lease(raft, nowMs);
     this.standing = this.makeStanding(nowMs);
     const persister = new Persister({
@@ -133,6 +146,7 @@ export class RunningMember {
       clock,
       raft,
       gaps,
+      ticker,
       tracker,
       outgoing,
       peers,
@@ -260,6 +274,9 @@ export class RunningMember {
   }
 
   tick(): void {
+    const { unchanged, appliedIndex } = this;
+    unchanged.ticks = unchanged.index === appliedIndex ? unchanged.ticks + 1 : 0;
+    unchanged.index = appliedIndex;
     this.gaps.look();
     this.traffic.tick();
     this.reads.tick();
@@ -273,7 +290,23 @@ export class RunningMember {
     if (this.raft.hasReady() || this.traffic.busy || this.reads.busy || this.state.busy) this.schedule();
   }
 
+  /** How many of the next ticks may be slept through. A read is answered or repeated without them. */
+  idleTicks(): number {
+    const { unchanged, standing } = this;
+    if (unchanged.ticks < TICKS_BEFORE_SLEEP || unchanged.index !== this.appliedIndex) return 0;
+    if (!standing.open || standing.recovering || this.traffic.busy || this.state.busy) return 0;
+    return this.raft.idleTicks();
+  }
+
+  /** A tick that was slept through. */
+  countTick(): void {
+    this.gaps.slept(this.options.limits.tickMs);
+    this.lease.ticked();
+    this.raft.tick();
+  }
+
   peerUp(hello: PeerHello, formerBoot: number | null): void {
+    this.ticker.catchUp();
     this.peers.meet(hello);
     this.leaderStream.up(hello, formerBoot);
     // What was on its way is lost.
@@ -283,10 +316,12 @@ export class RunningMember {
   }
 
   peerDown(member: MemberId, down: PeerDown): void {
+    this.ticker.catchUp();
     if (this.leaderStream.down(member, down)) this.schedule();
   }
 
   frame(from: PeerHello, frame: Frame): void {
+    this.ticker.catchUp();
     this.gaps.look();
     this.peers.meet(from);
     if (frame.kind === 'raft') this.standing.addressed();
@@ -306,6 +341,7 @@ export class RunningMember {
 
   /** A long message is coming in. Its sender is told: heartbeats that wait behind it cannot be answered. */
   arriving(from: PeerHello): void {
+    this.ticker.catchUp();
     if (!this.standing.open) return;
     this.traffic.heard(from.nodeId);
     this.raft.arrivingFrom(from.nodeId);
@@ -335,6 +371,7 @@ export class RunningMember {
   }
 
   quorumHeardWithin(ms: number): boolean {
+    this.ticker.catchUp();
     this.gaps.look();
     // Ticks come late where the process is starved: counted in them alone, a timeout would be as long as several.
     const ticks = Math.min(Math.ceil(ms / this.options.limits.tickMs), this.lease.ticksWithin(ms));
@@ -342,14 +379,15 @@ export class RunningMember {
   }
 
   transfer(to: NodeId): boolean {
+    this.ticker.catchUp();
     const started = this.raft.transferLeadership(to) === 'started';
     this.schedule();
     return started;
   }
 
   /** A pause this long may have cost the leadership without anybody here noticing. */
-  private paused(gapMs: number): void {
-    this.options.logger.warn({ gapMs: Math.round(gapMs) }, 'the event loop stalled');
+  private paused(gapMs: number, stallMs: number | null): void {
+    if (stallMs !== null) this.options.logger.warn({ gapMs: Math.round(stallMs) }, 'the event loop stalled');
     this.raft.stalled(gapMs / this.options.limits.tickMs);
   }
 

@@ -83,6 +83,7 @@ class ProcessClock implements Clock {
 
 /** Timers of one process: none fires once it is dead, and while it is stopped they wait. */
 class ProcessTimers implements Timers {
+  fired = 0;
   private readonly time: VirtualTime;
   private readonly uncaught: (error: unknown) => void;
   alive = true;
@@ -97,7 +98,9 @@ class ProcessTimers implements Timers {
   after(delayMs: number, callback: () => void): TimerHandle {
     let cancelled = false;
     const fire = (): void => {
-      if (!cancelled) this.run(callback);
+      if (cancelled) return;
+      if (delayMs > 0) this.fired++;
+      this.run(callback);
     };
     const handle = this.time.after(delayMs, () => this.whenGoing(fire));
     return {

@@ -11,6 +11,7 @@ import type { PeerKnowledge } from '../peers/peer-knowledge.js';
 import type { Persister } from './persist.js';
 import type { Reads } from '../reads/reads.js';
 import { Rounds } from './rounds.js';
+import type { Ticker } from './ticker.js';
 import type { Standing } from '../startup/standing.js';
 import type { StateInForce } from '../apply/state-in-force.js';
 
@@ -20,6 +21,7 @@ export interface TurnParts {
   readonly commitTiming: Timing | undefined;
   readonly raft: RaftNode;
   readonly gaps: LoopGaps;
+  readonly ticker: Ticker;
   readonly tracker: LeadershipTracker;
   readonly outgoing: Outgoing;
   readonly peers: PeerKnowledge;
@@ -110,7 +112,8 @@ export class Turn {
 
   private run(): void {
     if (this.ended) return;
-    const { gaps, raft, state, traffic, reads, levels } = this.parts;
+    const { gaps, ticker, raft, state, traffic, reads, levels } = this.parts;
+    ticker.catchUp();
     gaps.look();
     levels.turn();
     if (state.turn()) {
@@ -127,6 +130,7 @@ export class Turn {
     this.heldNews.watch();
     this.leave();
     if (state.busy) this.schedule();
+    ticker.review();
   }
 
   private leave(): void {

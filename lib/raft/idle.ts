@@ -1,0 +1,25 @@
+import type { Core, Leader } from './core.js';
+import { quorumActiveWithin } from './leader-clock.js';
+
+/** How many of the next ticks would only advance the clock, if no input comes. Less than a heartbeat interval. */
+export function idleTicks(core: Core): number {
+  const { state, config } = core;
+  if (core.outstanding !== null || core.takeover !== null) return 0;
+  if (state.role === 'leader') {
+    if (!isSettled(core, state)) return 0;
+    return Math.max(0, state.lastHeartbeatTick + config.heartbeatTicks - core.now - 1);
+  }
+  if (state.role !== 'follower' || state.leader === null) return 0;
+  return Math.max(0, Math.min(config.heartbeatTicks, core.electionTimeout - core.electionElapsed) - 1);
+}
+
+/** Every peer has the whole log, and the quorum cannot be lost before the next heartbeat. */
+function isSettled(core: Core, leader: Leader): boolean {
+  const { electionTicks, heartbeatTicks } = core.config;
+  const { lastIndex } = core.log;
+  return (
+    leader.transfer === null &&
+    leader.peers.every((peer) => peer.match === lastIndex && peer.state.kind !== 'snapshot') &&
+    quorumActiveWithin(core, leader, electionTicks - heartbeatTicks)
+  );
+}
