@@ -57,7 +57,7 @@ export { PathTrie } from './path-trie.js';
 export type { Clock, Logger, Random, TimerHandle, Timers, Timing } from './ports.js';
 export { BoundedQueue } from './queue.js';
 export { SeededRandom, below, between, chance, pick, randomHex } from './random.js';
-export { repeat } from './repeat.js';
+export { afterAbout, repeat } from './repeat.js';
 export { SlidingList } from './sliding-list.js';
 export type { SnapshotChunk } from './snapshot-chunk.js';
 export { placeOf, type RecordPlace } from './record-place.js';

@@ -22,6 +22,8 @@ export interface TimerHandle {
 export interface Timers {
   /** Calls `callback` once, `delayMs` or more from now. */
   after(delayMs: number, callback: () => void): TimerHandle;
+  /** Like `after`, but up to 50 ms early or late, so that periodic checks share one wake-up. Without it there is only `after`. */
+  around?(delayMs: number, callback: () => void): TimerHandle;
   /** Calls `callback` as soon as the current burst of I/O events has been handled. */
   soon(callback: () => void): void;
   /** Calls `callback` as soon as the present event has been handled, before others. Without it there is only `soon`. */

@@ -25,7 +25,7 @@ export function processFamilies(): Family[] {
   });
 }
 
-const LOOP_SAMPLE_MS = 250;
+const LOOP_SAMPLE_MS = 500;
 
 /** Measures how late a timer fires, from now until the process exits. */
 export function sampleLoopDelay(): Histogram {

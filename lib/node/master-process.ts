@@ -1,4 +1,4 @@
-import { TepuiError, type MemberId } from '../base/index.js';
+import { TepuiError, repeat, type MemberId } from '../base/index.js';
 import {
   GrpcDoor,
   HttpDoor,
@@ -71,8 +71,8 @@ const PRIVATE = 0o700;
 const STOP_LIMIT_MS = 3_000;
 
 function every(ms: number, callback: () => void): () => void {
-  const timer = setInterval(callback, ms);
-  return () => clearInterval(timer);
+  const timer = repeat(SYSTEM.timers, ms, callback);
+  return () => timer.cancel();
 }
 
 const LISTENERS = ['grpc', 'peer', 'zookeeper', 'http'] as const;
@@ -295,7 +295,9 @@ class MasterProcess {
       this.stops.push(() => http.stop());
     }
     if (config.listen.dns !== undefined)
-      this.stops.push(await names.listen({ ...config.dns, listen: config.listen.dns, logger }));
+      this.stops.push(
+        await names.listen({ ...config.dns, listen: config.listen.dns, logger }, SYSTEM.timers),
+      );
     this.watchCertificates(this.secrets.grpcTls, [door]);
     this.watchCertificates(this.secrets.tls, [http, this.transport, this.keys]);
     this.watchCertificates(this.secrets.zookeeperTls, [zookeeper]);

@@ -27,6 +27,8 @@ function invert(): (FrameKind | undefined)[] {
 
 /** Signs of life that wait in a stream whose reader is stopped: more would only fill memory. */
 const MAX_QUEUED = 8;
+/** Signs of life within the silence after which a dialling member gives up. */
+const SIGNS_PER_SILENCE = 5;
 
 /** The streams that other members dialled: one per member, the newest. */
 export class Acceptor {
@@ -34,6 +36,7 @@ export class Acceptor {
   private readonly accepted: Map<MemberId, Accepted> = new Map();
   /** Streams on which nothing was said yet, by when they came. */
   private readonly silent: Map<PeerStream, number> = new Map();
+  private signedMs = -Infinity;
 
   constructor(env: Environment) {
     this.env = env;
@@ -58,14 +61,17 @@ export class Acceptor {
     });
   }
 
-  /** Shows every dialling member a sign of life, and lets go of those that have been silent for long. */
+  /** Shows every dialling member a sign of life now and then, and lets go of those that have been silent for long. */
   pulse(nowMs: number): void {
+    const { silenceMs, pulseMs } = this.env.timings;
+    const signs = nowMs - this.signedMs > silenceMs / SIGNS_PER_SILENCE - pulseMs / 2;
+    if (signs) this.signedMs = nowMs;
     for (const [stream, cameMs] of this.silent) if (nowMs - cameMs > this.env.timings.idleMs) stream.end();
     for (const accepted of this.accepted.values()) {
       this.noteProgress(accepted, nowMs);
       const { stream, heardMs } = accepted;
       if (nowMs - heardMs > this.env.timings.idleMs) stream.end();
-      else if (stream.queued < MAX_QUEUED) stream.write({ kind: 'alive', value: true });
+      else if (signs && stream.queued < MAX_QUEUED) stream.write({ kind: 'alive', value: true });
     }
   }
 

@@ -1,4 +1,10 @@
-import { TepuiError, type MemberId, type SnapshotChunk, type TimerHandle } from '../base/index.js';
+import {
+  TepuiError,
+  afterAbout,
+  type MemberId,
+  type SnapshotChunk,
+  type TimerHandle,
+} from '../base/index.js';
 import { parseAddress } from '../net/index.js';
 import { Acceptor } from './acceptor.js';
 import { Dialer } from './dialer.js';
@@ -179,7 +185,7 @@ export class PeerTransport implements Transport {
   private schedulePulse(): void {
     const { clock, timers, timings } = this.env;
     const dueMs = clock.monotonicMs() + timings.pulseMs;
-    this.pulseTimer = timers.after(timings.pulseMs, () => {
+    this.pulseTimer = afterAbout(timers, timings.pulseMs, () => {
       const nowMs = clock.monotonicMs();
       this.acceptor.pulse(nowMs);
       if (nowMs - dueMs < timings.pulseMs) for (const dialer of this.dialers.values()) dialer.pulse(nowMs);

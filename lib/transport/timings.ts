@@ -18,7 +18,7 @@ export interface TransportTimings {
   readonly backoff: BackoffOptions;
   /** Between attempts at a peer that answered and does not want us. */
   readonly rejectedRetryMs: number;
-  /** How often each side shows the other a sign of life, and looks for one. */
+  /** How often each side looks for a sign of life. */
   readonly pulseMs: number;
   /** Nothing heard for so long on a stream we dialled: it is closed and dialled anew. */
   readonly silenceMs: number;

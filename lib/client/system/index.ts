@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 // The global of that name is behind a getter.
 import { performance, type PerformanceNodeTiming } from 'node:perf_hooks';
 import type { Clock, Random, Timers } from '../../base/index.js';
+import { around } from './shared-timers.js';
 
 const POOL_BYTES = 4096;
 const RESOLVED = Promise.resolve();
@@ -30,6 +31,7 @@ export const SYSTEM: World = {
       const timer = setTimeout(callback, Math.min(delayMs, LONGEST_TIMER_MS));
       return { cancel: () => clearTimeout(timer) };
     },
+    around: (delayMs, callback) => around(Math.min(delayMs, LONGEST_TIMER_MS - 1000), callback),
     soon: (callback) => {
       setImmediate(callback);
     },

@@ -1,7 +1,7 @@
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, repeat, type Timers } from '../../base/index.js';
 import { currentState, type Replica } from '../../replica/index.js';
 
-const CHECK_MS = 250;
+const CHECK_MS = 200;
 /** Clients ask another server after a second or two anyway. */
 const READ_LIMIT_MS = 1000;
 
@@ -24,11 +24,11 @@ export class Freshness {
   }
 
   /** Keeps `ageMs` true until the result is called. */
-  start(): () => void {
-    const timer = setInterval(() => this.check(), CHECK_MS).unref();
+  start(timers: Timers): () => void {
+    const timer = repeat(timers, CHECK_MS, () => this.check());
     const unlisten = this.replica.listen({ reset: () => (this.confirmedTerm = null) });
     return () => {
-      clearInterval(timer);
+      timer.cancel();
       unlisten();
     };
   }

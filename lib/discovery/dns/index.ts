@@ -1,4 +1,4 @@
-import { TepuiError, type AgentId, type Logger } from '../../base/index.js';
+import { TepuiError, type AgentId, type Logger, type Timers } from '../../base/index.js';
 import { listenForDns, type Endpoint } from '../../dns/index.js';
 import type { Replica } from '../../replica/index.js';
 import { NAME_RECORDS, type NamesQuestion } from '../../wire/index.js';
@@ -36,12 +36,12 @@ export class NameService {
   }
 
   /** Serves DNS until the result is called. Rejects with PORT_IN_USE or CONFIG. */
-  async listen({ maxStaleSeconds, ...options }: DnsOptions): Promise<() => void> {
+  async listen({ maxStaleSeconds, ...options }: DnsOptions, timers: Timers): Promise<() => void> {
     const lookup = async (name: string): Promise<readonly Endpoint[] | null> => {
       const found = this.freshness.ageMs > maxStaleSeconds * 1000 ? null : await this.lookup(name);
       return found ?? this.lookupCurrent(name);
     };
-    const stops = [await listenForDns({ ...options, lookup }), this.freshness.start()];
+    const stops = [await listenForDns({ ...options, lookup }), this.freshness.start(timers)];
     return () => stops.forEach((stop) => stop());
   }
 

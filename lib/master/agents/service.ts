@@ -1,4 +1,5 @@
 import {
+  afterAbout,
   type AgentId,
   type ClusterId,
   type ErrorCode,
@@ -402,7 +403,9 @@ export class AgentService {
 
   private beat(): void {
     const { heartbeatMs } = this.limits;
-    this.timer = this.context.timers.after(heartbeatMs / HEARTBEAT_PARTS, () => this.beat());
+    // With fewer streams than parts, most parts would be empty.
+    const parts = this.all.size < HEARTBEAT_PARTS ? HEARTBEAT_PARTS / 2 : HEARTBEAT_PARTS;
+    this.timer = afterAbout(this.context.timers, heartbeatMs / parts, () => this.beat());
     const now = this.context.clock.monotonicMs();
     // What was not acknowledged of agents that have gone says nothing about those who come.
     if (this.attached.size === 0) this.silence.clear();

@@ -20,7 +20,7 @@ export interface ServerListLimits {
   readonly retryMs: number;
 }
 
-export const SERVER_LIST_LIMITS: ServerListLimits = { lookMs: 50, retryMs: 1_000 };
+export const SERVER_LIST_LIMITS: ServerListLimits = { lookMs: 200, retryMs: 1_000 };
 
 /**
  * Keeps `/zookeeper/config` true: the members by the configuration that is in force for good, with the addresses that
@@ -33,6 +33,8 @@ export class ServerList implements LeaderLoop {
   private term: number | null = null;
   private inFlight = false;
   private notBeforeMs = 0;
+  /** The revision and members for which the node was last found to be true. */
+  private trueFor: string | null = null;
 
   constructor(context: MasterContext, limits: ServerListLimits) {
     this.context = context;
@@ -42,6 +44,7 @@ export class ServerList implements LeaderLoop {
   start(term: number): void {
     this.term = term;
     this.inFlight = false;
+    this.trueFor = null;
     this.notBeforeMs = 0;
     this.timer = repeat(this.context.timers, this.limits.lookMs, () => this.look());
   }
@@ -57,7 +60,11 @@ export class ServerList implements LeaderLoop {
     if (this.inFlight || clock.monotonicMs() < this.notBeforeMs) return;
     if (replica.machine.cluster.members().every(({ doors }) => doors.zookeeper === '')) return;
     const { group } = replica.status();
-    const command = group === null ? null : missing(replica.machine, group);
+    if (group === null) return;
+    const inputs = `${replica.machine.revision} ${JSON.stringify(group)}`;
+    if (inputs === this.trueFor) return;
+    const command = missing(replica.machine, group);
+    this.trueFor = command === null ? inputs : null;
     if (command === null) return;
     const { term } = this;
     this.inFlight = true;

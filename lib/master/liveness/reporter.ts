@@ -1,4 +1,11 @@
-import type { AgentId, FrameworkId, SessionId, TimerHandle, Timers } from '../../base/index.js';
+import {
+  afterAbout,
+  type AgentId,
+  type FrameworkId,
+  type SessionId,
+  type TimerHandle,
+  type Timers,
+} from '../../base/index.js';
 import { encodeReport } from './report-codec.js';
 import type { LivenessLimits, LivenessReporter, LivenessSink } from './types.js';
 
@@ -25,7 +32,7 @@ export class BatchingReporter implements LivenessReporter {
   }
 
   start(): void {
-    this.timer ??= this.host.timers.after(this.host.limits.reportMs, () => this.report());
+    this.timer ??= afterAbout(this.host.timers, this.host.limits.reportMs, () => this.report());
   }
 
   stop(): void {

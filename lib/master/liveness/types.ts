@@ -56,10 +56,10 @@ export const LIVENESS_LIMITS: LivenessLimits = {
   reportMs: 300,
   agentTimeoutMs: 15_000,
   frameworkTimeoutMs: 15_000,
-  sweepMs: 50,
+  sweepMs: 100,
   pauseMs: 200,
   retryMs: 500,
   expiriesInFlight: 1_000,
-  sessionsPerSweep: 100,
+  sessionsPerSweep: 200,
   ephemeralsInFlight: 5_000,
 };

@@ -6,7 +6,7 @@ import { nextWrite, readEntries } from './entries.js';
 import { mesosMasterInfo, schedulerMasters } from './masters.js';
 
 /** How soon a master that connects or disconnects is published or withdrawn. A new leader does not wait for this. */
-const CHECK_MS = 250;
+const CHECK_MS = 500;
 const RETRY_MS = 1_000;
 
 /**
