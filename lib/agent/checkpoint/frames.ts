@@ -1,4 +1,4 @@
-import { crc32c, utf8Encode } from '../../base/index.js';
+import { crc32c } from '../../base/index.js';
 
 /**
  * The file of a record log:
@@ -12,7 +12,7 @@ export const FRAME_HEAD_BYTES = 8;
 const ARRAY_BEGINS = 0x5b;
 
 export function encodeFrame(records: readonly unknown[]): Uint8Array {
-  const payload = utf8Encode(JSON.stringify(records));
+  const payload = Buffer.from(JSON.stringify(records));
   const frame = Buffer.alloc(FRAME_HEAD_BYTES + payload.length);
   frame.writeUInt32LE(payload.length, 0);
   frame.writeUInt32LE(crc32c(payload), 4);

@@ -31,7 +31,13 @@ export function removeLink(root: string, relative: string): void {
 
 /** Removes a file or a link, if there is one. Throws for a directory. */
 export function removeFile(root: string, relative: string): void {
-  ifPresent(root, relative, (file) => fs.unlinkSync(file));
+  ifPresent(root, relative, unlinkIfPresent);
+}
+
+/** Looks first, since the file is usually missing and an exception costs more than the look. */
+function unlinkIfPresent(file: Buffer): void {
+  if (fs.lstatSync(file, { throwIfNoEntry: false }) !== undefined)
+    succeeds(() => fs.unlinkSync(file), 'ENOENT');
 }
 
 /** Makes what is missing of a path, as directories of `owner`. Its last part may be a file that is there. */
@@ -43,10 +49,10 @@ export function makeDirectories(root: string, relative: string, owner: Owner): v
 
 /** Opens a new file for appending. A file of that name is never reused: it could be a hard link to one of root's. */
 export function createFile(root: string, name: string, owner?: Owner): number {
-  removeFile(root, name);
-  const fd = atEntry(root, name, undefined, (file) =>
-    fs.openSync(file, O_WRONLY | O_APPEND | O_CREAT | O_EXCL, 0o644),
-  );
+  const fd = atEntry(root, name, undefined, (file) => {
+    unlinkIfPresent(file);
+    return fs.openSync(file, O_WRONLY | O_APPEND | O_CREAT | O_EXCL, 0o644);
+  });
   try {
     if (owner !== undefined) fs.fchownSync(fd, owner.uid, owner.gid);
     return fd;

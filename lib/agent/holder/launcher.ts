@@ -18,9 +18,9 @@ export type LaunchHolder = (onExit: (code: number | null, signal: string | null)
 
 /**
  * A task takes the holder about 10 KiB; the limit only keeps a defect from taking the machine. A small nursery
- * and a single worker thread keep the process itself small.
+ * and a single worker thread keep the process itself small. Its time goes to system calls, which optimised code does not speed up.
  */
-const NODE_FLAGS = ['--max-old-space-size=128', '--max-semi-space-size=1', '--v8-pool-size=1'];
+const NODE_FLAGS = ['--max-old-space-size=128', '--max-semi-space-size=1', '--v8-pool-size=1', '--no-opt'];
 
 /** The holder is detached: a session of its own, so that it outlives the agent and signals to its terminal. */
 export function holderLauncher(options: LauncherOptions): LaunchHolder {

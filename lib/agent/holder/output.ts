@@ -30,6 +30,8 @@ const POLLERR = 8;
 /** The most that a task can make a pipe hold, unless it is root. */
 const PIPE_BYTES = 1 << 20;
 
+/** One for all pipes: a new one for each made V8 collect the whole heap every few tasks. */
+const rest = Buffer.allocUnsafe(PIPE_BYTES);
 /** By the path of each pipe: copies what is left in it, and closes it. */
 const finishers = new Map<string, () => void>();
 
@@ -124,8 +126,8 @@ function copy(pipe: string, file: RotatingFile): void {
   });
 }
 
+/** Valid until the next call. */
 function readRest(fd: number): Buffer {
-  const rest = Buffer.allocUnsafe(PIPE_BYTES);
   try {
     return rest.subarray(0, fs.readSync(fd, rest));
   } catch {

@@ -30,8 +30,8 @@ export function findTool(
 
 function isProgram(file: string): boolean {
   try {
-    const stats = fs.statSync(file);
-    return stats.isFile() && (stats.mode & 0o111) !== 0;
+    const stats = fs.statSync(file, { throwIfNoEntry: false });
+    return stats?.isFile() === true && (stats.mode & 0o111) !== 0;
   } catch {
     return false;
   }

@@ -31,8 +31,11 @@ export function writeControl(cgroup: string, file: string, value: string): void 
 
 /** Undefined if the cgroup is gone or has no such file. */
 export function readControl(cgroup: string, file: string): string | undefined {
+  const control = path.join(cgroup, file);
+  // Callers try the names of both versions, and an exception costs ten times as much as this look.
+  if (!fs.existsSync(control)) return undefined;
   try {
-    return fs.readFileSync(path.join(cgroup, file), 'utf8').trim();
+    return fs.readFileSync(control, 'utf8').trim();
   } catch {
     return undefined;
   }

@@ -105,7 +105,7 @@ export class HostTasks implements Isolator {
   }
 
   private create({ id, task, executor }: Container): string | undefined {
-    if (!this.options.mayJoin() || typeof this.hierarchy === 'string') return undefined;
+    if (typeof this.hierarchy === 'string' || !this.options.mayJoin()) return undefined;
     const { mountPoint } = this.hierarchy;
     // On a hybrid host, runc takes its cgroup's relative path from the root of this hierarchy.
     if (mountPoint !== CGROUP_ROOT && hasImage((task ?? executor)?.container))
