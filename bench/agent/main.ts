@@ -7,9 +7,10 @@ import { lockOwner } from '../../lib/agent/lock.js';
 import { agentFolder } from '../../lib/agent/names.js';
 import { thisPlatform } from '../../lib/agent/platform/index.js';
 import type { AgentJson, TaskJson } from '../../lib/cli/shapes.js';
-import { DevCluster } from '../../test/support/dev-cluster.js';
+import { DevCluster, TEPUI } from '../../test/support/dev-cluster.js';
 import { eventually } from '../../test/support/eventually.js';
 import { TepuiProcess, tepui } from '../../test/support/tepui-process.js';
+import { dropNodeVariables } from '../support/environment.js';
 import { runBesideNomad } from '../support/nomad.js';
 import { report } from '../support/report.js';
 import { round } from '../support/statistics.js';
@@ -28,8 +29,8 @@ function at(cluster: DevCluster, command: string, ...args: string[]): string[] {
   return [command, '--masters', cluster.grpcAddresses.join(','), ...args];
 }
 
-async function output(args: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await tepui(args);
+async function output(args: readonly string[], program: string = TEPUI): Promise<string> {
+  const { code, stdout, stderr } = await tepui(args, { program });
   if (code !== 0) throw new Error(`tepui ${args.join(' ')} exited with ${code}: ${stderr}`);
   return stdout;
 }
@@ -38,8 +39,11 @@ async function list<T>(cluster: DevCluster, command: string): Promise<T[]> {
   return (JSON.parse(await output(at(cluster, command, '--json'))) as { items: T[] }).items;
 }
 
-async function withCluster<T>(measure: (cluster: DevCluster) => Promise<T>): Promise<T> {
-  const cluster = await DevCluster.start({ masters: 1, agents: 2, limits: true });
+async function withCluster<T>(
+  measure: (cluster: DevCluster) => Promise<T>,
+  program: string = TEPUI,
+): Promise<T> {
+  const cluster = await DevCluster.start({ masters: 1, agents: 2, limits: true, program });
   try {
     const lax = (await list<AgentJson>(cluster, 'agents')).flatMap(({ notEnforced }) => notEnforced);
     if (lax.length > 0) throw new Error(`this host does not enforce ${lax.join(', ')}; run as root on Linux`);
@@ -50,10 +54,17 @@ async function withCluster<T>(measure: (cluster: DevCluster) => Promise<T>): Pro
 }
 
 /** The whole of `tepui run`, with its own start. */
-async function runTrue(cluster: DevCluster, name: string, tasks: number): Promise<number> {
+async function runTrue(cluster: DevCluster, name: string, tasks: number, program: string): Promise<number> {
   const startedMs = performance.now();
-  await output(at(cluster, 'run', '--name', name, '--instances', String(tasks), '--', '/bin/true'));
+  await output(at(cluster, 'run', '--name', name, '--instances', String(tasks), '--', '/bin/true'), program);
   return performance.now() - startedMs;
+}
+
+function shortTasksMs(tasks: number, program: string): Promise<number> {
+  return withCluster(async (cluster) => {
+    await runTrue(cluster, 'warm-up', 4, program);
+    return Math.round(await runTrue(cluster, 'measured', tasks, program));
+  }, program);
 }
 
 /** The resident memory of the agents and their task supervisors. */
@@ -95,28 +106,29 @@ function nomadMs(tasks: number): number {
   return Number(runBesideNomad(main, [String(tasks)]));
 }
 
-const { tasks, nomad, json } = new Command('npm run bench -- agent')
+const { tasks, nomad, compare, json } = new Command('npm run bench -- agent')
   .description(
     'Runs short tasks on two agents with limits on, and on Nomad; measures memory per task. Needs root.',
   )
   .option('--tasks <n>', 'tasks per measurement', count, 200)
   .option('--no-nomad', 'measure Tepui only')
+  .option('--compare <program>', "also time another release's bin/tepui")
   .option('--json', 'one JSON line', false)
   .parse()
-  .opts<{ tasks: number; nomad: boolean; json: boolean }>();
+  .opts<{ tasks: number; nomad: boolean; compare?: string; json: boolean }>();
 
-const tepuiMs = await withCluster(async (cluster) => {
-  await runTrue(cluster, 'warm-up', 4);
-  return Math.round(await runTrue(cluster, 'measured', tasks));
-});
+dropNodeVariables();
+const tepuiMs = await shortTasksMs(tasks, TEPUI);
+const comparedMs = compare === undefined ? null : await shortTasksMs(tasks, path.resolve(compare));
 const memory = await withCluster((cluster) => memoryOf(cluster, tasks));
 const peerMs = nomad ? Math.round(nomadMs(tasks)) : null;
 const timesAsFast = peerMs === null ? null : round(peerMs / tepuiMs, 2);
 const lines = [
   `${tasks} × true on two agents, with limits: ${tepuiMs} ms`,
+  ...(comparedMs === null ? [] : [`${compare}: ${comparedMs} ms`]),
   ...(peerMs === null
     ? []
     : [`Nomad 1.6.3 with raw_exec: ${peerMs} ms; Tepui is ${timesAsFast} times as fast`]),
   `agents and supervisors: ${Math.round(memory.idleKib / 1024)} MiB idle, ${memory.kibPerTask} KiB more per running task`,
 ];
-report(lines, { tasks, tepuiMs, nomadMs: peerMs, timesAsFast, ...memory }, json);
+report(lines, { tasks, tepuiMs, comparedMs, nomadMs: peerMs, timesAsFast, ...memory }, json);

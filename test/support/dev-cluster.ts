@@ -38,6 +38,8 @@ interface Announcement {
 }
 
 export interface DevClusterOptions {
+  /** The `bin/tepui` of another release. */
+  readonly program?: string;
   readonly masters?: number;
   readonly agents?: number;
   readonly sample?: boolean;
@@ -68,7 +70,7 @@ export class DevCluster {
     const dir = options.dir ?? mkdtempSync(path.join(tmpdir(), 'tepui-test-'));
     const masters = options.masters ?? 3;
     const offset = options.portOffset ?? (await freeOffset(masters));
-    const args = [TEPUI, 'dev', '--json', '--dir', dir, '--port-offset', String(offset)];
+    const args = [options.program ?? TEPUI, 'dev', '--json', '--dir', dir, '--port-offset', String(offset)];
     args.push('--masters', String(masters), '--agents', String(options.agents ?? 0));
     if (options.sample !== true) args.push('--no-sample');
     if (options.limits === true) args.push('--limits');
