@@ -10,7 +10,7 @@ const { bundleFile } = require('./manifest.js');
  * Returns the exports of the entry, and `saveCompiled`, which stores the code of the files that were loaded without any.
  * V8 does without the compiled code if it was started with other flags.
  */
-function loadBundle(bundle, { id }) {
+function loadBundle(bundle, { id, deferred = {} }) {
   const uncompiled = new Map();
   const load = (file) => {
     if (require.cache[file] !== undefined) return require.cache[file].exports;
@@ -26,8 +26,14 @@ function loadBundle(bundle, { id }) {
     return part.exports;
   };
   const requireOutside = Module.createRequire(bundleFile(bundle));
+  const requirePart = (name) => {
+    const file = bundleFile(bundle, name);
+    if (!Object.hasOwn(deferred, name)) return load(file);
+    const getters = deferred[name].map((key) => [key, { enumerable: true, get: () => load(file)[key] }]);
+    return Object.defineProperties({}, Object.fromEntries(getters));
+  };
   const requireInBundle = Object.assign(
-    (name) => (/^\.\/[^/]+\.cjs$/.test(name) ? load(bundleFile(bundle, name)) : requireOutside(name)),
+    (name) => (/^\.\/[^/]+\.cjs$/.test(name) ? requirePart(name) : requireOutside(name)),
     requireOutside,
   );
   const saveCompiled = () => {

@@ -8,6 +8,15 @@ const { BUNDLES, bundleFile, root, staleBundles, stampOf, writeManifest } = requ
 
 const COMMAND_TABLE = path.join(root, 'dist', 'lib', 'main', 'command-table.js');
 
+/** Large libraries that most commands never call. Each gets a file that is loaded at the first use of one of its names. */
+const DEFERRED = ['croner', 're2js', 'tar', 'temporal-polyfill'].map((library) => ({
+  name: `deferred-${library}`,
+  test: (id) => id.includes(`/node_modules/${library}/`),
+}));
+
+/** How each bundle is split into files. An agent defers nothing, since an upgrade may replace the files while it runs. */
+const SPLITTING = { agent: true, client: { groups: DEFERRED }, master: true };
+
 /** At the top of each file of a bundle. */
 const SOURCE_LOCATORS = `
 const __sourcePath = (relative) => require('node:path').join(__dirname, relative);
@@ -40,6 +49,24 @@ function licences(files) {
   return notices.join('\n\n');
 }
 
+/** Whether the import belongs to a command that bin/tepui never gives to this bundle. */
+function neverLoads(bundle, name, importer) {
+  if (bundle === 'client') return importer === COMMAND_TABLE;
+  if (bundle !== 'agent' || !/\/lib\/(?:(?:main|setup)\/[^/]+|cli\/command-table\.js)$/.test(importer))
+    return false;
+  return !/^(?:\.|\.\.\/setup|\.\.\/node)\/(?:commands|prepare-process|join-agent|agent-process)\.js$/.test(
+    name,
+  );
+}
+
+/** V8 keeps a script's text, at two bytes a character if it has one beyond Latin-1. */
+function toAscii(code) {
+  return code.replaceAll(
+    /[\u0080-\uffff]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
 async function make(bundle) {
   const { build } = await import('rolldown');
   const directory = path.dirname(bundleFile(bundle));
@@ -49,9 +76,7 @@ async function make(bundle) {
     stamps.set(file, stampOf(file));
     return file.endsWith('js') ? placed(readFileSync(file, 'utf8'), file, directory) : null;
   };
-  // bin/tepui never gives the client's bundle a command of that table.
-  const resolveDynamicImport = (_, importer) =>
-    bundle === 'client' && importer === COMMAND_TABLE ? false : null;
+  const resolveDynamicImport = (name, importer) => (neverLoads(bundle, name, importer) ? false : null);
   rmSync(directory, { recursive: true, force: true });
   const { output } = await build({
     input: path.join(root, 'dist', 'lib', BUNDLES[bundle]),
@@ -59,11 +84,11 @@ async function make(bundle) {
     // The first has native code. A client needs the second only for gRPC's own debugging services.
     external: ['classic-level', ...(bundle === 'client' ? ['@grpc/proto-loader'] : [])],
     preserveEntrySignatures: 'allow-extension',
-    plugins: [{ name: 'sources', load, resolveDynamicImport }],
+    plugins: [{ name: 'sources', load, resolveDynamicImport, renderChunk: toAscii }],
     checks: { eval: false, ineffectiveDynamicImport: false, pluginTimings: false },
-    // Clients and threads use little of the modules that they import, and somebody waits while they start.
+    // Clients, agents and threads use little of the modules that they import, and somebody waits while they start.
     treeshake: bundle === 'master' || {
-      moduleSideEffects: (id) => id.includes(`${path.sep}node_modules${path.sep}`) && undefined,
+      moduleSideEffects: (id) => /\/node_modules\/(?!re2js\/)/.test(id) && undefined,
     },
     output: {
       format: 'cjs',
@@ -73,12 +98,16 @@ async function make(bundle) {
       dir: directory,
       entryFileNames: path.basename(bundleFile(bundle)),
       chunkFileNames: '[name].cjs',
-      codeSplitting: bundle === 'client' || bundle === 'master',
+      codeSplitting: SPLITTING[bundle] ?? false,
       // A script with compiled code cannot call import().
       dynamicImportInCjs: false,
     },
   });
-  const manifest = { id: randomBytes(6).toString('hex') };
+  const deferred = output.filter(({ name }) => DEFERRED.some((group) => group.name === name));
+  const manifest = {
+    id: randomBytes(6).toString('hex'),
+    deferred: Object.fromEntries(deferred.map(({ fileName, exports }) => [`./${fileName}`, exports])),
+  };
   if (bundle === 'client') {
     manifest.hostCommands = require(COMMAND_TABLE).HOST_COMMANDS.map(([name]) => name);
     writeFileSync(bundleFile(bundle, 'licenses.txt'), licences(output.flatMap(({ moduleIds }) => moduleIds)));

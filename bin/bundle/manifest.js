@@ -7,6 +7,7 @@ const root = path.join(__dirname, '..', '..');
 
 /** The entry of each bundle, below dist/lib. */
 const BUNDLES = {
+  agent: 'main/agent-main.js',
   client: 'main/main.js',
   master: 'main/master-main.js',
   orchestrator: 'orchestrator/worker/main.js',
@@ -45,6 +46,8 @@ function isCurrent(bundle) {
   if (readManifest(bundle) === null) return false;
   // The npm package has no list of sources, because npm keeps no modification times.
   if (!existsSync(bundleFile(bundle, 'sources.json'))) return true;
+  // A system package replaces sources and bundle together.
+  if (existsSync(bundleFile(bundle, 'frozen'))) return true;
   try {
     const { stamps, sizes } = JSON.parse(readFileSync(bundleFile(bundle, 'sources.json'), 'utf8'));
     return (

@@ -69,6 +69,8 @@ stage_bundle() {
   rm "$root/opt/node_modules"
   [ -f "$app/dist/bundle/client/manifest.json" ] || fail 'the bundles were not made'
   # This stores the compiled code that most commands share. The installed files then stay as they are.
+  echo '{ name: web, command: [sleep, "1"], ports: [http], health: { path: / } }' >"$work/web.yaml"
+  "$app/node" "$app/bin/tepui" apply --validate -f "$work/web.yaml" >/dev/null
   "$app/node" "$app/bin/tepui" services --help >/dev/null
   touch "$app/dist/bundle/client/frozen"
 }

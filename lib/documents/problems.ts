@@ -6,6 +6,11 @@ import { unitOf } from './units.js';
 
 type Issue = z.core.$ZodIssue;
 
+/** `a, b or c`. `Intl.ListFormat` says the same, but takes 25 ms to load its locale. */
+export function eitherOf(words: readonly string[]): string {
+  return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
+}
+
 export interface Problem extends Remark {
   /** Where to look in the file, if not at `path`. */
   readonly at?: KeyPath;
@@ -81,7 +86,7 @@ function expected(shape: Shape | undefined, key: string): string {
     if (one.type === 'array') return 'a list';
     return one.type === 'object' ? 'a section of `key: value` lines' : 'text';
   });
-  return new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(new Set(kinds));
+  return eitherOf([...new Set(kinds)]);
 }
 
 /** Text in place of a section is not shown either: it may be one of the section's secrets. */

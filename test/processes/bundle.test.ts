@@ -60,6 +60,32 @@ describe('The bundles', () => {
     assert.match(loaded('help', 'master'), BUNDLE);
   });
 
+  it("give an agent none of a master's code, and a heap that stays small", () => {
+    const young = `process.on('exit', () => {
+      const kept = Array.from({ length: 1e6 }, (_, n) => ({ n }));
+      const space = require('v8').getHeapSpaceStatistics().find((one) => one.space_name === 'new_space');
+      console.log('young MiB', space.space_size / 2 ** 20, kept.length);
+    });`;
+    writeFileSync(within('young.cjs'), young);
+    const preload = ['-r', within('tells.cjs'), '-r', within('young.cjs')];
+    for (const command of [['agent'], ['join', 'agent']]) {
+      const said = node(...preload, within('checkout/bin/tepui'), ...command, '--help');
+      assert.match(said, /dist\/bundle\/agent\/tepui\.cjs$/m);
+      assert.doesNotMatch(said, /classic-level/);
+      assert.ok(Number(/young MiB (\S+)/.exec(said)![1]) <= 4, said);
+    }
+  });
+
+  it('load the library for schedules only for a spec that has one', () => {
+    const validate = (spec: object): string => {
+      writeFileSync(within('spec.json'), JSON.stringify({ name: 'a', command: ['true'], ...spec }));
+      const apply = ['apply', '--validate', '-f', within('spec.json')];
+      return node('-r', within('tells.cjs'), within('checkout/bin/tepui'), ...apply);
+    };
+    assert.doesNotMatch(validate({}), /deferred-/);
+    assert.match(validate({ kind: 'job', schedule: '0 3 * * *' }), /job a is valid[^]*deferred-croner/);
+  });
+
   it('stay in use in a checkout that was moved', () => {
     renameSync(within('checkout'), within('moved'));
     try {

@@ -1,6 +1,6 @@
 /** The parts from which `schema.ts` is built. A reader checks what was written, and gives its long form. */
 import { editDistance } from '../../../base/index.js';
-import { Unquoted, isBlank, quoted } from '../../../documents/index.js';
+import { Unquoted, eitherOf, isBlank, quoted } from '../../../documents/index.js';
 import type { Loading } from './loading.js';
 import { settled } from './merge.js';
 import { derived, entriesOf, isList, isSection, itemsOf, mapChildren, toPlain, type Tree } from './tree.js';
@@ -51,8 +51,7 @@ export function scalar(
 export const text: Reader = scalar('text', (written) => written);
 
 export function oneOf(...words: string[]): Reader {
-  const expected = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(words);
-  return scalar(expected, (written) => words.find((word) => word === written));
+  return scalar(eitherOf(words), (written) => words.find((word) => word === written));
 }
 
 export function refined(reader: Reader, refine: Reader): Reader {
