@@ -111,6 +111,25 @@ describe('the cluster network under tepui dev', () => {
     assert.equal((await tepui('jobs')).match(/succeeded/gi)?.length, 5);
   });
 
+  it("gives a gang's ranks their own addresses, in variables and files, with and without an image", async () => {
+    const job = {
+      kind: 'job',
+      count: 2,
+      gang: {
+        until: 'rankZero',
+        rankZeroCommand: 'busybox nc -l -p $MASTER_PORT -w 60 | grep -x "$TEPUI_GANG_PEERS"',
+      },
+      command: 'until busybox nc $MASTER_ADDR $MASTER_PORT <${MESOS_SANDBOX}/peers; do sleep 0.1; done',
+      files: [{ path: 'peers', content: '{{ peers | map: "ip" | join: "," }}\n' }],
+    };
+    await apply(
+      { ...job, name: 'commands', constraints: ['name UNIQUE'] },
+      { ...job, name: 'images', constraints: ['name IS a1'], image: `${REGISTRY}/web:1` },
+    );
+    const output = await tepui('jobs', 'logs', 'commands', '--index', '0');
+    assert.match(output, /10\.208\.[01]\.\d+,10\.208\.[01]\.\d+\n/);
+  });
+
   it('leaves nothing when dev stops', async () => {
     dev.child.kill('SIGINT');
     await dev.whenEnded;
