@@ -113,8 +113,9 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const { timers, logger } = options;
     const checkpoint = new Checkpoint({ file: folder.checkpoint, timers, logger, onFatal });
     const sandboxes = loadSandboxes(options, folder, checkpoint);
+    const questions = new Questions();
     const fetcher =
-      options.uriFetcher ?? createFetcher({ cacheDir: folder.fetcherCache, limits: options.fetcher, logger });
+      options.uriFetcher ?? createFetcher({ cacheDir: folder.fetcherCache, limits: options.fetcher, logger, readUpload: async (id, offset, signal) => (await questions.ask({ kind: 'upload', id, offset }, signal)).upload ?? new Uint8Array(0) });
     const supervisor = options.holder ?? makeHolder(options, folder, platform);
     const listener = new AgentListener({
       listen: options.http?.listen,
@@ -144,7 +145,6 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       settled: ({ run }, signal) => table.executors.settled(run, signal),
     });
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
-    const questions = new Questions();
     const logins = new RegistryLogins(questions);
     const catalogue = new AgentCatalogue(folder.catalogue, questions, logger);
     const network = makeNetwork(options, folder, questions);

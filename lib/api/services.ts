@@ -18,6 +18,7 @@ import {
   registriesService,
   secretsService,
   specsService,
+  uploadsService,
   viewsService,
   volumesService,
   type Method,
@@ -107,6 +108,7 @@ export const SERVICES: readonly ServiceRow[] = [
     getRegistryLogin: 'registry.push',
     removeRegistry: 'registry.trust',
   }),
+  row(uploadsService, { writeUpload: 'upload.write', deleteUpload: 'upload.write' }),
   row(auditService, { listEntries: 'audit.read' }),
   row(jobsService, {
     listJobs: 'job.read',

@@ -42,6 +42,7 @@ const INCLUDES: readonly (readonly [Action, Action])[] = [
   ['job.write', 'spec.apply'],
   ['service.write', 'spec.parse'],
   ['job.write', 'spec.parse'],
+  ['task.launch', 'upload.write'],
 ];
 
 function granted(...grants: Grant[]): Action[] {

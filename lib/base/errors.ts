@@ -69,6 +69,8 @@ export type ErrorCode =
   | 'UNKNOWN_TASK'
   | 'UNKNOWN_SECRET'
   | 'SECRET_IN_USE'
+  | 'UNKNOWN_UPLOAD'
+  | 'UPLOADS_FULL'
   | 'UNKNOWN_SERVICE'
   | 'UNKNOWN_VOLUME'
   | 'VOLUME_IN_USE'
@@ -367,6 +369,16 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'The framework has no task with this id.',
     remedy: 'Reconcile to learn which tasks exist.',
+  },
+  UNKNOWN_UPLOAD: {
+    certainty: 'not-done',
+    meaning: 'The masters have no complete upload with this id.',
+    remedy: 'Send the directory again with `tepui run --upload`.',
+  },
+  UPLOADS_FULL: {
+    certainty: 'not-done',
+    meaning: 'The masters keep as many uploads as they may.',
+    remedy: 'Wait for other runs to finish, or remove the jobs that `tepui run --gang` has left: see `tepui jobs`.',
   },
   UNKNOWN_SECRET: {
     certainty: 'not-done',

@@ -276,7 +276,7 @@ class MasterProcess {
     const door = this.makeDoor(replica, master, agents, orchestrator, backups, space);
     await replica.start();
     this.stops.push(() => replica.stop());
-    this.stops.push(this.protection.start());
+    this.stops.push(this.protection.start(orchestrator.view));
     master.start();
     this.stops.push(() => master.stop());
     agents.start();

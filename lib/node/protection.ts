@@ -7,13 +7,15 @@ import { AuditLog, AuditRecorder } from '../master/audit/index.js';
 import type { MasterContext, Authority } from '../master/index.js';
 import { RegistryStore, SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
 import { Throttle } from '../master/throttle/index.js';
-import { checkSecretIsUnused, type OrchestratorView } from '../orchestrator/index.js';
+import { UploadStore } from '../master/uploads/index.js';
+import { checkSecretIsUnused, uploadsInUse, type OrchestratorView } from '../orchestrator/index.js';
 import type { KeyRing } from '../pki/index.js';
 import { currentState } from '../replica/index.js';
 import {
   auditService,
   registriesService,
   secretsService,
+  uploadsService,
   type AgentAnswer,
   type api,
   type NamesQuestion,
@@ -21,11 +23,12 @@ import {
 } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
 
-/** A master's secrets, audit log and limits per principal, and its checks for znodes and for the clients of agents. */
+/** A master's secrets, uploads, audit log and limits per principal, and its checks for znodes and for the clients of agents. */
 export class Protection {
   readonly tree: TreeGuard;
   readonly secrets: SecretStore;
   private readonly registries: RegistryStore;
+  private readonly uploads: UploadStore;
   private readonly context: MasterContext;
   private readonly config: MasterConfig;
   private readonly authority: Authority;
@@ -41,10 +44,11 @@ export class Protection {
     this.audit = new AuditLog(context, { ...config.audit, enabled: this.audits });
     this.secrets = new SecretStore(context.replica, ring, context.clock);
     this.registries = new RegistryStore(this.secrets);
+    this.uploads = new UploadStore(context);
   }
 
   /** Returns what stops it. */
-  start(): () => void {
+  start(view: OrchestratorView): () => void {
     const { context, authority, audit } = this;
     const recorder = this.audits ? new AuditRecorder(audit, context.replica) : null;
     if (authority.mode === 'enforce')
@@ -53,7 +57,11 @@ export class Protection {
       );
     if (recorder !== null) authority.addHooks(recorder);
     audit.start();
-    return () => audit.stop();
+    const stopUploads = this.uploads.start(() => uploadsInUse(view.world()));
+    return () => {
+ audit.stop();
+ stopUploads();
+};
   }
 
   services(view: OrchestratorView): ServedService[] {
@@ -67,6 +75,10 @@ export class Protection {
         trustRegistry: (login, { access }) => this.registries.trust(login, access.principal.name),
         getRegistryLogin: ({ address }) => this.registries.login(address),
         removeRegistry: ({ address }) => this.registries.remove(address).then(() => ({})),
+      }),
+      serve(uploadsService, {
+        writeUpload: (part, { access }) => this.uploads.write(part, access.principal.name).then(() => ({})),
+        deleteUpload: ({ id }, { access }) => this.uploads.delete(id, access.principal.name).then(() => ({})),
       }),
       serve(auditService, { listEntries: (request) => this.audit.list(request) }),
     ];
@@ -92,6 +104,7 @@ export class Protection {
     const { replica } = this.context;
     if (question.kind === 'access') return judgeAgentClient(this.authority, replica, agentId, question);
     if (question.kind === 'registry') return { secret: await this.registries.encodedLogin(question.address) };
+    if (question.kind === 'upload') return { upload: this.uploads.read(question.id, question.offset) };
     if (question.latest === true) await currentState(replica);
     checkSecretIsFor(replica.machine, agentId, question);
     return { secret: await this.secrets.valueOf(question.name) };

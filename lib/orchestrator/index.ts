@@ -4,6 +4,7 @@ export { orchestratorHandlers, type ApiParts } from './api/handlers.js';
 export { checkSecretIsUnused } from './api/secret-users.js';
 export { readServices } from './api/service-views.js';
 export { numberStoredApps } from './api/stored-service-ports.js';
+export { uploadsInUse } from './api/upload-users.js';
 export { storedWarnings } from './api/warnings.js';
 export { ownerOf, splitOwner, type Owner } from './engine/records.js';
 export type { World } from './engine/world.js';

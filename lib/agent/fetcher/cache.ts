@@ -22,6 +22,8 @@ interface Entry {
   readonly file: string;
   readonly abort: AbortController;
   readonly downloaded: Promise<number>;
+  /** It is deleted when its last user leaves. */
+  isTransient: boolean;
   /** Null until the download is complete. */
   bytes: number | null;
   /** Fetches that wait for the file or read it. */
@@ -50,13 +52,14 @@ export class Cache {
   }
 
   /** A download goes on for as long as any fetch waits for it. A failed one is not remembered. */
-  async open(key: string, download: Download, signal: AbortSignal): Promise<CachedFile> {
+  async open(key: string, download: Download, signal: AbortSignal, isTransient = false): Promise<CachedFile> {
     signal.throwIfAborted();
     const known = this.entries.has(key);
     const entry = this.entries.get(key) ?? this.start(key, download);
     this.entries.delete(key);
     this.entries.set(key, entry);
     entry.users++;
+    entry.isTransient = isTransient;
     try {
       const mode = await unlessAborted(entry.downloaded, signal);
       const handle = await fs.open(entry.file, 'r');
@@ -68,7 +71,7 @@ export class Cache {
       await this.leave(entry);
       // Someone has deleted the file, for example to free disk space.
       if (known && (error as NodeJS.ErrnoException).code === 'ENOENT')
-        return this.open(key, download, signal);
+        return this.open(key, download, signal, isTransient);
       throw error;
     }
   }
@@ -101,14 +104,14 @@ export class Cache {
         await handle.close();
       }
     };
-    const entry: Entry = { key, file, abort, downloaded: fill(), bytes: null, users: 0 };
+    const entry: Entry = { key, file, abort, downloaded: fill(), bytes: null, users: 0, isTransient: false };
     return entry;
   }
 
   private async leave(entry: Entry): Promise<void> {
     if (--entry.users > 0) return;
     // A file larger than the whole cache goes first, so that it does not push out all the others.
-    const evictions = entry.bytes === null || entry.bytes > this.maxBytes ? [this.evict(entry)] : [];
+    const evictions = entry.isTransient || entry.bytes === null || entry.bytes > this.maxBytes ? [this.evict(entry)] : [];
     for (const oldest of this.entries.values()) {
       if (this.bytes <= this.maxBytes && this.entries.size <= MAX_FILES) break;
       if (oldest.users === 0) evictions.push(this.evict(oldest));

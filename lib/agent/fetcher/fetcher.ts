@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import { promisify } from 'node:util';
 import type { Logger } from '../../base/index.js';
 import { makeRoot } from '../confined/index.js';
-import { Cache, type CachedFile } from './cache.js';
+import { Cache, type CachedFile, type Download } from './cache.js';
 import { fetchError, itemOf, type Item, type Uri } from './item.js';
 import { FIRST_CACHE_FD, type Placement, type User } from './job.js';
 import { FETCHER_LIMITS, MEGABYTE, type FetcherLimits } from './limits.js';
@@ -15,6 +17,8 @@ export interface FetcherOptions {
   readonly cacheDir: string;
   readonly limits?: Partial<FetcherLimits> | undefined;
   readonly logger: Logger;
+  /** Asks the masters for the part of an upload that begins at `offset`. It is empty at the end. */
+  readonly readUpload?: (id: string, offset: number, signal: AbortSignal) => Promise<Uint8Array>;
 }
 
 export interface FetchRequest {
@@ -58,11 +62,13 @@ export function createFetcher(options: FetcherOptions): Fetcher {
 class ProcessFetcher implements Fetcher {
   private readonly limits: FetcherLimits;
   private readonly logger: Logger;
+  private readonly readUpload: FetcherOptions['readUpload'];
   private readonly cache: Cache;
   private readonly workers: Workers;
   private readonly fetches = { succeeded: 0, failed: 0 };
 
-  constructor({ cacheDir, limits, logger }: FetcherOptions) {
+  constructor({ cacheDir, limits, logger, readUpload }: FetcherOptions) {
+    this.readUpload = readUpload;
     this.limits = { ...FETCHER_LIMITS, ...limits };
     this.logger = logger;
     this.cache = new Cache(cacheDir, this.limits.cacheMb * MEGABYTE, logger);
@@ -110,12 +116,13 @@ class ProcessFetcher implements Fetcher {
     try {
       const placements: Placement[] = [];
       for (const item of items) {
-        if (!item.cache || limits.cacheMb === 0) {
+        const { source } = item;
+ if (source.kind !== 'upload' && (!item.cache || limits.cacheMb === 0)) {
           placements.push({ item, cached: null });
           continue;
         }
         onStarted(item.label);
-        const file = await this.openCached(item, user ?? null, signal);
+        const file = await (source.kind === 'upload' ? this.openUpload(source.id, signal) : this.openCached(item, user ?? null, signal));
         placements.push({ item, cached: { fd: FIRST_CACHE_FD + files.length, mode: file.mode } });
         files.push(file);
       }
@@ -124,6 +131,21 @@ class ProcessFetcher implements Fetcher {
     } finally {
       await Promise.all(files.map((file) => file.release()));
     }
+  }
+
+  /** Tasks that start together share one copy, which is deleted once they have unpacked it. */
+  private openUpload(id: string, signal: AbortSignal): Promise<CachedFile> {
+    const { readUpload } = this;
+    if (readUpload === undefined) throw new Error('this agent cannot read uploads');
+    const download: Download = async (fd, signal) => {
+      for (let offset = 0; ; ) {
+        const part = await readUpload(id, offset, signal);
+        if (part.length === 0) return 0o644;
+        await promisify(fs.writeFile)(fd, part);
+        offset += part.length;
+      }
+    };
+    return this.cache.open(`upload ${id}`, download, signal, true);
   }
 
   private openCached(item: Item, user: User | null, signal: AbortSignal): Promise<CachedFile> {

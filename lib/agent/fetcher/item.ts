@@ -6,6 +6,7 @@ export type Uri = NonNullable<mesos.CommandInfo['uris']>[number];
 type Location =
   | { readonly kind: 'file'; readonly path: string }
   | { readonly kind: 'http'; readonly url: string }
+  | { readonly kind: 'upload'; readonly id: string }
   | { readonly kind: 'data'; readonly base64: string };
 
 /** `sha256` is what the content must hash to, in hexadecimal. */
@@ -75,6 +76,8 @@ function sourceOf(value: string): Source {
     if (!URL.canParse(value)) throw new Error('it is not a valid URL');
     return { kind: 'http', url: value };
   }
+  const id = /^upload:\/\/([\da-f]{32})$/.exec(value)?.[1];
+  if (id !== undefined) return { kind: 'upload', id };
   if (/^data:/i.test(value)) {
     const base64 = /^data:[^,]*;base64,([\w+/=-]*)$/i.exec(value)?.[1];
     if (base64 === undefined) throw new Error('a data URI must have the form data:;base64,CONTENT');

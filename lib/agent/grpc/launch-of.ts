@@ -1,5 +1,6 @@
 import { ORCHESTRATOR_ID, type ExecutorId, type TaskId } from '../../base/index.js';
 import {
+  UPLOAD_DIRECTORY,
   decodeTaskSpec,
   findAuthorizedLaunch,
   findRestartPolicy,
@@ -7,6 +8,7 @@ import {
   findWorkingDir,
   hasBarrier,
   hasImage,
+  hasUpload,
   isSecretVolume,
   mesosCodecs,
   millisecondsOf,
@@ -16,6 +18,7 @@ import {
   type VolumeUse,
   type mesos,
 } from '../../wire/index.js';
+import { SANDBOX } from '../images/process.js';
 import type { Launch } from '../link.js';
 import {
   runOf,
@@ -66,7 +69,7 @@ function commandTaskOf(message: WireLaunch): TaskToRun {
   const { data: _, ...kept } = message.task;
   const checked = (kept.check ?? kept.health_check) !== undefined;
   const restartPolicy = message.frameworkId === ORCHESTRATOR_ID ? findRestartPolicy(kept) : null;
-  const workingDir = message.frameworkId === ORCHESTRATOR_ID ? findWorkingDir(kept) : undefined;
+  const workingDir = (message.frameworkId === ORCHESTRATOR_ID ? findWorkingDir(kept) : undefined) ?? uploadDir(kept);
   return {
     ...taskOf(message),
     info: mesosCodecs.taskInfo.encode(kept).toString('base64'),
@@ -75,6 +78,11 @@ function commandTaskOf(message: WireLaunch): TaskToRun {
     ...(workingDir !== undefined && { workingDir }),
     ...(message.frameworkId === ORCHESTRATOR_ID && hasBarrier(kept) && { held: true }),
   };
+}
+
+function uploadDir({ command, container }: mesos.TaskInfo): string | undefined {
+  if (!hasUpload(command)) return undefined;
+  return hasImage(container) ? `${SANDBOX}/${UPLOAD_DIRECTORY}` : UPLOAD_DIRECTORY;
 }
 
 /** The executor's process runs as the agent's user, so that no task can change its sandbox. */

@@ -58,7 +58,7 @@ export class RuntimeIsolator implements Isolator {
     const owner = { uid: given.uid ?? 0, gid: given.gid ?? 0 };
     makeRoot(given.sandbox);
     const binds = bindsOf(provision.spec, given, owner, settings);
-    await giveFetchedFiles(binds, given.sandbox, owner);
+    await giveFetchedFiles(binds, given.sandbox, owner, given.workingDir);
     const record = this.recordOf(container, given, provision, binds);
     const { order, hooks } = withLateQuota(await bundles.open(container, given));
     const memory = this.options.memoryOf(container);

@@ -27,6 +27,7 @@ interface RunFlags extends ClientFlags {
   readonly retry: string;
   readonly user?: string;
   readonly image?: string;
+  readonly upload?: string;
   readonly publish?: readonly string[];
 }
 
@@ -43,6 +44,10 @@ export function addRun(program: Command, run: Run): void {
       'the tasks are named NAME-0, NAME-1, … (default: the name of the program or image)',
     )
     .option('--image <reference>', "run in this container image; a command replaces the image's entrypoint")
+    .option(
+      '--upload <directory>',
+      'send this directory along, and start the command in it; at most 32 MiB compressed, without .git, .env and what .gitignore or .tepuiignore names',
+    )
     .option(
       '--publish <port>',
       'with --image: use a bridge network, and map a port of the agent to this TCP port; repeatable',
@@ -74,7 +79,9 @@ export function addRun(program: Command, run: Run): void {
     run(flags, async (context) => {
       const spec = specOf(context, argv);
       await context.findCluster('masters');
-      return new TaskRunner(context, spec).run();
+      if (flags.upload === undefined) return new TaskRunner(context, spec).run();
+      const { withUpload } = await import('../upload/upload.js');
+      return withUpload(context, flags.upload, (upload) => new TaskRunner(context, { ...spec, upload }).run());
     }),
   );
 }

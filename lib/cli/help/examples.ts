@@ -39,6 +39,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui port-forward web 8080:http',
   'tepui exec -t web -- sh',
   'tepui run --instances 2 --mem 512M -- echo hello',
+  'tepui run --upload . -- python train.py',
   'tepui secrets list',
   'tepui secrets show db-password',
   'tepui secrets set db-password --file password.txt',

@@ -8,11 +8,13 @@ import {
   type Demand,
   type ImageTaskSpec,
   type Offer,
+  type TaskInfo,
   type TaskSpec,
   type TaskStatus,
 } from '../../client/index.js';
 import type { Ports } from '../../client/internal/index.js';
 import { Deferred } from '../../client/internal/index.js';
+import { uploadUri } from '../../wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT, describeError, errorJson } from '../exit.js';
 import { count } from '../table.js';
@@ -39,6 +41,8 @@ export interface RunSpec {
   /** Absent: that of this process. */
   readonly user?: string;
   readonly program: Program;
+  /** The id of an upload. */
+  readonly upload?: string;
 }
 
 /** For so long the group keeps the tasks if this program dies, and waits for an unreachable agent. */
@@ -203,11 +207,16 @@ export class TaskRunner {
           ...program,
         })),
       );
-      await this.framework.accept([offer.id.value], tasks, filters);
+      await this.framework.accept([offer.id.value], tasks.map((task) => this.withUpload(task)), filters);
       this.instances.accepted(taskIds);
     } catch (error) {
       this.launchFailed(taskIds, error);
     }
+  }
+
+  private withUpload(task: TaskInfo): TaskInfo {
+    const { upload } = this.spec;
+    return upload === undefined ? task : { ...task, command: { ...task.command, uris: [uploadUri(upload)] } };
   }
 
   private launchFailed(taskIds: readonly string[], error: unknown): void {

@@ -20,6 +20,7 @@ const EMPTY: Omit<AgentAnswer, 'id'> = {
   visible: new Uint8Array(0),
   names: new Uint8Array(0),
   network: new Uint8Array(0),
+  upload: new Uint8Array(0),
 };
 
 export const NO_ANSWERS: AgentAnswers = {

@@ -227,6 +227,7 @@ function hashWork(given: JobSpec, createdMs: number): string {
   ];
   if (given.sharedVolumes.length > 0) work.push({ sharedVolumes: spec.sharedVolumes });
   if (spec.bundle !== undefined) work.push({ bundle: spec.bundle.sha256 });
+  if (spec.upload !== undefined) work.push({ upload: spec.upload });
   if (spec.workingDir !== undefined) work.push({ workingDir: spec.workingDir });
   if (spec.gang !== undefined) work.push({ gang: spec.gang.rankZeroCommand ?? true });
   if (spec.envTemplates ?? spec.lookups)

@@ -66,6 +66,8 @@ export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
   if (containersOf(spec).some(({ ready }) => ready?.type === 'https')) checks.push('ready.type');
   const [key] = [...containersOf(spec).flatMap(dockerKeysInUse), ...checks];
   if (key !== undefined) return { needs: { protocol: PROTOCOL_OF_DOCKER_OPTIONS, key } };
+  if (spec.kind === 'job' && spec.upload !== undefined)
+    return { needs: { protocol: PROTOCOL_OF_WORKING_DIRS, key: 'upload' } };
   const isNeeded = containersOf(spec).some(({ workingDir }) => workingDir !== undefined);
   return isNeeded ? { needs: { protocol: PROTOCOL_OF_WORKING_DIRS, key: 'workingDir' } } : {};
 }

@@ -19,6 +19,7 @@ import {
   HTTPS_CHECK_LABEL,
   IMAGE_CHECK_LABEL,
   WORKING_DIR_LABEL,
+  uploadUri,
   type DelegatedTask,
   type mesos,
 } from '../../wire/index.js';
@@ -144,7 +145,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
       command: processOf(
         one,
         { ...env, ...podVariables(spec, one, onHost) },
-        i === 0 ? spec.bundle : undefined,
+        i === 0 ? spec : {},
       ),
       kill_policy: { grace_period: nanosecondsOf(one.stopGrace * 1000) },
       labels: {
@@ -201,7 +202,7 @@ function withSecretFiles(
 function processOf(
   one: ContainerSpec,
   common: Readonly<Record<string, string>>,
-  bundle: Spec['bundle'],
+  { bundle, upload }: { readonly bundle?: Spec['bundle']; readonly upload?: string | undefined },
 ): mesos.CommandInfo {
   const plain = Object.entries({ ...common, ...one.env }).filter(
     ([name]) => !Object.hasOwn(one.secrets, name),
@@ -229,7 +230,7 @@ function processOf(
   return {
     ...programOf(one),
     environment: { variables: [...plain.map(([name, value]) => ({ name, value })), ...secrets] },
-    uris: [...fetched, ...bundled, ...files],
+    uris: [...fetched, ...bundled, ...(upload === undefined ? [] : [uploadUri(upload)]), ...files],
     ...(one.user !== undefined && { user: one.user }),
   };
 }

@@ -43,6 +43,7 @@ export type Question =
   | NamesQuestion
   | { readonly kind: 'network'; readonly digest: string }
   | { readonly kind: 'registry'; readonly address: string }
+  | { readonly kind: 'upload'; readonly id: string; readonly offset: number }
   | ({ readonly kind: 'secret' } & SecretQuestion)
   | ({ readonly kind: 'access' } & AccessQuestion);
 
@@ -59,6 +60,7 @@ export interface AgentAnswer {
   readonly withoutRoot?: boolean;
   readonly names?: Uint8Array;
   readonly network?: Uint8Array;
+  readonly upload?: Uint8Array;
 }
 
 const SUBJECT = { frameworkId: text, taskId: text, executorId: text };
@@ -83,6 +85,7 @@ export const agentQuestion: Codec<AgentQuestion> = struct<AgentQuestion>({
     catalogue: nested(struct<{ readonly digest: string }>({ digest: text })),
     network: nested(struct<{ readonly digest: string }>({ digest: text })),
     registry: nested(struct<{ readonly address: string }>({ address: text })),
+    upload: nested(struct<{ readonly id: string; readonly offset: number }>({ id: text, offset: uint64 })),
     name: nested(struct<{ readonly name: string }>({ name: text })),
   }),
 });
@@ -95,4 +98,5 @@ export const agentAnswer: Codec<AgentAnswer> = struct<AgentAnswer>({
   withoutRoot: bool,
   names: bytes,
   network: bytes,
+  upload: bytes,
 });

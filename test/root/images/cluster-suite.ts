@@ -86,6 +86,16 @@ describe('a cluster with an image in a local registry', () => {
     assert.match(stdout, /^hello$/m);
   });
 
+  it("starts a command of the image in an uploaded directory, which belongs to the container's user", async () => {
+    const directory = path.join(scratch.path, 'code');
+    fs.mkdirSync(directory);
+    fs.writeFileSync(path.join(directory, 'go'), '#!/bin/sh\necho "$PWD" >made && cat made', { mode: 0o755 });
+    const image = registry.push('unprivileged', '--config.user=1234:1234', '--config.workingdir=/www');
+    const { code, stdout, stderr } = await tepui('run', '--image', image, '--upload', directory, '--', './go');
+    assert.equal(code, 0, stdout + stderr);
+    assert.match(stdout, /^\/mnt\/mesos\/sandbox\/upload$/m);
+  });
+
   it('runs a service in the image, with a mapped port, a check, a rendered file and a volume', async () => {
     const client = new ServiceClient([master.address]);
     await client.apply({

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import type { ContainerSpec } from '../../../wire/index.js';
+import { UPLOAD_DIRECTORY, type ContainerSpec } from '../../../wire/index.js';
 import { makeDirectories, statEntry } from '../../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../../holder/port.js';
 import { SANDBOX } from '../process.js';
@@ -43,10 +43,12 @@ export async function giveFetchedFiles(
   binds: readonly Mount[],
   sandbox: string,
   owner: Owner,
+  workingDir: string | undefined,
 ): Promise<void> {
   const real = fs.realpathSync(sandbox);
-  const fetched = binds
-    .map(({ source }) => source)
+  const upload = path.join(real, UPLOAD_DIRECTORY);
+  const startsInUpload = workingDir === `${SANDBOX}/${UPLOAD_DIRECTORY}` && fs.existsSync(upload);
+  const fetched = [...binds.map(({ source }) => source), ...(startsInUpload ? [upload] : [])]
     .filter((source) => source !== real && contains(real, source) && fs.lstatSync(source).uid === 0);
   if (owner.uid === 0 || fetched.length === 0) return;
   await runTool('chown', ['-hR', `${owner.uid}:${owner.gid}`, '--', ...fetched]);

@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { BUNDLE_DIRECTORY, MAX_BUNDLE_BYTES } from '../../../bundle.js';
 import type { Frame, Workload } from '../frame.js';
-import { packEntries } from './archive.js';
+import { packEntries } from '../../../archive/index.js';
 import type { LocalFile } from './local-file.js';
 import { TOO_LARGE_REMEDY, TreeReader } from './tree.js';
 

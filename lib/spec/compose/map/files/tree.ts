@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { TepuiError } from '../../../../base/index.js';
 import type { ProjectFiles } from '../../load/index.js';
-import type { Entry } from './archive.js';
+import type { Entry } from '../../../archive/index.js';
 
 /** For all files of one service, before compression. */
 const LIMITS = { entries: 2000, bytes: 16 * 2 ** 20 } as const;

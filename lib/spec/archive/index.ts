@@ -1,4 +1,4 @@
-/** Writes a bundle. It has no times and no owners, so its digest follows from names, modes and contents alone. */
+/** Writes a bundle or an upload. It has no times and no owners, so its digest follows from names, modes and contents alone. */
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { Header } from 'tar/header';

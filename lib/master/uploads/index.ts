@@ -1,0 +1,1 @@
+export { UploadStore } from './store.js';
