@@ -137,6 +137,7 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
   /** Without addresses, looks for a cluster of `tepui dev` that has a port offset. Call it before connecting. */
   async findCluster(kind: AddressKind): Promise<void> {
     this.kind = kind;
+    if (this.devCluster !== undefined) return;
     if (this.given(kind) !== undefined || this.chosen(kind) !== undefined) return;
     const { io } = this;
     const defaults = ADDRESSES[kind].fallback.split(',');

@@ -1,8 +1,11 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { JobRun, JobTask, Operator } from '../../client/index.js';
-import { addClientFlags, wholeNumber, type Context, type Run } from '../context.js';
+import { addClientFlags, addListingFlags, wholeNumber, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
+import { printGangLogs } from '../gangs/logs.js';
+import { rankTasks } from '../gangs/rank-output.js';
+import { queueTable } from '../gangs/text.js';
 import { showFailure, showRunFailure } from '../jobs/failure.js';
 import { explanationText, jobText, jobsTable, outcomeLine, runText, runsTable } from '../jobs/output.js';
 import { addList } from '../nouns.js';
@@ -54,6 +57,8 @@ export function addJobs(program: Command, run: Run): void {
     );
   };
   verb('show', 'Show a job, or the tasks of one of its runs', show).argument('[run]', "a run's number");
+  const queued = addListingFlags(command.command('queue').description('List the gangs that wait for resources, in their order'));
+  queued.action(() => run(queued.optsWithGlobals<ClientFlags>(), queue));
   verb('history', "List a job's runs, the newest first", history).option(
     '--limit <runs>',
     'list only this many',
@@ -63,7 +68,7 @@ export function addJobs(program: Command, run: Run): void {
     .option('--mark-succeeded', "start nothing, but record a success, so that the job's children go on");
   addLogFlags(verb('logs', 'Print the output of a run', logs))
     .argument('[run]', "a run's number (default: the newest)")
-    .option('--index <index>', 'the task of an array job (default: the last that failed, or else the last)')
+    .option('--index <index>', 'the task of an array job (default: the last that failed, or else the last), or a rank of a gang (default: all, with both streams)')
     .option('--attempt <number>', 'an earlier attempt, counted from 1');
   verb('stop', 'Kill the tasks of runs, without retries', stop).argument(
     '[run]',
@@ -98,13 +103,23 @@ function list(context: Context): Promise<number> {
   });
 }
 
+function queue(context: Context): Promise<number> {
+  return withOperator(context, async ({ jobs }) => {
+    const found = await jobs.queue();
+    context.print({ items: found.gangs, length: found.length }, () => queueTable(found, Date.now()));
+    return EXIT.done;
+  });
+}
+
 const show: Verb = async (context, { jobs }, name, number) => {
   if (number > 0) {
     const run = await jobs.getRun(name, number);
     return context.print(run, () => runText(run, Date.now()));
   }
   const [job, runs] = await Promise.all([jobs.get(name), jobs.history(name, RUNS_SHOWN)]);
-  context.print(job, () => jobText(job, runs, Date.now()));
+  const gangRun = job.active.find(({ gang }) => gang !== undefined);
+  const ranks = gangRun && !context.json ? (await jobs.getRun(name, gangRun.number)).gang?.ranks : undefined;
+  context.print(job, () => jobText(job, runs, Date.now(), ranks));
 };
 
 const history: Verb = async (context, { jobs }, name) => {
@@ -127,8 +142,10 @@ const start: Verb = async (context, { jobs }, name) => {
 
 const logs: Verb = async (context, { jobs }, name, number) => {
   const { flags } = context;
-  const hasStarted = (one: JobRun): boolean => (taskOf(one, flags)?.state ?? 'starting') !== 'starting';
+  const isWholeGang = ({ gang }: JobRun): boolean => gang !== undefined && flags.index === undefined;
+  const hasStarted = (one: JobRun): boolean => isWholeGang(one) || (taskOf(one, flags)?.state ?? 'starting') !== 'starting';
   const run = await (flags.follow === true ? jobs.wait(name, number, hasStarted) : jobs.getRun(name, number));
+  if (isWholeGang(run)) return printGangLogs(context, run);
   const task = taskOf(run, flags);
   if (task === undefined)
     throw new TepuiError(
@@ -145,8 +162,9 @@ const logs: Verb = async (context, { jobs }, name, number) => {
   return code;
 };
 
-function taskOf({ tasks, count }: JobRun, { index, attempt }: JobFlags): JobTask | undefined {
-  const chosen = tasks
+function taskOf(run: JobRun, { index, attempt }: JobFlags): JobTask | undefined {
+  const { count } = run;
+  const chosen = (run.gang === undefined ? run.tasks : rankTasks(run))
     .filter((task) => index === undefined || task.index === wholeNumber('--index', index, 0))
     .filter((task) => attempt === undefined || task.attempt === wholeNumber('--attempt', attempt, 1));
   const failed =

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { UNITS, TepuiError } from '../../base/index.js';
 import { imageReferenceOf } from '../../wire/index.js';
 import {
@@ -10,10 +10,13 @@ import {
   type Context,
   type Run,
 } from '../context.js';
+import type { GangFlags } from '../gangs/job-spec.js';
 import { TaskRunner, type Program, type RunSpec } from '../run/runner.js';
 
-interface RunFlags extends ClientFlags {
-  readonly name?: string;
+interface RunFlags extends ClientFlags, GangFlags {
+  readonly gang?: boolean;
+  readonly gpus?: string;
+  readonly retries?: string;
   readonly output: boolean;
   readonly instances: string;
   readonly cpus: string;
@@ -24,11 +27,10 @@ interface RunFlags extends ClientFlags {
   readonly secret?: readonly string[];
   readonly role: string;
   readonly volume?: readonly string[];
-  readonly retry: string;
+  readonly retry?: string;
   readonly user?: string;
   readonly image?: string;
   readonly upload?: string;
-  readonly publish?: readonly string[];
 }
 
 export function addRun(program: Command, run: Run): void {
@@ -41,7 +43,7 @@ export function addRun(program: Command, run: Run): void {
     )
     .option(
       '--name <name>',
-      'the tasks are named NAME-0, NAME-1, … (default: the name of the program or image)',
+      'the tasks are named NAME-0, NAME-1, … (default: the name of the program or image); with --gang, the name of the job',
     )
     .option('--image <reference>', "run in this container image; a command replaces the image's entrypoint")
     .option(
@@ -55,22 +57,34 @@ export function addRun(program: Command, run: Run): void {
     )
     .option(
       '--no-output',
-      'show neither the output of a single instance nor the end of the stderr of failed ones',
+      'show neither the output of a single instance or a gang, nor the end of the stderr of failed ones',
     )
     .option('--instances <count>', 'the number of tasks', '1')
+    .option(
+      '--gang',
+      'start all instances together or none, as a one-off job. Each has RANK, WORLD_SIZE, MASTER_ADDR and MASTER_PORT, and its output is prefixed by rank. If one fails, all are stopped, and its exit status is that of this command',
+    )
+    .option(
+      '--mpi',
+      'with --gang: only rank 0 runs the command, such as mpirun, which gets a host file and starts its processes in all ranks without SSH',
+    )
+    .option('--within <field>', 'with --gang: all ranks run on agents with one value of this field, such as rack or @zone')
+    .option('--time-limit <duration>', 'with --gang: an attempt that runs longer is stopped, and counts as failed')
     .option('--cpus <number>', 'CPUs for each task', '0.1')
     .option('--mem <size>', 'memory for each task, such as 512M; a number is megabytes', '32')
+    .option('--gpus <count>', 'GPUs for each task')
     .option('--ports <count>', 'ports for each instance, which finds them in $PORT0, $PORT1, …', '0')
     .option(
       '--resource <name=amount>',
-      'another scalar resource for each instance, such as gpus=1; repeatable',
+      'another scalar resource for each instance, such as disk=512; repeatable',
       collect,
     )
     .option('--env <name=value>', 'an environment variable of each instance; repeatable', collect)
     .option('--secret <name=secret>', 'a variable whose value is a stored secret; repeatable', collect)
     .option('--role <role>', 'the role to which the resources are allocated', '*')
     .option('--volume <id>', 'a persistent volume of the role for each instance; repeatable', collect)
-    .option('--retry <count>', 'how often to relaunch a task that failed or was lost', '0')
+    .option('--retries <count>', 'how often to relaunch a task that failed or was lost, or the whole gang (default: 0)')
+    .addOption(new Option('--retry <count>').hideHelp().conflicts('retries'))
     .option(
       '--user <name>',
       "the user to run as on agents that run as root (default: your user, or the image's)",
@@ -78,12 +92,29 @@ export function addRun(program: Command, run: Run): void {
   addClientFlags(command).action((argv: string[], flags: RunFlags) =>
     run(flags, async (context) => {
       const spec = specOf(context, argv);
+      if (flags.gang === true) return runGang(context, spec);
+      refuseGangFlags(flags);
       await context.findCluster('masters');
       if (flags.upload === undefined) return new TaskRunner(context, spec).run();
       const { withUpload } = await import('../upload/upload.js');
       return withUpload(context, flags.upload, (upload) => new TaskRunner(context, { ...spec, upload }).run());
     }),
   );
+}
+
+async function runGang(context: Context<RunFlags>, spec: RunSpec): Promise<number> {
+  const { flags } = context;
+  const [{ gangJob }, { GangRunner }] = await Promise.all([import('../gangs/job-spec.js'), import('../gangs/runner.js')]);
+  const runner = new GangRunner(context, gangJob(spec, flags), spec.output !== 'none');
+  await context.findCluster('masters');
+  if (flags.upload === undefined) return runner.run();
+  const { withUpload } = await import('../upload/upload.js');
+  return withUpload(context, flags.upload, (upload) => runner.run(upload), () => runner.leavesJob);
+}
+
+function refuseGangFlags({ mpi, within, timeLimit }: RunFlags): void {
+  for (const [flag, value] of Object.entries({ '--mpi': mpi, '--within': within, '--time-limit': timeLimit }))
+    if (value !== undefined) throw new TepuiError('USAGE', `${flag} needs --gang`);
 }
 
 /** What ids may hold, with room for the number behind the name. */
@@ -104,7 +135,7 @@ function pairsOf(flag: string, texts: readonly string[] = []): [name: string, va
   });
 }
 
-function scalarsOf({ resource }: RunFlags): Record<string, number> {
+function scalarsOf({ resource, gpus }: RunFlags): Record<string, number> {
   const scalars = pairsOf('--resource', resource).map(([name, value]) => {
     if (OWN_FLAGS.has(name)) throw new TepuiError('USAGE', `--resource cannot set ${name}: use --${name}`);
     return [
@@ -112,7 +143,11 @@ function scalarsOf({ resource }: RunFlags): Record<string, number> {
       positive(`--resource ${name}`, value, name === 'disk' ? UNITS.megabytes : undefined),
     ] as const;
   });
-  return Object.fromEntries(scalars);
+  if (gpus === undefined) return Object.fromEntries(scalars);
+  if (scalars.some(([name]) => name === 'gpus'))
+    throw new TepuiError('USAGE', '--gpus and --resource gpus=… say the same: remove one');
+  const count = wholeNumber('--gpus', gpus, 0);
+  return { ...Object.fromEntries(scalars), ...(count > 0 && { gpus: count }) };
 }
 
 function nameOf(program: string): string {
@@ -172,7 +207,7 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
     secrets: Object.fromEntries(pairsOf('--secret', flags.secret)),
     role: flags.role,
     volumes: [...new Set(flags.volume)],
-    retries: wholeNumber('--retry', flags.retry, 0),
+    retries: wholeNumber(flags.retry === undefined ? '--retries' : '--retry', flags.retry ?? flags.retries ?? '0', 0),
     ...(flags.user === undefined ? {} : { user: flags.user }),
     program,
   };

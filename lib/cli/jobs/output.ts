@@ -1,6 +1,8 @@
 // Jobs and runs as text.
 import { formatDuration, formatAge } from '../../base/index.js';
-import type { JobRun, JobStatus } from '../../client/index.js';
+import type { JobRun, JobStatus, JobTask } from '../../client/index.js';
+import { rankTasks } from '../gangs/rank-output.js';
+import { gangSummary, hostsText } from '../gangs/text.js';
 import { printable, table } from '../table.js';
 
 const FAILURE_COLUMNS = 60;
@@ -11,6 +13,7 @@ export function jobsTable(jobs: readonly JobStatus[], nowMs: number): string {
     [
       { title: 'NAME' },
       { title: 'STATE' },
+      { title: 'GANG', optional: true },
       { title: 'STARTS' },
       { title: 'NEXT', optional: true },
       { title: 'LAST RUN' },
@@ -20,6 +23,7 @@ export function jobsTable(jobs: readonly JobStatus[], nowMs: number): string {
     jobs.map((job) => [
       job.name,
       job.state,
+      gangOf(job),
       triggerOf(job),
       job.nextRunMs === 0 ? '' : `in ${formatAge(job.nextRunMs - nowMs + 999)}`,
       job.lastRun === undefined ? '-' : `${job.lastRun.state} ${formatAge(nowMs - job.lastRun.endedMs)} ago`,
@@ -29,15 +33,20 @@ export function jobsTable(jobs: readonly JobStatus[], nowMs: number): string {
   );
 }
 
-export function jobText(job: JobStatus, runs: readonly JobRun[], nowMs: number): string {
-  const { command, image } = job.spec ?? {};
+export function jobText(job: JobStatus, runs: readonly JobRun[], nowMs: number, ranks: readonly JobTask[] = []): string {
+  const { command, image, gang } = job.spec ?? {};
+  const isPlaced = ranks.some(({ endedMs }) => endedMs === 0);
   const facts: [string, string | undefined][] = [
     ['Job', `${job.name} (version ${job.version}, role ${job.role})`],
     ['State', job.state],
+    ['Gang', gangOf(job) || (gang && `${job.spec?.count} ranks`)],
+    ['Within', gang?.within],
+    ['Ranks', isPlaced ? hostsText(ranks) : undefined],
     ['Manager', job.manager || undefined],
     ['Starts', triggerOf(job)],
     ['Image', image],
-    ['Command', Array.isArray(command) ? JSON.stringify(command) : command?.trim().replaceAll('\n', ' ⏎ ')],
+    ['Command', commandText(command)],
+    ['Rank 0', commandText(gang?.rankZeroCommand)],
     ['Runs', `${job.successes} succeeded, ${job.failures} failed`],
     ['Retries', job.retries === 0 ? undefined : String(job.retries)],
     [
@@ -49,6 +58,15 @@ export function jobText(job: JobStatus, runs: readonly JobRun[], nowMs: number):
     value === undefined ? [] : `${name.padEnd(9)}${printable(value)}\n`,
   );
   return `${lines.join('')}\n${explanationText(job)}\n${runsTable(runs, nowMs)}`;
+}
+
+function commandText(command: string | string[] | undefined): string | undefined {
+  return Array.isArray(command) ? JSON.stringify(command) : command?.trim().replaceAll('\n', ' ⏎ ');
+}
+
+function gangOf({ active, lastRun }: JobStatus): string {
+  const run = active[0] ?? lastRun;
+  return run === undefined ? '' : gangSummary(run);
 }
 
 export function explanationText({ explanation }: JobStatus): string {
@@ -82,30 +100,34 @@ export function runsTable(runs: readonly JobRun[], nowMs: number): string {
 }
 
 export function runText(run: JobRun, nowMs: number): string {
-  if (run.tasks.length === 0) return `${outcomeLine(run)}\n`;
+  const head = `${outcomeLine(run)}\n${run.gang === undefined ? '' : `gang: ${gangSummary(run)}\n`}`;
+  const shown = run.gang === undefined ? run.tasks : rankTasks(run);
+  if (shown.length === 0) return head;
   const tasks = table(
     [
-      { title: 'INDEX', right: true },
+      { title: run.gang === undefined ? 'INDEX' : 'RANK', right: true },
       { title: 'ATTEMPT', right: true },
       { title: 'STATE' },
       { title: 'HOST' },
+      { title: 'AGENT', optional: true },
       { title: 'STARTED' },
       { title: 'TOOK', right: true },
       { title: 'TASK' },
       { title: 'NOTE', optional: true },
     ],
-    run.tasks.map((task) => [
+    shown.map((task) => [
       String(task.index),
       String(task.attempt),
       task.state,
       task.host,
+      run.gang === undefined ? '' : task.agentId,
       timeOf(task.startedMs),
       took(task, nowMs),
       task.taskId,
       task.message,
     ]),
   );
-  return `${outcomeLine(run)}\n\n${tasks}`;
+  return `${head}\n${tasks}`;
 }
 
 export function outcomeLine(run: JobRun): string {

@@ -22,13 +22,13 @@ export type Verdict =
 export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: Run, nowMs: number): Verdict {
   const { taskIds, index, failures, agentId, hostname, atMs } = record;
   const task = world.task(taskIds[0]!);
-  const ended = (outcome: Attempt['outcome'], message: string, agentOk: boolean | null = null): Verdict => {
+  const ended = (outcome: Attempt['outcome'], message: string, agentOk: boolean | null = null, exitStatus = 0): Verdict => {
     const attempt = { taskId: taskIds[0]!, index, attempt: failures + 1, agentId, hostname, startedMs: atMs };
     // The times of tasks stay ahead after a clock was.
     const endedMs = task?.terminal === true ? Math.min(task.stateMs, nowMs) : nowMs;
     return {
       kind: 'ended',
-      attempt: { ...attempt, endedMs, outcome, message: message.slice(0, LONGEST_MESSAGE) },
+      attempt: { ...attempt, endedMs, outcome, message: message.slice(0, LONGEST_MESSAGE), ...(exitStatus > 0 && { exitStatus }) },
       agentOk,
     };
   };
@@ -45,7 +45,7 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
     if (world.agent(agentId) === null) return ended('failed', `its agent on ${hostname} was removed`);
     if (task.killRequested || task.state === 'TASK_KILLED')
       return ended('failed', killCause(world, record, task));
-    return ended('failed', task.message || task.state, false);
+    return ended('failed', task.message || task.state, false, exitStatusOf(task));
   }
   const lostMs = isUnreachable ? (record.lostMs ?? nowMs) : undefined;
   const lostAtMs = lostMs === undefined ? null : endOfDuration(world, lostMs, spec.lostAfter * 1000, nowMs);
@@ -58,6 +58,12 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
     spec.timeLimit === undefined ? null : endOfDuration(world, atMs, spec.timeLimit * 1000, nowMs);
   const timedOut = record.timedOut || (limitMs !== null && nowMs >= limitMs);
   return { kind: 'live', timedOut, lostMs, wakeAtMs: earliest([lostAtMs, timedOut ? null : limitMs]) };
+}
+
+/** As a shell reports it; 0 if it is unknown. */
+function exitStatusOf({ exit }: TaskFacts): number {
+  if (exit === null) return 0;
+  return 'signal' in exit ? 128 + exit.signal : exit.code;
 }
 
 export function killCause(world: World, { agentId, hostname }: TaskRecord, task: TaskFacts): string {

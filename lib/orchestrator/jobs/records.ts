@@ -138,6 +138,8 @@ export interface Attempt {
   readonly endedMs: number;
   readonly outcome: 'succeeded' | 'failed' | 'stopped';
   readonly message: string;
+  /** See `JobTask.exit_status`. */
+  readonly exitStatus?: number;
 }
 
 /** One index of an open run, from its first launch until it needs no further attempt. */

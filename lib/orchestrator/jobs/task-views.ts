@@ -33,5 +33,6 @@ export function endedTask(one: Attempt): api.JobTask {
     started_ms: one.startedMs,
     ended_ms: one.endedMs,
     message: one.message,
+    ...(one.exitStatus !== undefined && { exit_status: one.exitStatus }),
   };
 }

@@ -9,7 +9,7 @@ export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'quiet';
 
 const STATES: Readonly<Record<Tone, string>> = {
   good: 'running ready connected healthy leader succeeded complete deployed registered good',
-  busy: 'starting staging deploying not-ready queued waiting awaiting-promotion learner candidate recovering watched',
+  busy: 'starting staging preparing prepared deploying not-ready queued waiting awaiting-promotion learner candidate recovering watched',
   warn: 'killing stopping deleting draining drained deactivated disconnected degraded missed warning unknown restarting',
   bad: 'failed lost error dropped gone gone_by_operator unreachable unhealthy critical crash-looping',
   quiet: '',

@@ -10,10 +10,11 @@ import type { api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
+import { GangQueue, gangSummary } from './gangs.js';
 import { JobGraph } from './graph.js';
 import { triggerOf } from './jobs.js';
 import { RunState } from './run-state.js';
-import { Runs } from './runs.js';
+import { Ranks, Runs } from './runs.js';
 
 export function JobPage({ name, tab }: { name: string; tab: string }) {
   const query = useQuery('Jobs/GetJob', { name }, { everyMs: 2000 });
@@ -43,12 +44,14 @@ export function JobPage({ name, tab }: { name: string; tab: string }) {
 
 function Overview({ job }: { job: api.JobStatus }) {
   const all = useQuery('Jobs/ListJobs', {}).data?.jobs ?? [];
+  const gangRun = job.active.find(({ gang }) => gang);
   return (
     <>
       <Card>
         <Facts
           of={[
             ['Runs', triggerOf(job)],
+            ['Gang', gangRun !== undefined && gangSummary(gangRun)],
             ['Next run', job.next_run_ms > 0 && <Ago ms={job.next_run_ms} />],
             ['Last success', <Ago ms={job.last_success_ms} />],
             ['Successes', number(job.successes)],
@@ -60,10 +63,17 @@ function Overview({ job }: { job: api.JobStatus }) {
           <p class="muted">{sentence(line)}</p>
         ))}
       </Card>
+      {gangRun && <GangQueue job={job.name} />}
+      {gangRun && gangRun.gang?.phase !== 'queued' && <ActiveRanks run={gangRun} />}
       <JobGraph jobs={all} around={job.name} />
       <Runs name={job.name} />
     </>
   );
+}
+
+function ActiveRanks({ run }: { run: api.JobRun }) {
+  const query = useQuery('Jobs/GetRun', { name: run.job, number: run.number }, { everyMs: 2000 });
+  return <Ranks of={query.data?.gang?.ranks ?? []} />;
 }
 
 function Actions({ job: { name, paused, active, state, schedule, parents } }: { job: api.JobStatus }) {

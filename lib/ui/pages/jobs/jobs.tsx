@@ -7,6 +7,7 @@ import type { api } from '../../data/http.js';
 import { useCan } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
+import { GangQueue, gangSummary } from './gangs.js';
 import { JobGraph } from './graph.js';
 import { RunState } from './run-state.js';
 
@@ -15,8 +16,13 @@ export function triggerOf({ schedule, time_zone: zone, parents, manual }: api.Jo
   return parents.length > 0 ? `after ${parents.join(', ')}` : manual ? 'by hand' : 'once';
 }
 
+function detailOf(job: api.JobStatus): string {
+  const run = job.active[0] ?? job.last_run;
+  return run?.gang ? `${triggerOf(job)} · ${gangSummary(run)}` : triggerOf(job);
+}
+
 const COLUMNS: readonly Column<api.JobStatus>[] = [
-  { title: 'Job', cell: (job) => <Named to={links.job(job.name)} name={job.name} detail={triggerOf(job)} /> },
+  { title: 'Job', cell: (job) => <Named to={links.job(job.name)} name={job.name} detail={detailOf(job)} /> },
   { title: 'State', from: 'medium', width: 130, cell: ({ state }) => <RunState of={state} /> },
   {
     title: 'Last run',
@@ -53,6 +59,7 @@ export function JobsPage() {
   return (
     <Page title="Jobs" actions={create}>
       <JobGraph jobs={query.data?.jobs ?? []} />
+      <GangQueue />
       <Card flush>
         <div class="toolbar">
           <Filter label="Filter jobs" />

@@ -6,6 +6,7 @@ import { number, sentence, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useQuery } from '../../data/query.js';
 import { ORCHESTRATOR, links } from '../../shell/links.js';
+import { GangQueue } from './gangs.js';
 import { RunState, runTone } from './run-state.js';
 
 const CHARTED_RUNS = 40;
@@ -96,6 +97,29 @@ const TASK_COLUMNS: readonly Column<api.JobTask>[] = [
   { title: 'Output', from: 'medium', right: true, width: 88, cell: logsOf },
 ];
 
+const RANK_COLUMNS: readonly Column<api.JobTask>[] = [{ title: 'Rank', width: 72, cell: ({ index }) => index }, ...TASK_COLUMNS];
+
+export function Ranks({ title = 'Ranks', of }: { title?: string; of: readonly api.JobTask[] }) {
+  if (of.length === 0) return null;
+  return (
+    <Card flush title={title}>
+      <Table label={title} columns={RANK_COLUMNS} rows={of} keyOf={(task) => task.task_id} empty={null} />
+    </Card>
+  );
+}
+
+function GangTasks({ run: { job, tasks, gang } }: { run: api.JobRun }) {
+  const { phase, ranks } = gang!;
+  const current = new Set(ranks.map((task) => task.task_id));
+  return (
+    <>
+      {phase === 'queued' && <GangQueue job={job} />}
+      <Ranks of={ranks} />
+      <Ranks title="Earlier attempts" of={tasks.filter((task) => !current.has(task.task_id))} />
+    </>
+  );
+}
+
 export function RunPage({ name, run: text }: { name: string; run: string }) {
   const query = useQuery('Jobs/GetRun', { name, number: Number(text) || 0 }, { everyMs: 2000 });
   return (
@@ -113,9 +137,12 @@ export function RunPage({ name, run: text }: { name: string; run: string }) {
             {run.message !== '' && (
               <Notice tone={run.state === 'failed' ? 'bad' : 'warn'}>{sentence(run.message)}</Notice>
             )}
+            {run.message === '' && !!run.gang?.message && <Notice tone="warn">{sentence(run.gang.message)}</Notice>}
             <Card>
               <Facts
                 of={[
+                  ['Phase', !!run.gang?.phase && <RunState of={run.gang.phase} />],
+                  ['Attempt', !!run.gang && number(run.gang.attempt)],
                   ['Started by', words(run.trigger)],
                   ['Due', <Ago ms={run.due_ms} />],
                   ['Took', took(run)],
@@ -124,7 +151,7 @@ export function RunPage({ name, run: text }: { name: string; run: string }) {
                 ]}
               />
             </Card>
-            <Card flush title="Tasks">
+            {run.gang ? <GangTasks run={run} /> : <Card flush title="Tasks">
               <Table
                 label="Tasks"
                 columns={TASK_COLUMNS}
@@ -132,7 +159,7 @@ export function RunPage({ name, run: text }: { name: string; run: string }) {
                 keyOf={(task) => task.task_id}
                 empty={<Empty title="No task was launched" />}
               />
-            </Card>
+            </Card>}
           </>
         )}
       </Loaded>
