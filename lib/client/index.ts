@@ -81,7 +81,7 @@ export type { Quota, QuotaOptions, Quotas } from './sharing/quotas.js';
 export type { Reservation, Reservations, ReserveOptions, UnreserveOptions } from './sharing/reservations.js';
 export type { Volume, VolumeName, VolumeSpec, Volumes } from './sharing/volumes.js';
 export type { Weights } from './sharing/weights.js';
-export type { JobRun, Jobs, JobStatus, JobTask } from './jobs.js';
+export type { GangQueue, JobRun, Jobs, JobStatus, JobTask } from './jobs.js';
 export type { ForwardOptions, PortForward } from './forward/port-forward.js';
 export { pickInstance } from './instances.js';
 export type { Logs } from './logs/logs.js';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { UploadStore } from '../../lib/master/uploads/index.js';
+import { COMMAND_LEVEL, encodeCommand } from '../../lib/state/index.js';
 import { UPLOAD_LIMITS } from '../../lib/wire/index.js';
 import { quiet } from '../support/quiet.js';
 import { FakeGroup } from './fake-group.js';
@@ -19,6 +20,11 @@ describe('uploads on the masters', () => {
     stores = group.members.map((replica) => new UploadStore({ replica, clock: group.time, timers: group.time, logger: quiet }));
     for (const store of stores) store.start(() => named);
     group.elect(1);
+    for (const { node, memberId: member } of group.members) {
+      const info = { node, member, doors: { http: '', grpc: '', peer: '', zookeeper: '' }, release: '1', commandLevel: COMMAND_LEVEL, memoryBudgetBytes: 2 ** 30 };
+      group.member(1).propose(encodeCommand({ kind: 'member-info', ...info }), () => {});
+    }
+    group.settle();
   });
 
   async function pass(ms: number): Promise<void> {

@@ -54,6 +54,7 @@ const SAMPLE = [
   'processes/resources',
   'processes/restore-kills-tasks',
   'processes/run',
+  'processes/run-gang',
   'processes/secrets',
   'processes/stack',
   'processes/services-without-masters',

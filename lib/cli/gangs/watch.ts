@@ -40,7 +40,7 @@ export async function* watchRun(
       if (run.endedMs > 0) return;
       if (run.gang?.phase !== phase) [phase, ms] = [run.gang?.phase, FIRST_POLL_MS];
       isAway = false;
-    } else if (run.code === 'UNKNOWN_JOB') return;
+    } else if (run.code === 'UNKNOWN_SERVICE') return;
     // The leader opens the run a moment after the job is stored.
     else if (run.code === 'UNKNOWN_RUN') {
       if (phase !== undefined) return;

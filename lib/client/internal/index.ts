@@ -10,3 +10,4 @@ export { probeTcp } from '../tcp-probe.js';
 export { fetchPinnedCa, normalFingerprint } from '../pinned-ca.js';
 export { Framework } from '../framework.js';
 export { hasEnded } from '../tasks.js';
+export { isRepeatable } from '../refusals.js';

@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import { createHash, randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import { Operator } from '../../lib/client/index.js';
+import { uploadsService } from '../../lib/wire/index.js';
+import { DevCluster } from '../support/dev-cluster.js';
+import { eventually } from '../support/eventually.js';
+import { tempFolder } from '../support/temp-folder.js';
+import { TepuiProcess, type Ending } from '../support/tepui-process.js';
+
+const LIMIT_MS = 90_000;
+
+describe('tepui run with --gang and --upload', function () {
+  this.timeout(240_000);
+  const folder = tempFolder();
+  const at = (name: string): string => path.join(folder.path, name);
+  /** Shell code that waits for a file. */
+  const gate = (name: string): string => `until [ -e ${at(name)} ]; do sleep 0.1; done`;
+  let cluster: DevCluster;
+  let operator: Operator;
+
+  const start = (...args: string[]): TepuiProcess => new TepuiProcess(args, { env: { ...cluster.env, TEPUI_TIMEOUT: '60' } });
+  const tepui = (...args: string[]): Promise<Ending> => start(...args).whenEnded;
+  const gang = (flags: string, script: string): TepuiProcess =>
+    start('run', '--gang', '--instances', '2', ...flags.split(' '), '--', 'sh', '-c', script);
+  const lines = (text: string): string[] => text.split('\n').filter((line) => line.startsWith('[')).sort();
+  const printed = (run: TepuiProcess, count: number) => eventually(() => lines(run.stdout).length >= count, LIMIT_MS);
+  const noJobs = () => eventually(async () => (await operator.jobs.list()).items.length === 0, LIMIT_MS);
+
+  before(async () => {
+    cluster = await DevCluster.start({ agents: 2, respawn: true });
+    operator = new Operator({ addresses: cluster.grpcAddresses, timeoutMs: LIMIT_MS });
+    fs.mkdirSync(at('code'));
+    fs.writeFileSync(at('code/name'), 'uploaded\n');
+  });
+
+  after(async () => {
+    operator.close();
+    await cluster.stop();
+    folder.remove();
+  });
+
+  it('starts a plain task in a copy of the directory, and says what it left out', async () => {
+    const data = randomBytes(2 ** 20);
+    const digest = `crypto.createHash('sha256').update(fs.readFileSync('link')).digest('hex')`;
+    fs.writeFileSync(at('code/\u65e5 \u672c'), data);
+    fs.symlinkSync('\u65e5 \u672c', at('code/link'));
+    fs.writeFileSync(at('code/.env'), 'KEY=1');
+    fs.writeFileSync(at('code/go'), `#!/bin/sh\n[ ! -e .env ] && "${process.execPath}" -p "${digest}"`, { mode: 0o755 });
+    const { code, stdout, stderr } = await tepui('run', '--upload', at('code'), '--', './go');
+    assert.equal(code, 0, stdout + stderr);
+    assert.ok(stdout.includes(createHash('sha256').update(data).digest('hex')), stdout);
+    assert.match(stderr, /skipped by default: \.env\n/);
+  });
+
+  it('prefixes both streams by rank, passes arguments as they are, and removes the job and the upload', async () => {
+    const script = `echo "$(cat name) $1"; printf "of $WORLD_SIZE" >&2; ${gate('seen')}`;
+    const flags = ['--gang', '--name', 'both', '--instances', '2', '--upload', at('code')];
+    const run = start('run', ...flags, '--', 'sh', '-c', script, 'sh', '$HOME * {{ x }}');
+    await printed(run, 2);
+    const { upload: id } = (await operator.jobs.get('both')).spec!;
+    fs.writeFileSync(at('seen'), '');
+    const { code, stdout, stderr } = await run.whenEnded;
+    assert.equal(code, 0, stderr);
+    assert.deepEqual(stdout.split('\n').sort(), ['', '[0] uploaded $HOME * {{ x }}', '[1] uploaded $HOME * {{ x }}']);
+    assert.deepEqual(lines(stderr), ['[0] of 2', '[1] of 2']);
+    await noJobs();
+    await assert.rejects(operator.invoke(uploadsService.methods.writeUpload, { id, size: 1, offset: 1 }), { code: 'UNKNOWN_UPLOAD' });
+  });
+
+  it('loses no line across a leader kill and a retry, and exits as the first rank that failed', async () => {
+    const numbers = 'i=0; while [ $i -lt 500 ]; do echo $i; i=$((i+1)); done';
+    const rankZero = `trap 'exit 9' TERM; ${numbers}; touch ${at('zero')}; ${gate('never')}`;
+    const rankOne = `${numbers}; ${gate('zero')}; rm ${at('zero')}; exit 7`;
+    const run = gang('--retries 1', `echo up; ${gate('killed')}; if [ $RANK = 0 ]; then ${rankZero}; else ${rankOne}; fi`);
+    await printed(run, 2);
+    cluster.signal((await operator.status()).leader!, 'SIGKILL');
+    fs.writeFileSync(at('killed'), '');
+    const { code, stdout, stderr } = await run.whenEnded;
+    const attempt = ['up', ...Array(500).keys()].flatMap((text) => [`[0] ${text}`, `[1] ${text}`]);
+    assert.deepEqual(lines(stdout), [...attempt, ...attempt].sort(), stderr);
+    assert.equal(code, 7, stderr);
+    assert.match(stderr, /failed: rank 1 on .* status 7\n$/);
+  });
+
+  it('stops the ranks at Ctrl-C, shows their last output, and leaves no job', async () => {
+    const run = gang('--name stop', `trap 'echo saved; exit' TERM; echo up; ${gate('never')}`);
+    await printed(run, 2);
+    const { code, stdout } = await run.end('SIGINT');
+    assert.deepEqual([code, lines(stdout)], [130, ['[0] saved', '[0] up', '[1] saved', '[1] up']]);
+    await noJobs();
+  });
+
+  it('leaves a job that tepui jobs shows when it is killed, and says why another gang waits', async () => {
+    const first = gang(`--name first --cpus 3 --upload ${at('code')}`, `cat name; ${gate('never')}`);
+    await printed(first, 2);
+    await first.end('SIGKILL');
+    const second = gang(`--name second --cpus 3`, 'echo next');
+    await eventually(() => second.stderr.includes('queued at place 1 of 1: '), LIMIT_MS);
+    assert.match((await tepui('jobs', 'queue')).stdout, /^ +1 +second +1 .* 0 of 2 /m);
+    assert.match((await tepui('jobs', 'list')).stdout, /^first +running +2 ranks, running .*\nsecond .* 2 ranks, queued /m);
+    assert.match((await tepui('jobs', 'show', 'first')).stdout, /^Ranks +\S+ \(0\), \S+ \(1\)$/m);
+    assert.deepEqual(lines((await tepui('jobs', 'logs', 'first')).stdout), ['[0] uploaded', '[1] uploaded']);
+    assert.match((await gang('--name first', 'true').whenEnded).stderr, /^tepui: job first exists/);
+    await operator.jobs.remove('first');
+    assert.deepEqual(lines((await second.whenEnded).stdout), ['[0] next', '[1] next']);
+  });
+
+  it('fails a gang at its time limit', async () => {
+    const { code, stdout } = await gang('--json --time-limit 1s', gate('never')).whenEnded;
+    assert.equal(code, 1);
+    assert.match(stdout, /"state":"failed","message":"the gang exceeded its time limit".*"exitStatus":1\}\n$/);
+  });
+});
