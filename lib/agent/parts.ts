@@ -115,7 +115,14 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const sandboxes = loadSandboxes(options, folder, checkpoint);
     const questions = new Questions();
     const fetcher =
-      options.uriFetcher ?? createFetcher({ cacheDir: folder.fetcherCache, limits: options.fetcher, logger, readUpload: async (id, offset, signal) => (await questions.ask({ kind: 'upload', id, offset }, signal)).upload ?? new Uint8Array(0) });
+      options.uriFetcher ??
+      createFetcher({
+        cacheDir: folder.fetcherCache,
+        limits: options.fetcher,
+        logger,
+        readUpload: async (id, offset, signal) =>
+          (await questions.ask({ kind: 'upload', id, offset }, signal)).upload ?? new Uint8Array(0),
+      });
     const supervisor = options.holder ?? makeHolder(options, folder, platform);
     const listener = new AgentListener({
       listen: options.http?.listen,

@@ -378,7 +378,8 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   UPLOADS_FULL: {
     certainty: 'not-done',
     meaning: 'The masters keep as many uploads as they may.',
-    remedy: 'Wait for other runs to finish, or remove the jobs that `tepui run --gang` has left: see `tepui jobs`.',
+    remedy:
+      'Wait for other runs to finish, or remove the jobs that `tepui run --gang` has left: see `tepui jobs`.',
   },
   UNKNOWN_SECRET: {
     certainty: 'not-done',

@@ -59,9 +59,9 @@ export class Protection {
     audit.start();
     const stopUploads = this.uploads.start(() => uploadsInUse(view.world()));
     return () => {
- audit.stop();
- stopUploads();
-};
+      audit.stop();
+      stopUploads();
+    };
   }
 
   services(view: OrchestratorView): ServedService[] {

@@ -21,11 +21,15 @@ describe('the archive of an upload', () => {
   }
 
   /** The modes of its files and the targets of its links, and what was skipped. */
-  function pack(directory = '.'): { sent: Record<string, string>; skipped: Record<string, readonly string[]> } {
+  function pack(directory = '.'): {
+    sent: Record<string, string>;
+    skipped: Record<string, readonly string[]>;
+  } {
     const { archive, skipped } = packDirectory(at(directory));
     const sent: Record<string, string> = {};
     const onReadEntry = (entry: ReadEntry): void => {
-      if (entry.type !== 'Directory') sent[entry.path.slice('upload/'.length)] = entry.linkpath || entry.mode!.toString(8);
+      if (entry.type !== 'Directory')
+        sent[entry.path.slice('upload/'.length)] = entry.linkpath || entry.mode!.toString(8);
       entry.resume();
     };
     new Parser({ strict: true, onReadEntry }).end(archive);
@@ -33,11 +37,20 @@ describe('the archive of an upload', () => {
   }
 
   it('leaves out .git, .env and what .gitignore files name, and says which', () => {
-    write({ '.git/HEAD': '', '.env': '', 'a/.env.local': '', '.gitignore': '*.pt\n/data/\n!.env', 'data/x': '' });
+    write({
+      '.git/HEAD': '',
+      '.env': '',
+      'a/.env.local': '',
+      '.gitignore': '*.pt\n/data/\n!.env',
+      'data/x': '',
+    });
     write({ 'a/.gitignore': '!small.pt', 'a/small.pt': '', 'a/big.pt': '', 'a/data/y': '', 'B.PT': '' });
     const { sent, skipped } = pack();
     assert.deepEqual(Object.keys(sent), ['.gitignore', 'B.PT', 'a/.gitignore', 'a/data/y', 'a/small.pt']);
-    assert.deepEqual(skipped, { 'by default': ['.env', '.git/', 'a/.env.local'], 'by .gitignore': ['a/big.pt', 'data/'] });
+    assert.deepEqual(skipped, {
+      'by default': ['.env', '.git/', 'a/.env.local'],
+      'by .gitignore': ['a/big.pt', 'data/'],
+    });
   });
 
   it('lets .tepuiignore overrule both, also for a whole directory', () => {
@@ -47,7 +60,13 @@ describe('the archive of an upload', () => {
   });
 
   it('follows the ignore files above it in a work tree, even if they name the directory itself', () => {
-    write({ '.git/info/exclude': 'key', '.gitignore': 'out/\n*.log', 'out/app/run': '', 'out/app/a.log': '', 'out/app/key': '' });
+    write({
+      '.git/info/exclude': 'key',
+      '.gitignore': 'out/\n*.log',
+      'out/app/run': '',
+      'out/app/a.log': '',
+      'out/app/key': '',
+    });
     assert.deepEqual(Object.keys(pack('out/app').sent), ['run']);
   });
 
@@ -66,7 +85,14 @@ describe('the archive of an upload', () => {
 
   it('keeps links that stay inside, and follows no other', () => {
     write({ secret: 'outside', 'app/lib/x': '' });
-    const links = { absolute: at('app/lib/x'), 'lib/top': '..', broken: 'none', loop: 'loop', out: '../secret', via: 'out' };
+    const links = {
+      absolute: at('app/lib/x'),
+      'lib/top': '..',
+      broken: 'none',
+      loop: 'loop',
+      out: '../secret',
+      via: 'out',
+    };
     for (const [name, target] of Object.entries(links)) fs.symlinkSync(target, at(`app/${name}`));
     const { sent, skipped } = pack('app');
     assert.deepEqual(sent, { absolute: 'lib/x', 'lib/top': '..', 'lib/x': '644' });
@@ -76,10 +102,14 @@ describe('the archive of an upload', () => {
   it('is refused above either limit, with the largest files and a remedy', () => {
     write({ 'train.py': 'x', 'runs/model.pt': '' });
     fs.truncateSync(at('runs/model.pt'), 2 ** 32);
-    const message = /before compression, and the limit is 128 MiB. The largest files are runs\/model.pt \(4096 MiB\), train.py.*\.tepuiignore/;
+    const message =
+      /before compression, and the limit is 128 MiB. The largest files are runs\/model.pt \(4096 MiB\), train.py.*\.tepuiignore/;
     assert.throws(() => pack(), { code: 'USAGE', message });
     write({ 'runs/model.pt': randomBytes(2 ** 25) });
-    assert.throws(() => pack(), /32.1 MiB compressed, and the limit is 32 MiB. The largest files are runs\/model.pt/);
+    assert.throws(
+      () => pack(),
+      /32.1 MiB compressed, and the limit is 32 MiB. The largest files are runs\/model.pt/,
+    );
   });
 
   it('needs a directory', () => {

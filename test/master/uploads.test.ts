@@ -17,11 +17,20 @@ describe('uploads on the masters', () => {
   beforeEach(() => {
     group = new FakeGroup(3);
     named = new Set();
-    stores = group.members.map((replica) => new UploadStore({ replica, clock: group.time, timers: group.time, logger: quiet }));
+    stores = group.members.map(
+      (replica) => new UploadStore({ replica, clock: group.time, timers: group.time, logger: quiet }),
+    );
     for (const store of stores) store.start(() => named);
     group.elect(1);
     for (const { node, memberId: member } of group.members) {
-      const info = { node, member, doors: { http: '', grpc: '', peer: '', zookeeper: '' }, release: '1', commandLevel: COMMAND_LEVEL, memoryBudgetBytes: 2 ** 30 };
+      const info = {
+        node,
+        member,
+        doors: { http: '', grpc: '', peer: '', zookeeper: '' },
+        release: '1',
+        commandLevel: COMMAND_LEVEL,
+        memoryBudgetBytes: 2 ** 30,
+      };
       group.member(1).propose(encodeCommand({ kind: 'member-info', ...info }), () => {});
     }
     group.settle();
@@ -91,6 +100,7 @@ describe('uploads on the masters', () => {
   it('take parts only in order', async () => {
     await assert.rejects(settled(write(1, MOST, partBytes)), { code: 'UNKNOWN_UPLOAD' });
     await settled(write(1, MOST));
-    for (const offset of [7, 2 * partBytes]) await assert.rejects(settled(write(1, MOST, offset)), { code: 'INVALID_ARGUMENT' });
+    for (const offset of [7, 2 * partBytes])
+      await assert.rejects(settled(write(1, MOST, offset)), { code: 'INVALID_ARGUMENT' });
   });
 });

@@ -20,12 +20,18 @@ describe('tepui run with --gang and --upload', function () {
   let cluster: DevCluster;
   let operator: Operator;
 
-  const start = (...args: string[]): TepuiProcess => new TepuiProcess(args, { env: { ...cluster.env, TEPUI_TIMEOUT: '60' } });
+  const start = (...args: string[]): TepuiProcess =>
+    new TepuiProcess(args, { env: { ...cluster.env, TEPUI_TIMEOUT: '60' } });
   const tepui = (...args: string[]): Promise<Ending> => start(...args).whenEnded;
   const gang = (flags: string, script: string): TepuiProcess =>
     start('run', '--gang', '--instances', '2', ...flags.split(' '), '--', 'sh', '-c', script);
-  const lines = (text: string): string[] => text.split('\n').filter((line) => line.startsWith('[')).sort();
-  const printed = (run: TepuiProcess, count: number) => eventually(() => lines(run.stdout).length >= count, LIMIT_MS);
+  const lines = (text: string): string[] =>
+    text
+      .split('\n')
+      .filter((line) => line.startsWith('['))
+      .sort();
+  const printed = (run: TepuiProcess, count: number) =>
+    eventually(() => lines(run.stdout).length >= count, LIMIT_MS);
   const noJobs = () => eventually(async () => (await operator.jobs.list()).items.length === 0, LIMIT_MS);
 
   before(async () => {
@@ -47,7 +53,9 @@ describe('tepui run with --gang and --upload', function () {
     fs.writeFileSync(at('code/\u65e5 \u672c'), data);
     fs.symlinkSync('\u65e5 \u672c', at('code/link'));
     fs.writeFileSync(at('code/.env'), 'KEY=1');
-    fs.writeFileSync(at('code/go'), `#!/bin/sh\n[ ! -e .env ] && "${process.execPath}" -p "${digest}"`, { mode: 0o755 });
+    fs.writeFileSync(at('code/go'), `#!/bin/sh\n[ ! -e .env ] && "${process.execPath}" -p "${digest}"`, {
+      mode: 0o755,
+    });
     const { code, stdout, stderr } = await tepui('run', '--upload', at('code'), '--', './go');
     assert.equal(code, 0, stdout + stderr);
     assert.ok(stdout.includes(createHash('sha256').update(data).digest('hex')), stdout);
@@ -63,17 +71,26 @@ describe('tepui run with --gang and --upload', function () {
     fs.writeFileSync(at('seen'), '');
     const { code, stdout, stderr } = await run.whenEnded;
     assert.equal(code, 0, stderr);
-    assert.deepEqual(stdout.split('\n').sort(), ['', '[0] uploaded $HOME * {{ x }}', '[1] uploaded $HOME * {{ x }}']);
+    assert.deepEqual(stdout.split('\n').sort(), [
+      '',
+      '[0] uploaded $HOME * {{ x }}',
+      '[1] uploaded $HOME * {{ x }}',
+    ]);
     assert.deepEqual(lines(stderr), ['[0] of 2', '[1] of 2']);
     await noJobs();
-    await assert.rejects(operator.invoke(uploadsService.methods.writeUpload, { id, size: 1, offset: 1 }), { code: 'UNKNOWN_UPLOAD' });
+    await assert.rejects(operator.invoke(uploadsService.methods.writeUpload, { id, size: 1, offset: 1 }), {
+      code: 'UNKNOWN_UPLOAD',
+    });
   });
 
   it('loses no line across a leader kill and a retry, and exits as the first rank that failed', async () => {
     const numbers = 'i=0; while [ $i -lt 500 ]; do echo $i; i=$((i+1)); done';
     const rankZero = `trap 'exit 9' TERM; ${numbers}; touch ${at('zero')}; ${gate('never')}`;
     const rankOne = `${numbers}; ${gate('zero')}; rm ${at('zero')}; exit 7`;
-    const run = gang('--retries 1', `echo up; ${gate('killed')}; if [ $RANK = 0 ]; then ${rankZero}; else ${rankOne}; fi`);
+    const run = gang(
+      '--retries 1',
+      `echo up; ${gate('killed')}; if [ $RANK = 0 ]; then ${rankZero}; else ${rankOne}; fi`,
+    );
     await printed(run, 2);
     cluster.signal((await operator.status()).leader!, 'SIGKILL');
     fs.writeFileSync(at('killed'), '');
@@ -99,7 +116,10 @@ describe('tepui run with --gang and --upload', function () {
     const second = gang(`--name second --cpus 3`, 'echo next');
     await eventually(() => second.stderr.includes('queued at place 1 of 1: '), LIMIT_MS);
     assert.match((await tepui('jobs', 'queue')).stdout, /^ +1 +second +1 .* 0 of 2 /m);
-    assert.match((await tepui('jobs', 'list')).stdout, /^first +running +2 ranks, running .*\nsecond .* 2 ranks, queued /m);
+    assert.match(
+      (await tepui('jobs', 'list')).stdout,
+      /^first +running +2 ranks, running .*\nsecond .* 2 ranks, queued /m,
+    );
     assert.match((await tepui('jobs', 'show', 'first')).stdout, /^Ranks +\S+ \(0\), \S+ \(1\)$/m);
     assert.deepEqual(lines((await tepui('jobs', 'logs', 'first')).stdout), ['[0] uploaded', '[1] uploaded']);
     assert.match((await gang('--name first', 'true').whenEnded).stderr, /^tepui: job first exists/);
@@ -110,6 +130,9 @@ describe('tepui run with --gang and --upload', function () {
   it('fails a gang at its time limit', async () => {
     const { code, stdout } = await gang('--json --time-limit 1s', gate('never')).whenEnded;
     assert.equal(code, 1);
-    assert.match(stdout, /"state":"failed","message":"the gang exceeded its time limit".*"exitStatus":1\}\n$/);
+    assert.match(
+      stdout,
+      /"state":"failed","message":"the gang exceeded its time limit".*"exitStatus":1\}\n$/,
+    );
   });
 });

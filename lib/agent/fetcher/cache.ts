@@ -111,7 +111,8 @@ export class Cache {
   private async leave(entry: Entry): Promise<void> {
     if (--entry.users > 0) return;
     // A file larger than the whole cache goes first, so that it does not push out all the others.
-    const evictions = entry.isTransient || entry.bytes === null || entry.bytes > this.maxBytes ? [this.evict(entry)] : [];
+    const evictions =
+      entry.isTransient || entry.bytes === null || entry.bytes > this.maxBytes ? [this.evict(entry)] : [];
     for (const oldest of this.entries.values()) {
       if (this.bytes <= this.maxBytes && this.entries.size <= MAX_FILES) break;
       if (oldest.users === 0) evictions.push(this.evict(oldest));

@@ -117,12 +117,14 @@ class ProcessFetcher implements Fetcher {
       const placements: Placement[] = [];
       for (const item of items) {
         const { source } = item;
- if (source.kind !== 'upload' && (!item.cache || limits.cacheMb === 0)) {
+        if (source.kind !== 'upload' && (!item.cache || limits.cacheMb === 0)) {
           placements.push({ item, cached: null });
           continue;
         }
         onStarted(item.label);
-        const file = await (source.kind === 'upload' ? this.openUpload(source.id, signal) : this.openCached(item, user ?? null, signal));
+        const file = await (source.kind === 'upload'
+          ? this.openUpload(source.id, signal)
+          : this.openCached(item, user ?? null, signal));
         placements.push({ item, cached: { fd: FIRST_CACHE_FD + files.length, mode: file.mode } });
         files.push(file);
       }
@@ -138,7 +140,7 @@ class ProcessFetcher implements Fetcher {
     const { readUpload } = this;
     if (readUpload === undefined) throw new Error('this agent cannot read uploads');
     const download: Download = async (fd, signal) => {
-      for (let offset = 0; ; ) {
+      for (let offset = 0; ;) {
         const part = await readUpload(id, offset, signal);
         if (part.length === 0) return 0o644;
         await promisify(fs.writeFile)(fd, part);

@@ -69,7 +69,8 @@ function commandTaskOf(message: WireLaunch): TaskToRun {
   const { data: _, ...kept } = message.task;
   const checked = (kept.check ?? kept.health_check) !== undefined;
   const restartPolicy = message.frameworkId === ORCHESTRATOR_ID ? findRestartPolicy(kept) : null;
-  const workingDir = (message.frameworkId === ORCHESTRATOR_ID ? findWorkingDir(kept) : undefined) ?? uploadDir(kept);
+  const workingDir =
+    (message.frameworkId === ORCHESTRATOR_ID ? findWorkingDir(kept) : undefined) ?? uploadDir(kept);
   return {
     ...taskOf(message),
     info: mesosCodecs.taskInfo.encode(kept).toString('base64'),

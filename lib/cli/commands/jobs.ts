@@ -1,7 +1,14 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { JobRun, JobTask, Operator } from '../../client/index.js';
-import { addClientFlags, addListingFlags, wholeNumber, type ClientFlags, type Context, type Run } from '../context.js';
+import {
+  addClientFlags,
+  addListingFlags,
+  wholeNumber,
+  type ClientFlags,
+  type Context,
+  type Run,
+} from '../context.js';
 import { EXIT } from '../exit.js';
 import { printGangLogs } from '../gangs/logs.js';
 import { rankTasks } from '../gangs/rank-output.js';
@@ -57,7 +64,9 @@ export function addJobs(program: Command, run: Run): void {
     );
   };
   verb('show', 'Show a job, or the tasks of one of its runs', show).argument('[run]', "a run's number");
-  const queued = addListingFlags(command.command('queue').description('List the gangs that wait for resources, in their order'));
+  const queued = addListingFlags(
+    command.command('queue').description('List the gangs that wait for resources, in their order'),
+  );
   queued.action(() => run(queued.optsWithGlobals<ClientFlags>(), queue));
   verb('history', "List a job's runs, the newest first", history).option(
     '--limit <runs>',
@@ -68,7 +77,10 @@ export function addJobs(program: Command, run: Run): void {
     .option('--mark-succeeded', "start nothing, but record a success, so that the job's children go on");
   addLogFlags(verb('logs', 'Print the output of a run', logs))
     .argument('[run]', "a run's number (default: the newest)")
-    .option('--index <index>', 'the task of an array job (default: the last that failed, or else the last), or a rank of a gang (default: all, with both streams)')
+    .option(
+      '--index <index>',
+      'the task of an array job (default: the last that failed, or else the last), or a rank of a gang (default: all, with both streams)',
+    )
     .option('--attempt <number>', 'an earlier attempt, counted from 1');
   verb('stop', 'Kill the tasks of runs, without retries', stop).argument(
     '[run]',
@@ -143,7 +155,8 @@ const start: Verb = async (context, { jobs }, name) => {
 const logs: Verb = async (context, { jobs }, name, number) => {
   const { flags } = context;
   const isWholeGang = ({ gang }: JobRun): boolean => gang !== undefined && flags.index === undefined;
-  const hasStarted = (one: JobRun): boolean => isWholeGang(one) || (taskOf(one, flags)?.state ?? 'starting') !== 'starting';
+  const hasStarted = (one: JobRun): boolean =>
+    isWholeGang(one) || (taskOf(one, flags)?.state ?? 'starting') !== 'starting';
   const run = await (flags.follow === true ? jobs.wait(name, number, hasStarted) : jobs.getRun(name, number));
   if (isWholeGang(run)) return printGangLogs(context, run);
   const task = taskOf(run, flags);

@@ -68,8 +68,14 @@ export function addRun(program: Command, run: Run): void {
       '--mpi',
       'with --gang: only rank 0 runs the command, such as mpirun, which gets a host file and starts its processes in all ranks without SSH',
     )
-    .option('--within <field>', 'with --gang: all ranks run on agents with one value of this field, such as rack or @zone')
-    .option('--time-limit <duration>', 'with --gang: an attempt that runs longer is stopped, and counts as failed')
+    .option(
+      '--within <field>',
+      'with --gang: all ranks run on agents with one value of this field, such as rack or @zone',
+    )
+    .option(
+      '--time-limit <duration>',
+      'with --gang: an attempt that runs longer is stopped, and counts as failed',
+    )
     .option('--cpus <number>', 'CPUs for each task', '0.1')
     .option('--mem <size>', 'memory for each task, such as 512M; a number is megabytes', '32')
     .option('--gpus <count>', 'GPUs for each task')
@@ -83,7 +89,10 @@ export function addRun(program: Command, run: Run): void {
     .option('--secret <name=secret>', 'a variable whose value is a stored secret; repeatable', collect)
     .option('--role <role>', 'the role to which the resources are allocated', '*')
     .option('--volume <id>', 'a persistent volume of the role for each instance; repeatable', collect)
-    .option('--retries <count>', 'how often to relaunch a task that failed or was lost, or the whole gang (default: 0)')
+    .option(
+      '--retries <count>',
+      'how often to relaunch a task that failed or was lost, or the whole gang (default: 0)',
+    )
     .addOption(new Option('--retry <count>').hideHelp().conflicts('retries'))
     .option(
       '--user <name>',
@@ -97,19 +106,29 @@ export function addRun(program: Command, run: Run): void {
       await context.findCluster('masters');
       if (flags.upload === undefined) return new TaskRunner(context, spec).run();
       const { withUpload } = await import('../upload/upload.js');
-      return withUpload(context, flags.upload, (upload) => new TaskRunner(context, { ...spec, upload }).run());
+      return withUpload(context, flags.upload, (upload) =>
+        new TaskRunner(context, { ...spec, upload }).run(),
+      );
     }),
   );
 }
 
 async function runGang(context: Context<RunFlags>, spec: RunSpec): Promise<number> {
   const { flags } = context;
-  const [{ gangJob }, { GangRunner }] = await Promise.all([import('../gangs/job-spec.js'), import('../gangs/runner.js')]);
+  const [{ gangJob }, { GangRunner }] = await Promise.all([
+    import('../gangs/job-spec.js'),
+    import('../gangs/runner.js'),
+  ]);
   const runner = new GangRunner(context, gangJob(spec, flags), spec.output !== 'none');
   await context.findCluster('masters');
   if (flags.upload === undefined) return runner.run();
   const { withUpload } = await import('../upload/upload.js');
-  return withUpload(context, flags.upload, (upload) => runner.run(upload), () => runner.leavesJob);
+  return withUpload(
+    context,
+    flags.upload,
+    (upload) => runner.run(upload),
+    () => runner.leavesJob,
+  );
 }
 
 function refuseGangFlags({ mpi, within, timeLimit }: RunFlags): void {
@@ -207,7 +226,11 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
     secrets: Object.fromEntries(pairsOf('--secret', flags.secret)),
     role: flags.role,
     volumes: [...new Set(flags.volume)],
-    retries: wholeNumber(flags.retry === undefined ? '--retries' : '--retry', flags.retry ?? flags.retries ?? '0', 0),
+    retries: wholeNumber(
+      flags.retry === undefined ? '--retries' : '--retry',
+      flags.retry ?? flags.retries ?? '0',
+      0,
+    ),
     ...(flags.user === undefined ? {} : { user: flags.user }),
     program,
   };

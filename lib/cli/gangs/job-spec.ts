@@ -24,7 +24,7 @@ export function gangJob(run: RunSpec, flags: GangFlags): JobInput {
   const { mpi = false, within, timeLimit } = flags;
   const { gpus = 0, disk = 0, ...resources } = run.scalars;
   if (!Number.isInteger(gpus)) refuse(`a rank takes whole GPUs, not ${gpus}`);
-  const command = run.program.command === undefined ? undefined : [...run.program.command];
+  const command = typeof run.program.command === 'object' ? [...run.program.command] : run.program.command;
   const image = 'image' in run.program ? run.program.image : undefined;
   return {
     kind: 'job',
@@ -51,12 +51,17 @@ export function gangJob(run: RunSpec, flags: GangFlags): JobInput {
 
 function check({ instances, volumes, program }: RunSpec, { publish, mpi, within }: GangFlags): void {
   if (instances > MOST_RANKS)
-    refuse(`--instances ${instances} is above a gang's limit of ${MOST_RANKS}: run several processes in each task`);
+    refuse(
+      `--instances ${instances} is above a gang's limit of ${MOST_RANKS}: run several processes in each task`,
+    );
   if (publish !== undefined)
     refuse("--publish does not go with --gang, whose ranks use their agents' network: use --ports");
   if (volumes.length > 0)
-    refuse('--volume does not go with --gang: apply a job with `gang: true`, and `mounts` or `sharedVolumes`');
-  if (mpi === true && program.command === undefined) refuse('--mpi needs a command after --, such as mpirun ./solver');
+    refuse(
+      '--volume does not go with --gang: apply a job with `gang: true`, and `mounts` or `sharedVolumes`',
+    );
+  if (mpi === true && program.command === undefined)
+    refuse('--mpi needs a command after --, such as mpirun ./solver');
   if (within === '') refuse('--within needs a field, such as rack or @zone');
 }
 

@@ -9,7 +9,10 @@ import { RankOutput, rankTasks } from './rank-output.js';
 import { watchRun, withPatientOperator } from './watch.js';
 
 /** Prints all ranks of one attempt: by default the last. `--follow` goes on through later attempts. */
-export function printGangLogs(context: Context<LogsFlags & { readonly attempt?: string }>, run: JobRun): Promise<number> {
+export function printGangLogs(
+  context: Context<LogsFlags & { readonly attempt?: string }>,
+  run: JobRun,
+): Promise<number> {
   const { flags } = context;
   const chosen = flags.attempt === undefined ? undefined : wholeNumber('--attempt', flags.attempt, 1);
   const first = chosen ?? rankTasks(run).at(-1)?.attempt ?? 1;
@@ -17,18 +20,24 @@ export function printGangLogs(context: Context<LogsFlags & { readonly attempt?: 
     rankTasks(one).filter(({ attempt }) => (chosen === undefined ? attempt >= first : attempt === chosen));
   const follow = flags.follow === true && run.endedMs === 0;
   if (!follow && tasksOf(run).length === 0)
-    throw new TepuiError('USAGE', `${outcomeLine(run)}. It has no such task; see \`tepui jobs show ${run.job} ${run.number}\``);
+    throw new TepuiError(
+      'USAGE',
+      `${outcomeLine(run)}. It has no such task; see \`tepui jobs show ${run.job} ${run.number}\``,
+    );
   const options = {
     follow,
     ...(flags.stderr === true && { streams: ['stderr'] as const }),
     ...(flags.tail !== undefined && { tailLines: wholeNumber('--tail', flags.tail, 0) }),
   };
   if (!follow && tasksOf(run).length < run.count)
-    context.io.err(`tepui: the run lists only ${tasksOf(run).length} of the ${run.count} ranks of attempt ${first}\n`);
+    context.io.err(
+      `tepui: the run lists only ${tasksOf(run).length} of the ${run.count} ranks of attempt ${first}\n`,
+    );
   return withPatientOperator(context, (operator) =>
     untilInterrupted(context, async (signal) => {
       const output = new RankOutput(context, operator, { ...options, signal });
-      for await (const now of follow ? watchRun(context, operator, run, signal) : [run]) output.read(now, tasksOf(now));
+      for await (const now of follow ? watchRun(context, operator, run, signal) : [run])
+        output.read(now, tasksOf(now));
       await output.drained();
       return output.isIncomplete ? EXIT.endedBadly : EXIT.done;
     }),

@@ -50,11 +50,20 @@ export class RankOutput {
     this.width = String(run.count - 1).length;
     const current = new Set(tasks.filter(({ endedMs }) => endedMs === 0).map(({ taskId }) => taskId));
     for (const rank of this.ranks.values()) rank.ended = !current.has(rank.taskId);
-    const isHeld = run.gang?.phase === 'preparing' || (run.gang?.phase === 'running' && this.options.follow !== true);
+    const isHeld =
+      run.gang?.phase === 'preparing' || (run.gang?.phase === 'running' && this.options.follow !== true);
     const added = tasks
       .filter(({ taskId, state }) => !this.ranks.has(taskId) && !(isHeld && NOT_STARTED.has(state)))
       .map(({ taskId, agentId, index, attempt, endedMs }): Rank => {
-        return { frameworkId: ORCHESTRATOR_ID, taskId, name: run.job, agentId, rank: index, attempt, ended: endedMs > 0 };
+        return {
+          frameworkId: ORCHESTRATOR_ID,
+          taskId,
+          name: run.job,
+          agentId,
+          rank: index,
+          attempt,
+          ended: endedMs > 0,
+        };
       });
     for (const rank of added) this.ranks.set(rank.taskId, rank);
     for (const attempt of new Set(added.map((rank) => rank.attempt)))
@@ -89,7 +98,8 @@ export class RankOutput {
   private print({ source, stream, data }: LogLine): void {
     const { io, json } = this.context;
     const { rank, attempt } = this.ranks.get(source.taskId)!;
-    if (json) return io.out(`${JSON.stringify({ text: Buffer.from(data).toString(), rank, attempt, stream })}\n`);
+    if (json)
+      return io.out(`${JSON.stringify({ text: Buffer.from(data).toString(), rank, attempt, stream })}\n`);
     const target = stream === 'stderr' && this.options.streams === undefined ? 'err' : 'out';
     const prefix = `[${String(rank).padStart(this.width)}] `;
     if (io.terminals?.[target] !== true) {
@@ -98,7 +108,11 @@ export class RankOutput {
     }
     const colours = wantsColours(io);
     const label = colours ? withColours(io, () => paint(COLOURS[rank % COLOURS.length]!, prefix)) : prefix;
-    io[target](safeLines(data, colours).map((text) => `${label}${text}\n`).join(''));
+    io[target](
+      safeLines(data, colours)
+        .map((text) => `${label}${text}\n`)
+        .join(''),
+    );
   }
 
   private report(event: Exclude<LogEvent, { kind: 'line' | 'sources' }>): void {

@@ -49,7 +49,9 @@ export class GangRunner {
         forget();
         this.leave.abort();
         if (this.leavesJob)
-          this.context.io.err(`tepui: job ${this.name} may still exist; \`tepui jobs remove ${this.name}\` stops and deletes it\n`);
+          this.context.io.err(
+            `tepui: job ${this.name} may still exist; \`tepui jobs remove ${this.name}\` stops and deletes it\n`,
+          );
       }
     });
   }
@@ -65,9 +67,15 @@ export class GangRunner {
       if (!(cause instanceof TepuiError) || cause.certainty === 'unknown') throw cause;
       this.leavesJob = false;
       if (cause.code !== 'BAD_VERSION') throw cause;
-      throw new TepuiError('USAGE', `job ${name} exists: choose another --name, or run \`tepui jobs remove ${name}\``, { cause });
+      throw new TepuiError(
+        'USAGE',
+        `job ${name} exists: choose another --name, or run \`tepui jobs remove ${name}\``,
+        { cause },
+      );
     }
-    this.note(`created job ${name}. Ctrl-C removes it; if this command is killed, it runs on, and \`tepui jobs\` lists it`);
+    this.note(
+      `created job ${name}. Ctrl-C removes it; if this command is killed, it runs on, and \`tepui jobs\` lists it`,
+    );
   }
 
   private async follow(operator: Operator): Promise<number> {
@@ -103,7 +111,10 @@ export class GangRunner {
     const own = state === 'succeeded' ? EXIT.done : (failed?.exitStatus ?? EXIT.endedBadly);
     const exitStatus = this.isInterrupted ? EXIT.interrupted : own;
     if (this.context.json)
-      this.context.print({ job: this.name, state, message, failedRank: failed?.index ?? null, exitStatus }, () => '');
+      this.context.print(
+        { job: this.name, state, message, failedRank: failed?.index ?? null, exitStatus },
+        () => '',
+      );
     this.note(`job ${this.name} ${state}${message === '' ? '' : `: ${message}`}`);
     return exitStatus;
   }

@@ -23,7 +23,11 @@ export function hostsText(ranks: readonly JobTask[]): string {
 export function gangSummary({ gang, count: ranks }: JobRun): string {
   if (gang === undefined) return '';
   const phase = gang.phase === 'preparing' ? `preparing (${gang.prepared} ready)` : gang.phase;
-  return [`${ranks} ${ranks === 1 ? 'rank' : 'ranks'}`, phase, gang.attempt > 1 ? `attempt ${gang.attempt}` : '']
+  return [
+    `${ranks} ${ranks === 1 ? 'rank' : 'ranks'}`,
+    phase,
+    gang.attempt > 1 ? `attempt ${gang.attempt}` : '',
+  ]
     .filter((part) => part !== '')
     .join(', ');
 }
@@ -34,7 +38,8 @@ export function queuePlace({ position, reason }: QueuedGang, length: number): st
 
 export function queueTable({ gangs, length }: GangQueue, nowMs: number): string {
   const hidden = length - gangs.length;
-  const more = hidden === 0 ? '' : `${hidden} more ${hidden === 1 ? 'gang waits' : 'gangs wait'}, not shown\n`;
+  const more =
+    hidden === 0 ? '' : `${hidden} more ${hidden === 1 ? 'gang waits' : 'gangs wait'}, not shown\n`;
   if (gangs.length === 0) return more || 'no gang waits\n';
   const rows = table(
     [
@@ -69,6 +74,9 @@ export function queueTable({ gangs, length }: GangQueue, nowMs: number): string 
 
 function amountsText(amounts: QueuedGang['lacking']): string {
   return amounts
-    .map(({ name, value }) => `${name === 'mem' || name === 'disk' ? formatSize(value * 2 ** 20) : count(value)} ${name}`)
+    .map(
+      ({ name, value }) =>
+        `${name === 'mem' || name === 'disk' ? formatSize(value * 2 ** 20) : count(value)} ${name}`,
+    )
     .join(', ');
 }

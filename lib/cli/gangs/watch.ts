@@ -9,9 +9,15 @@ const PATIENCE_MS = 30_000;
 const FIRST_POLL_MS = 50;
 const LONGEST_POLL_MS = 1000;
 
-export async function withPatientOperator<T>(context: Context, use: (operator: Operator) => Promise<T>): Promise<T> {
+export async function withPatientOperator<T>(
+  context: Context,
+  use: (operator: Operator) => Promise<T>,
+): Promise<T> {
   const { connection, timeoutMs, io } = context;
-  const operator = new Operator({ ...connection, timeoutMs: Math.max(timeoutMs, PATIENCE_MS) }, io.ports(connection));
+  const operator = new Operator(
+    { ...connection, timeoutMs: Math.max(timeoutMs, PATIENCE_MS) },
+    io.ports(connection),
+  );
   try {
     return await use(operator);
   } finally {

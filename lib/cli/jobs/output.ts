@@ -33,7 +33,12 @@ export function jobsTable(jobs: readonly JobStatus[], nowMs: number): string {
   );
 }
 
-export function jobText(job: JobStatus, runs: readonly JobRun[], nowMs: number, ranks: readonly JobTask[] = []): string {
+export function jobText(
+  job: JobStatus,
+  runs: readonly JobRun[],
+  nowMs: number,
+  ranks: readonly JobTask[] = [],
+): string {
   const { command, image, gang } = job.spec ?? {};
   const isPlaced = ranks.some(({ endedMs }) => endedMs === 0);
   const facts: [string, string | undefined][] = [

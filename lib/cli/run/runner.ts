@@ -207,7 +207,11 @@ export class TaskRunner {
           ...program,
         })),
       );
-      await this.framework.accept([offer.id.value], tasks.map((task) => this.withUpload(task)), filters);
+      await this.framework.accept(
+        [offer.id.value],
+        tasks.map((task) => this.withUpload(task)),
+        filters,
+      );
       this.instances.accepted(taskIds);
     } catch (error) {
       this.launchFailed(taskIds, error);

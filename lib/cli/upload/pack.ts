@@ -36,7 +36,10 @@ export function packDirectory(given: string): Packed {
     const { syscall, code, path: file = given } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
     if (file === given && code === 'ENOENT') refuse(given, 'there is no such directory');
-    refuse(given, `cannot read ${printable(file)} (${code}). Make it readable, or list it in ${OWN_IGNORE_FILE}`);
+    refuse(
+      given,
+      `cannot read ${printable(file)} (${code}). Make it readable, or list it in ${OWN_IGNORE_FILE}`,
+    );
   }
 }
 
@@ -51,9 +54,16 @@ function pack(given: string, root: string): Packed {
     if (bytes <= limit) return;
     const largest = files.toSorted((a, b) => b.bytes - a.bytes).slice(0, LARGEST_SHOWN);
     const list = largest.map((file) => `${printable(file.name)} (${formatSize(file.bytes)})`).join(', ');
-    refuse(given, `it has ${formatSize(bytes)} ${when}, and the limit is ${formatSize(limit)}. The largest files are ${list}. ${REMEDY}`);
+    refuse(
+      given,
+      `it has ${formatSize(bytes)} ${when}, and the limit is ${formatSize(limit)}. The largest files are ${list}. ${REMEDY}`,
+    );
   };
-  checkSize(files.reduce((sum, { bytes }) => sum + bytes, 0), LIMITS.bytes, 'before compression');
+  checkSize(
+    files.reduce((sum, { bytes }) => sum + bytes, 0),
+    LIMITS.bytes,
+    'before compression',
+  );
   const entries = found.map((one): Entry => {
     const inArchive = path.join(UPLOAD_DIRECTORY, one.name);
     if (one.type !== 'File') return { ...one, path: inArchive };
@@ -86,7 +96,8 @@ function walk(given: string, root: string): { found: Found[]; skipped: Packed['s
       if (reason !== null) skip(reason, stat.isDirectory() ? `${name}/` : name);
       else if (stat.isDirectory()) visit(name, rules.enter(file));
       // As in Git, only the executable bit counts.
-      else if (stat.isFile()) found.push({ type: 'File', name, mode: stat.mode & 0o100 ? 0o755 : 0o644, bytes: stat.size });
+      else if (stat.isFile())
+        found.push({ type: 'File', name, mode: stat.mode & 0o100 ? 0o755 : 0o644, bytes: stat.size });
       else if (!stat.isSymbolicLink()) skip('as sockets, pipes or devices', name);
       else {
         const linkpath = linkInside(root, file);
@@ -115,7 +126,10 @@ function refuseCount(given: string, found: readonly Found[]): never {
     counts.set(top, (counts.get(top) ?? 0) + 1);
   }
   const [top, most] = [...counts].reduce((a, b) => (b[1] > a[1] ? b : a));
-  refuse(given, `it has more than ${LIMITS.entries} files and directories, at least ${most} of them in ${printable(top)}. ${REMEDY}`);
+  refuse(
+    given,
+    `it has more than ${LIMITS.entries} files and directories, at least ${most} of them in ${printable(top)}. ${REMEDY}`,
+  );
 }
 
 function refuse(given: string, why: string): never {

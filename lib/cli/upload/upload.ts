@@ -30,7 +30,9 @@ export function withUpload(
   const id = randomBytes(16).toString('hex');
   const size = packed.archive.length;
   return withOperator(context, async (operator) => {
-    const sent = await untilInterrupted(context, (signal) => send(context, operator, id, packed.archive, signal));
+    const sent = await untilInterrupted(context, (signal) =>
+      send(context, operator, id, packed.archive, signal),
+    );
     const { timers } = context.io.ports(context.connection).world;
     // The lease outlasts several renewals that fail.
     const renewal = repeat(timers, RENEW_MS, () => {
@@ -67,13 +69,17 @@ async function send(
 }
 
 function describePacked(directory: string, { archive, files, skipped }: Packed): string {
-  const lines = [`uploading ${files} ${files === 1 ? 'file' : 'files'} of ${directory} (${formatSize(archive.length)} compressed)`];
+  const lines = [
+    `uploading ${files} ${files === 1 ? 'file' : 'files'} of ${directory} (${formatSize(archive.length)} compressed)`,
+  ];
   for (const [reason, names] of skipped) {
     const shallowFirst = names.toSorted((a, b) => depth(a) - depth(b));
     const more = names.length > SKIPPED_SHOWN ? ` and ${names.length - SKIPPED_SHOWN} more` : '';
     lines.push(`skipped ${reason}: ${shallowFirst.slice(0, SKIPPED_SHOWN).join(', ')}${more}`);
   }
-  if ([...skipped].some(([reason, names]) => reason.startsWith('by ') && names.some((name) => name !== '.git/')))
+  if (
+    [...skipped].some(([reason, names]) => reason.startsWith('by ') && names.some((name) => name !== '.git/'))
+  )
     lines.push(`to send an ignored file, write !NAME in ${OWN_IGNORE_FILE}`);
   return lines.map((line) => `tepui: ${printable(line)}\n`).join('');
 }

@@ -37,7 +37,9 @@ export class UploadStore {
         this.timer = null;
         schedule();
         if (replica.leadership().kind === 'leading')
-          this.sweep(namedByJobs).catch((err: unknown) => logger.debug({ err }, 'uploads are not deleted yet'));
+          this.sweep(namedByJobs).catch((err: unknown) =>
+            logger.debug({ err }, 'uploads are not deleted yet'),
+          );
       });
     };
     const forget = replica.listen({
@@ -65,13 +67,23 @@ export class UploadStore {
       if (former === null) checkSpace(machine, size);
       const { stored = 0, version = 0 } = former ?? {};
       if (offset > stored || size !== (former?.size ?? size))
-        throw new TepuiError('INVALID_ARGUMENT', `upload ${id} has ${stored} of ${former?.size} bytes so far`);
+        throw new TepuiError(
+          'INVALID_ARGUMENT',
+          `upload ${id} has ${stored} of ${former?.size} bytes so far`,
+        );
       // A repeated part changes nothing, so what an agent has begun to read stays as it is.
       const added = offset === stored ? data.length : 0;
-      const head = { size, stored: stored + added, expires_ms: clock.wallMs() + UPLOAD_LIMITS.leaseMs, principal };
+      const head = {
+        size,
+        stored: stored + added,
+        expires_ms: clock.wallMs() + UPLOAD_LIMITS.leaseMs,
+        principal,
+      };
       return [
         { namespace: HEADS, key: id, expectedVersion: version, value: STORED.encode(head) },
-        ...(added === 0 ? [] : [{ namespace: PARTS, key: `${id}/${offset}`, expectedVersion: 0, value: data }]),
+        ...(added === 0
+          ? []
+          : [{ namespace: PARTS, key: `${id}/${offset}`, expectedVersion: 0, value: data }]),
       ];
     });
     if (offset === 0) await this.undoIfOverbooked(id, size);
@@ -112,7 +124,9 @@ export class UploadStore {
     if (expired.length === 0) return;
     const named = namedByJobs();
     // Made at once, so that an upload that is renewed meanwhile fails the check of its version.
-    const deletions = expired.filter(({ key }) => !named.has(key)).map(({ key }) => deletion(replica.machine, key));
+    const deletions = expired
+      .filter(({ key }) => !named.has(key))
+      .map(({ key }) => deletion(replica.machine, key));
     for (const writes of deletions) await commit(replica, { kind: 'records-write', term: 0, writes });
   }
 }
@@ -140,7 +154,11 @@ function checkSpace({ store }: Machine, size: number, ownId?: string): void {
   );
 }
 
-function ownHead({ store }: Machine, id: string, principal: string): (api.StoredUpload & { version: number }) | null {
+function ownHead(
+  { store }: Machine,
+  id: string,
+  principal: string,
+): (api.StoredUpload & { version: number }) | null {
   const record = store.get(HEADS, id);
   if (record === null) return null;
   const head = STORED.decode(record.value);
@@ -151,7 +169,9 @@ function ownHead({ store }: Machine, id: string, principal: string): (api.Stored
 function deletion({ store }: Machine, id: string): RecordWrite[] {
   return [
     { namespace: HEADS, key: id, expectedVersion: store.get(HEADS, id)?.version ?? 0, value: null },
-    ...store.list(PARTS, `${id}/`).map(({ key }) => ({ namespace: PARTS, key, expectedVersion: ANY_VERSION, value: null })),
+    ...store
+      .list(PARTS, `${id}/`)
+      .map(({ key }) => ({ namespace: PARTS, key, expectedVersion: ANY_VERSION, value: null })),
   ];
 }
 

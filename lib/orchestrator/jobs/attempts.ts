@@ -22,13 +22,24 @@ export type Verdict =
 export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: Run, nowMs: number): Verdict {
   const { taskIds, index, failures, agentId, hostname, atMs } = record;
   const task = world.task(taskIds[0]!);
-  const ended = (outcome: Attempt['outcome'], message: string, agentOk: boolean | null = null, exitStatus = 0): Verdict => {
+  const ended = (
+    outcome: Attempt['outcome'],
+    message: string,
+    agentOk: boolean | null = null,
+    exitStatus = 0,
+  ): Verdict => {
     const attempt = { taskId: taskIds[0]!, index, attempt: failures + 1, agentId, hostname, startedMs: atMs };
     // The times of tasks stay ahead after a clock was.
     const endedMs = task?.terminal === true ? Math.min(task.stateMs, nowMs) : nowMs;
     return {
       kind: 'ended',
-      attempt: { ...attempt, endedMs, outcome, message: message.slice(0, LONGEST_MESSAGE), ...(exitStatus > 0 && { exitStatus }) },
+      attempt: {
+        ...attempt,
+        endedMs,
+        outcome,
+        message: message.slice(0, LONGEST_MESSAGE),
+        ...(exitStatus > 0 && { exitStatus }),
+      },
       agentOk,
     };
   };

@@ -142,11 +142,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
       task_id: { value: taskIds[i]! },
       agent_id: { value: agent.id },
       resources: allocated(add(grant.take(own), isPod ? [] : volumes)),
-      command: processOf(
-        one,
-        { ...env, ...podVariables(spec, one, onHost) },
-        i === 0 ? spec : {},
-      ),
+      command: processOf(one, { ...env, ...podVariables(spec, one, onHost) }, i === 0 ? spec : {}),
       kill_policy: { grace_period: nanosecondsOf(one.stopGrace * 1000) },
       labels: {
         labels: [

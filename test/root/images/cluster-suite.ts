@@ -91,7 +91,15 @@ describe('a cluster with an image in a local registry', () => {
     fs.mkdirSync(directory);
     fs.writeFileSync(path.join(directory, 'go'), '#!/bin/sh\necho "$PWD" >made && cat made', { mode: 0o755 });
     const image = registry.push('unprivileged', '--config.user=1234:1234', '--config.workingdir=/www');
-    const { code, stdout, stderr } = await tepui('run', '--image', image, '--upload', directory, '--', './go');
+    const { code, stdout, stderr } = await tepui(
+      'run',
+      '--image',
+      image,
+      '--upload',
+      directory,
+      '--',
+      './go',
+    );
     assert.equal(code, 0, stdout + stderr);
     assert.match(stdout, /^\/mnt\/mesos\/sandbox\/upload$/m);
   });

@@ -48,8 +48,9 @@ export async function giveFetchedFiles(
   const real = fs.realpathSync(sandbox);
   const upload = path.join(real, UPLOAD_DIRECTORY);
   const startsInUpload = workingDir === `${SANDBOX}/${UPLOAD_DIRECTORY}` && fs.existsSync(upload);
-  const fetched = [...binds.map(({ source }) => source), ...(startsInUpload ? [upload] : [])]
-    .filter((source) => source !== real && contains(real, source) && fs.lstatSync(source).uid === 0);
+  const fetched = [...binds.map(({ source }) => source), ...(startsInUpload ? [upload] : [])].filter(
+    (source) => source !== real && contains(real, source) && fs.lstatSync(source).uid === 0,
+  );
   if (owner.uid === 0 || fetched.length === 0) return;
   await runTool('chown', ['-hR', `${owner.uid}:${owner.gid}`, '--', ...fetched]);
 }

@@ -10,7 +10,9 @@ import { links } from '../../shell/links.js';
 export function gangSummary({ gang, count }: api.JobRun): string {
   if (!gang) return '';
   const phase = gang.phase === 'preparing' ? `${number(gang.prepared)} prepared` : gang.phase;
-  return [plural(count, 'rank'), phase, gang.attempt > 1 && `attempt ${gang.attempt}`].filter(Boolean).join(', ');
+  return [plural(count, 'rank'), phase, gang.attempt > 1 && `attempt ${gang.attempt}`]
+    .filter(Boolean)
+    .join(', ');
 }
 
 function amounts(list: api.QueuedGang['lacking']) {
@@ -21,10 +23,18 @@ const COLUMNS: readonly Column<api.QueuedGang>[] = [
   { title: 'Place', width: 72, cell: ({ position }) => position },
   {
     title: 'Gang',
-    cell: ({ job, run, reason }) => <Named to={`${links.job(job)}/runs/${run}`} name={job} detail={message(reason)} />,
+    cell: ({ job, run, reason }) => (
+      <Named to={`${links.job(job)}/runs/${run}`} name={job} detail={message(reason)} />
+    ),
   },
   { title: 'Role', from: 'wide', width: 100, cell: ({ role }) => <RoleLink role={role} /> },
-  { title: 'Ranks that fit', from: 'medium', right: true, width: 120, cell: (gang) => `${number(gang.fitting)} of ${number(gang.members)}` },
+  {
+    title: 'Ranks that fit',
+    from: 'medium',
+    right: true,
+    width: 120,
+    cell: (gang) => `${number(gang.fitting)} of ${number(gang.members)}`,
+  },
   { title: 'Lacks', from: 'wide', width: 190, cell: ({ lacking }) => amounts(lacking) },
   { title: 'Queued', from: 'medium', right: true, width: 110, cell: (gang) => <Ago ms={gang.queued_ms} /> },
 ];
@@ -35,7 +45,13 @@ export function GangQueue({ job = '' }: { job?: string }) {
   if (!queue || queue.gangs.length === 0) return null;
   return (
     <Card flush title="Queue" aside={<span class="muted">{plural(queue.length, 'gang')} waiting</span>}>
-      <Table label="Queue" columns={COLUMNS} rows={queue.gangs} keyOf={(gang) => `${gang.job} ${gang.run}`} empty={null} />
+      <Table
+        label="Queue"
+        columns={COLUMNS}
+        rows={queue.gangs}
+        keyOf={(gang) => `${gang.job} ${gang.run}`}
+        empty={null}
+      />
     </Card>
   );
 }

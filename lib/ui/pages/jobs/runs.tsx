@@ -97,7 +97,10 @@ const TASK_COLUMNS: readonly Column<api.JobTask>[] = [
   { title: 'Output', from: 'medium', right: true, width: 88, cell: logsOf },
 ];
 
-const RANK_COLUMNS: readonly Column<api.JobTask>[] = [{ title: 'Rank', width: 72, cell: ({ index }) => index }, ...TASK_COLUMNS];
+const RANK_COLUMNS: readonly Column<api.JobTask>[] = [
+  { title: 'Rank', width: 72, cell: ({ index }) => index },
+  ...TASK_COLUMNS,
+];
 
 export function Ranks({ title = 'Ranks', of }: { title?: string; of: readonly api.JobTask[] }) {
   if (of.length === 0) return null;
@@ -137,7 +140,9 @@ export function RunPage({ name, run: text }: { name: string; run: string }) {
             {run.message !== '' && (
               <Notice tone={run.state === 'failed' ? 'bad' : 'warn'}>{sentence(run.message)}</Notice>
             )}
-            {run.message === '' && !!run.gang?.message && <Notice tone="warn">{sentence(run.gang.message)}</Notice>}
+            {run.message === '' && !!run.gang?.message && (
+              <Notice tone="warn">{sentence(run.gang.message)}</Notice>
+            )}
             <Card>
               <Facts
                 of={[
@@ -151,15 +156,19 @@ export function RunPage({ name, run: text }: { name: string; run: string }) {
                 ]}
               />
             </Card>
-            {run.gang ? <GangTasks run={run} /> : <Card flush title="Tasks">
-              <Table
-                label="Tasks"
-                columns={TASK_COLUMNS}
-                rows={run.tasks}
-                keyOf={(task) => task.task_id}
-                empty={<Empty title="No task was launched" />}
-              />
-            </Card>}
+            {run.gang ? (
+              <GangTasks run={run} />
+            ) : (
+              <Card flush title="Tasks">
+                <Table
+                  label="Tasks"
+                  columns={TASK_COLUMNS}
+                  rows={run.tasks}
+                  keyOf={(task) => task.task_id}
+                  empty={<Empty title="No task was launched" />}
+                />
+              </Card>
+            )}
           </>
         )}
       </Loaded>
