@@ -1,6 +1,6 @@
 import { TepuiError, type TimerHandle } from '../../base/index.js';
 import { commit, updateRecords } from '../../replica/index.js';
-import { ANY_VERSION, type Machine, type RecordWrite } from '../../state/index.js';
+import { ANY_VERSION, type Machine, type RecordWrite, type StateEvent } from '../../state/index.js';
 import { UPLOAD_ID, UPLOAD_LIMITS, ownCodec, type api } from '../../wire/index.js';
 import type { MasterContext } from '../context.js';
 
@@ -43,8 +43,8 @@ export class UploadStore {
       });
     };
     const forget = replica.listen({
-      changed: (event) => {
-        if (event.kind === 'record-changed' && event.namespace === HEADS) schedule();
+      applied: (events) => {
+        if (events.some(concernsUploads)) schedule();
       },
       reset: schedule,
     });
@@ -129,6 +129,10 @@ export class UploadStore {
       .map(({ key }) => deletion(replica.machine, key));
     for (const writes of deletions) await commit(replica, { kind: 'records-write', term: 0, writes });
   }
+}
+
+function concernsUploads(event: StateEvent): boolean {
+  return event.kind === 'restored' || (event.kind === 'record-changed' && event.namespace === HEADS);
 }
 
 function checkPart({ id, size, offset, data }: api.WriteUploadRequest): void {
