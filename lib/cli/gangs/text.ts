@@ -50,7 +50,7 @@ export function queueTable({ gangs, length }: GangQueue, nowMs: number): string 
       { title: 'PRIORITY', right: true, optional: true },
       { title: 'WAITED', right: true },
       { title: 'RANKS THAT FIT' },
-      { title: 'LACKS', optional: true },
+      { title: 'OTHERS NEED', optional: true },
       { title: 'KEEPS', optional: true },
       { title: 'EXPECTED', optional: true },
       { title: 'REASON' },

@@ -35,7 +35,7 @@ const COLUMNS: readonly Column<api.QueuedGang>[] = [
     width: 120,
     cell: (gang) => `${number(gang.fitting)} of ${number(gang.members)}`,
   },
-  { title: 'Lacks', from: 'wide', width: 190, cell: ({ lacking }) => amounts(lacking) },
+  { title: 'Others need', from: 'wide', width: 190, cell: ({ lacking }) => amounts(lacking) },
   { title: 'Queued', from: 'medium', right: true, width: 110, cell: (gang) => <Ago ms={gang.queued_ms} /> },
 ];
 
