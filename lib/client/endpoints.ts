@@ -33,6 +33,7 @@ export class Endpoints {
   private readonly dial: Dial;
   private readonly world: World;
   private position = 0;
+  private leastConnectMs = 0;
   /** Failed attempts since a connection last settled. */
   private attempts = 0;
   /** When the current door began to serve; null while none does. */
@@ -71,7 +72,12 @@ export class Endpoints {
   /** How long the current door has to become ready. */
   connectTimeoutMs(): number {
     const laps = Math.floor(this.attempts / this.places.length);
-    return Math.min(MAX_CONNECT_TIMEOUT_MS, CONNECT_TIMEOUT_MS * 2 ** laps);
+    return Math.min(MAX_CONNECT_TIMEOUT_MS, Math.max(this.leastConnectMs, CONNECT_TIMEOUT_MS * 2 ** laps));
+  }
+
+  /** Masters that may be silent for so long are slow to accept a connection too. A second attempt would only queue again. */
+  expectSilence(silenceMs: number): void {
+    this.leastConnectMs = silenceMs / 2;
   }
 
   /** The door answers and its member serves. */

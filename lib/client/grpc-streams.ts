@@ -1,5 +1,5 @@
 import { TepuiError } from '../base/index.js';
-import type { ClientStream, GrpcChannel } from '../net/index.js';
+import { BATCH_HEADER, type ClientStream, type GrpcChannel } from '../net/index.js';
 import {
   agentService,
   coordinationService,
@@ -40,7 +40,8 @@ export function openGrpcStream<M extends keyof StreamTypes>(
     );
   } else {
     const bidi: unknown = BIDI_METHODS[method as BidiName];
-    stream.begin(channel.open(bidi as Bidi<Request, Reply>));
+    const metadata = method === 'scheduler' ? { [BATCH_HEADER]: '1' } : {};
+    stream.begin(channel.open(bidi as Bidi<Request, Reply>, { metadata }));
   }
   return stream;
 }

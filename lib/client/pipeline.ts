@@ -50,7 +50,7 @@ interface Attached<Body> {
   readonly door: Door;
   readonly transmit: Transmit<Body>;
   pinging: boolean;
-  /** Last sign of life: an answer to a call or to a ping. */
+  /** Last sign of life: an answer to a call or to a ping, or an event. */
   aliveAt: number;
   /** The stream's buffer is full. */
   full: boolean;
@@ -97,6 +97,8 @@ export class Pipeline<Body, Value> {
   private patience = 1;
   /** When a call was sent while no other was on the way; null once something was heard. */
   private askedAt: number | null = null;
+  /** Multiplies every time after which a member is left. A large cluster's masters ask for more than 1. */
+  private slowness = 1;
   private closed = false;
 
   constructor(options: PipelineOptions) {
@@ -184,6 +186,17 @@ export class Pipeline<Body, Value> {
     this.attached.cutOffSince = null;
   }
 
+  /** The member has sent something other than an answer. */
+  alive(): void {
+    if (this.attached !== null) this.attached.aliveAt = this.now();
+  }
+
+  /** The member says that it works on the calls, and may be silent for `patienceMs`. */
+  reassured(patienceMs: number): void {
+    this.slowness = Math.max(1, patienceMs / DEAD_AFTER_MS);
+    this.heard();
+  }
+
   /** Sends what can be sent: first what has a number and is not on the way, then what waits. */
   pump(): void {
     if (this.calls.onTheWay < this.calls.numberedCount) {
@@ -248,7 +261,7 @@ export class Pipeline<Body, Value> {
     if (attached === null || this.pause !== null) return;
     const now = this.now();
     attached.leaderlessSince ??= now;
-    if (now - attached.leaderlessSince > LEADERLESS_MS) {
+    if (now - attached.leaderlessSince > LEADERLESS_MS * this.slowness) {
       this.options.stuck(error, true);
       return;
     }
@@ -293,23 +306,30 @@ export class Pipeline<Body, Value> {
     this.pump();
   }
 
+  private get deadAfterMs(): number {
+    return DEAD_AFTER_MS * Math.max(this.patience, this.slowness);
+  }
+
   private leaveSilentMember(): void {
     const { attached } = this;
     if (attached === null || this.calls.onTheWay === 0) return;
     const now = this.now();
     const lifelessMs = now - attached.aliveAt;
     const graceMs = (this.calls.onTheWay - 1) * (this.options.graceMsPerCall ?? 0);
-    if (lifelessMs >= DEAD_AFTER_MS * this.patience + graceMs) {
+    if (lifelessMs >= this.deadAfterMs + graceMs) {
       this.patience = Math.min(MAX_FACTOR, this.patience * 2);
       this.leave(attached.door, `gave no sign of life for ${formatDuration(lifelessMs)}`);
-    } else if (now - this.heardAt >= this.options.answerTimeoutMs * this.impatience + graceMs) {
+    } else if (
+      now - this.heardAt >=
+      this.options.answerTimeoutMs * Math.max(this.impatience, this.slowness) + graceMs
+    ) {
       this.impatience = Math.min(MAX_FACTOR, this.impatience * 2);
       this.leave(attached.door, `gave no answer for ${formatDuration(now - this.heardAt)}`);
     } else if (now - (attached.cutOffSince ?? now) >= (this.options.cutOffTimeoutMs ?? Infinity) + graceMs) {
       const reason = 'knows no leader';
       const message = `${attached.door.address} ${reason}`;
       this.options.stuck(new TepuiError('NO_LEADER', message, { fields: { reason } }), true);
-    } else if (lifelessMs >= PING_AFTER_MS) {
+    } else if (lifelessMs >= PING_AFTER_MS * this.slowness) {
       this.ping(attached);
     }
   }
@@ -323,7 +343,7 @@ export class Pipeline<Body, Value> {
   private ping(attached: Attached<Body>): void {
     if (attached.pinging) return;
     attached.pinging = true;
-    attached.door.call('status', {}, DEAD_AFTER_MS * this.patience).then(
+    attached.door.call('status', {}, this.deadAfterMs).then(
       ({ leader }) => {
         attached.pinging = false;
         attached.aliveAt = this.now();

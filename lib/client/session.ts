@@ -105,6 +105,12 @@ export class Session<Body, Value> {
     this.pipeline.drained();
   }
 
+  /** The member has sent an event. `patienceMs`: as in `Pipeline.reassured`, or 0. */
+  heardEvent(patienceMs: number): void {
+    if (patienceMs > 0) this.pipeline.reassured(patienceMs);
+    else this.pipeline.alive();
+  }
+
   /** A number for a call that the owner sends itself, and that may be carried out twice. */
   numberOutside(): CallNumber {
     const sequence = this.pipeline.calls.skipNumber();

@@ -41,6 +41,9 @@ const DEFAULT_HEARTBEAT_MS = 5000;
 /** A SUBSCRIBE that was left without an answer may still be carried out for as long as this. */
 const STRAY_SUBSCRIBE_MS = 60_000;
 
+/** Whatever a master asks for. */
+const LONGEST_PATIENCE_MS = 10_000;
+
 /** A new stream costs the framework its offers, so a member that is alive gets more time than an election takes. */
 const ANSWER_TIMEOUT_MS = 3000;
 
@@ -118,6 +121,9 @@ export class Subscription {
 
   private receive(reply: SchedulerReply): void {
     if (reply.kind === 'event') {
+      const patienceMs = Math.min(reply.patienceMs ?? 0, LONGEST_PATIENCE_MS);
+      this.session.heardEvent(patienceMs);
+      if (patienceMs > 0) this.options.endpoints.expectSilence(patienceMs);
       this.receiveEvent(reply.event, reply.index);
       return;
     }

@@ -8,7 +8,7 @@ import {
 } from '@grpc/grpc-js';
 import { assert, must, type TepuiError } from '../base/index.js';
 import type { MessageCodec } from '../wire/index.js';
-import { BATCH_HEADER, BatchWriter } from './request-batches.js';
+import { BATCH_HEADER, BatchWriter, unbatch } from './message-batches.js';
 import { asTepuiError, errorFromStatus } from './status.js';
 
 type RawStream = ClientDuplexStream<Buffer, Buffer> | ClientReadableStream<Buffer>;
@@ -134,14 +134,14 @@ export class ClientStream<Request, Response> {
   }
 
   private receive(bytes: Buffer, listener: ClientStreamListener<Response>): void {
-    let message: Response;
+    let messages: Response[];
     try {
-      message = this.responses.decode(bytes);
+      messages = (this.batches === null ? [bytes] : unbatch(bytes)).map((one) => this.responses.decode(one));
     } catch (error) {
       this.cancel(asTepuiError(error));
       return;
     }
-    listener.message(message);
+    for (const message of messages) if (this.open && !this.cancelled) listener.message(message);
   }
 
   private close(): void {

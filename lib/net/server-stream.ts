@@ -9,7 +9,7 @@ import type { PeerCertificate } from 'node:tls';
 import { FULL_ACCESS, type Access } from '../auth/index.js';
 import { assert, type TepuiError } from '../base/index.js';
 import type { MessageCodec } from '../wire/index.js';
-import { BATCH_HEADER, unbatch } from './request-batches.js';
+import { BATCH_HEADER, BatchWriter, unbatch } from './message-batches.js';
 import { asTepuiError, statusOf } from './status.js';
 
 /** Who calls. */
@@ -71,6 +71,7 @@ export class ServerStream<Request, Response> {
   private listener: ServerStreamListener<Request> | null = null;
   private open = true;
   private batches = false;
+  private replies: BatchWriter | null = null;
   private failure: TepuiError | null = null;
   private after: ((error: TepuiError | null) => void) | null = null;
 
@@ -101,8 +102,10 @@ export class ServerStream<Request, Response> {
     if (this.open) this.raw.sendMetadata(new Metadata());
   }
 
-  /** As `accept`, and lets the client send several requests in one message. */
+  /** As `accept`, and lets the client send several requests in one message. `write` then batches too, if the client takes that. */
   acceptBatches(): void {
+    if (this.caller.metadata(BATCH_HEADER) !== null)
+      this.replies = new BatchWriter((batch) => void (this.open && this.raw.write(batch)), queueMicrotask);
     const headers = new Metadata();
     headers.set(BATCH_HEADER, '1');
     this.batches = true;
@@ -135,7 +138,10 @@ export class ServerStream<Request, Response> {
    * nothing.
    */
   write(message: Response): boolean {
-    return this.open && this.raw.write(this.responses.encode(message));
+    if (!this.open) return false;
+    if (this.replies === null) return this.raw.write(this.responses.encode(message));
+    this.replies.add(this.responses.encode(message));
+    return !this.raw.writableNeedDrain;
   }
 
   /** As `write`, for a message that the handler has encoded itself. */
@@ -172,6 +178,7 @@ export class ServerStream<Request, Response> {
   /** Ends well, after everything that was written. */
   end(): void {
     if (!this.open) return;
+    this.replies?.flush();
     this.raw.end();
     this.close();
   }
@@ -179,6 +186,7 @@ export class ServerStream<Request, Response> {
   /** Ends with a coded error. */
   fail(error: TepuiError): void {
     if (!this.open) return;
+    this.replies?.flush();
     this.failure = error;
     this.raw.emit('error', statusOf(error));
     this.close();

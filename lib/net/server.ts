@@ -105,6 +105,16 @@ function onListener(server: Server, adapt: (listener: NetServer) => void): void 
   };
 }
 
+/** The kernel lowers it to `net.core.somaxconn`. Beyond Node's 511 it drops connections, and their clients wait for seconds. */
+const CROWD_BACKLOG = 16_384;
+
+function lengthenBacklog(listener: NetServer): NetServer {
+  const listen = listener.listen.bind(listener);
+  const longer = (address: object, listening: () => void): NetServer =>
+    listen({ ...address, backlog: CROWD_BACKLOG }, listening);
+  return Object.assign(listener, { listen: longer });
+}
+
 /** A gRPC door: typed services on one listener. Messages are coded by us, so that refusals carry our codes. */
 export class GrpcServer {
   /** For what registers itself on a server of grpc-js (health, reflection). */
@@ -130,7 +140,7 @@ export class GrpcServer {
     leaveCancelled(this.raw);
     onListener(this.raw, (listener) => {
       if (listener instanceof TlsServer) gateHandshakes(listener);
-      if (crowd !== undefined) listener.on('connection', crowd.accepted);
+      if (crowd !== undefined) lengthenBacklog(listener).on('connection', crowd.accepted);
       if (paced === true) this.pacers.push(paceCalls(listener));
     });
     this.credentials = credentials;

@@ -39,7 +39,7 @@ import { listenOf, type Listen } from './config/doors.js';
 import { flatConfig } from './config/flat.js';
 import { OFF, OPTIONAL_DOORS, type MasterConfig } from './config/schema.js';
 import { treeLimitsOf, wordsOf } from './config/zookeeper.js';
-import { leaderSilenceMs, ticksOf } from './config/timing.js';
+import { leaderSilenceMs, patienceMs, ticksOf } from './config/timing.js';
 import { keepDescriptors } from './descriptors.js';
 import { DivergenceGuard } from './divergence.js';
 import { tuneEngine } from './engine.js';
@@ -202,7 +202,11 @@ class MasterProcess {
     const limits = {
       ...MASTER_LIMITS,
       liveness,
-      scheduler: { ...MASTER_LIMITS.scheduler, leaderSilenceMs: silenceMs(MASTER_LIMITS.scheduler) },
+      scheduler: {
+        ...MASTER_LIMITS.scheduler,
+        leaderSilenceMs: silenceMs(MASTER_LIMITS.scheduler),
+        patienceMs: patienceMs(config.timing),
+      },
       allocator,
       offers: { ...MASTER_LIMITS.offers, offerTimeoutMs },
       maxShareOut: config.hostHealth.maxShareOut,

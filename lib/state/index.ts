@@ -167,6 +167,7 @@ export {
   type TaskState,
   type TaskSweep,
   type TaskUpdate,
+  type TaskBrief,
   type TaskView,
   type TasksView,
 } from './tasks/types.js';

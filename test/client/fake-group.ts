@@ -91,8 +91,8 @@ export class FakeGroup implements Behind {
   }
 
   /** Sends an event to the subscribed framework. */
-  tell(event: mesos.Event): void {
-    this.stream?.reply({ kind: 'event', index: ++this.revision, event });
+  tell(event: mesos.Event, patienceMs = 0): void {
+    this.stream?.reply({ kind: 'event', index: ++this.revision, event, patienceMs });
   }
 
   get subscriber(): string | null {

@@ -62,6 +62,46 @@ describe('the framework driver', () => {
     assert.deepEqual(heard, [`subscribed ${id} false`]);
   });
 
+  describe('with a call that its master has not answered', () => {
+    beforeEach(async () => {
+      await make().start();
+      // Its pings go unanswered too.
+      group.answers.set('status', () => new Promise(() => {}));
+      group.manner = 'lose';
+      void outcomeOf(made[0]!.revive());
+    });
+
+    afterEach(() => void (group.manner = 'answer'));
+
+    async function every(ms: number, times: number, act: () => void): Promise<void> {
+      for (let i = 0; i < times; i++) {
+        act();
+        await world.advance(ms);
+      }
+    }
+
+    const hasLeft = (): boolean => heard.includes('disconnected');
+
+    it('puts up with as much silence as the master asked for, and no more', async () => {
+      await every(2800, 1, () => group.tell({ type: 'HEARTBEAT' }, 3000));
+      assert.equal(hasLeft(), false);
+      await world.advance(400);
+      assert.equal(hasLeft(), true);
+    });
+
+    it('stays for as long as the master says that it works on it', async () => {
+      await every(500, 40, () => group.tell({ type: 'HEARTBEAT' }, 600));
+      assert.equal(hasLeft(), false);
+    });
+
+    it('takes any event for a sign of life, but not for an answer', async () => {
+      await every(400, 7, () => group.tell({ type: 'HEARTBEAT' }));
+      assert.equal(hasLeft(), false);
+      await every(400, 1, () => group.tell({ type: 'HEARTBEAT' }));
+      assert.equal(hasLeft(), true);
+    });
+  });
+
   it('has saved its id before the group hears of it', async () => {
     const saveId = (id: string): void => void heard.push(`saved ${id}, executed ${group.executed.length}`);
     const id = await make({ saveId }).start();

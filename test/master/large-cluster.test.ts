@@ -65,7 +65,7 @@ describe('In a large and old cluster', () => {
       }
       let count = 0;
       const ms = cost(() => {
-        for (const feed of feeds) while (feed.next() !== null) count++;
+        for (const feed of feeds) while (feed.nextUpdate() ?? feed.nextReconciled()) count++;
       });
       assert.equal(count, ids.length);
       return ms;

@@ -1,11 +1,12 @@
 import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { TepuiError, assert, type FrameworkId, type OfferId } from '../../base/index.js';
 import type { Machine } from '../../state/index.js';
-import type { mesos } from '../../wire/index.js';
+import type { SchedulerReply, mesos } from '../../wire/index.js';
 import { InverseOfferFeed } from '../maintenance/index.js';
 import { termOf } from '../offers/offer-id.js';
 import { finishedEvent } from './operations.js';
 import { Outbox } from './outbox.js';
+import type { ReconcileTurns } from './reconcile-turns.js';
 import { replyOf, type Answer } from './replies.js';
 import type { SchedulerLimits, SchedulerSink } from './types.js';
 import { UpdateFeed, type AskedTask } from './update-feed.js';
@@ -31,6 +32,9 @@ export interface StreamHost {
   readonly machine: () => Machine;
   readonly nowMs: () => number;
   readonly limits: SchedulerLimits;
+  readonly reconcileTurns: ReconcileTurns;
+  /** Whether this master has a leader, and keeps up with the log. */
+  readonly isServing: () => boolean;
   /** The leader withdraws an offer that nobody uses long before. */
   readonly longestOfferMs: number;
   /** The stream speaks for its framework no more; told once, if it ever did. */
@@ -121,7 +125,14 @@ export class FrameworkStream {
   }
 
   event(event: mesos.Event): void {
-    this.outbox.push({ kind: 'event', index: this.host.machine().revision, event });
+    this.outbox.push(this.eventReply(event));
+  }
+
+  /** As `event`, and asks the client to wait for the answers to its calls, unless another master would serve it better. */
+  reassure(event: mesos.Event): void {
+    const { machine, limits, isServing } = this.host;
+    const patienceMs = isServing() ? limits.patienceMs : 0;
+    this.outbox.push({ kind: 'event', index: machine().revision, event, patienceMs });
   }
 
   subscribing(frameworkId: FrameworkId): void {
@@ -140,7 +151,7 @@ export class FrameworkStream {
     const inverseOffers = new InverseOfferFeed(this.host.machine, frameworkId);
     inverseOffers.everything();
     this.current = { kind: 'subscribed', frameworkId, subscription, updates, inverseOffers };
-    this.event(greeting);
+    this.reassure(greeting);
     this.resendOperations(OPERATION_RESEND_MS);
   }
 
@@ -195,13 +206,16 @@ export class FrameworkStream {
 
   rescind(offerId: OfferId): void {
     if (!this.offers.delete(offerId)) return;
-    this.event({ type: 'RESCIND', rescind: { offer_id: { value: offerId } } });
+    this.event(rescindEvent(offerId));
   }
 
   /** Withdraws all offers of terms before `term`. */
   rescindBefore(term: number): void {
     this.forgetOffers();
-    for (const offerId of this.offers.keys()) if ((termOf(offerId) ?? 0) < term) this.rescind(offerId);
+    const stale = [...this.offers.keys()].filter((offerId) => (termOf(offerId) ?? 0) < term);
+    this.used(stale);
+    // A framework may hold an offer of each agent, which is more than the queue takes one by one.
+    this.outbox.pushAll(stale.map((offerId) => this.eventReply(rescindEvent(offerId))));
   }
 
   /** What was used by calls at another master is not told here. */
@@ -261,11 +275,22 @@ export class FrameworkStream {
     if (former.kind === 'subscribed') this.host.retired(this, former);
   }
 
-  private pull(): { kind: 'event'; index: number; event: mesos.Event } | null {
+  private pull(): SchedulerReply | null {
     if (this.current.kind !== 'subscribed') return null;
-    const status = this.current.updates.next();
+    const { updates, inverseOffers } = this.current;
+    const status =
+      updates.nextUpdate() ??
+      (updates.asked > 0 && this.host.reconcileTurns.take(this) ? updates.nextReconciled() : null);
     const event: mesos.Event | null =
-      status === null ? this.current.inverseOffers.next() : { type: 'UPDATE', update: { status } };
-    return event && { kind: 'event', index: this.host.machine().revision, event };
+      status === null ? inverseOffers.next() : { type: 'UPDATE', update: { status } };
+    return event && this.eventReply(event);
   }
+
+  private eventReply(event: mesos.Event): SchedulerReply {
+    return { kind: 'event', index: this.host.machine().revision, event };
+  }
+}
+
+function rescindEvent(offerId: OfferId): mesos.Event {
+  return { type: 'RESCIND', rescind: { offer_id: { value: offerId } } };
 }

@@ -18,7 +18,8 @@ export interface OutboxHost {
  */
 export class Outbox {
   private readonly host: OutboxHost;
-  private readonly queue: BoundedQueue<SchedulerReply>;
+  /** A list holds its replies last first. */
+  private readonly queue: BoundedQueue<SchedulerReply | SchedulerReply[]>;
   /** When the stream took its last message, while it takes none; null while it flows. */
   private blockedSinceMs: number | null = null;
   private closed = false;
@@ -33,7 +34,16 @@ export class Outbox {
     return this.blockedSinceMs === null ? 0 : this.host.nowMs() - this.blockedSinceMs;
   }
 
+  /** They count as one against the limit. */
+  pushAll(replies: readonly SchedulerReply[]): void {
+    if (replies.length > 0) this.enqueue(replies.toReversed());
+  }
+
   push(reply: SchedulerReply): void {
+    this.enqueue(reply);
+  }
+
+  private enqueue(reply: SchedulerReply | SchedulerReply[]): void {
     if (this.closed) return;
     if (!this.queue.push(reply)) return this.host.overflow();
     this.flush();
@@ -42,7 +52,7 @@ export class Outbox {
   /** Sends while the stream takes messages. To be called when `pull` may have something new. */
   flush(): void {
     while (this.blockedSinceMs === null && !this.closed) {
-      const reply = this.queue.shift() ?? this.host.pull();
+      const reply = this.shift() ?? this.host.pull();
       if (reply === null) return;
       if (!this.host.sink.send(reply)) this.blockedSinceMs = this.host.nowMs();
     }
@@ -60,9 +70,15 @@ export class Outbox {
 
   /** Hands everything queued to the door, whatever it says: the last words of a stream. */
   finish(): void {
-    for (let reply = this.queue.shift(); reply !== undefined; reply = this.queue.shift()) {
+    for (let reply = this.shift(); reply !== undefined; reply = this.shift()) {
       this.host.sink.send(reply);
     }
     this.closed = true;
+  }
+
+  private shift(): SchedulerReply | undefined {
+    const first = this.queue.peek();
+    if (!Array.isArray(first) || first.length === 1) this.queue.shift();
+    return Array.isArray(first) ? first.pop() : first;
   }
 }

@@ -19,6 +19,7 @@ import { NewsInbox } from './news-inbox.js';
 import { decodeNotice, pushNotice, type Notice } from './notices.js';
 import { OfferDelivery } from './offer-delivery.js';
 import { OwnSession } from './own-session.js';
+import { ReconcileTurns } from './reconcile-turns.js';
 import { answerOfOutcome, refused, refusedBy, replyOf, type Answer, type Answered } from './replies.js';
 import { Streams } from './streams.js';
 import { subscribeCommand } from './subscribe-command.js';
@@ -103,6 +104,8 @@ export class MemberScheduler implements SchedulerService {
       machine: () => context.replica.machine,
       nowMs: () => context.clock.monotonicMs(),
       limits,
+      reconcileTurns: new ReconcileTurns(limits.reconciliationsPerTurn, context.timers),
+      isServing: () => context.replica.leadership().kind !== 'none' && !context.replica.stale,
       longestOfferMs: OFFER_MEMORY * limits.offerTimeoutMs,
       retired: (stream, subscribed) => this.retired(stream, subscribed),
       closed: (stream) => this.streams.delete(stream),
@@ -439,7 +442,7 @@ export class MemberScheduler implements SchedulerService {
     } else if (stalledMs === 0 && stream.state.kind === 'subscribed') {
       if (stream.overHttp) stream.state.updates.resend(this.limits.heartbeatMs);
       stream.resendOperations(this.limits.heartbeatMs);
-      stream.event({ type: 'HEARTBEAT' });
+      stream.reassure({ type: 'HEARTBEAT' });
     }
   }
 }

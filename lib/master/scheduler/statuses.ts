@@ -54,7 +54,7 @@ export function reconciledStatus(
   taskId: TaskId,
   askedAgent: AgentId | null,
 ): mesos.TaskStatus {
-  const task = machine.tasks.get(framework.frameworkId, taskId);
+  const task = machine.tasks.brief(framework.frameworkId, taskId);
   const agentId = task?.agentId ?? askedAgent;
   const overHttp = framework.streamId !== '';
   // Mesos names the update that waits to be acknowledged, so that no state overtakes an earlier one.

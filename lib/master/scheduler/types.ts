@@ -50,6 +50,10 @@ export interface SchedulerLimits {
   readonly messagesPerStream: number;
   /** Tasks of one stream whose reconciled state is not sent yet. */
   readonly reconciliationsPerStream: number;
+  /** Reconciled states that this master sends in one turn of its event loop. */
+  readonly reconciliationsPerTurn: number;
+  /** Clients are asked to put up with a silence of this length. */
+  readonly patienceMs: number;
   /** A stream that has taken nothing for this long is closed. */
   readonly stalledMs: number;
   /** A member that hears no leader for this long sends its frameworks to another one. */
@@ -70,6 +74,8 @@ export const SCHEDULER_LIMITS: SchedulerLimits = {
   waitingCalls: 200_000,
   messagesPerStream: 16_384,
   reconciliationsPerStream: 500_000,
+  reconciliationsPerTurn: 200,
+  patienceMs: 600,
   stalledMs: 30_000,
   leaderSilenceMs: 3_000,
   waitingNews: 4_096,

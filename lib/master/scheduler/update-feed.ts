@@ -74,11 +74,7 @@ export class UpdateFeed {
     for (const { taskId, agentId } of tasks) this.toReconcile.set(taskId, agentId);
   }
 
-  next(): mesos.TaskStatus | null {
-    return this.nextUpdate() ?? this.nextReconciled();
-  }
-
-  private nextUpdate(): mesos.TaskStatus | null {
+  nextUpdate(): mesos.TaskStatus | null {
     const { tasks } = this.machine();
     for (let next = this.due.shift(); next !== undefined; next = this.due.shift()) {
       const [taskId] = next;
@@ -98,7 +94,7 @@ export class UpdateFeed {
     return null;
   }
 
-  private nextReconciled(): mesos.TaskStatus | null {
+  nextReconciled(): mesos.TaskStatus | null {
     const machine = this.machine();
     const framework = machine.frameworks.get(this.frameworkId);
     if (framework === null) return null;

@@ -32,3 +32,11 @@ const LONGEST_LEADER_SILENCE_MS = 8000;
 export function leaderSilenceMs({ electionMs, agentTimeoutMs }: Timing, leastMs: number): number {
   return Math.max(leastMs, Math.min(4 * electionMs, LONGEST_LEADER_SILENCE_MS, agentTimeoutMs / 3));
 }
+
+/** A client that hears no heartbeat leaves after 6 s in any case. */
+const LONGEST_PATIENCE_MS = 5000;
+
+/** How long frameworks wait for a silent master: about as long as the other masters would wait for a silent leader. */
+export function patienceMs({ electionMs }: Timing): number {
+  return Math.min(Math.round(1.5 * electionMs), LONGEST_PATIENCE_MS);
+}

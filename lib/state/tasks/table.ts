@@ -28,6 +28,7 @@ import {
   NO_REASON,
   type LaunchTask,
   type PendingUpdate,
+  type TaskBrief,
   type TaskExit,
   type TaskName,
   type TaskState,
@@ -367,8 +368,27 @@ export class TaskTable {
 
   // Views and loading.
 
+  brief(row: number): TaskBrief {
+    const r = new ByteReader(this.head.view(row));
+    return {
+      frameworkId: r.text() as FrameworkId,
+      taskId: r.text() as TaskId,
+      agentId: r.text() as AgentId,
+      executorId: this.executorOf(row),
+      state: this.state(row),
+      stateMs: this.stateMs.get(row),
+      sequence: this.sequence.get(row),
+      launchedRevision: this.launchedRevision.get(row),
+      kill: this.killOf(row),
+    };
+  }
+
+  private killOf(row: number): TaskView['kill'] {
+    const revision = this.killRevision.get(row);
+    return revision === 0 ? null : { graceMs: this.killOrderGraceMs.get(row), revision };
+  }
+
   view(row: number): TaskView {
-    const killRevision = this.killRevision.get(row);
     const { frameworkId, taskId, agentId, role, name, resources } = this.headOf(row);
     // By name: an object that begins as a copy of another one takes microseconds for each field that is added.
     return {
@@ -388,7 +408,7 @@ export class TaskTable {
       stateRevision: this.stateRevision.get(row),
       stateMs: this.stateMs.get(row),
       sequence: this.sequence.get(row),
-      kill: killRevision === 0 ? null : { graceMs: this.killOrderGraceMs.get(row), revision: killRevision },
+      kill: this.killOf(row),
       exit: exitOf(this.exitKind.get(row), this.exitValue.get(row)),
       reason: this.reason.get(row) === 0 ? NO_REASON : this.reason.get(row) - 1,
       message: utf8Decode(this.message.view(row)),

@@ -224,6 +224,20 @@ export type TaskFilter = (state: TaskState, pendingUpdates: number) => boolean;
 /** Which task, and on which agent. */
 export type TaskName = Pick<TaskView, 'taskId' | 'agentId'>;
 
+/** What reconciliation needs of a task. It is read several times as fast as a whole view. */
+export type TaskBrief = Pick<
+  TaskView,
+  | 'frameworkId'
+  | 'taskId'
+  | 'agentId'
+  | 'executorId'
+  | 'state'
+  | 'stateMs'
+  | 'sequence'
+  | 'launchedRevision'
+  | 'kill'
+>;
+
 export interface SweepView {
   readonly sweep: SweepKind;
   readonly id: AgentId | FrameworkId;
@@ -233,6 +247,9 @@ export interface TasksView {
   /** Tasks that are not in the completed history. */
   readonly size: number;
   get(frameworkId: FrameworkId, taskId: TaskId): TaskView | null;
+  brief(frameworkId: FrameworkId, taskId: TaskId): TaskBrief | null;
+  /** Of the agent's tasks outside the history, in launch order. */
+  briefsOfAgent(agentId: AgentId): TaskBrief[];
   /** The framework's tasks outside the history, in launch order. */
   ofFramework(frameworkId: FrameworkId): TaskView[];
   /** Those of them that are `wanted`, by name only: to read all that is known of very many takes seconds. */

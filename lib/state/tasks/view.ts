@@ -1,6 +1,6 @@
 import type { AgentId, FrameworkId, TaskId } from '../../base/index.js';
 import type { TaskTable } from './table.js';
-import type { PendingUpdate, TaskFilter, TaskName, TasksView, TaskView } from './types.js';
+import type { PendingUpdate, TaskBrief, TaskFilter, TaskName, TasksView, TaskView } from './types.js';
 
 export class TaskTableView implements TasksView {
   private readonly tasks: TaskTable;
@@ -16,6 +16,15 @@ export class TaskTableView implements TasksView {
   get(frameworkId: FrameworkId, taskId: TaskId): TaskView | null {
     const row = this.tasks.find(frameworkId, taskId);
     return row < 0 ? null : this.tasks.view(row);
+  }
+
+  brief(frameworkId: FrameworkId, taskId: TaskId): TaskBrief | null {
+    const row = this.tasks.find(frameworkId, taskId);
+    return row < 0 ? null : this.tasks.brief(row);
+  }
+
+  briefsOfAgent(agentId: AgentId): TaskBrief[] {
+    return this.tasks.lists.ofAgent(agentId).map((row) => this.tasks.brief(row));
   }
 
   ofFramework(frameworkId: FrameworkId): TaskView[] {

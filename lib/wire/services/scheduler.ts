@@ -5,7 +5,7 @@ import { CLIENT_MESSAGE_LIMIT_BYTES } from '../limits.js';
 import { call, event } from '../mesos/mesos-codecs.js';
 import type { Call, Event } from '../mesos/index.js';
 import { serviceOf, type Bidi, type Service, type Unary } from '../methods.js';
-import { branded, nested, struct, uint64, union, type Codec } from '../struct.js';
+import { branded, int32, nested, struct, uint64, union, type Codec } from '../struct.js';
 
 export interface SchedulerRequest {
   readonly session: SessionId;
@@ -23,7 +23,13 @@ export type SchedulerReply =
       readonly index: number;
     }
   | { readonly kind: 'refused'; readonly sequence: number; readonly refusal: Refusal }
-  | { readonly kind: 'event'; readonly index: number; readonly event: Event };
+  | {
+      readonly kind: 'event';
+      readonly index: number;
+      readonly event: Event;
+      /** See scheduler.proto. */
+      readonly patienceMs?: number;
+    };
 
 export interface SchedulerMethods {
   readonly connect: Bidi<SchedulerRequest, SchedulerReply>;
@@ -40,7 +46,7 @@ const request: Codec<SchedulerRequest> = struct<SchedulerRequest>({
 const reply: Codec<SchedulerReply> = union<SchedulerReply>('reply', {
   accepted: nested(struct({ sequence: uint64, index: uint64 })),
   refused: nested(struct({ sequence: uint64, refusal: nested(refusal) })),
-  event: nested(struct({ index: uint64, event: nested(event) })),
+  event: nested(struct({ index: uint64, event: nested(event), patienceMs: int32 })),
 });
 
 function message<T>(name: string, codec: Codec<T>): MessageCodec<T> {

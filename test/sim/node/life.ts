@@ -105,7 +105,12 @@ export class Life {
     const master = createMaster({
       ...context,
       machineLimits: DEFAULT_LIMITS,
-      limits: { ...MASTER_LIMITS, checkpointIntervalMs: options.checkpointMs, collector: COLLECTOR },
+      limits: {
+        ...MASTER_LIMITS,
+        checkpointIntervalMs: options.checkpointMs,
+        collector: COLLECTOR,
+        scheduler: { ...MASTER_LIMITS.scheduler, reconciliationsPerTurn: 1 },
+      },
       verdict: (verdict: DigestVerdict, measured: string | null) => guard.judged(verdict, measured),
     });
     const agents = new AgentService(context, AGENT_SERVICE_LIMITS, master.streams, master.liveness);

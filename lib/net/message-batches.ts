@@ -1,9 +1,9 @@
-// Several requests of a framework as one gRPC message: `SchedulerRequest.batch`. grpc-js sends one message for each round of the
-// client's event loop, and a busy framework acknowledges thousands of updates a second.
+// Several requests of a framework, or replies to it, as one gRPC message: `SchedulerRequest.batch` and `SchedulerReply.batch`.
+// grpc-js spends more on a message than it takes to decode, and a client sends only one for each round of its event loop.
 import { ByteReader, ByteWriter, TepuiError } from '../base/index.js';
 import { decodeError } from '../wire/index.js';
 
-/** The response header by which a master says that it takes batches. */
+/** The header by which a master or a client says that it takes batches. */
 export const BATCH_HEADER = 'tepui-batches';
 /** Field 15, length-delimited. */
 const TAG = 0x7a;
@@ -12,7 +12,7 @@ const BATCH_BYTES = 64 << 10;
 const MOST_BATCH_BYTES = 4 * BATCH_BYTES;
 const MOST_REQUESTS = 10_000;
 
-/** The requests in a message: itself, unless it is a batch. Throws MALFORMED or TOO_LARGE. */
+/** The requests or replies in a message: itself, unless it is a batch. Throws MALFORMED or TOO_LARGE. */
 export function unbatch(bytes: Buffer): Uint8Array[] {
   if (bytes[0] !== TAG) return [bytes];
   const reader = new ByteReader(bytes);
@@ -33,20 +33,22 @@ export function unbatch(bytes: Buffer): Uint8Array[] {
   return requests;
 }
 
-/** Gathers the requests of one turn. */
+/** Gathers the messages of one turn. */
 export class BatchWriter {
   private readonly send: (message: Buffer) => void;
+  private readonly later: (flush: () => void) => void;
   private gathered: Buffer[] = [];
   private bytes = 0;
 
-  constructor(send: (message: Buffer) => void) {
+  constructor(send: (message: Buffer) => void, later: (flush: () => void) => void = setImmediate) {
     this.send = send;
+    this.later = later;
   }
 
   add(request: Buffer): void {
     if (this.bytes + request.length > BATCH_BYTES || this.gathered.length === MOST_REQUESTS) this.flush();
     this.bytes += request.length;
-    if (this.gathered.push(request) === 1) setImmediate(() => this.flush());
+    if (this.gathered.push(request) === 1) this.later(() => this.flush());
   }
 
   flush(): void {

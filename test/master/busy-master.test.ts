@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { MASTER_LIMITS } from '../../lib/master/index.js';
+import type { SchedulerLimits } from '../../lib/master/scheduler/types.js';
+import { World, type FakeScheduler } from './world.js';
+
+function worldWith(limits: Partial<SchedulerLimits>): World {
+  return new World({ members: 3, limits: { scheduler: { ...MASTER_LIMITS.scheduler, ...limits } } });
+}
+
+function lastPatience({ replies }: FakeScheduler, type: string): number | undefined {
+  const events = replies.filter((reply) => reply.kind === 'event');
+  return events.findLast(({ event }) => event.type === type)?.patienceMs;
+}
+
+describe('a busy master', () => {
+  it('asks its frameworks for patience, but only while it has a leader', () => {
+    const world = worldWith({ patienceMs: 3000 });
+    const scheduler = world.subscribe('F', { at: 2 });
+    world.advance(2000);
+    assert.deepEqual(
+      [lastPatience(scheduler, 'SUBSCRIBED'), lastPatience(scheduler, 'HEARTBEAT')],
+      [3000, 3000],
+    );
+    world.group.lose();
+    world.advance(2000);
+    assert.equal(lastPatience(scheduler, 'HEARTBEAT'), 0);
+  });
+
+  it('sends reconciled states a few in each turn, to one framework after the other', () => {
+    const world = worldWith({ reconciliationsPerTurn: 2 });
+    const schedulers = ['F', 'G'].map((name) => world.subscribe(name));
+    const order: number[] = [];
+    for (const [i, scheduler] of schedulers.entries()) {
+      scheduler.replies.push = (reply) => (reply.kind === 'event' ? order.push(i) : 0);
+      const tasks = [...'abcdef'].map((value) => ({ task_id: { value } }));
+      const framework_id = { value: scheduler.frameworkId };
+      scheduler.request({ type: 'RECONCILE', framework_id, reconcile: { tasks } });
+    }
+    world.settle();
+    assert.equal(order.join(''), '000011001111');
+  });
+
+  it('keeps a slow framework that holds more offers of the former leader than its queue takes', () => {
+    const world = worldWith({ messagesPerStream: 4 });
+    const scheduler = world.subscribe('F', { at: 2 });
+    for (let i = 0; i < 10; i++) world.addAgent(`a${i}`);
+    const held = scheduler.offers().map(({ id }) => id.value);
+    scheduler.reading = false;
+    world.group.kill(1);
+    world.group.elect(3);
+    scheduler.drain();
+    assert.equal(scheduler.ended, undefined);
+    assert.equal(held.length, 10);
+    assert.deepEqual(
+      scheduler.events('RESCIND').map(({ rescind }) => rescind.offer_id.value),
+      held,
+    );
+  });
+});
