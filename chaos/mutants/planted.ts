@@ -45,7 +45,7 @@ export const PLANTED: readonly PlantedBug[] = [
       {
         file: 'lib/master/agents/differences.js',
         find: 'launches: absent.filter((task) => !wasBegun(task)),',
-        replace: 'launches: expected,',
+        replace: 'launches: machine.tasks.ofAgent(agentId, (state) => !isTerminal(state)),',
       },
       {
         file: 'lib/agent/tasks/table.js',

@@ -231,6 +231,8 @@ export interface TaskReport extends TaskRef {
   readonly terminal: boolean;
   /** 0: not recorded. */
   readonly launchRevision: number;
+  /** All its updates are known to be committed. */
+  readonly settled?: boolean;
 }
 
 /** What an agent has and is, as operators see it. */

@@ -28,7 +28,9 @@ const REGISTRATION: Registration = {
   bootId: 'boot',
   incarnation: 'i',
   knownRevision: 7,
-  tasks: [{ ...refOf(shellTask('t', '')), lastSequence: 2, terminal: true, launchRevision: 5 }],
+  tasks: [
+    { ...refOf(shellTask('t', '')), lastSequence: 2, terminal: true, launchRevision: 5, settled: true },
+  ],
   executors: [],
 };
 

@@ -76,6 +76,19 @@ describe('session with the masters', () => {
     assert.deepEqual(events, ['registered', 'disconnected']);
   });
 
+  it('lets frameworks go first when it loses its master in a large cluster, but not when an attempt fails', () => {
+    say({ ...registered, heartbeatMs: 1000, timeoutMs: 75_000 });
+    say({ kind: 'heartbeat', revision: 1, intervalMs: 9000 });
+    wire.last.events.onClosed('killed');
+    time.advance(500);
+    assert.equal(addresses(), 'm1');
+    time.advance(2800);
+    assert.equal(addresses(), 'm1 m2');
+    wire.last.events.onClosed('refused');
+    time.advance(100);
+    assert.equal(addresses(), 'm1 m2 m3');
+  });
+
   it('registers where every answer takes five seconds, by a slow network or thousands of others', () => {
     for (let waited = 0; waited < 60_000 && !session.isRegistered; waited += 100) {
       const { events: stream } = wire.last;

@@ -235,6 +235,14 @@ describe('what an agent does before its disk has answered', () => {
     assert.deepEqual(sent, ['RUNNING']);
   });
 
+  it('reports a task as settled only once its last update is committed', async () => {
+    table.launch({ kind: 'launch', task, revision: 1 });
+    await eventually(() => sent.length === 1, LIMIT_MS);
+    assert.equal(table.reports()[0]!.settled, false);
+    table.committed({ kind: 'update-committed', ...refOf(task), sequence: 1, revision: 2 });
+    assert.equal(table.reports()[0]!.settled, true);
+  });
+
   it('ignores acknowledgements of updates that were never made', async () => {
     table.launch({ kind: 'launch', task, revision: 1 });
     await eventually(() => sent.length === 1, LIMIT_MS);

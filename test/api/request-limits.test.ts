@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { withFieldLimit } from '../../lib/api/request-limits.js';
 import { SERVICES } from '../../lib/api/services.js';
-import { unbatch } from '../../lib/net/request-batches.js';
+import { unbatch } from '../../lib/net/message-batches.js';
 import { decodeCall, mesosCodecs } from '../../lib/wire/index.js';
 import { REQUEST_FIELD_LIMIT } from '../../lib/wire/limits.js';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { AgentId, ClusterId } from '../../lib/base/index.js';
+import type { AgentId, ClusterId, TaskId } from '../../lib/base/index.js';
 import { REVISION_RAISE, TASK_STATE } from '../../lib/state/index.js';
 import { AgentWorld, CLUSTER, agentInfo, report } from './agent-world.js';
 
@@ -46,6 +46,21 @@ describe('an agent registers', () => {
     const second = world.join();
     assert.notEqual(second.id, first.id);
     assert.equal(world.status(second.id), 'connected');
+  });
+
+  it('and gets only what it has missed: nothing for a settled task but its kill', () => {
+    const world = new AgentWorld();
+    const first = world.join();
+    const { frameworkId } = world.launch(first.id, 't1');
+    first.update(frameworkId, 't1', 1, TASK_STATE.RUNNING);
+    world.settle();
+    const returning = (settled: boolean): string[] => {
+      const agent = world.join({ agentId: first.id, tasks: [{ ...report(frameworkId, 't1', 1), settled }] });
+      return [...agent.committed(), ...agent.of('kill').map(({ taskId }) => `kill ${taskId}`)];
+    };
+    assert.deepEqual([returning(false), returning(true)], [['t1 1'], []]);
+    world.commit({ kind: 'task-kill', frameworkId, taskId: 't1' as TaskId, graceMs: -1 });
+    assert.deepEqual(returning(true), ['kill t1']);
   });
 
   it('with less than its tasks hold, and is heard when they end', () => {

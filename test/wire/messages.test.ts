@@ -185,7 +185,7 @@ describe('messages that carry Mesos', () => {
         sequence: 2,
         refusal: { code: 'INVALID_OFFER', message: 'gone', outcomeUnknown: false },
       },
-      { kind: 'event', index: 9, event: { type: 'HEARTBEAT' } },
+      { kind: 'event', index: 9, event: { type: 'HEARTBEAT' }, patienceMs: 0 },
     ];
     for (const reply of replies) assert.deepEqual(codec.decode(codec.encode(reply)), reply);
   });
@@ -205,7 +205,7 @@ describe('messages that carry Mesos', () => {
         },
         bootId: 'b',
         knownRevision: 5,
-        tasks: [{ frameworkId, taskId, lastSequence: 3, terminal: true, launchRevision: 4 }],
+        tasks: [{ frameworkId, taskId, lastSequence: 3, terminal: true, launchRevision: 4, settled: false }],
         incarnation: 'i',
         protocol: 1,
         enforced: ['mem'],

@@ -2,6 +2,7 @@ import {
   assert,
   backoffMs,
   below,
+  between,
   type Clock,
   type Logger,
   type Random,
@@ -50,6 +51,8 @@ interface RegisteredState {
   readonly kind: 'registered';
   readonly link: MasterLink;
   readonly timeoutMs: number;
+  /** The interval of a small cluster. */
+  readonly firstHeartbeatMs: number;
   heartbeatMs: number;
   heardAtMs: number;
   timer: TimerHandle;
@@ -58,6 +61,8 @@ interface RegisteredState {
 
 /** One silent master costs less than it takes for the group to give the agent up. */
 const MOST_PATIENCE = 4;
+/** The agents of a lost master return within this share of a heartbeat interval. */
+const RETURN_SHARE = 0.4;
 
 /** Keeps one registered stream to any of the masters, and finds the next when it ends or falls silent. */
 export class Session {
@@ -136,18 +141,29 @@ export class Session {
   /** Leaves the present link for the next address, after a pause. */
   private next(reason: string): void {
     const { timers, timing, random, logger } = this.options;
-    const { address } = this;
+    const { address, state } = this;
     this.stop();
     this.addressIndex++;
-    const delayMs = backoffMs(
-      { ...timing.reconnect, maxMs: Math.max(timing.reconnect.maxMs, this.crowdMs) },
-      this.attempt,
-      random,
-    );
+    const delayMs =
+      (state.kind === 'registered' ? this.turnInCrowdMs(state) : 0) +
+      backoffMs(
+        { ...timing.reconnect, maxMs: Math.max(timing.reconnect.maxMs, this.crowdMs) },
+        this.attempt,
+        random,
+      );
     logger.info({ address, reason, delayMs: Math.round(delayMs) }, 'no stream to a master');
     this.attempt++;
     this.outage.failed(address, reason);
     this.state = { kind: 'waiting', timer: timers.after(delayMs, () => this.dial()) };
+  }
+
+  /**
+   * A master takes thousands of agents with it. If they all came at once, its frameworks would wait behind them for a connection,
+   * and so would every new launch. The heartbeat interval shows the size of the cluster: a small one has no pause.
+   */
+  private turnInCrowdMs({ heartbeatMs, firstHeartbeatMs }: RegisteredState): number {
+    const spanMs = Math.max(0, heartbeatMs - firstHeartbeatMs) * RETURN_SHARE;
+    return spanMs === 0 ? 0 : between(this.options.random, Math.floor(spanMs / 5), Math.ceil(spanMs));
   }
 
   private handle(message: MasterMessage): void {
@@ -190,6 +206,7 @@ export class Session {
       kind: 'registered',
       link,
       timeoutMs: message.timeoutMs,
+      firstHeartbeatMs: message.heartbeatMs,
       heartbeatMs: message.heartbeatMs,
       heardAtMs: clock.monotonicMs(),
       timer: this.armHeartbeat(message.heartbeatMs),

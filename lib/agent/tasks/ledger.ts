@@ -89,6 +89,7 @@ export class TaskLedger {
       lastSequence: record.lastSequence,
       terminal: record.terminal,
       launchRevision: record.task.launchRevision ?? 0,
+      settled: record.committedSequence === record.lastSequence,
     }));
   }
 

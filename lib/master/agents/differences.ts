@@ -1,5 +1,11 @@
 import type { AgentId } from '../../base/index.js';
-import { isOfFormerHistory, isTerminal, type Machine, type TaskView } from '../../state/index.js';
+import {
+  isOfFormerHistory,
+  isTerminal,
+  type Machine,
+  type TaskBrief,
+  type TaskView,
+} from '../../state/index.js';
 import type { RegisterAgent, TaskRef } from '../../wire/index.js';
 
 type CommittedUpdate = TaskRef & { readonly sequence: number; readonly launchRevision: number };
@@ -10,11 +16,11 @@ export interface Differences {
   readonly unknown: readonly TaskRef[];
   /** Those of `unknown` whose launch a restore or recovery erased: their frameworks still wait for them. */
   readonly forgotten: readonly TaskRef[];
-  /** Reported updates that are committed already. */
+  /** Reported updates that are committed already, unless the agent knows that. */
   readonly committed: readonly CommittedUpdate[];
   /** Launched and not reported: they never reached the agent. */
   readonly launches: readonly TaskView[];
-  readonly kills: readonly TaskView[];
+  readonly kills: readonly TaskBrief[];
   /** The agent once had them and has no record, or an older one, of them now: nobody will ever end them. */
   readonly lost: readonly TaskView[];
 }
@@ -30,14 +36,15 @@ export function compareReport(
   agentId: AgentId,
   { tasks: report, knownRevision }: Pick<RegisterAgent, 'tasks' | 'knownRevision'>,
 ): Differences {
+  const placed = new Map(machine.tasks.briefsOfAgent(agentId).map((task) => [keyOf(task), task]));
   const reported = new Set<string>();
   const unknown: TaskRef[] = [];
   const forgotten: TaskRef[] = [];
   const committed: CommittedUpdate[] = [];
   // A message has room for one task a million times.
   const once = new Map(report.map((one) => [keyOf(one), one]));
-  for (const { frameworkId, taskId, lastSequence, terminal, launchRevision } of once.values()) {
-    const task = machine.tasks.get(frameworkId, taskId);
+  for (const [key, { frameworkId, taskId, lastSequence, terminal, launchRevision, settled }] of once) {
+    const task = placed.get(key) ?? machine.tasks.brief(frameworkId, taskId);
     // An agent's folder that was put back: updates that it numbered anew would pass for those it made before. So would the
     // one that says that its machine restarted, which it makes before it registers.
     const known = terminal ? lastSequence - 1 : lastSequence;
@@ -51,11 +58,14 @@ export function compareReport(
         forgotten.push({ frameworkId, taskId });
       continue;
     }
-    reported.add(keyOf(task));
-    if (task.sequence > 0) committed.push({ frameworkId, taskId, sequence: task.sequence, launchRevision });
+    reported.add(key);
+    if (task.sequence > 0 && settled !== true)
+      committed.push({ frameworkId, taskId, sequence: task.sequence, launchRevision });
   }
-  const expected = machine.tasks.ofAgent(agentId, (state) => !isTerminal(state));
-  const absent = expected.filter((task) => !reported.has(keyOf(task)));
+  const expected = [...placed.values()].filter(({ state }) => !isTerminal(state));
+  const absent = expected
+    .filter((task) => !reported.has(keyOf(task)))
+    .map(({ frameworkId, taskId }) => machine.tasks.get(frameworkId, taskId)!);
   const wasBegun = ({ sequence, launchedRevision }: TaskView): boolean =>
     sequence > 0 ||
     (launchedRevision <= knownRevision && isOfFormerHistory(launchedRevision, machine.revision));

@@ -74,6 +74,8 @@ export interface TaskReport {
   readonly terminal: boolean;
   /** Revision of the task's launch; 0: not recorded. */
   readonly launchRevision: number;
+  /** The agent knows that all its updates of the task are committed. */
+  readonly settled?: boolean;
 }
 
 export interface RegisterAgent {
@@ -260,6 +262,7 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
       lastSequence: uint64,
       terminal: bool,
       launchRevision: uint64,
+      settled: bool,
     }),
   ),
   incarnation: text,

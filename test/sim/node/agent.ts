@@ -129,8 +129,17 @@ export class SimAgent {
       info: this.info,
       bootId: 'boot-1',
       knownRevision: this.knownRevision,
-      tasks: [...this.tasks.values()].map(({ frameworkId, taskId, updates, ended }) => {
-        return { frameworkId, taskId, lastSequence: updates.length, terminal: ended, launchRevision: 0 };
+      tasks: [...this.tasks.values()].map(({ frameworkId, taskId, updates, ended, committed }) => {
+        // Every other agent is one of a release that does not say this.
+        const settled = this.machine % 2 === 0 && committed === updates.length;
+        return {
+          frameworkId,
+          taskId,
+          lastSequence: updates.length,
+          terminal: ended,
+          launchRevision: 0,
+          settled,
+        };
       }),
       incarnation: (this.machine * 4096 + this.incarnation).toString(16).padStart(16, '0'),
       clusterId: this.clusterId,

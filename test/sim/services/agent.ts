@@ -149,12 +149,13 @@ export class Agent extends HostState {
       },
       bootId: `boot-${this.boots}`,
       knownRevision: this.knownRevision,
-      tasks: [...this.tasks.values()].map(({ frameworkId, id, updates, isLive, launch }) => ({
+      tasks: [...this.tasks.values()].map(({ frameworkId, id, updates, committed, isLive, launch }) => ({
         frameworkId,
         taskId: id,
         lastSequence: updates.length,
         terminal: !isLive,
         launchRevision: launch.revision,
+        settled: old !== true && committed === updates.length,
       })),
       incarnation: this.number.toString(16).padStart(16, '0'),
       clusterId: this.clusterId,
