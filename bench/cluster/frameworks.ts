@@ -8,6 +8,7 @@ import {
   type TaskInfo,
   type TaskStatus,
 } from '../../lib/client/index.js';
+import { systemPorts, type Ports } from '../../lib/client/internal/index.js';
 import type { mesos } from '../../lib/wire/index.js';
 import { Subscription } from '../../test/support/mesos-client.js';
 
@@ -18,8 +19,8 @@ const HTTP_CALLS = 64;
 
 export interface Tally {
   acknowledged: number;
-  /** Why subscriptions ended. */
-  readonly disconnects: string[];
+  /** Subscriptions that ended. */
+  readonly disconnects: { readonly address: string; readonly why: string }[];
   readonly unreachable: Set<string>;
 }
 
@@ -51,6 +52,8 @@ export class Launcher {
   acceptedAtMs = 0;
   private readonly options: LauncherOptions;
   private readonly protocol: Protocol;
+  /** Of the latest stream. */
+  private address = '';
   private wanted = 0;
   private made = 0;
   /** No ACCEPT has failed since the last one that succeeded. */
@@ -99,7 +102,7 @@ export class Launcher {
 
   private disconnected(why: string): void {
     this.subscribed = false;
-    if (!this.closed) this.options.tally.disconnects.push(why);
+    if (!this.closed) this.options.tally.disconnects.push({ address: this.address, why });
   }
 
   private offered(offers: readonly Offer[]): void {
@@ -152,20 +155,23 @@ export class Launcher {
 
   private overGrpc(): Protocol {
     const { name, addresses } = this.options;
-    const framework = new Framework({
-      name,
-      addresses,
-      acknowledge: 'manual',
-      failoverTimeoutMs: 3_600_000,
-      callTimeoutMs: 3_600_000,
-      handlers: {
-        subscribed: () => this.connected(),
-        disconnected: ({ message }) => this.disconnected(message),
-        offers: (offers) => this.offered(offers),
-        update: (status) => this.updated(status),
-        error: () => {},
+    const framework = new Framework(
+      {
+        name,
+        addresses,
+        acknowledge: 'manual',
+        failoverTimeoutMs: 3_600_000,
+        callTimeoutMs: 3_600_000,
+        handlers: {
+          subscribed: () => this.connected(),
+          disconnected: ({ message }) => this.disconnected(message),
+          offers: (offers) => this.offered(offers),
+          update: (status) => this.updated(status),
+          error: () => {},
+        },
       },
-    });
+      portsThatReport(addresses, (address) => (this.address = address)),
+    );
     framework.start().catch(() => {});
     const idsOf = (offers: readonly Offer[]): string[] => offers.map(({ id }) => id.value);
     return {
@@ -212,6 +218,7 @@ export class Launcher {
         );
         if (opened === null) continue;
         current = opened;
+        this.address = options.address;
         this.connected();
         await opened.closed;
         opened.close();
@@ -244,6 +251,23 @@ export class Launcher {
       close: () => current?.close(),
     };
   }
+}
+
+/** The SDK does not say at which master it is subscribed. */
+function portsThatReport(addresses: readonly string[], opened: (address: string) => void): Ports {
+  const { dial, world } = systemPorts({ addresses });
+  return {
+    world,
+    dial(address) {
+      const door = dial(address);
+      const open = door.open.bind(door);
+      door.open = (method, handlers) => {
+        opened(address);
+        return open(method, handlers);
+      };
+      return door;
+    },
+  };
 }
 
 /** An acknowledgement whose answer was lost is refused when it is repeated. */

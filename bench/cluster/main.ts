@@ -7,14 +7,14 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { TEPUI } from '../../test/support/dev-cluster.js';
 import { buildOldRelease } from '../../test/upgrade/release.js';
 import { report } from '../support/report.js';
-import { Run, type Figures, type RunOptions } from './run.js';
+import { PHASES, Run, type Figures, type RunOptions } from './run.js';
 
 /** The rows of docs/operations/sizing.md. */
 function timingFor(agents: number): { agentTimeoutMs: number; electionMs: number } {
   if (agents <= 500) return { agentTimeoutMs: 15_000, electionMs: 400 };
-  return agents <= 2000
-    ? { agentTimeoutMs: 30_000, electionMs: 1000 }
-    : { agentTimeoutMs: 75_000, electionMs: 2000 };
+  if (agents <= 2000) return { agentTimeoutMs: 30_000, electionMs: 1000 };
+  if (agents <= 10_000) return { agentTimeoutMs: 75_000, electionMs: 2000 };
+  return { agentTimeoutMs: 150_000, electionMs: 3000 };
 }
 
 function whole(text: string): number {
@@ -45,15 +45,11 @@ const flags = new Command('npm run bench -- cluster')
     'also run the masters of another bin/tepui; by default, those of release 0.1.0',
     (text) => path.resolve(text),
   )
-  .addOption(
-    new Option('--stop-after <phase>', 'the last phase')
-      .choices(['launches', 'failover'])
-      .default('failover'),
-  )
+  .addOption(new Option('--stop-after <phase>', 'the last phase').choices(PHASES).default('timeout'))
   .option('--limit-seconds <seconds>', 'the time that each phase may take', whole, 900)
   .option(
     '--node-flags <flags>',
-    'NODE_OPTIONS that load a profiler into the masters, which get SIGUSR2 before and after the launches',
+    'NODE_OPTIONS that load a profiler into the masters, which get SIGUSR2 before and after the launches and the failover',
     '',
   )
   .option('--json', 'print one line of JSON')
@@ -98,4 +94,8 @@ const rows = [...names].map((name) =>
   ),
 );
 report([row('', Object.keys(results).map(cell)), ...rows], results, flags.json === true);
-process.exit(current['incomplete'] === undefined && current['agentsDeclaredUnreachable'] === 0 ? 0 : 1);
+const failures = ['incomplete', 'agentsDeclaredUnreachable', 'frameworksSentAway'].filter(
+  (name) => current[name],
+);
+for (const name of failures) common.say(`failed: ${name} is ${current[name]}`);
+process.exit(failures.length === 0 ? 0 : 1);

@@ -1,10 +1,12 @@
-import { fork } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
+import { AgentProcesses } from './agent-processes.js';
 import { CpuMeter } from './cpu-meter.js';
 import { Launcher, TASK, type Tally } from './frameworks.js';
 import { Masters } from './masters.js';
 import { ServiceLoad } from './services.js';
-import type { AgentCounts } from './simulated-agent.js';
+
+/** `timeout` waits until agents that did not return would be declared unreachable. */
+export const PHASES = ['launches', 'failover', 'timeout'] as const;
 
 export interface RunOptions {
   readonly program: string;
@@ -18,7 +20,7 @@ export interface RunOptions {
   /** For each phase. */
   readonly limitSeconds: number;
   readonly readState: boolean;
-  readonly stopAfter: 'launches' | 'failover';
+  readonly stopAfter: (typeof PHASES)[number];
   readonly nodeFlags: string;
   readonly say: (line: string) => void;
 }
@@ -35,14 +37,14 @@ const tasksPerAgent = ({ tasks, agents }: RunOptions): number => Math.ceil(tasks
 export class Run {
   private readonly options: RunOptions;
   private readonly masters: Masters;
-  private readonly agentsPid: number;
+  private readonly agents = new AgentProcesses();
   private readonly figures: Figures = {};
   private readonly tally: Tally = { acknowledged: 0, disconnects: [], unreachable: new Set() };
   private readonly launchers: Launcher[] = [];
-  private counts: AgentCounts = { attached: 0, losses: {} };
+  /** The addresses of the master that was killed. */
+  private killed: readonly string[] = [];
 
-  private constructor(options: RunOptions, masters: Masters, agentsPid: number) {
-    this.agentsPid = agentsPid;
+  private constructor(options: RunOptions, masters: Masters) {
     this.options = options;
     this.masters = masters;
   }
@@ -50,13 +52,13 @@ export class Run {
   static async measure(options: RunOptions): Promise<Figures> {
     const masters = await Masters.start(options.program, options.timing, options.nodeFlags);
     const room = 2 * tasksPerAgent(options) + 1;
-    const args = [String(options.agents), `cpus:${(room * TASK.cpus).toFixed(1)};mem:${room * TASK.memMb}`];
-    const agents = fork(new URL('agents-main.js', import.meta.url), [
-      ...args,
-      ...masters.all.map(({ grpc }) => grpc),
-    ]);
-    const run = new Run(options, masters, agents.pid!);
-    agents.on('message', (counts: AgentCounts) => (run.counts = counts));
+    const run = new Run(options, masters);
+    const resources = `cpus:${(room * TASK.cpus).toFixed(1)};mem:${room * TASK.memMb}`;
+    run.agents.start(
+      options.agents,
+      resources,
+      masters.all.map(({ grpc }) => grpc),
+    );
     const progress = setInterval(() => options.say(run.progress()), PROGRESS_MS);
     try {
       await run.phases();
@@ -64,31 +66,42 @@ export class Run {
       run.figures['incomplete'] = `${(error as Error).message}: ${run.progress()}`;
     } finally {
       clearInterval(progress);
-      options.say(`agents' streams that ended: ${JSON.stringify(run.counts.losses)}`);
-      options.say(`frameworks' first streams that ended: ${run.tally.disconnects.slice(0, 3).join('; ')}`);
-      agents.kill('SIGKILL');
+      run.recordLosses();
+      run.agents.stop();
       await masters.stop();
       await Promise.all(run.launchers.map((one) => one.close()));
     }
-    return { ...run.figures, agentsDeclaredUnreachable: run.tally.unreachable.size };
+    return run.figures;
+  }
+
+  /** What the killed master took with it does not count. */
+  private recordLosses(): void {
+    const { agents, figures, options, tally } = this;
+    const sentAway = tally.disconnects.filter(({ address }) => !this.killed.includes(address));
+    figures['frameworksSentAway'] = sentAway.length;
+    figures['registrationsRepeated'] = agents.total('repeated');
+    figures['agentsDeclaredUnreachable'] = tally.unreachable.size;
+    if (agents.total('repeated') > 0) options.say(`agents' streams that ended: ${agents.describeLosses()}`);
+    for (const { why } of sentAway.slice(0, 10)) options.say(`a framework's stream ended: ${why}`);
   }
 
   private meter(): CpuMeter {
     const masters = this.masters.living.map((master) => master.process.pid!);
-    return new CpuMeter([...masters, this.agentsPid, process.pid]);
+    return new CpuMeter([...masters, ...this.agents.pids, process.pid]);
   }
 
   /** Adds a figure for each process, such as `cpuMsPerLaunch.leader`. A master is named for the role that it has now. */
   private async recordCpu(name: string, meter: CpuMeter, factor = 1): Promise<void> {
     const seconds = meter.read();
-    const pids = { ...(await this.masters.pidsByRole()), agents: this.agentsPid, frameworks: process.pid };
-    for (const [role, pid] of Object.entries(pids))
-      this.figures[`${name}.${role}`] = factor * seconds.get(pid)!;
+    const pids = { ...(await this.masters.pidsByRole()), agents: this.agents.pids, frameworks: process.pid };
+    for (const [role, own] of Object.entries(pids))
+      this.figures[`${name}.${role}`] =
+        factor * [own].flat().reduce((sum, pid) => sum + seconds.get(pid)!, 0);
   }
 
   private progress(): string {
     const { acknowledged, unreachable } = this.tally;
-    return `${this.counts.attached} agents attached, ${acknowledged} tasks acknowledged, ${this.reconciled()} reconciled, ${unreachable.size} agents unreachable`;
+    return `${this.agents.total('attached')} agents attached, ${acknowledged} tasks acknowledged, ${this.reconciled()} reconciled, ${unreachable.size} agents unreachable`;
   }
 
   private reconciled(): number {
@@ -102,7 +115,7 @@ export class Run {
     const registering = this.meter();
     figures['registerSeconds'] = await this.until(
       'registration',
-      () => this.counts.attached === options.agents,
+      () => this.agents.total('attached') === options.agents,
     );
     await this.recordCpu('registerCpuSeconds', registering);
     const agentsMb = masters.residentMb();
@@ -113,9 +126,10 @@ export class Run {
     await this.recordCpu('idlePercentOfCore', idle, 100_000 / IDLE_MS);
     figures['kbPerTask'] = (1024 * (masters.residentMb() - agentsMb)) / options.tasks;
     figures['residentMb'] = masters.residentMb();
-    figures['frameworksSentAway'] = this.tally.disconnects.length;
+    figures['frameworksSentAwayBeforeKill'] = this.tally.disconnects.length;
+    figures['registrationsRepeatedBeforeKill'] = this.agents.total('repeated');
     figures['electionsBeforeKill'] = (await this.term()) - firstTerm;
-    if (options.stopAfter === 'failover' && options.services === 0) await this.failOver();
+    if (options.stopAfter !== 'launches' && options.services === 0) await this.failOver();
   }
 
   private async launch(): Promise<void> {
@@ -157,7 +171,7 @@ export class Run {
 
   private signalProfilers(): void {
     if (this.options.nodeFlags !== '')
-      for (const master of this.masters.all) process.kill(master.process.pid!, 'SIGUSR2');
+      for (const master of this.masters.living) process.kill(master.process.pid!, 'SIGUSR2');
   }
 
   /** From the leader, when half of the tasks run. */
@@ -175,10 +189,14 @@ export class Run {
     const { masters, figures, options } = this;
     const probe = await this.launcher('probe', 0);
     await this.until('subscription', () => probe.subscribed);
+    const { leader, term } = await masters.status();
+    const victim = masters.all.find(({ id }) => id === leader)!;
+    this.signalProfilers();
     await delay(IDLE_MS);
-    const { leader } = await masters.status();
-    const term = await this.term();
-    masters.all.find(({ id }) => id === leader)!.process.kill('SIGKILL');
+    this.killed = [victim.grpc, victim.http];
+    this.agents.expectLossOf(victim.grpc);
+    await delay(100);
+    victim.process.kill('SIGKILL');
     const killedAtMs = performance.now();
     const meter = this.meter();
     const since = async (what: string, done: () => boolean): Promise<number> => {
@@ -187,18 +205,25 @@ export class Run {
     };
     probe.launch(1);
     for (const one of this.launchers) if (one !== probe) one.reconcile();
-    const agentsBack = this.until('loss of agents', () => this.counts.attached < options.agents).then(() =>
-      since('return of agents', () => this.counts.attached === options.agents),
-    );
-    [figures['firstLaunchAfterKillSeconds'], figures['reconciledSeconds'], figures['agentsBackSeconds']] =
-      await Promise.all([
-        since('launch after the kill', () => probe.acceptedAtMs > 0),
-        since('reconciliation', () => this.reconciled() >= options.tasks),
-        agentsBack,
-      ]);
+    const agentsBack = this.until(
+      'loss of agents',
+      () => this.agents.total('attached') < options.agents,
+    ).then(() => since('return of agents', () => this.agents.total('attached') === options.agents));
+    [
+      figures['firstLaunchAfterKillSeconds'],
+      figures['firstRunningAfterKillSeconds'],
+      figures['reconciledSeconds'],
+      figures['agentsBackSeconds'],
+    ] = await Promise.all([
+      since('launch after the kill', () => probe.acceptedAtMs > 0),
+      since('running task after the kill', () => probe.running.size > 0),
+      since('reconciliation', () => this.reconciled() >= options.tasks),
+      agentsBack,
+    ]);
     await this.recordCpu('failoverCpuSeconds', meter);
-    // No agent can be declared unreachable sooner.
-    await delay(Math.max(0, killedAtMs + options.timing.agentTimeoutMs + IDLE_MS - performance.now()));
+    this.signalProfilers();
+    if (options.stopAfter === 'failover') await delay(IDLE_MS);
+    else await delay(Math.max(0, killedAtMs + options.timing.agentTimeoutMs + IDLE_MS - performance.now()));
     for (const { id, state } of (await masters.operator.agents()).items)
       if (state === 'unreachable') this.tally.unreachable.add(id);
     figures['electionsAfterKill'] = (await this.term()) - term;

@@ -15,7 +15,9 @@ import { RawStream } from './raw-stream.js';
 export interface AgentCounts {
   /** Agents that have a registered stream now. */
   attached: number;
-  /** Streams that ended, by reason. */
+  /** Streams that ended at a living master, so that the agent had to register again. */
+  repeated: number;
+  /** The same, by reason. */
   readonly losses: Record<string, number>;
 }
 
@@ -41,6 +43,7 @@ export function startAgent(
   addresses: readonly string[],
   resources: Resources,
   counts: AgentCounts,
+  killed: ReadonlySet<string>,
 ): void {
   const tasks = new Map<string, TaskReport>();
   const outbox = new Outbox({
@@ -61,11 +64,15 @@ export function startAgent(
     executors: [],
   };
   const lost = (reason: string): void => {
+    counts.repeated++;
     const kind = reason.replaceAll(/\d+/g, 'N');
     counts.losses[kind] = (counts.losses[kind] ?? 0) + 1;
   };
   const onOrder = (order: Order): void => {
-    if (order.kind === 'update-committed') outbox.committed(order, order.sequence);
+    if (order.kind === 'update-committed') {
+      outbox.committed(order, order.sequence);
+      tasks.set(taskKey(order), { ...tasks.get(taskKey(order))!, settled: true });
+    }
     if (order.kind !== 'launch' || tasks.has(taskKey(order.task))) return;
     const { frameworkId, taskId } = order.task;
     const launchRevision = (identity.knownRevision = order.revision);
@@ -88,7 +95,13 @@ export function startAgent(
     addresses,
     registration: () => ({ ...fixed, ...identity, tasks: [...tasks.values()] }),
     timing: AGENT_TIMING.session,
-    logger: { ...quiet, info: (fields) => void ('reason' in fields && lost(String(fields['reason']))) },
+    logger: {
+      ...quiet,
+      info: (fields) => {
+        if ('reason' in fields && 'address' in fields && !killed.has(String(fields.address)))
+          lost(String(fields['reason']));
+      },
+    },
     events: {
       onRegistered: ({ agentId, clusterId }, send) => {
         Object.assign(identity, { agentId, clusterId });
