@@ -5,10 +5,13 @@ import type { Spec } from '../../spec/index.js';
 import { describeAmounts, describeRules } from '../engine/gangs/entries.js';
 import { openingsOn, packWithMasterPort, type Shape } from '../engine/gangs/packing.js';
 import { Sites, measure, needOf, scalarsFor, type Supply } from '../engine/gangs/sites.js';
+import type { AgentFacts } from '../engine/world.js';
 import { requestOf } from '../launch/index.js';
-import type { Situation } from './apply.js';
 
-type Cluster = Pick<Situation, 'agents' | 'quotaLimit'>;
+interface Cluster {
+  readonly agents: readonly AgentFacts[];
+  readonly quotaLimit?: (role: string, resource: string) => number | undefined;
+}
 
 /**
  * Returns a function for one request, since it remembers what the agents have. As for single tasks, a cluster without

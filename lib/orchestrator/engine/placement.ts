@@ -10,7 +10,7 @@ import {
 } from '../../client/placement/index.js';
 import { add, contains, quantityOf, quotaShortage, subtract, type Resources } from '../../resources/index.js';
 import { portResources, scalarsOf, taker } from './amounts.js';
-import type { AgentRefusal, Step, Want } from './core.js';
+import type { AgentRefusal, Want } from './core.js';
 import { Barrier, KEPT, QUOTA_KEPT, isOwed, outranks, type Claimant } from './gangs/keeps.js';
 import { matchGang } from './gangs/members.js';
 import { GangQueue } from './gangs/queue.js';
@@ -20,9 +20,10 @@ import type { Hold } from './holds.js';
 import type { Match } from './matches.js';
 import { splitOwner, type Owner } from './records.js';
 import { agentRefusals } from './refusals.js';
-import { KEPT_FOR_PRIORITY, Pool, unsuitable, type Rooms } from './rooms.js';
+import { KEPT_FOR_PRIORITY, Pool, unsuitable } from './rooms.js';
+import type { Cluster, Demand } from './round.js';
 import { Turns } from './turns.js';
-import type { Claim, Mirror, TaskFacts, World } from './world.js';
+import type { Claim, TaskFacts, World } from './world.js';
 
 export { RESERVATION_LABEL, placerFacts } from './rooms.js';
 
@@ -38,29 +39,6 @@ const PER_ROUND = {
   /** The master grants them in one turn of its event loop. */
   grants: 1_000,
 } as const;
-
-export interface Demand {
-  readonly owner: Owner;
-  readonly step: Step;
-  /** By agent id: how often in a row the owner's tasks have failed there. */
-  readonly failures: ReadonlyMap<string, number>;
-  /** Its step is out of date. Its gangs keep their resources meanwhile, and nothing else counts. */
-  readonly isStale?: boolean;
-}
-
-export interface Cluster {
-  readonly world: Mirror;
-  readonly rooms: Rooms;
-  /** By agent id: the lowest priority that it takes. */
-  readonly floors: ReadonlyMap<string, number>;
-  /** Failures that count for every owner. */
-  readonly suspects: ReadonlyMap<string, number>;
-  /** Varies the ports, so that a task that found its port in use gets another the next time. */
-  readonly seed: number;
-  readonly nowMs: number;
-  /** `GangQueue.keepers` of the last round. */
-  readonly keepers: ReadonlySet<string>;
-}
 
 export interface Unmet {
   readonly request: Request;

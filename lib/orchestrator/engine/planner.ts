@@ -5,11 +5,12 @@ import { keptFromOffers } from './gangs/keeps.js';
 import type { GangQueue } from './gangs/queue.js';
 import { Holds } from './holds.js';
 import type { Match } from './matches.js';
-import { Placement, type Demand, type Unmet } from './placement.js';
+import { Placement, type Unmet } from './placement.js';
 import type { EnginePorts } from './ports.js';
 import { makeRoom } from './preemption.js';
 import type { Owner } from './records.js';
 import { Rooms } from './rooms.js';
+import type { Demand } from './round.js';
 import type { Mirror } from './world.js';
 
 const TIMING = {

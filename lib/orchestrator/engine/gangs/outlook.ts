@@ -66,7 +66,9 @@ export class Outlook {
     const packed = { ...shape, request: { ...shape.request, spread: [] } };
     const atLast = openingsOn(suited, need, (name) => {
       const leaving = this.leaving(role, name);
-      return left(name).map((amount, at) => amount + leaving[at]!);
+      const sum = left(name).slice();
+      for (let at = 0; at < sum.length; at++) sum[at]! += leaving[at]!;
+      return sum;
     });
     if (pack(sites, packed, atLast).whole.length === 0) return null;
     const columns = [...need.keys()].map(left);

@@ -164,11 +164,11 @@ function fill<O extends Opening>(
         tests = testsNow();
       }
     }
+    if (seated === count) return Infinity;
     // GROUP_BY may now allow what it has just refused.
     return grouped.length > 0 && seated > before ? neighbours : next;
   };
   for (const withLastResorts of openings.some((one) => one.isLastResort) ? [false, true] : [true])
-    for (let neighbours = 0; neighbours < Infinity && seated < count;)
-      neighbours = pass(neighbours, withLastResorts);
+    for (let neighbours = 0; neighbours < Infinity;) neighbours = pass(neighbours, withLastResorts);
   return { seats, used: openings.filter((_, i) => taken[i]! > 0), seated };
 }

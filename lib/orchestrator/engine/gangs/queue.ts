@@ -1,9 +1,9 @@
 // One round of the queue of gangs: which fit now, what is kept for the others, and whom they preempt.
 import { quotaShortage, scalars, type Resources } from '../../../resources/index.js';
 import type { GangWant, QueueEntry } from '../core.js';
-import type { Cluster, Demand } from '../placement.js';
 import type { Owner } from '../records.js';
 import { KEPT_FOR_PRIORITY, type Pool } from '../rooms.js';
+import type { Cluster, Demand } from '../round.js';
 import { Turns } from '../turns.js';
 import { queueEntry, type Standing } from './entries.js';
 import { fitNow, type Fit } from './fit.js';
@@ -15,8 +15,8 @@ import { longestRunMs, tenancyOf, type Tenancy } from './tenants.js';
 import { evictionFor } from './victims.js';
 
 const RULES = {
-  /** Gangs that wait and keep resources at one time. */
-  keepers: 8,
+  /** Gangs that wait and keep resources at one time. Each costs a pass over all tasks, so a large cluster has fewer. */
+  keepers: { most: 8, fewest: 2, timesAgents: 16_000 },
   /** Gangs for which one round looks for victims. */
   preemptors: 8,
   /** The longest time limit that may backfill while the gang waits for a task without one. */
@@ -60,6 +60,8 @@ export class GangQueue {
   private readonly turns: Turns<Queued>;
   private readonly fitted: Set<Keep> = new Set();
   private readonly evicted: Set<string> = new Set();
+  /** By shape: the smallest gang that found nothing to keep. What is left only shrinks in a round. */
+  private readonly hopeless: Map<string, number> = new Map();
   private preemptors = 0;
   private known: { readonly tenancy: Tenancy; readonly outlook: Outlook } | null = null;
 
@@ -127,7 +129,9 @@ export class GangQueue {
   ): { standing: Standing; victims?: string[] } {
     const { want, role } = gang;
     const { nowMs } = this.cluster;
-    if (this.keeps.length - this.fitted.size >= RULES.keepers) return { standing: { kind: 'behind' } };
+    const { most, fewest, timesAgents } = RULES.keepers;
+    const keepers = Math.max(fewest, Math.min(most, Math.floor(timesAgents / this.sites.facts.length)));
+    if (this.keeps.length - this.fitted.size >= keepers) return { standing: { kind: 'behind' } };
     // What it may backfill is not its to keep.
     const prospect = this.prospectOf(gang, Infinity);
     const victims = want.request.preempt === true ? this.preempt(gang, prospect) : null;
@@ -146,7 +150,10 @@ export class GangQueue {
       if (beyondLimit.length > 0 && returns && isFirst) this.keep(gang, {});
       return { standing: { kind: 'quota', reason: beyondQuota } };
     }
-    const target = this.look().outlook.target(prospect, oldMs);
+    const shape = JSON.stringify([want.request, want.within]);
+    const isHopeless = want.count >= (this.hopeless.get(shape) ?? Infinity);
+    const target = isHopeless ? null : this.look().outlook.target(prospect, oldMs);
+    if (target === null && !isHopeless) this.hopeless.set(shape, want.count);
     if (target === null) return { standing: { kind: this.keeps.length > 0 ? 'behind' : 'no-prospect' } };
     const { knownMs, isOpenEnded, isStalled } = target;
     const places = this.placesOf(target.seats);

@@ -1,0 +1,28 @@
+// What a round of placement starts from.
+import type { Step } from './core.js';
+import type { Owner } from './records.js';
+import type { Rooms } from './rooms.js';
+import type { Mirror } from './world.js';
+
+export interface Demand {
+  readonly owner: Owner;
+  readonly step: Step;
+  /** By agent id: how often in a row the owner's tasks have failed there. */
+  readonly failures: ReadonlyMap<string, number>;
+  /** Its step is out of date. Its gangs keep their resources meanwhile, and nothing else counts. */
+  readonly isStale?: boolean;
+}
+
+export interface Cluster {
+  readonly world: Mirror;
+  readonly rooms: Rooms;
+  /** By agent id: the lowest priority that it takes. */
+  readonly floors: ReadonlyMap<string, number>;
+  /** Failures that count for every owner. */
+  readonly suspects: ReadonlyMap<string, number>;
+  /** Varies the ports, so that a task that found its port in use gets another the next time. */
+  readonly seed: number;
+  readonly nowMs: number;
+  /** `GangQueue.keepers` of the last round. */
+  readonly keepers: ReadonlySet<string>;
+}
