@@ -1,7 +1,7 @@
 // Seats all members of a gang, in time that grows with the agents and not with agents times members.
 import { Tallies, countTest, countsTasks, fieldOf, type Stock } from '../../../client/placement/index.js';
 import type { GangWant } from '../core.js';
-import { slotsIn, type Need, type Sites } from './sites.js';
+import { MEMBERS_PER_AGENT, type Need, type Sites } from './sites.js';
 
 type Agent = Stock['agent'];
 
@@ -68,11 +68,11 @@ export function openingsOn(
 ): Opening[] {
   const [amounts, columns] = [[...need.values()], [...need.keys()].map(amountOf)];
   const openings: Opening[] = [];
-  let site = 0;
-  const amountAt = (i: number): number => columns[i]![site]!;
-  for (site of suited) {
-    const slots = slotsIn(amounts, amountAt);
-    if (slots > 0) openings.push({ at: site, slots });
+  for (const at of suited) {
+    let slots = MEMBERS_PER_AGENT;
+    for (let i = 0; i < amounts.length && slots > 0; i++)
+      slots = Math.min(slots, Math.floor(columns[i]![at]! / amounts[i]!));
+    if (slots > 0) openings.push({ at, slots });
   }
   return openings;
 }
