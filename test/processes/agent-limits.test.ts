@@ -1,10 +1,38 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { userInfo } from 'node:os';
+import { parseResources } from '../../lib/resources/index.js';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { DAEMON, WAIT_MS, ending, run, written } from '../support/agent/limited-tasks.js';
 import { isRunning } from '../support/agent/processes.js';
 import { eventually } from '../support/eventually.js';
+
+describe('an agent that offers GPUs without device files', () => {
+  let rig: AgentRig;
+  before(async () => {
+    rig = new AgentRig({ options: { resources: parseResources('cpus:4;mem:4096;gpus:3') } });
+    await rig.start();
+  });
+  after(() => rig.close());
+
+  it('gives each number to one task at a time, across a restart', async () => {
+    const line = 'echo ${CUDA_VISIBLE_DEVICES-unset}; sleep 600';
+    const first = run(rig, 'first', 'gpus:2', line);
+    assert.equal(await written(rig, 'first'), '0,1');
+    await rig.signal('SIGKILL');
+    await rig.start();
+    run(rig, 'second', 'gpus:1', line);
+    run(rig, 'none', 'cpus:1', line);
+    assert.deepEqual([await written(rig, 'second'), await written(rig, 'none')], ['2', 'unset']);
+    rig.master.kill(first.task);
+    await ending(rig, first);
+    const environment = { variables: [{ name: 'CUDA_VISIBLE_DEVICES', value: '7' }] };
+    run(rig, 'own', 'gpus:1', line, { command: { value: line, environment } });
+    assert.equal(await written(rig, 'own'), '7');
+    run(rig, 'third', 'gpus:1', line);
+    assert.equal(await written(rig, 'third'), '0');
+  });
+});
 
 describe('an agent that does not enforce limits', () => {
   let rig: AgentRig;

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { quantityOf } from '../../resources/index.js';
 import { imageIsolators, type RegistryLogins } from '../images/index.js';
 import type { AgentFolder } from '../names.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
@@ -39,7 +40,11 @@ export function isolatorChain(
     openParents(settings, logger),
     new MemoryProtection(options.timers, logger),
   );
-  const devices = new DevicesIsolator(settings, path.join(folder.meta, 'devices.json'));
+  const devices = new DevicesIsolator(
+    settings,
+    quantityOf(options.resources, 'gpus') / 1000,
+    path.join(folder.meta, 'devices.json'),
+  );
   const images = imageIsolators(
     options,
     folder,

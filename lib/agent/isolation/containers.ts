@@ -178,6 +178,7 @@ export class Containers {
     this.live.delete(taskKey(name));
     container.pid = null;
     this.counts.destroyed++;
+    this.each(container, (isolator) => isolator.vacate?.(container));
     for (const isolator of this.options.isolators.toReversed()) {
       try {
         await isolator.destroy?.(container);

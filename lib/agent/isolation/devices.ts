@@ -1,24 +1,34 @@
 import fs from 'node:fs';
+import path from 'node:path';
+import { hasImage, containerSpecOf } from '../../wire/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import { requestOf } from './demand.js';
 import type { IsolationSettings } from './settings.js';
 import type { Container, Isolator } from './types.js';
 
+const VISIBLE_GPUS = 'CUDA_VISIBLE_DEVICES';
+/** CUDA opens these beside the file of a GPU. All containers share them. */
+const CONTROL_FILES = ['nvidiactl', 'nvidia-uvm', 'nvidia-uvm-tools'];
+
 /**
  * Gives each device file to one container at a time, from its start to its exit. With enforcement, a container cannot
- * open the declared devices that it was not given.
+ * open the declared devices that it was not given. GPUs that are offered without files are given out by number.
  */
 export class DevicesIsolator implements Isolator {
   readonly enforces: readonly string[];
   private readonly declared: IsolationSettings['devices'];
+  /** "0", "1", … Empty if the GPUs have files. */
+  private readonly gpuNumbers: readonly string[];
   private readonly hides: boolean;
   /** Keeps the assignments across agent restarts. It is not synced, since no container outlives the host. */
   private readonly file: string;
-  /** Container ids by device file. */
+  /** Container ids by device file or GPU number. */
   private readonly holders: Map<string, string> = new Map();
 
-  constructor({ devices, enforce }: IsolationSettings, file: string) {
+  /** `gpus`: how many the agent offers. */
+  constructor({ devices, enforce }: IsolationSettings, gpus: number, file: string) {
     this.declared = devices;
+    this.gpuNumbers = devices['gpus'] ? [] : Array.from({ length: gpus }, (_, i) => String(i));
     this.hides = enforce && process.platform === 'linux' && process.getuid?.() === 0;
     this.file = file;
     this.enforces = this.hides ? Object.keys(devices) : [];
@@ -32,7 +42,10 @@ export class DevicesIsolator implements Isolator {
   }
 
   prepare(container: Container, order: SpawnOrder): SpawnOrder {
-    const given = Object.keys(this.declared).flatMap((name) => this.choose(name, requestOf(container, name)));
+    const given = [
+      ...Object.keys(this.declared).flatMap((name) => this.choose(name, requestOf(container, name))),
+      ...this.chooseNumbers(container, order),
+    ];
     for (const device of given) this.holders.set(device, container.id);
     if (given.length > 0) {
       fs.writeFileSync(`${this.file}.new`, JSON.stringify([...this.holders]));
@@ -46,10 +59,12 @@ export class DevicesIsolator implements Isolator {
     const env = { ...order.env };
     for (const [name, devices] of Object.entries(this.declared)) {
       env[`TEPUI_DEVICES_${name.toUpperCase()}`] = devices.filter(isOwn).join(',');
-      // CUDA numbers the GPUs that it can open, so this is needed only where it can open all.
-      if (name === 'gpus' && !this.hides)
-        env['CUDA_VISIBLE_DEVICES'] = devices.flatMap((one, i) => (isOwn(one) ? [i] : [])).join(',');
+      if (name !== 'gpus') continue;
+      // CUDA numbers the GPUs that it can open.
+      const openable = this.opensAll(container) ? devices : devices.filter(isOwn);
+      env[VISIBLE_GPUS] = openable.flatMap((one, i) => (isOwn(one) ? [i] : [])).join(',');
     }
+    if (this.gpuNumbers.some(isOwn)) env[VISIBLE_GPUS] = this.gpuNumbers.filter(isOwn).join(',');
     const hidden = this.hides ? Object.values(this.declared).flat() : [];
     const covers = hidden
       .filter((device) => !isOwn(device) && fs.existsSync(device))
@@ -61,13 +76,22 @@ export class DevicesIsolator implements Isolator {
     };
   }
 
-  /** The device files that a container was given. */
+  /** The device files that a container needs in its image. */
   of({ id }: Container): string[] {
-    return [...this.holders].filter(([, holder]) => holder === id).map(([device]) => device);
+    const isOwn = (device: string): boolean => this.holders.get(device) === id;
+    const gpu = this.declared['gpus']?.find(isOwn);
+    const controls = gpu === undefined ? [] : CONTROL_FILES.map((name) => path.join(path.dirname(gpu), name));
+    return [...new Set([...Object.values(this.declared).flat().filter(isOwn), ...controls])];
   }
 
-  destroy({ id }: Container): void {
+  vacate({ id }: Container): void {
     for (const [device, holder] of this.holders) if (holder === id) this.holders.delete(device);
+  }
+
+  /** A container with an image has only its own device files, unless it is privileged. */
+  private opensAll({ task, executor }: Container): boolean {
+    const info = (task ?? executor)?.container;
+    return hasImage(info) ? containerSpecOf(info!).privileged : !this.hides;
   }
 
   private choose(name: string, count: number): string[] {
@@ -77,6 +101,16 @@ export class DevicesIsolator implements Isolator {
       throw new Error(
         `${count} ${name} are needed, but ${free.length} of isolation.devices.${name} exist and are free`,
       );
+    return free.slice(0, count);
+  }
+
+  /** Not for a task that chooses its GPUs itself or shares one, nor for an executor, whose later tasks may bring more. */
+  private chooseNumbers(container: Container, { env }: SpawnOrder): string[] {
+    if (this.gpuNumbers.length === 0 || container.task === undefined || VISIBLE_GPUS in env) return [];
+    const count = requestOf(container, 'gpus');
+    if (!Number.isInteger(count)) return [];
+    const free = this.gpuNumbers.filter((number) => !this.holders.has(number));
+    if (free.length < count) throw new Error(`${count} gpus are needed, but ${free.length} are free`);
     return free.slice(0, count);
   }
 }

@@ -32,7 +32,11 @@ export interface RigOptions {
   readonly env?: NodeJS.ProcessEnv;
   readonly holderMain?: string;
   readonly isolation?: Partial<IsolationSettings>;
-  readonly options?: Pick<AgentOptions, 'http' | 'timing' | 'logs' | 'sandboxes' | 'volumes'>;
+  readonly options?: Pick<
+    AgentOptions,
+    'http' | 'timing' | 'logs' | 'sandboxes' | 'volumes' | 'limits' | 'startTimeoutMs'
+  > &
+    Partial<Pick<AgentOptions, 'resources'>>;
   /** Below the folder of the rig. */
   readonly subfolder?: string;
 }
