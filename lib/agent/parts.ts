@@ -12,6 +12,7 @@ import { hostEnvironment } from './environment.js';
 import { EXECUTOR_TIMING } from './executors/types.js';
 import { createFetcher, type Fetcher } from './fetcher/index.js';
 import { Barrier } from './gangs/barrier.js';
+import { MpiLaunchers } from './gangs/mpi.js';
 import { HolderClient } from './holder/client.js';
 import { holderLauncher } from './holder/launcher.js';
 import type { Holder } from './holder/port.js';
@@ -167,11 +168,13 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       },
     );
     network.use(names);
+    const launchers = new MpiLaunchers(folder.meta);
     const barrier: Barrier = new Barrier({
+      launchers,
       directory: path.join(folder.meta, 'releases'),
       addressOf: (one) => containers.networks(one)[0]?.ip_addresses?.[0]?.ip_address,
-      onPrepared: ({ frameworkId, executorId }) =>
-        table.prepared({ frameworkId, taskId: executorId as TaskId }),
+      onPrepared: ({ frameworkId, executorId }, launcherKey) =>
+        table.prepared({ frameworkId, taskId: executorId as TaskId }, launcherKey),
     });
     const containers = new Containers({
       isolators: [
@@ -202,7 +205,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
             records
               .volumesOf(one)
               .flatMap((use) => (use.readOnly ? [] : { ...use, directory: volumes.pathOf(use.volume) })),
-          [barrier],
+          [launchers, barrier],
         ),
       ],
       records,

@@ -194,7 +194,7 @@ export interface Status {
   readonly exit?: Exit;
   readonly results?: Pick<mesos.TaskStatus, 'healthy' | 'check_status'>;
   /** The task is held at the barrier. */
-  readonly prepared?: true;
+  readonly prepared?: { readonly launcherKey?: string | undefined };
   /** Chosen by an executor; otherwise the agent draws one. */
   readonly uuid?: string;
   /** An executor's whole TaskStatus, which goes to the masters as it is: protobuf as base64. */

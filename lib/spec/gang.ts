@@ -25,7 +25,9 @@ const section = z.strictObject({
   mpi: z
     .boolean()
     .default(false)
-    .describe('Gives the ranks a host file, and a launcher with which `mpirun` needs no SSH.'),
+    .describe(
+      'Gives rank 0 a host file, and a launcher with which `mpirun` needs no SSH. The other ranks only wait, unless there is both a `rankZeroCommand` and a `command`. `until` is then always `rankZero`.',
+    ),
 });
 
 export type GangSpec = z.output<typeof section>;
@@ -33,6 +35,8 @@ export type GangSpec = z.output<typeof section>;
 export const gang = z
   .union([z.boolean(), section])
   .transform((value) => (value === true ? section.parse({}) : value || undefined))
+  // The other ranks of an MPI job wait until they are stopped.
+  .transform((value): GangSpec | undefined => (value?.mpi ? { ...value, until: 'rankZero' } : value))
   .optional()
   .describe(
     'With `true` or a section, the `count` tasks of a run are placed, started, stopped and retried together.',

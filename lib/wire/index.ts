@@ -209,8 +209,10 @@ export {
 export {
   BARRIER_LABEL,
   PROTOCOL_OF_BARRIERS,
+  barrierLabel,
   findPrepared,
   hasBarrier,
+  needsLauncher,
   preparedLabel,
   type Prepared,
 } from './mesos/barrier-labels.js';

@@ -12,9 +12,10 @@ describe('container images, in namespaces and cgroups of their own', function ()
   before(() => {
     const tools = ['runc', 'crun', 'skopeo', 'umoci', 'containernetworking-plugins', 'iptables'];
     debianPackages(...tools, 'catatonit', 'docker-registry', 'busybox-static', 'iproute2');
+    debianPackages('openmpi-bin', 'libopenmpi-dev', 'gcc', 'libc6-dev');
   });
 
-  for (const suite of ['agent', 'cluster', 'volumes']) {
+  for (const suite of ['agent', 'cluster', 'volumes', 'gangs']) {
     it(`pass the tests of images/${suite}-suite.ts`, async () => {
       const file = fileURLToPath(new URL(`./images/${suite}-suite.js`, import.meta.url));
       const only = process.env['IMAGES_GREP'] === undefined ? [] : ['--grep', process.env['IMAGES_GREP']];

@@ -40,6 +40,8 @@ const SAMPLE = [
   'processes/fault-domains',
   'processes/first-steps',
   'processes/gang',
+  'processes/agent-barrier',
+  'processes/mpi-launcher',
   'processes/host-health',
   'processes/http',
   'processes/jobs',

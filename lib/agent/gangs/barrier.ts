@@ -1,10 +1,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
-import type { api } from '../../wire/index.js';
+import { needsLauncher, type api } from '../../wire/index.js';
 import { makeRoot, removeFile, rewriteFile } from '../confined/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
+import type { MpiLaunchers } from './mpi.js';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -13,7 +14,8 @@ export interface BarrierOptions {
   readonly directory: string;
   /** Undefined in the host's network. */
   readonly addressOf: (container: Container) => string | undefined;
-  readonly onPrepared: (container: Container) => void;
+  readonly launchers: MpiLaunchers;
+  readonly onPrepared: (container: Container, launcherKey: string | undefined) => void;
 }
 
 /**
@@ -39,19 +41,23 @@ export class Barrier implements Isolator {
     }
   }
 
-  async prepare(container: Container, order: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
-    if (container.held !== true) return order;
+  async prepare(container: Container, given: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
+    if (container.held !== true) return given;
     const { files, release } = await this.wait(container, signal);
     const address = this.options.addressOf(container) ?? '';
     if (address !== release!.address)
       throw new Error(
         `the agent prepared the task again, at the address ${address}, after the other ranks were given ${release!.address}`,
       );
-    writeFiles(order, files);
+    const mpi = release!.mpi && (await this.options.launchers.install(container, given, release!.mpi));
+    const order = mpi?.order ?? given;
+    const defaults = Object.entries(mpi?.variables ?? {}).filter(([name]) => !Object.hasOwn(order.env, name));
+    const env = { ...Object.fromEntries(defaults), ...release!.env };
+    writeFiles(order, [...files, ...(mpi?.files ?? [])]);
     fs.mkdirSync(this.options.directory, { recursive: true, mode: 0o700 });
-    fs.writeFileSync(this.fileOf(container), JSON.stringify(release!.env), { mode: 0o600 });
+    fs.writeFileSync(this.fileOf(container), JSON.stringify(env), { mode: 0o600 });
     this.released.add(container);
-    return { ...order, env: { ...order.env, ...release!.env } };
+    return { ...order, env: { ...order.env, ...env } };
   }
 
   /** A repeat has no effect. Throws UNKNOWN_TASK if the task is not prepared. */
@@ -79,11 +85,13 @@ export class Barrier implements Isolator {
 
   private async wait(container: Container, signal: AbortSignal): Promise<api.RewriteCall> {
     signal.throwIfAborted();
+    const { launchers, onPrepared } = this.options;
+    const key = needsLauncher(container.task!) ? launchers.keys.publicKey(container.id) : undefined;
     try {
       return await new Promise((resolve, reject) => {
         signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
         this.waiting.set(container, resolve);
-        this.options.onPrepared(container);
+        onPrepared(container, key);
       });
     } finally {
       this.waiting.delete(container);

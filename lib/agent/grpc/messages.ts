@@ -91,7 +91,7 @@ function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
     ...((update.restarts && restartReportLabels(update.restarts).labels) ?? []),
     ...(update.imageDigest === undefined ? [] : [imageDigestLabel(update.imageDigest)]),
     ...(update.unkeptVolumes ?? []).map(unkeptVolumeLabel),
-    ...(update.prepared ? [preparedLabel({ sequence: update.sequence })] : []),
+    ...(update.prepared ? [preparedLabel({ ...update.prepared, sequence: update.sequence })] : []),
   ];
   return {
     task_id: { value: update.taskId },

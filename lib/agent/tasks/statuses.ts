@@ -9,12 +9,12 @@ export function startingStatus(): Status {
   return { state: 'STARTING', source: 'EXECUTOR', message: 'Starting the command' };
 }
 
-export function preparedStatus(): Status {
+export function preparedStatus(launcherKey: string | undefined): Status {
   return {
     state: 'STARTING',
     source: 'AGENT',
     message: 'Prepared; waiting for the other ranks',
-    prepared: true,
+    prepared: { launcherKey },
   };
 }
 

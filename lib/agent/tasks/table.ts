@@ -151,9 +151,9 @@ export class TaskTable {
   }
 
   /** The task is held at the barrier. */
-  prepared(ref: TaskRef): void {
+  prepared(ref: TaskRef, launcherKey: string | undefined): void {
     const task = this.ledger.get(ref);
-    if (task?.phase === 'active') this.ledger.update(task, preparedStatus());
+    if (task?.phase === 'active') this.ledger.update(task, preparedStatus(launcherKey));
   }
 
   /** This update of the task, and all before it, are replicated. */

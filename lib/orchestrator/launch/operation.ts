@@ -7,6 +7,7 @@ import {
   FILLED_MOUNT_LABEL,
   USED_VOLUME_LABEL,
   JOB_LABEL,
+  barrierLabel,
   filledMountLabel,
   nanosecondsOf,
   PROTOCOL_OF_RESTARTS,
@@ -73,6 +74,8 @@ export interface Identity {
   readonly allowed?: LaunchGrant | undefined;
   /** Its agent prepares it, and then waits for `releaseTask`. Needs `PROTOCOL_OF_BARRIERS`. */
   readonly held?: boolean | undefined;
+  /** Of a rank of an MPI job. Its task holds it. */
+  readonly launcherPort?: number | undefined;
 }
 
 type Place = Pick<Grant, 'agent' | 'role' | 'ports' | 'take' | 'renderMs'>;
@@ -129,6 +132,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const used = (identity.used ?? []).map((value) => ({ key: USED_VOLUME_LABEL, value }));
   const heldPorts = new Set(Object.values(hostPorts));
   if (masterPort !== undefined && self?.ordinal === 0) heldPorts.add(masterPort);
+  if (identity.launcherPort !== undefined) heldPorts.add(identity.launcherPort);
   const taskIds = taskIdsOf(spec, id);
   const tasks = containers.map((one, i): DelegatedTask => {
     const own = add(containerDemand(one), i === 0 ? portResources([...heldPorts]) : []);
@@ -255,7 +259,7 @@ function ownerLabel({ kind, name }: Spec): mesos.Label {
   return { key: kind === 'service' ? SERVICE_LABEL : JOB_LABEL, value: name };
 }
 
-function labelsOf(spec: Spec, { borrowed = [], shared = [], held }: Identity): mesos.Label[] {
+function labelsOf(spec: Spec, { borrowed = [], shared = [], held, launcherPort }: Identity): mesos.Label[] {
   const own = Object.entries(spec.labels).filter(
     ([key]) =>
       ![
@@ -277,7 +281,7 @@ function labelsOf(spec: Spec, { borrowed = [], shared = [], held }: Identity): m
     ownerLabel(spec),
     ...borrowed.map((value) => ({ key: BORROWED_VOLUME_LABEL, value })),
     ...shared.map(sharedVolumeLabel),
-    ...(held ? [{ key: BARRIER_LABEL, value: 'true' }] : []),
+    ...(held ? [barrierLabel(launcherPort !== undefined)] : []),
   ];
 }
 

@@ -1,3 +1,4 @@
+import type { api } from '../../wire/index.js';
 import type { Delivery } from '../engine/core.js';
 import type { TaskFacts } from '../engine/world.js';
 
@@ -10,6 +11,7 @@ export interface Release {
   readonly address: string | null;
   /** They replace variables of the launch. */
   readonly env: Readonly<Record<string, string>>;
+  readonly mpi?: api.MpiRelease | undefined;
   /** They replace files of the launch. */
   readonly files: readonly {
     readonly path: string;
@@ -25,7 +27,7 @@ export interface Release {
 export function releaseTask(task: TaskFacts, release: () => Release): Delivery[] {
   if (task.prepared === undefined) return [];
   const rewrites: Delivery['rewrites'] = () => {
-    const { address, env, files } = release();
+    const { address, env, files, mpi } = release();
     return [
       {
         task_id: task.id,
@@ -37,7 +39,7 @@ export function releaseTask(task: TaskFacts, release: () => Release): Delivery[]
         })),
         secrets: false,
         signal: '',
-        release: { address: address ?? '', env },
+        release: { address: address ?? '', env, ...(mpi && { mpi }) },
       },
     ];
   };

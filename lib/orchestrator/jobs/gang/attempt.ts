@@ -124,8 +124,18 @@ export class GangAttempt {
     this.effects.alarmsMs.push(wakeAtMs);
     if (state.phase === 'stopping' && !task!.killRequested) this.effects.kills.push(task!.id);
     const address = member.address ?? (state.phase === 'running' ? task!.address : null) ?? undefined;
-    if (member.launched && member.lostMs === lostMs && member.address === address) return member;
-    return { ...member, launched: true, lostMs, ...(address !== undefined && { address }) };
+    const launcherKey =
+      member.launcherKey ?? (state.phase === 'running' ? task!.prepared?.launcherKey : undefined);
+    const isSame =
+      member.lostMs === lostMs && member.address === address && member.launcherKey === launcherKey;
+    if (member.launched && isSame) return member;
+    return {
+      ...member,
+      launched: true,
+      lostMs,
+      ...(address !== undefined && { address }),
+      ...(launcherKey !== undefined && { launcherKey }),
+    };
   }
 
   private end(member: Member, seen: Attempt, state: GangPlaced | GangStopping): Member {

@@ -4,6 +4,7 @@ import type { GangGrant, GangWant } from '../../engine/core.js';
 import { hostPortsOf } from '../../launch/index.js';
 import { isLaunchFault, type Launcher } from '../launch.js';
 import { taskKey } from '../records.js';
+import { mpiSeat } from './mpi.js';
 import { Roster } from './peers.js';
 import type { GangRun, Member } from './state.js';
 
@@ -16,7 +17,7 @@ export function gangWant(launcher: Launcher, run: GangRun, gang: GangSpec): Gang
       : { protocol: PROTOCOL_OF_BARRIERS, key: 'gang' };
   return {
     run: run.number,
-    request: { ...request, needs },
+    request: { ...request, needs, ...(gang.mpi && { ports: [...(request.ports ?? []), 0] }) },
     count: run.count,
     within: gang.within,
     queuedMs: run.openedMs ?? run.dueMs,
@@ -28,7 +29,7 @@ export function gangWant(launcher: Launcher, run: GangRun, gang: GangSpec): Gang
 function launchGang(
   launcher: Launcher,
   run: GangRun,
-  { until }: GangSpec,
+  { until, mpi }: GangSpec,
   { members: grants, masterPort }: GangGrant,
 ): ReturnType<GangWant['grant']> {
   const { spec, version } = launcher.job;
@@ -37,7 +38,12 @@ function launchGang(
   const members = grants.map((grant, rank): Member => ({
     ...launcher.record(run, rank, run.gang.attempt - 1, grant, run.retries ?? 0),
     gang: String(run.number),
-    seat: { ip: grant.agent.ip, ports: hostPortsOf(spec, grant.ports), masterPort },
+    seat: {
+      ip: grant.agent.ip,
+      ports: hostPortsOf(spec, grant.ports),
+      masterPort,
+      ...(mpi && { mpi: mpiSeat(spec, grant) }),
+    },
     until,
     ...(hasOwnAddresses && { version }),
   }));
@@ -46,7 +52,7 @@ function launchGang(
   const operations = [];
   for (const [rank, member] of members.entries()) {
     // With a command for rank 0, that is the program which the run's arguments are meant for.
-    const takesArguments = rank === 0 || spec.gang?.rankZeroCommand === undefined;
+    const takesArguments = rank === 0 || (spec.gang?.rankZeroCommand === undefined && !mpi);
     try {
       const operation = launcher.operation(
         takesArguments ? run : { ...run, arguments: '' },
@@ -57,6 +63,7 @@ function launchGang(
           env: { ...roster.variables(rank), ...(!hasOwnAddresses && roster.addresses) },
           lookups,
           held: true,
+          launcherPort: member.seat.mpi?.port,
         },
         roster.specOf(rank),
       );

@@ -1,6 +1,7 @@
 // How the ranks of a gang find each other.
 import { portVariable, type JobSpec } from '../../../spec/index.js';
 import type { Identity, Peer } from '../../launch/index.js';
+import { servingCommand } from './mpi.js';
 import type { Member } from './state.js';
 
 type Variables = Record<string, string>;
@@ -47,7 +48,8 @@ export class Roster {
 
   /** The spec with the command of this rank. */
   specOf(rank: number): JobSpec {
-    const command = rank === 0 ? this.spec.gang?.rankZeroCommand : undefined;
+    const { gang } = this.spec;
+    const command = rank === 0 ? gang?.rankZeroCommand : gang?.mpi ? servingCommand(this.spec) : undefined;
     return command === undefined ? this.spec : { ...this.spec, command, args: undefined };
   }
 }

@@ -3,6 +3,7 @@ import type { World } from '../../engine/world.js';
 import { reachablePorts, releaseTask, renderFor, type Release } from '../../launch/index.js';
 import { lookupsOf } from '../launch.js';
 import type { DesiredJob } from '../records.js';
+import { mpiRelease } from './mpi.js';
 import { Roster } from './peers.js';
 import type { Member } from './state.js';
 
@@ -12,11 +13,12 @@ export function releases(world: World, job: DesiredJob, members: readonly Member
   return members.flatMap((member) => {
     const task = member.taskIds.length === 0 ? null : world.task(member.taskIds[0]!);
     if (task === null) return [];
-    return releaseTask(task, () =>
-      member.version === undefined
+    return releaseTask(task, () => ({
+      ...(member.version === undefined
         ? { address: null, env: {}, files: [] }
-        : addressedRelease(world, job, (roster ??= new Roster(job.spec, members)), member),
-    );
+        : addressedRelease(world, job, (roster ??= new Roster(job.spec, members)), member)),
+      mpi: mpiRelease(members, member),
+    }));
   });
 }
 

@@ -11,6 +11,8 @@ export interface Seat {
   /** Host ports by name. */
   readonly ports: Readonly<Record<string, number>>;
   readonly masterPort: number;
+  /** Only in an MPI job: the launcher's port, and the rank's slots in the host file. */
+  readonly mpi?: { readonly port: number; readonly slots: number };
 }
 
 /** The record of a rank. It stays until the attempt is over, but claims its task only until that has ended. */
@@ -23,6 +25,8 @@ export interface Member extends TaskRecord {
   readonly version?: number;
   /** Its task's address in a container network, from the commit of the phase `running` on. */
   readonly address?: string;
+  /** See `Prepared.launcherKey`. It is committed with the phase `running` too. */
+  readonly launcherKey?: string;
   readonly ended?: Attempt;
 }
 

@@ -1,0 +1,53 @@
+import {
+  createHmac,
+  createPrivateKey,
+  createPublicKey,
+  diffieHellman,
+  randomBytes,
+  type KeyObject,
+} from 'node:crypto';
+import fs from 'node:fs';
+
+const SEED_BYTES = 32;
+/** The PKCS #8 form of an X25519 key, up to its 32 bytes (RFC 8410). */
+const PKCS8_PREFIX = Buffer.from('302e020100300506032b656e04220420', 'hex');
+
+/**
+ * An X25519 key for each container, from which two ranks agree on a secret. Only public keys leave the agent. They derive
+ * from one seed, so a task that is prepared again has the key that the other ranks were given.
+ */
+export class LauncherKeys {
+  private readonly file: string;
+  private seed: Buffer | undefined;
+
+  constructor(file: string) {
+    this.file = file;
+  }
+
+  publicKey(containerId: string): string {
+    return createPublicKey(this.privateKey(containerId)).export({ format: 'jwk' }).x!;
+  }
+
+  /** As hexadecimal. */
+  sharedSecret(containerId: string, peerKey: string): string {
+    const publicKey = createPublicKey({ format: 'jwk', key: { kty: 'OKP', crv: 'X25519', x: peerKey } });
+    const shared = diffieHellman({ privateKey: this.privateKey(containerId), publicKey });
+    return createHmac('sha256', shared).update('tepui mpi launcher').digest('hex');
+  }
+
+  private privateKey(containerId: string): KeyObject {
+    const raw = createHmac('sha256', (this.seed ??= this.loadSeed()))
+      .update(containerId)
+      .digest();
+    return createPrivateKey({ format: 'der', type: 'pkcs8', key: Buffer.concat([PKCS8_PREFIX, raw]) });
+  }
+
+  private loadSeed(): Buffer {
+    const stored = fs.existsSync(this.file) ? fs.readFileSync(this.file) : undefined;
+    // A crash of the host may leave less, or zeros. It ends all tasks too.
+    if (stored?.length === SEED_BYTES && stored.some((byte) => byte !== 0)) return stored;
+    const seed = randomBytes(SEED_BYTES);
+    fs.writeFileSync(this.file, seed, { mode: 0o600 });
+    return seed;
+  }
+}

@@ -1,0 +1,81 @@
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import type { Request } from './channel.js';
+
+/** The task's values of these would break Node, so the launcher's script hides them under a prefix. */
+export const HIDDEN_VARIABLES = ['NODE_OPTIONS', 'LD_PRELOAD'] as const;
+export const HIDDEN_PREFIX = 'TEPUI_MPI_HIDDEN_';
+
+/** Open MPI names its files by host, user and job, so those of two ranks on one host would collide. */
+const PRIVATE_DIRECTORIES = [
+  { parent: tmpdir(), variables: ['OMPI_MCA_orte_tmpdir_base', 'PRTE_MCA_prte_tmpdir_base'] },
+  {
+    parent: '/dev/shm',
+    variables: ['btl_vader', 'btl_sm', 'osc_sm', 'osc_rdma'].map(
+      (one) => `OMPI_MCA_${one}_backing_directory`,
+    ),
+  },
+];
+
+/**
+ * Open MPI starts a program in the directory of `mpirun`, or in HOME where that is missing. Without an image, each rank's
+ * sandbox has another path. So the daemon gets the right directory as its HOME, and this script undoes that for the program.
+ */
+export const EXEC_SCRIPT = `#!/bin/sh
+[ "$(pwd -P)" != "$TEPUI_MPI_CALLER_DIRECTORY" ] || cd "$TEPUI_MPI_DIRECTORY" || exit
+HOME=$TEPUI_MPI_HOME exec "$@"
+`;
+
+/** Where, and with which variables, a rank runs the commands of rank 0. */
+export class Workplace {
+  private readonly env: NodeJS.ProcessEnv = { ...process.env };
+  private readonly directories: string[] = [];
+
+  constructor() {
+    for (const name of HIDDEN_VARIABLES) {
+      this.env[name] = this.env[HIDDEN_PREFIX + name] || undefined;
+      this.env[HIDDEN_PREFIX + name] = undefined;
+    }
+    for (const { parent, variables } of PRIVATE_DIRECTORIES) {
+      try {
+        const directory = fs.mkdtempSync(path.join(parent, 'tepui-mpi-'));
+        this.directories.push(directory);
+        for (const name of variables) this.env[name] ??= directory;
+      } catch {
+        // Open MPI cannot write there either, and looks elsewhere.
+      }
+    }
+  }
+
+  /** Open MPI names the launcher in its daemon's arguments, and the daemon exits if that file is missing on its host. */
+  commandFor({ command, launcher }: Request): string {
+    return launcher === '' ? command : command.split(launcher).join(this.env['TEPUI_MPI_LAUNCHER']);
+  }
+
+  /** A directory in the sandbox of rank 0 stands for the same one in this rank's sandbox. */
+  settingFor({ command, directory, sandbox }: Request): { cwd: string; env: NodeJS.ProcessEnv } {
+    const { env } = this;
+    const relative = path.relative(sandbox, directory);
+    const wanted = relative.split('/')[0] === '..' ? directory : path.join(env['MESOS_SANDBOX']!, relative);
+    const cwd = fs.existsSync(wanted) ? wanted : process.cwd();
+    if (cwd === directory || !/\b[op]rted\b/.test(command)) return { cwd, env };
+    const script = path.join(path.dirname(env['TEPUI_MPI_LAUNCHER']!), 'exec');
+    return {
+      cwd,
+      env: {
+        OMPI_MCA_orte_fork_agent: script,
+        PRTE_MCA_odls_base_exec_agent: script,
+        ...env,
+        HOME: cwd,
+        TEPUI_MPI_HOME: env['HOME'],
+        TEPUI_MPI_DIRECTORY: cwd,
+        TEPUI_MPI_CALLER_DIRECTORY: directory,
+      },
+    };
+  }
+
+  remove(): void {
+    for (const directory of this.directories) fs.rmSync(directory, { recursive: true, force: true });
+  }
+}
