@@ -28,6 +28,14 @@ int main() {
   return MPI_Finalize();
 }`;
 
+/** Gives the box a /dev of its own, in which each file of NVIDIA's is another /dev/zero. */
+const STAND_INS = `
+mkdir -p /run/dev/pts && cd /run/dev && mkdir -m 1777 shm && chmod 755 .
+for name in null zero full random urandom tty ptmx fd stdin stdout stderr; do cp -a /dev/$name .; done
+for name in nvidia0 nvidia1 nvidiactl; do cp -a zero $name; done
+mount --bind /dev/pts pts
+mount --rbind /run/dev /dev`;
+
 describe('gangs on two agents of one host', () => {
   const scratch = tempFolder();
   const at = (name: string): string => path.join(scratch.path, name);
@@ -42,7 +50,7 @@ describe('gangs on two agents of one host', () => {
     await operator.services.apply([{ kind: 'job', name, cpus: 0.5, mem: 256, ...job }]);
     const { state, gang } = await operator.jobs.wait(name, 0);
     const read = (stderr: boolean): Promise<string[]> =>
-      Promise.all(gang!.ranks.map((rank) => text(operator.jobs.taskFiles(rank).logs({ stderr }))));
+      Promise.all(gang!.ranks.map((rank) => text(operator.jobs.taskFiles(rank).logs({ stderr })).catch(String)));
     assert.equal(
       state,
       'succeeded',
@@ -63,10 +71,8 @@ describe('gangs on two agents of one host', () => {
       runTool('ip', line.split(' '));
     fs.writeFileSync(at('sum.c'), ALL_REDUCE);
     runTool('mpicc.openmpi', ['-o', at('sum'), at('sum.c')]);
-    // Each stand-in is another /dev/zero.
-    fs.mkdirSync('/run/cards');
-    for (const name of ['nvidia0', 'nvidia1', 'nvidiactl'])
-      runTool('mknod', ['-m', '666', `/run/cards/${name}`, 'c', '1', '5']);
+    fs.chmodSync(at('sum'), 0o755);
+    runTool('sh', ['-ec', STAND_INS]);
     await registry.start();
     image = registry.push('plain');
     master = await LoneMaster.in(scratch.path);
@@ -81,7 +87,7 @@ describe('gangs on two agents of one host', () => {
         resources: { cpus: 2, mem: 2048, ports: `[${31_000 + 100 * i}-${31_099 + 100 * i}]` },
         isolation: {
           enforce: true,
-          devices: i === 0 ? { gpus: ['/run/cards/nvidia0', '/run/cards/nvidia1'] } : {},
+          devices: i === 0 ? { gpus: ['/dev/nvidia0', '/dev/nvidia1'] } : {},
         },
         containers: { registries: [{ host: REGISTRY, insecure: true, ...ACCOUNT }] },
       };
@@ -104,9 +110,7 @@ describe('gangs on two agents of one host', () => {
   });
 
   it('run an all-reduce with a bare mpirun, each slot in its own task', async () => {
-    const uris = [
-      { uri: `data:;base64,${fs.readFileSync(at('sum'), 'base64')}`, path: 'sum', executable: true },
-    ];
+    const uris = [{ uri: at('sum'), executable: true }];
     const job = { gang: { mpi: true }, command: 'mpirun.openmpi ./sum', uris, user: 'nobody' };
     const lines = (tasks: number[]): string[] => tasks.map((task, rank) => `${rank} in task ${task}: 6`);
     assert.deepEqual(await output('four', { ...job, count: 4, cpus: 1 }), lines([0, 1, 2, 3]));
@@ -116,7 +120,7 @@ describe('gangs on two agents of one host', () => {
   it('launch inside an image without Node or a C library, as its user', async () => {
     const inside = 'echo $RANK $(id -u) $(cat /www/index.html)';
     const command = `$TEPUI_MPI_LAUNCHER rank1 '${inside}'`;
-    const job = { count: 2, gang: { mpi: true }, image, user: 'app', command, readOnlyRoot: true };
+    const job = { count: 2, gang: { mpi: true }, image, imageUser: 'app', command, readOnlyRoot: true };
     assert.deepEqual(await output('inside', job), ['1 1234 hello']);
   });
 
@@ -133,7 +137,7 @@ describe('gangs on two agents of one host', () => {
   for (const inImage of [false, true]) {
     it(`give each rank its own GPU as number 0, ${inImage ? 'in' : 'without'} an image`, async () => {
       const opens =
-        'for name in nvidia0 nvidia1 nvidiactl; do head -c 1 /run/cards/$name > /dev/null && echo $name; done';
+        'for name in nvidia0 nvidia1 nvidiactl; do head -c 1 /dev/$name > /dev/null && echo $name; done';
       const job = { count: 2, gang: true, gpus: 1, command: `echo $CUDA_VISIBLE_DEVICES $(${opens})` };
       assert.deepEqual(
         await output(inImage ? 'image-gpus' : 'host-gpus', { ...job, ...(inImage && { image }) }),
