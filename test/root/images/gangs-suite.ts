@@ -50,7 +50,9 @@ describe('gangs on two agents of one host', () => {
     await operator.services.apply([{ kind: 'job', name, cpus: 0.5, mem: 256, ...job }]);
     const { state, gang } = await operator.jobs.wait(name, 0);
     const read = (stderr: boolean): Promise<string[]> =>
-      Promise.all(gang!.ranks.map((rank) => text(operator.jobs.taskFiles(rank).logs({ stderr })).catch(String)));
+      Promise.all(
+        gang!.ranks.map((rank) => text(operator.jobs.taskFiles(rank).logs({ stderr })).catch(String)),
+      );
     assert.equal(
       state,
       'succeeded',

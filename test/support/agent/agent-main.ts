@@ -19,7 +19,9 @@ const connector: MasterConnector = {
     links.set(link, events);
     tell({ kind: 'connect', link, address, registration });
     return {
-      send: (message) => tell({ kind: 'send', link, message }),
+      // The callback of a reply cannot cross the channel.
+      send: (message) =>
+        message.kind === 'relayed-reply' ? message.onSent() : tell({ kind: 'send', link, message }),
       close: () => {
         links.delete(link);
         tell({ kind: 'close', link });
