@@ -22,10 +22,6 @@ function snakeCase(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
-function camelCase(name: string): string {
-  return name.replaceAll(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
-}
-
 /** A message whose fields are named alike, in camelCase here and snake_case on the wire. */
 export function struct<T extends object>(fields: FieldCodecs<T>): Codec<T> {
   const table = Object.keys(fields).map((key) => ({
@@ -209,20 +205,25 @@ export function bare<T>(field: FieldCodec<T>): Member<{ readonly value: T }> {
 
 /** The oneof `name` of a message, whose members may be messages (`nested`) or values (`bare`). */
 export function union<T extends { readonly kind: string }>(name: string, members: Members<T>): Codec<T> {
-  const byName = members as unknown as Record<string, Member<object>>;
+  const table = Object.entries(members as unknown as Record<string, Member<object>>).map(([kind, codec]) => ({
+    kind,
+    name: snakeCase(kind),
+    codec,
+  }));
+  const byKind = new Map(table.map((member) => [member.kind, member]));
+  const byName = new Map(table.map((member) => [member.name, member]));
   return {
     fromWire(raw) {
-      const chosen = raw[name];
-      const kind = typeof chosen === 'string' ? camelCase(chosen) : '';
-      const member = byName[kind];
+      const member = byName.get(raw[name] as string);
       if (member === undefined) {
         throw new TepuiError('UNSUPPORTED', `${name}: no field that this release knows is set`);
       }
-      return { kind, ...member.read(raw, chosen as string) } as unknown as T;
+      return { kind: member.kind, ...member.codec.read(raw, member.name) } as unknown as T;
     },
     toWire(value) {
       const raw: WireObject = {};
-      byName[value.kind]!.write(raw, snakeCase(value.kind), value);
+      const member = byKind.get(value.kind)!;
+      member.codec.write(raw, member.name, value);
       return raw;
     },
   };

@@ -1,6 +1,7 @@
 // Protobuf for messages that carry Mesos's. The generated codecs of protobufjs 7 drop unknown fields, ignore wire types,
 // take a misspelt enum name for the first one, and do not say where a required field is missing.
-import protobuf, { type Long, type Reader, type Writer } from 'protobufjs';
+import protobuf, { type Long, type Reader } from 'protobufjs';
+import { shortAscii } from '../../base/index.js';
 import type { FieldLayout, MessageLayout } from './layout.js';
 import {
   FieldError,
@@ -17,6 +18,7 @@ import {
   setKey,
   type Message,
 } from './values.js';
+import { Writer } from './writer.js';
 
 /** Holds the encoded fields that the schema does not know. An object spread copies it; JSON and `Object.keys` do not show it. */
 const UNKNOWN_FIELDS = Symbol('unknown protobuf fields');
@@ -31,12 +33,15 @@ const MAP_VALUE_NUMBER = 2;
 
 /** Byte fields of the result are views of `bytes`. Throws a MalformedError that names the field. */
 export function decodeProtobuf(layout: MessageLayout, bytes: Buffer): Message {
-  return readMessage(layout, protobuf.Reader.create(bytes), {}, 0);
+  return readMessage(layout, new protobuf.BufferReader(bytes), undefined, 0);
 }
 
-/** Reads to `reader.len`. A message that occurs twice is merged, so `message` may have fields already. */
-function readMessage(layout: MessageLayout, reader: Reader, message: Message, depth: number): Message {
+/** Reads to `reader.len`. A message that occurs twice is merged, so there may be an `earlier` one. */
+function readMessage(layout: MessageLayout, reader: Reader, earlier: unknown, depth: number): Message {
   checkDepth(depth);
+  const message = (earlier ?? {}) as Message;
+  // No field with a higher number is set. Fields nearly always come in order, and looking for an absent one is slow.
+  let highest = earlier === undefined ? 0 : Infinity;
   let unknown: [start: number, end: number][] | null = null;
   while (reader.pos < reader.len) {
     const start = reader.pos;
@@ -44,7 +49,12 @@ function readMessage(layout: MessageLayout, reader: Reader, message: Message, de
     if (tag >>> 3 === 0) throw new FieldError('has a field with the number 0');
     const field = layout.byNumber[tag >>> 3];
     if (field === undefined) reader.skipType(tag & 7);
-    else if (readNamedField(layout, field, tag & 7, reader, message, depth)) continue;
+    else if (readNamedField(field, tag & 7, reader, message, field.number > highest, depth)) {
+      if (field.oneof !== null && highest > 0) clearOthers(field, message);
+      if (field.oneof !== null && layout.namesOneofs) message[field.oneof.name] = field.name;
+      if (field.number > highest) highest = field.number;
+      continue;
+    }
     const last = unknown?.at(-1);
     if (last?.[1] === start) last[1] = reader.pos;
     else (unknown ??= []).push([start, reader.pos]);
@@ -68,26 +78,24 @@ function keepUnknown(
 
 /** False if the field was passed over and counts as unknown: it has another wire type, or an unknown enum number. */
 function readNamedField(
-  layout: MessageLayout,
   field: FieldLayout,
   wireType: number,
   reader: Reader,
   message: Message,
+  isFirst: boolean,
   depth: number,
 ): boolean {
-  const before = message[field.name];
+  const before = isFirst ? undefined : message[field.name];
   const index = field.label === 'repeated' ? ((before as unknown[] | undefined)?.length ?? 0) : null;
   try {
-    if (!readField(field, wireType, reader, message, depth)) return false;
+    return readField(field, wireType, reader, message, before, depth);
   } catch (error) {
     throw inField(error instanceof RangeError ? new FieldError('is truncated') : error, field.name, index);
   }
-  if (field.oneof !== null) {
-    for (const other of field.oneof.members)
-      if (other !== field.name && other in message) delete message[other];
-    if (layout.namesOneofs) message[field.oneof.name] = field.name;
-  }
-  return true;
+}
+
+function clearOthers({ name, oneof }: FieldLayout, message: Message): void {
+  for (const other of oneof!.members) if (other !== name && other in message) delete message[other];
 }
 
 function readField(
@@ -95,6 +103,7 @@ function readField(
   wireType: number,
   reader: Reader,
   message: Message,
+  before: unknown,
   depth: number,
 ): boolean {
   const { name, label } = field;
@@ -103,15 +112,16 @@ function readField(
     return true;
   }
   if (label !== 'map' && wireType === field.wireType) {
-    const value = readValue(field, reader, label === 'repeated' ? undefined : message[name], depth);
+    const value = readValue(field, reader, label === 'repeated' ? undefined : before, depth);
     if (value === undefined) return false;
-    if (label === 'repeated') ((message[name] ??= []) as unknown[]).push(value);
-    else message[name] = value;
+    if (label !== 'repeated') message[name] = value;
+    else if (before === undefined) message[name] = [value];
+    else (before as unknown[]).push(value);
     return true;
   }
   if (label === 'repeated' && wireType === LENGTH_DELIMITED) {
     const outerEnd = enter(reader);
-    while (reader.pos < reader.len) readField(field, field.wireType, reader, message, depth);
+    while (reader.pos < reader.len) readField(field, field.wireType, reader, message, message[name], depth);
     reader.len = outerEnd;
     return true;
   }
@@ -146,7 +156,8 @@ function readMapEntry(field: FieldLayout, reader: Reader, map: Message, depth: n
 
 function readString(reader: Reader): string {
   const outerEnd = enter(reader);
-  const text = (reader.buf as Buffer).toString('utf8', reader.pos, reader.len);
+  const { buf, pos, len } = reader;
+  const text = shortAscii(buf, pos, len) ?? (buf as Buffer).toString('utf8', pos, len);
   reader.pos = reader.len;
   reader.len = outerEnd;
   return text;
@@ -157,7 +168,7 @@ function readValue(field: FieldLayout, reader: Reader, earlier: unknown, depth: 
   switch (field.kind) {
     case 'message': {
       const outerEnd = enter(reader);
-      const message = readMessage(field.message!, reader, (earlier ?? {}) as Message, depth + 1);
+      const message = readMessage(field.message!, reader, earlier, depth + 1);
       reader.len = outerEnd;
       return message;
     }
@@ -186,9 +197,9 @@ function decimal({ low, high }: Long, signed: boolean): string {
  * booleans may be strings, and a required scalar that is unset gets its default.
  */
 export function encodeProtobuf(layout: MessageLayout, message: object): Buffer {
-  const writer = protobuf.Writer.create();
+  const writer = Writer.take();
   writeMessage(layout, asObject(message), writer, 0);
-  return writer.finish() as Buffer;
+  return writer.finish();
 }
 
 function writeMessage(layout: MessageLayout, message: Message, writer: Writer, depth: number): void {
@@ -201,18 +212,7 @@ function writeMessage(layout: MessageLayout, message: Message, writer: Writer, d
     else writeNamed(field, value, null, writer.uint32((field.number << 3) | field.wireType), depth);
   }
   const unknown = (message as WithUnknownFields)[UNKNOWN_FIELDS];
-  if (unknown !== undefined) writeRaw(writer, unknown);
-}
-
-/** The writer of protobufjs 7 has no public method for bytes without a length. */
-function writeRaw(writer: Writer, bytes: Uint8Array): void {
-  const copy = (source: Uint8Array, target: Uint8Array, position: number): void =>
-    target.set(source, position);
-  (writer as unknown as { _push(write: typeof copy, length: number, value: Uint8Array): void })._push(
-    copy,
-    bytes.length,
-    bytes,
-  );
+  if (unknown !== undefined) writer.raw(unknown);
 }
 
 function defaultOf(field: FieldLayout): unknown {
@@ -225,21 +225,21 @@ function defaultOf(field: FieldLayout): unknown {
 function writeList(field: FieldLayout, list: unknown, writer: Writer, depth: number): void {
   if (!Array.isArray(list)) throw expected('an array', list).within(field.name);
   if (list.length === 0) return;
-  if (field.packed) writer.uint32((field.number << 3) | LENGTH_DELIMITED).fork();
+  const start = field.packed ? writer.uint32((field.number << 3) | LENGTH_DELIMITED).begin() : 0;
   for (let index = 0; index < list.length; index++) {
     if (!field.packed) writer.uint32((field.number << 3) | field.wireType);
     writeNamed(field, list[index], index, writer, depth);
   }
-  if (field.packed) writer.ldelim();
+  if (field.packed) writer.end(start);
 }
 
 function writeMap(field: FieldLayout, map: unknown, writer: Writer, depth: number): void {
   if (typeof map !== 'object' || Array.isArray(map)) throw expected('an object', map).within(field.name);
   for (const [key, value] of Object.entries(map as Message)) {
-    writer.uint32((field.number << 3) | LENGTH_DELIMITED).fork();
+    const start = writer.uint32((field.number << 3) | LENGTH_DELIMITED).begin();
     writer.uint32(MAP_KEY_TAG).string(key);
     writeNamed(field, value, key, writer.uint32((MAP_VALUE_NUMBER << 3) | field.wireType), depth);
-    writer.ldelim();
+    writer.end(start);
   }
 }
 
@@ -259,26 +259,28 @@ function writeNamed(
 
 function writeValue(field: FieldLayout, value: unknown, writer: Writer, depth: number): Writer {
   switch (field.kind) {
-    case 'message':
-      writeMessage(field.message!, asObject(value), writer.fork(), depth + 1);
-      return writer.ldelim();
+    case 'message': {
+      const start = writer.begin();
+      writeMessage(field.message!, asObject(value), writer, depth + 1);
+      return writer.end(start);
+    }
     case 'enum':
-      return writer.int32(typeof value === 'number' ? value : enumNumber(field.enum!, value));
+      return writer.integer(typeof value === 'number' ? value | 0 : enumNumber(field.enum!, value));
     case 'string':
       return writer.string(String(value));
     case 'bytes':
       return writer.bytes(Array.isArray(value) ? Buffer.from(value) : asBytes(value));
     case 'bool':
-      return writer.bool(typeof value === 'number' ? value !== 0 : asBoolean(value));
+      return writer.uint32(Number(typeof value === 'number' ? value !== 0 : asBoolean(value)));
     case 'double':
     case 'float':
       return writer[field.kind](asDouble(value));
-    case 'int32':
     case 'sint32':
+      return writer.sint32(asInteger(field.kind, value) as number);
+    case 'int32':
     case 'uint32':
-      return writer[field.kind](asInteger(field.kind, value) as number);
     case 'int64':
     case 'uint64':
-      return writer[field.kind](asInteger(field.kind, value));
+      return writer.integer(asInteger(field.kind, value));
   }
 }
