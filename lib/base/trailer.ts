@@ -1,4 +1,4 @@
-import { concatBytes } from './bytes.js';
+import { MESSAGE_ARENA } from './arena.js';
 
 /**
  * A few bytes at the end of a protobuf message that can be found without decoding it. They are two fields that no schema has:
@@ -24,7 +24,13 @@ export interface Trailer {
 /** `content` has at most 512 bytes. */
 export function withTrailer(message: Uint8Array, content: Uint8Array): Uint8Array {
   const { length } = content;
-  return concatBytes([message, Uint8Array.from(headOf(length)), content, Uint8Array.from(footOf(length))]);
+  const head = headOf(length);
+  const whole = MESSAGE_ARENA.take(message.length + head.length + length + FOOT_BYTES);
+  whole.set(message);
+  whole.set(head, message.length);
+  whole.set(content, message.length + head.length);
+  whole.set(footOf(length), whole.length - FOOT_BYTES);
+  return whole;
 }
 
 /** Only the last one counts, so what a client has put into the message hides none that is appended to it. */

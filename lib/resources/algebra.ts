@@ -3,6 +3,7 @@ import { makeResource, withAmount, type Amount, type Resource, type Resources } 
 
 /** Any list in the normal form: equal keys are added up, empty amounts are left out. */
 export function normalize(list: readonly Resource[]): Resources {
+  if (list.every(isNormalScalar)) return list.slice();
   const byKey = new Map<string, Resource[]>();
   for (const resource of list) {
     const same = byKey.get(resource.key);
@@ -15,6 +16,11 @@ export function normalize(list: readonly Resource[]): Resources {
     .sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
+/** What most tasks ask for needs no sorting or adding up. */
+function isNormalScalar({ key, amount }: Resource, i: number, list: readonly Resource[]): boolean {
+  return amount.type === 'SCALAR' && amount.milli > 0 && (i === 0 || list[i - 1]!.key < key);
+}
+
 /** Ranges and sets are united, so add only what one agent has. Across agents, add `quantities`. */
 export function add(a: Resources, b: Resources): Resources {
   if (a.length === 0) return b;
@@ -23,7 +29,7 @@ export function add(a: Resources, b: Resources): Resources {
   let j = 0;
   for (const left of a) {
     while (j < b.length && b[j]!.key < left.key) sum.push(b[j++]!);
-    sum.push(b[j]?.key === left.key ? withAmount(left, total([left.amount, b[j++]!.amount])) : left);
+    sum.push(b[j]?.key === left.key ? withAmount(left, more(left.amount, b[j++]!.amount)) : left);
   }
   while (j < b.length) sum.push(b[j++]!);
   return sum;
@@ -128,6 +134,12 @@ function total(amounts: readonly Amount[]): Amount {
         items: [...new Set(amounts.flatMap((one) => (one.type === 'SET' ? one.items : [])))].sort(),
       };
   }
+}
+
+function more(a: Amount, b: Amount): Amount {
+  return a.type === 'SCALAR' && b.type === 'SCALAR'
+    ? { type: 'SCALAR', milli: a.milli + b.milli }
+    : total([a, b]);
 }
 
 function less(a: Amount, b: Amount): Amount {

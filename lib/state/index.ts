@@ -171,6 +171,7 @@ export {
   type TaskView,
   type TasksView,
 } from './tasks/types.js';
+export { ofLaunch } from './tasks/codec.js';
 export { isTerminal } from './tasks/states.js';
 export { validateLaunch, type LaunchFacts } from './tasks/validate-launch.js';
 export { SEQUENCE_LETTERS } from './tree/create.js';

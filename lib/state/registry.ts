@@ -293,7 +293,7 @@ export function readCommand(r: ByteReader): Command {
 
 function readInSession(r: ByteReader, version: number): Command {
   if (version !== FIRST_VERSION) throw new UnknownCommandError(IN_SESSION, version);
-  const session = r.text() as SessionId;
+  const session = r.recurringText() as SessionId;
   const sequence = r.uint();
   const acknowledgedBelow = r.uint();
   const number = r.u8();

@@ -31,6 +31,35 @@ function report(driver: Driver, ...states: readonly TaskState[]): void {
   for (const state of states) driver.done(update('t1', taskOf(driver, 't1').sequence + 1, state));
 }
 
+describe('A task that is read', () => {
+  it('has its own name when it takes the place of the task that was read last', () => {
+    const driver = new Driver({ completedTasksPerFramework: 0 });
+    for (const command of [agent(), framework(), launch([task('t1')])]) driver.done(command);
+    report(driver, FINISHED);
+    driver.done(acknowledge(1));
+    assert.equal(driver.machine.tasks.get(F1, T1), null);
+    driver.done(launch([task('t2', 500)]));
+    assert.deepEqual(
+      [taskOf(driver, 't2').name, taskOf(driver, 't2').resources],
+      ['task t2', scalars({ cpus: 0.5, mem: 64 })],
+    );
+  });
+
+  it('is not confused with one of the same id in a framework whose id begins alike', () => {
+    const driver = running('t1');
+    const longer = `${F1}é` as FrameworkId;
+    driver.done(framework(longer, 2));
+    driver.done(launch([{ ...task('t1'), name: 'other' }], { frameworkId: longer }));
+    report(driver, RUNNING);
+    const { tasks } = driver.machine;
+    const names = [longer, F1, F2, longer].map((id) => tasks.get(id, T1)?.name);
+    assert.deepEqual(names, ['other', 'task t1', undefined, 'other']);
+    assert.equal(tasks.oldestUpdate(longer, T1), null);
+    assert.deepEqual(tasks.oldestUpdate(F1, T1)?.update, tasks.updates(F1, T1)[0]);
+    assert.deepEqual(tasks.peek(F1, T1), tasks.get(F1, T1));
+  });
+});
+
 describe('A launch', () => {
   it('of as many tasks with as many resources of their own as there may be is judged at once', () => {
     const driver = running();

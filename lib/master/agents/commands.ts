@@ -18,6 +18,7 @@ import {
   TASK_STATE,
   amountsOfResources,
   amountsShortage,
+  ofLaunch,
   type AgentAttach,
   type Attribute,
   type Connection,
@@ -125,7 +126,7 @@ export function updateCommand(
     timeMs: timeOf(status),
   };
   const names = launchRevision !== 0 && replica.allKnow(LEVEL_OF_ACCEPT);
-  return names ? { ...command, commandVersion: 2, launchRevision } : command;
+  return names ? ofLaunch(command, launchRevision) : command;
 }
 
 function timeOf({ timestamp = 0 }: mesos.TaskStatus): number {

@@ -74,9 +74,10 @@ export class AgentService {
   private stopListening: (() => void) | null = null;
   private readonly handlers: EventHandlers = {
     'task-launched': ({ agentId, frameworkId, taskId }) => {
-      const task = this.machine.tasks.get(frameworkId, taskId);
       const stream = this.attached.get(agentId);
-      if (task === null || stream === undefined || task.agentId !== agentId) return;
+      if (stream === undefined) return;
+      const task = this.machine.tasks.get(frameworkId, taskId);
+      if (task === null || task.agentId !== agentId) return;
       // Ended by the same entry: the agent is told nothing of a task that nobody waits for.
       if (!isTerminal(task.state)) this.launch(stream, task);
     },
@@ -352,7 +353,7 @@ export class AgentService {
     const key = `${update.sequence} ${update.launchRevision} ${update.frameworkId} ${update.taskId}`;
     const status = withDrainReason(this.machine, agentId, update.status);
     const command = updateCommand(
-      this.closeGap({ ...update, status }),
+      this.closeGap(status === update.status ? update : { ...update, status }),
       agentId,
       attachment,
       this.context.replica,

@@ -48,7 +48,7 @@ export class Accepts {
   accept(job: Job, call: AcceptCall): void {
     const { tasksPerLaunch } = this.host.context.replica.machine.limits;
     let steps = stepsOf(call.operations ?? []);
-    const tasks = steps.flatMap(taskInfosOf).length;
+    const tasks = steps.reduce((sum, step) => sum + taskInfosOf(step).length, 0);
     const others = steps.filter(({ kind }) => kind === 'operation').length;
     // Apply refuses them too, but a call has room for so many that encoding them would stall this master for seconds.
     if (tasks > tasksPerLaunch)
@@ -196,7 +196,9 @@ function idsOf({ offer_ids: ids = [] }: mesos.CallDecline): OfferId[] {
 }
 
 function tasksOf(operations: readonly AcceptOperation[]): AcceptTask[] {
-  return operations.flatMap((operation) => (operation.type === 'convert' ? [] : operation.tasks));
+  const tasks: AcceptTask[] = [];
+  for (const operation of operations) if (operation.type !== 'convert') tasks.push(...operation.tasks);
+  return tasks;
 }
 
 /** The leader fills in what the offers say: agent, role, term, subscription and resources. */

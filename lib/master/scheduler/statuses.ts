@@ -14,23 +14,22 @@ import { reasonName, sourceName, taskStateName } from '../mesos/index.js';
 
 /** The head of a task's queue, as the framework gets it: to be acknowledged by its uuid. */
 export function updateStatus(
-  { taskId, agentId, executorId }: TaskView,
+  { taskId, agentId, executorId }: Pick<TaskView, 'taskId' | 'agentId' | 'executorId'>,
   update: PendingUpdate,
 ): mesos.TaskStatus {
-  const base = detailsOf(update.status);
+  // Filled in place: a spread would give each status a shape of its own, which slows its encoding.
+  const status: { -readonly [K in keyof mesos.TaskStatus]?: mesos.TaskStatus[K] } = detailsOf(update.status);
   const reason = reasonName(update.reason);
-  return {
-    ...base,
-    task_id: { value: taskId },
-    agent_id: { value: agentId },
-    ...(executorId === null ? {} : { executor_id: { value: executorId } }),
-    state: taskStateName(update.state),
-    source: sourceName(update.source),
-    ...(reason === null ? {} : { reason }),
-    ...(update.message === '' ? {} : { message: update.message }),
-    timestamp: update.timeMs / 1000,
-    uuid: update.uuid,
-  };
+  status.task_id = { value: taskId };
+  status.agent_id = { value: agentId };
+  if (executorId !== null) status.executor_id = { value: executorId };
+  status.state = taskStateName(update.state);
+  status.source = sourceName(update.source);
+  if (reason !== null) status.reason = reason;
+  if (update.message !== '') status.message = update.message;
+  status.timestamp = update.timeMs / 1000;
+  status.uuid = update.uuid;
+  return status as mesos.TaskStatus;
 }
 
 /** What the agent said beside the fields that the machine keeps. Unreadable here, it is left out: the rest holds. */

@@ -78,12 +78,12 @@ export class UpdateFeed {
     const { tasks } = this.machine();
     for (let next = this.due.shift(); next !== undefined; next = this.due.shift()) {
       const [taskId] = next;
-      const head = tasks.updates(this.frameworkId, taskId)[0];
-      const task = head === undefined ? null : tasks.get(this.frameworkId, taskId);
-      if (head === undefined || task === null) {
+      const task = tasks.oldestUpdate(this.frameworkId, taskId);
+      if (task === null) {
         this.sent.delete(taskId);
         continue;
       }
+      const head = task.update;
       const before = this.sent.get(taskId);
       const again = before !== undefined && equalBytes(before.uuid, head.uuid);
       if (again && before.leftMs > 0) continue;

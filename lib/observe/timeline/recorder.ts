@@ -7,7 +7,7 @@ import { History } from './history.js';
 import { killEvent, launchEvent, updateEvent } from './task-events.js';
 import { WorkloadEvents } from './workload-events.js';
 
-/** Hears of each launch and status update, with the task as that left it. */
+/** Hears of each launch and status update, with the task as that left it. It must not keep the task's bytes. */
 export type TaskListener = (change: 'task-launched' | 'task-updated', task: TaskView) => void;
 
 /** Turns what this master applies into a history. Every master applies the same log, so they all record the same events. */
@@ -53,7 +53,7 @@ export class Recorder {
     const { history } = this;
     const { machine } = this.context.replica;
     if (event.kind === 'task-launched' || event.kind === 'task-updated' || event.kind === 'kill-requested') {
-      const task = machine.tasks.get(event.frameworkId, event.taskId);
+      const task = machine.tasks.peek(event.frameworkId, event.taskId);
       if (task === null) return;
       if (event.kind === 'kill-requested') return history.add(killEvent(machine, task));
       history.add(event.kind === 'task-launched' ? launchEvent(task) : updateEvent(task));

@@ -5,6 +5,7 @@ import { CONVERSIONS_PER_COMMAND } from '../conversions/apply.js';
 import type { CommandResult } from '../results.js';
 import { amountsOfResources } from '../scalar-amounts.js';
 import type { State } from '../state.js';
+import type { TaskHead } from '../tasks/table.js';
 import { launchFacts, roomFault, targetFault } from '../tasks/validate-launch.js';
 import { done, refuse, refuseWith, shortened, type Turn } from '../turn.js';
 import { AcceptPlan } from './plan.js';
@@ -14,9 +15,10 @@ import type { Accept, AcceptTask, ConvertOperation, GroupOperation, RejectedStep
 const REASON_CHARACTERS = 1_000;
 
 export function applyAccept(state: State, turn: Turn, command: Accept): CommandResult {
-  const steps = command.operations.flatMap<AcceptTask | GroupOperation | ConvertOperation>((one) =>
-    one.type === 'launch' ? one.tasks : [one],
-  );
+  const steps: (AcceptTask | GroupOperation | ConvertOperation)[] = [];
+  for (const one of command.operations)
+    if (one.type === 'launch') for (const task of one.tasks) steps.push(task);
+    else steps.push(one);
   const conversions = command.operations.filter(({ type }) => type === 'convert').length;
   const tasks = command.operations.reduce((sum, one) => sum + ('tasks' in one ? one.tasks.length : 0), 0);
   const facts = launchFacts(state, turn, command);
@@ -68,17 +70,12 @@ function launch(state: State, turn: Turn, { frameworkId, agentId, role }: Accept
       shutdown: false,
     });
   }
+  let head: TaskHead | undefined;
   for (const task of plan.tasks.values()) {
     const { taskId, name, resources } = task;
-    const head = {
-      frameworkId,
-      taskId,
-      agentId,
-      role,
-      name,
-      resources,
-      amounts: amountsOfResources(resources),
-    };
+    // Equal resources are decoded to one object.
+    const amounts = head?.resources === resources ? head.amounts : amountsOfResources(resources);
+    head = { frameworkId, taskId, agentId, role, name, resources, amounts };
     state.tasks.forgetCompleted(frameworkId, taskId);
     const row = state.tasks.launch(head, task, ++state.core.lastOrder, turn);
     state.tasks.setAccepted(

@@ -22,7 +22,7 @@ function writeTask(w: ByteWriter, task: AcceptTask): void {
 function readTask(r: ByteReader): AcceptTask {
   return {
     taskId: r.text() as TaskId,
-    agentId: r.text() as AgentId,
+    agentId: r.recurringText() as AgentId,
     name: r.text(),
     resources: readResources(r),
     spec: r.bytes(),
@@ -65,8 +65,8 @@ export const ACCEPT_CODECS: CodecsOf<Accept> = {
     },
     read: (r) => ({
       kind: 'accept',
-      frameworkId: r.text() as FrameworkId,
-      agentId: r.text() as AgentId,
+      frameworkId: r.recurringText() as FrameworkId,
+      agentId: r.recurringText() as AgentId,
       role: r.text(),
       term: r.uint(),
       subscription: r.uint(),

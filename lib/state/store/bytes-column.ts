@@ -1,7 +1,11 @@
-import type { ByteWriter } from '../../base/index.js';
+import { ByteReader, utf8Decode, type ByteWriter } from '../../base/index.js';
 import type { DerivedColumn, Toucher } from './columns.js';
+import { KeyBuffer } from './keys.js';
 import type { Prefetcher } from './prefetch.js';
 import type { Slab } from './slab.js';
+
+const NO_BYTES = new Uint8Array(0);
+const TEXT = new KeyBuffer();
 
 /** The table of a byte column, as the column sees it. */
 export interface BytesOwner extends Toucher {
@@ -35,15 +39,35 @@ export class BytesColumn {
   /** Bytes that stay as they are, whatever becomes of the record. Not to be written. */
   get(row: number): Uint8Array {
     const ref = this.refs.get(row);
-    return ref === 0 ? new Uint8Array(0) : this.owner.slab.keep(ref, this.lengths.get(row));
+    return ref === 0 ? NO_BYTES : this.owner.slab.keep(ref, this.lengths.get(row));
   }
 
   /** A view: valid until the next change of any record of the table. */
   view(row: number): Uint8Array {
     const ref = this.refs.get(row);
-    if (ref === 0) return new Uint8Array(0);
+    if (ref === 0) return NO_BYTES;
     const at = this.owner.slab.offsetOf(ref);
     return this.owner.slab.bytesAt(ref).subarray(at, at + this.lengths.get(row));
+  }
+
+  /** Reads the bytes where they lie, for as long as a `view` is valid. */
+  reader(row: number): ByteReader {
+    const ref = this.refs.get(row);
+    if (ref === 0) return new ByteReader(NO_BYTES);
+    const at = this.owner.slab.offsetOf(ref);
+    return new ByteReader(this.owner.slab.bytesAt(ref), at, at + this.lengths.get(row));
+  }
+
+  text(row: number): string {
+    const ref = this.refs.get(row);
+    if (ref === 0) return '';
+    const at = this.owner.slab.offsetOf(ref);
+    return utf8Decode(this.owner.slab.bytesAt(ref), at, at + this.lengths.get(row));
+  }
+
+  setText(row: number, text: string): void {
+    const { bytes, length } = TEXT.start().text(text);
+    this.setRange(row, bytes, 0, length);
   }
 
   set(row: number, bytes: Uint8Array): void {

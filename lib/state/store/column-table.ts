@@ -1,4 +1,5 @@
 import {
+  InvariantError,
   assert,
   ByteReader,
   ByteWriter,
@@ -250,7 +251,9 @@ export class ColumnTable implements Table, KeyOwner, BytesOwner {
   resized(row: number, before: number, after: number): void {
     this.byteCount += after - before;
     if (after > before) this.changedByteCount += after - before;
-    assert((this.flags.get(row) & USED) !== 0, () => `${this.name}: row ${row} is not in use`);
+    // Not `assert`, whose closure would be garbage for each field that is written.
+    if ((this.flags.get(row) & USED) === 0)
+      throw new InvariantError(`${this.name}: row ${row} is not in use`);
   }
 
   // Cuts.

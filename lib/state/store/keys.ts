@@ -5,19 +5,21 @@ export class KeyBuffer {
   bytes: Uint8Array = new Uint8Array(256);
   length = 0;
 
-  start(): this {
-    this.length = 0;
+  /** The next key begins with the first `keptBytes` of the last one. */
+  start(keptBytes: number = 0): this {
+    this.length = keptBytes;
     return this;
   }
 
   /** The text as UTF-8, without a length. */
   text(text: string): this {
     this.reserve(text.length);
+    const { bytes } = this;
     let at = this.length;
     for (let i = 0; i < text.length; i++) {
       const c = text.charCodeAt(i);
       if (c >= 0x80) return this.raw(utf8Encode(text));
-      this.bytes[at++] = c;
+      bytes[at++] = c;
     }
     this.length = at;
     return this;

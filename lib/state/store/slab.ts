@@ -1,4 +1,11 @@
-import { assert, compareWords, copyWords, wordsOf, type ByteWriter } from '../../base/index.js';
+import {
+  InvariantError,
+  assert,
+  compareWords,
+  copyWords,
+  wordsOf,
+  type ByteWriter,
+} from '../../base/index.js';
 import { pageOfBytes } from './pages.js';
 import type { Prefetcher } from './prefetch.js';
 
@@ -123,7 +130,8 @@ export class Slab {
     this.wordsAt(ref).setInt16(this.offsetOf(ref), page.free);
     page.free = (ref - 1) & (PAGE_UNITS - 1);
     page.used--;
-    assert(page.used >= 0, () => `slab page ${page.number}: released more blocks than it gave out`);
+    if (page.used < 0)
+      throw new InvariantError(`slab page ${page.number}: released more blocks than it gave out`);
     if (page.used === 0) this.retire(page);
     else if (!page.listed) this.list(page);
   }

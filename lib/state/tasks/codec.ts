@@ -15,6 +15,7 @@ import type {
   TaskCommand,
   TaskExit,
   TaskMasterUpdate,
+  TaskUpdate,
   TaskSource,
   TaskState,
 } from './types.js';
@@ -93,7 +94,7 @@ function writeUpdate(w: ByteWriter, facts: UpdateFacts): void {
 
 function readUpdate(r: ByteReader): UpdateFacts {
   return {
-    frameworkId: r.text() as FrameworkId,
+    frameworkId: r.recurringText() as FrameworkId,
     taskId: r.text() as TaskId,
     uuid: r.bytes(),
     state: readState(r),
@@ -108,6 +109,11 @@ function readExit(r: ByteReader): TaskExit | null {
   return exitOf(kind, readSmall(r));
 }
 
+/** Makes `update` one of version 2. A spread would give each update a shape of its own, and slow all code that reads one. */
+export function ofLaunch(update: TaskUpdate, launchRevision: number): TaskUpdate {
+  return Object.assign(update, { commandVersion: 2, launchRevision } as const);
+}
+
 export const TASK_CODECS: CodecsOf<TaskCommand> = {
   'task-launch': {
     grows: true,
@@ -117,7 +123,7 @@ export const TASK_CODECS: CodecsOf<TaskCommand> = {
     },
     read: (r) => ({
       kind: 'task-launch',
-      frameworkId: r.text() as FrameworkId,
+      frameworkId: r.recurringText() as FrameworkId,
       agentId: r.text() as AgentId,
       role: r.text(),
       term: r.uint(),
@@ -129,7 +135,7 @@ export const TASK_CODECS: CodecsOf<TaskCommand> = {
     write: (w, c) => w.text(c.frameworkId).text(c.taskId).int(c.graceMs),
     read: (r) => ({
       kind: 'task-kill',
-      frameworkId: r.text() as FrameworkId,
+      frameworkId: r.recurringText() as FrameworkId,
       taskId: r.text() as TaskId,
       graceMs: r.int(),
     }),
@@ -144,17 +150,24 @@ export const TASK_CODECS: CodecsOf<TaskCommand> = {
       if (c.commandVersion === 2) w.uint(c.launchRevision);
     },
     read: (r, version) => {
+      const { frameworkId, taskId, uuid, state, reason, message, status } = readUpdate(r);
       const first = {
         kind: 'task-update' as const,
-        ...readUpdate(r),
-        agentId: r.text() as AgentId,
+        frameworkId,
+        taskId,
+        uuid,
+        state,
+        reason,
+        message,
+        status,
+        agentId: r.recurringText() as AgentId,
         attachment: r.uint(),
         sequence: r.uint(),
         source: readSource(r),
         exit: readExit(r),
         timeMs: r.uint(),
       };
-      return version === 1 ? first : { ...first, commandVersion: 2, launchRevision: r.uint() };
+      return version === 1 ? first : ofLaunch(first, r.uint());
     },
   },
   'task-master-update': {
@@ -167,7 +180,7 @@ export const TASK_CODECS: CodecsOf<TaskCommand> = {
     write: (w, c) => w.text(c.frameworkId).text(c.taskId).bytes(c.uuid),
     read: (r) => ({
       kind: 'task-acknowledge',
-      frameworkId: r.text() as FrameworkId,
+      frameworkId: r.recurringText() as FrameworkId,
       taskId: r.text() as TaskId,
       uuid: r.bytes(),
     }),

@@ -56,15 +56,15 @@ export function report(state: State, turn: Turn, row: number, made: Report): voi
 function tell(state: State, turn: Turn, row: number, made: Report, told: TaskState): Uint8Array | null {
   const { tasks } = state;
   const { revision } = turn;
-  const { source, reason, message, status, exit, timeMs, sequence } = made;
-  const update = { state: told, source, reason, message, status, exit, timeMs, sequence, revision };
+  const { uuid, source, reason, message, status, exit, timeMs, sequence } = made;
+  const update = { uuid, state: told, source, reason, message, status, exit, timeMs, sequence, revision };
   // Agents may come and go for as long as a framework is away: that the task was unreachable meanwhile is no news.
   if (tasks.endsInPassing(row) && isBounded(state)) {
     tasks.rewriteLast(row, update);
     return null;
   }
-  tasks.enqueue(row, ++state.core.lastOrder, { uuid: made.uuid, ...update });
-  return made.uuid.slice();
+  tasks.enqueue(row, ++state.core.lastOrder, update);
+  return uuid.slice();
 }
 
 /** A terminal task with nothing left to acknowledge becomes history. */

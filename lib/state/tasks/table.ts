@@ -2,9 +2,6 @@ import {
   findTrailer,
   must,
   TepuiError,
-  utf8Decode,
-  utf8Encode,
-  ByteReader,
   ByteWriter,
   type AgentId,
   type ExecutorId,
@@ -89,6 +86,11 @@ export class TaskTable {
   private readonly keys: KeyBuffer = new KeyBuffer();
   private readonly writer: ByteWriter = new ByteWriter(512);
   private readonly loaded: number[] = [];
+  /** The framework whose id `keys` begins with, and where that part ends. */
+  private keyPrefix: { readonly frameworkId: FrameworkId; readonly length: number } | null = null;
+  /** A command and those who listen to it read the same head several times. -1: none is kept. */
+  private lastHeadRow = -1;
+  private lastHead: TaskHead | null = null;
 
   constructor(taskNumber: number, updateNumber: number, digest: Digest, holdings: Holdings) {
     this.holdings = holdings;
@@ -123,8 +125,14 @@ export class TaskTable {
   }
 
   find(frameworkId: FrameworkId, taskId: TaskId): number {
-    const key = this.keys.start().part(frameworkId).text(taskId);
+    const key = this.keyOf(frameworkId, taskId);
     return this.table.find(key.bytes, 0, key.length);
+  }
+
+  private keyOf(frameworkId: FrameworkId, taskId: TaskId): KeyBuffer {
+    if (this.keyPrefix?.frameworkId !== frameworkId)
+      this.keyPrefix = { frameworkId, length: this.keys.start().part(frameworkId).length };
+    return this.keys.start(this.keyPrefix.length).text(taskId);
   }
 
   /** Returns the task's row. */
@@ -134,8 +142,9 @@ export class TaskTable {
     order: number,
     { revision, nowMs }: Turn,
   ): number {
-    const key = this.keys.start().part(head.frameworkId).text(head.taskId);
+    const key = this.keyOf(head.frameworkId, head.taskId);
     const row = this.table.insert(key.bytes, 0, key.length);
+    this.lastHeadRow = -1;
     this.order.set(row, order);
     this.stateColumn.set(row, FIRST_STATE);
     this.reportedColumn.set(row, FIRST_STATE);
@@ -158,6 +167,7 @@ export class TaskTable {
     writeResources(w.text(executorId ?? ''), resources);
     if (group !== null) w.text(group);
     this.accepted.set(row, w.view());
+    this.lastHeadRow = -1;
   }
 
   private encodeHead(head: TaskHead): Uint8Array {
@@ -169,10 +179,16 @@ export class TaskTable {
   }
 
   headOf(row: number): TaskHead {
-    const r = new ByteReader(this.head.view(row));
-    const frameworkId = r.text() as FrameworkId;
+    if (row !== this.lastHeadRow) this.lastHead = this.readHead(row);
+    this.lastHeadRow = row;
+    return this.lastHead!;
+  }
+
+  private readHead(row: number): TaskHead {
+    const r = this.head.reader(row);
+    const frameworkId = r.recurringText() as FrameworkId;
     const taskId = r.text() as TaskId;
-    const agentId = r.text() as AgentId;
+    const agentId = r.recurringText() as AgentId;
     const role = r.text();
     const name = r.text();
     const amounts = readAmounts(r);
@@ -182,12 +198,12 @@ export class TaskTable {
 
   executorOf(row: number): ExecutorId | null {
     if (this.accepted.length(row) === 0) return null;
-    return (new ByteReader(this.accepted.view(row)).text() as ExecutorId) || null;
+    return (this.accepted.reader(row).text() as ExecutorId) || null;
   }
 
   private groupOf(row: number): TaskId | null {
     if (this.accepted.length(row) === 0) return null;
-    const r = new ByteReader(this.accepted.view(row));
+    const r = this.accepted.reader(row);
     if (r.text() === '') return null;
     readResources(r);
     return r.remaining === 0 ? null : (r.text() as TaskId);
@@ -195,16 +211,16 @@ export class TaskTable {
 
   private acceptedResources(row: number): Resources | null {
     if (this.accepted.length(row) === 0) return null;
-    const r = new ByteReader(this.accepted.view(row));
-    r.text();
+    const r = this.accepted.reader(row);
+    r.skip(r.uint());
     return readResources(r);
   }
 
   /** The beginning of the head. */
   nameOf(row: number): TaskName {
-    const r = new ByteReader(this.head.view(row));
-    r.text();
-    return { taskId: r.text() as TaskId, agentId: r.text() as AgentId };
+    const r = this.head.reader(row);
+    r.skip(r.uint());
+    return { taskId: r.text() as TaskId, agentId: r.recurringText() as AgentId };
   }
 
   state(row: number): TaskState {
@@ -228,7 +244,7 @@ export class TaskTable {
 
   setDetail(row: number, reason: number, message: string, exit: TaskExit | null): void {
     this.reason.set(row, reason + 1);
-    this.message.set(row, utf8Encode(message));
+    this.message.setText(row, message);
     if (exit === null) return;
     const [kind, value] = exitNumbers(exit);
     this.exitKind.set(row, kind);
@@ -313,7 +329,8 @@ export class TaskTable {
   }
 
   enqueue(row: number, order: number, update: PendingUpdate): void {
-    this.link(row, this.updates.add(this.table.key(row), order, update));
+    const { frameworkId, taskId } = this.headOf(row);
+    this.link(row, this.updates.add(this.keyOf(frameworkId, taskId), order, update));
   }
 
   /**
@@ -333,6 +350,11 @@ export class TaskTable {
   headUuid(row: number): Uint8Array | null {
     const first = this.firstUpdate.get(row);
     return first === 0 ? null : this.updates.uuidOf(first - 1);
+  }
+
+  oldestUpdate(row: number): PendingUpdate | null {
+    const first = this.firstUpdate.get(row);
+    return first === 0 ? null : this.updates.view(first - 1);
   }
 
   dropHeadUpdate(row: number): void {
@@ -369,7 +391,7 @@ export class TaskTable {
   // Views and loading.
 
   brief(row: number): TaskBrief {
-    const r = new ByteReader(this.head.view(row));
+    const r = this.head.reader(row);
     return {
       frameworkId: r.text() as FrameworkId,
       taskId: r.text() as TaskId,
@@ -388,7 +410,8 @@ export class TaskTable {
     return revision === 0 ? null : { graceMs: this.killOrderGraceMs.get(row), revision };
   }
 
-  view(row: number): TaskView {
+  /** With `bytes` as `view`, the spec and the status are valid only until the next command. */
+  view(row: number, bytes: 'get' | 'view' = 'get'): TaskView {
     const { frameworkId, taskId, agentId, role, name, resources } = this.headOf(row);
     // By name: an object that begins as a copy of another one takes microseconds for each field that is added.
     return {
@@ -400,7 +423,7 @@ export class TaskTable {
       resources,
       executorId: this.executorOf(row),
       group: this.groupOf(row),
-      spec: this.spec.get(row),
+      spec: this.spec[bytes](row),
       killGraceMs: this.killGraceMs.get(row),
       state: this.state(row),
       launchedRevision: this.launchedRevision.get(row),
@@ -411,8 +434,8 @@ export class TaskTable {
       kill: this.killOf(row),
       exit: exitOf(this.exitKind.get(row), this.exitValue.get(row)),
       reason: this.reason.get(row) === 0 ? NO_REASON : this.reason.get(row) - 1,
-      message: utf8Decode(this.message.view(row)),
-      status: this.status.get(row),
+      message: this.message.text(row),
+      status: this.status[bytes](row),
       pendingUpdates: this.updateCount.get(row),
       completed: this.isCompleted(row),
     };
@@ -420,6 +443,7 @@ export class TaskTable {
 
   load(record: RecordPlace): void {
     const row = this.table.load(record);
+    this.lastHeadRow = -1;
     this.clearQueue(row);
     this.loaded.push(row);
   }

@@ -243,10 +243,17 @@ export interface SweepView {
   readonly id: AgentId | FrameworkId;
 }
 
+/** The update of a task that its framework must acknowledge next. */
+export interface OldestUpdate extends Pick<TaskView, 'taskId' | 'agentId' | 'executorId'> {
+  readonly update: PendingUpdate;
+}
+
 export interface TasksView {
   /** Tasks that are not in the completed history. */
   readonly size: number;
   get(frameworkId: FrameworkId, taskId: TaskId): TaskView | null;
+  /** As `get`, without copies: `spec` and `status` are valid only until the next command is applied. */
+  peek(frameworkId: FrameworkId, taskId: TaskId): TaskView | null;
   brief(frameworkId: FrameworkId, taskId: TaskId): TaskBrief | null;
   /** Of the agent's tasks outside the history, in launch order. */
   briefsOfAgent(agentId: AgentId): TaskBrief[];
@@ -275,4 +282,5 @@ export interface TasksView {
   byKey(key: Uint8Array): TaskView | null;
   /** What the framework must still acknowledge for this task, oldest first. */
   updates(frameworkId: FrameworkId, taskId: TaskId): PendingUpdate[];
+  oldestUpdate(frameworkId: FrameworkId, taskId: TaskId): OldestUpdate | null;
 }

@@ -1,9 +1,9 @@
-import { TepuiError, utf8Decode, utf8Encode, type RecordPlace } from '../../base/index.js';
+import { TepuiError, type RecordPlace } from '../../base/index.js';
 import type { BytesColumn } from '../store/bytes-column.js';
 import { ColumnTable } from '../store/column-table.js';
 import type { DerivedColumn, U32Column, UintColumn } from '../store/columns.js';
 import type { Digest } from '../store/digest.js';
-import { KeyBuffer } from '../store/keys.js';
+import type { KeyBuffer } from '../store/keys.js';
 import { exitNumbers, exitOf } from './codec.js';
 import type { PendingUpdate, TaskSource, TaskState } from './types.js';
 
@@ -32,7 +32,6 @@ export class UpdateTable {
   private readonly message: BytesColumn;
   private readonly status: BytesColumn;
   readonly next: DerivedColumn;
-  private readonly keys: KeyBuffer = new KeyBuffer();
   private readonly loaded: number[] = [];
 
   constructor(number: number, digest: Digest) {
@@ -54,8 +53,9 @@ export class UpdateTable {
     this.next = table.derived();
   }
 
-  add(taskKey: Uint8Array, order: number, update: PendingUpdate): number {
-    const key = this.keys.start().raw(taskKey).uint(order);
+  /** Appends the order to `taskKey`. */
+  add(taskKey: KeyBuffer, order: number, update: PendingUpdate): number {
+    const key = taskKey.uint(order);
     const row = this.table.insert(key.bytes, 0, key.length);
     this.order.set(row, order);
     this.uuid.set(row, update.uuid);
@@ -75,7 +75,7 @@ export class UpdateTable {
     this.timeMs.set(row, update.timeMs);
     this.revision.set(row, update.revision);
     this.sequence.set(row, update.sequence);
-    this.message.set(row, utf8Encode(update.message));
+    this.message.setText(row, update.message);
     this.status.set(row, update.status);
   }
 
@@ -94,7 +94,7 @@ export class UpdateTable {
       state: this.state.get(row) as TaskState,
       source: this.source.get(row) as TaskSource,
       reason: this.reason.get(row) - 1,
-      message: utf8Decode(this.message.view(row)),
+      message: this.message.text(row),
       status: this.status.get(row),
       exit: exitOf(this.exitKind.get(row), this.exitValue.get(row)),
       timeMs: this.timeMs.get(row),

@@ -1,6 +1,14 @@
 import type { AgentId, FrameworkId, TaskId } from '../../base/index.js';
 import type { TaskTable } from './table.js';
-import type { PendingUpdate, TaskBrief, TaskFilter, TaskName, TasksView, TaskView } from './types.js';
+import type {
+  OldestUpdate,
+  PendingUpdate,
+  TaskBrief,
+  TaskFilter,
+  TaskName,
+  TasksView,
+  TaskView,
+} from './types.js';
 
 export class TaskTableView implements TasksView {
   private readonly tasks: TaskTable;
@@ -16,6 +24,11 @@ export class TaskTableView implements TasksView {
   get(frameworkId: FrameworkId, taskId: TaskId): TaskView | null {
     const row = this.tasks.find(frameworkId, taskId);
     return row < 0 ? null : this.tasks.view(row);
+  }
+
+  peek(frameworkId: FrameworkId, taskId: TaskId): TaskView | null {
+    const row = this.tasks.find(frameworkId, taskId);
+    return row < 0 ? null : this.tasks.view(row, 'view');
   }
 
   brief(frameworkId: FrameworkId, taskId: TaskId): TaskBrief | null {
@@ -84,6 +97,15 @@ export class TaskTableView implements TasksView {
   updates(frameworkId: FrameworkId, taskId: TaskId): PendingUpdate[] {
     const row = this.tasks.find(frameworkId, taskId);
     return row < 0 ? [] : this.tasks.pending(row);
+  }
+
+  oldestUpdate(frameworkId: FrameworkId, taskId: TaskId): OldestUpdate | null {
+    const { tasks } = this;
+    const row = tasks.find(frameworkId, taskId);
+    const update = row < 0 ? null : tasks.oldestUpdate(row);
+    return (
+      update && { taskId, agentId: tasks.nameOf(row).agentId, executorId: tasks.executorOf(row), update }
+    );
   }
 
   private wanted(rows: readonly number[], wanted: TaskFilter): number[] {

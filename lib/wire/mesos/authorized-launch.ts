@@ -1,5 +1,5 @@
 import type { LaunchGrant } from '../../auth/index.js';
-import { concatBytes, findTrailer, utf8Encode, withTrailer } from '../../base/index.js';
+import { findTrailer, utf8Encode, withTrailer } from '../../base/index.js';
 import type * as mesos from './index.js';
 import { mesosCodecs } from './mesos-codecs.js';
 
@@ -27,7 +27,7 @@ export function withAuthorizedLaunch(spec: Uint8Array, launch: AuthorizedLaunch)
     (privileged ? PRIVILEGED : 0) |
     (grant.root ? ROOT_GRANTED : 0) |
     (grant.privileged ? PRIVILEGES_GRANTED : 0);
-  return withTrailer(spec, concatBytes([Uint8Array.of(bits), utf8Encode(user)]));
+  return withTrailer(spec, utf8Encode(String.fromCharCode(bits) + user));
 }
 
 export function findAuthorizedLaunch(spec: Uint8Array): AuthorizedLaunch | null {
