@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
+import type { AgentId } from '../../lib/base/index.js';
 import type { Member } from '../../lib/orchestrator/jobs/gang/state.js';
 import { quota, setQuota } from '../master/allocation/quota-support.js';
-import { agent, clusterOf, gang, queueOf } from './support/gangs.js';
+import { agent, clusterOf, gang, job, queueOf } from './support/gangs.js';
 
 describe('the placement of a gang', () => {
   it('packs consecutive ranks onto few agents that can hold a task, with a port of its own for rank 0', async () => {
@@ -37,6 +38,26 @@ describe('the placement of a gang', () => {
     assert.equal(await agentsFor(4, { spread: ['rack'] }), 'aabb');
     assert.equal(await agentsFor(4, { affinity: ['rack IS r2'] }), 'bbbc');
     assert.equal(await agentsFor(2, { gpus: 1 }), 'cc');
+  });
+
+  it('keeps nothing on a draining agent, and starts on one that joins', async () => {
+    const cluster = clusterOf(2);
+    cluster.apply(job('blocker', 1));
+    await cluster.until(() => cluster.launches.length === 1);
+    cluster.apply(gang('g', 8));
+    await cluster.until(() => queueOf(cluster)[0]?.kept_agents === 2);
+    assert.ok(
+      cluster.world.commit({
+        kind: 'agent-mode',
+        agentId: 'b' as AgentId,
+        mode: { kind: 'draining', deadlineMs: 5000, maxGraceMs: null, markGone: false },
+      }).ok,
+    );
+    await cluster.until(() => queueOf(cluster)[0]?.kept_agents === 0);
+    assert.match(queueOf(cluster)[0]!.reason, /the agent is draining \(1 agent\)/);
+    cluster.addAgent('c', agent(5));
+    await cluster.until(() => cluster.live('g').length === 8);
+    assert.equal(cluster.agentsOf('g').join(''), 'aaaccccc');
   });
 
   it('is refused at apply if it could never fit, with the numbers', () => {
