@@ -41,6 +41,8 @@ export interface AllocatorHost {
   readonly flush: () => void;
 }
 
+/** Nothing is launched until a new leader has read the inventory, so that takes longer slices than other work. */
+const LOADING_SLICES = 10;
 /** While agents join, ranks may be this much out of date until the next tick. */
 const TOTAL_DRIFT = 0.01;
 /** Under quota, free agents are all looked at again at this rate at most, and once a second at least. */
@@ -65,6 +67,8 @@ export class Allocator implements LeaderLoop {
   private hopeful: Set<FrameworkId> = new Set();
   /** What is left of this round. */
   private round: AgentId[] = [];
+  /** How many at its start are drawn last: their master is lost, so a launch there waits until they have found another. */
+  private stranded = 0;
   /** These agents of it go to all frameworks, */
   private toAll: ReadonlySet<AgentId> = new Set();
   /** and the others only to these. */
@@ -189,9 +193,9 @@ export class Allocator implements LeaderLoop {
 
   private slice(): void {
     const { clock } = this.context;
-    const endMs = clock.monotonicMs() + this.limits.sliceMs;
-    const late = (): boolean => clock.monotonicMs() >= endMs;
     const inventory = this.host.inventory();
+    const endMs = clock.monotonicMs() + this.limits.sliceMs * (inventory.isLoading ? LOADING_SLICES : 1);
+    const late = (): boolean => clock.monotonicMs() >= endMs;
     if (inventory.isLoading) {
       inventory.loadMore(late);
       if (inventory.isLoading) this.schedule();
@@ -221,7 +225,13 @@ export class Allocator implements LeaderLoop {
     this.toHopeful = this.hopeful;
     this.candidates = new Set();
     this.hopeful = new Set();
-    this.round = [...(this.toHopeful.size === 0 ? this.toAll : this.host.inventory().withFree)];
+    const inventory = this.host.inventory();
+    const stranded: AgentId[] = [];
+    const others: AgentId[] = [];
+    for (const agentId of this.toHopeful.size === 0 ? this.toAll : inventory.withFree)
+      (inventory.isStranded(agentId) ? stranded : others).push(agentId);
+    this.round = stranded.concat(others);
+    this.stranded = stranded.length;
   }
 
   private serve(inventory: Inventory, late: () => boolean): void {
@@ -250,7 +260,8 @@ export class Allocator implements LeaderLoop {
   /** A random agent of the round, so that none is always the first to be given away. */
   private draw(): AgentId {
     const { round } = this;
-    const at = below(this.context.random, round.length);
+    if (this.stranded >= round.length) this.stranded = 0;
+    const at = this.stranded + below(this.context.random, round.length - this.stranded);
     const agentId = round[at]!;
     round[at] = round.at(-1)!;
     round.pop();

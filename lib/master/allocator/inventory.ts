@@ -113,6 +113,12 @@ export class Inventory {
     return this.reachable.has(member);
   }
 
+  /** Whether the agent's stream is recorded at a master that cannot be reached. */
+  isStranded(agentId: AgentId): boolean {
+    const status = this.agents.get(agentId)?.view.status;
+    return status?.kind === 'connected' && !this.reachable.has(memberOf(status.connection.member));
+  }
+
   setReachable(member: MemberId, reachable: boolean): void {
     if (reachable) this.reachable.add(member);
     else this.reachable.delete(member);
