@@ -105,8 +105,11 @@ function onListener(server: Server, adapt: (listener: NetServer) => void): void 
   };
 }
 
-/** The kernel lowers it to `net.core.somaxconn`. Beyond Node's 511 it drops connections, and their clients wait for seconds. */
-const CROWD_BACKLOG = 16_384;
+/**
+ * Holds a master's share of the agents of a lost one; beyond Node's 511 the kernel dropped or reset their connections. In a much
+ * longer queue, agents give up before a busy master comes to them.
+ */
+const CROWD_BACKLOG = 2048;
 
 function lengthenBacklog(listener: NetServer): NetServer {
   const listen = listener.listen.bind(listener);

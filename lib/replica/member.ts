@@ -170,6 +170,10 @@ export class Member implements Replica {
     return this.running()?.stale ?? false;
   }
 
+  get overloaded(): boolean {
+    return this.running()?.overloaded ?? false;
+  }
+
   get machine(): Machine {
     return this.phase.kind === 'running' ? this.phase.running.machine : this.emptyMachine;
   }

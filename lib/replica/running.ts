@@ -231,6 +231,10 @@ export class RunningMember {
     return this.condition.stale;
   }
 
+  get overloaded(): boolean {
+    return this.condition.overloaded;
+  }
+
   get stuck(): boolean {
     return this.state.stuck;
   }

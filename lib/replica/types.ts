@@ -180,6 +180,8 @@ export interface Replica {
   giveWay(): void;
   /** It may know of a leader, but has halted or lags too far behind: clients do better elsewhere. */
   readonly stale: boolean;
+  /** It is stale only for lack of processor time, and works through the log. Clients that left would add to everyone's load. */
+  readonly overloaded: boolean;
   /** How full this member's lane is, from 0; at 1 proposals are refused. Whoever can wait does so before. */
   readonly laneLoad: number;
   /**

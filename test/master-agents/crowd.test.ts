@@ -14,6 +14,22 @@ function arrive(world: AgentWorld, count: number, protocol: number): FakeAgent[]
 }
 
 describe('a crowd of agents', () => {
+  it('stays at a master for as long as only load keeps that behind the log', () => {
+    const world = new AgentWorld();
+    const agent = world.join();
+    const replica = world.group.member(1);
+    const codeAfterTenSeconds = (overloaded: boolean): string => {
+      replica.overloaded = overloaded;
+      for (let i = 0; i < 10; i++) {
+        agent.beat();
+        world.advance(1000);
+      }
+      return agent.code;
+    };
+    replica.quorum = false;
+    assert.deepEqual([true, false].map(codeAfterTenSeconds), ['open', 'NO_LEADER']);
+  });
+
   it('is admitted a few at a time, and those that can wait are told to', () => {
     const world = new AgentWorld(1, { registrationsInFlight: 2 });
     const replica = world.group.member(1);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { MASTER_LIMITS } from '../../lib/master/index.js';
 import type { SchedulerLimits } from '../../lib/master/scheduler/types.js';
-import { World, type FakeScheduler } from './world.js';
+import { World, resources, type FakeScheduler } from './world.js';
 
 function worldWith(limits: Partial<SchedulerLimits>): World {
   return new World({ members: 3, limits: { scheduler: { ...MASTER_LIMITS.scheduler, ...limits } } });
@@ -26,6 +26,19 @@ describe('a busy master', () => {
     assert.equal(lastPatience(scheduler, 'HEARTBEAT'), 0);
   });
 
+  it('keeps its frameworks while only load keeps it behind the log', () => {
+    const world = worldWith({});
+    const scheduler = world.subscribe('F', { at: 2 });
+    // A stale master takes no answer of the leader for one.
+    world.group.member(1).quorum = false;
+    world.group.member(2).overloaded = true;
+    world.advance(10_000);
+    assert.equal(scheduler.events('ERROR').length, 0);
+    world.group.member(2).overloaded = false;
+    world.advance(5_000);
+    assert.equal(scheduler.ended, null);
+  });
+
   it('sends reconciled states a few in each turn, to one framework after the other', () => {
     const world = worldWith({ reconciliationsPerTurn: 2 });
     const schedulers = ['F', 'G'].map((name) => world.subscribe(name));
@@ -38,6 +51,19 @@ describe('a busy master', () => {
     }
     world.settle();
     assert.equal(order.join(''), '000011001111');
+  });
+
+  it('offers the agents of a lost master last', () => {
+    const world = worldWith({});
+    for (let i = 0; i < 10; i++)
+      world.addAgent(`${i % 2 === 0 ? 'lost' : 'kept'}-${i}`, resources(1, 1024), 1 + (i % 2));
+    world.group.kill(1);
+    world.group.elect(3);
+    const kinds = world
+      .subscribe('F', { at: 2 })
+      .offers()
+      .map(({ agent_id }) => agent_id.value[0]);
+    assert.equal(kinds.join(''), 'kkkkklllll');
   });
 
   it('keeps a slow framework that holds more offers of the former leader than its queue takes', () => {

@@ -157,6 +157,7 @@ export class FakeReplica implements Replica {
   readonly machine: Machine = new Machine(DEFAULT_LIMITS);
   readonly laneLoad = 0;
   readonly stale = false;
+  overloaded = false;
   alive = true;
   /** Applies without telling its listeners, as when a snapshot brings the changes. */
   deaf = false;

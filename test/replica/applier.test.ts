@@ -2,18 +2,21 @@ import assert from 'node:assert/strict';
 import { nodeId, type MemberId } from '../../lib/base/index.js';
 import type { Entry } from '../../lib/raft/index.js';
 import { Applier } from '../../lib/replica/apply/applier.js';
+import { stretchAfter } from '../../lib/replica/apply/stretch.js';
+import { REPLICA_LIMITS } from '../../lib/replica/limits.js';
 import type { Lane } from '../../lib/replica/proposals/lane.js';
 import { DEFAULT_LIMITS, Machine } from '../../lib/state/index.js';
 
 const NOTHING = (): void => undefined;
 
 /** An applier that may take 100 bytes or 10 ms a turn, and has the empty state. Each entry takes `entryMs`. */
-function applier(haltAt: number | null = null, entryMs: number = 0): Applier {
+function applier(haltAt: number | null = null, entryMs: number = 0, others = { ms: 0 }): Applier {
   const host = {
     node: nodeId('m1' as MemberId, '1'),
     turnBytes: 100,
     turnMs: 10,
-    clock: { monotonicMs: (): number => entryMs * made.appliedIndex },
+    clock: { monotonicMs: (): number => others.ms + entryMs * made.appliedIndex },
+    stretch: (waitedMs: number) => stretchAfter(waitedMs, REPLICA_LIMITS),
     lane: {} as Lane,
     held: () => false,
     event: NOTHING,
@@ -58,6 +61,19 @@ describe('replica: committed entries', () => {
       assert.deepEqual([first, one.appliedIndex, one.busy], [...reached, true]);
     });
   }
+
+  it('get as much time as the rest of the loop took while they waited, up to a tenth of the election timeout', () => {
+    const others = { ms: 0 };
+    const one = applier(null, 10, others);
+    one.take(entries(...Array<number>(20).fill(100)));
+    const applied = [5, 30, 1000, 0].map((ms) => {
+      const before = one.appliedIndex;
+      others.ms += ms;
+      one.turn(false);
+      return one.appliedIndex - before;
+    });
+    assert.deepEqual(applied, [1, 3, 4, 1]);
+  });
 
   it('leave three turns of four to a cut that lags, and none once it has caught up', () => {
     const one = applier();

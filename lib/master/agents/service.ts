@@ -409,7 +409,7 @@ export class AgentService {
     this.timer = afterAbout(this.context.timers, heartbeatMs / parts, () => this.beat());
     const now = this.context.clock.monotonicMs();
     // What was not acknowledged of agents that have gone says nothing about those who come.
-    if (this.attached.size === 0) this.silence.clear();
+    if (this.attached.size === 0 || this.context.replica.overloaded) this.silence.clear();
     const silentMs = this.silence.look(now);
     if (silentMs > this.leaderSilenceMs) {
       const message = `this master has not heard from a leader for ${Math.round(silentMs)} ms`;
@@ -426,7 +426,7 @@ export class AgentService {
   /** An agent that waits for this master is alive, and is told to go on waiting while there is a leader to wait for. */
   private reviewArriving(now: number): void {
     const { replica } = this.context;
-    const moving = replica.leadership().kind !== 'none' && !replica.stale;
+    const moving = replica.leadership().kind !== 'none' && (!replica.stale || replica.overloaded);
     for (const stream of Array.from(this.arriving)) {
       this.dismissMute(stream, now);
       this.keepAlive(stream);

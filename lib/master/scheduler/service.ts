@@ -100,12 +100,13 @@ export class MemberScheduler implements SchedulerService {
     this.notices = new NewsInbox(limits.waitingNews, context.replica);
     this.disconnects = new Disconnects(context, limits.disconnectRetryMs);
     this.offers = new OfferDelivery(context, limits.waitingNews, this.streams);
+    const { replica } = context;
     this.host = {
       machine: () => context.replica.machine,
       nowMs: () => context.clock.monotonicMs(),
       limits,
       reconcileTurns: new ReconcileTurns(limits.reconciliationsPerTurn, context.timers),
-      isServing: () => context.replica.leadership().kind !== 'none' && !context.replica.stale,
+      isServing: () => replica.leadership().kind !== 'none' && (!replica.stale || replica.overloaded),
       longestOfferMs: OFFER_MEMORY * limits.offerTimeoutMs,
       retired: (stream, subscribed) => this.retired(stream, subscribed),
       closed: (stream) => this.streams.delete(stream),
@@ -295,6 +296,7 @@ export class MemberScheduler implements SchedulerService {
 
   private report(sink: LivenessSink): void {
     const now = this.context.clock.monotonicMs();
+    if (this.context.replica.overloaded) this.silence.clear();
     if (this.silence.look(now) > this.limits.leaderSilenceMs) this.sendAway();
     const frameworks = [...this.streams.frameworks()];
     if (frameworks.length === 0) this.silence.clear();

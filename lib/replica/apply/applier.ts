@@ -9,6 +9,8 @@ export interface ApplierHost {
   readonly turnBytes: number;
   /** A turn that has taken so long begins no further entry. */
   readonly turnMs: number;
+  /** Multiplies both, for a turn whose entries were left so long ago. */
+  readonly stretch?: (waitedMs: number) => number;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly timing?: Timing | undefined;
   readonly lane: Lane;
@@ -45,6 +47,9 @@ export class Applier {
   private room: number;
   /** When this turn began its first entry. */
   private beganMs: number | null = null;
+  /** When a turn first left entries for the next; null if it left none. */
+  private leftAtMs: number | null = null;
+  private stretch = 1;
   private readonly observer: ApplyObserver;
   /** Of the entry that is being applied. */
   private applyingTerm = 0;
@@ -145,7 +150,10 @@ export class Applier {
    * the room of one. Turns with nothing to do cost next to nothing, so that slows apply only by what others do in them.
    */
   turn(yielding: boolean): boolean {
-    const { turnBytes } = this.host;
+    const { clock, stretch } = this.host;
+    this.stretch = this.leftAtMs === null ? 1 : (stretch?.(clock.monotonicMs() - this.leftAtMs) ?? 1);
+    this.leftAtMs = null;
+    const turnBytes = this.host.turnBytes * this.stretch;
     const earned = Math.max(this.room, -turnBytes) + turnBytes / YIELDING_TURNS;
     this.room = yielding ? Math.min(turnBytes, earned) : turnBytes;
     this.beganMs = null;
@@ -171,6 +179,7 @@ export class Applier {
       const entry = entries[i]!;
       if (this.room <= 0 || this.breaks(entry) || this.host.held() || this.timeIsUp()) {
         this.waiting = entries.slice(i);
+        this.leftAtMs ??= this.host.clock.monotonicMs();
         return;
       }
       this.room -= entry.data.length;
@@ -182,7 +191,7 @@ export class Applier {
   private timeIsUp(): boolean {
     const nowMs = this.host.clock.monotonicMs();
     this.beganMs ??= nowMs;
-    return nowMs - this.beganMs >= this.host.turnMs;
+    return nowMs - this.beganMs >= this.host.turnMs * this.stretch;
   }
 
   private breaks(entry: Entry): boolean {

@@ -3,6 +3,7 @@ import type { Configuration } from '../../raft/index.js';
 import type { Cut, Machine } from '../../state/index.js';
 import type { CutMeta, StateStore } from '../../storage/index.js';
 import type { ReplicaLimits } from '../limits.js';
+import { stretchAfter } from './stretch.js';
 
 /** A cut whose set of changed keys is frozen, with what the log said of its index. */
 interface Frozen {
@@ -180,14 +181,15 @@ export class Cuts {
     return { cut, configuration: this.host.configurationAt(cut.index), chain };
   }
 
-  private slice(): void {
+  private slice(waitedMs = 0): void {
     if (this.state.kind !== 'encoding') return;
     const { frozen } = this.state;
     const { clock, limits, timers } = this.host;
-    const until = clock.monotonicMs() + limits.cutSliceMs;
+    const until = clock.monotonicMs() + limits.cutSliceMs * stretchAfter(waitedMs, limits);
     while (!frozen.cut.encodeSlice(RECORDS_PER_STEP)) {
-      if (clock.monotonicMs() >= until) {
-        timers.soon(() => this.slice());
+      const nowMs = clock.monotonicMs();
+      if (nowMs >= until) {
+        timers.soon(() => this.slice(clock.monotonicMs() - nowMs));
         return;
       }
     }

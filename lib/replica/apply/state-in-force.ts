@@ -9,6 +9,7 @@ import { Cuts } from './cuts.js';
 import { Halting } from './halting.js';
 import { HeldByAll } from './held-by-all.js';
 import type { Lane } from '../proposals/lane.js';
+import { stretchAfter } from './stretch.js';
 import { Loading } from './loading.js';
 import type { ReplicaOptions } from '../ports.js';
 import type { Roster } from '../peers/roster.js';
@@ -244,6 +245,7 @@ export class StateInForce {
       node: identity.nodeId,
       turnBytes: options.limits.applyBytes,
       turnMs: options.limits.applyMs,
+      stretch: (waitedMs) => stretchAfter(waitedMs, options.limits),
       clock: options.clock,
       timing: options.timings?.apply,
       lane,

@@ -38,6 +38,12 @@ export class Condition {
     return this.host.state.halt !== null || this.host.lag.tooLong;
   }
 
+  /** A hung disk or a one-way network failure leaves no committed entries to apply. */
+  get overloaded(): boolean {
+    const { state, lag } = this.host;
+    return state.halt === null && state.busy && lag.tooLong && !lag.farTooLong;
+  }
+
   trouble(): string {
     const { node, roster, standing, state, configuration, view, lag } = this.host;
     const group = configuration();

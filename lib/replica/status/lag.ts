@@ -7,6 +7,7 @@ export interface LagHost {
 
 /** Within the limit. */
 const LOOKS = 5;
+const LIMITS_UNDER_LOAD = 6;
 
 /**
  * How old this member's state is, by a linearizable read now and then. One whose disk hangs, or whose words do not reach its leader,
@@ -35,6 +36,11 @@ export class Lag {
     const { limitMs, nowMs } = this.host;
     if (this.ledSinceMs === null) return false;
     return nowMs() > Math.max(this.currentAtMs + limitMs, this.ledSinceMs + limitMs / LOOKS);
+  }
+
+  /** Beyond even what load excuses. */
+  get farTooLong(): boolean {
+    return this.host.nowMs() > this.currentAtMs + LIMITS_UNDER_LOAD * this.host.limitMs;
   }
 
   trouble(): string {

@@ -60,6 +60,7 @@ export class LoneReplica implements Replica {
   readonly machine: Machine;
   readonly laneLoad = 0;
   readonly stale = false;
+  readonly overloaded = false;
   private readonly log: Log;
   private readonly host: Host;
   private readonly commitMs: () => number;
