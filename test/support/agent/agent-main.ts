@@ -1,7 +1,7 @@
 import { parseResources } from '../../../lib/resources/index.js';
 import { randomBytes } from 'node:crypto';
 import { lifelineFd, runAgentProcess } from '../../../lib/agent/index.js';
-import type { LinkEvents, MasterConnector } from '../../../lib/agent/link.js';
+import type { LinkEvents, MasterConnector, MasterMessage } from '../../../lib/agent/link.js';
 import { lineLogger } from '../../../lib/agent/holder/line-logger.js';
 import { SYSTEM } from '../../../lib/client/internal/index.js';
 import type { FromAgent, ToAgent } from './agent-process.js';
@@ -31,9 +31,15 @@ const connector: MasterConnector = {
   close: () => {},
 };
 
+/** The channel carries a Buffer as JSON. */
+function withBytes(message: MasterMessage): MasterMessage {
+  if (message.kind !== 'relayed-call') return message;
+  return { ...message, call: { ...message.call, body: Buffer.from(message.call.body) } };
+}
+
 process.on('message', (message: ToAgent) => {
   const events = links.get(message.link);
-  if (message.kind === 'deliver') events?.onMessage(message.message);
+  if (message.kind === 'deliver') events?.onMessage(withBytes(message.message));
   else if (links.delete(message.link)) events?.onClosed(message.reason);
 });
 // The channel to the test may go before this process does.
