@@ -10,9 +10,6 @@ import { dropNodeVariables } from '../support/environment.js';
 import { report } from '../support/report.js';
 import { round } from '../support/statistics.js';
 
-/** V8 gives back the memory of a start only after some seconds without work. */
-const SETTLE_MS = 30_000;
-
 interface Usage {
   readonly name: string;
   readonly cpuPercent: number;
@@ -64,21 +61,22 @@ async function usageOf(name: string, pid: number, seconds: number): Promise<Usag
   };
 }
 
-const { masters, seconds, compare, json } = new Command('npm run bench -- idle')
+const { masters, after, seconds, compare, json } = new Command('npm run bench -- idle')
   .description('Measures CPU time, wake-ups and memory of an idle cluster with two agents. Needs Linux.')
   .option('--masters <n>', 'number of masters', count, 1)
+  .option('--after <seconds>', 'how long to wait first, while V8 compiles and frees memory', count, 30)
   .option('--seconds <n>', 'how long to measure', count, 20)
   .option('--compare <program>', "also measure another release's bin/tepui, at the same time")
   .option('--json', 'one JSON line', false)
   .parse()
-  .opts<{ masters: number; seconds: number; compare?: string; json: boolean }>();
+  .opts<{ masters: number; after: number; seconds: number; compare?: string; json: boolean }>();
 
 dropNodeVariables();
 const programs = compare === undefined ? [TEPUI] : [TEPUI, path.resolve(compare)];
 const clusters: DevCluster[] = [];
 try {
   for (const program of programs) clusters.push(await DevCluster.start({ masters, agents: 2, program }));
-  await pause(SETTLE_MS);
+  await pause(after * 1000);
   const results = await Promise.all(
     clusters.map(async (cluster, i) => ({
       program: programs[i]!,
@@ -93,7 +91,7 @@ try {
         `${one.residentMib} MiB resident, ${one.privateMib} MiB of it private`,
     ),
   ]);
-  report(lines, { masters, seconds, results }, json);
+  report(lines, { masters, after, seconds, results }, json);
 } finally {
   await Promise.all(clusters.map((cluster) => cluster.stop()));
 }
