@@ -25,7 +25,8 @@ import { CONTAINER_SETTINGS } from './images/settings.js';
 import type { AccessOptions } from './isolation/access.js';
 import { isolatorChain } from './isolation/chain.js';
 import { Containers } from './isolation/containers.js';
-import { ContainerRecords } from './isolation/records.js';
+import { givenHostAddress } from './host-address.js';
+import { ContainerRecords, infoOf } from './isolation/records.js';
 import { acquireLock, lockOwner, type FolderLock } from './lock.js';
 import { Locator } from './logs/locator.js';
 import { rotationIsolator } from './logs/rotation.js';
@@ -460,6 +461,7 @@ function makeTable(
     },
     probeTarget: (task) => ({
       address: networksOf(task)[0]?.ip_addresses?.[0]?.ip_address ?? null,
+      hostAddress: () => givenHostAddress(infoOf(task)),
       inside: (command) =>
         containers.inside(must(containers.get(taskProcess(task)), 'the task runs'), command),
     }),

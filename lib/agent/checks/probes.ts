@@ -13,6 +13,8 @@ const REDIRECTS = 10;
 export interface ProbeTarget {
   /** The task's address if it has a network of its own; otherwise null. */
   readonly address: string | null;
+  /** The address of the agent's host that the task was given. */
+  hostAddress(): string | undefined;
   /** What to spawn so that `command` runs inside the task's container. */
   inside(command: Command): Command;
 }

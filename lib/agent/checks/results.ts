@@ -20,10 +20,10 @@ export async function checkStatus(
     const code = await probeCommand(target, command.command, signal);
     if (code !== null) return { type, command: { exit_code: code } };
   } else if (type === 'HTTP' && http !== undefined) {
-    const code = await probeHttp(urlOf(target, { ...http, scheme }), signal);
+    const code = await httpStatus(target, { ...http, scheme }, signal);
     if (code !== null) return { type, http: { status_code: code } };
   } else if (type === 'TCP' && tcp !== undefined) {
-    const succeeded = await probeTcp(hostOf(target), tcp.port, signal);
+    const succeeded = await acceptsTcp(target, tcp, signal);
     if (!signal.aborted) return { type, tcp: { succeeded } };
   }
   return emptyStatus(check);
@@ -45,28 +45,52 @@ async function probeHealth(
   signal: AbortSignal,
 ): Promise<string | null> {
   if (type === 'HTTP' && http !== undefined) {
-    const code = await probeHttp(urlOf(target, http), signal);
+    const code = await httpStatus(target, http, signal);
     if (code === null) return `port ${http.port} gave no HTTP response`;
     return code >= 200 && code < 400 ? null : `the response has status ${code}`;
   }
   if (type === 'TCP' && tcp !== undefined)
-    return (await probeTcp(hostOf(target, tcp.protocol), tcp.port, signal))
-      ? null
-      : `port ${tcp.port} refused the connection`;
+    return (await acceptsTcp(target, tcp, signal)) ? null : `port ${tcp.port} refused the connection`;
   const code = await probeCommand(target, command ?? {}, signal);
   if (code === null) return 'its command was killed or could not start';
   return code === 0 ? null : `its command exited with status ${code}`;
 }
 
-function hostOf({ address }: ProbeTarget, protocol: string = 'IPv4'): string {
-  return address ?? (protocol === 'IPv6' ? '::1' : '127.0.0.1');
+type HttpCheck = NonNullable<mesos.HealthCheck['http']>;
+
+/** In the host's network, a task may listen on loopback, or only on the address that it was given. */
+function* hostsOf(target: ProbeTarget, protocol: string = 'IPv4'): Generator<string> {
+  const first = target.address ?? (protocol === 'IPv6' ? '::1' : '127.0.0.1');
+  yield first;
+  const given = target.address === null ? target.hostAddress() : undefined;
+  if (given !== undefined && given !== first) yield given;
 }
 
-function urlOf(
+async function acceptsTcp(
   target: ProbeTarget,
-  { scheme, port, path = '', protocol }: NonNullable<mesos.HealthCheck['http']>,
-): URL {
-  const host = hostOf(target, protocol);
+  { port, protocol }: NonNullable<mesos.HealthCheck['tcp']>,
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (const host of hostsOf(target, protocol)) {
+    if (await probeTcp(host, port, signal)) return true;
+    if (signal.aborted) break;
+  }
+  return false;
+}
+
+async function httpStatus(
+  target: ProbeTarget,
+  check: HttpCheck,
+  signal: AbortSignal,
+): Promise<number | null> {
+  for (const host of hostsOf(target, check.protocol)) {
+    const code = await probeHttp(urlOf(host, check), signal);
+    if (code !== null || signal.aborted) return code;
+  }
+  return null;
+}
+
+function urlOf(host: string, { scheme, port, path = '' }: HttpCheck): URL {
   const origin = `${scheme === 'https' ? 'https' : 'http'}://${isIPv6(host) ? `[${host}]` : host}:${port}`;
   // The slash ends the authority, whatever the path begins with.
   return new URL(`${origin}/${path.replace(/^\//, '')}`);

@@ -1,7 +1,7 @@
-import { networkInterfaces } from 'node:os';
 import { TepuiError } from '../../base/index.js';
 import { networkOf, type mesos } from '../../wire/index.js';
 import type { TaskRecord } from '../checkpoint/model.js';
+import { givenHostAddress, localAddresses } from '../host-address.js';
 import type { Containers } from '../isolation/containers.js';
 import { infoOf } from '../isolation/records.js';
 import { executorProcess, taskProcess } from '../processes/names.js';
@@ -95,11 +95,14 @@ function choose(declared: readonly DeclaredPort[], wanted: string, taskId: strin
   );
 }
 
-/** A task may listen only on the address that it was given. Its spec can set that variable, so it must be one of this host. */
 function hostAddresses(info: mesos.TaskInfo | undefined): string[] {
-  const given = info?.command?.environment?.variables?.find(({ name }) => name === 'TEPUI_HOST_IP')?.value;
-  const local = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
-  return [...new Set(['127.0.0.1', ...local.filter((address) => address === given || address === '::1')])];
+  const given = givenHostAddress(info);
+  return [
+    ...new Set([
+      '127.0.0.1',
+      ...localAddresses().filter((address) => address === given || address === '::1'),
+    ]),
+  ];
 }
 
 function notRunning(): TepuiError {
