@@ -22,7 +22,9 @@ export interface ArchiveOptions {
 }
 
 export function softwareId(software: Software): string {
-  const additions = [software.javaDriver, software.files].flatMap((one) => JSON.stringify(one) ?? []);
+  const additions = [software.javaDriver, software.files, software.python].flatMap(
+    (one) => JSON.stringify(one) ?? [],
+  );
   return createHash('sha256')
     .update(JSON.stringify([coordinatesOf(software), software.exclude].concat(additions)))
     .digest('hex')

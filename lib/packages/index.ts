@@ -5,6 +5,7 @@ export {
   apiSecrets,
   endpointsIn,
   fullName,
+  generatedSecret,
   installationId,
   installationsIn,
   isSameInstallation,

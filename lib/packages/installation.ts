@@ -44,6 +44,8 @@ export interface Installation {
     | undefined;
   /** It serves a registry that the agents trust. */
   readonly registry?: Needs['registry'];
+  /** The names of the secrets that were generated for it, also by earlier versions of the package. */
+  readonly generatedSecrets?: readonly string[] | undefined;
   /** Hooks, commands and endpoints, not yet rendered, so that they work without the package's directory. */
   readonly operations: Section;
 }
@@ -87,6 +89,10 @@ export function apiSecrets(name: string): Readonly<Record<'token' | 'ca', string
 export function registrySecrets(name: string): Readonly<Record<'cert' | 'key' | 'users', string>> {
   const prefix = `packages/${name}/registry`;
   return { cert: `${prefix}-cert`, key: `${prefix}-key`, users: `${prefix}-users` };
+}
+
+export function generatedSecret(name: string, key: string): string {
+  return `packages/${name}/${key}`;
 }
 
 export function annotationOf(installation: Installation): string {

@@ -56,7 +56,10 @@ export async function download(
     const flags = ['-DincludeScope=runtime', `-DoutputDirectory=${target}`];
     await run('mvn', ['--batch-mode', '--quiet', '--file', pom, COPY_DEPENDENCIES, ...flags]);
   } else if (software.pip !== undefined) {
-    await run('pip', ['install', '--quiet', '--no-deps', '--no-compile', '--target', target, ...coordinates]);
+    const { python } = software;
+    const wheels = python === undefined ? [] : ['--python-version', python, '--only-binary', ':all:'];
+    const flags = ['--quiet', '--no-deps', '--no-compile', ...wheels];
+    await run('pip', ['install', ...flags, '--target', target, ...coordinates]);
   } else {
     const flags = ['--quiet', '--yes', '--no-deps', '--always-copy', '--channel', 'conda-forge'];
     await run('micromamba', ['create', ...flags, '--prefix', target, ...coordinates]);

@@ -45,6 +45,10 @@ const software = z
     maven: pinned(/^\w[\w.-]*:[\w.-]+:\d[\w.-]*(:[\w-]+)?$/, 'org.apache.kafka:kafka_2.13:3.9.1'),
     exclude: z.array(z.string().regex(/^[\w.*-]+:[\w.*-]+$/, 'must be GROUP:ARTIFACT')).default([]),
     pip: pinned(/^\w[\w.-]*==\d[\w.+]*$/, 'pyspark==3.5.10'),
+    python: z
+      .string()
+      .regex(/^3\.\d+$/, "must be a version in quotes, such as '3.11'")
+      .optional(),
     javaDriver: inside.optional(),
     files: z.record(inside, z.string()).optional(),
     conda: pinned(/^\w[\w.-]*=\d[\w.]*$/, 'opensearch=2.19.1'),
@@ -52,7 +56,8 @@ const software = z
   .refine(
     ({ maven, pip, conda }) => [maven, pip, conda].filter(Boolean).length === 1,
     'needs exactly one of maven, pip and conda',
-  );
+  )
+  .refine(({ pip, python }) => python === undefined || pip !== undefined, 'python goes with pip');
 
 /** What must be in place before a service starts. */
 export const needsSchema = z.strictObject({
@@ -63,6 +68,7 @@ export const needsSchema = z.strictObject({
   zookeeper: z.boolean().default(false),
   programs: z.array(z.strictObject({ name: z.string().regex(/^[\w./-]+$/), else: z.string() })).default([]),
   api: z.strictObject({ actions: z.array(z.string()).default([]) }).optional(),
+  generatedSecrets: z.record(name, z.enum(['token', 'certificate'])).default({}),
   registry: z.strictObject({ service: z.string(), port: z.string(), host: z.string().optional() }).optional(),
 });
 

@@ -4,6 +4,7 @@ export {
   fingerprintOf,
   newAuthority,
   renewalIntervalMs,
+  selfSignedPeer,
   selfSignedServer,
 } from './certificates/authority.js';
 export { issueToFiles, publicKeyIn, writeCertificate } from './certificates/certificate-files.js';

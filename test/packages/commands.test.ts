@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { create } from 'tar';
@@ -50,6 +51,21 @@ commands:
   show: {description: Shows, steps: [{exec: app, command: 'cat seen; ls -l seen | cut -c 1-10'}]}
 `;
 
+const GENERATING = `
+parameters:
+  word: {default: hello, description: A change of it restarts the service.}
+generatedSecrets: {password: token, tls: certificate}
+services:
+  - name: app
+    command: exec sleep 1000
+    env: {WORD: '\${{ params.word }}'}
+    secrets: {PASSWORD: 'packages/\${{ name }}/password'}
+    secretFiles: {tls.pem: 'packages/\${{ name }}/tls'}
+    ready: {command: 'true'}
+commands:
+  show: {description: Shows, steps: [{exec: app, command: 'echo "$PASSWORD"; cat tls.pem'}]}
+`;
+
 describe('the package commands', () => {
   let folder: ReturnType<typeof tempFolder>;
   let cluster: DevCluster;
@@ -85,6 +101,20 @@ describe('the package commands', () => {
     assert.equal(code, 2, stderr);
     assert.match(stderr, /the agent a1 on .* has no JDK in \/nowhere\. Install JDK 17 or later/);
     await eventually(async () => (await operator.services.list()).items.length === 0, 60_000);
+  });
+
+  it('generate the secrets that a package asks for, keep them through an upgrade, and delete them with it', async () => {
+    const directory = writePackage(folder.path, GENERATING);
+    const installing = await run('install', directory, '--name', 'made');
+    assert.equal(installing.code, 0, installing.stderr);
+    assert.doesNotMatch(installing.stderr, /warning/i);
+    const shown = await output(run('catalog', 'run', 'made', 'show'));
+    assert.match(shown, /^[\da-f]{64}\n/);
+    assert.ok(new X509Certificate(shown).checkPrivateKey(createPrivateKey(shown)));
+    await output(run('upgrade', 'made', '--set', 'word=again'));
+    assert.equal(await output(run('catalog', 'run', 'made', 'show')), shown);
+    await output(run('uninstall', 'made'));
+    assert.doesNotMatch(await output(run('secrets', 'list')), /packages\/made/);
   });
 
   it("run a service's job before it starts, with the address of a service above it", async () => {

@@ -334,7 +334,7 @@ describe("apply's warnings and guards on a cluster", () => {
     const secrets = { A: 'packages/demo/zookeeper-token', B: 'absent' };
     const specs = [parseSpec({ name: 'demo/zk', command: 'run', secrets })];
     const { warnings } = await cluster.admin.services.apply(specs, { dryRun: true });
-    const shown = installationWarnings('demo', specs, warnings);
+    const shown = installationWarnings({ name: 'demo' }, specs, warnings);
     assert.deepEqual(
       [warnings.length, shown.map(({ message }) => message.split(': ')[1])],
       [2, ['secrets.B']],

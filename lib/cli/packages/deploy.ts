@@ -14,6 +14,7 @@ import { warningLines } from '../services/warnings.js';
 import { apiAccessOf, grantApiAccess } from './api-access.js';
 import { checkAgents } from './check-agents.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
+import { generateSecrets, generatedSecretNames } from './generated-secrets.js';
 import { checkMayTrust, prepareRegistry, trustRegistry } from './registry.js';
 import { runSteps } from './steps.js';
 import { printInstallation } from './views.js';
@@ -129,6 +130,7 @@ async function prepare({ context, operator, found, name, before }: Deployment) {
     zookeeper,
     api: needs.api && (await apiAccessOf(context, operator, status, needs.api)),
     registry: needs.registry,
+    generatedSecrets: generatedSecretNames(name, needs, before),
     operations: packages.operationsSection(found),
     ...(await softwareOf(context, needs, before)),
   };
@@ -161,7 +163,7 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
   const { abandonVolumes } = context.flags;
   const options = { manager: packages.managerOf(name), prune: true, dryRun: true, abandonVolumes };
   const { changes, warnings: doubts } = await operator.services.apply(preview, options);
-  const warnings = installationWarnings(name, preview, doubts);
+  const warnings = installationWarnings(installation, preview, doubts);
   context.io.err(warningLines(warnings));
   if (context.flags.dryRun === true) {
     const items = changes.map(({ kind, name, action }) => ({ kind, name, removed: action === 'delete' }));
@@ -206,6 +208,7 @@ async function applyInOrder(
 ): Promise<number> {
   if (installation.api !== undefined)
     await grantApiAccess(context, operator, name, installation.api, needs.api!.actions);
+  await generateSecrets(context, operator, name, needs);
   if (installation.registry !== undefined) await prepareRegistry(operator, name);
   if (installation.zookeeper !== undefined)
     await grantZooKeeper(context, operator, name, installation.zookeeper);

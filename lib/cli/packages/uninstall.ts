@@ -7,6 +7,7 @@ import { follow } from '../services/follow.js';
 import { confirmDeletion, type ConfirmFlags } from '../volumes/confirm.js';
 import { revokeApiAccess } from './api-access.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
+import { deleteSecrets } from './credentials.js';
 import { checkMayTrust, distrustRegistry } from './registry.js';
 import { runSteps } from './steps.js';
 import { deleteZnodes, revokeZooKeeper } from './zookeeper.js';
@@ -49,6 +50,7 @@ export function uninstall(context: Context<UninstallFlags>, name: string): Promi
     if (code !== EXIT.done) return code;
     if (installation.registry !== undefined) await distrustRegistry(context, operator, name);
     if (installation.api?.token || installation.api?.tls) await revokeApiAccess(operator, name);
+    if (installation.generatedSecrets) await deleteSecrets(operator, installation.generatedSecrets);
     const { frameworks } = operations;
     for (const one of frameworks.length > 0 ? (await operator.frameworks()).items : [])
       if (frameworks.includes(one.name) && one.state !== 'removed') await operator.teardownFramework(one.id);

@@ -1,15 +1,17 @@
 import type { SpecWarning } from '../../client/index.js';
-import { apiSecrets, registrySecrets, zooKeeperSecrets } from '../../packages/index.js';
+import { apiSecrets, registrySecrets, zooKeeperSecrets, type Installation } from '../../packages/index.js';
 import { secretReferences, type Spec } from '../../spec/index.js';
 import { Warnings, type Warning } from '../services/warnings.js';
 
 /** The warnings of a dry run, except those about the secrets that the installation is about to store. */
 export function installationWarnings(
-  name: string,
+  { name, generatedSecrets = [] }: Pick<Installation, 'name' | 'generatedSecrets'>,
   specs: readonly Spec[],
   warnings: readonly SpecWarning[],
 ): Warning[] {
-  const own = [zooKeeperSecrets, apiSecrets, registrySecrets].flatMap((of) => Object.values(of(name)));
+  const own = [zooKeeperSecrets, apiSecrets, registrySecrets]
+    .flatMap((of) => Object.values(of(name)))
+    .concat(generatedSecrets);
   const expected = new Set(
     specs.flatMap((spec) =>
       secretReferences(spec)

@@ -48,9 +48,20 @@ export function parsePublicKey(der: Uint8Array): KeyObject {
 /** A certificate that signs itself, and its key, as PEM. Masters' clients do not trust it, unlike one of the cluster's CA. */
 export async function selfSignedServer(host: string, nowMs: number): Promise<{ cert: string; key: string }> {
   const { signServer } = await import('./x509.js');
-  const { publicKey, privateKey: key } = newKeyPair();
-  const validity = { fromMs: nowMs - DAY_MS, untilMs: nowMs + AUTHORITY_MS };
-  return { cert: await signServer(host, { publicKey, signingKey: key, issuer: null, ...validity }), key };
+  const signing = selfSigning(nowMs);
+  return { cert: await signServer(host, signing), key: signing.signingKey };
+}
+
+/** Like `selfSignedServer`, for both sides of a connection and for any host. */
+export async function selfSignedPeer(nowMs: number): Promise<{ cert: string; key: string }> {
+  const { signPeer } = await import('./x509.js');
+  const signing = selfSigning(nowMs);
+  return { cert: await signPeer(signing), key: signing.signingKey };
+}
+
+function selfSigning(nowMs: number) {
+  const { publicKey, privateKey: signingKey } = newKeyPair();
+  return { publicKey, signingKey, issuer: null, fromMs: nowMs - DAY_MS, untilMs: nowMs + AUTHORITY_MS };
 }
 
 /** A new CA. The present one, if there is one, signs it too. */

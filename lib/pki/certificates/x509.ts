@@ -57,6 +57,16 @@ export function signServer(host: string, signing: Signing): Promise<string> {
   ]);
 }
 
+/** For programs that all share one key, and are each other's clients and servers. It names no host. */
+export function signPeer(signing: Signing): Promise<string> {
+  const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
+  return sign([{ O: ['Tepui'] }, { OU: ['peer'] }], signing, [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+    new x509.ExtendedKeyUsageExtension([serverAuth, clientAuth]),
+  ]);
+}
+
 async function sign(subject: x509.JsonName, signing: Signing, extensions: x509.Extension[]): Promise<string> {
   const publicKey = new x509.PublicKey(signing.publicKey.export({ type: 'spki', format: 'der' }));
   const issuer = signing.issuer === null ? null : new x509.X509Certificate(signing.issuer);

@@ -78,7 +78,8 @@ function plan({ request, clusterId, services: statuses }: PlanInput): Partial<ap
   const params = valuesOf(found, settings);
   const needs = needsOf(found, params);
   if (needs.zookeeper) return { needs_cli: 'it needs a znode and credentials for the ZooKeeper port' };
-  if (needs.api ?? needs.registry) return { needs_cli: 'it needs credentials of its own' };
+  if ((needs.api ?? needs.registry) || Object.keys(needs.generatedSecrets).length > 0)
+    return { needs_cli: 'it needs credentials of its own' };
   const software = Object.keys(needs.software);
   const archives = archivesOf(needs, request.archives);
   if (software.some((key) => !(key in archives))) return { software };
