@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { quantityOf } from '../../resources/index.js';
 import { imageIsolators, type RegistryLogins } from '../images/index.js';
+import { glooIsolator } from '../gangs/gloo.js';
 import type { AgentFolder } from '../names.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { AgentOptions } from '../options.js';
@@ -71,6 +72,7 @@ export function isolatorChain(
     new DiskIsolator(settings, clock, logger, images.layersOf, volumeLimits),
     devices,
     processLimitsIsolator,
+    glooIsolator,
     ...images.network,
     ...gangs,
     images.runtime,

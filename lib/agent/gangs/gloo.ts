@@ -1,0 +1,20 @@
+import { networkInterfaces } from 'node:os';
+import { networkOf } from '../../wire/index.js';
+import { givenHostAddress } from '../host-address.js';
+import type { Isolator } from '../isolation/types.js';
+
+/**
+ * Gloo, PyTorch's backend for CPUs, advertises the address that its host's name resolves to. On Debian that is 127.0.1.1,
+ * which no other host reaches. So a rank in the host's network is given the interface of its agent's address.
+ */
+export const glooIsolator: Isolator = {
+  prepare({ held, task }, order) {
+    if (held !== true) return order;
+    if (task?.container !== undefined && networkOf(task.container, 'container').kind !== 'host') return order;
+    const given = givenHostAddress(task);
+    const found = Object.entries(networkInterfaces()).find(([, all]) =>
+      all?.some(({ address }) => address === given),
+    );
+    return found === undefined ? order : { ...order, env: { GLOO_SOCKET_IFNAME: found[0], ...order.env } };
+  },
+};
