@@ -15,6 +15,7 @@ const TIERS = [
   'clients',
   'upgrade',
   'frameworks',
+  'gangs',
   'ui',
   'deploy',
   'compose',

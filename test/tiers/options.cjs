@@ -12,6 +12,7 @@ const SEPARATE = [
   under('foreign/clients'),
   under('foreign/marathon'),
   under('frameworks'),
+  under('gangs'),
   under('outages'),
   under('root'),
   under('stack'),

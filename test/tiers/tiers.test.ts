@@ -37,6 +37,7 @@ describe('the test tiers', () => {
       'root',
       'clients',
       'frameworks',
+      'gangs',
       'catalog',
       'compose',
       'marathon',

@@ -16,6 +16,8 @@ export interface SiteOptions {
   readonly agent?: readonly string[];
   /** With 3, two more hosts have a master each. */
   readonly masters?: 1 | 3;
+  /** With 2, the third host has no agent. */
+  readonly agents?: 2 | 3;
   readonly diskMb?: number;
 }
 
@@ -34,7 +36,7 @@ export class NetworkSite {
   access!: { addresses: string[]; token: string; tls: { ca: string } };
   private contextFlags: string[] = [];
 
-  async setUp({ master, agent, masters = 1, diskMb = 200 }: SiteOptions = {}): Promise<void> {
+  async setUp({ master, agent, masters = 1, agents = 3, diskMb = 200 }: SiteOptions = {}): Promise<void> {
     createBridge();
     const others = [10, 11].slice(0, masters - 1).map((n) => new Host(`control${n}`, n, this.dir));
     this.masterHosts = [this.control, ...others];
@@ -57,11 +59,11 @@ export class NetworkSite {
       'each master votes',
       async () => (await this.operator.status(5000)).members.filter(({ voter }) => voter).length === masters,
     );
-    for (const host of this.hosts) {
+    for (const host of this.hosts.slice(0, agents)) {
       const flags = ['--dir', host.dir, '--resources', `cpus:4;mem:4096;disk:${diskMb}`, ...flagsOf(agent)];
       host.start('agent', [...join.agent.command.split(' ').slice(1), ...flags]);
     }
-    await until('each host has an agent', async () => (await this.operator.agents()).items.length === 3);
+    await until('each host has an agent', async () => (await this.operator.agents()).items.length === agents);
   }
 
   /** With an empty /run, as after a reboot. */

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { SOFTWARE_DIR } from '../catalog/cluster.js';
+import { condaPackage, runTool } from '../frameworks/install.js';
+import { debianPackages } from '../support/debian-packages.js';
+import { TEPUI } from '../support/dev-cluster.js';
+
+const MOCHA = fileURLToPath(new URL('../../../node_modules/.bin/mocha', import.meta.url));
+const OPTIONS = ['--no-config', '--exit', '--forbid-only', '--bail', '--timeout', '900000'];
+
+/** The suite's network has no route out, so everything is installed before. */
+async function runSuite(name: string, env: Readonly<Record<string, string>> = {}): Promise<void> {
+  debianPackages('iproute2');
+  const file = fileURLToPath(new URL(`./support/${name}-suite.js`, import.meta.url));
+  const suite = spawn('unshare', ['--mount', '--net', process.execPath, MOCHA, ...OPTIONS, file], {
+    env: { PATH: `${process.env['PATH']}:/usr/sbin:/sbin`, ...env },
+    stdio: ['ignore', 'inherit', 'inherit'],
+  });
+  assert.deepEqual(await once(suite, 'exit'), [0, null]);
+}
+
+function runPackageSuite(name: string): Promise<void> {
+  debianPackages('python3', 'python3-pip');
+  runTool(process.execPath, [TEPUI, 'catalog', 'fetch', name, '--software-dir', SOFTWARE_DIR]);
+  return runSuite(name);
+}
+
+describe('on two agents with three masters', () => {
+  it('Open MPI passes the tests of support/mpi-suite.ts', () => {
+    debianPackages('openmpi-bin', 'python3-mpi4py');
+    return runSuite('mpi');
+  });
+
+  it('PyTorch passes the tests of support/pytorch-suite.ts', () =>
+    runSuite('pytorch', { PYTHON: path.join(condaPackage('pytorch-cpu=2.14.1'), 'python3') }));
+
+  it('Ray passes the tests of support/ray-suite.ts', () => runPackageSuite('ray'));
+
+  it('Dask passes the tests of support/dask-suite.ts', () => runPackageSuite('dask'));
+});

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { text } from 'node:stream/consumers';
+import { EXAMPLES, GangSite } from './site.js';
+
+describe('an MPI all-reduce over 4 ranks', () => {
+  const site = GangSite.forSuite();
+
+  it('gives the right sum, with each process in its own task and on both agents', async () => {
+    const { jobs } = site.operator;
+    // An agent has 4 CPUs.
+    await site.tepui(`apply -f ${EXAMPLES}/allreduce.yaml --var cpus=2`);
+    const { state, gang } = await jobs.wait('allreduce', await jobs.run('allreduce'));
+    const { ranks } = gang!;
+    assert.equal(state, 'succeeded', await site.tepui('jobs logs allreduce'));
+    assert.deepEqual(
+      (await text(jobs.taskFiles(ranks[0]!).logs())).trim().split('\n'),
+      ranks.map(({ host, taskId }, rank) => `process ${rank} of 4: sum 10, on ${host} in task ${taskId}`),
+    );
+    assert.deepEqual(ranks.map(({ host }) => host).toSorted(), ['host1', 'host1', 'host2', 'host2']);
+  });
+
+  it('also runs from the command line', async () => {
+    const command = 'mpirun /usr/bin/python3 allreduce.py';
+    const output = await site.tepui(
+      `run --gang --mpi --instances 4 --mem 256M --upload ${EXAMPLES} -- ${command}`,
+    );
+    assert.equal(output.match(/process \d of 4: sum 10,/g)?.length, 4, output);
+  });
+});
