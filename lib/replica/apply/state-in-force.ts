@@ -245,7 +245,7 @@ export class StateInForce {
       node: identity.nodeId,
       turnBytes: options.limits.applyBytes,
       turnMs: options.limits.applyMs,
-      stretch: (waitedMs) => stretchAfter(waitedMs, options.limits),
+      stretch: (waitedMs: number) => stretchAfter(waitedMs, options.limits),
       clock: options.clock,
       timing: options.timings?.apply,
       lane,
