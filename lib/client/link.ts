@@ -111,18 +111,21 @@ export class Link<M extends keyof StreamTypes> {
     this.handlers.opened(stream, door);
   }
 
-  private watch(open: OpenState<M>): void {
+  /** `doubted`: `heardAt` as it was at a look that found the stream silent for too long. */
+  private watch(open: OpenState<M>, doubted: number | null = null): void {
     const silence = this.handlers.silenceMs();
     if (!Number.isFinite(silence)) return;
     const quietMs = this.world.clock.monotonicMs() - open.heardAt;
-    if (quietMs > silence) {
+    // A second look follows the first: this process may have stalled, with messages waiting to be read.
+    if (open.heardAt === doubted) {
       const message = `${open.door.address} has been silent for ${formatDuration(quietMs)}`;
       const reason = `silent for ${formatDuration(quietMs)}`;
       this.fail(open.door, new TepuiError('UNREACHABLE', message, { fields: { reason } }), false);
       return;
     }
+    const doubt = quietMs > silence ? open.heardAt : null;
     open.watch = this.world.timers.after(Math.max(10, silence - quietMs + 1), () => {
-      if (this.state === open) this.watch(open);
+      if (this.state === open) this.watch(open, doubt);
     });
   }
 

@@ -67,6 +67,8 @@ export class Subscription {
   private readonly link: Link<'scheduler'>;
   private stage: Stage = { kind: 'disconnected' };
   private heartbeatMs = DEFAULT_HEARTBEAT_MS;
+  /** The last that a master asked for. */
+  private patienceMs = 0;
   private strayUntil = -Infinity;
   private stream: { readonly door: Door; readonly stream: SchedulerStream } | null = null;
 
@@ -92,7 +94,7 @@ export class Subscription {
       drained: () => this.session.drained(),
       lost: (error) => this.disconnected(error),
       denied: (error) => this.end(error),
-      silenceMs: () => this.heartbeatMs * MISSED_HEARTBEATS,
+      silenceMs: () => Math.max(this.heartbeatMs * MISSED_HEARTBEATS, this.heartbeatMs + 2 * this.patienceMs),
     });
   }
 
@@ -121,9 +123,7 @@ export class Subscription {
 
   private receive(reply: SchedulerReply): void {
     if (reply.kind === 'event') {
-      const patienceMs = Math.min(reply.patienceMs ?? 0, LONGEST_PATIENCE_MS);
-      this.session.heardEvent(patienceMs);
-      if (patienceMs > 0) this.options.endpoints.expectSilence(patienceMs);
+      this.notePatience(Math.min(reply.patienceMs ?? 0, LONGEST_PATIENCE_MS));
       this.receiveEvent(reply.event, reply.index);
       return;
     }
@@ -137,6 +137,13 @@ export class Subscription {
     }
     this.session.refused(reply.sequence, reply.refusal);
     if (reply.refusal.code === 'FRAMEWORK_DISCONNECTED') this.link.restart(errorOf(reply.refusal), true);
+  }
+
+  private notePatience(patienceMs: number): void {
+    this.session.heardEvent(patienceMs);
+    if (patienceMs === 0) return;
+    this.patienceMs = patienceMs;
+    this.options.endpoints.expectSilence(patienceMs);
   }
 
   private receiveEvent(event: Event, index: number): void {

@@ -102,6 +102,16 @@ describe('the framework driver', () => {
     });
   });
 
+  it('reads what has arrived before it takes its master for silent', async () => {
+    await make().start();
+    await world.advance(15_005);
+    group.tell({ type: 'HEARTBEAT' });
+    await world.advance(1000);
+    assert.equal(heard.includes('disconnected'), false);
+    await world.advance(15_000);
+    assert.equal(heard.includes('disconnected'), true);
+  });
+
   it('has saved its id before the group hears of it', async () => {
     const saveId = (id: string): void => void heard.push(`saved ${id}, executed ${group.executed.length}`);
     const id = await make({ saveId }).start();

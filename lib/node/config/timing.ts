@@ -33,7 +33,7 @@ export function leaderSilenceMs({ electionMs, agentTimeoutMs }: Timing, leastMs:
   return Math.max(leastMs, Math.min(4 * electionMs, LONGEST_LEADER_SILENCE_MS, agentTimeoutMs / 3));
 }
 
-/** A client that hears no heartbeat leaves after 6 s in any case. */
+/** Clients wait twice that and a heartbeat interval at most, and must be elsewhere within the same 15 s. */
 const LONGEST_PATIENCE_MS = 5000;
 
 /** How long frameworks wait for a silent master: about as long as the other masters would wait for a silent leader. */
