@@ -139,9 +139,18 @@ describe('session with the masters', () => {
   });
 
   it('leaves a master that does not answer the registration', () => {
-    time.advance(SESSION_TIMING.registerTimeoutMs + 50);
+    say(registered);
+    wire.last.events.onClosed('killed');
+    time.advance(SESSION_TIMING.registerTimeoutMs + 100);
+    assert.equal(addresses(), 'm1 m2 m3');
+    assert.equal(wire.streams[1]!.open, false);
+  });
+
+  it('waits four times as long for the answer to its very first registration', () => {
+    time.advance(4 * SESSION_TIMING.registerTimeoutMs - 1);
+    assert.equal(addresses(), 'm1');
+    time.advance(51);
     assert.equal(addresses(), 'm1 m2');
-    assert.equal(wire.streams[0]!.open, false);
   });
 
   it('leaves a master that falls silent before the group gives the agent up', () => {

@@ -97,6 +97,8 @@ export class Session {
   start(): void {
     assert(this.state.kind === 'stopped', () => `a session starts when stopped, not ${this.state.kind}`);
     this.attempt = 0;
+    // A new agent has no tasks to lose by waiting, and may be one of thousands that are set up together.
+    if (this.options.registration().agentId === null) this.patience = MOST_PATIENCE;
     this.dial();
   }
 
