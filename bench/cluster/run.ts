@@ -41,8 +41,7 @@ export class Run {
   private readonly figures: Figures = {};
   private readonly tally: Tally = { acknowledged: 0, disconnects: [], unreachable: new Set() };
   private readonly launchers: Launcher[] = [];
-  /** The addresses of the master that was killed. */
-  private killed: readonly string[] = [];
+  private killed = { addresses: [] as string[], disconnectsBefore: 0 };
 
   private constructor(options: RunOptions, masters: Masters) {
     this.options = options;
@@ -77,7 +76,10 @@ export class Run {
   /** What the killed master took with it does not count. */
   private recordLosses(): void {
     const { agents, figures, options, tally } = this;
-    const sentAway = tally.disconnects.filter(({ address }) => !this.killed.includes(address));
+    const { addresses, disconnectsBefore } = this.killed;
+    const sentAway = tally.disconnects.filter(
+      ({ address }, i) => i < disconnectsBefore || !addresses.includes(address),
+    );
     figures['frameworksSentAway'] = sentAway.length;
     figures['registrationsRepeated'] = agents.total('repeated');
     figures['agentsDeclaredUnreachable'] = tally.unreachable.size;
@@ -121,6 +123,8 @@ export class Run {
     const agentsMb = masters.residentMb();
     figures['kbPerAgent'] = (1024 * (agentsMb - emptyMb)) / options.agents;
     await (options.services > 0 ? this.deploy() : this.launch());
+    // Offers and state flushes go on for a while.
+    await delay(IDLE_MS);
     const idle = this.meter();
     await delay(IDLE_MS);
     await this.recordCpu('idlePercentOfCore', idle, 100_000 / IDLE_MS);
@@ -193,7 +197,7 @@ export class Run {
     const victim = masters.all.find(({ id }) => id === leader)!;
     this.signalProfilers();
     await delay(IDLE_MS);
-    this.killed = [victim.grpc, victim.http];
+    this.killed = { addresses: [victim.grpc, victim.http], disconnectsBefore: this.tally.disconnects.length };
     this.agents.expectLossOf(victim.grpc);
     await delay(100);
     victim.process.kill('SIGKILL');
