@@ -45,7 +45,7 @@ describe('a busy master', () => {
     const order: number[] = [];
     for (const [i, scheduler] of schedulers.entries()) {
       scheduler.replies.push = (reply) => (reply.kind === 'event' ? order.push(i) : 0);
-      const tasks = [...'abcdef'].map((value) => ({ task_id: { value } }));
+      const tasks = 'abcdef'.split('').map((value) => ({ task_id: { value } }));
       const framework_id = { value: scheduler.frameworkId };
       scheduler.request({ type: 'RECONCILE', framework_id, reconcile: { tasks } });
     }

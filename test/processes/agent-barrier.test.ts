@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Launch } from '../../lib/agent/link.js';
 import type { StatusUpdate } from '../../lib/agent/types.js';
 import { ORCHESTRATOR_ID } from '../../lib/base/index.js';
-import { agentRequest, barrierLabel, rewriteCall, type RelayedCall, type api } from '../../lib/wire/index.js';
+import { agentRequest, barrierLabel, rewriteCall, type api } from '../../lib/wire/index.js';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { launch } from '../support/agent/launches.js';
 import { WAIT_MS, ending } from '../support/agent/limited-tasks.js';
@@ -37,7 +37,7 @@ describe('the start barrier of an agent', () => {
     const body = agentRequest.encode({ agentId: '', task: null, request: { kind: 'rewrite', value } });
     rig.master.connection!.deliver({
       kind: 'relayed-call',
-      call: { id: ++calls, origin: 'm1', agentId: 'A1', body, refused: null } as RelayedCall,
+      call: { id: ++calls, origin: 'm1', agentId: 'A1', body, refused: null },
     });
   }
 
