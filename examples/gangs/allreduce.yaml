@@ -5,8 +5,9 @@ manual: true
 count: 4
 gang: { mpi: true }
 command: mpirun /usr/bin/python3 allreduce.py
-cpus: $(var.cpus:-1)
-mem: 256M
+# mpirun starts a process for each CPU.
+cpus: 1
+mem: $(var.mem:-256M)
 timeLimit: 10m
 files:
   - { path: allreduce.py, from: allreduce.py, template: false }

@@ -7,8 +7,8 @@ describe('an MPI all-reduce over 4 ranks', () => {
 
   it('gives the right sum, with each process in its own task and on both agents', async () => {
     const { jobs } = site.operator;
-    // An agent has 4 CPUs.
-    await site.tepui(`apply -f ${EXAMPLES}/allreduce.yaml --var cpus=2`);
+    // An agent has 4 GB, so each gets two ranks.
+    await site.tepui(`apply -f ${EXAMPLES}/allreduce.yaml --var mem=2G`);
     const { state, gang } = await jobs.wait('allreduce', await jobs.run('allreduce'));
     const { ranks } = gang!;
     assert.equal(state, 'succeeded', await site.tepui('jobs logs allreduce'));
