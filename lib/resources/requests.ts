@@ -30,6 +30,8 @@ export interface RoleStanding {
   readonly path: readonly { readonly name: string; readonly rank: number; readonly weight: number }[];
   /** For each unreserved scalar that quota bounds: how much more the role may have, if no offer were outstanding. */
   readonly allowances: ReadonlyMap<string, RoleAllowance>;
+  /** The quota limits of the role and its ancestors, in thousandths. */
+  readonly limits?: readonly { readonly role: string; readonly name: string; readonly milli: number }[];
   /** Its part of the cluster by weight, among the roles that want resources now. Default 1. */
   readonly fairShare?: number;
 }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { stateOf } from '../../lib/orchestrator/jobs/records.js';
 import type { AgentId } from '../../lib/base/index.js';
 import type { Member } from '../../lib/orchestrator/jobs/gang/state.js';
 import { quota, setQuota } from '../master/allocation/quota-support.js';
@@ -80,6 +81,7 @@ describe('the placement of a gang', () => {
       gang('g', 5, { constraints: ['rack IS r1'] }),
       /at most 4 of .* ruled out: constraint rack IS r1 \(2 agents\)/,
     );
+    refuses(gang('g', 2, { gang: { within: 'row' } }), /at most 0 of .*\. No agent qualifies: /);
     refuses(gang('g', 6, { role: 'team/a' }), /needs cpus 6, and the quota limit of role team is 5;/);
     cluster.apply(gang('g', 12));
   });
@@ -114,6 +116,25 @@ describe('preemption and gangs', () => {
     cluster.apply(gang('fits', 4, { priority: 90, preempt: true }));
     await cluster.until(() => cluster.live('fits').length === 4);
     assert.deepEqual([cluster.live('low').length, cluster.triesOf('low').length], [2, 6]);
+  });
+
+  it('says that a victim was preempted, and that tasks without a retry cannot be', async () => {
+    const cluster = clusterOf(2, { urgent: 500 });
+    const urgent = { priority: 90, preempt: true };
+    cluster.apply(gang('victim', 6, { priority: 10, retries: 1, retryDelay: 0 }));
+    await cluster.until(() => cluster.launches.length === 6);
+    cluster.apply(gang('urgent', 8, urgent));
+    await cluster.until(() => cluster.triesOf('victim').length === 12);
+    assert.equal(
+      stateOf(cluster.mirror, 'victim')!.lastFailure!.message,
+      'the task was preempted by a job of priority 90',
+    );
+    cluster.apply(gang('again', 8, urgent));
+    await cluster.until(() => queueOf(cluster)[0]?.job === 'again');
+    assert.match(
+      queueOf(cluster)[0]!.reason,
+      /; it cannot preempt 6 tasks of a lower priority, whose jobs have no retry left$/,
+    );
   });
 
   it('spares single tasks if the end of one gang makes enough space', async () => {

@@ -146,6 +146,41 @@ describe('the queue of gangs', () => {
     await cluster.until(() => cluster.live('small').length === 6);
   });
 
+  it('blames no service where too few agents take tasks', async () => {
+    const cluster = await blocked();
+    cluster.world.commit({ kind: 'agent-mode', agentId: 'b', mode: { kind: 'deactivated' } });
+    await cluster.until(() => /keeps nothing/.test(cluster.reasons('big', 'job').join()));
+    assert.doesNotMatch(cluster.reasons('big', 'job').join(), /services/);
+  });
+
+  it('counts only the ranks that quota allows as fitting, and says when a lowered limit can never hold the gang', async () => {
+    const cluster = clusterOf(2);
+    setQuota(cluster.world, quota('team', {}, { cpus: 3 }));
+    cluster.apply(gang('first', 2, { role: 'team/a' }));
+    await cluster.until(() => cluster.launches.length === 2);
+    cluster.apply(gang('second', 3, { role: 'team/a' }));
+    await cluster.until(() => queueOf(cluster).length === 1);
+    assert.equal(queueOf(cluster)[0]!.fitting, 1);
+    setQuota(cluster.world, quota('team', {}, { cpus: 2 }));
+    await cluster.until(() => queueOf(cluster)[0]!.fitting === 0);
+    assert.equal(
+      queueOf(cluster)[0]!.reason,
+      'the gang needs cpus 3, and the quota limit of role team is 2; it cannot start until the limit is raised',
+    );
+  });
+
+  it("keeps nothing for a gang that only another role's guarantee holds back", async () => {
+    const cluster = clusterOf(2);
+    setQuota(cluster.world, quota('owed', { cpus: 2 }));
+    cluster.apply(gang('big', 7));
+    await cluster.until(() => queueOf(cluster).length === 1);
+    const { fitting, kept_agents, reason } = queueOf(cluster)[0]!;
+    assert.deepEqual(
+      [fitting, kept_agents, reason],
+      [6, 0, 'cpus held back for the quota guarantees of other roles'],
+    );
+  });
+
   it("keeps a role's quota for its gang from its own stream of jobs", async () => {
     const cluster = clusterOf(2, { stream: 0 });
     cluster.lastsMs = () => 500 + ((cluster.launches.length * 370) % 1000);

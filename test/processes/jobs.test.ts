@@ -106,7 +106,7 @@ describe('jobs on a cluster', () => {
     const { tasks } = await running('batch');
     assert.deepEqual(
       tasks.map(({ message }) => message),
-      ['the task was killed or preempted', ''],
+      ['the task was preempted by a job of priority 90', ''],
     );
     assert.notEqual((await client.healthy('web')).instances[0]!.id, before!.id);
     await Promise.all([jobs.remove('batch'), client.remove('web')]);

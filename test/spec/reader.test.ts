@@ -117,6 +117,8 @@ x-note: ignored
   const FAULTS: readonly (readonly [text: string, fault: string])[] = [
     [`${WEB}instnces: 2`, 'line 3: unknown key "instnces": did you mean instances?'],
     [`${WEB}replicas: 2`, 'line 3: unknown key "replicas": write instances'],
+    [`${WEB}kind: job\ninstances: 2`, 'line 4: unknown key "instances": write count'],
+    [`${WEB}kind: job\nmpi: true`, 'line 4: unknown key "mpi": write it under gang, as in `gang: {mpi: …}`'],
     [`${WEB}schedule: 0 2 * * *`, 'line 3: unknown key "schedule": only jobs have it, so add `kind: job`'],
     [
       `${WEB}update:\n  deadline: soon`,

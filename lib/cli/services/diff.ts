@@ -23,6 +23,22 @@ function flat(value: unknown, key = ''): [string, unknown][] {
   );
 }
 
+/** The dotted keys of the sections that have only defaults. */
+function emptySections(value: unknown, key = ''): string[] {
+  if (typeof value !== 'object' || value === null) return [];
+  const entries = Object.entries(value);
+  if (entries.length === 0) return isRecord(value) ? [key] : [];
+  return entries.flatMap(([step, one]) => emptySections(one, key === '' ? step : `${key}.${step}`));
+}
+
+/** Those of `spec` that `other` lacks altogether, as a user writes them. */
+function ownEmptySections(spec: SpecChange['after'], other: SpecChange['after']): string[] {
+  const others = other === null ? [] : [...flat(other).map(([key]) => key), ...emptySections(other)];
+  return (spec === null ? [] : emptySections(withoutDefaults(spec)))
+    .filter((key) => !others.some((one) => `${one}.`.startsWith(`${key}.`)))
+    .map((key) => `${key}: ${key === 'gang' ? 'true' : '{}'}`);
+}
+
 function shown(value: unknown): string {
   return typeof value === 'string' && value !== '' && value === value.trim() ? value : JSON.stringify(value);
 }
@@ -68,9 +84,14 @@ function details({ before, after }: SpecChange): string[] {
   const written = new Set(
     [...(before === null ? [] : flat(withoutDefaults(before))), ...brief].map(([key]) => key),
   );
-  return [...new Set([...written, ...fresh.keys()])]
+  const values = [...new Set([...written, ...fresh.keys()])]
     .filter((key) => !HIDDEN.has(key) && (written.has(key) || old.has(key)))
     .flatMap((key) => keyDiff(key, old.get(key), fresh.get(key)));
+  return [
+    ...values,
+    ...ownEmptySections(before, after).map(removed),
+    ...ownEmptySections(after, before).map(added),
+  ];
 }
 
 function managerLines({ managerBefore, managerAfter = '' }: SpecChange): string[] {

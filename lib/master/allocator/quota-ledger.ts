@@ -115,6 +115,14 @@ export class QuotaLedger {
     return [...names];
   }
 
+  /** Those of the role and its ancestors. */
+  limits(role: string): { role: string; name: string; milli: number }[] {
+    const limits = [];
+    for (let account: Account | null = this.nearest(role); account !== null; account = account.parent)
+      for (const [name, milli] of account.limits) limits.push({ role: account.role, name, milli });
+    return limits;
+  }
+
   /** What is free beyond all unmet guarantees. */
   surplus(name: string): number {
     return Math.max(0, this.left(this.top, name) - (this.top.unmet.get(name) ?? 0));

@@ -42,6 +42,7 @@ export function roleStandings(
     return {
       path: path.map(({ name, rank, weight }) => ({ name, rank, weight })),
       allowances: new Map(firmLedger.bounded(role).map((name) => [name, firmLedger.allowance(role, name)])),
+      limits: firmLedger.limits(role),
       fairShare: path.reduce(
         (share, { weight, parent }) => (share * weight) / (weightBelow(parent!) || weight),
         1,

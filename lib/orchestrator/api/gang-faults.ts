@@ -2,7 +2,7 @@
 import { describeWait } from '../../client/placement/index.js';
 import { asDeclared, roleAndAncestors } from '../../resources/index.js';
 import type { Spec } from '../../spec/index.js';
-import { describeAmounts, describeRules } from '../engine/gangs/entries.js';
+import { describeAmounts, describeLimit, describeRules } from '../engine/gangs/entries.js';
 import { openingsOn, packWithMasterPort, type Shape } from '../engine/gangs/packing.js';
 import { Sites, measure, needOf, scalarsFor, type Supply } from '../engine/gangs/sites.js';
 import type { AgentFacts } from '../engine/world.js';
@@ -55,7 +55,7 @@ function quotaFaults({ request, count }: Shape, { quotaLimit }: Cluster): string
     const limitOf = (role: string): number => (quotaLimit?.(role, name) ?? Infinity) / 1000;
     const role = roleAndAncestors(request.role).find((one) => limitOf(one) < wanted);
     if (role === undefined) return [];
-    return `count: the gang needs ${describeAmounts({ [name]: wanted })}, and the quota limit of role ${role} is ${limitOf(role)}; lower count or ${name}, or raise the limit`;
+    return `count: ${describeLimit(name, wanted, role, limitOf(role))}; lower count or ${name}, or raise the limit`;
   });
 }
 
@@ -73,6 +73,8 @@ function sizeFaults(shape: Shape, sites: Sites, supply: Supply): string[] {
   return [
     `count: at most ${fitting} of the gang's ${count} tasks fit into the empty cluster${rules === '' ? '' : ` (${rules})`}, with ${describeAmounts(scalarsFor(need, 1))} each` +
       (reasons.length === 0 ? '' : `; ruled out: ${describeWait({ reasons })}`) +
-      '. Lower count or the resources, or add agents',
+      (suited.length === 0
+        ? '. No agent qualifies: change what rules them out, or add agents'
+        : '. Lower count or the resources, or add agents'),
   ];
 }

@@ -13,6 +13,7 @@ import { Pauses } from './pauses.js';
 import type { Unmet } from './placement.js';
 import { Planner, type Planned, type QueuedGang } from './planner.js';
 import type { EnginePorts } from './ports.js';
+import { notePreemption } from './preemption.js';
 import { ownerOfKey, splitOwner, type Kind, type Owner } from './records.js';
 import { UsageSampler } from './usage.js';
 import { waitingKey, waitingWrites, type Findings } from './waiting.js';
@@ -312,6 +313,7 @@ export class Engine {
       const kills = [...all, ...inQueue].flatMap(({ victims }) => victims);
       if (kills.length > 0) {
         this.ports.logger.info({ owner, tasks: kills }, 'preempting tasks');
+        notePreemption(this.world, owner, kills);
         const plan = extend(plans, owner);
         plans.set(owner, { ...plan, kills: [...plan.kills, ...kills] });
       }

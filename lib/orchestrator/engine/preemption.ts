@@ -9,7 +9,9 @@ import {
   type Resources,
   type RoleAllowance,
 } from '../../resources/index.js';
+import type { Spec } from '../../spec/index.js';
 import { footprintOf, scalarsOf } from './amounts.js';
+import type { Desired } from './core.js';
 import { KEPT, type Barrier } from './gangs/keeps.js';
 import { unitKey, victimRank } from './gangs/tenants.js';
 import { liveTasks, sourceRole, type Placement, type Unmet } from './placement.js';
@@ -48,6 +50,15 @@ export function makeRoom(world: Mirror, placement: Placement): Unmet[] {
     if (batches.get(key)?.push(one) === undefined) batches.set(key, [one]);
   }
   return [...batches.values()].flatMap((batch) => makeRoomFor(world, placement, tenants, batch));
+}
+
+/** Lets the victims' jobs say why they were killed. Tasks that were stopping anyway are no victims. */
+export function notePreemption(world: Mirror, owner: Owner, taskIds: readonly string[]): void {
+  const spec = world.record<Desired<Spec>>(owner)?.value.spec;
+  if (spec?.preempt !== true) return;
+  for (const id of taskIds)
+    if (world.task(id)?.killRequested === false)
+      world.preemptors.set(id, `a ${spec.kind} of priority ${spec.priority}`);
 }
 
 function makeRoomFor(world: Mirror, placement: Placement, all: readonly Tenant[], batch: Unmet[]): Unmet[] {

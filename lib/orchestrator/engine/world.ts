@@ -135,6 +135,8 @@ export interface World {
   usage(id: string): Usage | null;
   /** Null unless the last step asked for a delivery to this instance. */
   delivery(instanceId: string): DeliveryOutcome | null;
+  /** Whom this leader has preempted the task for, such as `a job of priority 90`. Teams read it, so it has no name. */
+  preemptor?(taskId: string): string | undefined;
   /** Differs after each time that the secret is set, and not after a rotation of keys. */
   secretVersion(name: string): number | null;
 }
@@ -159,6 +161,8 @@ export class Mirror implements World {
   private readonly residents: Map<string, Set<string>> = new Map();
   private readonly secrets: Map<string, number> = new Map();
   readonly deliveries: Map<string, DeliveryOutcome> = new Map();
+  /** By task id. */
+  readonly preemptors: Map<string, string> = new Map();
   readonly stopwatch: Stopwatch = new Stopwatch(() => this.stamps());
   usages: ReadonlyMap<string, Usage> = new Map();
   restoredMs: number | undefined;
@@ -190,8 +194,13 @@ export class Mirror implements World {
     for (const owner of this.putSecrets(changes.secrets ?? [])) changed.add(owner);
     const unclaimed = [...touched].flatMap((id) => (this.claims.has(id) ? [] : (this.task(id) ?? [])));
     for (const { id, terminal } of unclaimed) if (terminal) this.taskFacts.delete(id);
+    for (const id of touched) if (!this.taskFacts.has(id)) this.preemptors.delete(id);
     const orphans = unclaimed.filter(({ terminal, killRequested }) => !terminal && !killRequested);
     return { owners: changed, orphans: orphans.map(({ id }) => id) };
+  }
+
+  preemptor(taskId: string): string | undefined {
+    return this.preemptors.get(taskId);
   }
 
   ledMs(nowMs: number): number {

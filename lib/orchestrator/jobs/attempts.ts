@@ -78,6 +78,8 @@ function exitStatusOf({ exit }: TaskFacts): number {
 }
 
 export function killCause(world: World, { agentId, hostname }: TaskRecord, task: TaskFacts): string {
+  const preemptor = world.preemptor?.(task.id);
+  if (preemptor !== undefined) return `the task was preempted by ${preemptor}`;
   if (world.agent(agentId)?.mode === 'draining') return `its agent on ${hostname} was drained`;
   return task.killRequested ? 'the task was killed or preempted' : task.message || task.state;
 }

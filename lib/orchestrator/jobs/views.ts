@@ -187,7 +187,8 @@ export class JobView {
         lines.push(
           `Run ${run.number} waits for the agent on ${lost.hostname}, which is unreachable. After ${this.spec.lostAfter} s of that (lostAfter), the attempt counts as failed.`,
         );
-      if (isGangRun(run)) lines.push(...explainGang(this.world, run, tasks));
+      const isInQueue = this.waitingRecord()?.gangs?.some((entry) => entry.run === run.number) === true;
+      if (isGangRun(run)) lines.push(...explainGang(this.world, run, tasks, isInQueue));
       const retry = tasks.find(({ taskIds }) => taskIds.length === 0);
       if (retry === undefined || isGangRun(run)) continue;
       const why = run.attempts.findLast(({ index }) => index === retry.index)?.message ?? 'a failure';

@@ -6,6 +6,7 @@ import { shapeOfKind, type Spec } from '../parse.js';
 /** What Compose, Kubernetes, Nomad and Marathon call our keys, in lower case and without separators. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
   instances: 'replicas count scale',
+  count: 'instances replicas',
   command: 'cmd entrypoint exec run test',
   env: 'environment',
   envFile: 'envfiles environmentfile envfrom dotenv',
@@ -47,6 +48,8 @@ function hintFor(
     (one) => one.toLowerCase() === letters || OTHER_NAMES[one]?.split(' ').includes(letters),
   );
   if (ours !== undefined) return `write ${ours}`;
+  if (isTop && kind === 'job' && definedKeys(childOf(shapeOfKind(kind), 'gang')).includes(key))
+    return `write it under gang, as in \`gang: {${key}: …}\``;
   const otherKind = kind === 'job' ? 'service' : 'job';
   if (isTop && definedKeys(shapeOfKind(otherKind)).includes(key))
     return kind === 'job' ? 'only services have it' : 'only jobs have it, so add `kind: job`';

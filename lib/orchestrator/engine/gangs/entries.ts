@@ -8,7 +8,8 @@ import type { Shape } from './packing.js';
 import { isFixedPort, scalarsFor, type Supply } from './sites.js';
 
 export type Standing =
-  | { readonly kind: 'fits' | 'preempts' | 'behind' | 'no-prospect' }
+  | { readonly kind: 'fits' | 'preempts' | 'behind' }
+  | { readonly kind: 'no-prospect'; readonly hasServices: boolean }
   | { readonly kind: 'keeps'; readonly expectedMs: number | undefined }
   | { readonly kind: 'quota'; readonly reason: string };
 
@@ -20,21 +21,27 @@ interface Facts {
   readonly free: Supply;
   readonly keep: Keep | null;
   readonly standing: Standing;
+  /** How many members quota allows now. */
+  readonly allowed: number;
+  /** Tasks that it would preempt if they had a retry left. */
+  readonly lastAttempts: number;
 }
 
 export function queueEntry(facts: Facts, position: number): QueueEntry {
-  const { want, prospect, fit, keep, standing } = facts;
+  const { want, prospect, fit, keep, standing, allowed, lastAttempts } = facts;
+  const fitting = Math.min(fit.fitting, allowed);
+  const spared = `; it cannot preempt ${lastAttempts === 1 ? '1 task of a lower priority, whose job has' : `${lastAttempts} tasks of a lower priority, whose jobs have`} no retry left`;
   const expectedMs = standing.kind === 'keeps' ? standing.expectedMs : undefined;
   return {
     run: want.run,
     position,
     queuedMs: want.queuedMs,
     members: want.count,
-    fitting: fit.fitting,
-    lacking: scalarsFor(prospect.need, want.count - fit.fitting),
+    fitting,
+    lacking: scalarsFor(prospect.need, want.count - fitting),
     kept: keptNow(facts),
     keptAgents: keep?.places.size ?? 0,
-    reason: reasonOf(facts),
+    reason: reasonOf(facts) + (lastAttempts > 0 ? spared : ''),
     ...(expectedMs !== undefined && { expectedMs: Math.ceil(expectedMs / 1000) * 1000 }),
   };
 }
@@ -52,6 +59,10 @@ export function describeAmounts(amounts: Readonly<Record<string, number>>): stri
     .join(', ');
 }
 
+export function describeLimit(name: string, wanted: number, role: string, limit: number): string {
+  return `the gang needs ${describeAmounts({ [name]: wanted })}, and the quota limit of role ${role} is ${limit}`;
+}
+
 function reasonOf(facts: Facts): string {
   const { standing, keep } = facts;
   if (standing.kind === 'fits') return 'all members fit, and the allocator is asked for their resources';
@@ -60,7 +71,7 @@ function reasonOf(facts: Facts): string {
   const obstacles = obstaclesOf(facts);
   if (standing.kind === 'behind') return `${obstacles}; it keeps nothing while gangs ahead of it wait`;
   if (standing.kind === 'no-prospect')
-    return `${obstacles}; it keeps nothing, since it would not fit beside the services even if all jobs ended`;
+    return `${obstacles}; it keeps nothing, since it would not fit ${standing.hasServices ? 'beside the services' : 'on the agents that can take it now,'} even if all jobs ended`;
   return keep!.isStalled ? `${obstacles}; it waits for long-running tasks` : obstacles;
 }
 
@@ -68,7 +79,11 @@ function reasonOf(facts: Facts): string {
 function obstaclesOf({ want, prospect, fit, excluded, free }: Facts): string {
   const { need, suited, left } = prospect;
   const rules = describeRules(want);
-  if (fit.slots >= want.count) return rules === '' ? 'no port is free for rank 0' : `too few fit ${rules}`;
+  if (fit.slots >= want.count) {
+    if (rules === '') return 'no port is free for rank 0';
+    const reasons = [...excluded].map(([reason, agents]) => ({ reason, agents }));
+    return `too few fit ${rules}${reasons.length === 0 ? '' : `; ${describeWait({ reasons })}`}`;
+  }
   const counts = new Map(excluded);
   const columns = [...need].map(([name, each]) => ({
     each,

@@ -1,17 +1,17 @@
 // One round of the queue of gangs: which fit now, what is kept for the others, and whom they preempt.
-import { quotaShortage, scalars, type Resources } from '../../../resources/index.js';
+import { quantityOf, quotaShortage, scalars, type Resources } from '../../../resources/index.js';
 import type { GangWant, QueueEntry } from '../core.js';
 import type { Owner } from '../records.js';
 import { KEPT_FOR_PRIORITY, type Pool } from '../rooms.js';
 import type { Cluster, Demand } from '../round.js';
 import { Turns } from '../turns.js';
-import { queueEntry, type Standing } from './entries.js';
+import { describeLimit, queueEntry, type Standing } from './entries.js';
 import { fitNow, type Fit } from './fit.js';
 import { isOwed, placesAgainst, type Keep, type Places } from './keeps.js';
 import { Outlook, type Prospect } from './outlook.js';
 import type { Seats } from './packing.js';
 import { Sites, measure, needOf, scalarsFor, type Supply } from './sites.js';
-import { longestRunMs, tenancyOf, type Tenancy } from './tenants.js';
+import { countLastAttempts, longestRunMs, tenancyOf, type Tenancy } from './tenants.js';
 import { evictionFor } from './victims.js';
 
 const RULES = {
@@ -62,6 +62,7 @@ export class GangQueue {
   private readonly evicted: Set<string> = new Set();
   /** By shape: the smallest gang that found nothing to keep. What is left only shrinks in a round. */
   private readonly hopeless: Map<string, number> = new Map();
+  private readonly foundNoVictims: Set<Queued> = new Set();
   private preemptors = 0;
   private known: { readonly tenancy: Tenancy; readonly outlook: Outlook } | null = null;
 
@@ -105,7 +106,14 @@ export class GangQueue {
     const fit = fitNow(world, owner, prospect, this.avoided(gang));
     const allowances = this.turns.allowances(role);
     const governed = this.unreserved(prospect, fit.seats);
-    const beyondQuota = quotaShortage(role, governed, (name) => allowances.get(name));
+    const shortage = quotaShortage(role, governed, (name) => allowances.get(name));
+    const beyondQuota = shortage && (this.beyondWholeLimit(role, governed) ?? shortage);
+    const allowed = Math.min(
+      ...[...prospect.need].map(([name, each]) => {
+        const excess = Math.max(0, quantityOf(governed, name) - (allowances.get(name)?.most ?? Infinity));
+        return Math.max(0, want.count - Math.ceil(excess / each));
+      }),
+    );
     const places = fit.seats !== null && beyondQuota === null ? this.placesOf(fit.seats) : null;
     const ahead = this.keeps.length;
     const { standing, victims = [] } =
@@ -113,8 +121,24 @@ export class GangQueue {
     const keep = this.keeps[ahead] ?? null;
     if (keep !== null) this.turns.count(role, governed);
     const { excluded } = this.sites.suitedTo(want.request, want.within);
-    const facts = { want, prospect, fit, excluded, free: this.free, keep, standing };
-    this.decisions.push({ ...gang, places, victims, entry: (position) => queueEntry(facts, position) });
+    const facts = { want, prospect, fit, excluded, free: this.free, keep, standing, allowed };
+    const entry = (position: number): QueueEntry => {
+      const lastAttempts = this.foundNoVictims.has(gang)
+        ? countLastAttempts(world, this.look().tenancy, prospect.suited, priorityOf(gang))
+        : 0;
+      return queueEntry({ ...facts, lastAttempts }, position);
+    };
+    this.decisions.push({ ...gang, places, victims, entry });
+  }
+
+  /** Null unless the gang exceeds a limit by itself, as it may after that was lowered. */
+  private beyondWholeLimit(role: string, governed: Resources): string | null {
+    for (const { role: bound, name, milli } of this.cluster.rooms.standings.get(role)!.limits ?? []) {
+      const wanted = quantityOf(governed, name);
+      if (wanted > milli)
+        return `${describeLimit(name, wanted / 1000, bound, milli / 1000)}; it cannot start until the limit is raised`;
+    }
+    return null;
   }
 
   private start(gang: Queued, places: Places): Standing {
@@ -131,7 +155,8 @@ export class GangQueue {
     const { nowMs } = this.cluster;
     const { most, fewest, timesAgents } = RULES.keepers;
     const keepers = Math.max(fewest, Math.min(most, Math.floor(timesAgents / this.sites.facts.length)));
-    if (this.keeps.length - this.fitted.size >= keepers) return { standing: { kind: 'behind' } };
+    if (this.keeps.length - this.fitted.size >= keepers)
+      return { standing: beyondQuota === null ? { kind: 'behind' } : { kind: 'quota', reason: beyondQuota } };
     // What it may backfill is not its to keep.
     const prospect = this.prospectOf(gang, Infinity);
     const victims = want.request.preempt === true ? this.preempt(gang, prospect) : null;
@@ -154,7 +179,12 @@ export class GangQueue {
     const isHopeless = want.count >= (this.hopeless.get(shape) ?? Infinity);
     const target = isHopeless ? null : this.look().outlook.target(prospect, oldMs);
     if (target === null && !isHopeless) this.hopeless.set(shape, want.count);
-    if (target === null) return { standing: { kind: this.keeps.length > 0 ? 'behind' : 'no-prospect' } };
+    if (target === null && this.keeps.length > 0) return { standing: { kind: 'behind' } };
+    if (target === null) {
+      const { bySite } = this.look().tenancy;
+      const hasServices = prospect.suited.some((at) => bySite[at]!.some(({ isService }) => isService));
+      return { standing: { kind: 'no-prospect', hasServices } };
+    }
     const { knownMs, isOpenEnded, isStalled } = target;
     const places = this.placesOf(target.seats);
     this.keep(gang, {
@@ -170,7 +200,10 @@ export class GangQueue {
   private preempt(gang: Queued, prospect: Prospect): string[] | null {
     if (this.preemptors++ >= RULES.preemptors) return null;
     const eviction = evictionFor(gang.owner, prospect, this.look().tenancy, this.turns.allowances(gang.role));
-    if (eviction === null) return null;
+    if (eviction === null) {
+      this.foundNoVictims.add(gang);
+      return null;
+    }
     const places = this.placesOf(eviction.seats);
     this.keep(gang, { places, shared: places, preempts: true });
     const victims = eviction.victims.filter(({ key }) => !this.evicted.has(key));

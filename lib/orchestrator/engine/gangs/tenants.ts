@@ -36,6 +36,21 @@ export function longestRunMs(world: World, owner: Owner): number {
   return (spec.timeLimit + spec.stopGrace) * 1000;
 }
 
+/** How many tasks on these sites `priority` could preempt if their jobs had a retry left. */
+export function countLastAttempts(
+  world: World,
+  { bySite }: Tenancy,
+  sites: readonly number[],
+  priority: number,
+): number {
+  const isSpared = ({ unit, isService }: Tenant): boolean =>
+    !isService &&
+    !unit.isStopping &&
+    unit.priority === Infinity &&
+    (world.record<Desired<Spec>>(unit.owner)?.value.spec.priority ?? Infinity) < priority;
+  return sites.reduce((sum, at) => sum + bySite[at]!.filter(isSpared).length, 0);
+}
+
 export function unitKey({ key, value: { gang } }: StoredRecord<Claim>): string {
   return gang === undefined ? key : `${ownerOfKey(key)} ${gang}`;
 }

@@ -36,11 +36,17 @@ export function rankTask(world: Tasks, { gang }: GangRun, member: Member): api.J
 }
 
 /** What the run waits for, apart from resources. */
-export function explainGang(world: Tasks, run: GangRun, members: readonly Member[]): string[] {
+export function explainGang(
+  world: Tasks,
+  run: GangRun,
+  members: readonly Member[],
+  isInQueue: boolean,
+): string[] {
   const { gang, number } = run;
   if (gang.phase === 'stopping') return [`Run ${number} stops all its ranks: ${gang.cause.message}.`];
   if ('ranks' in gang && members.length === 0) {
     if (gang.message === '') return [];
+    if (isInQueue) return [`Run ${number} is queued again, after: ${gang.message}.`];
     const from = new Date(gang.sinceMs + gang.delaySeconds * 1000).toISOString().replace(/\.\d+/, '');
     return [`Run ${number} starts its ranks again from ${from} on, after: ${gang.message}.`];
   }
