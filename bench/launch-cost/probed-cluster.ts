@@ -45,6 +45,7 @@ export class ProbedCluster {
     const perAccept = Math.ceil(load.tasks / load.agents);
     const capacity = (load.rounds + 1) * perAccept + 1;
     this.agents = fork(new URL('../cluster/agents-main.js', import.meta.url), [
+      '0',
       String(load.agents),
       `cpus:${(capacity * TASK.cpus).toFixed(1)};mem:${capacity * TASK.memMb}`,
       ...masters.all.map(({ grpc }) => grpc),
