@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
+import type { Context } from '../../lib/cli/context.js';
+import { GangProgress } from '../../lib/cli/gangs/progress.js';
+import { memoryAdvice } from '../../lib/cli/gangs/text.js';
 import { main } from '../../lib/cli/program/index.js';
+import type { JobRun, Jobs } from '../../lib/client/index.js';
 import { ALL_COMMANDS } from '../../lib/main/command-table.js';
 import { Harness } from './harness.js';
 
@@ -22,4 +26,29 @@ describe('the flags of tepui run --gang', () => {
       const code = await main(['run', '--masters', 'm1:1', ...flags.split(' ')], harness.io, ALL_COMMANDS);
       assert.deepEqual([code, harness.err.includes(error)], [2, true], harness.err);
     });
+});
+
+describe('what tepui run --gang says', () => {
+  it('names --mem after a rank was killed for its memory, and only then', () => {
+    assert.match(memoryAdvice('Memory limit exceeded: the limit is 128 MB')!, /--mem/);
+    assert.equal(memoryAdvice('exited with status 137'), null);
+  });
+
+  it('includes the wait for an unreachable agent, and not when the job runs next', async () => {
+    const harness = new Harness();
+    const explanation = ['Run 1 waits for the agent on c.', 'It runs once, and again when its task changes.'];
+    const jobs = { get: () => Promise.resolve({ explanation }) } as unknown as Jobs;
+    const progress = new GangProgress({ io: harness.io, json: false } as Context, jobs);
+    const gang = {
+      phase: 'stopping',
+      attempt: 1,
+      message: 'rank 0 failed',
+      ranks: [{ state: 'unreachable' }],
+    };
+    for (const nowMs of [0, 5000]) await progress.update({ endedMs: 0, gang } as unknown as JobRun, nowMs);
+    assert.equal(
+      harness.err,
+      'tepui: stopping all ranks: rank 0 failed\ntepui: Run 1 waits for the agent on c.\n',
+    );
+  });
 });

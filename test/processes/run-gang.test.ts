@@ -122,9 +122,43 @@ describe('tepui run with --gang and --upload', function () {
     );
     assert.match((await tepui('jobs', 'show', 'first')).stdout, /^Ranks +\S+ \(0\), \S+ \(1\)$/m);
     assert.deepEqual(lines((await tepui('jobs', 'logs', 'first')).stdout), ['[0] uploaded', '[1] uploaded']);
+    const early = await tepui('jobs', 'logs', 'second');
+    assert.match(`${early.code} ${early.stderr}`, /^0 tepui: no rank has started yet; .*jobs explain second/);
     assert.match((await gang('--name first', 'true').whenEnded).stderr, /^tepui: job first exists/);
     await operator.jobs.remove('first');
     assert.deepEqual(lines((await second.whenEnded).stdout), ['[0] next', '[1] next']);
+  });
+
+  it("gives each rank a spec's memory, and says where the files of rank 0 are", async () => {
+    const run = gang('--name kept', `echo "model $RANK" > model; echo up; ${gate('read')}`);
+    await printed(run, 2);
+    assert.equal((await operator.jobs.get('kept')).spec!.mem, 128);
+    fs.writeFileSync(at('read'), '');
+    const { stderr } = await run.whenEnded;
+    const [, id = ''] = /`tepui files list (\S+)`/.exec(stderr) ?? assert.fail(stderr);
+    assert.equal((await tepui('files', 'show', id, 'model')).stdout, 'model 0\n');
+  });
+
+  it('names the flag when the gang is too large', async () => {
+    const { stderr } = await gang('--cpus 3 --instances 9', 'true').whenEnded;
+    assert.match(stderr, /: --instances: at most 2 of .* Lower --instances or the resources/);
+  });
+
+  it('leaves a job whose followed logs mark each attempt, and say that the run failed', async () => {
+    const script = `echo try; ${gate('followed')}; exit 3`;
+    await operator.services.apply([
+      { kind: 'job', name: 'twice', gang: true, retries: 1, retryDelay: 0, command: script },
+    ]);
+    await eventually(async () => (await operator.jobs.get('twice')).active.length > 0, LIMIT_MS);
+    const logs = start('jobs', 'logs', 'twice', '--follow');
+    await printed(logs, 1);
+    fs.writeFileSync(at('followed'), '');
+    const { stderr } = await logs.whenEnded;
+    assert.match(
+      stderr,
+      /^tepui: output of attempt 2\ntepui: run 1 of twice: failed \(rank 0 .* status 3\)\n$/,
+    );
+    await operator.jobs.remove('twice');
   });
 
   it('fails a gang at its time limit', async () => {

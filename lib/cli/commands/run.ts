@@ -20,7 +20,7 @@ interface RunFlags extends ClientFlags, GangFlags {
   readonly output: boolean;
   readonly instances: string;
   readonly cpus: string;
-  readonly mem: string;
+  readonly mem?: string;
   readonly ports: string;
   readonly resource?: readonly string[];
   readonly env?: readonly string[];
@@ -77,7 +77,10 @@ export function addRun(program: Command, run: Run): void {
       'with --gang: an attempt that runs longer is stopped, and counts as failed',
     )
     .option('--cpus <number>', 'CPUs for each task', '0.1')
-    .option('--mem <size>', 'memory for each task, such as 512M; a number is megabytes', '32')
+    .option(
+      '--mem <size>',
+      'memory for each task, such as 512M; a number is megabytes (default: 32, or 128 with --gang)',
+    )
     .option('--gpus <count>', 'GPUs for each task')
     .option('--ports <count>', 'ports for each instance, which finds them in $PORT0, $PORT1, …', '0')
     .option(
@@ -219,7 +222,7 @@ function specOf({ flags }: Context<RunFlags>, argv: readonly string[]): RunSpec 
     output: !flags.output || flags.json === true ? 'none' : instances === 1 ? 'all' : 'failures',
     instances,
     cpus: positive('--cpus', flags.cpus, UNITS.cpus),
-    memMb: positive('--mem', flags.mem, UNITS.megabytes),
+    memMb: positive('--mem', flags.mem ?? (flags.gang === true ? '128' : '32'), UNITS.megabytes),
     scalars: scalarsOf(flags),
     portCount,
     env: Object.fromEntries(pairsOf('--env', flags.env)),

@@ -19,6 +19,12 @@ export function printGangLogs(
   const tasksOf = (one: JobRun) =>
     rankTasks(one).filter(({ attempt }) => (chosen === undefined ? attempt >= first : attempt === chosen));
   const follow = flags.follow === true && run.endedMs === 0;
+  if (!follow && chosen === undefined && run.endedMs === 0 && tasksOf(run).length === 0) {
+    context.io.err(
+      `tepui: no rank has started yet; \`tepui jobs explain ${run.job}\` says why, and --follow waits\n`,
+    );
+    return Promise.resolve(EXIT.done);
+  }
   if (!follow && tasksOf(run).length === 0)
     throw new TepuiError(
       'USAGE',
@@ -36,9 +42,12 @@ export function printGangLogs(
   return withPatientOperator(context, (operator) =>
     untilInterrupted(context, async (signal) => {
       const output = new RankOutput(context, operator, { ...options, signal });
-      for await (const now of follow ? watchRun(context, operator, run, signal) : [run])
-        output.read(now, tasksOf(now));
+      let last = run;
+      for await (last of follow ? watchRun(context, operator, run, signal) : [run])
+        output.read(last, tasksOf(last));
       await output.drained();
+      if (last.endedMs > 0 && last.state !== 'succeeded' && !context.json)
+        context.io.err(`tepui: ${outcomeLine(last)}\n`);
       return output.isIncomplete ? EXIT.endedBadly : EXIT.done;
     }),
   );

@@ -30,7 +30,9 @@ export class GangProgress {
       const hosts = phase === 'queued' ? [] : ranks.map(({ host }) => host);
       this.report({ job: run.job, phase, attempt, message, hosts }, describePhase(run));
     }
-    if (nowMs < this.askAtMs || (phase !== 'queued' && phase !== 'preparing')) return;
+    const waits =
+      phase === 'queued' || phase === 'preparing' || ranks.some(({ state }) => state === 'unreachable');
+    if (nowMs < this.askAtMs || !waits) return;
     const reason = await this.reasonToWait(run).catch((error: unknown) => {
       if (error instanceof TepuiError) return '';
       throw error;
@@ -42,7 +44,8 @@ export class GangProgress {
   }
 
   private async reasonToWait({ job, gang }: JobRun): Promise<string> {
-    if (gang?.phase !== 'queued') return (await this.jobs.get(job)).explanation.join(' ');
+    // The last sentence is about the job's next run.
+    if (gang?.phase !== 'queued') return (await this.jobs.get(job)).explanation.slice(0, -1).join(' ');
     const { gangs, length } = await this.jobs.queue(job);
     return gangs[0] === undefined ? '' : queuePlace(gangs[0], length);
   }

@@ -16,6 +16,7 @@ interface Rank {
   readonly taskId: string;
   readonly name: string;
   readonly agentId: string;
+  readonly host: string;
   readonly rank: number;
   readonly attempt: number;
   ended: boolean;
@@ -38,6 +39,8 @@ export class RankOutput {
   private readonly readers: Promise<void>[] = [];
   private readonly said: Set<string> = new Set();
   private width = 1;
+  /** Of the last line that was printed. */
+  private attempt: number | undefined;
 
   constructor(context: Context, operator: Operator, options: MergeOptions) {
     this.context = context;
@@ -54,12 +57,13 @@ export class RankOutput {
       run.gang?.phase === 'preparing' || (run.gang?.phase === 'running' && this.options.follow !== true);
     const added = tasks
       .filter(({ taskId, state }) => !this.ranks.has(taskId) && !(isHeld && NOT_STARTED.has(state)))
-      .map(({ taskId, agentId, index, attempt, endedMs }): Rank => {
+      .map(({ taskId, agentId, host, index, attempt, endedMs }): Rank => {
         return {
           frameworkId: ORCHESTRATOR_ID,
           taskId,
           name: run.job,
           agentId,
+          host,
           rank: index,
           attempt,
           ended: endedMs > 0,
@@ -100,6 +104,8 @@ export class RankOutput {
     const { rank, attempt } = this.ranks.get(source.taskId)!;
     if (json)
       return io.out(`${JSON.stringify({ text: Buffer.from(data).toString(), rank, attempt, stream })}\n`);
+    if (attempt !== (this.attempt ?? attempt)) io.err(`tepui: output of attempt ${attempt}\n`);
+    this.attempt = attempt;
     const target = stream === 'stderr' && this.options.streams === undefined ? 'err' : 'out';
     const prefix = `[${String(rank).padStart(this.width)}] `;
     if (io.terminals?.[target] !== true) {
@@ -116,8 +122,9 @@ export class RankOutput {
   }
 
   private report(event: Exclude<LogEvent, { kind: 'line' | 'sources' }>): void {
-    const { rank } = this.ranks.get(event.source.taskId)!;
-    if (event.kind === 'retrying') return this.say(`${event.error.message}; still trying`);
+    const { rank, host } = this.ranks.get(event.source.taskId)!;
+    if (event.kind === 'retrying')
+      return this.say(`cannot read the output on ${host}: ${event.error.message}; still trying`);
     // A task that never started has no output, and its status says why.
     if ('error' in event && event.error instanceof TepuiError && event.error.code === 'NO_FILE') return;
     this.isIncomplete = true;

@@ -7,6 +7,7 @@ import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
 import { GangProgress } from './progress.js';
 import { RankOutput, rankTasks } from './rank-output.js';
+import { memoryAdvice } from './text.js';
 import { watchRun, withPatientOperator } from './watch.js';
 
 /** It keeps `tepui apply --prune` from deleting these jobs. */
@@ -66,7 +67,7 @@ export class GangRunner {
     } catch (cause) {
       if (!(cause instanceof TepuiError) || cause.certainty === 'unknown') throw cause;
       this.leavesJob = false;
-      if (cause.code !== 'BAD_VERSION') throw cause;
+      if (cause.code !== 'BAD_VERSION') throw withFlagNames(cause);
       throw new TepuiError(
         'USAGE',
         `job ${name} exists: choose another --name, or run \`tepui jobs remove ${name}\``,
@@ -110,12 +111,19 @@ export class GangRunner {
     const failed = state === 'failed' ? gang?.ranks.find((rank) => rank.state === 'failed') : undefined;
     const own = state === 'succeeded' ? EXIT.done : (failed?.exitStatus ?? EXIT.endedBadly);
     const exitStatus = this.isInterrupted ? EXIT.interrupted : own;
+    const tasks = gang?.ranks.map(({ index, taskId }) => ({ rank: index, taskId })) ?? [];
     if (this.context.json)
       this.context.print(
-        { job: this.name, state, message, failedRank: failed?.index ?? null, exitStatus },
+        { job: this.name, state, message, failedRank: failed?.index ?? null, tasks, exitStatus },
         () => '',
       );
+    if (tasks[0] !== undefined)
+      this.note(
+        `the files of rank ${tasks[0].rank} stay on its agent for now: \`tepui files list ${tasks[0].taskId}\``,
+      );
     this.note(`job ${this.name} ${state}${message === '' ? '' : `: ${message}`}`);
+    const advice = memoryAdvice(failed?.message ?? '');
+    if (advice !== null) this.note(advice);
     return exitStatus;
   }
 
@@ -128,4 +136,12 @@ export class GangRunner {
   private note(text: string): void {
     if (!this.context.json) this.context.io.err(`tepui: ${printable(text)}\n`);
   }
+}
+
+/** The masters name the job's key `count`, which is `--instances` here. */
+function withFlagNames(cause: TepuiError): TepuiError {
+  const message = cause.message.replaceAll(/(?<=: )count(?=: )|(?<=[Ll]ower )count\b/g, '--instances');
+  return message === cause.message
+    ? cause
+    : new TepuiError(cause.code, message, { cause, fields: cause.fields });
 }

@@ -32,6 +32,13 @@ export function gangSummary({ gang, count: ranks }: JobRun): string {
     .join(', ');
 }
 
+/** Null unless `failure`, a rank's message, is that of its agent about the memory limit. */
+export function memoryAdvice(failure: string): string | null {
+  return failure.includes('Memory limit exceeded')
+    ? 'give each rank more memory with --mem, such as --mem 2G'
+    : null;
+}
+
 export function queuePlace({ position, reason }: QueuedGang, length: number): string {
   return `queued at place ${position} of ${length}: ${reason}`;
 }
