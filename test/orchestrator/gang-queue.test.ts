@@ -60,9 +60,24 @@ describe('the queue of gangs', () => {
     );
   });
 
+  it('puts a high priority before the gangs of other roles only with preempt', async () => {
+    const cluster = clusterOf(2);
+    const order = (): string =>
+      queueOf(cluster)
+        .map((one) => one.job)
+        .join();
+    cluster.apply(job('busy', 4, { role: 'a' }), gang('plain', 6, { role: 'b' }));
+    await cluster.until(() => order() === 'plain');
+    cluster.apply(gang('loud', 6, { role: 'a', priority: 100 }));
+    await cluster.until(() => order() === 'plain,loud');
+    cluster.apply(gang('urgent', 6, { role: 'c', priority: 60, preempt: true }));
+    await cluster.until(() => order() === 'urgent,plain,loud');
+  });
+
   for (const [what, keys] of [
     ['its own role', {}],
     ['another role', { role: 'other' }],
+    ['another role that gives itself the highest priority', { role: 'other', priority: 100 }],
     ['tasks with a time limit', { timeLimit: 2, stopGrace: 0 }],
   ] as const)
     it(`starts a large gang under a stream of ${what}`, async () => {

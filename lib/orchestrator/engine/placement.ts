@@ -103,6 +103,7 @@ export class Placement {
     const claimant: Claimant = {
       role,
       priority,
+      preempt: request.preempt === true,
       isService: splitOwner(owner).kind === 'service',
       endsMs: nowMs + longestRunMs(world, owner),
       queuedMs: want.queuedMs,

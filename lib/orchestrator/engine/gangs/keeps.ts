@@ -36,6 +36,7 @@ export interface Keep {
 export interface Claimant {
   readonly role: string;
   readonly priority: number;
+  readonly preempt: boolean;
   readonly isService: boolean;
   /** When its task would have ended at the latest. */
   readonly endsMs: number;
@@ -46,21 +47,34 @@ export interface Claimant {
   isBehind(role: string): boolean;
 }
 
+const DEFAULT_PRIORITY = 50;
 const NOWHERE: Places = new Map();
 
 export function isOwed(need: Need, allowances: ReadonlyMap<string, RoleAllowance>): boolean {
   return [...need.keys()].some((name) => (allowances.get(name)?.guaranteed ?? 0) > 0);
 }
 
+/** Anyone may write a high priority, but `preempt` needs a right. So between roles, only that lifts it above the default. */
+export function priorityAmongRoles({
+  priority = 0,
+  preempt,
+}: Pick<Want['request'], 'priority' | 'preempt'>): number {
+  return preempt === true ? priority : Math.min(priority, DEFAULT_PRIORITY);
+}
+
 /** Whether a single task goes before the gang. */
 export function outranks(claimant: Claimant, keep: Keep): boolean {
   const { priority = 0, role } = keep.request;
-  if (claimant.priority > priority) return true;
-  if (keep.preempts && claimant.priority < priority) return false;
+  const lead =
+    claimant.role === role
+      ? claimant.priority - priority
+      : priorityAmongRoles(claimant) - priorityAmongRoles(keep.request);
+  if (lead > 0) return true;
+  if (keep.preempts && lead < 0) return false;
   const isOlder = (claimant.queuedMs ?? Infinity) < keep.queuedMs;
   if (claimant.role !== role)
     return claimant.isService || claimant.isOwed || ((isOlder || keep.isNew) && !claimant.isBehind(role));
-  if (claimant.priority === priority) return claimant.isService || isOlder;
+  if (lead === 0) return claimant.isService || isOlder;
   return claimant.isService && keep.isStalled;
 }
 

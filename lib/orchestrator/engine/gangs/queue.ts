@@ -7,7 +7,7 @@ import type { Cluster, Demand } from '../round.js';
 import { Turns } from '../turns.js';
 import { describeLimit, queueEntry, type Standing } from './entries.js';
 import { fitNow, type Fit } from './fit.js';
-import { isOwed, placesAgainst, type Keep, type Places } from './keeps.js';
+import { isOwed, placesAgainst, priorityAmongRoles, type Keep, type Places } from './keeps.js';
 import { Outlook, type Prospect } from './outlook.js';
 import type { Seats } from './packing.js';
 import { Sites, measure, needOf, scalarsFor, type Supply } from './sites.js';
@@ -91,12 +91,17 @@ export class GangQueue {
     while (waiting.length > 0) this.decide(this.takeNext(waiting));
   }
 
-  /** Of the highest priority, the oldest gang of the role that is first in the fair order. */
+  /** Each role's first gang competes: by its priority among roles, then by the fair order, then by age. */
   private takeNext(waiting: Queued[]): Queued {
-    let first = 0;
-    for (let i = 1; i < waiting.length && priorityOf(waiting[i]!) === priorityOf(waiting[0]!); i++)
-      if (this.turns.order(waiting[i]!.role, waiting[first]!.role) < 0) first = i;
-    return waiting.splice(first, 1)[0]!;
+    const firsts = new Map<string, Queued>();
+    for (const gang of waiting) if (!firsts.has(gang.role)) firsts.set(gang.role, gang);
+    const order = (a: Queued, b: Queued): number =>
+      priorityAmongRoles(b.want.request) - priorityAmongRoles(a.want.request) ||
+      this.turns.order(a.role, b.role) ||
+      a.want.queuedMs - b.want.queuedMs;
+    const next = [...firsts.values()].reduce((a, b) => (order(a, b) <= 0 ? a : b));
+    waiting.splice(waiting.indexOf(next), 1);
+    return next;
   }
 
   private decide(gang: Queued): void {
