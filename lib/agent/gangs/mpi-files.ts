@@ -4,6 +4,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shellQuote } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
+import { isLoopback } from '../network/layout.js';
 import { EXEC_SCRIPT, HIDDEN_PREFIX, HIDDEN_VARIABLES } from './launcher/workplace.js';
 
 /** In the sandbox. */
@@ -11,6 +12,12 @@ const DIRECTORY = '.tepui-mpi';
 const PROGRAM = fileURLToPath(new URL('./launcher/', import.meta.url));
 /** Each launch is a process of Node in rank 0, until Open MPI's daemon has detached. */
 const LAUNCHES_AT_ONCE = '4';
+
+/** Open MPI leaves out loopback, and so fails on a host without a network, or listens where the agents do not. */
+const ON_LOOPBACK = {
+  OMPI_MCA_btl_tcp_if_include: 'lo',
+  OMPI_MCA_oob_tcp_if_include: 'lo',
+} as const;
 
 /** No address or real host name: `mpirun` merges those that it takes for its own host, and would start their slots in rank 0. */
 export function rankName(rank: number): string {
@@ -52,13 +59,18 @@ function launchScript({ sandbox, credential, node }: MpiPaths): string {
 }
 
 /** For Open MPI up to 4 (OMPI_MCA), Open MPI 5 (PRTE_MCA), and MPICH (HYDRA). */
-export function mpiVariables(rank: number, sandbox: string): Record<string, string> {
+export function mpiVariables(
+  { rank, peers }: api.MpiRelease,
+  sandbox: string,
+  graceSeconds: number,
+): Record<string, string> {
   const launcher = path.join(sandbox, DIRECTORY, 'launch');
   const hostfile = path.join(sandbox, DIRECTORY, 'hostfile');
   const common = { TEPUI_MPI_LAUNCHER: launcher, TEPUI_MPI_HOSTFILE: hostfile };
   if (rank !== 0) return common;
   return {
     ...common,
+    ...(peers.every(({ address }) => isLoopback(address)) && ON_LOOPBACK),
     OMPI_MCA_orte_default_hostfile: hostfile,
     OMPI_MCA_plm_rsh_agent: launcher,
     // Only rank 0 has the credential.
@@ -66,6 +78,8 @@ export function mpiVariables(rank: number, sandbox: string): Record<string, stri
     OMPI_MCA_plm_rsh_num_concurrent: LAUNCHES_AT_ONCE,
     // A daemon that fails after it has detached says nothing.
     OMPI_MCA_orte_startup_timeout: '600',
+    // After twice this time, `mpirun` kills the processes of a job that stops.
+    OMPI_MCA_odls_base_sigkill_timeout: String(Math.floor(graceSeconds / 2)),
     OMPI_MCA_if_base_do_not_resolve: '1',
     // Every task of a host would bind to its first cores.
     OMPI_MCA_hwloc_base_binding_policy: 'none',

@@ -52,6 +52,7 @@ export class MpiLaunchers implements Isolator {
     const sandbox = inImage ? SANDBOX : order.sandbox;
     const credential = inImage ? path.join(IN_IMAGE, CREDENTIAL) : file;
     const mounts = [...node.mounts, { source: file, target: credential, readOnly: true }];
+    const graceSeconds = Number(container.task?.kill_policy?.grace_period?.nanoseconds ?? 0) / 1e9;
     const removal = { file: '/bin/rm', argv: ['rm', '-rf', directory], env: {} };
     return {
       order: {
@@ -59,7 +60,7 @@ export class MpiLaunchers implements Isolator {
         ...(inImage && { mounts: [...(order.mounts ?? []), ...mounts] }),
         afterExit: [...(order.afterExit ?? []), removal],
       },
-      variables: mpiVariables(mpi.rank, sandbox),
+      variables: mpiVariables(mpi, sandbox, graceSeconds),
       files: mpiFiles(mpi, { sandbox, credential, node: node.argv }),
     };
   }

@@ -15,8 +15,6 @@ export interface GangFlags {
 }
 
 const RETRY_DELAY_SECONDS = 2;
-/** What the other ranks of an MPI job run, while `mpirun` starts its processes in them. */
-const IDLE = ['sleep', '2147483647'];
 
 /** Throws USAGE. */
 export function gangJob(run: RunSpec, flags: GangFlags): JobInput {
@@ -30,8 +28,8 @@ export function gangJob(run: RunSpec, flags: GangFlags): JobInput {
     kind: 'job',
     name: flags.name ?? `${run.name.slice(0, 40)}-${randomBytes(3).toString('hex')}`,
     count: run.instances,
-    gang: { within, ...(mpi && { mpi, until: 'rankZero', rankZeroCommand: command }) },
-    command: mpi ? IDLE : command,
+    gang: { within, ...(mpi && { mpi }) },
+    command,
     image,
     user: run.user ?? (image === undefined ? ownUser() : undefined),
     role: run.role,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
+import { eventually } from '../../support/eventually.js';
 import { EXAMPLES, GangSite } from './site.js';
 
 describe('an MPI all-reduce over 4 ranks', () => {
@@ -17,6 +18,27 @@ describe('an MPI all-reduce over 4 ranks', () => {
       ranks.map(({ host, taskId }, rank) => `process ${rank} of 4: sum 10, on ${host} in task ${taskId}`),
     );
     assert.deepEqual(ranks.map(({ host }) => host).toSorted(), ['host1', 'host1', 'host2', 'host2']);
+  });
+
+  it('lets the processes of every rank save their state when the job is stopped', async () => {
+    const { jobs, services } = site.operator;
+    const program = "trap 'sleep 2; echo saved >> state; exit' TERM; echo up > state; sleep 600 & wait";
+    const command = ['mpirun', 'sh', '-c', program];
+    await services.apply([{ kind: 'job', name: 'save', count: 3, cpus: 0.1, gang: { mpi: true }, command }]);
+    const { gang } = await jobs.wait(
+      'save',
+      1,
+      (run) => run.gang?.ranks.filter(({ state }) => state === 'running').length === 3,
+    );
+    const states = (): Promise<string[]> =>
+      Promise.all(gang!.ranks.map((rank) => text(jobs.taskFiles(rank).download('state'))));
+    await eventually(async () => (await states()).every((state) => state === 'up\n'), 120_000);
+    await jobs.stop('save');
+    await jobs.wait('save', 1);
+    assert.deepEqual(
+      await states(),
+      Array.from({ length: 3 }, () => 'up\nsaved\n'),
+    );
   });
 
   it('also runs from the command line', async () => {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import tls from 'node:tls';
 import { TLS_OPTIONS, forward, frames, send, write, type Link, type Request } from './channel.js';
+import { stopLaunched } from './launched.js';
 import { Workplace } from './workplace.js';
 
 const HANDSHAKE_MS = 10_000;
@@ -14,9 +15,9 @@ const NOT_STARTED = 127;
 export async function serve({ address, port, secret }: Link): Promise<void> {
   const workplace = new Workplace();
   process.on('exit', () => workplace.remove());
-  // The first process of a container ignores a signal that it has no handler for.
+  // The task would be over with this process, and its programs would lose their grace period.
   for (const name of ['SIGTERM', 'SIGINT'] as const)
-    process.on(name, () => process.exit(128 + constants.signals[name]));
+    process.on(name, () => void stopLaunched().finally(() => process.exit(128 + constants.signals[name])));
   const options = {
     ...TLS_OPTIONS,
     handshakeTimeout: HANDSHAKE_MS,

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Request } from './channel.js';
+import { LAUNCHED_MARK } from './launched.js';
 
 /** The task's values of these would break Node, so the launcher's script hides them under a prefix. */
 export const HIDDEN_VARIABLES = ['NODE_OPTIONS', 'LD_PRELOAD'] as const;
@@ -29,7 +30,7 @@ HOME=$TEPUI_MPI_HOME exec "$@"
 
 /** Where, and with which variables, a rank runs the commands of rank 0. */
 export class Workplace {
-  private readonly env: NodeJS.ProcessEnv = { ...process.env };
+  private readonly env: NodeJS.ProcessEnv = { ...process.env, ...LAUNCHED_MARK };
   private readonly directories: string[] = [];
 
   constructor() {
