@@ -58,6 +58,7 @@ export class Durations extends Checker implements Observer {
     if (job !== null) {
       const isStopped =
         job.untilMs < Infinity ||
+        job.deleted === true ||
         isRank(task) ||
         releases.jobs().some(({ spec }) => spec.preempt && spec.priority > job.spec.priority) ||
         operator.stoppedRunsAt.some((atMs) => atMs > task.launchedMs - 5_000) ||
