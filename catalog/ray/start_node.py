@@ -35,10 +35,11 @@ options = {
     "node-manager-port": os.environ["PORT_RAYLET"],
     "object-manager-port": os.environ["PORT_OBJECTS"],
     "runtime-env-agent-port": os.environ["PORT_ENVIRONMENTS"],
-    # Neither is opened. If one is left out, the raylet crashes unless its agent names it within 15 s.
+    # None is opened. If one is left out, the raylet crashes unless its agent names it within 15 s.
     # The head connects to the first, so there it is a port of the task.
     "dashboard-agent-grpc-port": os.environ.get("PORT_METRICS", -1),
     "metrics-export-port": -2,
+    "dashboard-agent-listen-port": -3,
     "worker-port-list": ",".join(process_ports),
     "object-store-memory": object_store,
     "memory": memory - object_store,
