@@ -40,6 +40,9 @@ const PER_ROUND = {
   grants: 1_000,
 } as const;
 
+/** While space is ample an owner gets this many tasks in a row, since each round that serves it costs steps and commits. */
+const TASKS_PER_TURN = 16;
+
 export interface Unmet {
   readonly request: Request;
   readonly reason: string;
@@ -257,6 +260,7 @@ export class Placement {
     const { suspects, seed } = this.cluster;
     const ranked: { readonly request: Request; readonly ranks: readonly number[] }[] = [];
     const neighbours = new Set<string>();
+    const isAmple = this.isAmple(demands);
     for (const { owner, step, failures } of demands.toSorted((a, b) => (a.owner < b.owner ? -1 : 1))) {
       const tasks = this.countTasks(owner, step.uncounted);
       const avoid = new Map(suspects);
@@ -283,7 +287,8 @@ export class Placement {
           owner,
           want,
         };
-        ranked.push({ request, ranks: [-priority, Number(isJob), Number(agentId === undefined), tasks + i] });
+        const turn = isAmple ? Math.floor((tasks + i) / TASKS_PER_TURN) : tasks + i;
+        ranked.push({ request, ranks: [-priority, Number(isJob), Number(agentId === undefined), turn] });
       }
     }
     for (const { owner } of demands) neighbours.delete(owner);
@@ -291,6 +296,26 @@ export class Placement {
     const compare = (a: readonly number[], b: readonly number[]): number =>
       a.reduce((order, rank, i) => order || rank - b[i]!, 0);
     return ranked.sort((a, b) => compare(a.ranks, b.ranks)).map(({ request }) => request);
+  }
+
+  /** Whether there are more wants than a round grants, and twice as much is free as they need. */
+  private isAmple(demands: readonly Demand[]): boolean {
+    const { rooms } = this.cluster;
+    const wanted = demands.flatMap(({ step }) => step.wants ?? []).map(({ request }) => request);
+    const isFree = (name: string, amounts: readonly number[]): boolean =>
+      rooms.ids().reduce((sum, id) => sum + quantityOf(rooms.of(id)!.unused, name) / 1000, 0) >=
+      2 * amounts.reduce((sum, amount) => sum + amount, 0);
+    return (
+      wanted.length > PER_ROUND.grants &&
+      isFree(
+        'cpus',
+        wanted.map(({ cpus }) => cpus),
+      ) &&
+      isFree(
+        'mem',
+        wanted.map(({ memMb }) => memMb),
+      )
+    );
   }
 
   /** Returns how many there are. */
