@@ -314,6 +314,8 @@ describe('an agent stream', () => {
     const agents = Array.from({ length: 100 }, (_, i) =>
       world.join({ incarnation: `${i}`.padStart(16, '0') }),
     );
+    // A master without agents wakes less often.
+    world.advance(100);
     const heard = (): number => agents.reduce((sum, agent) => sum + agent.of('heartbeat').length, 0);
     const before = heard();
     let most = 0;

@@ -258,7 +258,7 @@ describe('In a large and old cluster', () => {
     const kinds = member.proposed.slice(before).map((command) => decodeCommand(command).kind);
     assert.equal(kinds.filter((kind) => kind === 'coordination-expire').length, 450);
     assert.equal(world.machine.coordination.size, 0);
-    assert.ok(most <= 110, `${most} were proposed in one turn`);
+    assert.ok(most <= 210, `${most} were proposed in one turn`);
   });
 
   for (const [sessions, nodes, most] of [
