@@ -96,7 +96,7 @@ export function addRun(program: Command, run: Run): void {
       '--retries <count>',
       'how often to relaunch a task that failed or was lost, or the whole gang (default: 0)',
     )
-    .addOption(new Option('--retry <count>').hideHelp().conflicts('retries'))
+    .addOption(new Option('--retry <count>', 'the former name of --retries').hideHelp().conflicts('retries'))
     .option(
       '--user <name>',
       "the user to run as on agents that run as root (default: your user, or the image's)",
