@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { FULL_ACCESS, type Access } from '../../lib/auth/index.js';
+import type { AgentId } from '../../lib/base/index.js';
 import { keptFor, listQueue } from '../../lib/orchestrator/api/queue.js';
 import { desiredOf } from '../../lib/orchestrator/jobs/records.js';
 import { JobView } from '../../lib/orchestrator/jobs/views.js';
@@ -163,7 +164,7 @@ describe('the queue of gangs', () => {
 
   it('blames no service where too few agents take tasks', async () => {
     const cluster = await blocked();
-    cluster.world.commit({ kind: 'agent-mode', agentId: 'b', mode: { kind: 'deactivated' } });
+    cluster.world.commit({ kind: 'agent-mode', agentId: 'b' as AgentId, mode: { kind: 'deactivated' } });
     await cluster.until(() => /keeps nothing/.test(cluster.reasons('big', 'job').join()));
     assert.doesNotMatch(cluster.reasons('big', 'job').join(), /services/);
   });
