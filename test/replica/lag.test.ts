@@ -69,7 +69,9 @@ describe('replica: a leader whose state is not written', () => {
       for (let n = 0; n < 8; n++) await group.create(well.id, undefined, 'x'.repeat(1000));
       const { term } = well.member.leadership();
       await group.pass(20_000);
-      assert.deepEqual([group.leader, well.member.leadership().term], [well, term + 1]);
+      assert.equal(group.leader?.id, well.id);
+      // The other follower may lead in between, if it notices its own disk a tick later than the leader.
+      assert.ok(well.member.leadership().term <= term + 2);
     });
   }
 
