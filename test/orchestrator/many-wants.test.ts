@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict';
 import { agent, clusterOf } from './support/gangs.js';
 
+describe('more launches on one agent than one call takes', () => {
+  it('are sent in several calls', async () => {
+    const cluster = clusterOf(1);
+    cluster.apply({ name: 'fat', instances: 40, cpus: 0.01, mem: 1, env: { A: '€'.repeat(30_000) } });
+    await cluster.until(() => cluster.live('fat').length === 40);
+  });
+});
+
 describe('more wants than one round grants', () => {
   /** How many instances the services have when the first are launched. */
   async function firstCounts(cpusPerAgent: number): Promise<number[]> {
