@@ -229,6 +229,8 @@ describe('A session whose client pings', () => {
     const client = await hubs.open(home!, 1_600);
     ping(home!, client);
     await group.pass(1_000);
+    // An idle leader counts the ticks that it sleeps through, and so would know in time.
+    await group.create(former.id);
     group.isolate(former.id);
     const cutMs = group.time.monotonicMs();
     while (former.leads) {

@@ -413,7 +413,7 @@ const REVIEWED: readonly Mutant[] = [
   ]),
   mutant('gap-after-a-restore', 'an update waits for those before it, which went with the former history', [
     'master/agents/service',
-    'this.closeGap({ ...update, status })',
+    'this.closeGap(status === update.status ? update : { ...update, status })',
     '{ ...update, status }',
   ]),
   mutant('time-stands-still', 'the time of the group waits for clocks that one of them was ahead of', [
