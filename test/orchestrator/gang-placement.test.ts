@@ -126,7 +126,7 @@ describe('preemption and gangs', () => {
     cluster.apply(gang('urgent', 8, urgent));
     await cluster.until(() => cluster.triesOf('victim').length === 12);
     assert.equal(
-      stateOf(cluster.mirror, 'victim')!.lastFailure!.message,
+      stateOf(cluster.mirror, 'victim').lastFailure!.message,
       'the task was preempted by a job of priority 90',
     );
     cluster.apply(gang('again', 8, urgent));

@@ -212,7 +212,7 @@ export const MUTANTS: readonly Mutant[] = [
     'nothing-kept',
     'small jobs take whatever comes free',
     `${ENGINE}/gangs/queue`,
-    '>= RULES.keepers',
-    '>= 0',
+    'this.fitted.size >= keepers',
+    'this.fitted.size >= 0',
   ),
 ];
