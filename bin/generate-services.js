@@ -35,6 +35,7 @@ function serviceObject({ name, methodsArray }) {
       request: method.resolvedRequestType.fullName.slice(1),
       response: method.resolvedResponseType.fullName.slice(1),
       repeatable: method.options?.idempotency_level !== undefined,
+      readOnly: method.options?.idempotency_level === 'NO_SIDE_EFFECTS',
     };
     return `  ${camel(method.name)}: ${JSON.stringify(outline)},\n`;
   });

@@ -329,10 +329,11 @@ export class Operator {
     timeoutMs: number = this.timeoutMs,
     attemptMs: number = READ_TIMEOUT_MS,
   ): Promise<Reply> {
+    const changesNothing = method.readOnly === true || (request as { dry_run?: boolean }).dry_run === true;
     return (await this.ask(
       'generated',
       { method, request },
-      method.repeatable === true,
+      method.repeatable === true && (changesNothing || 'changes-once'),
       timeoutMs,
       attemptMs,
     )) as Reply;
@@ -371,12 +372,13 @@ export class Operator {
   private async ask<M extends keyof UnaryTypes>(
     method: M,
     request: UnaryTypes[M]['request'],
-    harmless: boolean,
+    harmless: boolean | 'changes-once',
     timeoutMs: number = this.timeoutMs,
     attemptMs: number = READ_TIMEOUT_MS,
   ): Promise<UnaryTypes[M]['reply']> {
     const { clock } = this.ports.world;
     const deadlineAt = clock.monotonicMs() + timeoutMs;
+    let mayBeDone = false;
     for (;;) {
       const door = this.door();
       const leftMs = Math.max(1, deadlineAt - clock.monotonicMs());
@@ -396,7 +398,11 @@ export class Operator {
           throw error;
         }
         const delayMs = this.endpoints.failed(door, error, memberAnswered(error));
-        if (clock.monotonicMs() + delayMs >= deadlineAt) throw this.endpoints.troubleError();
+        mayBeDone ||= harmless === 'changes-once' && error.certainty === 'unknown';
+        if (clock.monotonicMs() + delayMs >= deadlineAt) {
+          const trouble = this.endpoints.troubleError();
+          throw mayBeDone ? new TepuiError('OUTCOME_UNKNOWN', trouble.message, { cause: trouble }) : trouble;
+        }
         await this.pause(delayMs);
       }
     }

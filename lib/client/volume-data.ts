@@ -87,7 +87,9 @@ export class VolumeData {
           // An earlier attempt may have been carried out before the agent went away.
           if (
             error instanceof TepuiError &&
-            ['COPY_LOST', 'AGENT_UNREACHABLE', 'UNREACHABLE', 'NO_LEADER'].includes(error.code)
+            ['COPY_LOST', 'AGENT_UNREACHABLE', 'UNREACHABLE', 'NO_LEADER', 'OUTCOME_UNKNOWN'].includes(
+              error.code,
+            )
           )
             throw new TepuiError(
               'OUTCOME_UNKNOWN',

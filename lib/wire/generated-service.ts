@@ -30,6 +30,7 @@ interface Outline {
   readonly request: string;
   readonly response: string;
   readonly repeatable: boolean;
+  readonly readOnly: boolean;
 }
 
 function coded<T>(name: string, convert: () => T): T {

@@ -10,6 +10,8 @@ export interface Method<Request, Response, S extends Shape> {
   readonly response: MessageCodec<Response>;
   /** The schema gives the method an `idempotency_level`, so a client may repeat it when no answer came. */
   readonly repeatable?: boolean;
+  /** That level is `NO_SIDE_EFFECTS`. */
+  readonly readOnly?: boolean;
   /** Its codecs come from the schema alone, and take a message that has only some of its fields. */
   readonly generated?: boolean;
 }

@@ -181,6 +181,28 @@ describe('the operator client', () => {
     assert.match(error?.message ?? '', /m1:1 refused; m2:2 gave no answer in time; m3:3 refused/);
   });
 
+  it('gives up with OUTCOME_UNKNOWN if an attempt at a change that it repeats got no answer', async () => {
+    const codeOf = async (
+      first: 'DEADLINE' | 'NO_LEADER',
+      call: () => Promise<unknown>,
+    ): Promise<unknown> => {
+      let calls = 0;
+      group.answers.set('generated', () => {
+        throw new TepuiError(calls++ === 0 ? first : 'NO_LEADER', 'as told');
+      });
+      const outcome = outcomeOf(call());
+      await world.advance(11_000);
+      return (await outcome).error?.code;
+    };
+    const { services } = operator;
+    const web = { name: 'web', command: 'true' };
+    assert.equal(await codeOf('DEADLINE', () => services.apply([web])), 'OUTCOME_UNKNOWN');
+    assert.equal(await codeOf('DEADLINE', () => services.scale('web', 2)), 'OUTCOME_UNKNOWN');
+    assert.equal(await codeOf('NO_LEADER', () => services.apply([web])), 'NO_LEADER');
+    assert.equal(await codeOf('DEADLINE', () => services.apply([web], { dryRun: true })), 'NO_LEADER');
+    assert.equal(await codeOf('DEADLINE', () => services.list()), 'NO_LEADER');
+  });
+
   it('does not take a cluster for its own to which an address of a member leads from here', async () => {
     const at = (address: string): StatusReply => {
       const other = address === '127.0.0.1:5060';
