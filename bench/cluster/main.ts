@@ -36,7 +36,12 @@ const flags = new Command('npm run bench -- cluster')
   .option('--agents <count>', 'simulated agents', whole, 1000)
   .option('--tasks <count>', 'tasks to launch', whole, 10_000)
   .option('--frameworks <count>', 'frameworks that share them', whole, 1)
-  .option('--services <count>', 'services that share them, in place of frameworks', whole, 0)
+  .addOption(
+    new Option('--services <count>', 'services that share them, in place of frameworks; no leader is killed')
+      .argParser(whole)
+      .default(0)
+      .conflicts(['frameworks', 'protocol', 'stopAfter']),
+  )
   .addOption(new Option('--protocol <name>', 'of the frameworks').choices(['grpc', 'http']).default('grpc'))
   .option('--busy-loops <count>', 'processes that compete for the processors', whole, 0)
   .option('--read-state', 'read /state from the leader during the launches')

@@ -46,6 +46,7 @@ export class Masters {
       process.once('exit', () => child.kill('SIGKILL'));
       return { id, grpc: listen.grpc, http: listen.http, process: child };
     });
+    process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
     const masters = new Masters(all, directory);
     await masters.operator.statusOnceLed();
     return masters;
