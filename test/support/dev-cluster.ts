@@ -140,7 +140,8 @@ export class DevCluster {
 export async function freeOffset(masters: number): Promise<number> {
   for (let attempt = 0; attempt < 50; attempt++) {
     // Below the ports that the kernel gives to outgoing connections, which could take one before we do.
-    const offset = 5_000 + Math.floor(Math.random() * 21_000);
+    // The ports of tasks begin at the offset. `fetch` and browsers refuse some ports, of which 10080 is the highest.
+    const offset = 10_100 + Math.floor(Math.random() * 15_900);
     const ports = Array.from({ length: masters }, (_, i) => [
       5050 + 100 * i,
       5053 + 100 * i,
