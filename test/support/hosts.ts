@@ -24,7 +24,7 @@ export class Hosts {
     const shortcoming = usable.every(Boolean) ? '' : 'this system has no 127.0.0.2: one address, other ports';
     for (let attempt = 0; attempt < 50; attempt++) {
       // Below the ports that the kernel gives to outgoing connections, which could take one before we do.
-      const offset = 5_000 + Math.floor(Math.random() * 21_000);
+      const offset = 10_100 + Math.floor(Math.random() * 15_900);
       const hosts = new Hosts(dir, shortcoming, offset);
       const doors = [1, 2, 3].flatMap((n) => [5050, 5060, 5070, 2181].map((port) => hosts.door(n, port)));
       const free = await Promise.all(doors.map(({ host, port }) => canListen(host, port)));
