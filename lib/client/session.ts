@@ -18,7 +18,7 @@ export interface CallNumber {
 export type Send<Body> = (number: CallNumber, body: Body) => boolean;
 
 /** As in `PipelineOptions`. */
-export interface SessionOptions {
+export interface SessionOptions<Body> {
   readonly world: World;
   readonly window: number;
   readonly queueLimit: number;
@@ -26,6 +26,7 @@ export interface SessionOptions {
   readonly answerTimeoutMs: number;
   readonly cutOffTimeoutMs?: number;
   readonly graceMsPerCall?: number;
+  readonly weightOf?: (body: Body) => number;
   readonly alsoRepeatable?: ErrorCode;
   stuck(error: TepuiError, keep: boolean): void;
   trouble(): TepuiError;
@@ -52,13 +53,13 @@ const ANSWERS_KEPT = 1000;
  * value, surely not done, or unknown. Being used is what keeps a session alive.
  */
 export class Session<Body, Value> {
-  private readonly options: SessionOptions;
+  private readonly options: SessionOptions<Body>;
   private readonly pipeline: Pipeline<Body, Value>;
   private standing: Standing = { kind: 'none' };
   private door: Door | null = null;
   private closed = false;
 
-  constructor(options: SessionOptions) {
+  constructor(options: SessionOptions<Body>) {
     this.options = options;
     this.pipeline = new Pipeline({
       ...options,

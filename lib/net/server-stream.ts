@@ -9,7 +9,7 @@ import type { PeerCertificate } from 'node:tls';
 import { FULL_ACCESS, type Access } from '../auth/index.js';
 import { assert, type TepuiError } from '../base/index.js';
 import type { MessageCodec } from '../wire/index.js';
-import { BATCH_HEADER, BatchWriter, unbatch } from './message-batches.js';
+import { BATCH_HEADER, BATCH_TAGS, BatchWriter, unbatch, type BatchTag } from './message-batches.js';
 import { asTepuiError, statusOf } from './status.js';
 
 /** Who calls. */
@@ -70,7 +70,7 @@ export class ServerStream<Request, Response> {
   private readonly responses: MessageCodec<Response>;
   private listener: ServerStreamListener<Request> | null = null;
   private open = true;
-  private batches = false;
+  private batchTag: BatchTag | null = null;
   private replies: BatchWriter | null = null;
   private failure: TepuiError | null = null;
   private after: ((error: TepuiError | null) => void) | null = null;
@@ -103,12 +103,16 @@ export class ServerStream<Request, Response> {
   }
 
   /** As `accept`, and lets the client send several requests in one message. `write` then batches too, if the client takes that. */
-  acceptBatches(): void {
+  acceptBatches(tag: BatchTag = BATCH_TAGS.scheduler): void {
     if (this.caller.metadata(BATCH_HEADER) !== null)
-      this.replies = new BatchWriter((batch) => void (this.open && this.raw.write(batch)), queueMicrotask);
+      this.replies = new BatchWriter(
+        tag,
+        (batch) => void (this.open && this.raw.write(batch)),
+        queueMicrotask,
+      );
     const headers = new Metadata();
     headers.set(BATCH_HEADER, '1');
-    this.batches = true;
+    this.batchTag = tag;
     if (this.open) this.raw.sendMetadata(headers);
   }
 
@@ -194,7 +198,7 @@ export class ServerStream<Request, Response> {
 
   private receive(bytes: Buffer, requests: MessageCodec<Request>): void {
     try {
-      for (const request of this.batches ? unbatch(bytes) : [bytes]) {
+      for (const request of this.batchTag === null ? [bytes] : unbatch(bytes, this.batchTag)) {
         if (!this.open) return;
         this.meter?.(request.length);
         this.listener?.message(requests.decode(request));

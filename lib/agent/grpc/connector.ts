@@ -1,6 +1,8 @@
 import type { SecureContext } from 'node:tls';
 import { TepuiError } from '../../base/index.js';
 import {
+  BATCH_HEADER,
+  BATCH_TAGS,
   GrpcChannel,
   channelCredentials,
   loadTls,
@@ -67,13 +69,16 @@ class GrpcLink implements MasterLink {
     this.channel = channel;
     this.events = events;
     this.onEnded = onEnded;
-    this.stream = channel.open(agentService.methods.connect);
-    this.stream.listen({
-      message: (message) => {
-        if (this.open) this.events.onMessage(masterMessage(message));
+    this.stream = channel.open(agentService.methods.connect, { metadata: { [BATCH_HEADER]: '1' } });
+    this.stream.listen(
+      {
+        message: (message) => {
+          if (this.open) this.events.onMessage(masterMessage(message));
+        },
+        closed: (error) => this.closed(error),
       },
-      closed: (error) => this.closed(error),
-    });
+      BATCH_TAGS.agent,
+    );
   }
 
   register(registration: Registration): void {
