@@ -1,7 +1,7 @@
 // One gRPC stream on its own connection, as an agent has it. It speaks just enough HTTP/2 for that, so that ten thousand of them
 // leave the processors to the masters.
 import { connect, type Socket } from 'node:net';
-import { BATCH_HEADER, parseAddress } from '../../lib/net/index.js';
+import { parseAddress } from '../../lib/net/index.js';
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const FRAME = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, windowUpdate: 8 } as const;
@@ -55,12 +55,7 @@ export class RawStream {
       .on('error', (error: NodeJS.ErrnoException) => this.lost(error.code ?? error.message))
       .on('close', () => this.lost('closed'));
     const request = { ':method': 'POST', ':scheme': 'http', ':path': path, ':authority': address };
-    const headers = headerBlock({
-      ...request,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-      [BATCH_HEADER]: '1',
-    });
+    const headers = headerBlock({ ...request, 'content-type': 'application/grpc', te: 'trailers' });
     const opening = [
       frame(FRAME.settings, 0, 0, EMPTY),
       frame(FRAME.headers, FLAG.endHeaders, STREAM, headers),

@@ -7,7 +7,6 @@ import { Session } from '../../lib/agent/session/session.js';
 import { taskKey, type Registration, type TaskReport } from '../../lib/agent/types.js';
 import { Outbox } from '../../lib/agent/updates/outbox.js';
 import { SYSTEM } from '../../lib/client/internal/index.js';
-import { BATCH_TAGS, BatchWriter, unbatch } from '../../lib/net/message-batches.js';
 import type { Resources } from '../../lib/resources/index.js';
 import { agentService } from '../../lib/wire/index.js';
 import { quiet } from '../../test/support/quiet.js';
@@ -26,24 +25,13 @@ const { path, request, response } = agentService.methods.connect;
 
 const CONNECTOR: MasterConnector = {
   connect(address, registration, events) {
-    let batches: BatchWriter | null = null;
-    const stream: RawStream = new RawStream(address, path, {
-      message: (bytes) => {
-        // The raw stream reads no headers. A master that sends batches takes them too.
-        if (bytes[0] === BATCH_TAGS.agent)
-          batches ??= new BatchWriter(BATCH_TAGS.agent, (batch) => stream.send(batch), queueMicrotask);
-        for (const one of unbatch(bytes, BATCH_TAGS.agent))
-          events.onMessage(masterMessage(response.decode(one)));
-      },
+    const stream = new RawStream(address, path, {
+      message: (bytes) => events.onMessage(masterMessage(response.decode(bytes))),
       closed: (reason) => events.onClosed(reason),
     });
     stream.send(request.encode(registerMessage(registration)));
     return {
-      send: (message) => {
-        const bytes = request.encode(agentMessage(message));
-        if (batches === null) stream.send(bytes);
-        else batches.add(bytes);
-      },
+      send: (message) => stream.send(request.encode(agentMessage(message))),
       close: () => stream.close(),
     };
   },

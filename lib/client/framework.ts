@@ -103,7 +103,7 @@ export class Framework {
       ended: (error) => this.end(error),
     });
     this.acknowledgements = new Acknowledgements(ports.world.timers, (call, settle) => {
-      this.subscription.submit(call, settle);
+      this.subscription.session.submit(call, settle);
     });
     // Nobody need wait for the start: its failure then shows in `whenEnded`.
     this.starting.promise.catch(() => undefined);
@@ -247,7 +247,7 @@ export class Framework {
 
   private call(call: Call): Promise<Accepted> {
     return new Promise((resolve, reject) => {
-      this.subscription.submit(call, (error, index) => {
+      this.subscription.session.submit(call, (error, index) => {
         if (error === null) resolve({ index: index ?? 0 });
         else reject(error);
       });

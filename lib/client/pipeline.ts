@@ -12,7 +12,7 @@ import type { Door } from './door.js';
 import { keepsSequence } from './refusals.js';
 import type { World } from './system/index.js';
 
-export interface PipelineOptions<Body> {
+export interface PipelineOptions {
   readonly world: World;
   /** Calls on the way at once. */
   readonly window: number;
@@ -31,8 +31,6 @@ export interface PipelineOptions<Body> {
   readonly cutOffTimeoutMs?: number;
   /** For each call on the way beyond the first, a member may be silent this much longer: it has that work to do. */
   readonly graceMsPerCall?: number;
-  /** How many calls a body counts as, for that grace. Default: 1. */
-  readonly weightOf?: (body: Body) => number;
   /** A call that was carried out without our knowing changed nothing: reads. */
   readonly harmless: boolean;
   /** Refusals, beside the usual ones, after which a call is sent again. */
@@ -82,7 +80,7 @@ const MAX_FACTOR = 8;
  */
 export class Pipeline<Body, Value> {
   readonly calls: CallTable<Body, Value> = new CallTable();
-  private readonly options: PipelineOptions<Body>;
+  private readonly options: PipelineOptions;
   private readonly world: World;
   private attached: Attached<Body> | null = null;
   /** After a refusal that asks for patience; nothing is sent meanwhile, so that the order stays. */
@@ -103,7 +101,7 @@ export class Pipeline<Body, Value> {
   private slowness = 1;
   private closed = false;
 
-  constructor(options: PipelineOptions<Body>) {
+  constructor(options: PipelineOptions) {
     this.options = options;
     this.world = options.world;
   }
@@ -317,7 +315,7 @@ export class Pipeline<Body, Value> {
     if (attached === null || this.calls.onTheWay === 0) return;
     const now = this.now();
     const lifelessMs = now - attached.aliveAt;
-    const graceMs = (this.workOnTheWay() - 1) * (this.options.graceMsPerCall ?? 0);
+    const graceMs = (this.calls.onTheWay - 1) * (this.options.graceMsPerCall ?? 0);
     if (lifelessMs >= this.deadAfterMs + graceMs) {
       this.patience = Math.min(MAX_FACTOR, this.patience * 2);
       this.leave(attached.door, `gave no sign of life for ${formatDuration(lifelessMs)}`);
@@ -334,15 +332,6 @@ export class Pipeline<Body, Value> {
     } else if (lifelessMs >= PING_AFTER_MS * this.slowness) {
       this.ping(attached);
     }
-  }
-
-  /** In calls, and at most a full window of them. */
-  private workOnTheWay(): number {
-    const { weightOf, window } = this.options;
-    if (weightOf === undefined) return this.calls.onTheWay;
-    let work = 0;
-    for (const [, { onTheWay, body }] of this.calls.entries()) if (onTheWay) work += weightOf(body);
-    return Math.min(work, window);
   }
 
   private leave(door: Door, reason: string): void {

@@ -15,7 +15,7 @@ type ReadBody = Omit<ReadRequest, 'id'>;
 export type Reads = Pipeline<ReadBody, Found>;
 
 export function readPipeline(
-  options: Pick<PipelineOptions<unknown>, 'world' | 'callTimeoutMs' | 'stuck' | 'trouble'>,
+  options: Pick<PipelineOptions, 'world' | 'callTimeoutMs' | 'stuck' | 'trouble'>,
 ): Reads {
   return new Pipeline<ReadBody, Found>({
     ...options,

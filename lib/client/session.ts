@@ -18,7 +18,7 @@ export interface CallNumber {
 export type Send<Body> = (number: CallNumber, body: Body) => boolean;
 
 /** As in `PipelineOptions`. */
-export interface SessionOptions<Body> {
+export interface SessionOptions {
   readonly world: World;
   readonly window: number;
   readonly queueLimit: number;
@@ -26,7 +26,6 @@ export interface SessionOptions<Body> {
   readonly answerTimeoutMs: number;
   readonly cutOffTimeoutMs?: number;
   readonly graceMsPerCall?: number;
-  readonly weightOf?: (body: Body) => number;
   readonly alsoRepeatable?: ErrorCode;
   stuck(error: TepuiError, keep: boolean): void;
   trouble(): TepuiError;
@@ -53,13 +52,13 @@ const ANSWERS_KEPT = 1000;
  * value, surely not done, or unknown. Being used is what keeps a session alive.
  */
 export class Session<Body, Value> {
-  private readonly options: SessionOptions<Body>;
+  private readonly options: SessionOptions;
   private readonly pipeline: Pipeline<Body, Value>;
   private standing: Standing = { kind: 'none' };
   private door: Door | null = null;
   private closed = false;
 
-  constructor(options: SessionOptions<Body>) {
+  constructor(options: SessionOptions) {
     this.options = options;
     this.pipeline = new Pipeline({
       ...options,

@@ -1,7 +1,5 @@
 import { TepuiError, type ErrorCode } from '../base/index.js';
 import { errorOf, type SchedulerReply } from '../wire/index.js';
-import { AcknowledgementBatches, type AcceptedReply, type RequestBody } from './acknowledgement-batches.js';
-import type { Settle } from './calls.js';
 import type { Door, DoorStream } from './door.js';
 import type { Endpoints } from './endpoints.js';
 import { Link } from './link.js';
@@ -64,8 +62,7 @@ const FAILED_OVER = 'Framework failed over';
  * twice: the group registers an id that it has not seen, and attaches one that it has.
  */
 export class Subscription {
-  readonly session: Session<RequestBody, AcceptedReply>;
-  private readonly batches: AcknowledgementBatches;
+  readonly session: Session<Call, number>;
   private readonly options: SubscriptionOptions;
   private readonly link: Link<'scheduler'>;
   private stage: Stage = { kind: 'disconnected' };
@@ -78,22 +75,18 @@ export class Subscription {
   constructor(options: SubscriptionOptions) {
     this.options = options;
     const { endpoints, world } = options;
-    this.session = new Session<RequestBody, AcceptedReply>({
+    this.session = new Session<Call, number>({
       world,
       window: 256,
       // An ACCEPT for each agent of a large cluster, and an acknowledgement for each of their tasks.
       queueLimit: 250_000,
       graceMsPerCall: 10,
-      weightOf: ({ acknowledgements }) => acknowledgements?.length ?? 1,
       callTimeoutMs: options.callTimeoutMs,
       answerTimeoutMs: ANSWER_TIMEOUT_MS,
       alsoRepeatable: 'FRAMEWORK_DISCONNECTED',
       stuck: (error, keep) => this.link.restart(error, keep),
       trouble: () => endpoints.troubleError(),
     });
-    this.batches = new AcknowledgementBatches(world.timers, (body, settle) =>
-      this.session.submit(body, settle),
-    );
     this.link = new Link('scheduler', endpoints, world, {
       prepare: (door, done) => this.session.prepare(door, done),
       opened: (stream, door) => this.subscribe(stream, door),
@@ -109,12 +102,7 @@ export class Subscription {
     this.link.start();
   }
 
-  submit(call: Call, settle: Settle<number>): void {
-    this.batches.submit(call, settle);
-  }
-
   stop(): void {
-    this.batches.flush();
     this.stage = { kind: 'ended' };
     this.link.stop();
     this.session.detach();
@@ -136,8 +124,6 @@ export class Subscription {
   private receive(reply: SchedulerReply): void {
     if (reply.kind === 'event') {
       this.notePatience(Math.min(reply.patienceMs ?? 0, LONGEST_PATIENCE_MS));
-      if (reply.event.type === 'SUBSCRIBED' || reply.event.type === 'HEARTBEAT')
-        this.batches.limit = reply.acknowledgementLimit ?? 0;
       this.receiveEvent(reply.event, reply.index);
       return;
     }
@@ -146,7 +132,7 @@ export class Subscription {
       return;
     }
     if (reply.kind === 'accepted') {
-      this.session.answered(reply.sequence, reply);
+      this.session.answered(reply.sequence, reply.index);
       return;
     }
     this.session.refused(reply.sequence, reply.refusal);
@@ -177,8 +163,8 @@ export class Subscription {
     this.stage = { kind: 'subscribed' };
     this.link.serving();
     const framework_id = { value: this.options.id };
-    this.session.attach(stream.door, (number, body) => {
-      return stream.stream.write({ ...number, ...body, call: { ...body.call, framework_id } });
+    this.session.attach(stream.door, (number, call) => {
+      return stream.stream.write({ ...number, call: { ...call, framework_id } });
     });
     this.options.subscribed(index);
   }

@@ -8,7 +8,7 @@ import {
 } from '@grpc/grpc-js';
 import { assert, must, type TepuiError } from '../base/index.js';
 import type { MessageCodec } from '../wire/index.js';
-import { BATCH_HEADER, BATCH_TAGS, BatchWriter, unbatch, type BatchTag } from './message-batches.js';
+import { BATCH_HEADER, BatchWriter, unbatch } from './message-batches.js';
 import { asTepuiError, errorFromStatus } from './status.js';
 
 type RawStream = ClientDuplexStream<Buffer, Buffer> | ClientReadableStream<Buffer>;
@@ -31,7 +31,6 @@ export class ClientStream<Request, Response> {
   private listener: ClientStreamListener<Response> | null = null;
   private ending: { readonly error: TepuiError | null } | null = null;
   private batches: BatchWriter | null = null;
-  private batchTag: BatchTag = BATCH_TAGS.scheduler;
   private open = true;
   private cancelled = false;
 
@@ -64,15 +63,13 @@ export class ClientStream<Request, Response> {
   }
 
   /** Begins to read. To be called once, in the turn that opened the stream. */
-  listen(listener: ClientStreamListener<Response>, batchTag: BatchTag = BATCH_TAGS.scheduler): void {
+  listen(listener: ClientStreamListener<Response>): void {
     assert(this.listener === null, 'a stream has one listener');
     this.listener = listener;
-    this.batchTag = batchTag;
     this.raw.on('metadata', (headers: Metadata) => {
       const { raw } = this;
       if (headers.get(BATCH_HEADER).length > 0 && 'write' in raw) {
         this.batches = new BatchWriter(
-          batchTag,
           (message) => void (this.open && !this.cancelled && raw.write(message)),
         );
       }
@@ -104,7 +101,6 @@ export class ClientStream<Request, Response> {
   writeThen(message: Request, gone: () => void): void {
     const requests = must(this.requests, 'this stream sends no requests');
     if (!this.open || this.cancelled || !('write' in this.raw)) return;
-    this.batches?.flush();
     this.raw.write(requests.encode(message), gone);
   }
 
@@ -140,9 +136,7 @@ export class ClientStream<Request, Response> {
   private receive(bytes: Buffer, listener: ClientStreamListener<Response>): void {
     let messages: Response[];
     try {
-      messages = (this.batches === null ? [bytes] : unbatch(bytes, this.batchTag)).map((one) =>
-        this.responses.decode(one),
-      );
+      messages = (this.batches === null ? [bytes] : unbatch(bytes)).map((one) => this.responses.decode(one));
     } catch (error) {
       this.cancel(asTepuiError(error));
       return;

@@ -24,4 +24,4 @@ export { paceRequests } from './paced-requests.js';
 export { Places, peerOf } from './places.js';
 export { accessRefusal, isMemberOrigin, type HttpAccess } from './http-access.js';
 export { TunnelEnd, abortSocket } from './tunnel-end.js';
-export { BATCH_HEADER, BATCH_TAGS } from './message-batches.js';
+export { BATCH_HEADER } from './message-batches.js';

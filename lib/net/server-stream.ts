@@ -9,7 +9,7 @@ import type { PeerCertificate } from 'node:tls';
 import { FULL_ACCESS, type Access } from '../auth/index.js';
 import { assert, type TepuiError } from '../base/index.js';
 import type { MessageCodec } from '../wire/index.js';
-import { BATCH_HEADER, BATCH_TAGS, BatchWriter, unbatch, type BatchTag } from './message-batches.js';
+import { BATCH_HEADER, BatchWriter, unbatch } from './message-batches.js';
 import { asTepuiError, statusOf } from './status.js';
 
 /** Who calls. */
@@ -70,7 +70,7 @@ export class ServerStream<Request, Response> {
   private readonly responses: MessageCodec<Response>;
   private listener: ServerStreamListener<Request> | null = null;
   private open = true;
-  private batchTag: BatchTag | null = null;
+  private batches = false;
   private replies: BatchWriter | null = null;
   private failure: TepuiError | null = null;
   private after: ((error: TepuiError | null) => void) | null = null;
@@ -103,16 +103,12 @@ export class ServerStream<Request, Response> {
   }
 
   /** As `accept`, and lets the client send several requests in one message. `write` then batches too, if the client takes that. */
-  acceptBatches(tag: BatchTag = BATCH_TAGS.scheduler): void {
+  acceptBatches(): void {
     if (this.caller.metadata(BATCH_HEADER) !== null)
-      this.replies = new BatchWriter(
-        tag,
-        (batch) => void (this.open && this.raw.write(batch)),
-        queueMicrotask,
-      );
+      this.replies = new BatchWriter((batch) => void (this.open && this.raw.write(batch)), queueMicrotask);
     const headers = new Metadata();
     headers.set(BATCH_HEADER, '1');
-    this.batchTag = tag;
+    this.batches = true;
     if (this.open) this.raw.sendMetadata(headers);
   }
 
@@ -198,7 +194,7 @@ export class ServerStream<Request, Response> {
 
   private receive(bytes: Buffer, requests: MessageCodec<Request>): void {
     try {
-      for (const request of this.batchTag === null ? [bytes] : unbatch(bytes, this.batchTag)) {
+      for (const request of this.batches ? unbatch(bytes) : [bytes]) {
         if (!this.open) return;
         this.meter?.(request.length);
         this.listener?.message(requests.decode(request));

@@ -25,7 +25,6 @@ import { applyRoleWeight } from './roles/roles.js';
 import * as sessions from './sessions/apply.js';
 import { SESSION_CODECS } from './sessions/codec.js';
 import type { State } from './state.js';
-import { applyAcknowledge, applyAcknowledgeMany } from './tasks/acknowledge.js';
 import { applySweep } from './tasks/apply-sweep.js';
 import * as tasks from './tasks/apply.js';
 import * as tree from './tree/apply.js';
@@ -105,9 +104,7 @@ function executePlain(state: State, turn: Turn, command: PlainCommand, sizeBytes
     case 'task-master-update':
       return tasks.applyMasterUpdate(state, turn, command);
     case 'task-acknowledge':
-      return applyAcknowledge(state, turn, command);
-    case 'task-acknowledge-many':
-      return applyAcknowledgeMany(state, turn, command);
+      return tasks.applyAcknowledge(state, turn, command);
     case 'sweep':
       return applySweep(state, turn, command);
     case 'executor-shutdown':

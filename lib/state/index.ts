@@ -149,22 +149,15 @@ export type {
 } from './sessions/types.js';
 export { TABLE as TABLE_NUMBERS } from './state.js';
 export {
-  ACKNOWLEDGEMENTS_PER_COMMAND,
-  LEVEL_OF_ACKNOWLEDGE_MANY,
-  whyUnacknowledged,
-} from './tasks/acknowledge.js';
-export {
   NO_REASON,
   TASK_REASON,
   TASK_SOURCE,
   TASK_STATE,
-  type Acknowledgement,
   type LaunchTask,
   type PendingUpdate,
   type SweepKind,
   type SweepView,
   type TaskAcknowledge,
-  type TaskAcknowledgeMany,
   type TaskCommand,
   type TaskExit,
   type TaskKill,

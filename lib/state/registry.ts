@@ -121,7 +121,6 @@ export const COMMAND_NUMBERS: Readonly<Record<Command['kind'], number>> = {
   'operation-acknowledge': 62,
   'agent-mode': 63,
   'agent-revocable': 64,
-  'task-acknowledge-many': 65,
 };
 
 const FIRST_VERSION = 1;
@@ -167,7 +166,6 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   'operation-acknowledge': [12],
   'agent-mode': [12],
   'agent-revocable': [12],
-  'task-acknowledge-many': [13],
 };
 
 const CODECS: CodecsOf<PlainCommand> = {

@@ -19,7 +19,7 @@ export type ResultValue =
   | { readonly kind: 'attached'; readonly attachment: number }
   | { readonly kind: 'agent'; readonly agentId: AgentId; readonly attachment: number }
   | { readonly kind: 'framework'; readonly frameworkId: FrameworkId; readonly subscription: number }
-  /** Of an `accept`: the steps that it left out, and what remains of the offers. Also of `task-acknowledge-many`. */
+  /** Of an `accept`: the steps that it left out, and what remains of the offers. */
   | { readonly kind: 'accepted'; readonly rejected: readonly RejectedStep[]; readonly left: Resources }
   /** Tasks that the sweep has still to visit (an upper bound); 0 when it is over. */
   | { readonly kind: 'swept'; readonly touched: number; readonly remaining: number };

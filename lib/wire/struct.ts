@@ -166,17 +166,6 @@ export function repeated<T>(codec: Codec<T>): FieldCodec<readonly T[]> {
   };
 }
 
-/** As `repeated`, but an empty list is undefined. */
-export function repeatedOrAbsent<T>(codec: Codec<T>): FieldCodec<readonly T[] | undefined> {
-  const present = repeated(codec);
-  return {
-    read: (raw, name) => (raw[name] === undefined ? undefined : present.read(raw, name)),
-    write: (raw, name, value) => {
-      if (value !== undefined) present.write(raw, name, value);
-    },
-  };
-}
-
 /** A list of texts, possibly branded. */
 export function texts<T extends string>(): FieldCodec<readonly T[]> {
   return {

@@ -5,7 +5,7 @@ import type { MasterLink, MasterMessage } from '../../lib/agent/link.js';
 import { refOf, type Registration, type StatusUpdate } from '../../lib/agent/types.js';
 import { TepuiError, type AgentId, type ClusterId, type FrameworkId } from '../../lib/base/index.js';
 import { DEFAULT_LIMITS } from '../../lib/state/index.js';
-import { BATCH_TAGS, GrpcServer, serverCredentials, type ServerStream } from '../../lib/net/index.js';
+import { GrpcServer, serverCredentials, type ServerStream } from '../../lib/net/index.js';
 import {
   agentService,
   type AgentMessage,
@@ -108,34 +108,6 @@ describe('stream of an agent over gRPC', () => {
       executorRevision: 0,
     });
   }
-
-  it('keeps the order of its messages in both directions once the master takes batches', async () => {
-    stream!.acceptBatches(BATCH_TAGS.agent);
-    const ref = refOf(shellTask('t', ''));
-    for (const revision of [1, 2, 3]) stream!.write({ kind: 'kill', ...ref, graceMs: revision, revision });
-    await eventually(() => heard.length === 3, LIMIT_MS);
-    assert.deepEqual(
-      heard.map((one) => one.kind === 'kill' && one.revision),
-      [1, 2, 3],
-    );
-    const facts = { uuid: '00'.repeat(16), timestampMs: 1, launchRevision: 1, message: '' };
-    for (const sequence of [1, 2])
-      link.send({
-        kind: 'update',
-        update: { ...ref, ...facts, sequence, state: 'RUNNING', source: 'EXECUTOR' },
-      });
-    link.send({
-      kind: 'executor-message',
-      frameworkId: ref.frameworkId,
-      executorId: 'e' as never,
-      data: Buffer.of(1),
-    });
-    await eventually(() => received.length === 4, LIMIT_MS);
-    assert.deepEqual(
-      received.slice(1).map((one) => (one.kind === 'update' ? one.sequence : one.kind)),
-      [1, 2, 'executorMessage'],
-    );
-  });
 
   it('begins with the registration', () => {
     const { agentId, clusterId, bootId, incarnation, knownRevision, tasks } = REGISTRATION;

@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
-import { Client, Metadata, credentials, makeClientConstructor, type ServiceDefinition } from '@grpc/grpc-js';
+import { credentials, makeClientConstructor, type Client, type ServiceDefinition } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { service as healthService } from 'grpc-health-check';
 import { GrpcDoor } from '../../lib/api/grpc/door.js';
-import { BATCH_HEADER } from '../../lib/net/index.js';
 import { agentService, type AgentMessage, type MasterMessage } from '../../lib/wire/index.js';
 import { agentInfo } from '../master-agents/agent-world.js';
 import { DoorWorld, Received } from './door-world.js';
@@ -168,24 +166,6 @@ describe('the gRPC door', () => {
       assert.equal(await received.end(), 'ended well');
       while (world.status(agent.agentId) !== 'disconnected')
         await new Promise((resolve) => setImmediate(resolve));
-    });
-
-    it('offers batches only to an agent that asks for them', async () => {
-      const client = new Client(`127.0.0.1:${world.port}`, credentials.createInsecure());
-      const { path: method, request } = agentService.methods.connect;
-      const offered = async (headers: Record<string, string>): Promise<boolean> => {
-        const stream = client.makeBidiStreamRequest(
-          method,
-          (message: AgentMessage) => request.encode(message),
-          (bytes: Buffer) => bytes,
-          Metadata.fromHttp2Headers(headers),
-        );
-        stream.write({ ...registration(), clusterId: 'cluster-2' });
-        const [[answer]] = await Promise.all([once(stream, 'metadata'), stream.toArray()]);
-        return (answer as Metadata).get(BATCH_HEADER).length > 0;
-      };
-      assert.deepEqual([await offered({}), await offered({ [BATCH_HEADER]: '1' })], [false, true]);
-      client.close();
     });
 
     it('says in a message why it ends a stream', async () => {

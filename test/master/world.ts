@@ -27,7 +27,7 @@ import {
   type PlainCommand,
   type TaskState,
 } from '../../lib/state/index.js';
-import type { SchedulerReply, SchedulerRequest, mesos } from '../../lib/wire/index.js';
+import type { SchedulerReply, mesos } from '../../lib/wire/index.js';
 import { quiet } from '../support/quiet.js';
 import { FakeGroup, type FakeReplica } from './fake-group.js';
 
@@ -243,18 +243,8 @@ export class FakeScheduler {
   }
 
   /** Sends a request under the next sequence, or the one given; returns its sequence. */
-  request(
-    call: mesos.Call,
-    sequence: number = ++this.sequence,
-    acknowledgements?: SchedulerRequest['acknowledgements'],
-  ): number {
-    this.connection.request({
-      session: this.session as SessionId,
-      sequence,
-      call,
-      acknowledgements,
-      acknowledgedBelow: 0,
-    });
+  request(call: mesos.Call, sequence: number = ++this.sequence): number {
+    this.connection.request({ session: this.session as SessionId, sequence, call, acknowledgedBelow: 0 });
     return sequence;
   }
 

@@ -30,7 +30,7 @@ export class UpdateTap {
   readonly subscriptions: Subscription[] = [];
   private readonly byUuid: Map<string, Update> = new Map();
   /** Acknowledgements on the way, by sequence number in the framework's session. */
-  private readonly underWay: Map<number, readonly (Update | undefined)[]> = new Map();
+  private readonly underWay: Map<number, Update> = new Map();
 
   constructor(addresses: readonly string[]) {
     const real = systemPorts({ addresses });
@@ -77,18 +77,18 @@ export class UpdateTap {
     };
   }
 
-  private sent({ sequence, call, acknowledgements = [] }: SchedulerRequest): void {
-    const named = call.type === 'ACKNOWLEDGE' ? [call.acknowledge] : acknowledgements;
-    const updates = named.map(({ uuid }) => this.byUuid.get(hex(uuid)));
-    for (const update of updates) if (update !== undefined) update.acknowledgeSent = true;
-    this.underWay.set(sequence, updates);
+  private sent({ sequence, call }: SchedulerRequest): void {
+    if (call.type !== 'ACKNOWLEDGE') return;
+    const update = this.byUuid.get(hex(call.acknowledge.uuid));
+    if (update === undefined) return;
+    update.acknowledgeSent = true;
+    this.underWay.set(sequence, update);
   }
 
   private heard(address: string, reply: SchedulerReply): void {
     if (reply.kind === 'accepted') {
-      const refused = new Set(reply.exceptions?.map(({ position }) => position));
-      for (const [position, update] of (this.underWay.get(reply.sequence) ?? []).entries())
-        if (update !== undefined && !refused.has(position)) update.acknowledgeAccepted = true;
+      const update = this.underWay.get(reply.sequence);
+      if (update !== undefined) update.acknowledgeAccepted = true;
       this.underWay.delete(reply.sequence);
     } else if (reply.kind === 'event' && reply.event.type === 'SUBSCRIBED') {
       const { framework_id: id } = reply.event.subscribed;

@@ -118,7 +118,6 @@ describe('messages that carry Mesos', () => {
     session,
     sequence: 1,
     acknowledgedBelow: 0,
-    acknowledgements: undefined,
     call: {
       framework_id: { value: 'f' },
       type: 'KILL',
@@ -180,13 +179,13 @@ describe('messages that carry Mesos', () => {
   it('tell accepted, refused and event apart', () => {
     const codec = schedulerService.methods.call.response;
     const replies: SchedulerReply[] = [
-      { kind: 'accepted', sequence: 1, index: 0, exceptions: undefined },
+      { kind: 'accepted', sequence: 1, index: 0 },
       {
         kind: 'refused',
         sequence: 2,
         refusal: { code: 'INVALID_OFFER', message: 'gone', outcomeUnknown: false },
       },
-      { kind: 'event', index: 9, event: { type: 'HEARTBEAT' }, patienceMs: 0, acknowledgementLimit: 100 },
+      { kind: 'event', index: 9, event: { type: 'HEARTBEAT' }, patienceMs: 0 },
     ];
     for (const reply of replies) assert.deepEqual(codec.decode(codec.encode(reply)), reply);
   });

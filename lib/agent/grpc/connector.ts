@@ -1,8 +1,6 @@
 import type { SecureContext } from 'node:tls';
 import { TepuiError } from '../../base/index.js';
 import {
-  BATCH_HEADER,
-  BATCH_TAGS,
   GrpcChannel,
   channelCredentials,
   loadTls,
@@ -69,16 +67,13 @@ class GrpcLink implements MasterLink {
     this.channel = channel;
     this.events = events;
     this.onEnded = onEnded;
-    this.stream = channel.open(agentService.methods.connect, { metadata: { [BATCH_HEADER]: '1' } });
-    this.stream.listen(
-      {
-        message: (message) => {
-          if (this.open) this.events.onMessage(masterMessage(message));
-        },
-        closed: (error) => this.closed(error),
+    this.stream = channel.open(agentService.methods.connect);
+    this.stream.listen({
+      message: (message) => {
+        if (this.open) this.events.onMessage(masterMessage(message));
       },
-      BATCH_TAGS.agent,
-    );
+      closed: (error) => this.closed(error),
+    });
   }
 
   register(registration: Registration): void {

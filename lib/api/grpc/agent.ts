@@ -1,7 +1,7 @@
 import { TepuiError } from '../../base/index.js';
 import type { AgentService } from '../../master/agents/index.js';
 import type { AgentGate } from '../../pki/index.js';
-import { BATCH_HEADER, BATCH_TAGS, type Handlers } from '../../net/index.js';
+import type { Handlers } from '../../net/index.js';
 import type { AgentMethods, MasterMessage } from '../../wire/index.js';
 
 /** The Agent service of this member. With TLS on, there is a `gate`, and agents prove who they are by a certificate of the authority. */
@@ -16,8 +16,6 @@ export function agentHandlers(service: AgentService, gate: AgentGate | null): Ha
         );
       }
       const pass = gate?.admit(certificate!, (revocation) => stream.fail(revocation));
-      // An agent of an earlier release would answer the header with batches that have the scheduler's tag.
-      if (stream.caller.metadata(BATCH_HEADER) !== null) stream.acceptBatches(BATCH_TAGS.agent);
       const write = (message: MasterMessage): void => {
         try {
           stream.write(message);

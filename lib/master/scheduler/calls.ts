@@ -6,13 +6,7 @@ import {
   type FrameworkId,
   type TaskId,
 } from '../../base/index.js';
-import type { Outcome } from '../../replica/index.js';
-import {
-  LEVEL_OF_ACCEPT,
-  encodeCommand,
-  type Acknowledgement,
-  type PlainCommand,
-} from '../../state/index.js';
+import { LEVEL_OF_ACCEPT, encodeCommand, type PlainCommand } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import { encodeForExecutor } from '../agents/messages.js';
 import { refuseMsOf } from '../allocator/filters.js';
@@ -20,7 +14,6 @@ import type { MasterContext } from '../context.js';
 import { answerWrite } from '../maintenance/index.js';
 import { PUSH_TOPICS } from '../numbers.js';
 import { Accepts } from './accepts.js';
-import { acknowledgeManyCommand, answerToAcknowledgements } from './acknowledgements.js';
 import { actsForAll, checkOwnFramework } from './authorize.js';
 import { Intake } from './intake.js';
 import { checkCallSize, checkedStamp, type CallOf, type Job } from './job.js';
@@ -66,9 +59,7 @@ export class SchedulerCalls {
   }
 
   run(job: Job): void {
-    const { call, acknowledgements } = job;
-    const type = acknowledgements === undefined ? call.type : 'ACKNOWLEDGE';
-    this.received.set(type, (this.received.get(type) ?? 0) + (acknowledgements?.length ?? 1));
+    this.received.set(job.call.type, (this.received.get(job.call.type) ?? 0) + 1);
     this.intake.add(job);
   }
 
@@ -93,8 +84,7 @@ export class SchedulerCalls {
   private attempt(job: Job): void {
     try {
       checkOwnFramework(this.context.replica.machine, job.access, job.frameworkId);
-      if (job.acknowledgements === undefined) this.dispatch(job, job.call);
-      else this.acknowledgeMany(job, job.acknowledgements);
+      this.dispatch(job, job.call);
     } catch (error) {
       job.answered(refusedBy(error));
     }
@@ -163,13 +153,6 @@ export class SchedulerCalls {
       case 'DECLINE_INVERSE_OFFERS':
         return this.answerInverseOffers(job, 'DECLINE', call.decline_inverse_offers);
     }
-  }
-
-  private acknowledgeMany(job: Job, acknowledgements: readonly Acknowledgement[]): void {
-    const command = acknowledgeManyCommand(job, acknowledgements);
-    this.proposeForOutcome(job, command, (outcome) =>
-      job.answered(answerToAcknowledgements(command, outcome)),
-    );
   }
 
   private answerInverseOffers(
@@ -275,19 +258,15 @@ export class SchedulerCalls {
     answered(accepted(0));
   }
 
-  private propose(job: Job, command: PlainCommand, answered: Answered = job.answered): void {
-    this.proposeForOutcome(job, command, (outcome) => answered(answerOfOutcome(outcome)));
-  }
-
   /** Without a session the command is proposed once, and its caller may repeat it: none of these does harm twice. */
-  private proposeForOutcome(job: Job, command: PlainCommand, done: (outcome: Outcome) => void): void {
+  private propose(job: Job, command: PlainCommand, answered: Answered = job.answered): void {
     const { replica } = this.context;
     const bytes = encodeCommand(
       job.stamp === null ? command : { kind: 'in-session', ...checkedStamp(job.stamp), command },
     );
     checkCallSize(replica.machine, bytes);
     // Its successor elsewhere would be suppressed or torn down by a scheduler that is gone. One that lives asks again.
-    replica.proposeWhile(job.counts, bytes, done);
+    replica.proposeWhile(job.counts, bytes, (outcome) => answered(answerOfOutcome(outcome)));
   }
 }
 

@@ -35,8 +35,6 @@ export interface StreamHost {
   readonly reconcileTurns: ReconcileTurns;
   /** Whether this master has a leader, and keeps up with the log. */
   readonly isServing: () => boolean;
-  /** How many acknowledgements one call may have; 0 until all masters know their command. */
-  readonly acknowledgementLimit: () => number;
   /** The leader withdraws an offer that nobody uses long before. */
   readonly longestOfferMs: number;
   /** The stream speaks for its framework no more; told once, if it ever did. */
@@ -134,8 +132,7 @@ export class FrameworkStream {
   reassure(event: mesos.Event): void {
     const { machine, limits, isServing } = this.host;
     const patienceMs = isServing() ? limits.patienceMs : 0;
-    const acknowledgementLimit = this.host.acknowledgementLimit();
-    this.outbox.push({ kind: 'event', index: machine().revision, event, patienceMs, acknowledgementLimit });
+    this.outbox.push({ kind: 'event', index: machine().revision, event, patienceMs });
   }
 
   subscribing(frameworkId: FrameworkId): void {

@@ -1,13 +1,14 @@
 import { KeyedQueue, type FrameworkId, type Timers } from '../../base/index.js';
+import type { mesos } from '../../wire/index.js';
 import type { Job } from './job.js';
 import { refused } from './replies.js';
 import type { SchedulerLimits } from './types.js';
 
 type IntakeLimits = Pick<SchedulerLimits, 'workInFlight' | 'waitingCalls'>;
 
-/** A call counts once for each task that it launches or acknowledges, and at least once. */
-function weightOf({ call, acknowledgements }: Job): number {
-  if (call.type !== 'ACCEPT') return acknowledgements?.length ?? 1;
+/** A call counts once, and an ACCEPT once for each of its tasks. */
+function weightOf(call: mesos.Call): number {
+  if (call.type !== 'ACCEPT') return 1;
   const counts = (call.accept.operations ?? []).map(
     ({ launch, launch_group }) => (launch?.task_infos ?? launch_group?.task_group.tasks)?.length ?? 1,
   );
@@ -47,15 +48,15 @@ export class Intake {
   }
 
   private start(job: Job): void {
-    const weight = weightOf(job);
+    const weight = weightOf(job.call);
     this.inFlight += weight;
     const answered: Job['answered'] = (answer) => {
       this.inFlight -= weight;
       this.schedule();
       job.answered(answer);
     };
-    const { call, acknowledgements, frameworkId, stamp, stream, counts, access } = job;
-    this.run({ call, acknowledgements, frameworkId, stamp, stream, counts, access, answered });
+    const { call, frameworkId, stamp, stream, counts, access } = job;
+    this.run({ call, frameworkId, stamp, stream, counts, access, answered });
   }
 
   private schedule(): void {

@@ -1,6 +1,6 @@
 import type { Access } from '../../auth/index.js';
 import { TepuiError, type FrameworkId, type SessionId } from '../../base/index.js';
-import type { Acknowledgement, Machine } from '../../state/index.js';
+import type { Machine } from '../../state/index.js';
 import type { mesos } from '../../wire/index.js';
 import type { FrameworkStream } from './framework-stream.js';
 import type { Answered } from './replies.js';
@@ -15,8 +15,6 @@ export interface SessionStamp {
 /** One call of a framework that is subscribed somewhere. */
 export interface Job {
   readonly call: mesos.Call;
-  /** In place of a call, whose type then is UNKNOWN. */
-  readonly acknowledgements?: readonly Acknowledgement[] | undefined;
   readonly frameworkId: FrameworkId;
   readonly access: Access;
   /** As the client sent it over gRPC. Null for a call over HTTP, which gets Mesos's behaviour. */

@@ -1,7 +1,7 @@
 import { CATALOGUE, TepuiError, type ErrorCode } from '../../base/index.js';
 import type { Outcome } from '../../replica/index.js';
 import type { CommandResult } from '../../state/index.js';
-import { refusalOf, type Refusal, type SchedulerReply } from '../../wire/index.js';
+import { refusalOf, type SchedulerReply } from '../../wire/index.js';
 
 /** How a request ended, before its sequence is put on it. */
 export type Answer = Accepted | Refused;
@@ -9,8 +9,6 @@ export type Answer = Accepted | Refused;
 export interface Accepted {
   readonly kind: 'accepted';
   readonly index: number;
-  /** Of a call with many acknowledgements: those that were refused. */
-  readonly exceptions?: readonly { readonly position: number; readonly refusal: Refusal }[];
 }
 
 export interface Refused {
@@ -57,12 +55,7 @@ export function answerOfOutcome(outcome: Outcome): Answer {
 }
 
 export function replyOf(sequence: number, answer: Answer): SchedulerReply {
-  if (answer.kind === 'accepted') {
-    const { index, exceptions } = answer;
-    return exceptions === undefined
-      ? { kind: 'accepted', sequence, index }
-      : { kind: 'accepted', sequence, index, exceptions };
-  }
+  if (answer.kind === 'accepted') return { kind: 'accepted', sequence, index: answer.index };
   const { code, message, outcomeUnknown } = answer;
   return { kind: 'refused', sequence, refusal: { code, message, outcomeUnknown } };
 }

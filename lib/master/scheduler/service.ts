@@ -8,7 +8,6 @@ import { proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import { INVERSE_OFFER_NAMESPACE, nameOfKey } from '../maintenance/index.js';
 import { PUSH_TOPICS, bootOfStream, type StreamNumbers } from '../numbers.js';
-import { acknowledgementLimit } from './acknowledgements.js';
 import { actsForAll } from './authorize.js';
 import { LeaderSilence } from '../time/leader-silence.js';
 import { SchedulerCalls } from './calls.js';
@@ -108,7 +107,6 @@ export class MemberScheduler implements SchedulerService {
       limits,
       reconcileTurns: new ReconcileTurns(limits.reconciliationsPerTurn, context.timers),
       isServing: () => replica.leadership().kind !== 'none' && (!replica.stale || replica.overloaded),
-      acknowledgementLimit: () => acknowledgementLimit(replica),
       longestOfferMs: OFFER_MEMORY * limits.offerTimeoutMs,
       retired: (stream, subscribed) => this.retired(stream, subscribed),
       closed: (stream) => this.streams.delete(stream),
@@ -209,8 +207,7 @@ export class MemberScheduler implements SchedulerService {
     answered: Answered,
   ): void {
     const counts = (): boolean => stream?.speaks !== false;
-    const { call, acknowledgements } = request;
-    this.calls.run({ call, acknowledgements, frameworkId, access, stamp: request, stream, counts, answered });
+    this.calls.run({ call: request.call, frameworkId, access, stamp: request, stream, counts, answered });
   }
 
   private request(stream: FrameworkStream, request: SchedulerRequest): void {

@@ -1,13 +1,15 @@
+import { equalBytes } from '../../base/index.js';
 import { attachmentFault } from '../agents/attachment.js';
 import { firstFault, lengthFault, textFault, uuidFault } from '../checks.js';
 import { NO_AMOUNTS, amountsOfResources, combineAmounts, resourcesOfAmounts } from '../scalar-amounts.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { done, effect, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
-import { isBounded, report, type Report } from './report.js';
+import { completeIfOver, isBounded, report, type Report } from './report.js';
 import { isForward, isReportable, isTerminal } from './states.js';
 import {
   TASK_SOURCE,
+  type TaskAcknowledge,
   type TaskKill,
   type TaskLaunch,
   type TaskMasterUpdate,
@@ -128,5 +130,21 @@ export function applyMasterUpdate(state: State, turn: Turn, command: TaskMasterU
     sequence: 0,
   };
   report(state, turn, row, made);
+  return effect(turn, true);
+}
+
+export function applyAcknowledge(state: State, turn: Turn, command: TaskAcknowledge): CommandResult {
+  const { frameworkId, taskId } = command;
+  const row = state.tasks.find(frameworkId, taskId);
+  if (row < 0) return refuse(turn, 'UNKNOWN_TASK', `framework ${frameworkId} has no task ${taskId}`);
+  const head = state.tasks.headUuid(row);
+  if (head === null || !equalBytes(head, command.uuid)) {
+    return refuse(turn, 'UNKNOWN_UPDATE', `not the oldest unacknowledged update of task ${taskId}`);
+  }
+  state.tasks.dropHeadUpdate(row);
+  const { revision } = turn;
+  const next = state.tasks.headUuid(row);
+  turn.events.push({ kind: 'update-acknowledged', revision, frameworkId, taskId, uuid: head, next });
+  completeIfOver(state, turn, row);
   return effect(turn, true);
 }

@@ -185,18 +185,6 @@ export const TASK_CODECS: CodecsOf<TaskCommand> = {
       uuid: r.bytes(),
     }),
   },
-  'task-acknowledge-many': {
-    grows: false,
-    write: (w, c) => {
-      w.text(c.frameworkId);
-      writeList(w, c.acknowledgements, (w, { taskId, uuid }) => w.text(taskId).bytes(uuid));
-    },
-    read: (r) => ({
-      kind: 'task-acknowledge-many',
-      frameworkId: r.recurringText() as FrameworkId,
-      acknowledgements: readList(r, (r) => ({ taskId: r.text() as TaskId, uuid: r.bytes() })),
-    }),
-  },
   sweep: {
     grows: false,
     write: (w, c) => {

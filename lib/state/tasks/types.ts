@@ -146,22 +146,12 @@ export interface TaskMasterUpdate extends UpdateFacts {
   readonly kind: 'task-master-update';
 }
 
-export interface Acknowledgement {
-  readonly taskId: TaskId;
-  readonly uuid: Uint8Array;
-}
-
 /** Takes the update with this uuid from the head of the task's queue. Any other is refused with UNKNOWN_UPDATE. */
-export interface TaskAcknowledge extends Acknowledgement {
+export interface TaskAcknowledge {
   readonly kind: 'task-acknowledge';
   readonly frameworkId: FrameworkId;
-}
-
-/** As one `task-acknowledge` after the other. The result, of kind `accepted`, lists those that were refused. */
-export interface TaskAcknowledgeMany {
-  readonly kind: 'task-acknowledge-many';
-  readonly frameworkId: FrameworkId;
-  readonly acknowledgements: readonly Acknowledgement[];
+  readonly taskId: TaskId;
+  readonly uuid: Uint8Array;
 }
 
 export type SweepKind = 'agent-unreachable' | 'agent-returned' | 'agent-removed' | 'framework-teardown';
@@ -177,8 +167,7 @@ export interface TaskSweep {
   readonly seed: Uint8Array;
 }
 
-export type TaskCommand =
-  TaskLaunch | TaskKill | TaskUpdate | TaskMasterUpdate | TaskAcknowledge | TaskAcknowledgeMany | TaskSweep;
+export type TaskCommand = TaskLaunch | TaskKill | TaskUpdate | TaskMasterUpdate | TaskAcknowledge | TaskSweep;
 
 /** An update that its framework has not acknowledged yet. */
 export interface PendingUpdate {

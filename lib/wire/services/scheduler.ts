@@ -1,21 +1,11 @@
-import type { SessionId, TaskId } from '../../base/index.js';
+import type { SessionId } from '../../base/index.js';
 import { messageCodec, type MessageCodec } from '../codec.js';
 import { refusal, type Refusal } from './common.js';
 import { CLIENT_MESSAGE_LIMIT_BYTES } from '../limits.js';
 import { call, event } from '../mesos/mesos-codecs.js';
 import type { Call, Event } from '../mesos/index.js';
 import { serviceOf, type Bidi, type Service, type Unary } from '../methods.js';
-import {
-  branded,
-  bytes,
-  int32,
-  nested,
-  repeatedOrAbsent,
-  struct,
-  uint64,
-  union,
-  type Codec,
-} from '../struct.js';
+import { branded, int32, nested, struct, uint64, union, type Codec } from '../struct.js';
 
 export interface SchedulerRequest {
   readonly session: SessionId;
@@ -23,8 +13,6 @@ export interface SchedulerRequest {
   readonly sequence: number;
   readonly call: Call;
   readonly acknowledgedBelow: number;
-  /** With a call of type UNKNOWN. See scheduler.proto. */
-  readonly acknowledgements?: readonly { readonly taskId: TaskId; readonly uuid: Uint8Array }[] | undefined;
 }
 
 export type SchedulerReply =
@@ -33,8 +21,6 @@ export type SchedulerReply =
       readonly sequence: number;
       /** Revision at which the call took effect; 0 when it changes nothing that is replicated. */
       readonly index: number;
-      /** Those of the request's `acknowledgements` that were refused. */
-      readonly exceptions?: readonly { readonly position: number; readonly refusal: Refusal }[] | undefined;
     }
   | { readonly kind: 'refused'; readonly sequence: number; readonly refusal: Refusal }
   | {
@@ -43,7 +29,6 @@ export type SchedulerReply =
       readonly event: Event;
       /** See scheduler.proto. */
       readonly patienceMs?: number;
-      readonly acknowledgementLimit?: number;
     };
 
 export interface SchedulerMethods {
@@ -56,21 +41,12 @@ const request: Codec<SchedulerRequest> = struct<SchedulerRequest>({
   sequence: uint64,
   call: nested(call),
   acknowledgedBelow: uint64,
-  acknowledgements: repeatedOrAbsent(struct({ taskId: branded<TaskId>(), uuid: bytes })),
 });
 
 const reply: Codec<SchedulerReply> = union<SchedulerReply>('reply', {
-  accepted: nested(
-    struct({
-      sequence: uint64,
-      index: uint64,
-      exceptions: repeatedOrAbsent(struct({ position: int32, refusal: nested(refusal) })),
-    }),
-  ),
+  accepted: nested(struct({ sequence: uint64, index: uint64 })),
   refused: nested(struct({ sequence: uint64, refusal: nested(refusal) })),
-  event: nested(
-    struct({ index: uint64, event: nested(event), patienceMs: int32, acknowledgementLimit: int32 }),
-  ),
+  event: nested(struct({ index: uint64, event: nested(event), patienceMs: int32 })),
 });
 
 function message<T>(name: string, codec: Codec<T>): MessageCodec<T> {

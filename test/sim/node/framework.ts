@@ -6,10 +6,9 @@ import {
   pick,
   type Random,
   type SessionId,
-  type TaskId,
 } from '../../../lib/base/index.js';
 import { quotaWrite } from '../../../lib/master/index.js';
-import { encodeCommand, type Acknowledgement } from '../../../lib/state/index.js';
+import { encodeCommand } from '../../../lib/state/index.js';
 import type { SchedulerReply, SchedulerRequest, mesos } from '../../../lib/wire/index.js';
 import { isRepeatable } from '../../../lib/client/refusals.js';
 import { check } from '../violation.js';
@@ -18,13 +17,11 @@ import { Line } from './line.js';
 import type { SimNode } from './node.js';
 import { LIMITS, ROLE, tenantPlan } from './tenant.js';
 
-type Accepted = Extract<SchedulerReply, { readonly kind: 'accepted' }>;
 type Refusal = Extract<SchedulerReply, { readonly kind: 'refused' }>['refusal'];
 
 /** A call that is not answered yet: it is made again, under its number, on every new stream. */
 interface Open {
   readonly call: mesos.Call;
-  readonly acknowledgements?: readonly Acknowledgement[] | undefined;
   readonly offer: string | null;
   readonly tasks: readonly string[];
   /** How often it was made. */
@@ -34,7 +31,6 @@ interface Open {
 }
 
 const RECONNECT_MS = 300;
-const GATHER_MS = 50;
 const SILENCE_MS = 7000;
 
 /** A framework that launches small tasks, some of them twice with one offer, and acknowledges what it hears. */
@@ -53,8 +49,6 @@ export class SimFramework {
   private readonly open = new Map<number, Open>();
   /** Offers with which tasks were launched. */
   private readonly used = new Set<string>();
-  private acknowledgementLimit = 0;
-  private readonly gathered: Acknowledgement[] = [];
   private names = 0;
   private heardUs = 0;
   private stopped = false;
@@ -174,24 +168,15 @@ export class SimFramework {
     this.ports.calls.after(RECONNECT_MS, () => this.connect());
   }
 
-  private request(sequence: number, call: mesos.Call, acknowledgements?: Open['acknowledgements']): void {
+  private request(sequence: number, call: mesos.Call): void {
     const framework = this.id === null ? {} : { framework_id: { value: this.id } };
     const { session, line } = this;
-    line?.send({
-      session: session!,
-      sequence,
-      call: { ...framework, ...call },
-      acknowledgements,
-      acknowledgedBelow: 0,
-    });
+    line?.send({ session: session!, sequence, call: { ...framework, ...call }, acknowledgedBelow: 0 });
   }
 
   private reply(reply: SchedulerReply): void {
     this.heardUs = this.ports.calls.schedule.now;
-    if (reply.kind === 'event') {
-      this.acknowledgementLimit = reply.acknowledgementLimit ?? this.acknowledgementLimit;
-      return this.event(reply.event);
-    }
+    if (reply.kind === 'event') return this.event(reply.event);
     const open = this.open.get(reply.sequence);
     if (open === undefined) return;
     open.heard = true;
@@ -200,21 +185,6 @@ export class SimFramework {
     this.open.delete(reply.sequence);
     this.ports.note('answer', reply.sequence, 0, reply.kind === 'accepted' ? 'accepted' : reply.refusal.code);
     if (open.offer !== null) this.launches(open, reply.kind === 'accepted');
-    if (open.acknowledgements !== undefined && reply.kind === 'accepted')
-      this.acknowledged(open.acknowledgements, reply);
-  }
-
-  /** However often the call was made, its answer says what its one execution did. */
-  private acknowledged(asked: readonly Acknowledgement[], { index, exceptions = [] }: Accepted): void {
-    const done = asked.filter((_, i) => !exceptions.some(({ position }) => position === i));
-    const answer = done.map(({ taskId }) => taskId).join();
-    const history = this.ports.ledger.acknowledgedAt(index).join();
-    check(
-      answer === history,
-      'S29',
-      () => `[${answer}] are called acknowledged at ${index}, the history has [${history}]`,
-    );
-    if (done.length > 1) this.ports.mark('many updates acknowledged in one call');
   }
 
   /** A refusal is about one attempt: one that nobody has judged says nothing about those before it. */
@@ -249,7 +219,7 @@ export class SimFramework {
     const open = this.open.get(sequence);
     if (open === undefined || !this.subscribed) return;
     open.attempts++;
-    this.request(sequence, open.call, open.acknowledgements);
+    this.request(sequence, open.call);
   }
 
   private launches({ offer, tasks }: Open, accepted: boolean): void {
@@ -323,26 +293,12 @@ export class SimFramework {
     const { uuid, task_id, agent_id } = status;
     if (status.state === 'TASK_UNKNOWN') this.mustBeDecided(task_id.value);
     if (uuid === undefined || agent_id === undefined) return;
-    // So that both forms of the call occur.
-    if (this.acknowledgementLimit === 0 || chance(this.random, 0.2))
-      return this.call({ type: 'ACKNOWLEDGE', acknowledge: { task_id, agent_id, uuid } }, null, []);
-    const count = this.gathered.push({ taskId: task_id.value as TaskId, uuid });
-    if (count >= this.acknowledgementLimit) this.acknowledgeGathered();
-    else if (count === 1) this.ports.calls.after(GATHER_MS, () => this.acknowledgeGathered(), true);
+    this.call({ type: 'ACKNOWLEDGE', acknowledge: { task_id, agent_id, uuid } }, null, []);
   }
 
-  private acknowledgeGathered(): void {
-    if (this.gathered.length > 0) this.call({ type: 'UNKNOWN' }, null, [], this.gathered.splice(0));
-  }
-
-  private call(
-    call: mesos.Call,
-    offer: string | null,
-    tasks: readonly string[],
-    acknowledgements?: Open['acknowledgements'],
-  ): void {
+  private call(call: mesos.Call, offer: string | null, tasks: readonly string[]): void {
     const sequence = ++this.sequence;
-    this.open.set(sequence, { call, acknowledgements, offer, tasks, attempts: 0, heard: false });
+    this.open.set(sequence, { call, offer, tasks, attempts: 0, heard: false });
     this.ports.note('call', sequence, tasks.length, call.type);
     this.attempt(sequence);
   }

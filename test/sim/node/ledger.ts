@@ -24,8 +24,6 @@ export class Ledger {
   ends = 0;
   private readonly launched = new Map<string, Launched>();
   private readonly started = new Set<string>();
-  /** The tasks whose updates the command of each revision acknowledged. */
-  private readonly acknowledged = new Map<number, string[]>();
   /** What each agent had before the entry at hand. */
   private readonly had = new Map<AgentId, Resources>();
 
@@ -34,8 +32,6 @@ export class Ledger {
     for (const event of events) {
       if (event.kind === 'task-launched') this.launch(event, machine);
       else if (event.kind === 'task-updated') this.updated(event);
-      else if (event.kind === 'update-acknowledged')
-        this.acknowledged.set(event.revision, [...this.acknowledgedAt(event.revision), event.taskId]);
       else if (event.kind === 'restored') this.wentBack();
     }
     if (!events.some(({ kind }) => kind === 'agent-registered' || kind === 'restored')) return;
@@ -59,10 +55,6 @@ export class Ledger {
   /** The group knows of ends no more that came after its snapshot. What was started was started all the same. */
   private wentBack(): void {
     for (const task of this.launched.values()) task.ended = null;
-  }
-
-  acknowledgedAt(revision: number): readonly string[] {
-    return this.acknowledged.get(revision) ?? [];
   }
 
   wasLaunched(frameworkId: string, taskId: string): boolean {

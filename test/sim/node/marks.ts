@@ -62,7 +62,6 @@ export const MARKS = [
   'persistent watch told',
   'watch told when it was set again',
   'task killed right behind its launch',
-  'many updates acknowledged in one call',
   'agent came back with less than its tasks hold',
   'agent came back with older records',
   'task started on a volume',

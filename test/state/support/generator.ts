@@ -319,10 +319,7 @@ export class Generator {
     const head = this.machine.tasks.updates(frameworkId, taskId)[0];
     if (head !== undefined && chance(this.random, 0.6)) {
       const uuid = chance(this.random, 0.1) ? this.uuid() : head.uuid;
-      if (chance(this.random, 0.7)) return { kind: 'task-acknowledge', frameworkId, taskId, uuid };
-      const rest = this.machine.tasks.updates(frameworkId, taskId).slice(1);
-      const acknowledgements = [{ uuid }, ...rest].map((update) => ({ taskId, uuid: update.uuid }));
-      return { kind: 'task-acknowledge-many', frameworkId, acknowledgements };
+      return { kind: 'task-acknowledge', frameworkId, taskId, uuid };
     }
     const facts = { frameworkId, taskId, uuid: this.uuid(), reason: -1, message: 'm', status: this.data() };
     if (chance(this.random, 0.05)) return { kind: 'task-master-update', ...facts, state: TASK_STATE.LOST };

@@ -282,14 +282,6 @@ export const SAMPLES: { readonly [Kind in CommandKind]: Extract<Command, { reado
     agentId: A,
     mode: { kind: 'draining', deadlineMs: 5000, maxGraceMs: null, markGone: true },
   },
-  'task-acknowledge-many': {
-    kind: 'task-acknowledge-many',
-    frameworkId: F,
-    acknowledgements: [
-      { taskId: T, uuid: uuid(7) },
-      { taskId: T, uuid: uuid(8) },
-    ],
-  },
   'agent-revocable': { kind: 'agent-revocable', agentId: A, attachment: 2, resources: PORTS },
   'executor-shutdown': { kind: 'executor-shutdown', agentId: A, frameworkId: F, executorId: E },
   'executor-exit': {
