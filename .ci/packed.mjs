@@ -16,8 +16,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
+import { leaseOffset } from '../dist/chaos/cluster/ports.js';
 
 const root = mkdtempSync(path.join(tmpdir(), 'tepui-packed-'));
+const lease = await leaseOffset(3, 2);
 // TEPUI_* variables could name another cluster.
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('TEPUI_'))),
@@ -44,7 +46,7 @@ function directory(name) {
 
 /** Starts a dev cluster, runs two tasks on it without naming its addresses, and stops it. */
 async function tryCluster(how, tepui, cwd) {
-  const dev = spawn(tepui, ['dev', '--json', '--port-offset', '22000'], {
+  const dev = spawn(tepui, ['dev', '--json', '--port-offset', String(lease.start)], {
     cwd,
     env,
     stdio: ['ignore', 'pipe', 'inherit'],

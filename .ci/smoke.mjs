@@ -4,13 +4,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
+import { leaseOffset } from '../dist/chaos/cluster/ports.js';
 
 const LEADER = /\bleader (m\d)\b/;
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tepui-smoke-'));
+const lease = await leaseOffset(3, 2);
 const child = spawn(
   process.execPath,
-  ['bin/tepui', 'dev', '--dir', dir, '--port-offset', '21000', '--apply', 'examples/demo'],
+  ['bin/tepui', 'dev', '--dir', dir, '--port-offset', String(lease.start), '--apply', 'examples/demo'],
   {
     stdio: ['ignore', 'pipe', 'inherit'],
   },

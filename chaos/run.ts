@@ -73,8 +73,7 @@ export interface RunOptions {
 /** Runs a cluster through a plan under load, and judges what its clients saw. Null when aborted. */
 export async function run(options: RunOptions): Promise<Outcome | null> {
   const { plan, dir, smallDisks, progress } = options;
-  // Ports are not of the plan: another run may have those of this seed.
-  const cluster = await Cluster.create(dir, new SeededRandom(process.pid ^ Date.now()), {
+  const cluster = await Cluster.create(dir, {
     masters: plan.masters,
     agents: options.agents ?? 2,
     smallDisks,

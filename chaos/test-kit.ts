@@ -2,7 +2,7 @@
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { SeededRandom, TepuiError } from '../lib/base/index.js';
+import { TepuiError } from '../lib/base/index.js';
 import { MESOS_ZK_PATH } from '../lib/dev/plan.js';
 import { Cluster } from './cluster/cluster.js';
 
@@ -48,8 +48,7 @@ export class TestCluster {
       );
     }
     const directory = realpathSync(mkdtempSync(path.join(tmpdir(), 'tepui-test-')));
-    const random = new SeededRandom(process.pid ^ Date.now());
-    const cluster = await Cluster.create(directory, random, { masters, agents, smallDisks: false });
+    const cluster = await Cluster.create(directory, { masters, agents, smallDisks: false });
     await cluster.start().catch(async (cause: unknown) => {
       await cluster.stop();
       throw new Error(`the test cluster did not start; its logs are in ${directory}`, { cause });

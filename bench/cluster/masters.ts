@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { leaseOffset } from '../../chaos/cluster/ports.js';
 import { Operator, type ClusterStatus } from '../../lib/client/index.js';
-import { freeOffset } from '../../test/support/dev-cluster.js';
 
 export interface Master {
   readonly id: string;
@@ -28,7 +28,7 @@ export class Masters {
   /** `nodeFlags` are for profiling. */
   static async start(program: string, timing: object, nodeFlags: string): Promise<Masters> {
     const directory = mkdtempSync(path.join(tmpdir(), 'tepui-bench-'));
-    const offset = await freeOffset(3);
+    const offset = (await leaseOffset(3)).start;
     const address = (base: number, i: number): string => `127.0.0.1:${base + 100 * i + offset}`;
     const ids = ['m1', 'm2', 'm3'];
     const members = Object.fromEntries(ids.map((id, i) => [id, address(5070, i)]));

@@ -4,7 +4,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { freePorts } from './ports.js';
+import { freePorts } from '../../chaos/cluster/ports.js';
 
 /** What a member's process is told at its start. */
 export interface MemberSetup {

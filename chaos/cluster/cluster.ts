@@ -2,7 +2,6 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { stringify } from 'yaml';
-import type { Random } from '../../lib/base/index.js';
 import {
   Operator,
   type ChangeMembersReply,
@@ -16,6 +15,7 @@ import { configFiles, MESOS_ZK_PATH, type DevPlan, type MasterPlan } from '../..
 import type { Member } from '../zookeeper/session.js';
 import type { Network } from '../faults/network.js';
 import { forOldRelease, layOut, type Layout, type Shape } from './layout.js';
+import type { Lease } from './ports.js';
 import { SmallDisks } from './small-disks.js';
 import { FairClock } from './fair-clock.js';
 import { brokenInvariant } from './utterances.js';
@@ -62,6 +62,7 @@ export class Cluster {
   private readonly specs: ReadonlyMap<string, ChildSpec>;
   private readonly variants: Map<string, Variant> = new Map();
   private readonly plan: DevPlan;
+  private readonly lease: Lease;
   private readonly sparePlace: MasterPlan;
   private readonly disks: SmallDisks | null;
   private readonly operator: Operator;
@@ -72,7 +73,7 @@ export class Cluster {
   private exits: (() => void)[] = [];
   private stopping = false;
 
-  private constructor(dir: string, shape: Shape, { plan, spare, network, clients }: Layout) {
+  private constructor(dir: string, shape: Shape, { plan, lease, spare, network, clients }: Layout) {
     this.shape = shape;
     this.clients = clients;
     this.dir = dir;
@@ -82,6 +83,7 @@ export class Cluster {
     this.sparePlace = spare;
     this.disks = shape.smallDisks ? new SmallDisks(plan.masters.map(({ folder }) => folder)) : null;
     this.plan = plan;
+    this.lease = lease;
     this.network = network;
     this.addresses = plan.masters.map(({ grpc }) => grpc);
     this.zookeeper = plan.masters.map(({ id, zookeeper }) => ({ id, address: zookeeper }));
@@ -98,8 +100,8 @@ export class Cluster {
     ]);
   }
 
-  static async create(dir: string, random: Random, shape: Shape): Promise<Cluster> {
-    return new Cluster(dir, shape, await layOut(dir, random, shape));
+  static async create(dir: string, shape: Shape): Promise<Cluster> {
+    return new Cluster(dir, shape, await layOut(dir, shape));
   }
 
   /** Resolves when there is a leader and every agent is registered. */
@@ -324,6 +326,7 @@ export class Cluster {
     await shutDown(this.plan, this.children);
     this.network.close();
     this.clients.close();
+    this.lease.release();
     this.disks?.unmount();
   }
 

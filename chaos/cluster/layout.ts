@@ -1,8 +1,7 @@
 import path from 'node:path';
-import type { Random } from '../../lib/base/index.js';
 import type { DevPlan, MasterPlan } from '../../lib/dev/plan.js';
 import { Network, linksAmong } from '../faults/network.js';
-import { choosePorts } from './ports.js';
+import { TASK_PORT_COUNT, leaseRange, type Lease } from './ports.js';
 
 export interface Shape {
   readonly masters: number;
@@ -17,6 +16,7 @@ export interface Shape {
 
 export interface Layout {
   readonly plan: DevPlan;
+  readonly lease: Lease;
   readonly spare: MasterPlan;
   readonly network: Network;
   readonly clients: Network;
@@ -26,7 +26,7 @@ export interface Layout {
 export const FRAMEWORKS = 'frameworks';
 
 /** Chooses the directories and ports of a cluster. */
-export async function layOut(dir: string, random: Random, shape: Shape): Promise<Layout> {
+export async function layOut(dir: string, shape: Shape): Promise<Layout> {
   const named = (prefix: string, count: number) =>
     Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
   const [ids, agents] = [named('m', shape.masters + 1), named('a', shape.agents)];
@@ -34,7 +34,9 @@ export async function layOut(dir: string, random: Random, shape: Shape): Promise
   const links = linksAmong(founders);
   const diallers = shape.proxiedClients === true ? [...agents, FRAMEWORKS] : [];
   const clientLinks = diallers.flatMap((from) => founders.map((to) => ({ from, to })));
-  const ports = await choosePorts(4 * ids.length + links.length + clientLinks.length, random);
+  const count = 4 * ids.length + links.length + clientLinks.length;
+  const lease = await leaseRange(count + (agents.length > 0 ? TASK_PORT_COUNT : 0));
+  const ports = Array.from({ length: count }, (_, i) => lease.start + i);
   const take = () => new Map(ids.map((id) => [id, ports.pop()!]));
   const [grpc, peer, zookeeper, http] = [take(), take(), take(), take()];
   const folder = (id: string) => path.join(dir, id);
@@ -54,7 +56,9 @@ export async function layOut(dir: string, random: Random, shape: Shape): Promise
       masters: masters.slice(0, -1),
       agents: agents.map((id) => ({ id, folder: folder(id) })),
       sampleFolder: folder('sample'),
+      firstTaskPort: lease.start + count,
     },
+    lease,
     spare: masters.at(-1)!,
     network: new Network(founders, ports.splice(0, links.length), peer),
     clients: new Network(founders, ports, grpc, clientLinks),

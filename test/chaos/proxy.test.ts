@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { freePorts } from '../../chaos/cluster/ports.js';
 import { LinkProxy } from '../../chaos/faults/proxy.js';
-import { freePorts } from '../../bench/support/ports.js';
 import { until } from '../support/system-ports.js';
 
 /** A server that answers every byte with itself. */

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { Operator } from '../../lib/client/index.js';
 import { Responder } from '../../lib/dns/responder.js';
 import { DnsServer } from '../../lib/dns/server.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess } from '../support/tepui-process.js';
 
@@ -15,6 +15,7 @@ const [DB, MISSING, HERE] = ['0.db.service.tepui', 'missing.service.tepui', '127
 
 describe('DNS while masters are absent', function () {
   this.timeout(3 * PATIENCE_MS);
+  const offset = suiteOffset(3);
   const processes = new Map<string, TepuiProcess>();
   const dns = new Map<string, string>();
   const upstream = new DnsServer(
@@ -51,8 +52,7 @@ describe('DNS while masters are absent', function () {
   /** Two masters, so that each is cut off without the other. m2 gives old answers for a second, and m1 for an hour. */
   before(async () => {
     folder = tempFolder();
-    const offset = await freeOffset(3);
-    const at = (port: number) => `${HERE}:${port + offset}`;
+    const at = (port: number) => `${HERE}:${port + offset()}`;
     const [members, masters] = [{ m1: at(5070), m2: at(5170) }, [at(5060), at(5160)]];
     const write = (id: string, config: { listen: { dns: string }; [key: string]: unknown }): void => {
       dns.set(id, config.listen.dns);

@@ -5,11 +5,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { Agent } from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { freePort, freeAddress } from '../../chaos/cluster/ports.js';
 import { Haproxy } from '../../lib/discovery/balancer/haproxy.js';
 import type { api } from '../../lib/wire/index.js';
 import { ServiceClient } from '../orchestrator/support/service-client.js';
 import { debianPackages } from '../support/debian-packages.js';
-import { DevCluster, freeOffset } from '../support/dev-cluster.js';
+import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { httpGet } from '../support/http-get.js';
 import { tepui, TepuiProcess } from '../support/tepui-process.js';
@@ -121,7 +122,7 @@ describe('discovery on a real cluster', () => {
   });
 
   it('gives Prometheus its targets through http_sd', async () => {
-    const address = `127.0.0.1:${(await freeOffset(1)) + 5050}`;
+    const address = await freeAddress();
     const url = `http://${cluster.master('m1').http}/discovery/prometheus?service=shop/web`;
     const file = path.join(cluster.dir, 'prometheus.yml');
     writeFileSync(
@@ -148,7 +149,7 @@ describe('discovery on a real cluster', () => {
   });
 
   it('rolls ten instances behind HAProxy through two leader kills, with no failed request and never too few', async () => {
-    const listen = `127.0.0.1:${(await freeOffset(1)) + 5050}`;
+    const listen = await freeAddress();
     const lb = new TepuiProcess([
       'lb',
       '--masters',
@@ -209,7 +210,7 @@ describe('discovery on a real cluster', () => {
   });
 
   it('takes over the HAProxy of a killed load balancer with no failed request, and no other HAProxy', async () => {
-    const port = (await freeOffset(1)) + 5050;
+    const port = await freePort(11);
     const options = { env: { TMPDIR: mkdtempSync(path.join(tmpdir(), 'lb-')) } };
     const extra = path.join(cluster.dir, 'extra.cfg');
     const plain = ['lb', '--masters', cluster.grpcAddresses.join(), '--listen', `127.0.0.1:${port}`];
@@ -274,7 +275,7 @@ describe('discovery on a real cluster', () => {
   });
 
   it('starts the load balancer from its last routes while no master answers, and follows the masters again', async () => {
-    const listen = `127.0.0.1:${(await freeOffset(1)) + 5050}`;
+    const listen = await freeAddress();
     const args = ['lb', '--masters', cluster.grpcAddresses.join(), '--listen', listen];
     const start = () => new TepuiProcess(args, { env: { XDG_STATE_HOME: cluster.dir } });
     const get = () => httpGet(`http://${listen}/`, { headers: { host: 'shop.test' } });

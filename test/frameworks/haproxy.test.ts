@@ -5,13 +5,13 @@ import { Agent, createServer, type Server, type ServerResponse } from 'node:http
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { freePort } from '../../chaos/cluster/ports.js';
 import { Balancer, listenFault } from '../../lib/discovery/balancer/balancer.js';
 import { Certificates } from '../../lib/discovery/balancer/certificates.js';
 import { Haproxy } from '../../lib/discovery/balancer/haproxy.js';
 import type { Plan } from '../../lib/discovery/balancer/plan.js';
 import { instance, onAddress, routed } from '../discovery/samples.js';
 import { debianPackages } from '../support/debian-packages.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { httpGet } from '../support/http-get.js';
 
@@ -27,7 +27,7 @@ describe('the load balancer with a real HAProxy', () => {
 
   beforeEach(async () => {
     directory = mkdtempSync(path.join(tmpdir(), 'tepui-test-'));
-    port = (await freeOffset(1)) + 5050;
+    port = await freePort(11);
     const extra = path.join(directory, 'extra.cfg');
     writeFileSync(extra, '# Nothing yet.\n');
     haproxy = new Haproxy({ program: '/usr/sbin/haproxy', directory, includes: [extra], onOutput: () => {} });

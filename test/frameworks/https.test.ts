@@ -6,11 +6,12 @@ import http from 'node:http';
 import https from 'node:https';
 import path from 'node:path';
 import type { TLSSocket } from 'node:tls';
+import { freePort } from '../../chaos/cluster/ports.js';
 import { secretsService } from '../../lib/wire/index.js';
 import { ServiceClient } from '../orchestrator/support/service-client.js';
 import { authority, certificate, type Years } from '../support/certificates.js';
 import { debianPackages } from '../support/debian-packages.js';
-import { DevCluster, freeOffset } from '../support/dev-cluster.js';
+import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { TepuiProcess, tepui } from '../support/tepui-process.js';
 import { runTool } from './install.js';
@@ -84,8 +85,8 @@ describe('HTTPS with a real HAProxy', () => {
     client = new ServiceClient(cluster.grpcAddresses);
     temporary = path.join(cluster.dir, 'lb');
     fs.mkdirSync(temporary);
-    const offset = await freeOffset(2);
-    [httpPort, httpsPort] = [offset + 5050, offset + 5060];
+    httpPort = await freePort(5);
+    httpsPort = httpPort + 1;
     startLb();
     await eventually(
       () => lb.stdout.includes('and for HTTPS') || assert.ok(!lb.hasEnded, lb.stderr),
@@ -194,8 +195,8 @@ describe('HTTPS with a real HAProxy', () => {
   it('runs on each agent as the package lb', async () => {
     const settings = {
       address: '127.0.0.1',
-      httpPort: httpPort + 100,
-      httpsPort: httpsPort + 100,
+      httpPort: httpPort + 2,
+      httpsPort: httpsPort + 2,
     };
     const flags = Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]);
     const { code, stderr } = await tepui([
@@ -206,14 +207,14 @@ describe('HTTPS with a real HAProxy', () => {
       ...flags,
     ]);
     assert.equal(code, 0, stderr);
-    await serves('y.apps.test', 'CN=apps-2 apps https', { port: httpsPort + 100 });
+    await serves('y.apps.test', 'CN=apps-2 apps https', { port: httpsPort + 2 });
     await client.remove('lb/proxy');
   });
 
   it('starts with its last routes and certificates while no master answers', async () => {
     await lb.end();
-    // The peer port of the block of ports that this test has reserved: nothing listens there.
-    startLb([`127.0.0.1:${httpPort + 20}`]);
+    // This test owns the port, and nothing listens there.
+    startLb([`127.0.0.1:${httpPort + 4}`]);
     await serves('shop.test', 'CN=shop-2 shop https');
     await serves('y.apps.test', 'CN=apps-2 apps https');
     assert.match(lb.stderr, /no master answers yet/);

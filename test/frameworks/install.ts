@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
+import { exclusively } from '../support/host-lock.js';
 
 export const CACHE: string = path.join(
   process.env['XDG_CACHE_HOME'] ?? path.join(homedir(), '.cache'),
@@ -27,11 +28,13 @@ export function runTool(command: string, args: readonly string[], env = process.
 export function cached(name: string, install: (directory: string) => void): string {
   const directory = path.join(CACHE, name.replaceAll(/[^\w.-]+/g, '-'));
   const marker = `${directory}.installed`;
-  if (existsSync(marker) && existsSync(directory)) return directory;
-  rmSync(directory, { recursive: true, force: true });
   mkdirSync(CACHE, { recursive: true });
-  install(directory);
-  writeFileSync(marker, '');
+  exclusively(`${directory}.lock`, () => {
+    if (existsSync(marker) && existsSync(directory)) return;
+    for (const one of [marker, directory]) rmSync(one, { recursive: true, force: true });
+    install(directory);
+    writeFileSync(marker, '');
+  });
   return directory;
 }
 
@@ -118,7 +121,9 @@ export function mavenJar(coordinates: string): string {
 
 function maven(args: readonly string[]): void {
   const mvn = onPath('mvn') ?? path.join(condaPackage('maven'), 'mvn');
-  runTool(mvn, ['--batch-mode', '--quiet', ...args], { ...process.env, JAVA_HOME: javaHome() });
+  const env = { ...process.env, JAVA_HOME: javaHome() };
+  // Maven does not lock its local repository.
+  exclusively(path.join(CACHE, 'maven.lock'), () => runTool(mvn, ['--batch-mode', '--quiet', ...args], env));
 }
 
 /** SPARK_HOME of Apache Spark, as PyPI ships it. */

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { freePort } from '../../chaos/cluster/ports.js';
 import { listenFault } from '../../lib/discovery/balancer/index.js';
 import { authService } from '../../lib/wire/index.js';
 import { PATIENCE_MS, SecuredCluster } from '../auth/support/secured-cluster.js';
 import { debianPackages } from '../support/debian-packages.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess } from '../support/tepui-process.js';
@@ -34,7 +34,7 @@ describe('tepui lb on a cluster with auth', () => {
   });
 
   it('keeps its ports when its token is revoked, and follows the cluster again with a new one in the file', async () => {
-    port = (await freeOffset(1)) + 5050;
+    port = await freePort(21);
     const file = path.join(scratch.path, 'token');
     const isOpen = async (number: number) => (await listenFault('127.0.0.1', number)) !== null;
     fs.writeFileSync(file, await cluster.token('lb', ['read-only']));

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { get } from 'node:http';
-import { createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
+import { freeAddress } from '../../chaos/cluster/ports.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { MarathonClient, webApp } from '../support/marathon-client.js';
@@ -14,14 +13,6 @@ import { condaPackage } from './install.js';
 import { Program } from './program.js';
 
 const POLL_MS = 100;
-
-async function freeAddress(): Promise<string> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return `127.0.0.1:${port}`;
-}
 
 /** `fetch` cannot set the Host header. */
 async function answerOf(url: string, host: string): Promise<string> {

@@ -5,9 +5,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../docs/pages.js';
 import { debianPackages } from '../support/debian-packages.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { blocksOf, commandsOf, type Command } from '../support/document.js';
 import { eventually } from '../support/eventually.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { runTool } from './install.js';
 import { PATIENCE_MS } from './program.js';
@@ -25,15 +25,14 @@ interface Terminal {
  * ports are changed. The first line of a `console` block says `stays` if its command keeps running, and `fails` if it exits with 1.
  */
 describe(PAGE, () => {
+  const offset = suiteOffset(2);
   const home = tempFolder();
   const staying: Terminal[] = [];
-  let offset: number;
   let env: NodeJS.ProcessEnv;
 
   before(async () => {
     debianPackages('haproxy', 'curl');
     runTool('npm', ['pack', '--silent', '--pack-destination', home.path, ROOT]);
-    offset = await freeOffset(2);
     const prefix = path.join(home.path, 'prefix');
     mkdirSync(prefix);
     const inherited = Object.entries(process.env).filter(
@@ -68,11 +67,11 @@ describe(PAGE, () => {
   function withFreePorts(line: string): string {
     const token = /(?<=join agent .*--token )\S+/.exec(staying[0]?.output ?? '')?.[0] ?? '';
     return line
-      .replace(':5060', `:${5060 + offset}`)
-      .replace(':8080', `:${5150 + offset}`)
+      .replace(':5060', `:${5060 + offset()}`)
+      .replace(':8080', `:${5150 + offset()}`)
       .replace('AGENT_TOKEN', token)
-      .replace(/^tepui init .*/, `$& --port-offset ${offset}`)
-      .replace(/^tepui join .*/, `$& --set listen.http=127.0.0.1:${5160 + offset}`);
+      .replace(/^tepui init .*/, `$& --port-offset ${offset()}`)
+      .replace(/^tepui join .*/, `$& --set listen.http=127.0.0.1:${5160 + offset()}`);
   }
 
   function type(line: string): Terminal {

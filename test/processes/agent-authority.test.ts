@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
+import { freeAddress } from '../../chaos/cluster/ports.js';
 import { Operator } from '../../lib/client/index.js';
 import { channelCredentials, GrpcChannel } from '../../lib/net/index.js';
 import { agentService, peerService } from '../../lib/wire/index.js';
 import { authority, certificate, type Identity } from '../support/certificates.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess } from '../support/tepui-process.js';
@@ -46,8 +46,7 @@ describe('A real master whose agents have an authority of their own', function (
   }
 
   before(async () => {
-    const offset = await freeOffset(1);
-    [grpc, peer] = [`127.0.0.1:${5060 + offset}`, `127.0.0.1:${5070 + offset}`];
+    [grpc, peer] = [await freeAddress(), await freeAddress()];
     write('masters.pem', ofMasters.cert);
     const listen = { grpc, peer, zookeeper: 'off', http: 'off' };
     start(

@@ -8,8 +8,8 @@ import { parseSpec } from '../../lib/spec/index.js';
 import { Harness, type Finished } from '../cli/harness.js';
 import { writePackage } from '../packages/support.js';
 import { GuardedCluster, PATIENCE_MS } from '../protection/cluster.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess } from '../support/tepui-process.js';
 
@@ -24,6 +24,7 @@ secrets: {PASSWORD: absent}
 const idle = (name: string, more = ''): string => `name: ${name}\ncommand: run\ninstances: 0\n${more}\n`;
 
 describe("apply's warnings and guards on a cluster", () => {
+  const offset = suiteOffset(1);
   let cluster: GuardedCluster;
   let folder: ReturnType<typeof tempFolder>;
   let file: string;
@@ -313,7 +314,7 @@ describe("apply's warnings and guards on a cluster", () => {
 
   it('dev --apply shows the warnings of the files and of its master, each once', async () => {
     writeFileSync(file, DOUBTFUL);
-    const place = ['--dir', path.join(folder.path, 'dev'), '--port-offset', String(await freeOffset(1))];
+    const place = ['--dir', path.join(folder.path, 'dev'), '--port-offset', String(offset())];
     const dev = new TepuiProcess([
       'dev',
       '--json',

@@ -3,8 +3,8 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import path from 'node:path';
 import { stringify } from 'yaml';
+import { freePort } from '../../chaos/cluster/ports.js';
 import { tempFolder } from '../support/temp-folder.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { TepuiProcess, logTail, tepui } from '../support/tepui-process.js';
 import { eventually } from '../support/eventually.js';
 
@@ -63,7 +63,7 @@ describe('a bad configuration of a process', function () {
   });
 
   it('ends a master of which only a part could start, with the reason in its log', async () => {
-    const port = 5050 + (await freeOffset(1));
+    const port = await freePort();
     // Two names of one address: only the second door finds out.
     const listen = { ...MASTER.listen, grpc: `127.0.0.1:${port}`, http: `localhost:${port}` };
     const config = { ...MASTER, dataDir: path.join(folder.path, 'part'), listen };

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { freeOffset } from '../support/dev-cluster.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess, type Ending } from '../support/tepui-process.js';
 
 describe('dev that cannot start its cluster', function () {
   this.timeout(60_000);
+  const offset = suiteOffset(1);
   let folder: ReturnType<typeof tempFolder>;
   let running: TepuiProcess | undefined;
   const within = (...names: string[]): string => path.join(folder.path, ...names);
@@ -20,7 +21,7 @@ describe('dev that cannot start its cluster', function () {
   });
 
   async function dev(...flags: string[]): Promise<Ending> {
-    const place = ['--dir', folder.path, '--port-offset', String(await freeOffset(1))];
+    const place = ['--dir', folder.path, '--port-offset', String(offset())];
     running = new TepuiProcess(['dev', '--masters', '1', '--agents', '0', ...place, ...flags]);
     return running.whenEnded;
   }

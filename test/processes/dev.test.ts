@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess } from '../support/tepui-process.js';
 
@@ -10,6 +10,7 @@ const LIMIT_MS = 30_000;
 
 describe('dev of one master, without a terminal', function () {
   this.timeout(120_000);
+  const offset = suiteOffset(1);
   const folder = tempFolder();
   const running: TepuiProcess[] = [];
 
@@ -18,10 +19,9 @@ describe('dev of one master, without a terminal', function () {
   });
   after(() => folder.remove());
 
-  async function dev(...more: string[]): Promise<TepuiProcess> {
-    const offset = await freeOffset(1);
+  function dev(...more: string[]): TepuiProcess {
     const flags = ['--masters', '1', '--agents', '0', '--no-sample', ...more];
-    return start('dev', '--dir', folder.path, '--port-offset', String(offset), ...flags);
+    return start('dev', '--dir', folder.path, '--port-offset', String(offset()), ...flags);
   }
 
   function start(...args: string[]): TepuiProcess {
@@ -35,7 +35,7 @@ describe('dev of one master, without a terminal', function () {
   }
 
   it('shows the master that somebody started again after its death, and leaves it running at the end', async () => {
-    const process_ = await dev();
+    const process_ = dev();
     const [, pid] = await line(process_, /^master m1: leader \(pid (\d+)\)$/m);
     process.kill(Number(pid), 'SIGKILL');
     await line(process_, new RegExp(`^m1 \\(pid ${pid}\\) exited: SIGKILL$`, 'm'));
@@ -51,7 +51,7 @@ describe('dev of one master, without a terminal', function () {
   });
 
   it('leaves the folder of a master alone that somebody started, with --fresh and without', async () => {
-    const first = await dev();
+    const first = dev();
     await line(first, /^leader m1/m);
     await first.end('SIGINT');
     const byHand = start('master', '--config', path.join(folder.path, 'm1', 'config.yaml'));
@@ -60,7 +60,7 @@ describe('dev of one master, without a terminal', function () {
     const config = (): string => readFileSync(path.join(folder.path, 'm1', 'config.yaml'), 'utf8');
     const before = config();
     for (const flags of [[], ['--fresh']]) {
-      const { code, stderr } = await (await dev(...flags)).whenEnded;
+      const { code, stderr } = await dev(...flags).whenEnded;
       assert.equal(code, 2);
       assert.match(stderr, new RegExp(`m1 is in use by process ${byHand.pid}: .*\\[FOLDER_IN_USE\\]`));
       assert.equal(config(), before);
@@ -68,11 +68,11 @@ describe('dev of one master, without a terminal', function () {
   });
 
   it('says why a process ended by itself, in the words of that process', async () => {
-    const first = await dev();
+    const first = dev();
     await line(first, /^leader m1/m);
     await first.end('SIGINT');
     writeFileSync(path.join(folder.path, 'm1', 'identity.json'), '{"format":1000}');
-    await line(await dev(), /^m1 \(pid \d+\) exited: exit 2, .* \[NEWER_FORMAT\]$/m);
+    await line(dev(), /^m1 \(pid \d+\) exited: exit 2, .* \[NEWER_FORMAT\]$/m);
     assert.match(readFileSync(path.join(folder.path, 'm1', 'output.log'), 'utf8'), /NEWER_FORMAT/);
   });
 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess, tepui } from '../support/tepui-process.js';
 
@@ -11,6 +11,7 @@ function until(what: string, condition: () => boolean | Promise<boolean>): Promi
 }
 
 describe("a newcomer's first steps", () => {
+  const offset = suiteOffset(1);
   const folder = tempFolder();
   const here = { cwd: folder.path, env: { XDG_STATE_HOME: path.join(folder.path, 'state') } };
   const started: TepuiProcess[] = [];
@@ -25,15 +26,14 @@ describe("a newcomer's first steps", () => {
   }
 
   before(async () => {
-    const offset = await freeOffset(1);
     early = new TepuiProcess(
-      ['agent', '--id', 'early', '--data-dir', 'early', '--masters', `127.0.0.1:${5060 + offset}`],
+      ['agent', '--id', 'early', '--data-dir', 'early', '--masters', `127.0.0.1:${5060 + offset()}`],
       here,
     );
     started.push(early);
     await until('the agent warns', () => early.stderr.includes('\n'));
     dev = new TepuiProcess(
-      ['dev', '--json', '--masters', '1', '--agents', '0', '--port-offset', String(offset)],
+      ['dev', '--json', '--masters', '1', '--agents', '0', '--port-offset', String(offset())],
       here,
     );
     started.push(dev);

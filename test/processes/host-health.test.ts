@@ -5,10 +5,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
+import { freeAddress } from '../../chaos/cluster/ports.js';
 import { Operator } from '../../lib/client/index.js';
 import type { mesos } from '../../lib/wire/index.js';
 import { PATIENCE_MS, apply, found, gone, startProcess, told } from '../observe/support.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { Subscription } from '../support/mesos-client.js';
 import { tempFolder } from '../support/temp-folder.js';
@@ -57,9 +57,8 @@ describe('a master with traces, and two agents with health checks', function () 
   before(async () => {
     folder = tempFolder();
     await once(collector.listen(0, '127.0.0.1'), 'listening');
-    const offset = await freeOffset(1);
-    [grpc, http] = [`127.0.0.1:${5060 + offset}`, `127.0.0.1:${5050 + offset}`];
-    const peer = `127.0.0.1:${5070 + offset}`;
+    [grpc, http] = [await freeAddress(), await freeAddress()];
+    const peer = await freeAddress();
     const traces = { endpoint: `http://127.0.0.1:${(collector.address() as AddressInfo).port}/v1/traces` };
     startMaster = () =>
       startProcess('master', folder.path, {

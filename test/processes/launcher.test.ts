@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { TEPUI, freeOffset } from '../support/dev-cluster.js';
+import { TEPUI } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess } from '../support/tepui-process.js';
 
@@ -25,6 +26,7 @@ function told(output: string): Told {
 }
 
 describe('bin/tepui', () => {
+  const offset = suiteOffset(1, 1);
   let folder: ReturnType<typeof tempFolder>;
   let env: Record<string, string>;
   const before = process.env['MALLOC_ARENA_MAX'];
@@ -71,7 +73,7 @@ describe('bin/tepui', () => {
 
   it('does the same for the processes of dev', async () => {
     const flags = ['--json', '--masters', '1', '--agents', '1', '--no-sample'];
-    const place = ['--dir', within('dev'), '--port-offset', String(await freeOffset(1))];
+    const place = ['--dir', within('dev'), '--port-offset', String(offset())];
     const dev = new TepuiProcess(['dev', ...flags, ...place], { env });
     try {
       await eventually(() => dev.stdout.includes('\n') || undefined, LIMIT_MS, 'its line');

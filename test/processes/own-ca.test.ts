@@ -39,6 +39,7 @@ describe(PAGE, function () {
       [...services].filter(([key]) => key.endsWith(kind)).map(([, service]) => service);
     for (const agent of of('agent')) await agent.end('SIGINT');
     await Promise.all(of('master').map((master) => master.end('SIGTERM')));
+    hosts.offset.release();
     assert.deepEqual(processesMentioning(folder.path), []);
     folder.remove();
   });

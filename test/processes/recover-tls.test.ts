@@ -4,8 +4,8 @@ import path from 'node:path';
 import { stringify } from 'yaml';
 import { Operator } from '../../lib/client/index.js';
 import { authority, certificate } from '../support/certificates.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess, tepui } from '../support/tepui-process.js';
 
@@ -13,6 +13,7 @@ const LIMIT_MS = 90_000;
 
 describe('tepui recover, of one of three masters with TLS', function () {
   this.timeout(240_000);
+  const offset = suiteOffset(3);
   const folder = tempFolder();
   const masters = new Map<string, TepuiProcess>();
   const file = (name: string): string => path.join(folder.path, name);
@@ -29,9 +30,8 @@ describe('tepui recover, of one of three masters with TLS', function () {
     writeFileSync(tls.ca, ca.cert);
     writeFileSync(tls.cert, own.cert);
     writeFileSync(tls.key, own.key);
-    const offset = await freeOffset(3);
     const ids = ['m1', 'm2', 'm3'];
-    const door = (base: number, i: number): string => `127.0.0.1:${base + 100 * i + offset}`;
+    const door = (base: number, i: number): string => `127.0.0.1:${base + 100 * i + offset()}`;
     const members = Object.fromEntries(ids.map((id, i) => [id, door(5070, i)]));
     for (const [i, id] of ids.entries()) {
       const listen = { grpc: door(5060, i), peer: door(5070, i), zookeeper: 'off', http: 'off' };

@@ -1,15 +1,17 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { TEPUI, freeOffset } from '../support/dev-cluster.js';
+import { TEPUI } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { InitCluster, PATIENCE_MS } from '../support/init-cluster.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { TepuiProcess } from '../support/tepui-process.js';
 
 const PATIENT = ['--set', 'timing.electionMs=1000'];
 
 describe('a master of `tepui init` whose host is replaced', function () {
   this.timeout(4 * PATIENCE_MS);
+  const offset = suiteOffset(1);
   const cluster = new InitCluster();
   let replacement: TepuiProcess | undefined;
 
@@ -55,12 +57,9 @@ describe('a master of `tepui init` whose host is replaced', function () {
     const { stdout } = await cluster.cli(...command.split(' ').slice(1));
     const printed = /^ {2}tepui (join master .*)$/m.exec(stdout)![1]!.split(' ');
     const place = ['--dir', path.join(cluster.dir, 'new-host'), '--advertise', '127.0.0.1'];
-    replacement = new TepuiProcess(
-      [...printed, ...place, ...PATIENT, '--port-offset', String(await freeOffset(1))],
-      {
-        env: cluster.env,
-      },
-    );
+    replacement = new TepuiProcess([...printed, ...place, ...PATIENT, '--port-offset', String(offset())], {
+      env: cluster.env,
+    });
     await cluster.voters(3);
     const { members } = await cluster.asAdmin((operator) => operator.status(5000));
     assert.deepEqual(

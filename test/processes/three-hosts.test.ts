@@ -3,11 +3,12 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { TEPUI, freeOffset } from '../support/dev-cluster.js';
+import { TEPUI } from '../support/dev-cluster.js';
 import { blocksOf, commandsOf, shapeOf, type Command } from '../support/document.js';
 import { eventually } from '../support/eventually.js';
 import { PATIENCE_MS } from '../support/init-cluster.js';
 import { processesMentioning } from '../support/processes.js';
+import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess } from '../support/tepui-process.js';
 
@@ -24,14 +25,13 @@ describe(PAGE, function () {
   this.timeout(240_000);
   const folder = tempFolder();
   const services = new Map<string, TepuiProcess>();
-  const offsets = new Map<string, number>();
+  const offsets = new Map(['host1', 'host2', 'host3'].map((host) => [host, suiteOffset(1)]));
   const printed = new Map<string, string>();
   const commands = blocksOf(PAGE)
     .filter(({ language }) => language === 'console')
     .flatMap((block) => commandsOf(block).map((command) => ({ ...command, host: block.where })));
 
-  before(async () => {
-    for (const host of ['host1', 'host2', 'host3']) offsets.set(host, await freeOffset(1));
+  before(() => {
     mkdirSync(path.join(folder.path, 'bin'));
     symlinkSync(TEPUI, path.join(folder.path, 'bin', 'tepui'));
   });
@@ -47,7 +47,7 @@ describe(PAGE, function () {
     return text
       .replaceAll(
         /(host\d)\.example\.org:5060/g,
-        (_, name: string) => `127.0.0.1:${5060 + offsets.get(name)!}`,
+        (_, name: string) => `127.0.0.1:${5060 + offsets.get(name)!()}`,
       )
       .replaceAll(/host\d\.example\.org/g, '127.0.0.1')
       .replaceAll('/etc/tepui', path.join(folder.path, host))
@@ -68,7 +68,9 @@ describe(PAGE, function () {
   async function startService(host: string, line: string): Promise<string> {
     const role = line.startsWith('tepui join agent') ? 'agent' : 'master';
     const place =
-      role === 'agent' ? ['--set', 'listen.http=127.0.0.1:0'] : ['--port-offset', String(offsets.get(host))];
+      role === 'agent'
+        ? ['--set', 'listen.http=127.0.0.1:0']
+        : ['--port-offset', String(offsets.get(host)!())];
     const args = [...line.split(' ').slice(1), '--dir', path.join(folder.path, host), ...place];
     const service = new TepuiProcess(args, { env: envOf(host) });
     services.set(`${host} ${role}`, service);
@@ -95,7 +97,7 @@ describe(PAGE, function () {
   function mastersKnownOn(host: string): number {
     const files = ['agent.yaml', 'agent-keys/masters.json'].map((name) => path.join(folder.path, host, name));
     const text = files.filter((file) => existsSync(file)).map((file) => readFileSync(file, 'utf8'));
-    return [...offsets.values()].filter((offset) => text.join().includes(`:${5060 + offset}`)).length;
+    return [...offsets.values()].filter((offset) => text.join().includes(`:${5060 + offset()}`)).length;
   }
 
   it('has at most ten commands, which work as they are written', async () => {

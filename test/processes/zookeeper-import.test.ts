@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../bench/support/ports.js';
+import { freePorts } from '../../chaos/cluster/ports.js';
 import { SYSTEM } from '../../lib/client/internal/index.js';
 import { OPEN_ACL, ZooKeeper, socketWires } from '../../lib/client/zookeeper/index.js';
 import { logOf, txn } from '../import/source-files.js';

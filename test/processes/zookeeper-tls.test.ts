@@ -4,10 +4,10 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { connect } from 'node:tls';
 import { stringify } from 'yaml';
+import { freePort } from '../../chaos/cluster/ports.js';
 import { JuteReader, OP, readReplyHeader, ZK_ERROR, type Request } from '../../lib/wire/zookeeper/index.js';
 import { RawClient } from '../api/zookeeper/door-world.js';
 import { authority, certificate, type Identity } from '../support/certificates.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess, logTail } from '../support/tepui-process.js';
@@ -36,9 +36,8 @@ describe('A real master with TLS, and who its ZooKeeper clients are', function (
   }
 
   before(async () => {
-    const offset = await freeOffset(1);
-    port = 2181 + offset;
-    [grpc, http, peerPort] = [5060 + offset, 5050 + offset, 5070 + offset];
+    port = await freePort(4);
+    [grpc, http, peerPort] = [port + 1, port + 2, port + 3];
     const own = certificate('m1', ['127.0.0.1'], ours, 'ours');
     const peer = `127.0.0.1:${peerPort}`;
     const sha1 = createHash('sha1').update(SUPER).digest('base64');

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
+import { freeAddress } from '../../chaos/cluster/ports.js';
 import { newToken } from '../../lib/auth/index.js';
 import { Operator } from '../../lib/client/index.js';
 import { auditService, authService, orchestratorService, secretsService } from '../../lib/wire/index.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { LoneMaster } from '../support/lone-master.js';
 import { tempFolder } from '../support/temp-folder.js';
@@ -29,7 +29,7 @@ describe('a master with low limits', function () {
   const list = async (request: object) => admin.invoke(auditService.methods.listEntries, request);
 
   before(async () => {
-    const http = `127.0.0.1:${5050 + (await freeOffset(1))}`;
+    const http = await freeAddress();
     base = `http://${http}`;
     const principals = {
       hasty: { callsPerSecond: 1 },

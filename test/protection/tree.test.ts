@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { freeAddress } from '../../chaos/cluster/ports.js';
 import { newToken } from '../../lib/auth/index.js';
 import { Operator, Tree } from '../../lib/client/index.js';
 import { authService } from '../../lib/wire/index.js';
@@ -13,7 +14,6 @@ import {
   readReplyHeader,
   type Request,
 } from '../../lib/wire/zookeeper/index.js';
-import { freeOffset } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { LoneMaster } from '../support/lone-master.js';
 import type { RawSession } from '../support/raw-session.js';
@@ -56,11 +56,10 @@ describe('the tree of a cluster with auth', function () {
   const fresh = (): Promise<RawSession> => openSession(master.door, 30_000);
 
   before(async () => {
-    const offset = await freeOffset(1);
     master = await LoneMaster.in(
       folder.path,
       { auth: { bootstrapToken: bootstrap.digest }, mesos: { zkPath: '/mesos' } },
-      { http: `127.0.0.1:${5050 + offset}`, token: bootstrap.token },
+      { http: await freeAddress(), token: bootstrap.token },
     );
     await master.start();
     admin = new Operator({ addresses: [master.address], token: bootstrap.token, timeoutMs: PATIENCE_MS });

@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { stringify } from 'yaml';
-import { choosePorts } from '../../chaos/cluster/ports.js';
+import { freePorts } from '../../chaos/cluster/ports.js';
 import { Network, linksAmong } from '../../chaos/faults/network.js';
-import { SeededRandom, must } from '../../lib/base/index.js';
+import { must } from '../../lib/base/index.js';
 import { Operator, type ClusterStatus } from '../../lib/client/index.js';
 import { eventually } from './eventually.js';
 import { TepuiProcess, logTail } from './tepui-process.js';
@@ -36,7 +36,7 @@ export class CutGroup {
 
   /** Resolves when all of them serve; `zookeeper` is that part of each one's configuration. */
   static async start(zookeeper: object = {}): Promise<CutGroup> {
-    const ports = await choosePorts(3 * IDS.length + linksAmong(IDS).length, new SeededRandom(Date.now()));
+    const ports = await freePorts(3 * IDS.length + linksAmong(IDS).length);
     const take = (): string => `127.0.0.1:${ports.shift()}`;
     const dir = mkdtempSync(path.join(tmpdir(), 'tepui-cut-'));
     const places = IDS.map((id) => ({

@@ -1,5 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { runTool } from '../frameworks/install.js';
+import { exclusively } from './host-lock.js';
+
+/** apt does not wait for its locks on the package lists and the downloads. Shell scripts take this one with `flock`. */
+const APT_LOCK = '/var/lock/tepui-tests-apt';
 
 /** Installs those of the packages that are missing. Needs root on Debian. */
 export function debianPackages(...names: string[]): void {
@@ -8,10 +12,9 @@ export function debianPackages(...names: string[]): void {
   const missing = names.filter((name) => status(name) !== 'installed');
   if (missing.length === 0) return;
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-  runTool('apt-get', ['update'], env);
-  runTool(
-    'apt-get',
-    ['-o', 'DPkg::Lock::Timeout=120', 'install', '-y', '--no-install-recommends', ...missing],
-    env,
-  );
+  const install = ['-o', 'DPkg::Lock::Timeout=120', 'install', '-y', '--no-install-recommends', ...missing];
+  exclusively(APT_LOCK, () => {
+    runTool('apt-get', ['update'], env);
+    runTool('apt-get', install, env);
+  });
 }

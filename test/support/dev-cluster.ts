@@ -1,16 +1,18 @@
 import { spawn, type ChildProcess } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { leaseOffset } from '../../chaos/cluster/ports.js';
 import type { ConnectionOptions } from '../../lib/client/index.js';
 
 export const TEPUI = path.join(path.dirname(fileURLToPath(import.meta.url)), '../../../bin/tepui');
 
-/** Where `dev` records its clusters in tests: commands of the person who runs them must not find those. */
-export const STATE_HOME = path.join(TEPUI, '../../dist/test-state');
+/** Where `dev` records its clusters in tests: commands of the user or of another test process must not find those. */
+export const STATE_HOME = path.join(TEPUI, `../../dist/test-state/${randomUUID()}`);
+process.once('exit', () => rmSync(STATE_HOME, { recursive: true, force: true }));
 
 export interface MasterProcess {
   readonly id: string;
@@ -69,7 +71,8 @@ export class DevCluster {
   static async start(options: DevClusterOptions = {}): Promise<DevCluster> {
     const dir = options.dir ?? mkdtempSync(path.join(tmpdir(), 'tepui-test-'));
     const masters = options.masters ?? 3;
-    const offset = options.portOffset ?? (await freeOffset(masters));
+    const lease = options.portOffset === undefined ? await leaseOffset(masters, options.agents) : undefined;
+    const offset = options.portOffset ?? lease!.start;
     const args = [options.program ?? TEPUI, 'dev', '--json', '--dir', dir, '--port-offset', String(offset)];
     args.push('--masters', String(masters), '--agents', String(options.agents ?? 0));
     if (options.sample !== true) args.push('--no-sample');
@@ -78,6 +81,7 @@ export class DevCluster {
     if (options.respawn === true) args.push('--respawn');
     const env = { ...process.env, XDG_STATE_HOME: STATE_HOME };
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+    child.once('exit', () => lease?.release());
     let errors = '';
     child.stderr.on('data', (data: Buffer) => (errors = (errors + data.toString()).slice(-4000)));
     const first = new Promise<string>((resolve, reject) => {
@@ -134,31 +138,4 @@ export class DevCluster {
     }
     if (this.ownsDir) rmSync(this.dir, { recursive: true, force: true });
   }
-}
-
-/** An offset at which all ports of a cluster of `masters` are free now. */
-export async function freeOffset(masters: number): Promise<number> {
-  for (let attempt = 0; attempt < 50; attempt++) {
-    // Below the ports that the kernel gives to outgoing connections, which could take one before we do.
-    // The ports of tasks begin at the offset. `fetch` and browsers refuse some ports, of which 10080 is the highest.
-    const offset = 10_100 + Math.floor(Math.random() * 15_900);
-    const ports = Array.from({ length: masters }, (_, i) => [
-      5050 + 100 * i,
-      5053 + 100 * i,
-      5060 + 100 * i,
-      5070 + 100 * i,
-      2181 + i,
-    ]).flat();
-    const free = await Promise.all(ports.map((port) => isFree(port + offset)));
-    if (free.every(Boolean)) return offset;
-  }
-  throw new Error('no free range of ports found');
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen({ port, host: '127.0.0.1' }, () => server.close(() => resolve(true)));
-  });
 }

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { stringify } from 'yaml';
+import { freePort } from '../../chaos/cluster/ports.js';
 import { Operator, TepuiError, Tree, type ClusterStatus } from '../../lib/client/index.js';
-import { freeOffset } from './dev-cluster.js';
 import { eventually } from './eventually.js';
 import { TepuiProcess, logTail, tepui, type Ending } from './tepui-process.js';
 
@@ -22,11 +22,11 @@ export class GrowingGroup {
   readonly operator: Operator;
   private readonly places: ReadonlyMap<string, Place>;
 
-  private constructor(dir: string, offset: number, ids: readonly string[]) {
+  private constructor(dir: string, firstPort: number, ids: readonly string[]) {
     this.dir = dir;
     const place = (id: string, i: number): [string, Place] => {
-      const door = (base: number): string => `127.0.0.1:${base + 100 * i + offset}`;
-      return [id, { folder: path.join(dir, id), grpc: door(5060), peer: door(5070) }];
+      const door = (n: number): string => `127.0.0.1:${firstPort + 2 * i + n}`;
+      return [id, { folder: path.join(dir, id), grpc: door(0), peer: door(1) }];
     };
     this.places = new Map(ids.map(place));
     this.operator = new Operator({ addresses: this.addresses });
@@ -35,7 +35,7 @@ export class GrowingGroup {
   /** Room for masters of these ids; the first founds the group alone. */
   static async of(ids: readonly string[]): Promise<GrowingGroup> {
     const dir = mkdtempSync(path.join(tmpdir(), 'tepui-members-'));
-    const group = new GrowingGroup(dir, await freeOffset(ids.length), ids);
+    const group = new GrowingGroup(dir, await freePort(2 * ids.length), ids);
     const [first] = ids as [string];
     const { peer } = group.place(first);
     group.start(first, ['--config', group.file(first, { members: { [first]: peer } })]);

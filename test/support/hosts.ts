@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
+import { leaseOffset, type Lease } from '../../chaos/cluster/ports.js';
 import { authority, certificate } from './certificates.js';
 
 /**
@@ -11,33 +12,25 @@ export class Hosts {
   readonly dir: string;
   /** Why the three addresses are not used; empty when they are. */
   readonly shortcoming: string;
-  private readonly offset: number;
+  readonly offset: Lease;
 
-  private constructor(dir: string, shortcoming: string, offset: number) {
+  private constructor(dir: string, shortcoming: string, offset: Lease) {
     this.dir = dir;
     this.shortcoming = shortcoming;
     this.offset = offset;
   }
 
   static async prepare(dir: string): Promise<Hosts> {
-    const usable = await Promise.all(['127.0.0.2', '127.0.0.3'].map((host) => canListen(host, 0)));
+    const usable = await Promise.all(['127.0.0.2', '127.0.0.3'].map((host) => canListen(host)));
     const shortcoming = usable.every(Boolean) ? '' : 'this system has no 127.0.0.2: one address, other ports';
-    for (let attempt = 0; attempt < 50; attempt++) {
-      // Below the ports that the kernel gives to outgoing connections, which could take one before we do.
-      const offset = 10_100 + Math.floor(Math.random() * 15_900);
-      const hosts = new Hosts(dir, shortcoming, offset);
-      const doors = [1, 2, 3].flatMap((n) => [5050, 5060, 5070, 2181].map((port) => hosts.door(n, port)));
-      const free = await Promise.all(doors.map(({ host, port }) => canListen(host, port)));
-      if (free.every(Boolean)) return hosts;
-    }
-    throw new Error('no free range of ports found');
+    return new Hosts(dir, shortcoming, await leaseOffset(3));
   }
 
   /** Where port `port` of host `n` is. */
   door(n: number, port: number): { readonly host: string; readonly port: number } {
     return this.shortcoming === ''
-      ? { host: `127.0.0.${n}`, port: port + this.offset }
-      : { host: '127.0.0.1', port: port + this.offset + 100 * (n - 1) };
+      ? { host: `127.0.0.${n}`, port: port + this.offset.start }
+      : { host: '127.0.0.1', port: port + this.offset.start + (port === 2181 ? 1 : 100) * (n - 1) };
   }
 
   folder(host: string): string {
@@ -75,10 +68,10 @@ export class Hosts {
   }
 }
 
-function canListen(host: string, port: number): Promise<boolean> {
+function canListen(host: string): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(false));
-    server.listen({ host, port }, () => server.close(() => resolve(true)));
+    server.listen({ host, port: 0 }, () => server.close(() => resolve(true)));
   });
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { leaseOffset, type Lease } from '../../chaos/cluster/ports.js';
 import { Operator } from '../../lib/client/index.js';
 import type { TlsMaterial } from '../../lib/net/index.js';
-import { freeOffset } from './dev-cluster.js';
 import { eventually } from './eventually.js';
 import { tempFolder } from './temp-folder.js';
 import { TepuiProcess, tepui, type Ending } from './tepui-process.js';
@@ -34,7 +34,7 @@ export class InitCluster {
     XDG_STATE_HOME: path.join(this.dir, 'state'),
   };
   initialized!: Initialized;
-  private readonly offsets = new Map<string, number>();
+  private readonly offsets = new Map<string, Lease>();
   private readonly processes = new Map<string, TepuiProcess>();
 
   /** Runs a command that finds the cluster by the context of `init`. */
@@ -53,8 +53,8 @@ export class InitCluster {
     const shared = ['--id', id, '--dir', path.join(this.dir, dir), '--no-start'];
     if (role === 'agent')
       return [...shared, '--resources', 'cpus:4;mem:4096', '--set', 'listen.http=127.0.0.1:0'];
-    if (!this.offsets.has(id)) this.offsets.set(id, await freeOffset(1));
-    return [...shared, '--advertise', '127.0.0.1', '--port-offset', String(this.offsets.get(id))];
+    if (!this.offsets.has(id)) this.offsets.set(id, await leaseOffset(1));
+    return [...shared, '--advertise', '127.0.0.1', '--port-offset', String(this.offsets.get(id)!.start)];
   }
 
   async init(...more: string[]): Promise<Initialized> {
@@ -98,7 +98,7 @@ export class InitCluster {
   }
 
   address(id: string, port = 5060): string {
-    return `127.0.0.1:${port + this.offsets.get(id)!}`;
+    return `127.0.0.1:${port + this.offsets.get(id)!.start}`;
   }
 
   /** As the admin, trusting the CAs that m1 trusts now. */
@@ -144,6 +144,7 @@ export class InitCluster {
     const ids = [...this.processes.keys()];
     await Promise.all(ids.filter((id) => id.startsWith('a')).map((id) => this.stop(id, 'SIGINT')));
     await Promise.all(ids.map((id) => this.stop(id)));
+    for (const offset of this.offsets.values()) offset.release();
     this.folder.remove();
   }
 }

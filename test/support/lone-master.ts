@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
+import { freePort } from '../../chaos/cluster/ports.js';
 import { Operator, TepuiError, Tree } from '../../lib/client/index.js';
-import { freeOffset } from './dev-cluster.js';
 import { eventually } from './eventually.js';
 import { TepuiProcess, logTail, type Ending } from './tepui-process.js';
 
@@ -29,14 +29,14 @@ export class LoneMaster {
   private tree: Tree | null = null;
   private created = 0;
 
-  private constructor(folder: string, offset: number, more: object, { http = 'off', token }: LoneOptions) {
+  private constructor(folder: string, port: number, more: object, { http = 'off', token }: LoneOptions) {
     this.token = token;
     this.dataDir = path.join(folder, 'm1');
-    this.address = `127.0.0.1:${5060 + offset}`;
+    this.address = `127.0.0.1:${port}`;
     this.config = path.join(folder, 'm1.yaml');
-    const peer = `127.0.0.1:${5070 + offset}`;
+    const peer = `127.0.0.1:${port + 1}`;
     mkdirSync(folder, { recursive: true });
-    this.door = `127.0.0.1:${2181 + offset}`;
+    this.door = `127.0.0.1:${port + 2}`;
     const listen = { grpc: this.address, peer, zookeeper: this.door, http };
     const { dataDir } = this;
     writeFileSync(this.config, stringify({ id: 'm1', dataDir, listen, members: { m1: peer }, ...more }));
@@ -44,7 +44,7 @@ export class LoneMaster {
 
   /** `more`: further keys of its configuration. */
   static async in(folder: string, more: object = {}, options: LoneOptions = {}): Promise<LoneMaster> {
-    return new LoneMaster(folder, await freeOffset(1), more, options);
+    return new LoneMaster(folder, await freePort(3), more, options);
   }
 
   /** Starts it and waits until it leads; `before`: commands of bash that run first, limits mostly. */

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import path from 'node:path';
-import { freePorts } from '../../bench/support/ports.js';
+import { freePorts } from '../../chaos/cluster/ports.js';
 import { JavaServer, SMALL_JVM } from './java-server.js';
 
 export const DEBIAN_ZOOKEEPER = '/usr/share/java/zookeeper.jar';

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
+import { leaseOffset, type Lease } from '../../chaos/cluster/ports.js';
 import { Operator, type AgentSummary } from '../../lib/client/index.js';
-import { TEPUI, freeOffset } from '../support/dev-cluster.js';
+import { TEPUI } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { TepuiProcess, logTail, tepui } from '../support/tepui-process.js';
 
@@ -24,21 +25,21 @@ export class MixedCluster {
   readonly masters: readonly string[];
   readonly operator: Operator;
   private readonly dir: string;
-  private readonly offset: number;
+  private readonly lease: Lease;
   private readonly running = new Map<string, TepuiProcess>();
   /** The task supervisor outlives its agent, for as long as the pipe to the agent that started it is open. */
   private readonly everStarted: TepuiProcess[] = [];
 
-  private constructor(dir: string, masters: number, offset: number) {
+  private constructor(dir: string, masters: number, lease: Lease) {
     this.dir = dir;
-    this.offset = offset;
+    this.lease = lease;
     this.masters = Array.from({ length: masters }, (_, i) => `m${i + 1}`);
     this.operator = new Operator({ addresses: this.addresses });
     fs.mkdirSync(dir, { recursive: true });
   }
 
   static async in(dir: string, masters: number): Promise<MixedCluster> {
-    return new MixedCluster(dir, masters, await freeOffset(masters));
+    return new MixedCluster(dir, masters, await leaseOffset(masters));
   }
 
   get addresses(): string[] {
@@ -108,6 +109,7 @@ export class MixedCluster {
   async close(): Promise<void> {
     this.operator.close();
     await Promise.all(this.everStarted.map((process) => process.end('SIGINT')));
+    this.lease.release();
   }
 
   private async serves(id: string): Promise<boolean> {
@@ -119,7 +121,7 @@ export class MixedCluster {
   }
 
   private address(master: string, base: number): string {
-    return `127.0.0.1:${base + 100 * this.masters.indexOf(master) + this.offset}`;
+    return `127.0.0.1:${base + 100 * this.masters.indexOf(master) + this.lease.start}`;
   }
 
   private masterConfig(id: string): object {

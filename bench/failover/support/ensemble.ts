@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { freePorts } from '../../../chaos/cluster/ports.js';
 import type { Group, GroupClient, Member } from '../group.js';
-import { memberPorts } from './ports.js';
 import { Processes } from './processes.js';
 
 /** Where one server lives, and the ports that are its own. */
@@ -34,7 +34,7 @@ export abstract class Ensemble implements Group {
 
   async start(): Promise<void> {
     this.dir = mkdtempSync(path.join(tmpdir(), `tepui-bench-${this.name}-`));
-    const ports = await memberPorts(SERVERS * 3);
+    const ports = await freePorts(SERVERS * 3);
     this.seats = Array.from({ length: SERVERS }, (_, i) => seat(this.dir!, i + 1, ports.slice(i * 3)));
     for (const { folder } of this.seats) mkdirSync(path.join(folder, 'data'), { recursive: true });
     for (const one of this.seats) {

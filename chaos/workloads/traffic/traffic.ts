@@ -4,11 +4,11 @@ import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { SeededRandom, below, type Random } from '../../../lib/base/index.js';
+import { below, type Random } from '../../../lib/base/index.js';
 import { Operator, type Service, type ServiceInput } from '../../../lib/client/index.js';
 import { surroundings } from '../../../lib/dev/launch.js';
 import type { Cluster } from '../../cluster/cluster.js';
-import { choosePorts } from '../../cluster/ports.js';
+import { freePort } from '../../cluster/ports.js';
 import { shuffled } from '../../faults/plan.js';
 import type { Evidence } from '../../history/evidence.js';
 import { livesIn, type Behaviour, type Deployed } from '../../judges/traffic.js';
@@ -58,7 +58,7 @@ export class Traffic {
   }
 
   async start(): Promise<void> {
-    const [port = 0] = await choosePorts(1, new SeededRandom(process.pid ^ Date.now()));
+    const port = await freePort();
     this.startBalancer(port);
     await this.deploy('good');
     await this.cluster.waitFor('the load balancer answers', DEPLOYMENT_LIMIT_MS, async () => {

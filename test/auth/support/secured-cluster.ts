@@ -5,11 +5,11 @@ import { Agent, request } from 'node:https';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { stringify } from 'yaml';
+import { freePort, freePorts } from '../../../chaos/cluster/ports.js';
 import { newToken, type Policy } from '../../../lib/auth/index.js';
 import { Operator, type ConnectionOptions } from '../../../lib/client/index.js';
 import { authService } from '../../../lib/wire/index.js';
 import { authority, certificate, type Identity } from '../../support/certificates.js';
-import { freeOffset } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
 import { filesContaining } from '../../support/file-search.js';
 import { tempFolder } from '../../support/temp-folder.js';
@@ -47,19 +47,19 @@ export class SecuredCluster {
   private readonly processes = new Map<string, TepuiProcess>();
   private readonly operators: Operator[] = [];
 
-  private constructor(masters: number, offset: number) {
-    const addresses = (port: number): string[] =>
-      Array.from({ length: masters }, (_, i) => `127.0.0.1:${port + 100 * i + offset}`);
-    this.grpc = addresses(5060);
-    this.http = addresses(5050);
-    this.peers = addresses(5070);
+  private constructor(masters: number, firstPort: number) {
+    const addresses = (n: number): string[] =>
+      Array.from({ length: masters }, (_, i) => `127.0.0.1:${firstPort + 3 * i + n}`);
+    this.grpc = addresses(0);
+    this.http = addresses(1);
+    this.peers = addresses(2);
     // Tasks of other users must reach their sandboxes.
     chmodSync(this.folder.path, 0o755);
     this.admin = this.operator(this.bootstrap.token);
   }
 
   static async create(masters: number): Promise<SecuredCluster> {
-    return new SecuredCluster(masters, await freeOffset(masters));
+    return new SecuredCluster(masters, await freePort(3 * masters));
   }
 
   /** `more`: further keys of the configuration. Those under `auth` are added to the bootstrap token; `auth: null` leaves it out. */
@@ -93,7 +93,7 @@ export class SecuredCluster {
       {
         masters: this.grpc,
         listen: { http: '127.0.0.1:0' },
-        resources: { cpus: 8, mem: 4096, disk: 4096 },
+        resources: { cpus: 8, mem: 4096, disk: 4096, ports: (await freePorts(30)).map(String) },
       },
       env,
     );

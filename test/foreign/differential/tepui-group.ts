@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
+import { leaseOffset } from '../../../chaos/cluster/ports.js';
 import { configFile, configFiles, makePlan } from '../../../lib/dev/plan.js';
-import { freeOffset } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { logTail, TepuiProcess } from '../../support/tepui-process.js';
@@ -16,9 +16,9 @@ const LOG_LINES = 15;
 /** Three masters of Tepui in a folder of their own, which is gone when they are stopped. */
 export async function startTepui(): Promise<Servers> {
   const folder = tempFolder();
-  const portOffset = await freeOffset(MASTERS);
+  const lease = await leaseOffset(MASTERS);
   const rest = { agents: 0, sample: false, respawn: false, json: true, fresh: false };
-  const plan = makePlan({ dir: folder.path, masters: MASTERS, portOffset, ...rest });
+  const plan = makePlan({ dir: folder.path, masters: MASTERS, portOffset: lease.start, ...rest });
   for (const [file, config] of configFiles(plan)) {
     const { zookeeper, ...others } = config as { readonly zookeeper: object };
     mkdirSync(path.dirname(file), { recursive: true });
@@ -30,6 +30,7 @@ export async function startTepui(): Promise<Servers> {
   });
   const stop = async (): Promise<void> => {
     await Promise.all(masters.map((master) => master.end('SIGTERM')));
+    lease.release();
     folder.remove();
   };
   const said = (): string => {

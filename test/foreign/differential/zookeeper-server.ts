@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { freePorts } from '../../../bench/support/ports.js';
+import { freePorts } from '../../../chaos/cluster/ports.js';
 import { SASL_USERS } from './logins.js';
 
 /** With something that prints what it logs. */

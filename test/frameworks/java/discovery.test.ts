@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
+import { freePort } from '../../../chaos/cluster/ports.js';
 import { authority, certificate } from '../../support/certificates.js';
-import { freeOffset } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { TepuiProcess, tepui } from '../../support/tepui-process.js';
@@ -39,9 +39,9 @@ describe('the Java driver and a ZooKeeper port with TLS', () => {
     const ca = authority('ca');
     const { cert, key } = certificate('m1', ['127.0.0.1'], ca, 'ca');
     const tls = { cert: file('m1.pem', cert), key: file('m1.key', key), ca: file('ca.pem', ca.cert) };
-    const offset = await freeOffset(1);
-    const at = (port: number) => `127.0.0.1:${port + offset}`;
-    const listen = { http: at(5050), grpc: at(5060), peer: at(5070), zookeeper: at(2181) };
+    const port = await freePort(4);
+    const at = (n: number) => `127.0.0.1:${port + n}`;
+    const listen = { http: at(0), grpc: at(1), peer: at(2), zookeeper: at(3) };
     const config = {
       id: 'm1',
       dataDir: path.join(folder.path, 'm1'),

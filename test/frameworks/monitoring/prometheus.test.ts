@@ -8,10 +8,11 @@ import { userInfo } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { parse, stringify } from 'yaml';
+import { freeAddress } from '../../../chaos/cluster/ports.js';
 import { Operator } from '../../../lib/client/index.js';
 import { PATIENCE_MS, apply } from '../../observe/support.js';
 import { debianPackages } from '../../support/debian-packages.js';
-import { DevCluster, TEPUI, freeOffset } from '../../support/dev-cluster.js';
+import { DevCluster, TEPUI } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
 import { tepui } from '../../support/tepui-process.js';
 import { runTool } from '../install.js';
@@ -70,7 +71,7 @@ describe('monitoring a secure cluster', () => {
         { aliasDuplicateObjects: false },
       ),
     );
-    prometheus = `127.0.0.1:${5050 + (await freeOffset(1))}`;
+    prometheus = await freeAddress();
     start('prometheus', [
       `--config.file=${file}`,
       `--web.listen-address=${prometheus}`,

@@ -5,14 +5,15 @@ import path from 'node:path';
 import { Operator, Tree, type ConnectionOptions } from '../../../lib/client/index.js';
 import { PATIENCE_MS, found, gone, startProcess } from '../../observe/support.js';
 import { debianPackages } from '../../support/debian-packages.js';
-import { freeOffset } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
 import { Subscription } from '../../support/mesos-client.js';
+import { suiteOffset } from '../../support/suite-offset.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { logTail, type ProcessOptions, type TepuiProcess } from '../../support/tepui-process.js';
 import { expiringTls, fullDisk, otherRelease, slowDisk, slowPath, wrongClock } from './faults.js';
 
 describe('the doctor, in a cluster with real faults, finds', () => {
+  const offset = suiteOffset(3);
   let folder: ReturnType<typeof tempFolder>;
   let connection: ConnectionOptions;
   let operator: Operator;
@@ -24,10 +25,9 @@ describe('the doctor, in a cluster with real faults, finds', () => {
   before(async () => {
     debianPackages('libfaketime', 'gcc', 'libc6-dev', 'openssl');
     folder = tempFolder();
-    const offset = await freeOffset(3);
-    const at = (port: number, i: number): string => `127.0.0.1:${port + offset + 100 * i}`;
+    const at = (port: number, i: number): string => `127.0.0.1:${port + offset() + 100 * i}`;
     const tls = expiringTls(folder.path);
-    const slow = await slowPath(5270 + offset, 150);
+    const slow = await slowPath(5270 + offset(), 150);
     [proxy, http] = [slow.server, at(5050, 0)];
     const shared = {
       tls,

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { connect } from 'node:net';
 import path from 'node:path';
-import { freePorts } from '../../../bench/support/ports.js';
+import { freePorts } from '../../../chaos/cluster/ports.js';
 import { eventually } from '../../support/eventually.js';
 import { JavaServer, SMALL_JVM } from '../../support/java-server.js';
 import { RealZooKeeper } from '../../support/real-zookeeper.js';
