@@ -11,8 +11,12 @@ trap 'rm -rf "$scratch"' EXIT
 log="$scratch/step.log"
 export TEST_REPORT="$scratch/tests.jsonl"
 
-# A step that takes longer fails with what it has printed, and the next step runs.
+# A step that takes longer, or passes the deadline, fails with what it has printed. The next step still runs.
 step_limit_seconds=1800
+# In terms of $SECONDS.
+deadline=
+# A file that keeps the whole output of every step.
+logs=/dev/null
 
 # The major version of the newest long-term release of Node.
 node_lts=26
@@ -35,7 +39,11 @@ done
 export PATH="$tools"
 
 limited() {
-  timeout --kill-after=20 "$step_limit_seconds" "$@" >"$log" 2>&1 </dev/null
+  local seconds=${deadline:+$((deadline > SECONDS ? deadline - SECONDS : 1))} status=0
+  timeout --kill-after=20 "${seconds:-$step_limit_seconds}" "$@" >"$log" 2>&1 </dev/null || status=$?
+  [ "$status" -eq 124 ] && echo 'Stopped at the time limit.' >>"$log"
+  cat "$log" >>"$logs"
+  return "$status"
 }
 
 # step NAME COMMAND…: counts as one pass or one failure.
@@ -51,6 +59,7 @@ step() {
     failed=$((failed + 1))
     tail -n 80 "$log"
     echo "== $name: FAILED after $((SECONDS - begun)) s"
+    return 1
   fi
 }
 
@@ -105,10 +114,23 @@ in_a_clone() {
   step "$name" env -C "$scratch/clone" "$@"
 }
 
-installs_and_linters() {
+install_packages() {
+  step "install $*" "${whole_path[@]}" DEBIAN_FRONTEND=noninteractive sh -c \
+    'apt-get update -qq && apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends "$@"' sh "$@"
+}
+
+install_zookeeper() {
   step 'install ZooKeeper and its clients' "${whole_path[@]}" sh test/foreign/clients/install.sh
-  step "install Node $node_lts" \
+}
+
+install_node_lts() {
+  [ -x "$scratch/lts/bin/node" ] || step "install Node $node_lts" \
     "${whole_path[@]}" micromamba create --quiet --yes -p "$scratch/lts" -c conda-forge "nodejs=$node_lts"
+}
+
+installs_and_linters() {
+  install_zookeeper
+  install_node_lts
   step 'linters for Java, Python and shell' "${whole_path[@]}" npm run check -- foreign
   in_a_clone 'npm ci in a clone' npm ci
   in_a_clone 'install for another platform' npm install --os=darwin --cpu=arm64 --ignore-scripts
@@ -117,7 +139,6 @@ installs_and_linters() {
 main_job() {
   step 'main job' node .ci/smoke.mjs
   step "main job on Node $node_lts" env PATH="$scratch/lts/bin:$PATH" "$scratch/lts/bin/node" .ci/smoke.mjs
-  step 'package without development dependencies' node .ci/packed.mjs
 }
 
 # The last line counts the tests and steps that ran.

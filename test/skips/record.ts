@@ -19,9 +19,13 @@ const { EVENT_TEST_END, EVENT_TEST_PENDING } = Mocha.Runner.constants;
  * body, a hook that skips). At once, so that a run that crashes has reported what it did.
  */
 export function recordTests(runner: Mocha.Runner, file: string): void {
+  let lastMs = performance.now();
   const record = (test: Mocha.Test, skipped: boolean): void => {
     const line: RanTest = { titles: test.titlePath(), skipped };
-    appendFileSync(file, `${JSON.stringify(line)}\n`);
+    // The time since the previous test includes the hooks, so a file's lines add up to what the file costs.
+    const ms = Math.round(performance.now() - lastMs);
+    lastMs += ms;
+    appendFileSync(file, `${JSON.stringify({ ...line, file: test.file, ms })}\n`);
   };
   runner.on(EVENT_TEST_PENDING, (test) => record(test, true));
   // Follows a skipped test, too.

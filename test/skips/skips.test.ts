@@ -110,7 +110,7 @@ describe('the record of a run', () => {
     assert.equal(await run(), 1, 'failures of the recorded run');
     const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
     assert.deepEqual(
-      lines.map((line) => JSON.parse(line) as RanTest),
+      lines.map((line) => JSON.parse(line) as RanTest).map(({ titles, skipped }) => ({ titles, skipped })),
       [
         { titles: ['outer', 'passes'], skipped: false },
         { titles: ['outer', 'fails'], skipped: false },

@@ -1,4 +1,6 @@
 // What the Mocha configurations in this directory share.
+const { readdirSync } = require('node:fs');
+const path = require('node:path');
 
 const built = (file) => `dist/test/${file}.test.js`;
 const under = (directory) => built(`${directory}/**/*`);
@@ -38,4 +40,20 @@ function allExcept(ignore) {
   return { ...common, spec: [built('**/*')], ignore: [...SEPARATE, ...ignore] };
 }
 
-module.exports = { allExcept, built, common, under };
+/** The test files below a directory of test/, as `built` takes them. */
+function filesUnder(directory) {
+  return readdirSync(path.join(__dirname, '..', directory), { recursive: true })
+    .filter((file) => file.endsWith('.test.ts'))
+    .map((file) => `${directory}/${file.slice(0, -'.test.ts'.length)}`)
+    .sort();
+}
+
+/** The built files. With TEPUI_TEST_SHARE=K/N, as .ci/nightly sets it, only every Nth from the Kth on. */
+function share(files, which = process.env.TEPUI_TEST_SHARE ?? '1/1') {
+  const [k, n] = which.split('/').map(Number);
+  if (!(Number.isInteger(k) && Number.isInteger(n) && k >= 1 && k <= n))
+    throw new Error(`TEPUI_TEST_SHARE is '${which}'; write it like 2/3, for the second of three shares`);
+  return files.filter((_, i) => i % n === k - 1).map(built);
+}
+
+module.exports = { allExcept, built, common, filesUnder, share, under };

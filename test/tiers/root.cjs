@@ -1,4 +1,4 @@
 // `npm test -- root`: tests that mount file systems or switch users.
-const { common, under } = require('./options.cjs');
+const { common, filesUnder, share } = require('./options.cjs');
 
-module.exports = { ...common, spec: [under('root')] };
+module.exports = { ...common, spec: share(filesUnder('root')) };

@@ -1,5 +1,5 @@
 // `npm test -- slow`.
-const { built, common } = require('./options.cjs');
+const { common, share } = require('./options.cjs');
 const { SLOW } = require('./slow-files.cjs');
 
-module.exports = { ...common, spec: SLOW.map(built) };
+module.exports = { ...common, spec: share(SLOW) };

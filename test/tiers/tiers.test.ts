@@ -50,6 +50,14 @@ describe('the test tiers', () => {
     assert.deepEqual(run.toSorted(), TEST_FILES.toSorted());
   });
 
+  it('divide into shares that run every file once between them', () => {
+    const { share } = require('./options.cjs') as { share: (files: string[], which: string) => string[] };
+    const files = ['a', 'b', 'c', 'd', 'e'];
+    assert.deepEqual(['1/3', '2/3', '3/3'].flatMap((one) => share(files, one)).sort(), share(files, '1/1'));
+    assert.equal(share(files, '1/1').length, files.length);
+    assert.throws(() => share(files, '4/3'), /write it like 2\/3/);
+  });
+
   it('list as slow only files that exist', () => {
     const { spec } = require('./slow.cjs') as Tier;
     assert.deepEqual(
