@@ -25,6 +25,10 @@ export class Attempt {
   readonly candidates: Candidates;
   private readonly plugIns: PlugIns;
   private readonly volumes: readonly string[];
+  /** Copied from the request, whose shape varies, since they are read for every agent. */
+  private readonly packs: boolean;
+  private readonly apart: boolean;
+  private readonly avoid: LeaningRequest['avoid'];
   private readonly limits: { tally: Tally; allows: (count: number) => boolean; reason: string }[];
   private readonly spreads: { tally: Tally; weight: number }[];
   private readonly neighbours: { group: string; weight: number }[];
@@ -37,6 +41,9 @@ export class Attempt {
     this.amounts = Amounts.of(request);
     this.fixedPorts = (request.ports ?? []).filter((port) => port !== 0);
     this.volumes = request.volumes ?? [];
+    this.packs = request.strategy === 'binpack';
+    this.apart = request.apart === true;
+    this.avoid = request.avoid?.size === 0 ? undefined : request.avoid;
     this.candidates = candidates;
     this.plugIns = plugIns;
     this.limits = constraints.filter(countsTasks).map((constraint) => {
@@ -117,12 +124,11 @@ export class Attempt {
     const { left, host } = bin;
     const { cpus, mem } = this.amounts;
     const full = (share(host.used.cpus, cpus, left.cpus) + share(host.used.mem, mem, left.mem)) / 2;
-    const { strategy, apart, avoid } = this.request;
-    const failures = avoid === undefined || avoid.size === 0 ? 0 : (avoid.get(host.agent.id) ?? 0);
+    const failures = this.avoid?.get(host.agent.id) ?? 0;
     // One failure may be chance: it outweighs how full an agent is, but no spread. More outweigh every preference.
-    const unfit = (strategy === 'binpack' ? 1 - full : full) + (failures === 0 ? 0 : 2 - 1 / (1 + failures));
+    const unfit = (this.packs ? 1 - full : full) + (failures === 0 ? 0 : 2 - 1 / (1 + failures));
     let score = failures > 1 ? -AVOIDED_WEIGHT : 0;
-    if (apart !== true) score += STRATEGY_WEIGHT * (1 - unfit);
+    if (!this.apart) score += STRATEGY_WEIGHT * (1 - unfit);
     else score += STRATEGY_WEIGHT / (1 + (host.tasksByGroup.get(this.spreadGroup) ?? 0) + unfit / 4);
     const { spreads, neighbours } = this;
     for (let i = 0; i < spreads.length; i++) score -= spreads[i]!.weight * spreads[i]!.tally.at(host.index);

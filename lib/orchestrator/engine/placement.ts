@@ -142,16 +142,13 @@ export class Placement {
     /** Room only shrinks in a round, so a want fails like an earlier one of its owner. */
     const failed = new Map<string, Pick<Unmet, 'reason' | 'keptFor'>>();
     for (let request = turns.next(); request; request = turns.next()) {
-      const { owner, want, role } = request;
+      const { owner, role } = request;
       if (granted.get(owner) === PER_ROUND.grantsOfOwner) continue;
       if (matches.length === PER_ROUND.grants || (roles.size === ROLES_AT_ONCE && !roles.has(role))) {
         this.isPartial = true;
         continue;
       }
-      const shape = want.reserved?.length
-        ? request.id
-        : `${want.reserved === undefined}${want.request.needs?.key}${want.request.clusterNetwork}${want.queuedMs}${shapeOf(request)}`;
-      let failure = failed.get(shape);
+      let failure = failed.size === 0 ? undefined : failed.get(failureKey(request));
       let explain: Unmet['explain'];
       if (failure === undefined) {
         const [binding, wide] = [this.barrierFor(request), this.barrierFor(request, true)];
@@ -172,7 +169,7 @@ export class Placement {
         }
         const reason = choice.reasons.length === 0 ? 'no agent is registered' : describeWait(choice);
         failure = { reason, keptFor: [...(binding?.met ?? [])] };
-        failed.set(shape, failure);
+        failed.set(failureKey(request), failure);
         const test = beyondQuota;
         explain = () => {
           [beyondQuota, barrier] = [test, binding];
@@ -276,8 +273,8 @@ export class Placement {
         const { priority = 0, agentId, affinities = [], strategy } = want.request;
         for (const one of affinities) if ('group' in one) neighbours.add(one.group);
         const spreadGroup = want.hash === undefined ? owner : `${owner} ${want.hash}`;
+        // With the spread first, Node 20 would give each request a shape of its own, which is slow.
         const request: Request = {
-          ...want.request,
           id: `${owner} ${i} ${seed}`,
           group: want.amongEquals === true ? spreadGroup : owner,
           spreadGroup,
@@ -286,6 +283,7 @@ export class Placement {
           count: i === tried.length - 1 ? wants.length - i : 1,
           owner,
           want,
+          ...want.request,
         };
         const turn = isAmple ? Math.floor((tasks + i) / TASKS_PER_TURN) : tasks + i;
         ranked.push({ request, ranks: [-priority, Number(isJob), Number(agentId === undefined), turn] });
@@ -349,6 +347,14 @@ export class Placement {
     }
     return pool;
   }
+}
+
+/** Equal for requests that fail alike. */
+function failureKey(request: Request): string {
+  const { reserved, queuedMs } = request.want;
+  const { needs, clusterNetwork } = request.want.request;
+  if (reserved?.length) return request.id;
+  return `${reserved === undefined}${needs?.key}${clusterNetwork}${queuedMs}${shapeOf(request)}`;
 }
 
 /** Whose reservations the request may draw on. Only what is unreserved can be reserved, and `*` has no reservations. */

@@ -35,8 +35,11 @@ export function demandOf(spec: Spec): Resources {
 /** What to ask the placer for. A fixed port that is named for both TCP and UDP is asked for once. */
 export function requestOf(spec: Spec): Want['request'] {
   const ports = spec.ports.map(({ hostPort = 0 }) => hostPort);
+  const { cpus, memMb, scalars: others } = footprintOf(demandOf(spec));
   return {
-    ...footprintOf(demandOf(spec)),
+    cpus,
+    memMb,
+    scalars: others,
     ports: ports.filter((port, i) => port === 0 || ports.indexOf(port) === i),
     role: spec.role,
     priority: spec.priority,

@@ -28,7 +28,7 @@ export function instanceWant(
     use.readOnly || rollout.count > 1 ? use : { ...use, lock: spec.name },
   );
   return {
-    request: { ...requestOf(spec), agentId: located?.agentId ?? agentId },
+    request: { agentId: located?.agentId ?? agentId, ...requestOf(spec) },
     hash: version.hash,
     grant: (grant) =>
       launchInstance(

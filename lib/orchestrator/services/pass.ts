@@ -34,7 +34,7 @@ export class Pass {
     this.records = new ServiceRecords(world, name);
     this.members = this.records
       .instances()
-      .map((instance) => ({ ...conditionOf(world, instance), instance }));
+      .map((instance) => ({ instance, ...conditionOf(world, instance) }));
   }
 
   get isFull(): boolean {
@@ -86,7 +86,7 @@ export class Pass {
     this.members = this.members.filter((one) => one !== member);
   }
 
-  finish(more: Step = {}): Step {
+  finish(more: Pick<Step, 'deliveries' | 'measures'> = {}): Step {
     for (const member of this.members) {
       const { phase, tasks } = member;
       if (phase !== 'ending' && !this.hasDrained(member)) continue;
@@ -95,7 +95,7 @@ export class Pass {
     const { wants, kills, watches, uncounted, outcomes } = this;
     const writes = [...this.writes].map(([key, value]) => ({ key, value }));
     const wakeAtMs = this.wakeAtMs === Infinity ? null : this.wakeAtMs;
-    return { ...more, writes, kills, wants, watches, uncounted, outcomes, wakeAtMs };
+    return { writes, kills, wants, watches, uncounted, outcomes, wakeAtMs, ...more };
   }
 
   /** What the last leader committed may have reached the other masters, and so discovery, only with this one. */

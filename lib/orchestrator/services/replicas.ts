@@ -117,8 +117,8 @@ function spawn(rollout: Rollout, version: Version, vacant: number, most: number)
   // The back-off of one that is failing begins when it has ended.
   const failing = pass.members.filter((one) => one.instance.hash === version.hash && isFailing(one));
   const launch = (more: Partial<Instance>): Want => ({
-    ...instanceWant(rollout, version, more),
     amongEquals: fallback !== null,
+    ...instanceWant(rollout, version, more),
   });
   const wants = retries.wants(version.hash, null, vacant - failing.length, launch);
   const places = wants.length === 0 ? 0 : Math.min(most, placesForWriters(rollout, version.spec));
