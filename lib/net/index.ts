@@ -23,5 +23,13 @@ export { acceptTlsToo } from './optional-tls.js';
 export { paceRequests } from './paced-requests.js';
 export { Places, peerOf } from './places.js';
 export { accessRefusal, isMemberOrigin, type HttpAccess } from './http-access.js';
+export {
+  findRoute,
+  patternRoutes,
+  requestPath,
+  requestQuery,
+  type RoutePattern,
+  type Routing,
+} from './router.js';
 export { TunnelEnd, abortSocket } from './tunnel-end.js';
 export { BATCH_HEADER } from './message-batches.js';

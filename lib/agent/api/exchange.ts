@@ -34,10 +34,6 @@ export function agreed(negotiation: Negotiation): MesosMediaType {
   return negotiation.mediaType;
 }
 
-export function queryOf({ url = '' }: IncomingMessage): URLSearchParams {
-  return new URLSearchParams(url.includes('?') ? url.slice(url.indexOf('?')) : '');
-}
-
 export const COMMON_HEADERS = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
 
 export function respond(

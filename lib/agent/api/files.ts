@@ -1,10 +1,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { requestQuery } from '../../net/index.js';
 import { RELAY_CHUNK_BYTES, fileModeText, millisecondsOf } from '../../wire/index.js';
 import type { CallContext } from '../calls/context.js';
 import { listFiles, openRegular, readFile } from '../logs/files.js';
-import { COMMON_HEADERS, HttpRefusal, queryOf, type Exchange } from './exchange.js';
+import { COMMON_HEADERS, HttpRefusal, type Exchange } from './exchange.js';
 
 // Mesos's /files endpoints.
 
@@ -32,7 +33,7 @@ export async function serveDownload(
   { request, response }: Exchange,
   { calls }: { readonly calls: CallContext },
 ): Promise<void> {
-  const given = pathOf(queryOf(request));
+  const given = pathOf(requestQuery(request));
   const { fd, stats } = openRegular(calls.locator.resolve(given, null));
   const name = path.basename(given).replaceAll(/[^\w.-]/g, '_');
   response.writeHead(200, {

@@ -3,13 +3,21 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { Shares, TepuiError, type Logger } from '../../base/index.js';
-import { Places, acceptTlsToo, listenError, paceRequests, peerOf, type TlsFiles } from '../../net/index.js';
+import {
+  Places,
+  acceptTlsToo,
+  listenError,
+  paceRequests,
+  peerOf,
+  requestQuery,
+  type TlsFiles,
+} from '../../net/index.js';
 import { pathSubject } from '../calls/subjects.js';
 import type { Executor } from '../executors/executor.js';
 import type { AgentFolder } from '../names.js';
 import { candidates, isOnThisHost, localAddress, rememberAddress, rememberedAddress } from './address.js';
 import { executorWithToken } from './authenticate.js';
-import { HttpRefusal, guarded, queryOf, respond, respondWithError } from './exchange.js';
+import { HttpRefusal, guarded, respond, respondWithError } from './exchange.js';
 import { executorOnConnection } from './executor-state.js';
 import { routeOf, type Route, type RouteContext } from './routes.js';
 
@@ -108,7 +116,7 @@ export class AgentListener {
     // The rest of a body that is still coming after the answer gets a limited time.
     response.once('finish', () => limitTime(request));
     guarded(response, () => {
-      const route = routeOf(request.method ?? '', request.url ?? '');
+      const route = routeOf(request);
       if (route.action === 'executor.call') return this.serve(route, request, response, context);
       const { action, forExecutor } = route;
       const serveExecutor = (executor: Executor): void => {
@@ -120,7 +128,7 @@ export class AgentListener {
       if (bearer !== undefined) return serveExecutor(bearer);
       const exposed = this.isExposed(request.socket);
       if (exposed && request.headers.authorization !== undefined) throw new HttpRefusal(403, NEEDS_TLS);
-      const path = queryOf(request).get('path') ?? '';
+      const path = requestQuery(request).get('path') ?? '';
       const subject = route.action === 'sandbox.read' ? pathSubject(context.calls, path) : null;
       context.gate
         .admit({ request, response }, route.action, context.calls, subject)

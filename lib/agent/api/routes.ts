@@ -1,13 +1,14 @@
 import type { IncomingMessage } from 'node:http';
 import type { Action } from '../../auth/index.js';
 import { METRICS_TYPE } from '../../metrics/index.js';
+import { findRoute, requestPath, requestQuery, type RoutePattern } from '../../net/index.js';
 import { mesosVersion } from '../../wire/index.js';
 import type { CallContext } from '../calls/context.js';
 import { flagsOf, metricsOf } from '../calls/state.js';
 import type { Executor } from '../executors/executor.js';
 import { exposeAgent } from '../host/metrics.js';
 import { isStreamed, serveAgentCall, type AgentApiContext } from './agent-api.js';
-import { HttpRefusal, queryOf, respond, type Exchange } from './exchange.js';
+import { HttpRefusal, respond, type Exchange } from './exchange.js';
 import { serveExecutorCall, type ExecutorApiContext } from './executor-api.js';
 import { executorStateJson } from './executor-state.js';
 import { browseJson, readJson, serveDownload } from './files.js';
@@ -18,9 +19,8 @@ export interface RouteContext extends ExecutorApiContext, AgentApiContext {
   readonly release: string;
 }
 
-export interface Route {
+export interface Route extends RoutePattern {
   readonly path: string;
-  readonly methods: readonly string[];
   /** What a client does by it. `executor.call` is open only to that executor. Behind `agent.call`, each call has an action of its own. */
   readonly action: Action | 'executor.call';
   /** Whether the route reads this request's body itself, for as long as it takes. */
@@ -54,7 +54,7 @@ function jsonRoute(
   body: (calls: CallContext, query: URLSearchParams) => object | Promise<object>,
 ): Route {
   const serve: Route['serve'] = async ({ request, response }, { calls }) =>
-    respond(response, 200, JSON.stringify(await body(calls, queryOf(request))), {
+    respond(response, 200, JSON.stringify(await body(calls, requestQuery(request))), {
       'Content-Type': 'application/json',
     });
   return { path, methods: READ, action, serve };
@@ -64,20 +64,20 @@ function jsonRoute(
 const PROCESS_PREFIX = /^\/slave(?:\(|%28)1(?:\)|%29)(?=\/)/;
 
 /** Throws a refusal with status 404 or 405. */
-export function routeOf(method: string, url: string): Route {
-  const path = url.split('?')[0]!.replace(PROCESS_PREFIX, '').replace(/\/$/, '');
-  const route = AGENT_ROUTES.find((one) => one.path === path);
-  if (route === undefined) {
+export function routeOf(request: IncomingMessage): Route {
+  const { method = '' } = request;
+  const path = requestPath(request).replace(PROCESS_PREFIX, '').replace(/\/$/, '');
+  const routing = findRoute(AGENT_ROUTES, method, path);
+  if (routing.kind === 'found') return routing.route;
+  if (routing.kind === 'unknown-path')
     throw new HttpRefusal(404, `An agent serves only ${AGENT_ROUTES.map((one) => one.path).join(', ')}`);
-  }
-  if (route.methods.includes(method)) return route;
-  const allowed = route.methods.join(', ');
+  const allowed = routing.allowed.join(', ');
   throw new HttpRefusal(405, `Expecting ${allowed}, but received ${method}`, { Allow: allowed });
 }
 
 /** The series of a task show its id, so they are only for a client that may read that task. */
 async function serveMetrics(exchange: Exchange, { calls, gate }: RouteContext): Promise<void> {
-  const wanted = queryOf(exchange.request).get('tasks') !== 'false';
+  const wanted = requestQuery(exchange.request).get('tasks') !== 'false';
   const seen = wanted ? await gate.admit(exchange, 'task.read', calls).catch(() => null) : null;
   respond(exchange.response, 200, await exposeAgent(calls, seen), { 'Content-Type': METRICS_TYPE });
 }

@@ -4,10 +4,13 @@ import type { Socket } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
 import type { Logger } from '../../base/index.js';
 import {
+  findRoute,
   gateHandshakes,
   paceRequests,
+  requestPath,
   serverContext,
   type HttpAccess,
+  type Routing,
   type TlsMaterial,
 } from '../../net/index.js';
 import { inTurn } from '../turns.js';
@@ -15,11 +18,10 @@ import { admitRequest } from './admit.js';
 import { Bodies } from './bodies.js';
 import { Connections } from './connections.js';
 import { EventStreams } from './event-streams.js';
-import { Exchange, pathOf, type ExchangeContext } from './exchange.js';
+import { Exchange, type ExchangeContext } from './exchange.js';
 import { HTTP_LIMITS, type HttpLimits } from './limits.js';
 import { memberAddresses } from './members.js';
 import type { HttpSource, Route } from './route.js';
-import { matchRoutes } from './router.js';
 import { ROUTES } from './routes.js';
 import { allowMemberPage } from './ui/cors.js';
 
@@ -117,10 +119,11 @@ export class HttpDoor {
   private dispatch(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     if (socket.destroyed) return;
-    const match = matchRoutes(ROUTES, pathOf(request));
-    const exchange = new Exchange(request, response, match?.rest ?? '', this.context);
+    const routing = findRoute(ROUTES, request.method ?? '', requestPath(request));
+    const [rest = ''] = routing.kind === 'found' ? routing.captures : [];
+    const exchange = new Exchange(request, response, rest, this.context);
     const preflight = allowMemberPage(request, response, this.access);
-    const { client, serve } = preflight ? PREFLIGHT : this.choose(request, match?.routes ?? []);
+    const { client, serve } = preflight ? PREFLIGHT : this.choose(routing);
     const run = async (): Promise<void> => {
       if (!socket.destroyed) await serve(exchange, this.options);
     };
@@ -134,14 +137,12 @@ export class HttpDoor {
     }
   }
 
-  /** Picks the route for the method, or a handler that refuses the request. */
-  private choose({ method = '' }: IncomingMessage, routes: readonly Route[]): Handler {
-    if (routes.length === 0) return refusal(404, 'there is no such page');
-    const route = routes.find(({ methods }) => methods.includes(method));
-    if (route === undefined) {
-      const allowed = routes.flatMap(({ methods }) => methods);
-      return refusal(405, `only ${allowed.join(' and ')}`, { allow: allowed.join(', ') });
-    }
+  /** The route's handler behind its access check, or a handler that refuses the request. */
+  private choose(routing: Routing<Route>): Handler {
+    if (routing.kind === 'unknown-path') return refusal(404, 'there is no such page');
+    if (routing.kind === 'wrong-method')
+      return refusal(405, `only ${routing.allowed.join(' and ')}`, { allow: routing.allowed.join(', ') });
+    const { route } = routing;
     const serve: Handler['serve'] = async (exchange, source) => {
       if (await admitRequest(exchange, route, this.access, source.authority))
         await route.serve(exchange, source);

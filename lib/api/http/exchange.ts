@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerR
 import { TLSSocket } from 'node:tls';
 import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { TepuiError, type ErrorCode, type Logger } from '../../base/index.js';
-import type { Caller } from '../../net/index.js';
+import { requestPath, requestQuery, type Caller } from '../../net/index.js';
 import { endWith, type Text } from '../long-text.js';
 import type { Bodies } from './bodies.js';
 import type { EventStream, EventStreams, StreamListener } from './event-streams.js';
@@ -50,7 +50,7 @@ export class Exchange {
   }
 
   get query(): URLSearchParams {
-    return (this.parameters ??= new URLSearchParams(this.request.url?.replace(/^[^?]*/, '')));
+    return (this.parameters ??= requestQuery(this.request));
   }
 
   /** The client as a gRPC handler sees it. */
@@ -139,13 +139,9 @@ export class Exchange {
     const status = error instanceof TepuiError ? ACCESS_STATUSES[error.code] : undefined;
     if (status !== undefined && !this.response.headersSent)
       return this.sendText(status, (error as Error).message);
-    const path = pathOf(this.request);
+    const path = requestPath(this.request);
     this.context.logger.error({ err: error, path }, 'an HTTP request failed');
     if (this.response.headersSent) this.request.socket.destroy();
     else this.sendText(500, 'see the log of this member');
   }
-}
-
-export function pathOf({ url = '' }: IncomingMessage): string {
-  return url.replace(/\?.*$/, '');
 }

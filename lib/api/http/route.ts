@@ -2,6 +2,7 @@ import type { Action } from '../../auth/index.js';
 import type { Authority, MesosOperator, MesosScheduler } from '../../master/index.js';
 import type { ServiceDirectory } from '../../discovery/index.js';
 import type { Family } from '../../metrics/index.js';
+import type { RoutePattern } from '../../net/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { ServedService } from '../services.js';
 import type { WordSource } from '../zookeeper/words/index.js';
@@ -25,15 +26,8 @@ export interface HttpSource {
   readonly jsonp?: boolean;
 }
 
-export interface Route {
+export interface Route extends Required<RoutePattern> {
   readonly path: string;
-  /**
-   * - `exact`: only this path.
-   * - `prefix`: also every path below it, unless a longer route matches.
-   * - `mesos`: as `prefix`, and also under `/master` and with repeated slashes, as in Mesos.
-   */
-  readonly match: 'exact' | 'prefix' | 'mesos';
-  readonly methods: readonly string[];
   /** Checked before `serve`, which checks the targets. `api.call` stands for the action of the gRPC method. */
   readonly action: Action | 'api.call';
   /** `guarded` is for routes that change the cluster or show specs, logs or files. See `accessRefusal`. */

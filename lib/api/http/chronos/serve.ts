@@ -1,7 +1,7 @@
 // Chronos's REST API, as calls of the services Jobs and Orchestrator. See docs/reference/marathon-and-chronos.md#chronos.
 import { STATUS_CODES } from 'node:http';
 import { TepuiError } from '../../../base/index.js';
-import { asTepuiError } from '../../../net/index.js';
+import { asTepuiError, findRoute, patternRoutes } from '../../../net/index.js';
 import { mapInSlices, parserThread } from '../../../offload/index.js';
 import { jobsService, orchestratorService, type api } from '../../../wire/index.js';
 import { localCaller, type LocalCall } from '../../local-calls.js';
@@ -32,28 +32,28 @@ interface Request {
 /** Text is sent as it is, nothing as status 204, and all else as JSON. */
 type Handler = (request: Request) => Promise<object | string | void>;
 
-const HANDLERS: readonly (readonly [method: string, path: RegExp, handler: Handler])[] = [
-  ['GET', /^\/jobs$/, async ({ call }) => mapInSlices(await list(call, true), jobJson)],
-  ['GET', /^\/jobs\/summary$/, async ({ call }) => ({ jobs: (await list(call, false)).map(summaryJson) })],
-  ['GET', /^\/jobs\/search$/, search],
-  ['GET', /^\/graph\/csv$/, async ({ call }) => graphCsv(await list(call, false))],
-  ['GET', /^\/graph\/dot$/, async ({ call }) => graphDot(await list(call, false))],
-  ['GET', /^\/stats\/(\w+)$/, ranking],
-  ['GET', /^\/job\/stat\/(.+)$/, stats],
-  ['GET', /^\/job\/(.+)$/, async ({ call, name }) => jobJson(await call(jobs.getJob, { name }))],
-  ['POST', /^\/(iso8601|dependency)$/, put],
-  ['PUT', /^\/(iso8601|dependency)$/, put],
-  ['PUT', /^\/job\/success\/(.+)$/, markSucceeded],
-  ['PUT', /^\/job\/(.+)$/, run],
-  ['DELETE', /^\/job\/(.+)$/, remove],
-  ['DELETE', /^\/task\/kill\/(.+)$/, async ({ call, name }) => void (await call(jobs.stopRuns, { name }))],
-];
+const RESOURCES = patternRoutes<Handler>([
+  [/^\/jobs$/, { GET: async ({ call }) => mapInSlices(await list(call, true), jobJson) }],
+  [/^\/jobs\/summary$/, { GET: async ({ call }) => ({ jobs: (await list(call, false)).map(summaryJson) }) }],
+  [/^\/jobs\/search$/, { GET: search }],
+  [/^\/graph\/csv$/, { GET: async ({ call }) => graphCsv(await list(call, false)) }],
+  [/^\/graph\/dot$/, { GET: async ({ call }) => graphDot(await list(call, false)) }],
+  [/^\/stats\/(\w+)$/, { GET: ranking }],
+  [/^\/(iso8601|dependency)$/, { POST: put, PUT: put }],
+  [/^\/job\/stat\/(.+)$/, { GET: stats }],
+  [/^\/job\/success\/(.+)$/, { PUT: markSucceeded }],
+  [
+    /^\/job\/(.+)$/,
+    { GET: async ({ call, name }) => jobJson(await call(jobs.getJob, { name })), PUT: run, DELETE: remove },
+  ],
+  [/^\/task\/kill\/(.+)$/, { DELETE: async ({ call, name }) => void (await call(jobs.stopRuns, { name })) }],
+]);
 
 export async function serveChronos(exchange: Exchange, { services = [] }: HttpSource): Promise<void> {
   const method = exchange.method === 'HEAD' ? 'GET' : exchange.method;
   const path = exchange.rest.replace(/\/$/, '');
-  const [, pattern, handler] = HANDLERS.find((row) => row[0] === method && row[1].test(path)) ?? [];
-  if (pattern === undefined || handler === undefined)
+  const routing = findRoute(RESOURCES, method, path);
+  if (routing.kind !== 'found')
     return refuse(
       exchange,
       404,
@@ -63,10 +63,10 @@ export async function serveChronos(exchange: Exchange, { services = [] }: HttpSo
   if (body === null) return;
   exchange.takeTime();
   try {
-    const name = decoded(pattern.exec(path)![1] ?? '');
+    const name = decoded(routing.captures[0] ?? '');
     const warnings: string[] = [];
     const call = localCaller(services, exchange.caller);
-    const reply = await handler({ exchange, call, name, body, warnings });
+    const reply = await routing.route.serve({ exchange, call, name, body, warnings });
     if (reply === undefined) exchange.send(204, warningHeader(warnings));
     else if (typeof reply === 'string')
       exchange.send(200, { 'content-type': 'text/plain; charset=utf-8' }, reply);

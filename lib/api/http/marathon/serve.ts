@@ -1,4 +1,5 @@
 import { TepuiError } from '../../../base/index.js';
+import { findRoute, patternRoutes } from '../../../net/index.js';
 import { resolveId } from '../../../spec/marathon/index.js';
 import { localCaller } from '../../local-calls.js';
 import type { Exchange } from '../exchange.js';
@@ -20,7 +21,7 @@ import * as tasks from './tasks.js';
 type Handler = (request: MarathonRequest, name: string, detail: string) => Promise<Answer>;
 
 /** Ids contain slashes, so the first pattern that matches counts. */
-const RESOURCES: readonly (readonly [RegExp, Readonly<Record<string, Handler>>])[] = [
+const RESOURCES = patternRoutes<Handler>([
   [
     /^apps$/,
     { GET: apps.listApps, POST: apps.createApp, PUT: apps.updateApps(false), PATCH: apps.updateApps(true) },
@@ -63,7 +64,7 @@ const RESOURCES: readonly (readonly [RegExp, Readonly<Record<string, Handler>>])
   [/^queue$/, { GET: queue.listQueue }],
   [/^queue\/(.+)\/delay$/, { DELETE: queue.resetDelay }],
   [/^plugins$/, { GET: () => Promise.resolve({ body: { plugins: [] } }) }],
-];
+]);
 
 function pathOf({ rest }: Exchange): string {
   try {
@@ -74,19 +75,17 @@ function pathOf({ rest }: Exchange): string {
 }
 
 function answer(method: string, path: string, request: MarathonRequest): Promise<Answer> {
-  const matching = RESOURCES.filter(([pattern]) => pattern.test(path));
-  if (matching.length === 0)
+  const routing = findRoute(RESOURCES, method, path);
+  if (routing.kind === 'unknown-path')
     throw new Refusal(
       404,
       'There is no such resource; docs/reference/marathon-and-chronos.md#marathon lists them',
     );
-  const [pattern, handlers] = matching.find(([, each]) => method in each) ?? [];
-  const handler = handlers?.[method];
-  if (handler === undefined) throw new Refusal(405, `${method} is not allowed here`);
-  const [, id = '', detail = ''] = pattern?.exec(path) ?? [];
+  if (routing.kind === 'wrong-method') throw new Refusal(405, `${method} is not allowed here`);
+  const [id = '', detail = ''] = routing.captures;
   if (id.split('/').some((part) => part === '.' || part === '..'))
     throw new Refusal(400, 'The id in a path must not contain . or ..');
-  return handler(request, resolveId(id, ''), detail);
+  return routing.route.serve(request, resolveId(id, ''), detail);
 }
 
 function refusalOf(error: unknown): Answer {
