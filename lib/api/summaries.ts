@@ -1,9 +1,9 @@
 import type { Access } from '../auth/index.js';
-import { memberOf, type MemberId } from '../base/index.js';
+import { memberOf, type AgentId, type MemberId } from '../base/index.js';
 import { healthWarnings, isUnhealthy } from '../master/health/index.js';
 import { isDrained } from '../master/maintenance/index.js';
-import { bootOfStream, visibleShare } from '../master/index.js';
-import type { ReplicaStatus } from '../replica/index.js';
+import { bootOfStream, mapListing, taskStateName, visibleShare } from '../master/index.js';
+import type { Replica, ReplicaStatus } from '../replica/index.js';
 import {
   NO_RESOURCES,
   add,
@@ -17,7 +17,7 @@ import {
   type Resources,
 } from '../resources/index.js';
 import {
-  TASK_STATE,
+  agentName,
   type AgentView,
   type Connection,
   type FrameworkView,
@@ -28,16 +28,13 @@ import { agentInfoExtension } from '../wire/index.js';
 import type {
   AgentSummary,
   FrameworkSummary,
+  Listing,
   NamedAmount,
   NonScalarResource,
   TaskSummary,
 } from '../wire/index.js';
 
 const ALWAYS_LISTED = ['cpus', 'mem', 'disk'];
-
-const STATE_NAMES = new Map<number, string>(
-  Object.entries(TASK_STATE).map(([name, number]) => [number, `TASK_${name}`]),
-);
 
 /** Resources in the units of people: processors, and megabytes of memory and disk. */
 export function amounts(resources: Resources): NamedAmount[] {
@@ -54,7 +51,7 @@ function nonScalar(resources: Resources): NonScalarResource[] {
 }
 
 /** Boot counters of members, by id. */
-export type MemberBoots = ReadonlyMap<MemberId, number>;
+type MemberBoots = ReadonlyMap<MemberId, number>;
 
 /** The present life of each member, as far as it is known here. */
 export function bootsOf({ members }: ReplicaStatus): MemberBoots {
@@ -87,14 +84,13 @@ function modeOf(machine: Machine, { agentId, mode }: AgentView): string {
 }
 
 export function summarizeAgent(machine: Machine, agent: AgentView, boots: MemberBoots): AgentSummary {
-  const { agentId, hostname, status, resources, attributes } = agent;
-  const name = attributes.find((attribute) => attribute.name === 'name')?.value ?? hostname;
+  const { agentId, hostname, status, resources } = agent;
   const held = status.kind === 'connected' && isHeld(status.connection, boots);
   const state = held ? 'registered' : status.kind === 'connected' ? 'disconnected' : status.kind;
   const used = machine.agents.allocated(agentId);
   return {
     id: agentId,
-    name,
+    name: agentName(agent),
     hostname,
     state,
     mode: modeOf(machine, agent),
@@ -109,6 +105,20 @@ export function summarizeAgent(machine: Machine, agent: AgentView, boots: Member
     http: null,
     master: held ? memberOf(status.connection.member) : '',
   };
+}
+
+/** Converts each agent as it is when it is read, unless it is removed. */
+export function summarizeAgents<Item>(
+  replica: Replica,
+  convert: (summary: AgentSummary, agent: AgentView) => Item,
+  ids: readonly AgentId[] = replica.machine.agents.list().map(({ agentId }) => agentId),
+): Listing<Item> {
+  const boots = bootsOf(replica.status());
+  return mapListing(ids, (id) => {
+    const agent = replica.machine.agents.get(id);
+    if (agent === null || agent.status.kind === 'removed') return null;
+    return convert(summarizeAgent(replica.machine, agent, boots), agent);
+  });
 }
 
 const FRAMEWORK_STATES = {
@@ -144,7 +154,7 @@ export function summarizeTask(task: TaskView): TaskSummary {
     name: task.name,
     frameworkId: task.frameworkId,
     agentId: task.agentId,
-    state: STATE_NAMES.get(task.state) ?? `TASK_${task.state}`,
+    state: taskStateName(task.state),
     reason: task.reason < 0 ? '' : String(task.reason),
     message: task.message,
     resources: amounts(task.resources),

@@ -1,12 +1,12 @@
 import type { AgentId, FrameworkId } from '../base/index.js';
-import type { Machine } from '../state/index.js';
+import { agentName as nameOf, type Machine } from '../state/index.js';
 
 /** The id of the built-in framework. Its tasks are named after their service or job. */
 export const ORCHESTRATOR = 'tepui-orchestrator';
 
 export function agentName({ agents }: Machine, agentId: string): string {
   const agent = agents.get(agentId as AgentId);
-  return agent?.attributes.find(({ name }) => name === 'name')?.value ?? agent?.hostname ?? agentId;
+  return agent === null ? agentId : nameOf(agent);
 }
 
 export function frameworkName({ frameworks }: Machine, frameworkId: string): string {

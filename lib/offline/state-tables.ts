@@ -63,8 +63,7 @@ function withResources(record: {
 
 function* tasksOf(machine: Machine, frameworkId: FrameworkId): Generator {
   for (const completed of [false, true]) {
-    for (const key of machine.tasks.keys(frameworkId, completed)) {
-      const task = machine.tasks.byKey(key);
+    for (const task of machine.tasks.listing(frameworkId, completed)) {
       if (task === null) continue;
       const updates = machine.tasks.updates(frameworkId, task.taskId);
       yield plain({ ...withResources(task), updates });
@@ -84,8 +83,7 @@ function* nodesBelow(machine: Machine, path: string): Generator {
 /** How many records each table has. */
 export function countsOf(machine: Machine): Readonly<Record<StateTable, number>> {
   const tasks = machine.frameworks.list().reduce((sum, { frameworkId }) => {
-    const { length } = machine.tasks.keys(frameworkId, false);
-    return sum + length + machine.tasks.keys(frameworkId, true).length;
+    return sum + machine.tasks.countOfFramework(frameworkId) + machine.tasks.completedOf(frameworkId).length;
   }, 0);
   return {
     frameworks: machine.frameworks.size,

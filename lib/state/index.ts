@@ -27,6 +27,7 @@ export type {
   Attribute,
   Connection,
 } from './agents/types.js';
+export { agentName } from './agents/view.js';
 export type {
   ClusterCommand,
   ClusterInit,

@@ -199,6 +199,24 @@ describe('the operator door', () => {
     );
   });
 
+  it('selects tasks by agent and by framework, in the history too', async () => {
+    const [near, far] = [world.join(), world.join({ incarnation: '1'.repeat(16), info: huge(1) })];
+    const [scheduler, other] = [world.subscribe('one'), world.subscribe('other')];
+    world.launchMore(scheduler, near.id, 'ended', 'near');
+    world.launchMore(other, near.id, 'other');
+    world.launchMore(scheduler, far.id, 'far');
+    const { frameworkId } = scheduler;
+    near.update(frameworkId, 'ended', 1, TASK_STATE.FINISHED);
+    world.settle();
+    scheduler.acknowledge(scheduler.updates()[0]!);
+    const ids = async (selection: object): Promise<string[]> =>
+      (await world.client.call(methods.listTasks, { ...EVERYTHING, ...selection })).items.map(({ id }) => id);
+    assert.deepEqual(await ids({ agentId: near.id }), ['near', 'other']);
+    assert.deepEqual(await ids({ agentId: near.id, frameworkId, completed: true }), ['near', 'ended']);
+    assert.deepEqual(await ids({ agentId: far.id, completed: true }), ['far']);
+    assert.deepEqual(await ids({ frameworkId, completed: true }), ['near', 'far', 'ended']);
+  });
+
   it('does not call an agent registered whose stream belonged to an earlier life of its master', async () => {
     const agent = world.join();
     const { hello } = world.replica;

@@ -322,6 +322,9 @@ describe('two teams on three masters', () => {
         ...['Operator/ListTasks', 'Operator/ListFrameworks', 'MesosOperator/ListRoles'].map(
           (name): [string, object] => [`/api/tepui/v1/${name}`, {}],
         ),
+        ['/api/tepui/v1/Operator/ListTasks', { agent_id: agentId, completed: true }],
+        ['/api/tepui/v1/Views/QueryTasks', {}],
+        ['/api/tepui/v1/Views/QueryAgents', { tasks: 100 }],
         ['/api/tepui/v1/Relay/CallAgent', { agent_id: agentId, call: { type: 'GET_CONTAINERS' } }],
       ];
       for (const [route, body] of requests) {

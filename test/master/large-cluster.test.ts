@@ -313,7 +313,8 @@ describe('In a large and old cluster', () => {
   it('lists that many ask for at once add a slice to a turn of the loop, not one each', async () => {
     const world = new World();
     for (const id of numbered('a', 450)) world.addAgent(id);
-    const { machine } = world.group.member(1);
+    const member = world.group.member(1);
+    const { machine } = member;
     let looks = 0;
     let most = 0;
     const look = (): typeof machine => {
@@ -321,9 +322,10 @@ describe('In a large and old cluster', () => {
       most = Math.max(most, looks);
       return machine;
     };
-    const one = encodeAgents(look, new Map());
+    const replica = Object.create(member, { machine: { get: look } }) as typeof member;
+    const one = encodeAgents(replica);
     const ofOneSlice = most;
-    const others = Array.from({ length: 19 }, () => encodeAgents(look, new Map()));
+    const others = Array.from({ length: 19 }, () => encodeAgents(replica));
     // The first slice of each is made at once.
     most = 0;
     looks = 0;

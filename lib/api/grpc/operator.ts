@@ -13,6 +13,7 @@ import type {
   StatusReply,
 } from '../../wire/index.js';
 import {
+  VisibleState,
   checkFramework,
   checkTask,
   seesFramework,
@@ -54,15 +55,15 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
     status: async () => describeStatus(replica.status(), replica.machine, door.warnings()),
     listAgents: async ({ consistency }) => {
       await confirm(replica, consistency);
-      return encodeAgents(() => replica.machine, bootsOf(replica.status()));
+      return encodeAgents(replica);
     },
     listFrameworks: async ({ consistency }, { access }) => {
       await confirm(replica, consistency);
-      return encodeFrameworks(() => replica.machine, access);
+      return encodeFrameworks(new VisibleState(replica, access));
     },
     listTasks: async ({ consistency, ...wanted }, { access }) => {
       await confirm(replica, consistency);
-      return encodeTasks(() => replica.machine, wanted, access);
+      return encodeTasks(new VisibleState(replica, access), wanted);
     },
     killTask: async ({ frameworkId, taskId, graceMs }, { access }) => {
       if (graceMs > LONGEST_GRACE_MS) {

@@ -1,11 +1,11 @@
 import type { Access } from '../../auth/index.js';
 import type { AgentId } from '../../base/index.js';
-import { seesTask } from '../../master/index.js';
-import { formatResources, reservedRole } from '../../resources/index.js';
+import { VisibleState } from '../../master/index.js';
+import { formatResources } from '../../resources/index.js';
 import { isTerminal, type AgentView, type Machine } from '../../state/index.js';
-import type { api } from '../../wire/index.js';
+import type { AgentSummary, Listing, api } from '../../wire/index.js';
 import { inSlices } from '../operator-encoding.js';
-import { bootsOf, summarizeAgent, type MemberBoots } from '../summaries.js';
+import { summarizeAgents } from '../summaries.js';
 import { Tally, naturalKey, wantedPage, type Orders, type Page } from './paging.js';
 import { amountsOf, taskRow } from './rows.js';
 import { SharedList } from './shared-list.js';
@@ -27,7 +27,7 @@ export class AgentViews {
 
   constructor(source: ViewSource) {
     this.source = source;
-    this.list = new SharedList(source, () => this.rows(source.replica.machine.agents.list()));
+    this.list = new SharedList(source, () => this.rows());
   }
 
   async query(
@@ -62,16 +62,13 @@ export class AgentViews {
   }
 
   private one(agentId: AgentId): Page<api.AgentRow> {
-    const agent = this.source.replica.machine.agents.get(agentId);
-    const rows = [...this.rows(agent === null ? [] : [agent])];
+    const rows = [...this.rows([agentId])].filter((row) => row !== null);
     return { page: { total: rows.length, offset: 0, stale: false }, rows };
   }
 
-  private *rows(agents: readonly AgentView[]): Generator<api.AgentRow, void> {
+  private rows(ids?: readonly AgentId[]): Listing<api.AgentRow> {
     const { replica } = this.source;
-    const boots = bootsOf(replica.status());
-    for (const agent of agents)
-      if (agent.status.kind !== 'removed') yield agentRow(replica.machine, agent, boots);
+    return summarizeAgents(replica, (summary, agent) => agentRow(replica.machine, summary, agent), ids);
   }
 
   /** Adds the parts that depend on what the caller may see. */
@@ -81,17 +78,16 @@ export class AgentViews {
     access: Access,
   ): Generator<void, api.AgentRow[]> {
     const items: api.AgentRow[] = [];
+    const visible = new VisibleState(this.source.replica, access);
     for (const row of rows) {
-      const { machine } = this.source.replica;
+      const { machine } = visible;
       let left = most;
       const tasks = machine.tasks.ofAgent(row.id as AgentId, (state) => !isTerminal(state) && left-- > 0);
-      const resources = (machine.agents.get(row.id as AgentId)?.resources ?? []).filter((resource) => {
-        const role = reservedRole(resource);
-        return role === null || access.allows('role.read', { role });
-      });
+      const agent = machine.agents.get(row.id as AgentId);
+      const resources = (agent && visible.agent(agent))?.resources ?? [];
       items.push({
         ...row,
-        tasks: tasks.filter((task) => seesTask(access, machine, task)).map((task) => taskRow(machine, task)),
+        tasks: tasks.filter((task) => visible.seesTask(task)).map((task) => taskRow(machine, task)),
         resources: formatResources(resources).split(';').filter(Boolean),
       });
       for (let i = 0; i <= tasks.length; i++) yield;
@@ -100,12 +96,8 @@ export class AgentViews {
   }
 }
 
-function agentRow(machine: Machine, agent: AgentView, boots: MemberBoots): api.AgentRow {
-  const { id, name, hostname, state, mode, tasks, warnings, notEnforced, master } = summarizeAgent(
-    machine,
-    agent,
-    boots,
-  );
+function agentRow(machine: Machine, summary: AgentSummary, agent: AgentView): api.AgentRow {
+  const { id, name, hostname, state, mode, tasks, warnings, notEnforced, master } = summary;
   return {
     id,
     name,

@@ -1,11 +1,11 @@
 import type { Access } from '../../auth/index.js';
 import { memberOf } from '../../base/index.js';
-import { isCompleted, seesFramework, visibleShare } from '../../master/index.js';
+import { VisibleState, isCompleted, visibleShare } from '../../master/index.js';
 import type { FrameworkView, Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import { inSlices } from '../operator-encoding.js';
 import { naturalKey, sortedPage, wantedPage, type Orders } from './paging.js';
-import { agentName, amountsOf, frameworkName } from './rows.js';
+import { agentNameById, amountsOf, frameworkName } from './rows.js';
 import type { ViewSource } from './source.js';
 
 const STATES = ['connected', 'disconnected', 'completed'];
@@ -27,15 +27,15 @@ const OFFER_ORDERS: Orders<api.OfferRow> = {
 };
 
 export async function queryFrameworks(
-  { replica: { machine } }: ViewSource,
+  { replica }: ViewSource,
   { page: request, framework_id: id, completed }: api.QueryFrameworksRequest,
   access: Access,
 ): Promise<api.FrameworkPage> {
   const wanted = wantedPage(request, FRAMEWORK_ORDERS);
-  const frameworks = machine.frameworks
-    .list()
-    .filter((framework) => (id === '' ? completed || !isCompleted(framework) : framework.frameworkId === id))
-    .filter((framework) => seesFramework(access, machine, framework));
+  const { machine } = replica;
+  const frameworks = new VisibleState(replica, access)
+    .frameworks()
+    .filter((framework) => (id === '' ? completed || !isCompleted(framework) : framework.frameworkId === id));
   const all = await inSlices(mapped(frameworks, (framework) => frameworkRow(machine, framework, access)));
   const { page, rows } = await inSlices(
     sortedPage(all, wanted, (row) => wanted.matches(row.name, row.id, ...row.roles)),
@@ -60,7 +60,7 @@ export async function queryOffers(
         framework_id: frameworkId,
         framework_name: frameworkName(machine, frameworkId),
         agent_id: agentId,
-        agent_name: agentName(machine, agentId),
+        agent_name: agentNameById(machine, agentId),
         role,
         resources: amountsOf(resources),
       }),

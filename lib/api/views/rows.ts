@@ -1,7 +1,7 @@
 import type { AgentId, FrameworkId } from '../../base/index.js';
 import { taskStateName } from '../../master/index.js';
 import { quantityOf, type Resources } from '../../resources/index.js';
-import { TASK_STATE, type Machine, type TaskState, type TaskView } from '../../state/index.js';
+import { TASK_STATE, agentName, type Machine, type TaskState, type TaskView } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 
 const PHASES: ReadonlyMap<TaskState, string> = new Map([
@@ -25,9 +25,9 @@ export function amountsOf(...parts: Resources[]): api.Amounts {
   return { cpus: sum('cpus'), mem_mb: sum('mem'), disk_mb: sum('disk'), gpus: sum('gpus') };
 }
 
-export function agentName({ agents }: Machine, agentId: AgentId): string {
+export function agentNameById({ agents }: Machine, agentId: AgentId): string {
   const agent = agents.get(agentId);
-  return agent?.attributes.find(({ name }) => name === 'name')?.value ?? agent?.hostname ?? '';
+  return agent === null ? '' : agentName(agent);
 }
 
 export function frameworkName({ frameworks }: Machine, frameworkId: FrameworkId): string {
@@ -41,7 +41,7 @@ export function taskRow(machine: Machine, task: TaskView): api.TaskRow {
     framework_id: task.frameworkId,
     framework_name: frameworkName(machine, task.frameworkId),
     agent_id: task.agentId,
-    agent_name: agentName(machine, task.agentId),
+    agent_name: agentNameById(machine, task.agentId),
     role: task.role,
     state: taskStateName(task.state),
     phase: phaseOf(task.state),

@@ -1,11 +1,11 @@
-import type { Access, Target } from '../../auth/index.js';
+import { FULL_ACCESS, type Access, type Target } from '../../auth/index.js';
 import { TepuiError, shellLine, type AgentId, type FrameworkId, type TaskId } from '../../base/index.js';
-import { seesTask, taskMessage, taskTarget } from '../../master/index.js';
+import { VisibleState, mapListing, seesTask, taskMessage, taskTarget } from '../../master/index.js';
 import { formatAmount, isSubrole, quantityOf } from '../../resources/index.js';
 import type { FrameworkView, Machine, TaskView } from '../../state/index.js';
-import { decodeTaskSpec, type api, type mesos } from '../../wire/index.js';
+import { decodeTaskSpec, type Listing, type api, type mesos } from '../../wire/index.js';
 import { Tally, naturalKey, wantedPage, type Orders } from './paging.js';
-import { agentName, phaseOf, taskRow } from './rows.js';
+import { agentNameById, phaseOf, taskRow } from './rows.js';
 import { SharedList } from './shared-list.js';
 import type { ViewSource } from './source.js';
 
@@ -38,7 +38,7 @@ export class TaskViews {
 
   constructor(source: ViewSource) {
     this.source = source;
-    this.list = new SharedList(source, () => entries(source.replica.machine));
+    this.list = new SharedList(source, () => entries(new VisibleState(source.replica, FULL_ACCESS)));
   }
 
   async query(request: Partial<api.QueryTasksRequest>, access: Access): Promise<api.TaskPage> {
@@ -114,30 +114,24 @@ function filterFor(access: Access, machine: Machine): (entry: Entry) => boolean 
   };
 }
 
-function* entries(machine: Machine): Generator<Entry | null, void> {
+function* entries(state: VisibleState): Listing<Entry> {
   const agents = new Map<AgentId, Entry['agent']>();
   const agentOf = (id: AgentId): Entry['agent'] =>
-    agents.get(id) ?? agents.set(id, { id, name: agentName(machine, id) }).get(id)!;
-  for (const framework of machine.frameworks.list()) {
-    // Both lists are noted at one moment, so that a task that ends meanwhile is listed once.
-    const lists = [true, false].map((completed) => machine.tasks.listing(framework.frameworkId, completed));
-    for (const list of lists) {
-      for (const task of list) {
-        yield (
-          task && {
-            framework,
-            agent: agentOf(task.agentId),
-            id: task.taskId,
-            name: task.name,
-            role: task.role,
-            phase: phaseOf(task.state),
-            cpus: quantityOf(task.resources, 'cpus'),
-            mem: quantityOf(task.resources, 'mem'),
-            launchedRevision: task.launchedRevision,
-          }
-        );
-      }
-    }
+    agents.get(id) ?? agents.set(id, { id, name: agentNameById(state.machine, id) }).get(id)!;
+  for (const framework of state.frameworks()) {
+    const { present, history } = state.frameworkTasks(framework.frameworkId);
+    for (const list of [history, present])
+      yield* mapListing(list, (task) => ({
+        framework,
+        agent: agentOf(task.agentId),
+        id: task.taskId,
+        name: task.name,
+        role: task.role,
+        phase: phaseOf(task.state),
+        cpus: quantityOf(task.resources, 'cpus'),
+        mem: quantityOf(task.resources, 'mem'),
+        launchedRevision: task.launchedRevision,
+      }));
   }
 }
 

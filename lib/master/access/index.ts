@@ -20,6 +20,7 @@ export {
   taskTarget,
 } from './targets.js';
 export { seesFrameworkRole, visibleShare } from './framework-roles.js';
+export { VisibleState, mapListing, type TaskSelection } from './visible-state.js';
 export { hostOf } from './host.js';
 export { POLICY_NAMESPACE, TOKEN_NAMESPACE, storedToken } from './records.js';
 export { keepRevokedTokens } from './restored-tokens.js';

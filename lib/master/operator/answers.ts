@@ -3,8 +3,9 @@ import { NO_RESOURCES, add, quantities, roleAndAncestors, toMesos } from '../../
 import type { Resources } from '../../resources/index.js';
 import type { FrameworkView } from '../../state/index.js';
 import type { Lazy, Listing, master, mesos, quota } from '../../wire/index.js';
+import { mapListing } from '../access/visible-state.js';
 import { quotas, roleTree, type RoleSummary } from '../quota/index.js';
-import { isCompleted, mapListing, type ClusterView } from './cluster-view.js';
+import { isCompleted, type ClusterView } from './cluster-view.js';
 import { agentMessage, executorInfo, frameworkMessage, operationMessage } from './messages.js';
 import { taskMessage } from './task-messages.js';
 

@@ -1,18 +1,18 @@
 import type { Access } from '../../auth/index.js';
 import type { AgentId, FrameworkId } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
-import { NO_RESOURCES, add, reservedRole, type Resources } from '../../resources/index.js';
+import { NO_RESOURCES, add, type Resources } from '../../resources/index.js';
 import {
   TASK_STATE,
   isTerminal,
   type AgentView,
   type ExecutorView,
   type FrameworkView,
-  type Machine,
   type TaskView,
 } from '../../state/index.js';
 import type { Listing, mesos } from '../../wire/index.js';
-import { executorFilter, seesFramework, seesTask } from '../access/targets.js';
+import { executorFilter } from '../access/targets.js';
+import { VisibleState } from '../access/visible-state.js';
 import type { Offer } from '../offers/types.js';
 
 export interface Holding {
@@ -38,31 +38,20 @@ export interface MasterFacts {
   readonly flags: Readonly<Record<string, string>>;
 }
 
-/**
- * The cluster as one answer sees it. A long answer is made over many turns of the event loop, so it may show changes that
- * were applied after it began. Its methods leave out what the caller may not see; `machine` does not.
- */
-export class ClusterView {
+/** The cluster as one answer of Mesos's APIs sees it. Its methods leave out what the caller may not see. */
+export class ClusterView extends VisibleState {
   readonly master: MasterFacts;
   readonly offers: readonly Offer[];
-  readonly access: Access;
-  private readonly replica: Replica;
   private readonly offersByAgent: Map<AgentId, Offer[]>;
   private readonly offersByFramework: Map<FrameworkId, Offer[]>;
 
   constructor(replica: Replica, master: MasterFacts, all: readonly Offer[], access: Access) {
-    this.replica = replica;
+    super(replica, access);
     this.master = master;
-    this.access = access;
     const offers = all.filter(({ role }) => this.seesRole(role));
     this.offers = offers;
     this.offersByAgent = grouped(offers, ({ agentId }) => agentId);
     this.offersByFramework = grouped(offers, ({ frameworkId }) => frameworkId);
-  }
-
-  /** Installing a snapshot replaces it, so do not keep it across a pause. */
-  get machine(): Machine {
-    return this.replica.machine;
   }
 
   /** Mesos does not list unreachable and removed agents. */
@@ -76,38 +65,11 @@ export class ClusterView {
       .flatMap((agent) => (agent.status.kind === 'unreachable' && this.agent(agent)) || []);
   }
 
-  /** Without the reservations of roles that the caller may not see; null if it may not see agents. */
-  agent(agent: AgentView): AgentView | null {
-    if (!this.access.allows('agent.read')) return null;
-    if (this.access.allowsAll('role.read')) return agent;
-    const resources = agent.resources.filter((resource) => {
-      const role = reservedRole(resource);
-      return role === null || this.seesRole(role);
-    });
-    return { ...agent, resources };
-  }
-
-  frameworks(): FrameworkView[] {
-    return this.machine.frameworks.list().filter((framework) => this.seesFramework(framework));
-  }
-
   executorsOf(frameworkId: FrameworkId): ExecutorView[] {
     const { access, machine } = this;
     const executors = machine.executors.ofFramework(frameworkId);
     if (access.allowsAll('task.read')) return executors;
     return executors.filter(executorFilter(access, machine));
-  }
-
-  seesFramework(framework: FrameworkView): boolean {
-    return seesFramework(this.access, this.machine, framework);
-  }
-
-  seesTask(task: TaskView): boolean {
-    return seesTask(this.access, this.machine, task);
-  }
-
-  seesRole(role: string): boolean {
-    return this.access.allows('role.read', { role });
   }
 
   offersOfAgent(agentId: AgentId): readonly Offer[] {
@@ -163,20 +125,15 @@ export class ClusterView {
     return joined([tasks, unreachable, completed]);
   }
 
-  private visible(tasks: Listing<TaskView>): Listing<TaskView> {
-    if (this.access.allowsAll('task.read')) return tasks;
-    return mapListing(tasks, (task) => (this.seesTask(task) ? task : null));
-  }
-
-  /** Notes a framework's history at the same moment as its tasks, so that one that ends meanwhile is listed once. */
   private *presentTasks(
     frameworkIds: readonly FrameworkId[],
     unreachable: TaskView[],
     histories: Listing<TaskView>[],
   ): Listing<TaskView> {
     for (const frameworkId of frameworkIds) {
-      histories.push(this.visible(this.machine.tasks.listing(frameworkId, true)));
-      for (const task of this.visible(this.machine.tasks.listing(frameworkId, false))) {
+      const { present, history } = this.frameworkTasks(frameworkId);
+      histories.push(history);
+      for (const task of present) {
         if (task?.state === TASK_STATE.UNREACHABLE) unreachable.push(task);
         yield task?.state === TASK_STATE.UNREACHABLE ? null : task;
       }
@@ -206,13 +163,6 @@ export function byRole(holdings: readonly Holding[]): Holding[] {
   const sums = new Map<string, Resources>();
   for (const holding of holdings) addTo(sums, holding);
   return holdingsOf(sums);
-}
-
-export function* mapListing<From, To>(
-  items: Iterable<From | null>,
-  convert: (item: From) => To | null,
-): Listing<To> {
-  for (const item of items) yield item === null ? null : convert(item);
 }
 
 function addTo(sums: Map<string, Resources>, { role, resources }: Holding): null {

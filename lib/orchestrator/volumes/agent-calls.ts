@@ -1,16 +1,12 @@
 import { TepuiError } from '../../base/index.js';
 import type { AgentService } from '../../master/agents/index.js';
-import type { AgentView } from '../../state/index.js';
+import { agentName, type AgentView } from '../../state/index.js';
 import { agentReply, volumeAnswer, volumeCall, type Given, type api } from '../../wire/index.js';
 import type { ApiParts } from '../api/handlers.js';
 import { PROTOCOL_OF_COPIES } from '../services/move-records.js';
 
 export interface VolumeParts extends ApiParts {
   readonly relay: AgentService['relay'];
-}
-
-export function agentName({ attributes, hostname }: AgentView): string {
-  return attributes.find(({ name }) => name === 'name')?.value ?? hostname;
 }
 
 /** Throws UNSUPPORTED if the agent is too old to copy volumes. */

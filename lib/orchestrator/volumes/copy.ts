@@ -2,11 +2,12 @@
 import { TepuiError, type AgentId, type ErrorCode } from '../../base/index.js';
 import { asTepuiError } from '../../net/index.js';
 import { commit, currentState } from '../../replica/index.js';
+import { agentName } from '../../state/index.js';
 import type { Given, api } from '../../wire/index.js';
 import { NAMESPACE, encodeRecord } from '../engine/records.js';
 import { moveKey, type Move } from '../services/move-records.js';
 import { ServiceRecords, type Release } from '../services/records.js';
-import { agentName, callVolumes, type VolumeParts } from './agent-calls.js';
+import { callVolumes, type VolumeParts } from './agent-calls.js';
 import { limitMbOf, volumesOn, type KnownVolume } from './inventory.js';
 
 const LIMITS = { patienceMs: 30_000, retryMs: 100, attempts: 3, reportMs: 2_000 } as const;

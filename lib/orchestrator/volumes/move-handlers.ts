@@ -4,6 +4,7 @@ import type { Access } from '../../auth/index.js';
 import { TepuiError, type AgentId } from '../../base/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
 import { currentState } from '../../replica/index.js';
+import { agentName } from '../../state/index.js';
 import type { VolumesMethods, api } from '../../wire/index.js';
 import type { Situation } from '../api/apply.js';
 import { commitWrites } from '../api/handlers.js';
@@ -13,7 +14,7 @@ import { isPastReturn, isUnderWay, moveKey, movesOf, type Move } from '../servic
 import type { ServiceRecords, Slot } from '../services/records.js';
 import { sharedSlot } from '../sharing/lookup.js';
 import { companionsOf } from '../sharing/users.js';
-import { agentName, checkCopies, type VolumeParts } from './agent-calls.js';
+import { checkCopies, type VolumeParts } from './agent-calls.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
 import { findOrphans } from './orphans.js';
 

@@ -3,12 +3,12 @@ import type { Access } from '../../auth/index.js';
 import { TepuiError, type AgentId } from '../../base/index.js';
 import { currentState } from '../../replica/index.js';
 import { quantityOf, volumeId } from '../../resources/index.js';
-import type { AgentView, Machine } from '../../state/index.js';
+import { agentName, type AgentView, type Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import type { MovedVolume } from '../services/move-records.js';
 import { flatName, type ServiceRecords, type Slot } from '../services/records.js';
 import { reservationLabel, volumePath } from '../services/reservations.js';
-import { agentName, askEach, callVolumes, type VolumeParts } from './agent-calls.js';
+import { askEach, callVolumes, type VolumeParts } from './agent-calls.js';
 import { allServiceRecords } from './inventory.js';
 
 interface Found {

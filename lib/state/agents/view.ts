@@ -4,6 +4,11 @@ import type { ScalarAmounts } from '../scalar-amounts.js';
 import type { State } from '../state.js';
 import type { AgentsView, AgentView } from './types.js';
 
+/** What users call the agent. */
+export function agentName({ attributes, hostname }: AgentView): string {
+  return attributes.find(({ name }) => name === 'name')?.value ?? hostname;
+}
+
 export class AgentStateView implements AgentsView {
   private readonly state: State;
 

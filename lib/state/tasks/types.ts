@@ -271,15 +271,11 @@ export interface TasksView {
   countOfFramework(frameworkId: FrameworkId): number;
   /** The same by role. */
   countsByRole(frameworkId: FrameworkId): ReadonlyMap<string, number>;
-  /** Keys for `byKey` of the framework's tasks, or of its history: for listings too long for one turn. */
-  keys(frameworkId: FrameworkId, completed: boolean): Uint8Array[];
   /**
-   * The tasks that `keys` would name now, each as it is when it is read; null for one that has been forgotten by then.
-   * It copies no key, so it starts within milliseconds however many there are.
+   * The tasks that the framework has now, or its history, for listings too long for one turn. Each is as it is when it is read, or
+   * null if it has been forgotten by then. It starts within milliseconds however many there are.
    */
   listing(frameworkId: FrameworkId, completed: boolean): Generator<TaskView | null, void>;
-  /** Null when the task is not kept any more. */
-  byKey(key: Uint8Array): TaskView | null;
   /** What the framework must still acknowledge for this task, oldest first. */
   updates(frameworkId: FrameworkId, taskId: TaskId): PendingUpdate[];
   oldestUpdate(frameworkId: FrameworkId, taskId: TaskId): OldestUpdate | null;

@@ -69,12 +69,6 @@ export class TaskTableView implements TasksView {
     return this.tasks.lists.unfinishedByRole(frameworkId);
   }
 
-  keys(frameworkId: FrameworkId, completed: boolean): Uint8Array[] {
-    const places = completed ? (['completed'] as const) : (['leaving', 'active'] as const);
-    const rows = places.flatMap((place) => this.tasks.lists.ofFramework(frameworkId, place));
-    return rows.map((row) => this.tasks.table.key(row));
-  }
-
   listing(frameworkId: FrameworkId, completed: boolean): Generator<TaskView | null, void> {
     const { tasks } = this;
     const rows = completed ? tasks.lists.ofFramework(frameworkId, 'completed') : this.unfinished(frameworkId);
@@ -87,11 +81,6 @@ export class TaskTableView implements TasksView {
           : null;
     }
     return views();
-  }
-
-  byKey(key: Uint8Array): TaskView | null {
-    const row = this.tasks.table.find(key, 0, key.length);
-    return row < 0 ? null : this.tasks.view(row);
   }
 
   updates(frameworkId: FrameworkId, taskId: TaskId): PendingUpdate[] {
