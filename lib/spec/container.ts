@@ -183,7 +183,7 @@ export const checkFields = {
   health: healthCheck
     .optional()
     .describe(
-      'A check whose failure replaces the instance. Short forms: a path such as `/health`, or `tcp`.',
+      'A check whose failure restarts the instance. Short forms: a path such as `/health`, or `tcp`.',
     ),
   ready: readinessCheck
     .optional()

@@ -109,7 +109,7 @@ const autoscale = z.strictObject({
   max: count.min(1).describe('The most instances.'),
   cpu: share.gt(0).optional().describe('The share of `cpus` that an instance should use on average.'),
   mem: share.gt(0).optional().describe('The share of `mem` that an instance should use on average.'),
-  interval: seconds.min(0.1).default(15).describe('The time between measurements.'),
+  interval: seconds.min(0.1).default(15).describe('The least time between two changes of the number.'),
   cooldown: seconds.default(300).describe('How long use must stay low before instances are removed.'),
 });
 
