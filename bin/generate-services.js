@@ -1,12 +1,11 @@
 'use strict';
-// The parts of lib/wire/generated that describe the services of protos/tepui.
-const path = require('node:path');
+// The parts of lib/wire/generated that describe the services of protos/tepui/v1.
 
 /** @typedef {import('protobufjs').Service} Service */
 /** @typedef {import('protobufjs').Method} Method */
 
-/** lib/wire/services exports these, with hand-written codecs for their hot methods. */
-const HAND_CODED = new Set(['Agent', 'Coordination', 'Operator', 'Peer', 'Scheduler']);
+/** These have codecs of their own in lib/wire, which give the SDK's released shapes. */
+const HAND_CODED = new Set(['Agent', 'Coordination', 'MesosOperator', 'Operator', 'Relay', 'Scheduler']);
 
 /** @param {string} name */
 function camel(name) {
@@ -28,8 +27,8 @@ function callsOf({ name, methodsArray }, nameOf) {
   return `\nexport interface ${name}Calls {\n${lines.join('')}}\n`;
 }
 
-/** @param {Service} service @param {string} protos @param {string} types the module of its types */
-function serviceModule({ name, fullName, filename, methodsArray }, protos, types) {
+/** @param {Service} service */
+function serviceObject({ name, methodsArray }) {
   const lines = methodsArray.map((method) => {
     const outline = {
       shape: shapeOf(method),
@@ -40,27 +39,23 @@ function serviceModule({ name, fullName, filename, methodsArray }, protos, types
     };
     return `  ${camel(method.name)}: ${JSON.stringify(outline)},\n`;
   });
-  const source = `'${fullName.slice(1)}', '${path.relative(protos, filename)}'`;
   return (
-    "import { generatedService, type MethodsOf } from '../generated-service.js';\n" +
-    "import type { Service } from '../methods.js';\n" +
-    `import type { ${name}Calls } from './${types}.js';\n` +
-    `\nexport type ${name}Methods = MethodsOf<${name}Calls>;\n` +
-    `export const ${camel(name)}Service: Service<${name}Methods> = generatedService<${name}Methods>(${source}, {\n${lines.join('')}});\n`
+    `\nexport type ${name}Methods = MethodsOf<api.${name}Calls>;\n` +
+    `export const ${camel(name)}Service: Service<${name}Methods> = generatedService<${name}Methods>('tepui.v1.${name}', {\n${lines.join('')}});\n`
   );
 }
 
-/** Each service has a module of its own, so that a bundle holds only those that it uses. @param {Service} service */
-function serviceFile({ name }) {
-  return `${name.toLowerCase()}-service`;
-}
-
 /** @param {Service[]} services */
-function servicesIndex(services) {
-  return services
-    .filter(({ name }) => !HAND_CODED.has(name))
-    .map((service) => `export * from './${serviceFile(service)}.js';\n`)
-    .join('');
+function servicesModule(services) {
+  return (
+    "import { generatedService, type MethodsOf } from '../generated-service.js';\n" +
+    "import type { Service } from '../methods.js';\n" +
+    "import type * as api from './tepui.js';\n" +
+    services
+      .filter(({ name }) => !HAND_CODED.has(name))
+      .map(serviceObject)
+      .join('')
+  );
 }
 
-module.exports = { callsOf, serviceFile, serviceModule, servicesIndex };
+module.exports = { callsOf, servicesModule };

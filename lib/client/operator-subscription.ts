@@ -1,5 +1,5 @@
 import type { ErrorCode, TepuiError } from '../base/index.js';
-import { mesosOperatorService, type master } from '../wire/index.js';
+import type { master } from '../wire/index.js';
 import type { Endpoints } from './endpoints.js';
 import { Link } from './link.js';
 import type { World } from './system/index.js';
@@ -30,13 +30,11 @@ export function operatorSubscription(
   endpoints: Endpoints,
   world: World,
   handlers: SubscriptionHandlers,
-): Link<'generated'> {
-  const method = mesosOperatorService.methods.subscribe;
+): Link<'subscribe'> {
   let afterIndex = 0;
-  const link: Link<'generated'> = new Link('generated', endpoints, world, {
-    opened: (stream) => void stream.write({ method, request: { after_index: afterIndex } }),
-    message: (reply) => {
-      const event = reply as master.Event;
+  const link: Link<'subscribe'> = new Link('subscribe', endpoints, world, {
+    opened: (stream) => void stream.write({ afterIndex }),
+    message: (event) => {
       link.serving();
       afterIndex = Number(event.resume_index ?? afterIndex);
       handlers.event(event);

@@ -20,7 +20,6 @@ export {
   answerOf,
   type Answer,
   type Node,
-  type OpenedSession,
   type Refused,
   type SessionUse,
   type SessionWrite,

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { RELAY_CHUNK_BYTES, type api } from '../wire/index.js';
+import { RELAY_CHUNK_BYTES, type TunnelFrame } from '../wire/index.js';
 
 // relay.proto describes the frames.
 
@@ -24,7 +24,7 @@ interface Connection {
 export class TunnelEnd {
   private readonly connections: Map<number, Connection> = new Map();
   private readonly waiting: Set<() => void> = new Set();
-  private queue: api.TunnelBatchFrame[] = [];
+  private queue: TunnelFrame[] = [];
   private queuedCost = 0;
   private closed = false;
 
@@ -67,11 +67,7 @@ export class TunnelEnd {
     socket.resume();
   }
 
-  send(
-    connection: number,
-    type: api.TunnelBatchFrame['type'],
-    more: Partial<api.TunnelBatchFrame> = {},
-  ): void {
+  send(connection: number, type: TunnelFrame['type'], more: Partial<TunnelFrame> = {}): void {
     if (this.closed) return;
     const frame = { connection, type, data: NO_BYTES, credit: 0, ...more };
     this.queue.push(frame);
@@ -84,7 +80,7 @@ export class TunnelEnd {
   }
 
   /** Ignores frames of connections that it does not have. */
-  receive(frame: api.TunnelBatchFrame): void {
+  receive(frame: TunnelFrame): void {
     const id = frame.connection;
     const connection = this.connections.get(id);
     if (connection === undefined) return;
@@ -120,7 +116,7 @@ export class TunnelEnd {
   }
 
   /** As many frames as fit one relayed call. */
-  take(): api.TunnelBatchFrame[] {
+  take(): TunnelFrame[] {
     let [count, cost] = [0, 0];
     for (; count < this.queue.length && cost < RELAY_CHUNK_BYTES; count++) {
       const frame = this.queue[count]!;
@@ -143,7 +139,7 @@ export class TunnelEnd {
     this.wake();
   }
 
-  private write(connection: Connection, frame: api.TunnelBatchFrame): void {
+  private write(connection: Connection, frame: TunnelFrame): void {
     const { socket } = connection;
     const cost = costOf(frame);
     connection.received += cost;
@@ -162,7 +158,7 @@ export class TunnelEnd {
   }
 }
 
-function costOf({ data }: api.TunnelBatchFrame): number {
+function costOf({ data }: TunnelFrame): number {
   return data.length + FRAME_OVERHEAD;
 }
 

@@ -71,7 +71,7 @@ export class Acceptor {
       this.noteProgress(accepted, nowMs);
       const { stream, heardMs } = accepted;
       if (nowMs - heardMs > this.env.timings.idleMs) stream.end();
-      else if (signs && stream.queued < MAX_QUEUED) stream.write({ alive: true });
+      else if (signs && stream.queued < MAX_QUEUED) stream.write({ kind: 'alive', value: true });
     }
   }
 
@@ -94,15 +94,15 @@ export class Acceptor {
   }
 
   private greet(stream: PeerStream, message: Outbound): Accepted | null {
-    if (message.hello === undefined)
+    if (message.kind !== 'hello')
       throw new TepuiError('MALFORMED', 'a peer stream must begin with a handshake');
-    const rejection = judge(this.env.handlers, message.hello);
+    const rejection = judge(this.env.handlers, message);
     if (rejection !== null) {
-      stream.write({ refused: rejection });
+      stream.write({ kind: 'refused', ...rejection });
       stream.end();
       return null;
     }
-    const hello = fromWire(message.hello);
+    const hello = fromWire(message);
     const accepted = {
       stream,
       hello,
@@ -113,18 +113,18 @@ export class Acceptor {
     const older = this.accepted.get(hello.memberId);
     this.accepted.set(hello.memberId, accepted);
     older?.stream.end();
-    stream.write({ hello: toWire(this.env.handlers.hello(hello.memberId, hello.nodeId)) });
+    stream.write({ kind: 'hello', ...toWire(this.env.handlers.hello(hello.memberId, hello.nodeId)) });
     return accepted;
   }
 
   private receive(accepted: Accepted, message: Outbound): void {
     accepted.heardMs = this.env.clock.monotonicMs();
-    if (message.frames === undefined)
+    if (message.kind !== 'frames')
       throw new TepuiError('MALFORMED', 'the peer sent a second handshake on one stream');
-    if (message.frames.length === 0) return;
+    if (message.value.length === 0) return;
     this.env.handlers.frames(
       accepted.hello,
-      framesOf(message.frames, (kind) => this.refuse(accepted, kind)),
+      framesOf(message.value, (kind) => this.refuse(accepted, kind)),
     );
   }
 
@@ -135,7 +135,7 @@ export class Acceptor {
     const { memberId, release } = this.env.handlers.hello(hello.memberId);
     const sender = `${hello.memberId} (release ${hello.release})`;
     const message = `frames of kind ${kind} from ${sender} are unknown to ${memberId} (release ${release})`;
-    stream.write({ refused: { code: 'UNSUPPORTED', message } });
+    stream.write({ kind: 'refused', code: 'UNSUPPORTED', message });
     this.env.handlers.dropped(hello.memberId, message);
   }
 

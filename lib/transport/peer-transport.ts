@@ -4,11 +4,8 @@ import {
   type MemberId,
   type SnapshotChunk,
   type TimerHandle,
-  type ClusterId,
-  type NodeId,
 } from '../base/index.js';
 import { parseAddress } from '../net/index.js';
-import { required } from '../wire/index.js';
 import { Acceptor } from './acceptor.js';
 import { Dialer } from './dialer.js';
 import type { Environment } from './environment.js';
@@ -111,22 +108,18 @@ export class PeerTransport implements Transport {
     return fromCall(await this.once(address, (channel) => channel.introduce(hello, callDeadlineMs)));
   }
 
-  async formWith(address: string, { clusterId, voters }: FormRequest): Promise<FormReply> {
+  async formWith(address: string, request: FormRequest): Promise<FormReply> {
     const { callDeadlineMs } = this.env.timings;
-    return this.once(address, (channel) => channel.form({ cluster_id: clusterId, voters }, callDeadlineMs));
+    return this.once(address, (channel) => channel.form(request, callDeadlineMs));
   }
 
   async joinVia(address: string, token: string, commandLevel: number): Promise<JoinReply> {
     const hello = toWire(this.env.handlers.hello(null));
     const { callDeadlineMs } = this.env.timings;
-    const { cluster_id, generation, members } = await this.once(address, (channel) =>
-      channel.join({ hello, token, command_level: commandLevel }, callDeadlineMs),
+    const { clusterId, generation, members } = await this.once(address, (channel) =>
+      channel.join({ hello, token, commandLevel }, callDeadlineMs),
     );
-    return {
-      clusterId: cluster_id as ClusterId,
-      generation,
-      members: new Map(members.map(({ id, peer }) => [id as MemberId, peer])),
-    };
+    return { clusterId, generation, members: new Map(members.map(({ id, peer }) => [id, peer])) };
   }
 
   async sendSnapshot(
@@ -152,16 +145,11 @@ export class PeerTransport implements Transport {
         this.acceptor.take(stream);
       },
       introduce: async (hello) => toWire(handlers.introduce(fromCall(hello))),
-      form: async ({ cluster_id, voters }) =>
-        handlers.form({ clusterId: cluster_id as ClusterId, voters: voters as readonly NodeId[] }),
-      join: async ({ hello, token, command_level }) => {
-        const request = { hello: fromCall(required(hello, 'hello')), token, commandLevel: command_level };
+      form: async (request) => handlers.form(request),
+      join: async ({ hello, token, commandLevel }) => {
+        const request = { hello: fromCall(hello), token, commandLevel };
         const { clusterId, generation, members } = await handlers.join(request);
-        return {
-          cluster_id: clusterId,
-          generation,
-          members: [...members].map(([id, peer]) => ({ id, peer })),
-        };
+        return { clusterId, generation, members: [...members].map(([id, peer]) => ({ id, peer })) };
       },
       sendSnapshot: (stream) => {
         new SnapshotArrival(this.env, stream).listen();

@@ -24,7 +24,11 @@ export type { MessageCodec } from './codec.js';
 export { errorOf, refusalOf, type ReadConsistency, type Refusal } from './services/common.js';
 export {
   coordinationService,
+  type CloseSessionReply,
+  type CloseSessionRequest,
   type CoordinationMethods,
+  type OpenSessionReply,
+  type OpenSessionRequest,
   type ReadReply,
   type ReadRequest,
   type Stat,
@@ -42,7 +46,6 @@ export {
   FRAME_LIMIT_BYTES,
   PEER_MESSAGE_LIMIT_BYTES,
   PEER_WINDOW_BYTES,
-  RELAY_CHUNK_BYTES,
 } from './limits.js';
 export { mesosCodecs, mesosJson, type MesosCodecs, type MesosMessages } from './mesos/mesos-codecs.js';
 export {
@@ -61,6 +64,14 @@ export {
   type LegacyParts,
   type OperatorMessages,
 } from './mesos/mesos-operator.js';
+export {
+  mesosOperatorService,
+  type ExplainReply,
+  type ExplainRequest,
+  type MesosOperatorMethods,
+  type Quantities,
+  type RoleStatus,
+} from './services/mesos-operator-service.js';
 export { isListing, type Lazy, type Listing } from './message/listing.js';
 export { millisecondsOf, nanosecondsOf } from './mesos/mesos-time.js';
 export type * as executor from './mesos/generated/executor.js';
@@ -80,7 +91,6 @@ export type {
   Launch,
   LaunchAdditions,
   LaunchHook,
-  Quantities,
   SortCandidate,
   Sorter,
 } from './module-types.js';
@@ -128,26 +138,49 @@ export type {
 } from './services/operator-members.js';
 export {
   PEER_PROTOCOL,
-  SNAPSHOT_VERSION,
   inboundMessage,
   outboundMessage,
+  peerKeysService,
   peerService,
+  type PeerKeysMethods,
+  type Hello,
+  type Inbound,
+  type Outbound,
+  type PeerFormReply,
+  type PeerFormRequest,
+  type PeerJoinReply,
+  type PeerJoinRequest,
+  type PeerMethods,
+  type SnapshotPart,
+  type SnapshotProgress,
 } from './services/peer.js';
-export type { Hello, Inbound, Outbound, SnapshotPart, SnapshotProgress } from './generated/peer.js';
-export type * as peer from './generated/peer.js';
 export { clientDescriptors, commentedSchemas } from './protos.js';
 export type { FieldKind } from './message/layout.js';
 export { decodeMessages, encodeMessages } from './frames/raft-codec.js';
 export { fileModeText } from './mesos/file-mode.js';
 export type * as agent from './mesos/generated/agent.js';
 export {
+  RELAY_CHUNK_BYTES,
   agentReply,
   agentRequest,
+  relayService,
   volumeAnswer,
   volumeCall,
   rewriteCall,
   PROTOCOL_OF_REWRITES,
+  type AgentReply,
+  type AgentRequest,
+  type ReadOutput,
   PROTOCOL_OF_TUNNELS,
+  type OutputMark,
+  type TimedRead,
+  type TunnelBatch,
+  type TunnelCall,
+  type TunnelFrame,
+  type RelayMethods,
+  type SessionOutput,
+  type TaskOutput,
+  type TaskTarget,
 } from './services/relay.js';
 export { RecordIoReader, recordIo } from './mesos/record-io.js';
 export {
@@ -230,7 +263,7 @@ export { checkPassed } from './mesos/check-status.js';
 export { checkSize, decodeError } from './codec.js';
 export { HARD_LIMIT_FACTOR } from './limits.js';
 export { JOB_LABEL, SERVICE_LABEL, ownerIn } from './mesos/service-label.js';
-export { required } from './message/values.js';
+export { SNAPSHOT_VERSION } from './services/peer.js';
 export { checkFieldCount } from './message/field-count.js';
 export { methodLayouts } from './protos.js';
 export {

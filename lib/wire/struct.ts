@@ -1,5 +1,4 @@
-import { MalformedError, assert } from '../base/index.js';
-import { unknownMember, unknownValue } from './message/values.js';
+import { MalformedError, TepuiError, assert } from '../base/index.js';
 
 /** A message as protobufjs hands it over: snake_case names, absent when unset. */
 export type WireObject = Record<string, unknown>;
@@ -123,7 +122,10 @@ export function oneOf<T extends string>(names: readonly [T, ...T[]]): FieldCodec
       const value = raw[name];
       if (value === undefined) return names[0];
       if (names.includes(value as T)) return value as T;
-      throw unknownValue(name, value);
+      throw new TepuiError(
+        'UNSUPPORTED',
+        `${name}: value ${JSON.stringify(value)} is unknown to this release`,
+      );
     },
     write: (raw, name, value) => {
       if (value !== names[0]) raw[name] = value;
@@ -213,7 +215,9 @@ export function union<T extends { readonly kind: string }>(name: string, members
   return {
     fromWire(raw) {
       const member = byName.get(raw[name] as string);
-      if (member === undefined) throw unknownMember(name);
+      if (member === undefined) {
+        throw new TepuiError('UNSUPPORTED', `${name}: no field that this release knows is set`);
+      }
       return { kind: member.kind, ...member.codec.read(raw, member.name) } as unknown as T;
     },
     toWire(value) {

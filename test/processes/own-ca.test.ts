@@ -88,8 +88,11 @@ describe(PAGE, function () {
 
   async function follow({ language, where, text }: Block): Promise<void> {
     if (language === 'yaml') {
-      const [host, file] = where.split(':');
-      hosts.write(host!, file!, hosts.translate(text, host!));
+      // The page shows one file for all hosts, with N for the host's number.
+      for (const n of ['1', '2', '3']) {
+        const [host, file] = where.replace('N', n).split(':');
+        hosts.write(host!, file!, hosts.translate(text.replaceAll('N', n), host!));
+      }
     } else {
       for (const command of commandsOf({ language, where, text })) await perform(where, command);
     }
@@ -97,7 +100,7 @@ describe(PAGE, function () {
 
   it('works as it is written', async () => {
     const blocks = blocksOf(PAGE);
-    assert.equal(blocks.filter(({ language }) => language === 'yaml').length, 5);
+    assert.equal(blocks.filter(({ language }) => language === 'yaml').length, 2);
     assert.ok(blocks.filter(({ language }) => language === 'console').length >= 10);
     for (const block of blocks) await follow(block);
     if (hosts.shortcoming !== '') console.log(`      (${hosts.shortcoming})`);

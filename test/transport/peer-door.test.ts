@@ -10,7 +10,6 @@ import { authority, certificate } from '../support/certificates.js';
 import { resumedVersions } from '../support/resumption.js';
 import { watchSocketOptions } from '../support/socket-options.js';
 import { systemClock, systemTimers, until } from '../support/system-ports.js';
-import { toWire } from '../../lib/transport/hello.js';
 
 const QUICK = {
   ...TRANSPORT_TIMINGS,
@@ -93,7 +92,7 @@ describe('the peer door', () => {
       anonymous.close();
     });
     const { form } = peerService.methods;
-    await assert.rejects(anonymous.call(form, { cluster_id: 'c', voters: [] }, { deadlineMs: 2000 }));
+    await assert.rejects(anonymous.call(form, { clusterId: 'c' as never, voters: [] }, { deadlineMs: 2000 }));
     assert.equal(heard, 0);
   });
 
@@ -261,8 +260,27 @@ describe('the peer door', () => {
           },
         });
       });
-      if (greet) stream.write({ hello: toWire(new TestMember('m2').hello(null)) });
-      stream.write({ frames: Uint8Array.of(1, 1, 9) });
+      const { doors, acknowledged, holds, ...hello } = new TestMember('m2').hello(null);
+      if (greet) {
+        stream.write({
+          kind: 'hello',
+          ...hello,
+          ...doors,
+          protocol: 1,
+          acknowledgedTerm: acknowledged.term,
+          acknowledgedIndex: 0,
+          generation: 0,
+          unbound: false,
+          start: '00000000',
+          acknowledgedNode: null,
+          holdsTerm: holds.term,
+          holdsIndex: holds.index,
+          damaged: holds.damaged,
+          voters: holds.voters,
+          outgoing: holds.outgoing,
+        });
+      }
+      stream.write({ kind: 'frames', value: Uint8Array.of(1, 1, 9) });
       codes.push(await closed);
     }
     assert.deepEqual(codes, ['MALFORMED', 'MALFORMED']);
@@ -280,10 +298,22 @@ describe('the peer door', () => {
     const answer = new Promise((resolve) => {
       stream.listen({ message: resolve, closed: resolve });
     });
-    const hello = { ...toWire(new TestMember('m2').hello(null)), protocol: 2 };
-    stream.write({ hello });
+    const { doors, acknowledged, holds, ...hello } = new TestMember('m2').hello(null);
+    const positions = {
+      acknowledgedTerm: acknowledged.term,
+      acknowledgedIndex: acknowledged.index,
+      acknowledgedNode: acknowledged.node,
+      holdsTerm: holds.term,
+      holdsIndex: holds.index,
+      damaged: holds.damaged,
+      voters: holds.voters,
+      outgoing: holds.outgoing,
+    };
+    stream.write({ kind: 'hello', ...hello, ...doors, ...positions, protocol: 2 });
     assert.deepEqual(await answer, {
-      refused: { code: 'UNSUPPORTED', message: 'm2 (0.1.0) speaks peer protocol 2, this member 1' },
+      kind: 'refused',
+      code: 'UNSUPPORTED',
+      message: 'm2 (0.1.0) speaks peer protocol 2, this member 1',
     });
   });
 
@@ -293,8 +323,23 @@ describe('the peer door', () => {
     cleanUp.push(() => {
       channel.close();
     });
-    const hello = { ...toWire(new TestMember('m2').hello(null)), protocol: 2 };
-    const call = channel.call(peerService.methods.introduce, hello);
+    const { doors, acknowledged, holds, ...hello } = new TestMember('m2').hello(null);
+    const positions = {
+      acknowledgedTerm: acknowledged.term,
+      acknowledgedIndex: acknowledged.index,
+      acknowledgedNode: acknowledged.node,
+      holdsTerm: holds.term,
+      holdsIndex: holds.index,
+      damaged: holds.damaged,
+      voters: holds.voters,
+      outgoing: holds.outgoing,
+    };
+    const call = channel.call(peerService.methods.introduce, {
+      ...hello,
+      ...doors,
+      ...positions,
+      protocol: 2,
+    });
     await assert.rejects(call, (error: unknown) => {
       assert.ok(error instanceof TepuiError);
       assert.deepEqual(

@@ -1,13 +1,13 @@
 import { Worker } from 'node:worker_threads';
 import { FULL_ACCESS } from '../../auth/index.js';
 import { TepuiError, type Logger, type SessionId, type Timers } from '../../base/index.js';
-import type { Answer, CoordinationService, OpenedSession } from '../../coordination/index.js';
+import type { Answer, CoordinationService } from '../../coordination/index.js';
 import type { AgentService } from '../../master/agents/index.js';
 import type { RequestService, Requester, SchedulerConnection, SchedulerService } from '../../master/index.js';
 import { commit, type Replica } from '../../replica/index.js';
 import { ORCHESTRATOR_ID, type StateEvent } from '../../state/index.js';
 import { asTepuiError } from '../../net/index.js';
-import { agentReply, rewriteCall, type api } from '../../wire/index.js';
+import { agentReply, rewriteCall, type AgentRequest } from '../../wire/index.js';
 import { NAMESPACE } from '../engine/records.js';
 import type { Batch, Calls, Fault, Port, ToMaster, ToWorker } from '../worker/messages.js';
 import { Feed, SLICE } from './feed.js';
@@ -99,29 +99,22 @@ export class Thread {
         writes: writes.map((write) => ({ namespace: NAMESPACE, ...write })),
       }),
     containers: async (agentId) => {
-      const answer = await this.callAgent(agentId, { call: { type: 'GET_CONTAINERS' } });
+      const answer = await this.callAgent(agentId, { kind: 'call', value: { type: 'GET_CONTAINERS' } });
       const { response } = agentReply.decode(answer);
       const all = response?.type === 'GET_CONTAINERS' ? (response.get_containers?.containers ?? []) : [];
       return all.filter(({ framework_id }) => framework_id?.value === ORCHESTRATOR_ID);
     },
-    rewrite: ({ agentId, call }) => this.callAgent(agentId, { rewrite: rewriteCall.encode(call) }),
-    openSession: async () => {
-      const { timeoutMs, ...opened } = await settle<OpenedSession>((done) =>
-        this.parts.sessions.openSession(0, done),
-      );
-      return { ...opened, timeout_ms: timeoutMs };
-    },
+    rewrite: ({ agentId, call }) =>
+      this.callAgent(agentId, { kind: 'rewrite', value: rewriteCall.encode(call) }),
+    openSession: ({ timeoutMs }) => settle((done) => this.parts.sessions.openSession(timeoutMs, done)),
     status: () => Promise.resolve({}),
     closeSession: ({ session }) =>
       settle((done) => this.parts.sessions.closeSession(session as SessionId, done)),
   };
 
-  private async callAgent(
-    agentId: string,
-    request: Pick<api.AgentRequest, 'call' | 'rewrite'>,
-  ): Promise<Uint8Array> {
+  private async callAgent(agentId: string, request: AgentRequest['request']): Promise<Uint8Array> {
     const answer = await new Promise<Uint8Array | TepuiError>((resolve) =>
-      this.parts.relay.call({ agent_id: agentId, ...request }, resolve),
+      this.parts.relay.call({ agentId, task: null, request }, resolve),
     );
     if (answer instanceof TepuiError) throw answer;
     return answer;

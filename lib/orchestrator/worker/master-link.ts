@@ -72,7 +72,7 @@ export class MasterLink {
       address,
       ready: (_timeoutMs, done) => queueMicrotask(() => done(null)),
       open: open as Door['open'],
-      call: ({ name }, request) => this.call(name as keyof Calls, request as never) as Promise<never>,
+      call: this.call.bind(this) as Door['call'],
       close: () => {},
     };
   }

@@ -76,10 +76,6 @@ function keepUnknown(
   message[UNKNOWN_FIELDS] = Buffer.concat(ranges.map(([start, end]) => bytes.subarray(start, end)));
 }
 
-export function dropUnknownFields(message: Message): void {
-  delete (message as WithUnknownFields)[UNKNOWN_FIELDS];
-}
-
 /** False if the field was passed over and counts as unknown: it has another wire type, or an unknown enum number. */
 function readNamedField(
   field: FieldLayout,
@@ -279,8 +275,6 @@ function writeValue(field: FieldLayout, value: unknown, writer: Writer, depth: n
     case 'double':
     case 'float':
       return writer[field.kind](asDouble(value));
-    case 'fixed32':
-      return writer.fixed32(asInteger(field.kind, value) as number);
     case 'sint32':
       return writer.sint32(asInteger(field.kind, value) as number);
     case 'int32':

@@ -1,5 +1,5 @@
 // Checks of single field values, shared by the protobuf and the JSON codec.
-import { MalformedError, TepuiError } from '../../base/index.js';
+import { MalformedError } from '../../base/index.js';
 import type { EnumLayout } from './layout.js';
 
 /** A message as a plain object: snake_case names, absent when unset, 64-bit integers as decimal strings. */
@@ -38,21 +38,6 @@ export function inField(error: unknown, name: string, position: number | string 
 
 export function missing(name: string): FieldError {
   return new FieldError('is required, but missing').within(name);
-}
-
-/** Released clients look for these words. */
-export function unknownMember(oneof: string): TepuiError {
-  return new TepuiError('UNSUPPORTED', `${oneof}: no field that this release knows is set`);
-}
-
-export function unknownValue(field: string, value: unknown): TepuiError {
-  return new TepuiError('UNSUPPORTED', `${field}: value ${JSON.stringify(value)} is unknown to this release`);
-}
-
-/** A message that proto3 lets a sender leave out, but that must be there. Throws MALFORMED. */
-export function required<T>(field: T | undefined, name: string): T {
-  if (field === undefined) throw new TepuiError('MALFORMED', missing(name).message);
-  return field;
 }
 
 export function checkDepth(depth: number): void {
@@ -95,12 +80,11 @@ export function asDouble(value: unknown): number {
   throw expected('a number', value);
 }
 
-type IntegerKind = 'int32' | 'sint32' | 'fixed32' | 'uint32' | 'int64' | 'uint64';
+type IntegerKind = 'int32' | 'sint32' | 'uint32' | 'int64' | 'uint64';
 
 const RANGES = {
   int32: [-(2n ** 31n), 2n ** 31n - 1n],
   sint32: [-(2n ** 31n), 2n ** 31n - 1n],
-  fixed32: [0n, 2n ** 32n - 1n],
   uint32: [0n, 2n ** 32n - 1n],
   int64: [-(2n ** 63n), 2n ** 63n - 1n],
   uint64: [0n, 2n ** 64n - 1n],
