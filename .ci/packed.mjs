@@ -92,6 +92,12 @@ function checkBundle(installed) {
   );
 }
 
+/** The package names the commit that it was built from. */
+function checkCommit(tepui) {
+  const commit = run('git', ['rev-parse', 'HEAD'], '.').slice(0, 8);
+  assert.match(run(tepui, ['--version'], root), new RegExp(`\\+${commit}\\b`));
+}
+
 function tryChaos(tepui, cwd) {
   execFileSync(tepui, ['chaos', 'run', 'smoke', '--report', 'out'], { cwd, env, stdio: 'inherit' });
   assert.match(readFileSync(path.join(cwd, 'out/index.html'), 'utf8'), /<h1 class="passed">/);
@@ -105,6 +111,7 @@ try {
   install(project, '--omit=dev', pack(process.cwd()));
   const sdk = "console.log(typeof (await import('tepui')).Framework)";
   assert.equal(run(process.execPath, ['--input-type=module', '--eval', sdk], project), 'function\n');
+  checkCommit(path.join(project, 'node_modules/.bin/tepui'));
   tryDriver(path.join(project, 'node_modules/tepui'));
   await tryCluster('from npm pack, as a dependency', path.join(project, 'node_modules/.bin/tepui'), project);
   checkBundle(path.join(project, 'node_modules/tepui'));
@@ -113,6 +120,7 @@ try {
   // `npm install -g GIT_URL` cannot build a package: npm passes -g on to the install of its build tools.
   const prefix = directory('global');
   install(root, '--global', '--prefix', prefix, pack(`git+${pathToFileURL(process.cwd()).href}`));
+  checkCommit(path.join(prefix, 'bin/tepui'));
   await tryCluster('from a git URL, globally', path.join(prefix, 'bin/tepui'), directory('elsewhere'));
 } finally {
   rmSync(root, { recursive: true, force: true });

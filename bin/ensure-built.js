@@ -4,6 +4,7 @@ const { existsSync, readdirSync, rmSync } = require('node:fs');
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 const { root, staleBundles } = require('./bundle/manifest.js');
+const { currentCommit, recordCommit } = require('./record-commit.js');
 
 /** The compiler's entry script, or null when development dependencies are not installed. */
 function compiler() {
@@ -32,8 +33,11 @@ function removeStaleTests() {
 
 /** Generates the types of the schemas, compiles what has changed, bundles it, and builds the web UI; returns an exit status. */
 function build() {
+  const commit = currentCommit(root);
   const status =
     run(path.join(__dirname, 'generate-types.js')) || run(compiler(), '-b', path.join(root, 'tsconfig.json'));
+  // A failed build leaves the code of no one commit.
+  recordCommit(root, status === 0 ? commit : null);
   if (status === 0) removeStaleTests();
   if (status === 0 && staleBundles().length > 0) run(path.join(__dirname, 'bundle', 'make.js'));
   return status || run(path.join(__dirname, 'build-ui.js'));

@@ -39,6 +39,9 @@ trap 'rm -rf "$work"' EXIT
 root=$work/root
 app=$root/opt/tepui
 cd "$clone"
+# After a pull, dist/ and the commit that it names are older than the files that are packaged beside it.
+node bin/build.js
+release=$(node bin/tepui --version)
 version=$(node -p 'require("./package.json").version')
 # Both package managers sort 1.0.0~rc.1 before 1.0.0.
 package_version=${version//-/\~}
@@ -145,6 +148,9 @@ build_image() {
     --config.entrypoint /usr/bin/tepui --config.cmd master --config.cmd --config --config.cmd /var/lib/tepui/master.yaml \
     --config.volume /var/lib/tepui --config.exposedports 5050/tcp --config.exposedports 5060/tcp \
     --config.exposedports 5070/tcp --config.exposedports 2181/tcp --config.label "org.opencontainers.image.version=$version"
+  if [[ $release == *+* ]]; then
+    umoci config --image "$layout:$version" --config.label "org.opencontainers.image.revision=${release#*+}"
+  fi
   umoci gc --layout "$layout"
   tar -C "$layout" -cf "$file" .
   echo "$file"

@@ -138,7 +138,7 @@ export class Agent {
     if (parts.dns !== undefined) await parts.dns.start();
     if (http === undefined) return;
     await parts.listener.start({
-      release: http.release,
+      release: this.options.release ?? '',
       gate: parts.gate,
       calls: this.callContext(parts),
       executors: parts.table.executors,
@@ -269,6 +269,7 @@ export class Agent {
       tasks: table.reports(),
       executors: table.executors.reports(),
       enforced: parts.containers.enforced,
+      release: this.options.release,
     };
   }
 

@@ -93,6 +93,8 @@ export interface AgentOptions {
   readonly host?: HostEnvironment;
   readonly limits?: Partial<AgentLimits>;
   readonly monitor?: HostMonitor;
+  /** The version and commit, for the masters and for `/version`. */
+  readonly release?: string;
   /** Absent: the agent has no revocable resources. */
   readonly estimator?: Estimator | undefined;
   readonly estimateIntervalMs?: number | undefined;
@@ -117,8 +119,6 @@ export interface AgentOptions {
     readonly listen: string | undefined;
     /** With it the listener takes TLS too, and takes credentials from other hosts only that way. */
     readonly tls?: TlsFiles | undefined;
-    /** The release of this package, for `/version`. */
-    readonly release: string;
     /** Absent: only executors and status are served. */
     readonly access?: AgentAccess;
   };

@@ -260,4 +260,5 @@ export interface Registration {
   readonly executors: readonly RunRef[];
   /** See `Isolator.enforces`. */
   readonly enforced?: readonly string[];
+  readonly release?: string | undefined;
 }

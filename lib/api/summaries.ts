@@ -1,5 +1,5 @@
 import type { Access } from '../auth/index.js';
-import { memberOf, type AgentId, type MemberId } from '../base/index.js';
+import { EARLY_RELEASE, memberOf, type AgentId, type MemberId } from '../base/index.js';
 import { healthWarnings, isUnhealthy } from '../master/health/index.js';
 import { isDrained } from '../master/maintenance/index.js';
 import { bootOfStream, mapListing, taskStateName, visibleShare } from '../master/index.js';
@@ -66,8 +66,17 @@ function isHeld({ member, stream }: Connection, boots: MemberBoots): boolean {
   return boots.get(memberOf(member)) === bootOfStream(stream);
 }
 
-function notEnforcedOn({ spec, resources }: AgentView): string[] {
-  const { enforced } = agentInfoExtension.decode(spec);
+/** Agents below this protocol all call themselves 0.1.0. */
+const PROTOCOL_OF_RELEASES = 2;
+
+type Build = Pick<AgentSummary, 'release' | 'protocol'>;
+
+/** An earlier master records no release, and the protocol only from command level 12, which has no `amounts`. */
+function inferBuild({ protocol, amounts: scalars }: AgentView): Build {
+  return { release: scalars === null && protocol < PROTOCOL_OF_RELEASES ? EARLY_RELEASE : '', protocol };
+}
+
+function notEnforcedOn({ resources }: AgentView, enforced: readonly string[]): string[] {
   const limits = [
     'cpus',
     'mem',
@@ -88,6 +97,8 @@ export function summarizeAgent(machine: Machine, agent: AgentView, boots: Member
   const held = status.kind === 'connected' && isHeld(status.connection, boots);
   const state = held ? 'registered' : status.kind === 'connected' ? 'disconnected' : status.kind;
   const used = machine.agents.allocated(agentId);
+  const recorded = agentInfoExtension.decode(agent.spec);
+  const { release, protocol } = recorded.release === '' ? inferBuild(agent) : recorded;
   return {
     id: agentId,
     name: agentName(agent),
@@ -98,12 +109,14 @@ export function summarizeAgent(machine: Machine, agent: AgentView, boots: Member
     used: amounts(used),
     totalNonScalar: nonScalar(resources),
     usedNonScalar: nonScalar(used),
-    notEnforced: notEnforcedOn(agent),
+    notEnforced: notEnforcedOn(agent, recorded.enforced),
     warnings:
       status.kind === 'removed' ? [] : [...shortages(used, resources), ...healthWarnings(machine, agentId)],
     tasks: machine.tasks.countOfAgent(agentId),
     http: null,
     master: held ? memberOf(status.connection.member) : '',
+    release,
+    protocol,
   };
 }
 

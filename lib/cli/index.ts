@@ -25,5 +25,6 @@ export {
 } from './context.js';
 export { lifetimeFlag } from './durations.js';
 export { ProgressBar } from './progress.js';
+export { release } from './release.js';
 export { checkContextName, readContexts, type SavedContext, writeContexts } from './saved-contexts.js';
 export { printable } from './table.js';

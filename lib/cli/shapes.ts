@@ -28,6 +28,9 @@ export interface MemberJson {
   readonly healthy: boolean;
   /** What the member's process did to itself since its start; null: it did not answer. */
   readonly interruptions: Interruptions | null;
+  /** The version and commit, such as `0.2.0+1a2b3c4d`; null: unknown. */
+  readonly release: string | null;
+  readonly commandLevel: number | null;
 }
 
 export interface AlarmJson {
@@ -64,7 +67,8 @@ export function memberJson(member: MemberStatus): MemberJson {
   const { interruptions } = member;
   const known = pid === 0 ? null : pid;
   const place = { id, pid: known, http, grpc, peer, zk, role, voter };
-  return { ...place, lastIndex, commitIndex, appliedIndex, healthy, interruptions };
+  const build = { release: member.release || null, commandLevel: member.commandLevel || null };
+  return { ...place, lastIndex, commitIndex, appliedIndex, healthy, interruptions, ...build };
 }
 
 function alarmJson({ kind, index, values }: Alarm): AlarmJson {
@@ -106,6 +110,9 @@ export interface AgentJson {
   readonly tasks: number;
   readonly http: string | null;
   readonly master: string;
+  /** At its last registration; null: unknown. */
+  readonly release: string | null;
+  readonly protocol: number | null;
 }
 
 export interface FrameworkJson {
@@ -156,7 +163,9 @@ export function agentJson(agent: AgentSummary): AgentJson {
     totalNonScalar: nonScalars(agent.totalNonScalar),
     usedNonScalar: nonScalars(agent.usedNonScalar),
   };
-  return { id, name, hostname, state, mode, ...resources, tasks, http, master, notEnforced, warnings };
+  const { release, protocol } = agent;
+  const build = { release: release || null, protocol: release === '' && protocol === 0 ? null : protocol };
+  return { id, name, hostname, state, mode, ...resources, tasks, http, master, notEnforced, warnings, ...build };
 }
 
 export function frameworkJson(framework: FrameworkSummary): FrameworkJson {

@@ -21,7 +21,7 @@ export interface UpgradePlan {
   readonly ready: boolean;
   readonly leader: string | null;
   /** In the order in which to upgrade them: the leader is last. */
-  readonly masters: readonly Pick<MemberStatus, 'id' | 'role' | 'voter' | 'release'>[];
+  readonly masters: readonly Pick<MemberStatus, 'id' | 'role' | 'voter' | 'release' | 'commandLevel'>[];
   readonly blockers: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -54,7 +54,7 @@ export function upgradePlan(
   ];
   const masters = members
     .toSorted((a, b) => Number(a.id === leader) - Number(b.id === leader))
-    .map(({ id, role, voter, release }) => ({ id, role, voter, release }));
+    .map(({ id, role, voter, release, commandLevel }) => ({ id, role, voter, release, commandLevel }));
   return { ready: blockers.length === 0, leader, masters, blockers, warnings };
 }
 

@@ -89,7 +89,7 @@ function merge(answers: readonly Answer[]): ClusterStatus {
   }
   // Of two processes with one id, the voter is the member.
   const own = replies.flatMap(({ self }) => self ?? []).sort((a, b) => Number(a.voter) - Number(b.voter));
-  for (const self of own) members.set(self.id, self);
+  for (const self of own) members.set(self.id, { ...self, commandLevel: commandLevelOf(self, replies) });
   const furthest = replies.toSorted((a, b) => b.revision - a.revision)[0];
   const silent = answers.filter(({ reply }) => reply === null);
   return {
@@ -106,6 +106,12 @@ function merge(answers: readonly Answer[]): ClusterStatus {
     ),
     unanswered: silent.map(({ address, error }) => ({ address, reason: reasonOf(error) })),
   };
+}
+
+/** A master of an earlier release does not report its own level, but the newer ones know it. */
+function commandLevelOf({ id, boot, commandLevel }: MemberStatus, replies: readonly StatusReply[]): number {
+  const seen = replies.flatMap(({ members }) => members.filter((one) => one.id === id && one.boot === boot));
+  return commandLevel || Math.max(0, ...seen.map((one) => one.commandLevel));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { lstatSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { TepuiError, randomHex, type ClusterId, type MemberId } from '../base/index.js';
-import { count, printable } from '../cli/index.js';
+import { count, printable, release } from '../cli/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import { simpleConfiguration } from '../raft/index.js';
 import {
@@ -12,7 +12,6 @@ import {
   type TreeSurvey,
 } from '../state/index.js';
 import { WholeFile, archiveBytes, snapshotOfRuns } from '../storage/archive/index.js';
-import { release } from '../node/index.js';
 import type { OnBytes } from './chunks.js';
 import { sourceDirectory } from './files.js';
 import { loadDatabase } from './load.js';

@@ -8,6 +8,7 @@ import {
   type AgentOptions,
 } from '../agent/index.js';
 import { SYSTEM } from '../client/internal/index.js';
+import { release } from '../cli/index.js';
 import { upstreamsOf } from '../dns/index.js';
 import { add } from '../resources/index.js';
 import { loadTls } from '../net/index.js';
@@ -24,7 +25,6 @@ import { echoWarnings, fileLogger } from './logging.js';
 import { loadEstimator } from './modules.js';
 import { agentMonitor } from './monitoring.js';
 import { keepDirectoriesSearchable, openProcessFolder, writePid } from './process-folder.js';
-import { release } from './release.js';
 import { readinessNotifier } from './service-manager.js';
 
 const MEGABYTE = 2 ** 20;
@@ -54,6 +54,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   const monitor = agentMonitor(config, file, logger);
   await runAgentProcess({
     monitor,
+    release: release(),
     folder: config.dataDir,
     hostname: config.hostname ?? hostname(),
     resources: add(
@@ -85,7 +86,6 @@ export async function runAgent(config: AgentConfig): Promise<void> {
           http: {
             listen: config.listen.http,
             tls: config.tls,
-            release: release(),
             access: {
               ...config.http,
               loopback: config.listen.http === undefined || isLoopback(config.listen.http),

@@ -7,4 +7,3 @@ export { keysDirOf } from './master-keys.js';
 export { completeExchange, dataIn, exchange, freeStamp } from './place.js';
 export { checkPortsFree } from './ports.js';
 export { keepDirectoriesSearchable, livingPid, openProcessFolder, withdraw } from './process-folder.js';
-export { release } from './release.js';

@@ -11,6 +11,7 @@ import {
 import { lifelineFd, watchLifeline } from '../agent/settings/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import { CoordinationService } from '../coordination/index.js';
+import { release } from '../cli/index.js';
 import { NameService } from '../discovery/index.js';
 import { AGENT_SERVICE_LIMITS, AgentService } from '../master/agents/index.js';
 import {
@@ -57,7 +58,6 @@ import { checkPortsFree } from './ports.js';
 import { completeExchange } from './place.js';
 import { openProcessFolder, writePid } from './process-folder.js';
 import { Protection } from './protection.js';
-import { release } from './release.js';
 import { readinessNotifier } from './service-manager.js';
 import { generatedServices } from './services.js';
 import { readSecrets, type Secrets } from './secrets.js';

@@ -2,6 +2,7 @@
 import { HostMonitor } from '../agent/index.js';
 import { basicFamilies } from '../api/index.js';
 import { SYSTEM } from '../client/internal/index.js';
+import { release } from '../cli/index.js';
 import { shapeOf } from '../documents/index.js';
 import { Observer, type ObserverOptions, type ProcessQuestion } from '../observe/index.js';
 import { backupFacts } from './backups/record.js';
@@ -10,7 +11,6 @@ import { redact } from './config/redact.js';
 import { agentSchema, masterSchema, type AgentConfig, type MasterConfig } from './config/schema.js';
 import type { FileLogger } from './logging.js';
 import { processAnswers } from './process-questions.js';
-import { release } from './release.js';
 
 type MasterParts = Pick<
   ObserverOptions,

@@ -1,10 +1,10 @@
 import { open } from 'node:fs/promises';
 import os from 'node:os';
 import { TepuiError, scrubbedJson } from '../base/index.js';
+import { release } from '../cli/index.js';
 import type { AnswerProcess } from '../observe/index.js';
 import { logFileOf } from './log-file.js';
 import type { FileLogger } from './logging.js';
-import { release } from './release.js';
 
 export interface ProcessSource {
   readonly dataDir: string;

@@ -55,7 +55,7 @@ describe('the HTTP API of an agent with http.open', () => {
   before(async () => {
     rig = new AgentRig({
       options: {
-        http: { listen: '127.0.0.1:0', release: 'test', access },
+        http: { listen: '127.0.0.1:0', access },
         logs: { maxFileMb: 1 / 1024, maxFiles: 9 },
       },
     });

@@ -65,7 +65,7 @@ describe("an agent's HTTP listener", () => {
     const other = createServer().listen(taken, '127.0.0.1');
     await once(other, 'listening');
     try {
-      const http = { listen: `127.0.0.1:${taken}`, release: '' };
+      const http = { listen: `127.0.0.1:${taken}` };
       await assert.rejects(rig.up({ http }), { code: 'PORT_IN_USE', message: /listen\.http/ });
       await rig.up();
       assert.notEqual(port(), taken);

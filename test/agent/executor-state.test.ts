@@ -24,7 +24,7 @@ describe("an agent's listener and Mesos's tools", () => {
   async function up(open: boolean): Promise<void> {
     await rig.up({
       hostname: 'a1.example',
-      http: { listen: '127.0.0.1:0', release: '9', access: { open, loopback: true, allowedHosts: [] } },
+      http: { listen: '127.0.0.1:0', access: { open, loopback: true, allowedHosts: [] } },
       platform: { ...thisPlatform(), ownerOfOtherEnd: (pids) => (owner === null ? undefined : pids[owner]) },
     });
   }
@@ -145,7 +145,7 @@ describe("a real executor's request for /state", () => {
   const access = { open: false, loopback: true, allowedHosts: [] };
   let rig: AgentRig;
   before(async () => {
-    rig = new AgentRig({ options: { http: { listen: '127.0.0.1:0', release: '9', access } } });
+    rig = new AgentRig({ options: { http: { listen: '127.0.0.1:0', access } } });
     await rig.start();
   });
   after(() => rig.stop());

@@ -105,7 +105,8 @@ export function member(id: string, change: Partial<MemberStatus> = {}): MemberSt
     appliedIndex: 1234,
     healthy: true,
     interruptions: NO_INTERRUPTIONS,
-    release: '0.1.0',
+    release: '0.2.0+1a2b3c4d',
+    commandLevel: 13,
     boot: 1,
     ...change,
   };
@@ -174,6 +175,8 @@ export function documentedCluster(harness: Harness): void {
     usedNonScalar: [],
     mode: 'active',
     notEnforced: [],
+    release: '0.2.0+1a2b3c4d',
+    protocol: 2,
     warnings: [],
     total: amounts(4, 4096),
     http: null,

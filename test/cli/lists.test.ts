@@ -19,6 +19,8 @@ const AGENT = {
   usedNonScalar: [],
   mode: 'active',
   notEnforced: [],
+  release: '0.2.0+1a2b3c4d',
+  protocol: 2,
   warnings: [],
   tasks: 5,
   http: null,
@@ -145,10 +147,21 @@ describe('tepui agents, frameworks, tasks, members', () => {
     assert.equal(
       out,
       [
-        'AGENT    NAME  HOST  STATE       TASKS     CPUS          MEMORY  MASTER',
-        'agent-1  a1    host  registered      5  0.5 / 4  160 / 4,096 MB  m1',
+        'AGENT    NAME  HOST  STATE       TASKS     CPUS          MEMORY  MASTER  RELEASE',
+        'agent-1  a1    host  registered      5  0.5 / 4  160 / 4,096 MB  m1      0.2.0+1a2b3c4d',
         '',
       ].join('\n'),
+    );
+  });
+
+  it('tell agents of early builds apart by their protocol, and name no release that is unknown', async () => {
+    const builds = [['0.1.0', 0], ['0.1.0', 1], ['', 2], ['', 0]] as const;
+    const items = builds.map(([release, protocol]) => ({ ...AGENT, release, protocol }));
+    harness.group.answers.set('listAgents', () => ({ index: 9, items }));
+    const rows = (await harness.run('agents')).out.trim().split('\n').slice(1);
+    assert.deepEqual(
+      rows.map((row) => row.split(/ {2,}/).at(-1)),
+      ['0.1.0 (protocol 0)', '0.1.0 (protocol 1)', 'unknown (protocol 2)', '-'],
     );
   });
 

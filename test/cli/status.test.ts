@@ -36,6 +36,8 @@ describe('tepui status', () => {
         role,
         healthy: true,
         interruptions: NO_INTERRUPTIONS,
+        release: '0.2.0+1a2b3c4d',
+        commandLevel: 13,
       };
     };
     assert.deepEqual(harness.lines(), [
@@ -59,10 +61,10 @@ describe('tepui status', () => {
       [
         'cluster c-1  term 7  leader m2',
         '',
-        'MEMBER  ROLE      VOTER  APPLIED  LAG   PID  GRPC',
-        'm1      follower  yes      1,234    0  4001  m1:1',
-        'm2      leader    yes      1,234    0  4002  m2:2',
-        'm3      follower  yes      1,234    0  4003  m3:3',
+        'MEMBER  ROLE      VOTER  APPLIED  LAG   PID  GRPC  RELEASE',
+        'm1      follower  yes      1,234    0  4001  m1:1  0.2.0+1a2b3c4d',
+        'm2      leader    yes      1,234    0  4002  m2:2  0.2.0+1a2b3c4d',
+        'm3      follower  yes      1,234    0  4003  m3:3  0.2.0+1a2b3c4d',
         '',
       ].join('\n'),
     );

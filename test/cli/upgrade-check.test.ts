@@ -50,7 +50,7 @@ describe('tepui upgrade-check', () => {
   it('passes for a healthy cluster, and lists the leader last', async () => {
     const { exitCode, out } = await harness.run('upgrade-check');
     assert.equal(exitCode, 0);
-    assert.match(out, /^Ready\..*m2 +follower +0\.1\.0.*m3 .*m1 +leader/s);
+    assert.match(out, /^Ready\..*m2 +follower +0\.2\.0\+1a2b3c4d.*m3 .*m1 +leader/s);
   });
 
   it('fails while a voter is down, not serving or far behind', async () => {
@@ -84,7 +84,7 @@ describe('tepui upgrade-check', () => {
   });
 
   it('allows a rollback only while a master still runs the older release', async () => {
-    const newer = { release: '0.10.0' };
+    const newer = { release: '0.10.0+1a2b3c4d' };
     cluster({ m1: newer, m2: newer, m3: { release: '0.9.0' } });
     assert.equal(await blockers('--to', '0.9.0'), '');
     cluster({ m1: newer, m2: newer, m3: newer });

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { UpgradePlan } from '../../lib/cli/upgrade-plan.js';
 import { Network, type Host } from './support/hosts.js';
-import { NEXT_VERSION, debianPackage, nextDebianPackage } from './support/packages.js';
+import { NEXT_RELEASE, NEXT_VERSION, debianPackage, nextDebianPackage } from './support/packages.js';
 import { DEPLOY, SUPPORT, ansibleTools, managedRoot } from './support/tools.js';
 
 describe('the Ansible role, on three hosts', () => {
@@ -75,7 +75,7 @@ describe('the Ansible role, on three hosts', () => {
     assert.match(output, /Hand over leadership.*\nchanged/);
     assert.deepEqual(
       plan().masters.map(({ release }) => release),
-      [NEXT_VERSION, NEXT_VERSION, NEXT_VERSION],
+      [NEXT_RELEASE, NEXT_RELEASE, NEXT_RELEASE],
     );
     assert.deepEqual(tasks(), before);
   });

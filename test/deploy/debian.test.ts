@@ -3,7 +3,7 @@ import { eventually } from '../support/eventually.js';
 import { Network, PATIENCE_MS, type Host } from './support/hosts.js';
 import {
   NEXT_VERSION,
-  VERSION,
+  RELEASE,
   debianPackage,
   nextDebianPackage,
   packagesDirectory,
@@ -28,7 +28,7 @@ describe('the Debian package, in a fresh root with systemd', () => {
 
   it('installs without Node, with man pages, completion and a valid bundle', () => {
     host.sh(`test -z "$(command -v node)"; dpkg --install ${debianPackage()}`);
-    assert.equal(host.sh('tepui --version'), VERSION);
+    assert.equal(host.sh('tepui --version'), RELEASE);
     assert.match(host.sh('zcat /usr/share/man/man1/tepui-join-agent.1.gz'), /\\-\\-token/);
     const complete = 'COMP_WORDS=(tepui upgrade-c) COMP_CWORD=1; _tepui; echo $COMPREPLY';
     assert.equal(

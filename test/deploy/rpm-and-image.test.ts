@@ -4,7 +4,7 @@ import path from 'node:path';
 import { condaPackage, runTool } from '../frameworks/install.js';
 import { Program } from '../frameworks/program.js';
 import { tempFolder } from '../support/temp-folder.js';
-import { VERSION, packagesDirectory } from './support/packages.js';
+import { RELEASE, VERSION, packagesDirectory } from './support/packages.js';
 import { DEPLOY, fileIn, inToolsRoot, offline } from './support/tools.js';
 
 interface Service {
@@ -35,12 +35,13 @@ describe('the other packages', () => {
   it("include an RPM that Debian's rpm installs and erases, and that leaves the data", () => {
     const script = `rpm --install --nodeps ${fileIn(packagesDirectory(), '.rpm')}
       id -un tepui
+      tepui --version
       /opt/tepui/node -p 'require("/opt/tepui/bin/bundle/manifest.js").staleBundles().length === 0'
       tepui init --no-start >/dev/null
       rpm --erase tepui
       test ! -e /opt/tepui
       ls /etc/tepui/master.yaml /var/lib/tepui/master-keys/key.pem | wc -l`;
-    assert.equal(inToolsRoot(scratch.path, [packagesDirectory()], script), 'tepui\ntrue\n2\n');
+    assert.equal(inToolsRoot(scratch.path, [packagesDirectory()], script), `tepui\n${RELEASE}\ntrue\n2\n`);
   });
 
   it('include a Compose file that Compose accepts', () => {
@@ -87,6 +88,7 @@ describe('the other packages', () => {
         runTool('runc', [...runc, 'exec', id, 'tepui', 'upgrade-check', '--wait', '5m']),
         /m1 +leader/,
       );
+      assert.equal(runTool('runc', [...runc, 'exec', id, 'tepui', '--version']).trim(), RELEASE);
       assert.match(runTool('runc', [...runc, 'ps', id]), /^5050 .* master /m);
     } finally {
       runTool('runc', [...runc, 'delete', '--force', id]);

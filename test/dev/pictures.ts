@@ -51,7 +51,8 @@ export function member(id: string, change: Partial<MemberStatus> = {}): MemberSt
     appliedIndex: 50,
     healthy: true,
     interruptions: null,
-    release: '0.1.0',
+    release: '0.2.0+1a2b3c4d',
+    commandLevel: 13,
     boot: 1,
     ...change,
   };
@@ -83,6 +84,8 @@ export function agent(name: string, change: Partial<AgentSummary> = {}): AgentSu
     usedNonScalar: [],
     mode: 'active',
     notEnforced: [],
+    release: '0.2.0+1a2b3c4d',
+    protocol: 2,
     warnings: [],
     total: [
       { name: 'cpus', value: 4 },

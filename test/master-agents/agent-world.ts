@@ -135,6 +135,7 @@ export class FakeAgent {
       protocol: 0,
       moreResources: [],
       enforced: [],
+      release: '0.2.0',
       executors: [],
       ...request,
     });

@@ -17,7 +17,7 @@ describe("the process of a service's task", () => {
 
   before(async () => {
     const logs = { maxFileMb: 1, maxFiles: 3 };
-    const http = { listen: '127.0.0.1:0', release: 'test' };
+    const http = { listen: '127.0.0.1:0' };
     rig = new AgentRig({ options: { logs, http, timing: { confirmationMs: 100 } } });
     await rig.start();
   });

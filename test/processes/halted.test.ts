@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { SeededRandom, type MemberId, type NodeId } from '../../lib/base/index.js';
 import { Operator, Tree } from '../../lib/client/index.js';
-import { release } from '../../lib/node/release.js';
+import { release } from '../../lib/cli/index.js';
 import type { Entry } from '../../lib/raft/index.js';
 import { writeHalt } from '../../lib/replica/apply/halt.js';
 import { encodeEntry, encodeSubBatch } from '../../lib/state/index.js';

@@ -27,7 +27,7 @@ describe('a launch whose volume has a user', () => {
   let rig: AgentRig;
 
   before(async () => {
-    const http = { listen: '127.0.0.1:0', release: 'test' };
+    const http = { listen: '127.0.0.1:0' };
     rig = new AgentRig({ options: { http, timing: { volumeWaitMs: 200 } } });
     await rig.start();
   });

@@ -19,7 +19,7 @@ type User = keyof typeof USERS;
 let rig: AgentRig;
 
 async function startRig(options: RigOptions = {}): Promise<void> {
-  rig = new AgentRig({ options: { http: { listen: '127.0.0.1:0', release: '0' }, ...options.options } });
+  rig = new AgentRig({ options: { http: { listen: '127.0.0.1:0' }, ...options.options } });
   fs.chmodSync(path.dirname(rig.folder), 0o755);
   await rig.start();
 }
@@ -203,7 +203,7 @@ describe('an agent that runs as root, and has restarted', () => {
 
   it("still serves the files in a pod's volume", async () => {
     const access = { loopback: true, open: true, allowedHosts: [] };
-    await startRig({ options: { http: { listen: '127.0.0.1:0', release: '0', access } } });
+    await startRig({ options: { http: { listen: '127.0.0.1:0', access } } });
     const write = 'echo x > view/file; echo $MESOS_AGENT_ENDPOINT; exec sleep 600';
     start('t', 'bin', write, inPod('pod', 'data', 'RW', { executorVolumes: [use('v')] }));
     const url = `http://${await written(rig, 't')}/files/download?path=${rig.sandbox('t', 'view/file')}`;

@@ -18,6 +18,7 @@ const SEPARATE = [
   under('outages'),
   under('root'),
   under('stack'),
+  built('upgrade/commit'),
   built('upgrade/rolling'),
   built('upgrade/rolling-services'),
   built('upgrade/supervisor'),

@@ -3,7 +3,7 @@ const { built, common } = require('./options.cjs');
 
 module.exports = {
   ...common,
-  spec: [built('upgrade/rolling'), built('upgrade/rolling-services'), built('upgrade/supervisor')],
+  spec: ['commit', 'rolling', 'rolling-services', 'supervisor'].map((name) => built(`upgrade/${name}`)),
   timeout: 900_000,
   slow: 60_000,
 };

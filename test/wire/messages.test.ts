@@ -209,6 +209,7 @@ describe('messages that carry Mesos', () => {
         incarnation: 'i',
         protocol: 1,
         enforced: ['mem'],
+        release: '0.2.0+1a2b3c4d',
         moreResources: [{ name: 'gpus', type: 'SET', set: { item: ['a'] } }],
         executors: [run],
       },

@@ -34,6 +34,7 @@ export function registerMessage(registration: Registration): wire.AgentMessage {
     protocol: AGENT_PROTOCOL,
     executors: registration.executors,
     enforced: registration.enforced ?? [],
+    release: registration.release ?? '',
   };
 }
 

@@ -140,6 +140,7 @@ function describeStatus(
     status.members.some(({ id, voter, connected }) => voter && connected && !reported.has(id));
   const members = status.members.map(({ id, hello, voter, connected }): MemberStatus => {
     const own = id === status.self.memberId;
+    const recorded = hello && cluster.member(hello.nodeId);
     return {
       id,
       pid: hello?.pid ?? 0,
@@ -154,6 +155,8 @@ function describeStatus(
       appliedIndex: own ? status.appliedIndex : 0,
       healthy: own ? status.trouble === null && !isStarting : connected,
       release: hello?.release ?? '',
+      // Just after an upgrade or a rollback, the record is still that of the former release.
+      commandLevel: recorded && recorded.release === hello?.release ? recorded.commandLevel : 0,
       boot: hello?.boot ?? 0,
       interruptions: own ? roundedMs(status.interruptions) : null,
     };

@@ -97,7 +97,7 @@ export class AgentViews {
 }
 
 function agentRow(machine: Machine, summary: AgentSummary, agent: AgentView): api.AgentRow {
-  const { id, name, hostname, state, mode, tasks, warnings, notEnforced, master } = summary;
+  const { id, name, hostname, state, mode, tasks, warnings, notEnforced, master, release, protocol } = summary;
   return {
     id,
     name,
@@ -114,5 +114,7 @@ function agentRow(machine: Machine, summary: AgentSummary, agent: AgentView): ap
     not_enforced: notEnforced,
     master,
     registered_at_ms: agent.registeredMs,
+    release,
+    protocol,
   };
 }

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { formatAgentRelease } from '../../base/index.js';
 import type { AgentSummary } from '../../client/index.js';
 import {
   addClientFlags,
@@ -78,6 +79,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'MEMORY', right: true },
   ...RESOURCE_COLUMNS,
   { title: 'MASTER' },
+  { title: 'RELEASE' },
 ];
 
 /** Lines below the table. Agents that enforce the same limits share one. */
@@ -101,5 +103,7 @@ function agentRow(agent: AgentSummary): string[] {
   const cpus = share(inUse['cpus'] ?? 0, all['cpus'] ?? 0);
   const memory = `${share(inUse['mem'] ?? 0, all['mem'] ?? 0)} MB`;
   const mode = agent.mode === 'active' ? '' : agent.mode;
-  return [id, name, hostname, state, mode, String(tasks), cpus, memory, ...agentResourceCells(agent), master];
+  const resources = [cpus, memory, ...agentResourceCells(agent)];
+  const release = formatAgentRelease(agent.release, agent.protocol) || '-';
+  return [id, name, hostname, state, mode, String(tasks), ...resources, master || '-', release];
 }

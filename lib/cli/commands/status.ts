@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { formatMasterRelease } from '../../base/index.js';
 import type { Alarm, ClusterStatus, MemberStatus, Restored } from '../../client/index.js';
 import { addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -71,6 +72,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'LAG', right: true },
   { title: 'PID', right: true },
   { title: 'GRPC' },
+  { title: 'RELEASE' },
 ];
 
 export function membersTable({ members }: ClusterStatus): string {
@@ -85,5 +87,7 @@ function memberRow(member: MemberStatus, furthest: number): string[] {
   const { id, role, voter, pid, grpc, appliedIndex } = member;
   const heard = role !== 'unreachable';
   const progress = heard ? [count(appliedIndex), count(furthest - appliedIndex)] : ['-', '-'];
-  return [id, role, voter ? 'yes' : 'no', ...progress, heard && pid > 0 ? String(pid) : '-', grpc ?? '-'];
+  const process = [heard && pid > 0 ? String(pid) : '-', grpc ?? '-'];
+  const release = formatMasterRelease(member.release, member.commandLevel) || '-';
+  return [id, role, voter ? 'yes' : 'no', ...progress, ...process, release];
 }

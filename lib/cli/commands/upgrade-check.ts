@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, formatMasterRelease } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { paint } from '../colours.js';
 import { addClientFlags, wholeNumber, type ClientFlags, type Context, type Run } from '../context.js';
@@ -71,6 +71,6 @@ function planText({ ready, masters, blockers, warnings }: UpgradePlan): string {
       : 'Not ready: restart nothing yet.',
   ];
   const columns = [{ title: 'MEMBER' }, { title: 'ROLE', state: true }, { title: 'RELEASE' }];
-  const rows = masters.map(({ id, role, release }) => [id, role, release || '-']);
+  const rows = masters.map(({ id, role, release, commandLevel }) => [id, role, formatMasterRelease(release, commandLevel) || '-']);
   return `${lines.join('\n')}\n\n${table(columns, rows)}`;
 }

@@ -1,8 +1,8 @@
-import { createRequire } from 'node:module';
 import type { Command } from 'commander';
 import { addExamples } from '../help/show-examples.js';
 import { GROUP_ORDER, groupedHelp } from '../help/groups.js';
 import type { CliIo } from '../io.js';
+import { release } from '../release.js';
 import type { CommandHost, CommandRow } from './command-set.js';
 import { TepuiCommand } from './tepui-command.js';
 
@@ -42,7 +42,7 @@ function rootCommand(io: CliIo): Command {
   return (
     new TepuiCommand('tepui')
       .description('Tepui, a highly available cluster manager for Mesos frameworks and ZooKeeper clients')
-      .version(release(), '--version', 'print the version')
+      .version(release(), '--version', 'print the version and its commit')
       .helpOption('-h, --help', 'show this help')
       .configureOutput({
         writeOut: (text) => io.out(text),
@@ -74,9 +74,4 @@ function inheritSettings(command: Command): void {
     sub.copyInheritedSettings(command);
     inheritSettings(sub);
   }
-}
-
-function release(): string {
-  const manifest = createRequire(import.meta.url)('../../../../package.json') as { readonly version: string };
-  return manifest.version;
 }

@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { TepuiError, randomHex, type AgentId, type Random } from '../../base/index.js';
+import { EARLY_RELEASE, TepuiError, randomHex, type AgentId, type Random } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
 import {
   asDeclared,
@@ -61,6 +61,7 @@ export function registerCommand(
   const listed = [...(info.resources ?? []), ...moreResources];
   const resources = declaredResources(listed);
   const kind = request.agentId === null ? 'agent-register' : 'agent-reregister';
+  const release = request.release || EARLY_RELEASE;
   const facts = {
     agentId,
     hostname: info.hostname,
@@ -68,7 +69,7 @@ export function registerCommand(
     attributes: (info.attributes ?? []).map(textAttribute).sort((a, b) => (a.name < b.name ? -1 : 1)),
     spec: Buffer.concat([
       mesosCodecs.agentInfo.encode({ ...info, resources: listed, id: { value: agentId } }),
-      agentInfoExtension.encode({ enforced: request.enforced, ip }),
+      agentInfoExtension.encode({ enforced: request.enforced, ip, release, protocol }),
     ]),
     connection,
   };

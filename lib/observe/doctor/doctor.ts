@@ -74,8 +74,8 @@ export async function examine(
   const sees = ({ subject_kind: kind, subject: id }: Finding): boolean =>
     (kind !== 'agent' && kind !== 'framework') || visible({ kind, id });
   const measurements = [
-    measurement('masters_up', masters.filter((one) => isUp(one, status)).length),
-    measurement('quorum_margin', quorumMargin(masters, status)),
+    measurement('masters_up', masters.filter(isUp).length),
+    measurement('quorum_margin', quorumMargin(masters)),
     ...measure(masters, machine, nowMs),
   ];
   return { findings: ranked(all.filter(sees)), measurements, master: replica.memberId };

@@ -1,5 +1,5 @@
 // Findings that compare the masters with each other.
-import { formatDuration } from '../../base/index.js';
+import { EARLY_RELEASE, formatDuration } from '../../base/index.js';
 import type { ReplicaStatus } from '../../replica/index.js';
 import { argument, counted, listed } from '../words.js';
 import { CLUSTER, type Finding } from './finding.js';
@@ -8,21 +8,21 @@ import type { Surveyed } from './survey.js';
 
 const LAGGING_ENTRIES = 1000;
 
-/** One of another release may be too old to answer. */
-export function isUp({ connected, probe, release }: Surveyed, { self }: ReplicaStatus): boolean {
-  return connected && (probe !== null || release !== self.release);
+/** One of an early release may be too old to answer. */
+export function isUp({ connected, probe, release }: Surveyed): boolean {
+  return connected && (probe !== null || release === EARLY_RELEASE);
 }
 
 /** How many more voters may fail; negative without a quorum. */
-export function quorumMargin(masters: readonly Surveyed[], status: ReplicaStatus): number {
+export function quorumMargin(masters: readonly Surveyed[]): number {
   const voters = masters.filter(({ voter }) => voter);
-  return voters.filter((one) => isUp(one, status)).length - (Math.floor(voters.length / 2) + 1);
+  return voters.filter(isUp).length - (Math.floor(voters.length / 2) + 1);
 }
 
 export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStatus): Finding[] {
-  const down = masters.filter((one) => !isUp(one, status));
+  const down = masters.filter((one) => !isUp(one));
   const voters = masters.filter(({ voter }) => voter).length;
-  const up = `${masters.filter((one) => one.voter && isUp(one, status)).length} of ${counted(voters, 'voter')} up`;
+  const up = `${masters.filter((one) => one.voter && isUp(one)).length} of ${counted(voters, 'voter')} up`;
   const evidence = [
     up,
     ...down.map(
@@ -47,7 +47,7 @@ export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStat
   }
   const restart =
     'Start it again. If its host is gone for good, this prints the command to run on a new one:';
-  if (quorumMargin(masters, status) <= 0) {
+  if (quorumMargin(masters) <= 0) {
     const summary = 'The loss of one more master would stop the cluster';
     const cure =
       down.length > 0

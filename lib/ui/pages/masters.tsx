@@ -1,3 +1,4 @@
+import { formatMasterRelease } from '../../base/text/index.js';
 import { Action } from '../components/action.js';
 import { Copyable, Facts, None, State } from '../components/basics.js';
 import { Card, Notice, Page } from '../components/page.js';
@@ -52,7 +53,7 @@ function MasterCard({ master }: { master: Master }) {
           ['Applied index', progress(master.applied_index)],
           ['Stalls', progress(interruptions?.loop_gaps ?? null)],
           ['Votes', master.voter ? 'Yes' : 'No'],
-          ['Release', master.release],
+          ['Release', formatMasterRelease(master.release, master.command_level)],
           ['Process id', master.pid > 0 && String(master.pid)],
           ['HTTP', address(master.http)],
           ['gRPC', address(master.grpc)],

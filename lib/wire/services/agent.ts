@@ -94,6 +94,7 @@ export interface RegisterAgent {
   readonly moreResources: readonly Resource[];
   readonly executors: readonly ExecutorRun[];
   readonly enforced: readonly string[];
+  readonly release: string;
 }
 
 /** How a task's process ended. */
@@ -271,6 +272,7 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
   moreResources: repeated(foreign<Resource>()),
   executors: repeated(executorRun),
   enforced: texts(),
+  release: text,
 });
 
 const heartbeatFields = struct({ sentAtMs: uint64, report: bytes });
@@ -353,12 +355,12 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
   executorMessage: nested(executorMessage),
 });
 
-type AgentInfoExtension = Pick<RegisterAgent, 'enforced'> & { readonly ip: string };
+type AgentInfoExtension = Pick<RegisterAgent, 'enforced' | 'release' | 'protocol'> & { readonly ip: string };
 
 export const agentInfoExtension: MessageCodec<AgentInfoExtension> = messageCodec(
   'agent',
   'tepui.v1.AgentInfoExtension',
-  struct<AgentInfoExtension>({ enforced: texts(), ip: text }),
+  struct<AgentInfoExtension>({ enforced: texts(), ip: text, release: text, protocol: int32 }),
   AGENT_MESSAGE_LIMIT_BYTES,
 );
 

@@ -32,6 +32,8 @@ export interface MemberStatus {
   readonly appliedIndex: number;
   readonly healthy: boolean;
   readonly release: string;
+  /** Tells apart the builds that call themselves 0.1.0. 0: unknown. */
+  readonly commandLevel: number;
   readonly boot: number;
   /** Of the member that answers; null for the others. */
   readonly interruptions: Interruptions | null;
@@ -99,6 +101,7 @@ const member: Codec<MemberStatus> = struct<MemberStatus>({
   appliedIndex: uint64,
   healthy: bool,
   release: text,
+  commandLevel: int32,
   boot: uint64,
   interruptions: nestedOrNull(interruptions),
 });

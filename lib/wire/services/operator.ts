@@ -76,6 +76,10 @@ export interface AgentSummary {
   readonly tasks: number;
   readonly http: string | null;
   readonly master: string;
+  /** The version and commit at its last registration; empty if unknown. */
+  readonly release: string;
+  /** Tells apart the builds that call themselves 0.1.0. */
+  readonly protocol: number;
 }
 
 export interface FrameworkSummary {
@@ -190,6 +194,8 @@ const agentSummary: Codec<AgentSummary> = struct<AgentSummary>({
   tasks: int32,
   http: textOrNull,
   master: text,
+  release: text,
+  protocol: int32,
 });
 
 const frameworkSummary: Codec<FrameworkSummary> = struct<FrameworkSummary>({

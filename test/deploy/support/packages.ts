@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { release } from '../../../lib/cli/index.js';
 import { read } from '../../docs/pages.js';
 import { condaPackage, runTool } from '../../frameworks/install.js';
 import { tempFolder } from '../../support/temp-folder.js';
@@ -8,6 +9,9 @@ import { DEPLOY, fileIn } from './tools.js';
 
 export const VERSION: string = (JSON.parse(read('package.json')) as { version: string }).version;
 export const NEXT_VERSION: string = `${parseInt(VERSION, 10) + 1}.0.0`;
+/** With the commit of this checkout. */
+export const RELEASE: string = release();
+export const NEXT_RELEASE: string = RELEASE.replace(VERSION, NEXT_VERSION);
 
 /** Set TEPUI_PACKAGES to the output directory of build.sh to skip the build. */
 let directory = process.env['TEPUI_PACKAGES'];

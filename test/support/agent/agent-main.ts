@@ -63,7 +63,7 @@ await runAgentProcess({
   ...(lifeline === undefined ? {} : { lifelineFd: lifeline }),
   ...(isolation === undefined
     ? {}
-    : { isolation: JSON.parse(isolation) as object, http: { listen: '127.0.0.1:0', release: 'test' } }),
+    : { isolation: JSON.parse(isolation) as object, http: { listen: '127.0.0.1:0' } }),
   ...(containers === undefined ? {} : { containers: JSON.parse(containers) as object }),
   ...(JSON.parse(process.env['OPTIONS'] ?? '{}') as object),
   ...(holderMain === undefined ? {} : { holderMain }),

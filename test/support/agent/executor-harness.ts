@@ -31,7 +31,8 @@ export class ExecutorHarness extends AgentHarness {
   /** Starts or restarts the agent, and waits until it is registered. */
   async up(changes: Partial<AgentOptions> = {}): Promise<void> {
     await this.restart({
-      http: { listen: '127.0.0.1:0', release: '9.9.9' },
+      http: { listen: '127.0.0.1:0' },
+      release: '9.9.9',
       // The pids of the supervisor's twin are made up.
       platform: { ...thisPlatform(), ownerOfOtherEnd: () => undefined },
       timers: {

@@ -1,3 +1,4 @@
+import { formatAgentRelease } from '../../../base/text/index.js';
 import { Action, NumberField } from '../../components/action.js';
 import { Ago, Copyable, Facts, Meter, State, Tags } from '../../components/basics.js';
 import { Card, Empty, Loaded, Notice, Page, Tabs } from '../../components/page.js';
@@ -69,6 +70,7 @@ function Overview({ agent }: { agent: api.AgentRow }) {
               total.gpus > 0 && <Meter used={used.gpus} total={total.gpus} format={number} />,
             ],
             ['Host', agent.hostname],
+            ['Release', formatAgentRelease(agent.release, agent.protocol)],
             ['Connected to', connected && <a href="#/masters">{agent.master}</a>],
             ['Registered', <Ago ms={agent.registered_at_ms} />],
           ]}

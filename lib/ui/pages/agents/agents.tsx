@@ -1,4 +1,5 @@
-import { Meter, Named, State } from '../../components/basics.js';
+import { formatAgentRelease } from '../../../base/text/index.js';
+import { Meter, Named, None, State } from '../../components/basics.js';
 import { Choice, Filter } from '../../components/controls.js';
 import { Card, Empty, Page } from '../../components/page.js';
 import { PagedTable, usePaging } from '../../components/paged-table.js';
@@ -46,6 +47,12 @@ const COLUMNS: readonly Column<api.AgentRow>[] = [
     right: true,
     width: 90,
     cell: (agent) => number(agent.task_count),
+  },
+  {
+    title: 'Release',
+    from: 'wide',
+    width: 210,
+    cell: ({ release, protocol }) => formatAgentRelease(release, protocol) || <None />,
   },
 ];
 

@@ -5,8 +5,9 @@
   changed_when: false
   check_mode: false
 
+# The version is printed with its commit, as in 1.2.3+1a2b3c4d. tepui_version may leave that out.
 - name: Upgrade
-  when: tepui_installed.stdout != tepui_version
+  when: tepui_version not in [tepui_installed.stdout, tepui_installed.stdout.split('+')[0]]
   block:
     - name: Check that a master may restart
       ansible.builtin.import_tasks: wait.yml
@@ -28,7 +29,7 @@
       ansible.builtin.command: tepui --version
       register: tepui_upgraded
       changed_when: false
-      failed_when: tepui_upgraded.stdout != tepui_version
+      failed_when: tepui_version not in [tepui_upgraded.stdout, tepui_upgraded.stdout.split('+')[0]]
 
 - name: Wait until this host is back
   ansible.builtin.import_tasks: wait.yml
