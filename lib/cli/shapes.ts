@@ -165,7 +165,20 @@ export function agentJson(agent: AgentSummary): AgentJson {
   };
   const { release, protocol } = agent;
   const build = { release: release || null, protocol: release === '' && protocol === 0 ? null : protocol };
-  return { id, name, hostname, state, mode, ...resources, tasks, http, master, notEnforced, warnings, ...build };
+  return {
+    id,
+    name,
+    hostname,
+    state,
+    mode,
+    ...resources,
+    tasks,
+    http,
+    master,
+    notEnforced,
+    warnings,
+    ...build,
+  };
 }
 
 export function frameworkJson(framework: FrameworkSummary): FrameworkJson {

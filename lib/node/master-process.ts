@@ -26,7 +26,7 @@ import { AgentGate } from '../pki/index.js';
 import { MasterTimings, type Observer } from '../observe/index.js';
 import { checkMayDestroy, storedWarnings } from '../orchestrator/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
-import { DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
+import { COMMAND_LEVEL, DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
 import { FolderSource, openDataFolder, refuseRetired, type DataFolder } from '../storage/index.js';
 import { NetworkTransport } from '../transport/index.js';
 import { NO_AUTH_WARNING, authSettingsOf, authWarnings } from './auth-settings.js';
@@ -61,6 +61,7 @@ import { Protection } from './protection.js';
 import { readinessNotifier } from './service-manager.js';
 import { generatedServices } from './services.js';
 import { readSecrets, type Secrets } from './secrets.js';
+import { guardAgainstRollback } from './rollback-guard.js';
 import { NO_ROOM_BYTES, SpaceWatch, absentWithoutRoom } from './space-watch.js';
 
 const SPACE_INTERVAL_MS = 5_000;
@@ -165,6 +166,7 @@ class MasterProcess {
     const disk = await openDataFolder({
       source,
       memberId: config.id as MemberId,
+      commandLevel: COMMAND_LEVEL,
       random: SYSTEM.random,
       logger,
       onFailure: (error) => die(logger, error),
@@ -280,6 +282,7 @@ class MasterProcess {
     const door = this.makeDoor(replica, master, agents, orchestrator, backups, space);
     await replica.start();
     this.stops.push(() => replica.stop());
+    this.stops.push(guardAgainstRollback(replica, disk, logger));
     this.stops.push(this.protection.start(orchestrator.view));
     master.start();
     this.stops.push(() => master.stop());

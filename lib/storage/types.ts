@@ -61,7 +61,10 @@ export interface Kv {
 // Identity of a data folder (identity.json, plus what consensus keeps inside raft/).
 
 export interface Identity {
+  /** The layout of the data. */
   readonly format: number;
+  /** What a release must know to open this folder, since its cluster has used it; 0: nothing. */
+  readonly commandLevel: number;
   readonly memberId: MemberId;
   /** 16 hexadecimal digits drawn when the folder was made. */
   readonly instance: string;

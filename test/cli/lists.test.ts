@@ -155,7 +155,12 @@ describe('tepui agents, frameworks, tasks, members', () => {
   });
 
   it('tell agents of early builds apart by their protocol, and name no release that is unknown', async () => {
-    const builds = [['0.1.0', 0], ['0.1.0', 1], ['', 2], ['', 0]] as const;
+    const builds = [
+      ['0.1.0', 0],
+      ['0.1.0', 1],
+      ['', 2],
+      ['', 0],
+    ] as const;
     const items = builds.map(([release, protocol]) => ({ ...AGENT, release, protocol }));
     harness.group.answers.set('listAgents', () => ({ index: 9, items }));
     const rows = (await harness.run('agents')).out.trim().split('\n').slice(1);

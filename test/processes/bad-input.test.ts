@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { createHash } from 'node:crypto';
-import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import path from 'node:path';
 import { Client, credentials, type Metadata, type ServiceError } from '@grpc/grpc-js';
@@ -9,6 +8,7 @@ import { Operator } from '../../lib/client/index.js';
 import { CLIENT_MESSAGE_LIMIT_BYTES, HARD_LIMIT_FACTOR } from '../../lib/wire/limits.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { fingerprint } from '../support/fingerprint.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess, tepui, type Ending } from '../support/tepui-process.js';
 
@@ -57,17 +57,6 @@ function refusalOf(error: ServiceError | null): Refusal | null {
   if (error === null) return null;
   const metadata: Metadata | undefined = error.metadata;
   return { code: String(metadata?.get('tepui-code')[0] ?? 'none'), status: error.code };
-}
-
-/** Everything in a folder but its log, by name and content. */
-function fingerprint(folder: string): string[] {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !entry.name.startsWith('log.jsonl'))
-    .map((entry) => {
-      const file = path.join(entry.parentPath, entry.name);
-      return `${path.relative(folder, file)} ${createHash('sha256').update(readFileSync(file)).digest('hex')}`;
-    })
-    .sort();
 }
 
 const RESOURCE_EXHAUSTED = 8;

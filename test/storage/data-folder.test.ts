@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TepuiError, utf8Decode, utf8Encode, type ClusterId, type MemberId } from '../../lib/base/index.js';
-import { FORMAT_VERSION, FolderSource, MemoryDisk } from '../../lib/storage/index.js';
+import { FolderSource, MemoryDisk } from '../../lib/storage/index.js';
 import { RAFT_KEYS } from '../../lib/storage/encoding/keys.js';
 import { encodeHardState } from '../../lib/storage/log/log-records.js';
 import {
@@ -176,10 +176,23 @@ describe('a data folder', () => {
 
   it('of a newer format is refused, naming both, and not changed', async () => {
     const disk = await member();
-    rewriteIdentity(disk, { format: FORMAT_VERSION + 1 });
+    rewriteIdentity(disk, { format: 6 });
     const before = imageOf(disk);
-    await assert.rejects(open(disk), refused('NEWER_FORMAT', '5', '4'));
+    await assert.rejects(open(disk), refused('NEWER_FORMAT', '6', '5'));
     assert.equal(imageOf(disk), before);
+  });
+
+  it('that requires a command level keeps its layout, and is refused unchanged by a release that knows less', async () => {
+    const disk = await ofFormat(LOOSE_FORMAT, new MemoryDisk());
+    const folder = await openFormed(disk);
+    await folder.requireCommandLevel(14);
+    await folder.close();
+    assert.equal(identityOf(disk)['format'], 5);
+    const before = imageOf(disk);
+    await assert.rejects(open(disk, { commandLevel: 13 }), refused('NEWER_FORMAT', 'level 14', 'up to 13'));
+    assert.equal(imageOf(disk), before);
+    const { format, commandLevel } = (await open(disk, { commandLevel: 14 })).identity;
+    assert.deepEqual([format, commandLevel], [LOOSE_FORMAT, 14]);
   });
 
   it('whose raft/ was taken from another member or cluster is refused and not changed', async () => {

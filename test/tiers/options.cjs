@@ -19,6 +19,8 @@ const SEPARATE = [
   under('root'),
   under('stack'),
   built('upgrade/commit'),
+  built('upgrade/rollback'),
+  built('upgrade/rollback-services'),
   built('upgrade/rolling'),
   built('upgrade/rolling-services'),
   built('upgrade/supervisor'),

@@ -6,7 +6,7 @@ import { leaseOffset, type Lease } from '../../chaos/cluster/ports.js';
 import { Operator, type AgentSummary } from '../../lib/client/index.js';
 import { TEPUI } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
-import { TepuiProcess, logTail, tepui } from '../support/tepui-process.js';
+import { TepuiProcess, logTail, tepui, type Ending } from '../support/tepui-process.js';
 
 export const WAIT_MS = 60_000;
 
@@ -81,6 +81,33 @@ export class MixedCluster {
     this.running.delete(id);
     process.child.kill(signal);
     await process.whenEnded;
+  }
+
+  async restart(id: string, program: string, more: object = {}): Promise<void> {
+    await this.stop(id);
+    await this.start([id], program, more);
+  }
+
+  /** Runs a stopped process with a `program` that must refuse to start. */
+  async tryToStart(id: string, program: string): Promise<Ending> {
+    const args = [
+      this.masters.includes(id) ? 'master' : 'agent',
+      '--config',
+      path.join(this.dir, `${id}.yaml`),
+    ];
+    const process = new TepuiProcess(args, { program });
+    this.everStarted.push(process);
+    await eventually(() => process.hasEnded, WAIT_MS, `${id} exits`);
+    return process.whenEnded;
+  }
+
+  async lead(master: string): Promise<void> {
+    if ((await this.operator.status()).leader !== master) await this.operator.transferLeadership(master);
+  }
+
+  async assertMastersAgree(): Promise<void> {
+    assert.equal(new Set(await this.digests()).size, 1);
+    assert.deepEqual((await this.operator.status()).alarms, []);
   }
 
   pause(id: string): void {

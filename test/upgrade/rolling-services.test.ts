@@ -14,6 +14,7 @@ import {
   applyWorkloads,
   clientFlags,
   databaseStarts,
+  orchestrate,
   runningWork,
   servicesHealthy,
   startWorkloads,
@@ -61,18 +62,8 @@ describe('services and jobs of release 5dbb4db2, while it is upgraded to a build
     return tepui(['apply', '-f', file, '--detach', ...clientFlags(addressOf(master))], { program: next });
   }
 
-  async function upgrade(id: string): Promise<void> {
-    await cluster.stop(id);
-    await cluster.start([id], next);
-  }
-
-  /** Resolves once the master's orchestrator has read every record and launched a job, so it has had its chance to do harm. */
-  async function lead(master: string): Promise<void> {
-    const { operator } = cluster;
-    if ((await operator.status()).leader !== master) await operator.transferLeadership(master);
-    await operator.services.apply([{ kind: 'job', name: 'probe', command: 'true', mem: 32, manual: true }]);
-    assert.equal((await operator.jobs.wait('probe', await operator.jobs.run('probe'))).state, 'succeeded');
-  }
+  const upgrade = (id: string): Promise<void> => cluster.restart(id, next);
+  const lead = (master: string): Promise<void> => orchestrate(cluster, master);
 
   async function assertNothingChanged(): Promise<void> {
     await servicesHealthy(cluster.operator);

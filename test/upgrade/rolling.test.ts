@@ -1,24 +1,19 @@
 import assert from 'node:assert/strict';
-import fs from 'node:fs';
 import { userInfo } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Offer, TaskInfo, TaskStatus } from '../../lib/client/index.js';
 import { hasEnded, offeredPorts, taskInfo } from '../../lib/client/index.js';
-import { CommandFramework, expectedEnd } from '../support/command-framework.js';
+import { TEPUI } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { Subscription } from '../support/mesos-client.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { tepui } from '../support/tepui-process.js';
-import { UpdateTap } from '../support/update-tap.js';
 import { MixedCluster, WAIT_MS } from './cluster.js';
+import { Load } from './load.js';
 import { buildOldRelease } from './release.js';
 
 const AGENTS = ['a1', 'a2'];
-const LAUNCH_EVERY_MS = 50;
-const SHORT_TASKS_AT_ONCE = 6;
-/** They start before the first upgrade and are killed after the last. */
-const LONG_TASKS = ['long-0', 'long-1', 'long-2', 'long-3'];
 
 const WITH_EXECUTOR: Partial<TaskInfo> = {
   executor: {
@@ -31,13 +26,12 @@ const WITH_EXECUTOR: Partial<TaskInfo> = {
   },
 };
 
-describe('a cluster of release 0.1.0 that is upgraded one process at a time', () => {
+describe('a cluster of release 2dc151c that is upgraded one process at a time', () => {
   let release: ReturnType<typeof tempFolder>;
   let folder: ReturnType<typeof tempFolder>;
   let old: string;
   let cluster: MixedCluster;
-  let tap: UpdateTap;
-  let load: CommandFramework;
+  let load: Load;
 
   before(() => {
     release = tempFolder();
@@ -48,66 +42,30 @@ describe('a cluster of release 0.1.0 that is upgraded one process at a time', ()
 
   beforeEach(async () => {
     folder = tempFolder();
-    const runs = path.join(folder.path, 'runs');
-    fs.mkdirSync(runs);
     cluster = await MixedCluster.in(folder.path, 3);
-    tap = new UpdateTap(cluster.addresses);
-    load = new CommandFramework(cluster.addresses, runs, tap);
+    load = new Load(cluster);
     await cluster.start(cluster.masters, old);
     await cluster.start(AGENTS, old);
-    await load.framework.start(WAIT_MS);
-    await eventually(() => load.offeringAgents === AGENTS.length, WAIT_MS);
-    load.launch(LONG_TASKS.map((id) => ({ id, seconds: 3600, outcome: { code: 0 } })));
-    for (const name of AGENTS) {
-      const { id } = (await cluster.agent(name))!;
-      await eventually(() => load.runningOn(id).length === 2, WAIT_MS, `two tasks run on ${name}`);
-    }
+    await load.start(AGENTS);
   });
 
   afterEach(async () => {
-    await load.framework.close();
+    await load.close();
     await cluster.close();
     folder.remove();
   });
 
-  const shortTasks = () => [...load.commands.values()].filter(({ id }) => !LONG_TASKS.includes(id));
-  const unfinished = (): number => shortTasks().filter(({ id }) => !load.hasEnded(id)).length;
-
-  async function launchSomeMore(): Promise<void> {
-    const goal = load.commands.size + 2 * SHORT_TASKS_AT_ONCE;
-    await eventually(() => load.commands.size >= goal, WAIT_MS, 'launches go on');
-  }
-
-  /** Launches go on before, during and after the restart. They then pause, so that digests can be compared. */
   async function upgrade(id: string): Promise<void> {
-    const launcher = setInterval(() => {
-      if (unfinished() >= SHORT_TASKS_AT_ONCE) return;
-      const number = load.commands.size;
-      load.launch([{ id: `short-${number}`, seconds: 0.2, outcome: { code: number % 3 } }]);
-    }, LAUNCH_EVERY_MS);
-    try {
-      await launchSomeMore();
-      await cluster.stop(id);
-      await cluster.start([id]);
-      await launchSomeMore();
-    } finally {
-      clearInterval(launcher);
-    }
-    await eventually(() => unfinished() === 0, WAIT_MS, `all tasks end after the upgrade of ${id}`);
-    await assertMastersAgree();
+    await load.during(() => cluster.restart(id, TEPUI));
+    await cluster.assertMastersAgree();
   }
 
   /** The new master leads, so that a new leader has old followers. */
   async function upgradeMasters(): Promise<void> {
     for (const id of cluster.masters) {
       await upgrade(id);
-      if ((await cluster.operator.status()).leader !== id) await cluster.operator.transferLeadership(id);
+      await cluster.lead(id);
     }
-  }
-
-  async function assertMastersAgree(): Promise<void> {
-    assert.equal(new Set(await cluster.digests()).size, 1);
-    assert.deepEqual((await cluster.operator.status()).alarms, []);
   }
 
   /** Launches one task on the agent as a Mesos framework does, and returns the offer and the task's last update. */
@@ -146,10 +104,10 @@ describe('a cluster of release 0.1.0 that is upgraded one process at a time', ()
 
   /** Runs `work` while the other framework holds no offers. */
   async function withAllOffers(work: () => Promise<void>): Promise<void> {
-    await load.framework.suppress();
-    await load.declineOffers();
+    await load.commands.framework.suppress();
+    await load.commands.declineOffers();
     await work();
-    await load.framework.revive();
+    await load.commands.framework.revive();
   }
 
   const fetching = (): Partial<TaskInfo> => ({
@@ -157,19 +115,7 @@ describe('a cluster of release 0.1.0 that is upgraded one process at a time', ()
   });
 
   async function assertUpgradeComplete(): Promise<void> {
-    for (const id of LONG_TASKS) {
-      assert.ok(!load.hasEnded(id), `${id} has ended`);
-      await load.framework.kill(id);
-    }
-    await eventually(() => load.active === 0, WAIT_MS, 'the long tasks are killed');
-    for (const command of load.commands.values()) {
-      const { state, message } = tap.updates.get(command.id)!.at(-1)!;
-      if (LONG_TASKS.includes(command.id)) assert.equal(state, 'TASK_KILLED');
-      else assert.deepEqual([state, message], expectedEnd(command), command.id);
-      assert.equal(load.starts(command.id).length, 1, `starts of ${command.id}`);
-    }
-    assert.deepEqual([load.problems, tap.violations], [[], []]);
-
+    await load.finish();
     await withAllOffers(async () => {
       for (const name of AGENTS) {
         const [offer, last] = await runOverHttp(name, fetching());
@@ -182,7 +128,7 @@ describe('a cluster of release 0.1.0 that is upgraded one process at a time', ()
       const { code, stderr } = await tepui(args, { program: old });
       assert.equal(code, 0, `tepui run of 0.1.0: ${stderr}`);
     });
-    await assertMastersAgree();
+    await cluster.assertMastersAgree();
   }
 
   it('runs every task once when the masters go first, and gives old agents only plain commands', async () => {

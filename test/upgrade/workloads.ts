@@ -48,6 +48,14 @@ export async function startWorkloads(cluster: MixedCluster, program: string): Pr
   await eventually(isAlone, WAIT_MS, 'the first instance of pod is gone');
 }
 
+/** Resolves once the master's orchestrator has read every record and launched a job, so it has had its chance to do harm. */
+export async function orchestrate(cluster: MixedCluster, master: string): Promise<void> {
+  const { operator } = cluster;
+  await cluster.lead(master);
+  await operator.services.apply([{ kind: 'job', name: 'probe', command: 'true', mem: 32, manual: true }]);
+  assert.equal((await operator.jobs.wait('probe', await operator.jobs.run('probe'))).state, 'succeeded');
+}
+
 /** What any restart, new version or new run would change. */
 export async function runningWork(operator: Operator): Promise<object[]> {
   const services = SERVICES.map(async (name) => {

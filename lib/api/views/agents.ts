@@ -97,7 +97,8 @@ export class AgentViews {
 }
 
 function agentRow(machine: Machine, summary: AgentSummary, agent: AgentView): api.AgentRow {
-  const { id, name, hostname, state, mode, tasks, warnings, notEnforced, master, release, protocol } = summary;
+  const { id, name, hostname, state, mode, tasks, warnings, notEnforced, master, release, protocol } =
+    summary;
   return {
     id,
     name,

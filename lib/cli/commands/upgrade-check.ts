@@ -71,6 +71,10 @@ function planText({ ready, masters, blockers, warnings }: UpgradePlan): string {
       : 'Not ready: restart nothing yet.',
   ];
   const columns = [{ title: 'MEMBER' }, { title: 'ROLE', state: true }, { title: 'RELEASE' }];
-  const rows = masters.map(({ id, role, release, commandLevel }) => [id, role, formatMasterRelease(release, commandLevel) || '-']);
+  const rows = masters.map(({ id, role, release, commandLevel }) => [
+    id,
+    role,
+    formatMasterRelease(release, commandLevel) || '-',
+  ]);
   return `${lines.join('\n')}\n\n${table(columns, rows)}`;
 }

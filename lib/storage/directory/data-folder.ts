@@ -34,6 +34,8 @@ export interface DataFolderOptions {
   readonly onFailure: (error: Error) => void;
   /** Refuse a folder of another cluster; null: any. */
   readonly clusterId?: ClusterId | null;
+  /** Refuse a folder that requires a higher one. Default: none is refused. */
+  readonly commandLevel?: number;
   readonly space?: SpaceLimits;
   /** Entry data of the log's end kept in memory. Default 16 MiB. */
   readonly tailBytes?: number;
@@ -167,6 +169,12 @@ export class DataFolder {
     await (next === null ? this.disk.removeFile(WITNESS) : writeIdentity(this.disk, next));
   }
 
+  /** From now on, a release that knows less refuses this folder. */
+  requireCommandLevel(commandLevel: number): Promise<void> {
+    this.owner = { ...this.owner, commandLevel };
+    return writeIdentity(this.disk, this.owner);
+  }
+
   /** Asks both databases to give deleted ranges back, if there is the little room that takes. */
   async reclaim(): Promise<void> {
     if ((await this.disk.freeBytes()) >= RECLAIM_BYTES) {
@@ -259,6 +267,7 @@ async function attempt(options: DataFolderOptions, limits: SpaceLimits): Promise
   const opened = await openFolder(disk, {
     memberId: options.memberId,
     clusterId: options.clusterId ?? null,
+    commandLevel: options.commandLevel ?? Infinity,
     random: options.random,
     logger: options.logger,
     tailBytes: options.tailBytes ?? TAIL_BYTES,

@@ -13,8 +13,8 @@ import type { Disk } from '../disk/disk.js';
 import type { Identity } from '../types.js';
 
 /**
- * Version of everything in a data folder. Raised when an older release could misread what a newer one writes;
- * a release reads its own version and says so when it finds a newer one.
+ * Version of everything in a new data folder. Raised, to above LEVEL_FORMAT, when an older release could misread what a
+ * newer one writes; a release reads its own version and says so when it finds a newer one.
  */
 export const FORMAT_VERSION = 4;
 
@@ -22,6 +22,12 @@ export const FORMAT_VERSION = 4;
 const GENERATIONS_FORMAT = 2;
 export const PACKED_FORMAT = 3;
 export const BLOBS_FORMAT = 4;
+
+/**
+ * The format of a folder that requires a command level, since releases that do not read `commandLevel` must refuse it.
+ * Nothing else changes, so the file keeps the format of the data as `layout`.
+ */
+const LEVEL_FORMAT = 5;
 
 const FILE = 'identity.json';
 
@@ -44,12 +50,14 @@ export async function readIdentity(disk: Disk, memberId: MemberId): Promise<Iden
 }
 
 export async function writeIdentity(disk: Disk, identity: Identity): Promise<void> {
-  const { format, clusterId, memberId, instance, boot, formerCluster, generation } = identity;
+  const { format, clusterId, memberId, instance, boot, formerCluster, generation, commandLevel } = identity;
   const known = { clusterId, memberId, instance, boot, formerCluster };
-  const fields =
+  const plain =
     generation === 0
       ? { format, ...known }
       : { format: Math.max(format, GENERATIONS_FORMAT), ...known, generation };
+  const fields =
+    commandLevel === 0 ? plain : { ...plain, format: LEVEL_FORMAT, layout: plain.format, commandLevel };
   const text = JSON.stringify({ ...fields, checksum: checksumOf(fields) }, null, 2);
   await disk.replaceFile(FILE, utf8Encode(`${text}\n`));
 }
@@ -75,6 +83,7 @@ export function newIdentity(
   const node = nodeId(memberId, instance);
   return {
     format: FORMAT_VERSION,
+    commandLevel: 0,
     memberId,
     instance,
     clusterId: null,
@@ -87,8 +96,13 @@ export function newIdentity(
 
 /** A new instance in the same folder, which can only join the cluster that the former one knew, if any. */
 export function successorOf(former: Identity, random: Random): Identity {
-  const { format, memberId, clusterId, formerCluster, boot, generation } = former;
-  return { ...newIdentity(memberId, random, clusterId ?? formerCluster, boot), format, generation };
+  const { format, commandLevel, memberId, clusterId, formerCluster, boot, generation } = former;
+  return {
+    ...newIdentity(memberId, random, clusterId ?? formerCluster, boot),
+    format,
+    commandLevel,
+    generation,
+  };
 }
 
 /** Throws FOREIGN_CLUSTER when the folder is (or was) of another cluster. */
@@ -100,23 +114,34 @@ export function expectCluster(where: string, identity: Identity, expected: Clust
   });
 }
 
+/** Throws NEWER_FORMAT when the folder's cluster has used a command level above `known`. */
+export function expectCommandLevel(where: string, { commandLevel }: Identity, known: number): void {
+  if (commandLevel <= known) return;
+  const message =
+    `${where} has been used at command level ${commandLevel}, this release knows up to ${known}. ` +
+    'All masters were upgraded, so only a backup from before the upgrade takes the cluster back';
+  throw new TepuiError('NEWER_FORMAT', message, { fields: { found: commandLevel, known } });
+}
+
 export function parseIdentity(where: string, bytes: Uint8Array): Identity {
   const { checksum, ...fields } = parseObject(where, bytes);
   const format = fields['format'];
-  if (typeof format === 'number' && format > FORMAT_VERSION) {
+  if (typeof format === 'number' && format > LEVEL_FORMAT) {
     throw new TepuiError(
       'NEWER_FORMAT',
-      `${where} has data format ${format}, this release reads up to ${FORMAT_VERSION}`,
-      { fields: { found: format, known: FORMAT_VERSION } },
+      `${where} has data format ${format}, this release reads up to ${LEVEL_FORMAT}`,
+      { fields: { found: format, known: LEVEL_FORMAT } },
     );
   }
   // The first folders had no checksum; neither has one whose checksum lost its name.
   const isWhole =
     checksum === undefined ? Object.keys(fields).every(isField) : checksum === checksumOf(fields);
   if (!isWhole) throw new TepuiError('DAMAGED', `${where}/${FILE}: wrong checksum`);
-  const { memberId, instance, clusterId, boot, formerCluster, generation = 0 } = fields;
+  const { memberId, instance, clusterId, boot, formerCluster, generation = 0, commandLevel = 0 } = fields;
+  const layout = format === LEVEL_FORMAT ? fields['layout'] : format;
   if (
-    typeof format !== 'number' ||
+    typeof layout !== 'number' ||
+    typeof commandLevel !== 'number' ||
     typeof memberId !== 'string' ||
     typeof instance !== 'string' ||
     !/^[0-9a-f]{16}$/.test(instance) ||
@@ -130,7 +155,8 @@ export function parseIdentity(where: string, bytes: Uint8Array): Identity {
   }
   const member = memberId as MemberId;
   return {
-    format,
+    format: layout,
+    commandLevel,
     memberId: member,
     instance,
     clusterId,
@@ -149,6 +175,8 @@ const FIELDS = new Set([
   'boot',
   'formerCluster',
   'generation',
+  'layout',
+  'commandLevel',
 ]);
 
 function isField(name: string): boolean {

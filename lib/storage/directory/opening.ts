@@ -12,7 +12,14 @@ import {
   stateKvOf,
   tellProbe,
 } from './folders.js';
-import { expectCluster, newIdentity, readIdentity, successorOf, writeIdentity } from './identity.js';
+import {
+  expectCluster,
+  expectCommandLevel,
+  newIdentity,
+  readIdentity,
+  successorOf,
+  writeIdentity,
+} from './identity.js';
 import { checkOwner, findLog, judgeHardState, openFoundLog, type FoundLog } from '../log/log-opening.js';
 import { decodeEntry } from '../log/entry-codec.js';
 import { comparePoints } from '../log/log-records.js';
@@ -38,6 +45,7 @@ const RAFT_WRITE_BUFFER_BYTES = 32 << 20;
 export interface OpeningOptions {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId | null;
+  readonly commandLevel: number;
   readonly random: Random;
   readonly logger: Logger;
   readonly tailBytes: number;
@@ -122,6 +130,7 @@ class Opening {
     const { disk } = this;
     try {
       const identity = await readIdentity(disk, memberId);
+      if (identity !== null) expectCommandLevel(disk.where, identity, this.options.commandLevel);
       if (identity !== null && clusterId !== null) expectCluster(disk.where, identity, clusterId);
       if (identity !== null) return { identity, lost: null };
     } catch (error) {

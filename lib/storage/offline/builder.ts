@@ -81,6 +81,7 @@ export class FolderBuilder {
     await witness.close();
     await writeIdentity(this.disk, {
       format: FORMAT_VERSION,
+      commandLevel: 0,
       ...owner,
       nodeId: nodeId(memberId, instance),
       formerCluster: null,
